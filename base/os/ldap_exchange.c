@@ -81,13 +81,13 @@ static int fail(const struct exchange *x, const char *action, int status, struct
 
 /* ---- TLS ---- */
 
-/* A handle does not inherit the paths that ldap.conf and the environment have set. */
-static int inherit_path(const struct exchange *x, int option)
+/* A handle does not inherit the TLS options that ldap.conf and the environment have set. */
+static int inherit_text(const struct exchange *x, int option)
 {
-    char *path = NULL;
-    x->lib->ldap_get_option(NULL, option, (void *)&path);
-    int status = path ? x->lib->ldap_set_option(x->ld, option, path) : 0;
-    x->lib->ldap_memfree(path);
+    char *text = NULL;
+    x->lib->ldap_get_option(NULL, option, (void *)&text);
+    int status = text ? x->lib->ldap_set_option(x->ld, option, text) : 0;
+    x->lib->ldap_memfree(text);
     return status;
 }
 
@@ -97,16 +97,17 @@ static int start_tls(const struct exchange *x, struct err *err)
     const char *ca_file = x->request->ca_file;
     const int demand = LDAP_OPT_X_TLS_DEMAND, is_server = 0;
     if ((ca_file ? lib->ldap_set_option(x->ld, LDAP_OPT_X_TLS_CACERTFILE, ca_file)
-                 : inherit_path(x, LDAP_OPT_X_TLS_CACERTFILE) ||
-                       inherit_path(x, LDAP_OPT_X_TLS_CACERTDIR)) ||
-        inherit_path(x, LDAP_OPT_X_TLS_CERTFILE) || inherit_path(x, LDAP_OPT_X_TLS_KEYFILE) ||
+                 : inherit_text(x, LDAP_OPT_X_TLS_CACERTFILE) ||
+                       inherit_text(x, LDAP_OPT_X_TLS_CACERTDIR)) ||
+        inherit_text(x, LDAP_OPT_X_TLS_CERTFILE) || inherit_text(x, LDAP_OPT_X_TLS_KEYFILE) ||
+        inherit_text(x, LDAP_OPT_X_TLS_CRLFILE) || inherit_text(x, LDAP_OPT_X_TLS_CIPHER_SUITE) ||
         lib->ldap_set_option(x->ld, LDAP_OPT_X_TLS_REQUIRE_CERT, &demand) ||
         lib->ldap_set_option(x->ld, LDAP_OPT_X_TLS_NEWCTX, &is_server))
         return err_set(err, ERR_CONNECTION_FAILURE, "could not load the certificates of %.200s",
                        ca_file ? ca_file : "ldap.conf");
     int status = x->request->security == LDAP_START_TLS ? lib->ldap_start_tls_s(x->ld, NULL, NULL)
                                                         : lib->ldap_install_tls(x->ld);
-    return status ? fail(x, "start TLS with a verified certificate", status, err) : 0;
+    return status ? fail(x, "start TLS or verify the certificate's name and CA", status, err) : 0;
 }
 
 /* ---- binding and searching ---- */

@@ -61,6 +61,10 @@ copy_data() {
     tar -C / --exclude=zoneinfo/right -cf - usr/share/zoneinfo usr/lib/locale/C.utf8 usr/lib/terminfo |
         tar -C "$ROOT" -xf -
     install -D -m 644 -t "$ROOT/etc/ssl/certs" /etc/ssl/certs/ca-certificates.crt
+    # cairnd loads OpenLDAP's library at first use. It is in the image because libpq needs it too.
+    grep -q /libldap "$WORK/libraries"
+    install -d "$ROOT/etc/ldap"
+    echo 'TLS_CACERT /etc/ssl/certs/ca-certificates.crt' >"$ROOT/etc/ldap/ldap.conf"
     install -m 644 -t "$ROOT/etc" /etc/os-release /etc/debian_version
     install -D -m 644 -t "$ROOT/usr/share/doc/cairn" "$HERE/../../LICENSE"
 }

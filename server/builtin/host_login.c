@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/utf8.h"
 #include "planner/catalog/role.h"
 #include "server/builtin/host_int.h"
 #include "server/security/auth/rule_options.h"
@@ -72,15 +73,17 @@ static const char *quote(const char *text, struct arena *arena)
     return quoted;
 }
 
-/* Returns a word in a spelling that means the same, so that the rows can be turned back into
- * equivalent rules and maps. A word that is no quoted one must not begin with a quote. */
+/* Spells a word so that the rows can be turned back into equivalent rules and maps. If the word did
+ * not begin with a quote, neither does the result. */
 static const char *spell_word(const struct rule_word *w, struct arena *arena)
 {
     if (w->is_quoted)
         return quote(w->text, arena);
     if (!strpbrk(w->text, " \t\r,#\"") && w->text[strlen(w->text) - 1] != '\\')
         return w->text;
-    size_t kept = strncmp(w->text, "group:", strlen("group:")) == 0 ? strlen("group:") : 1;
+    size_t kept = strncmp(w->text, "group:", strlen("group:")) == 0
+                      ? strlen("group:")
+                      : utf8_offset(w->text, strlen(w->text), 1);
     return arena_printf(arena, "%.*s%s", (int)kept, w->text, quote(w->text + kept, arena));
 }
 

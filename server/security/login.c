@@ -162,8 +162,9 @@ static int apply_map(struct task *task, const struct policy *policy, const struc
                      const struct login_identity *identity, bool *is_allowed, struct err *err)
 {
     const char *name = login->rule->options[RULE_OPTION_map];
-    *is_allowed = !name && strcmp(identity->name, login->role) == 0;
-    if (!name || !*identity->name || strlen(login->role) > ROLE_NAME_BYTES_MAX)
+    bool is_valid = *identity->name && strlen(login->role) <= ROLE_NAME_BYTES_MAX;
+    *is_allowed = is_valid && !name && strcmp(identity->name, login->role) == 0;
+    if (!is_valid || !name)
         return 0;
     struct membership membership = {policy->view,
                                     catalog_view_named(policy->view, CLASS_ROLE, 0, login->role)};

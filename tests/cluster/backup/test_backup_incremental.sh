@@ -45,10 +45,11 @@ measure 'deletions, a compaction and a restart' 5003
 SUMS=$(sums)
 
 RULES='host all clerk all reject
+host all visitor all ldap ldapserver=127.0.0.1 ldapprefix=cn= map=corp
 host all all all trust
 local all all trust'
 for setting in "statement_timeout = '77min'" "lock_timeout = '77s'" "login_rules = '$RULES'" "backup_schedule = 'to=$DIR/scheduled pace=100'" \
-    "revoked_certificates = '12345'"; do
+    "login_maps = 'corp group:guests visitor'" "revoked_certificates = '12345'"; do
     check "$setting" '' "$(q "ALTER SYSTEM SET $setting")"
 done
 ends 0 'whole as of' backup create "$BAK"
@@ -72,7 +73,8 @@ check 'the rows' "$SUMS" "$(sums)"
 check 'the settings' "77min|5s|" "$(q "SELECT current_setting('statement_timeout'), current_setting('lock_timeout'),
     cairn_status() #>> '{backup,schedule}'")"
 check 'the revocations of both clusters' 678,12345 "$(q 'SHOW revoked_certificates')"
-ends 0 'clerk' rules show
+ends 0 'visitor all ldap map=corp ldapserver=127.0.0.1 ldapprefix=cn=' rules show
+ends 0 'corp group:guests visitor' maps show
 new_cluster
 ends 0 'setting "login_rules" was not restored' restore "$DIR/strict"
 check 'the client is not locked out' 77min "$(q 'SHOW statement_timeout')"

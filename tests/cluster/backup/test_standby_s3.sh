@@ -47,6 +47,7 @@ ANALYZE kinds;
 SELECT lo_from_bytea(4242, 'large');
 CREATE PUBLICATION everything FOR TABLE credit;
 ALTER SYSTEM SET lock_timeout = '77s';
+ALTER SYSTEM SET login_maps = 'corp group:guests visitor';
 CREATE TABLE undecided (n int);
 BEGIN;
 INSERT INTO undecided VALUES (1);
@@ -58,6 +59,7 @@ SQL
 catch_up
 check 'statistics, a large object and a setting' '100|large|77s' "$(query "SELECT reltuples, encode(lo_get(4242), 'escape'),
     current_setting('lock_timeout') FROM pg_class WHERE relname = 'kinds'")"
+check 'a user name map' 'group:guests' "$(query 'SELECT sys_name FROM pg_ident_file_mappings')"
 
 # The delay keeps the standby from reading a file before it is corrupted.
 for harm in corrupt missing; do

@@ -23,6 +23,10 @@ is_gated 'SELECT pg_current_snapshot()'
 is_gated "SET postgresql_version = 18; SELECT interval 'infinity'"
 is_gated "SELECT jsonpath '\$.date()'"
 is_gated 'CREATE ROLE x; GRANT pg_monitor TO x WITH SET FALSE'
+for setting in "maps = 'a b c'" "rules = 'host all all all password'" "rules = 'local all all peer map=a'" \
+    "rules = 'host all a\"b\" all trust'"; do
+    check "$setting" 1 "$(q "ALTER SYSTEM SET login_$setting" | grep -c '^ERROR.* the upgrade .*is finalized')"
+done
 check 'a frame with an interval' 1 "$(q "SELECT count(*) OVER (ORDER BY now() RANGE '1 day' PRECEDING)")"
 check 'what is stored in the old forms' 16 "$(q 'CREATE VIEW old_forms AS SELECT * FROM (SELECT 0x10); TABLE old_forms')"
 eventually status upgrade check --wait

@@ -22,6 +22,8 @@ static const char *const secrets[][2] = {
     {"CALL add_user(new_password => 'plum')", "CALL add_user(new_password ?"},
     {"UPDATE t SET \"password\" = crypt('plum', s)", "UPDATE t SET \"password ?"},
     {"SELECT f('host=a password=plum')", "SELECT f(?"},
+    {"ALTER SYSTEM SET login_rules = 'ldapbindpasswd=plum'", "ALTER SYSTEM SET login_rules = ?"},
+    {"SELECT 'issuer=https://a client_secret=plum'", "SELECT ?"},
     {"\\c postgresql://a:plum@b/c", "\\c postgresql:?"},
 };
 

@@ -137,7 +137,7 @@ static void test_rules(void **state)
                                          "host all @file all trust",
                                          "host all all all cert",
                                          "host \"all all all trust",
-                                         "local all all peer map=one",
+                                         "local all all trust map=one",
                                          "host all all 1.2.3.4 ffff:: md5"};
     for (size_t i = 0; i < sizeof faulty / sizeof *faulty; i++)
         assert_int_equal(line_for(faulty[i], "eve", "192.0.2.1", true), -1);
