@@ -34,14 +34,12 @@ static int spawn(const char *path, const char *const *argv, int output_fd, pid_t
     return failure;
 }
 
-int child_process_start(const char *const *argv, struct child_process *out, struct err *err)
+static int start(const char *path, const char *const *argv, struct child_process *out,
+                 struct err *err)
 {
-    char path[PATH_MAX + NAME_MAX] = "";
-    char *slash = readlink("/proc/self/exe", path, PATH_MAX - 1) > 0 ? strrchr(path, '/') : NULL;
     int fds[2];
-    if (!slash || pipe2(fds, O_CLOEXEC) != 0)
+    if (pipe2(fds, O_CLOEXEC) != 0)
         return err_set(err, ERR_SYSTEM_ERROR, "could not start %s: %s", argv[0], strerror(errno));
-    snprintf(slash + 1, NAME_MAX, "%s", argv[0]);
     int failure = fcntl(fds[0], F_SETFL, O_NONBLOCK) ? errno : spawn(path, argv, fds[1], &out->pid);
     close(fds[1]);
     if (failure) {
@@ -52,12 +50,29 @@ int child_process_start(const char *const *argv, struct child_process *out, stru
     return 0;
 }
 
+int child_process_start(const char *const *argv, struct child_process *out, struct err *err)
+{
+    char path[PATH_MAX + NAME_MAX] = "";
+    char *slash = readlink("/proc/self/exe", path, PATH_MAX - 1) > 0 ? strrchr(path, '/') : NULL;
+    if (!slash)
+        return err_set(err, ERR_SYSTEM_ERROR, "could not start %s: %s", argv[0], strerror(errno));
+    snprintf(slash + 1, NAME_MAX, "%s", argv[0]);
+    return start(path, argv, out, err);
+}
+
+int child_process_start_shell(const char *line, struct child_process *out, struct err *err)
+{
+    return start("/bin/sh", (const char *[]){"sh", "-c", line, NULL}, out, err);
+}
+
 bool child_process_poll(struct child_process *child, struct buf *output, int *status)
 {
+    enum { BLOCKS_MAX = 256 }; /* They hold more than a pipe, but end an endless output. */
     char block[4096];
+    ssize_t got;
     int state = 0;
     pid_t ended = waitpid(child->pid, &state, WNOHANG);
-    for (ssize_t got; (got = read(child->output_fd, block, sizeof block)) > 0;)
+    for (int i = 0; i < BLOCKS_MAX && (got = read(child->output_fd, block, sizeof block)) > 0; i++)
         buf_put(output, block, (size_t)got);
     if (!ended)
         return false;
@@ -68,5 +83,5 @@ bool child_process_poll(struct child_process *child, struct buf *output, int *st
 
 void child_process_kill(const struct child_process *child)
 {
-    kill(child->pid, SIGKILL);
+    kill(-child->pid, SIGKILL);
 }

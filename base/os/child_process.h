@@ -1,4 +1,4 @@
-/* child_process.h: runs another of Cairn's programs, and collects its standard output. */
+/* child_process.h: runs another of Cairn's programs or a command, and collects its output. */
 #ifndef CAIRN_BASE_OS_CHILD_PROCESS_H
 #define CAIRN_BASE_OS_CHILD_PROCESS_H
 
@@ -13,10 +13,13 @@ struct child_process {
  * Its standard input and standard error are /dev/null. The call blocks while it loads. */
 int child_process_start(const char *const *argv, struct child_process *out,
                         struct err *err) MUST_CHECK;
+/* Acts as child_process_start, but runs a command line with /bin/sh. */
+int child_process_start_shell(const char *line, struct child_process *out,
+                              struct err *err) MUST_CHECK;
 /* Appends the child's new output without waiting. If the child has ended, releases it, sets *status
  * to its exit status or to the negated number of the signal that ended it, and returns true. */
 bool child_process_poll(struct child_process *child, struct buf *output, int *status);
-/* Sends SIGKILL. The caller continues to poll. */
+/* Sends SIGKILL to the child's process group. The caller continues to poll. */
 void child_process_kill(const struct child_process *child);
 
 #endif

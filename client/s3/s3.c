@@ -2,7 +2,6 @@
 #include "client/s3/s3.h"
 
 #include <curl/curl.h>
-#include <limits.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/mem.h"
+#include "client/s3/s3_keys.h"
 #include "client/s3/s3_sign.h"
 
 enum {
@@ -23,7 +23,6 @@ enum {
     /* The number of attempts if the store has never responded, which suggests a wrong endpoint. */
     FIRST_TRIES = 4,
     ANSWER_BYTES_MAX = 8 << 20, /* The most by which a response may exceed the requested range. */
-    FILE_BYTES_MAX = 1 << 20,
     EQUAL_PART_BYTES = 64 << 20,
 };
 
@@ -39,7 +38,7 @@ struct transfer {
 
 struct s3 {
     struct s3_config config;
-    struct s3_credentials credentials;
+    struct s3_keys keys;
     const volatile sig_atomic_t *stop;
     bool has_answered;
     CURLM *multi; /* Keeps the connections open between requests. */
@@ -59,64 +58,6 @@ static const char *choose(const char *given, const char *variable)
 {
     const char *value = given ? given : getenv(variable);
     return value && *value ? value : NULL;
-}
-
-static bool read_credentials_file(struct s3_credentials *out, char *path, size_t size)
-{
-    const char *named = choose(NULL, "AWS_SHARED_CREDENTIALS_FILE"), *home = choose(NULL, "HOME");
-    const char *profile = choose(NULL, "AWS_PROFILE");
-    snprintf(path, size, "%s%s",
-             named  ? named
-             : home ? home
-                    : "",
-             named ? "" : "/.aws/credentials");
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return false;
-    uint8_t *text = mem_alloc(FILE_BYTES_MAX);
-    size_t len = fread(text, 1, FILE_BYTES_MAX, file);
-    bool found = s3_credentials_parse(buf_reader_of(text, len), profile ? profile : "default", out);
-    fclose(file);
-    free(text);
-    return found;
-}
-
-static int find_credentials(struct s3_credentials *out, struct err *err)
-{
-    const char *id = choose(NULL, "AWS_ACCESS_KEY_ID"), *token = choose(NULL, "AWS_SESSION_TOKEN");
-    const char *secret = choose(NULL, "AWS_SECRET_ACCESS_KEY");
-    char path[PATH_MAX];
-    if (id && secret) {
-        if (strlen(id) >= sizeof out->key_id || strlen(secret) >= sizeof out->secret ||
-            (token && strlen(token) >= sizeof out->token)) {
-            err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                    "the credentials for the object store are too long");
-            return err_detail(err, "A key can have %zu bytes, and a session token %zu.",
-                              sizeof out->secret - 1, sizeof out->token - 1);
-        }
-        memset(out, 0, sizeof *out);
-        snprintf(out->key_id, sizeof out->key_id, "%s", id);
-        snprintf(out->secret, sizeof out->secret, "%s", secret);
-        snprintf(out->token, sizeof out->token, "%s", token ? token : "");
-        return 0;
-    }
-    if (read_credentials_file(out, path, sizeof path))
-        return 0;
-    err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "no credentials for the object store");
-    return err_hint(err, "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into %s.",
-                    path);
-}
-
-/* Reloads the credentials and returns true if they have changed. A credentials file may be updated
- * while an archive is running. */
-static bool has_new_credentials(struct s3 *s3)
-{
-    struct s3_credentials now;
-    struct err none;
-    if (find_credentials(&now, &none) || memcmp(&now, &s3->credentials, sizeof now) == 0)
-        return false;
-    s3->credentials = now;
-    return true;
 }
 
 static const char *authority_of(const char *endpoint)
@@ -165,7 +106,7 @@ int s3_open(const struct s3_config *config, struct s3 **out, struct err *err)
         c.part_bytes = EQUAL_PART_BYTES;
     struct s3 *s3 = mem_zalloc(1, sizeof *s3);
     s3->config = c;
-    int rc = find_credentials(&s3->credentials, err);
+    int rc = s3_keys_init(&s3->keys, c.endpoint, c.region, c.is_quiet, err);
     if (!rc && (curl_global_init(CURL_GLOBAL_DEFAULT) || !(s3->multi = curl_multi_init())))
         rc = err_set(err, ERR_IO_ERROR, "could not initialize libcurl");
     if (rc)
@@ -237,7 +178,7 @@ static void sign_request(const struct s3 *s3, struct transfer *t, const char *ho
                                 .region = s3->config.region,
                                 .now = time(NULL)};
     struct buf lines = {0};
-    s3_sign(&request, &s3->credentials, &lines);
+    s3_sign(&request, &s3->keys.current, &lines);
     for (size_t at = 0; at < lines.len; at += strlen((const char *)lines.data + at) + 1)
         add_header(t, "%s", (const char *)lines.data + at);
     buf_done(&lines);
@@ -408,14 +349,18 @@ static CURLcode run_transfers(struct s3 *s3, struct s3_request *requests, size_t
 
 void s3_try_all(struct s3 *s3, struct s3_request *requests, size_t n)
 {
-    for (size_t at = 0; at < n; at += S3_PARALLEL_MAX)
+    struct err ignored;
+    for (size_t i = 0; i < n; i++)
+        requests[i].status = 0;
+    for (size_t at = 0; at < n && !s3_keys_prepare(&s3->keys, time(NULL), &ignored);
+         at += S3_PARALLEL_MAX)
         run_transfers(s3, requests + at, n - at < S3_PARALLEL_MAX ? n - at : S3_PARALLEL_MAX);
 }
 
 /* ---- interpreting responses ---- */
 
 static const char renew_hint[] =
-    "Renew the credentials. A credentials file is read again after this error.";
+    "Renew the credentials. Their source is asked again after this error.";
 
 static const struct refusal {
     const char *name;
@@ -507,32 +452,41 @@ static int explain_head(struct s3 *s3, const struct s3_request *head, struct err
                         s3->config.bucket, head->key, head->status);
 }
 
-/* Returns true if the error is an expired token that comes from a credentials file, where it may
- * still be renewed. */
-static bool awaits_renewal(const struct err *why)
+/* Makes one attempt with current credentials. Sets *may_be_renewed if only a renewal is missing. */
+static int try_with_keys(struct s3 *s3, struct s3_request *r, bool *may_be_renewed, struct err *err)
 {
-    return strcmp(why->hint, renew_hint) == 0 &&
-           !(choose(NULL, "AWS_ACCESS_KEY_ID") && choose(NULL, "AWS_SECRET_ACCESS_KEY"));
+    r->status = 0;
+    *may_be_renewed = true;
+    if (s3_keys_prepare(&s3->keys, time(NULL), err))
+        return err->code;
+    int rc = try_once(s3, r, err);
+    if (rc && rc != ERR_CONNECTION_FAILURE && r->status >= 400 && strcmp(r->method, "HEAD") == 0)
+        rc = explain_head(s3, r, err);
+    *may_be_renewed = rc && strcmp(err->hint, renew_hint) == 0 && !s3->keys.is_fixed;
+    return rc;
 }
 
 int s3_ask(struct s3 *s3, struct s3_request *r, struct err *err)
 {
     time_t until = 0;
     long pause_ms = PAUSE_MS_MIN;
+    bool was_replaced = false;
     for (int tries = 1;; tries++) {
         struct err why;
-        int rc = try_once(s3, r, &why);
+        bool may_be_renewed;
+        int rc = try_with_keys(s3, r, &may_be_renewed, &why);
         if (!rc)
             return 0;
-        if (rc != ERR_CONNECTION_FAILURE && r->status >= 400 && strcmp(r->method, "HEAD") == 0)
-            rc = explain_head(s3, r, &why);
-        if (rc == ERR_INVALID_AUTHORIZATION_SPECIFICATION && has_new_credentials(s3))
+        /* STS issues new credentials at every call, so they are not replaced twice in a row. */
+        was_replaced = rc == ERR_INVALID_AUTHORIZATION_SPECIFICATION && r->status &&
+                       !was_replaced && s3_keys_replace(&s3->keys, time(NULL));
+        if (was_replaced)
             continue;
         until = until ? until : clock_s() + PATIENCE_S;
         bool persists = s3->stop && !*s3->stop;
-        bool is_transient = rc == ERR_CONNECTION_FAILURE || (persists && awaits_renewal(&why));
+        bool is_transient = rc == ERR_CONNECTION_FAILURE || (persists && may_be_renewed);
         if (!is_transient || s3->config.is_quiet ||
-            (s3->has_answered ? !persists && clock_s() > until : tries == FIRST_TRIES)) {
+            (s3->has_answered ? !persists && clock_s() > until : tries >= FIRST_TRIES)) {
             *err = why;
             return rc;
         }

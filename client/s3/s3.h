@@ -1,8 +1,8 @@
 /* s3.h: a client for one bucket of an S3-compatible object store. Requests are signed with SigV4.
  *
  * Invariants:
- * 1. The client contacts only the configured endpoint. There is no default endpoint, redirects are
- *    not followed, and credentials come only from the environment or a file.
+ * 1. The client contacts only the configured endpoint and source of credentials (s3_keys.h). There
+ *    is no default endpoint, and redirects are not followed.
  * 2. The signature covers the body, so the store rejects a body that was corrupted in transit.
  * 3. Transient failures (no response, 5xx, 429) are retried with exponential backoff. A request may
  *    therefore be executed twice, and must be idempotent.
@@ -62,8 +62,8 @@ int s3_open(const struct s3_config *config, struct s3 **out, struct err *err) MU
 /* Returns the endpoint in effect, which may come from the environment. */
 const char *s3_get_endpoint(const struct s3 *s3);
 void s3_close(struct s3 *s3);
-/* Makes the client retry transient failures for as long as *stop is 0. It then also waits for an
- * expired token to be renewed in the credentials file. */
+/* Makes the client retry transient failures for as long as *stop is 0. It then also waits for its
+ * source to renew expired credentials. */
 void s3_persist(struct s3 *s3, const volatile sig_atomic_t *stop);
 
 /* Returns the size that all parts of an upload must have, or 0 if their sizes may differ. */

@@ -1,8 +1,9 @@
-/* s3_text.c: escapes URLs, and parses XML responses and credentials files. */
+/* s3_text.c: escapes URLs, and parses XML responses and credentials. */
 #include "client/s3/s3_text.h"
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 void s3_put_escaped(struct buf *out, const char *text, bool is_path)
@@ -81,30 +82,158 @@ static void copy_trimmed(struct buf_reader in, char *out, size_t size)
     snprintf(out, size, "%.*s", len < size ? (int)len : 0, len ? (const char *)in.at : "");
 }
 
-bool s3_credentials_parse(struct buf_reader in, const char *profile, struct s3_credentials *out)
+bool s3_profile_value(struct buf_reader in, const char *profile, const char *name, char *out,
+                      size_t size)
 {
     bool is_meant = false;
-    memset(out, 0, sizeof *out);
+    *out = 0;
     while (buf_reader_left(&in)) {
         struct buf_reader line, part;
-        char name[128];
+        char word[300];
         if (!skip_past(&in, "\n", &line)) {
             line = in;
             in.at += buf_reader_left(&in);
         }
         if (buf_reader_left(&line) && *line.at == '[' && skip_past(&line, "]", &part)) {
             part.at++;
-            copy_trimmed(part, name, sizeof name);
-            is_meant = strcmp(name, profile) == 0;
+            copy_trimmed(part, word, sizeof word);
+            is_meant = strcmp(word, profile) == 0;
         } else if (is_meant && skip_past(&line, "=", &part)) {
-            copy_trimmed(part, name, sizeof name);
-            if (strcmp(name, "aws_access_key_id") == 0)
-                copy_trimmed(line, out->key_id, sizeof out->key_id);
-            else if (strcmp(name, "aws_secret_access_key") == 0)
-                copy_trimmed(line, out->secret, sizeof out->secret);
-            else if (strcmp(name, "aws_session_token") == 0)
-                copy_trimmed(line, out->token, sizeof out->token);
+            copy_trimmed(part, word, sizeof word);
+            if (strcmp(word, name) == 0)
+                copy_trimmed(line, out, size);
         }
     }
-    return *out->key_id && *out->secret;
+    return *out;
+}
+
+bool s3_credentials_parse(struct buf_reader in, const char *profile, struct s3_credentials *out)
+{
+    memset(out, 0, sizeof *out);
+    s3_profile_value(in, profile, "aws_session_token", out->token, sizeof out->token);
+    return s3_profile_value(in, profile, "aws_access_key_id", out->key_id, sizeof out->key_id) &&
+           s3_profile_value(in, profile, "aws_secret_access_key", out->secret, sizeof out->secret);
+}
+
+/* ---- temporary credentials ---- */
+
+/* A value that is wanted from a response. */
+struct field {
+    const char *name;
+    char *text;
+    size_t size;
+};
+
+/* Skips white space, and returns the next byte without consuming it, or 0 at the end. */
+static uint8_t peek_json(struct buf_reader *in)
+{
+    while (buf_reader_left(in) && isspace(*in->at))
+        in->at++;
+    return buf_reader_left(in) ? *in->at : 0;
+}
+
+static bool skip_json_mark(struct buf_reader *in, uint8_t mark)
+{
+    bool is_next = peek_json(in) == mark;
+    in->at += is_next;
+    return is_next;
+}
+
+/* Decodes what follows a backslash. A character that no credential has becomes DEL. */
+static uint8_t take_json_escape(struct buf_reader *in)
+{
+    enum { DEL = 0x7f };
+    uint8_t byte = buf_take_u8(in);
+    if (byte != 'u')
+        return byte == '"' || byte == '\\' || byte == '/' ? byte : DEL;
+    char digits[5] = "";
+    for (int i = 0; i < 4; i++)
+        digits[i] = (char)buf_take_u8(in);
+    long code = strspn(digits, "0123456789abcdefABCDEF") == 4 ? strtol(digits, NULL, 16) : 0;
+    return code > 0 && code < DEL ? (uint8_t)code : DEL;
+}
+
+/* Skips a value, and appends its text if it is a string, a number or a word other than null. */
+static void take_json_value(struct buf_reader *in, struct buf *out)
+{
+    size_t depth = 0;
+    do {
+        uint8_t byte = peek_json(in);
+        size_t start = out->len;
+        if (!byte) {
+            in->bad = true;
+        } else if (strchr("{[", byte) || (depth && strchr("}],:", byte))) {
+            depth += byte == '{' || byte == '[';
+            depth -= byte == '}' || byte == ']';
+            in->at++;
+        } else if (skip_json_mark(in, '"')) {
+            while ((byte = buf_take_u8(in)) != '"' && byte)
+                buf_put_u8(out, byte == '\\' ? take_json_escape(in) : byte);
+            in->bad |= !byte;
+        } else {
+            while (buf_reader_left(in) && !strchr(",}] \t\r\n", *in->at))
+                buf_put_u8(out, buf_take_u8(in));
+            in->bad |= out->len == start;
+            out->len = strcmp(buf_text(out) + start, "null") == 0 ? start : out->len;
+        }
+        out->len = depth ? start : out->len;
+    } while (depth && !in->bad);
+}
+
+static bool read_json_fields(struct buf_reader in, const struct field *fields, size_t count)
+{
+    struct buf name = {0}, value = {0};
+    for (bool has_more = skip_json_mark(&in, '{'); has_more && !in.bad;
+         has_more = skip_json_mark(&in, ',')) {
+        buf_reset(&name);
+        buf_reset(&value);
+        take_json_value(&in, &name);
+        in.bad |= !skip_json_mark(&in, ':');
+        take_json_value(&in, &value);
+        for (const struct field *f = fields; f < fields + count; f++) {
+            if (strcmp(buf_text(&name), f->name) != 0)
+                continue;
+            in.bad |= value.len >= f->size;
+            snprintf(f->text, f->size, "%s", buf_text(&value));
+        }
+    }
+    buf_done(&name);
+    buf_done(&value);
+    return !in.bad && skip_json_mark(&in, '}') && !peek_json(&in);
+}
+
+/* Parses a time as in RFC 3339. Returns 0 if it is malformed. */
+static time_t parse_time(const char *text)
+{
+    struct tm tm = {0};
+    const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
+    if (rest && *rest == '.')
+        rest += 1 + strspn(rest + 1, "0123456789");
+    rest = rest ? strptime(rest, "%z", &tm) : NULL;
+    long offset_s = tm.tm_gmtoff;
+    return rest && !*rest ? timegm(&tm) - offset_s : 0;
+}
+
+bool s3_issued_parse(struct buf_reader in, enum s3_issued format, struct s3_credentials *out)
+{
+    char expiration[64] = "", version[16] = "";
+    const struct field fields[] = {{"AccessKeyId", out->key_id, sizeof out->key_id},
+                                   {"SecretAccessKey", out->secret, sizeof out->secret},
+                                   {format == S3_ISSUED_BY_CONTAINER ? "Token" : "SessionToken",
+                                    out->token, sizeof out->token},
+                                   {"Expiration", expiration, sizeof expiration},
+                                   {"Version", version, sizeof version}};
+    size_t count = sizeof fields / sizeof *fields - (format != S3_ISSUED_BY_PROCESS);
+    struct buf_reader element = {0};
+    memset(out, 0, sizeof *out);
+    bool is_valid = format == S3_ISSUED_BY_STS ? s3_xml_next(&in, "Credentials", &element)
+                                               : read_json_fields(in, fields, count);
+    for (const struct field *f = fields; is_valid && f < fields + count; f++) {
+        is_valid = format != S3_ISSUED_BY_STS || s3_xml_text(element, f->name, f->text, f->size);
+        for (const char *c = f->text; *c; c++)
+            is_valid &= *c > ' ' && *c <= '~';
+    }
+    out->expires_at_s = parse_time(expiration);
+    return is_valid && *out->key_id && *out->secret && (!*expiration || out->expires_at_s) &&
+           (format != S3_ISSUED_BY_PROCESS || strcmp(version, "1") == 0);
 }

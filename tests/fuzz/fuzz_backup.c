@@ -82,6 +82,9 @@ static void try_s3_texts(const uint8_t *data, size_t size)
     char key[8];
     if (s3_credentials_parse(in, "p", &credentials))
         assert(strlen(credentials.key_id) + strlen(credentials.secret) < size);
+    for (enum s3_issued format = S3_ISSUED_BY_STS; format <= S3_ISSUED_BY_PROCESS; format++)
+        if (s3_issued_parse(in, format, &credentials))
+            assert(*credentials.secret && !strpbrk(credentials.token, " \r\n"));
     while (s3_xml_next(&in, "C", &entry))
         assert(s3_xml_text(entry, "K", key, sizeof key) ? strlen(key) < size : !*key);
 }
@@ -156,6 +159,18 @@ static void draw_index(struct prng *prng, struct buf *out)
     }
 }
 
+static void draw_issued(struct prng *prng, struct buf *out)
+{
+    if (prng_below(prng, 3))
+        buf_put_text(out, "{\"Version\": 1, \"x\": [{\"y\": null}, \"]\"], \"AccessKeyId\": \"a\", "
+                          "\"SecretAccessKey\": \"b\\/\\u002b\", \"Token\": \"c\", "
+                          "\"Expiration\": \"2030-01-02T03:04:05.6+01:00\"}");
+    else
+        buf_put_text(out, "<Credentials><AccessKeyId>a</AccessKeyId><SecretAccessKey>b"
+                          "</SecretAccessKey><SessionToken>c</SessionToken><Expiration>"
+                          "2030-01-02T03:04:05Z</Expiration></Credentials>");
+}
+
 void fuzz_draw(struct prng *prng, struct buf *out)
 {
     static const uint8_t bytes[200] = "some bytes";
@@ -164,6 +179,10 @@ void fuzz_draw(struct prng *prng, struct buf *out)
             buf_put_text(out, "to=s3://b/a\\ b every=6h at=02:30 keep=90min key=file:/k pace=50");
         else
             backup_events_encode(&(struct backup_events){{{.order = 1, .text = "/backups"}}}, out);
+        return;
+    }
+    if (!prng_below(prng, 4)) {
+        draw_issued(prng, out);
         return;
     }
     if (!prng_below(prng, 3)) {

@@ -16,6 +16,10 @@
  *     slow      completing an upload sends blanks for a while before the response
  *     equal     all parts of an upload but the last must have the size of the first
  *
+ * The paths /_sts and /_container issue temporary credentials to a client that presents the token
+ * in the file `identity`, and add a line to the file `issued`. The credentials expire after the
+ * seconds in the file `life`, by default an hour, or as soon as the contents of `identity` change.
+ *
  * Like a bucket with Object Lock, it requires Content-MD5 with every PUT. It also acts as the HTTP
  * proxy for the hosts BUCKET.store.invalid, so virtual-host addressing needs no name lookup.
  */
@@ -207,6 +211,46 @@ static bool check_injected_faults(struct exchange *x)
     return x->status == 200;
 }
 
+/* ---- temporary credentials ---- */
+
+static void issue_credentials(struct exchange *x)
+{
+    bool is_sts = strcmp(x->path, "_sts") == 0;
+    const char *form = buf_text(&x->body);
+    struct text identity = read_fault_file("identity"), life = read_fault_file("life"), end;
+    struct text said =
+        is_sts ? unescape(find(form, "WebIdentityToken=", "&").s) : find_header(x, "authorization");
+    if (strcmp(said.s, identity.s) != 0) {
+        x->status = 400;
+        buf_printf(&x->answer, "<Code>InvalidIdentityToken</Code><Message>%s</Message>", said.s);
+        return;
+    }
+    time_t end_s = time(NULL) + (*life.s ? strtol(life.s, NULL, 10) : 3600);
+    struct tm tm;
+    strftime(end.s, sizeof end.s, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&end_s, &tm));
+    buf_printf(&x->answer,
+               is_sts ? "<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s"
+                        "</SecretAccessKey><SessionToken>%lld:%u:%s</SessionToken>"
+                        "<Expiration>%s</Expiration></Credentials>"
+                      : "{\"AccessKeyId\": \"%s\", \"SecretAccessKey\": \"%s\", "
+                        "\"Token\": \"%lld:%u:%s\", \"Expiration\": \"%s\"}",
+               key_id, secret, (long long)end_s, atomic_fetch_add(&uploads, 1), identity.s, end.s);
+    FILE *log = fopen("issued", "ae");
+    if (!log || fprintf(log, "%s %s\n", x->path, unescape(find(form, "RoleArn=", "&").s).s) < 0 ||
+        fclose(log))
+        abort();
+}
+
+static bool check_issued_token(struct exchange *x)
+{
+    struct text token = find_header(x, "x-amz-security-token");
+    const char *colon = strrchr(token.s, ':');
+    if (exists("identity") && (!colon || strcmp(colon + 1, read_fault_file("identity").s) != 0 ||
+                               strtoll(token.s, NULL, 10) < time(NULL)))
+        refuse(x, 400, "ExpiredToken");
+    return x->status == 200;
+}
+
 /* ---- objects ---- */
 
 static bool load(const char *path, long long at, long long len, struct buf *out)
@@ -374,7 +418,7 @@ static void list_uploads(struct exchange *x)
 static void serve(struct exchange *x)
 {
     bool is_bucket = !strchr(x->path, '/');
-    if (!check_injected_faults(x) || !check_signature(x) || !check_md5(x))
+    if (!check_injected_faults(x) || !check_issued_token(x) || !check_signature(x) || !check_md5(x))
         return;
     if (strstr(x->path, "..") || !exists(find(x->path, "", "/").s))
         refuse(x, 404, "NoSuchBucket");
@@ -465,6 +509,8 @@ static void *converse(void *connection)
         unsigned turn = goes_on && exists("flaky") ? atomic_fetch_add(&requests, 1) : 1;
         if (turn % 5 == 0 || exists("out"))
             refuse(&x, 503, "SlowDown");
+        else if (goes_on && *x.path == '_')
+            issue_credentials(&x);
         else if (goes_on)
             serve(&x);
         goes_on = goes_on && turn % 7 != 0 && write_answer(fileno(in), &x);
