@@ -22,6 +22,7 @@
 #include "base/os/env_uv.h"
 #include "base/os/env_uv_key.h"
 #include "base/os/env_uv_notify.h"
+#include "base/os/env_uv_proxy.h"
 #include "base/os/env_uv_shell.h"
 #include "base/os/mem_trim.h"
 #include "server/config/config.h"
@@ -29,6 +30,7 @@
 #include "server/node/library_memory.h"
 #include "server/node/memory_defense.h"
 #include "server/node/node.h"
+#include "server/security/auth/proxy_protocol.h"
 #include "server/session/zone_cache.h"
 #include "storage/tablet/zone_map.h"
 
@@ -80,6 +82,9 @@ static const char help_text[] =
     "  --certs DIR            Use your own certificates: ca.crt, node.crt and node.key.\n"
     "  --socket-dir DIR       The directory of the Unix socket.\n"
     "                         Default: /var/run/postgresql if possible, or else the store.\n"
+    "  --proxy-from ADDRESS[/BITS],...\n"
+    "                         The load balancers that name their clients with the PROXY\n"
+    "                         protocol. Their SQL and HTTP connections must all use it.\n"
     "  --insecure             Disable TLS and passwords. Anyone who reaches a port gets in.\n"
     "  --init-command LINE    A shell command that a new cluster runs once, on node 1, before\n"
     "                         it accepts other clients. Give it to all nodes.\n"
@@ -109,7 +114,7 @@ static const char help_text[] =
     "  --settings, --cores, --store-key and --insecure apply to all nodes, as with start.\n"
     "  Several nodes share the machine, so each of them has one core unless --cores is given.\n"
     "\n"
-    "A switch can take a value, as in --insecure=false. Repeated --join and --names add up.\n"
+    "A switch can take a value, as in --insecure=false. Repeated lists, such as --join, add up.\n"
     "\n"
     "Environment\n"
     "  Each option of start is also a variable and a line of the settings file. For example,\n"
@@ -388,6 +393,18 @@ static int read_life_cycle(const struct options *o, struct node_config *config)
     return 0;
 }
 
+static int read_proxies(const struct options *o, struct node_config *config)
+{
+    static struct proxy_list proxies = {.local = &env_uv_local, .set_proxied = env_uv_proxy_set};
+    struct err err;
+    if (o->proxy_from && proxy_list_parse(o->proxy_from, &proxies, &err)) {
+        say_why(&err);
+        return 2;
+    }
+    config->proxies = proxies.count ? &proxies : NULL;
+    return 0;
+}
+
 /* Checks the options against each other. Returns an exit status. */
 static int check_options(const struct startup *s, struct node_config *config)
 {
@@ -397,7 +414,7 @@ static int check_options(const struct startup *s, struct node_config *config)
         flag_warn_unused("cairnd", "core_count in the settings file", "with --cores");
     if (o->accept_loss && o->given[OPTION_ID_accept_loss].source != CONFIG_COMMAND_LINE)
         say_line(NULL, "warning: accept_loss applies to every start; remove it after the recovery");
-    if (read_life_cycle(o, config))
+    if (read_life_cycle(o, config) || read_proxies(o, config))
         return 2;
     if (o->region && !zone_name_is_valid(o->region))
         return complain("a region name has 1 to 63 letters, digits, dots, underscores or hyphens, "

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/os/env_uv_int.h"
+#include "base/os/env_uv_proxy.h"
 #include "base/runtime/env_local.h"
 
 /* One endpoint of a TCP connection. An IPv4-mapped IPv6 address is stored as IPv4, as in the
@@ -86,7 +87,7 @@ static void find_peer(const struct sock *sock, struct local_peer *out)
     socklen_t own_len = sizeof own, other_len = sizeof other;
     int fd = uv_sock_fd(sock);
     *out = (struct local_peer){0};
-    if (getsockname(fd, (struct sockaddr *)&own, &own_len) ||
+    if (env_uv_proxy_is_set(sock) || getsockname(fd, (struct sockaddr *)&own, &own_len) ||
         getpeername(fd, (struct sockaddr *)&other, &other_len))
         return;
     if (own.ss_family == AF_UNIX) {

@@ -13,6 +13,7 @@
 #include "base/mem_budget.h"
 #include "base/mem_tag.h"
 #include "base/os/env_uv_int.h"
+#include "base/os/env_uv_proxy.h"
 #include "base/runtime/env_local.h"
 
 enum {
@@ -44,6 +45,7 @@ struct uv_sock {
     bool shut;
     bool closing;
     bool surplus;
+    bool is_proxied;
     sock_ready_fn *ready_fn;
     void *ready_arg;
     struct core_defer ready_defer;
@@ -401,6 +403,19 @@ size_t uv_sock_queued_bytes(const struct sock *sock)
 const char *uv_sock_peer(const struct sock *sock)
 {
     return sock_of(sock)->peer;
+}
+
+void env_uv_proxy_set(struct sock *sock, const char *client)
+{
+    struct uv_sock *s = sock_of(sock);
+    s->is_proxied = true;
+    if (*client)
+        snprintf(s->peer, sizeof s->peer, "%s", client);
+}
+
+bool env_uv_proxy_is_set(const struct sock *sock)
+{
+    return sock_of(sock)->is_proxied;
 }
 
 int uv_sock_fd(const struct sock *sock)
@@ -883,8 +898,8 @@ int uv_sock_move(struct task *task, struct sock *sock, struct core *to, struct s
     char peer[64];
     snprintf(peer, sizeof peer, "%s", s->peer);
     settle_held(s);
-    int rc = s->pending.len > s->pending_at || s->queued ? UV_EBUSY
-                                                         : uv_fileno((uv_handle_t *)&s->tcp, &fd);
+    bool is_busy = s->pending.len > s->pending_at || s->queued || s->is_proxied;
+    int rc = is_busy ? UV_EBUSY : uv_fileno((uv_handle_t *)&s->tcp, &fd);
     int copy = rc ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (!rc && copy < 0)
         rc = -errno;

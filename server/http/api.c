@@ -45,8 +45,9 @@ bool api_admit(const struct http_request *r, struct http_answer *a)
         http_refuse(a, 403, "cross-site requests are not allowed");
     else if (!r->node->defaults->s.http_sql)
         http_refuse(a, 403, "SQL over HTTP is disabled by the setting http_sql");
-    else if (!r->node->login && !origin_reaches_sql_port(sock_peer(r->sock), r->conn->http->host,
-                                                         r->node->sql_address))
+    else if (!r->node->login &&
+             !origin_reaches_sql_port(r->conn->is_proxied ? "" : sock_peer(r->sock),
+                                      r->conn->http->host, r->node->sql_address))
         http_refuse(a, 403,
                     "an insecure node serves SQL over HTTP to other machines only if its "
                     "SQL port listens on the same address as its HTTP port");

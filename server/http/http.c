@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/mem_tag.h"
 #include "server/http/http_int.h"
+#include "server/security/auth/proxy_protocol.h"
 #include "server/security/login.h"
 #include "storage/placement/join_list.h"
 
@@ -34,12 +35,29 @@ static bool receive(struct task *task, struct http_conn *conn)
         return false;
     bool is_handshake = login && !conn->has_received && in->data[0] == TLS_FIRST_BYTE;
     conn->has_received = true;
-    if (is_handshake)
+    if (is_handshake) {
+        got += in->len;
+        in->len = 0;
         return !tls_accept(task, credentials_tls(login->credentials), TLS_HTTP, in->data, got,
                            &conn->sock, &err);
+    }
     in->len += got;
     task_tick(task, 1 + (uint32_t)got / 16);
     return true;
+}
+
+/* Reads a proxy's header. Returns false if the connection must end. */
+static bool receive_proxy_header(struct task *task, struct http_conn *conn)
+{
+    struct err ignored;
+    set_timeout(task, HTTP_TIMEOUT_NS);
+    enum proxy_status status = proxy_header_read(task, conn->http->proxies, conn->sock, &conn->in);
+    if (status == PROXY_MALFORMED)
+        proxy_header_refuse(conn->http->node->log, conn->sock, status, &ignored);
+    if (status != PROXY_ABSENT)
+        return status == PROXY_COMPLETE;
+    conn->lacks_proxy_header = true;
+    return conn->in.data[0] != TLS_FIRST_BYTE || receive(task, conn);
 }
 
 /* Returns the size of the next head, or 0 if none arrives. The size may exceed the limit. */
@@ -157,6 +175,9 @@ static void run_conn(struct task *task, void *arg)
 {
     struct http_conn *conn = arg;
     struct http *http = conn->http;
+    conn->is_proxied = proxy_list_has_peer(http->proxies, conn->sock);
+    if (conn->is_proxied && !receive_proxy_header(task, conn))
+        conn->is_closing = true;
     while (!conn->is_closing) {
         set_timeout(task, HTTP_TIMEOUT_NS);
         size_t head_size = receive_head(task, conn);
@@ -233,8 +254,8 @@ static void accept_conns(struct task *task, void *arg)
     }
 }
 
-int http_listen(struct task *task, struct sql_node *node, const char *address, struct http **out,
-                struct err *err)
+int http_listen(struct task *task, struct sql_node *node, const char *address,
+                const struct proxy_list *proxies, struct http **out, struct err *err)
 {
     char host[STORE_ADDRESS_MAX];
     uint16_t port;
@@ -246,6 +267,7 @@ int http_listen(struct task *task, struct sql_node *node, const char *address, s
         return rc;
     struct http *http = mem_zalloc(1, sizeof *http);
     http->node = node;
+    http->proxies = proxies;
     http->listener = listener;
     snprintf(http->host, sizeof http->host, "%s", host);
     list_init(&http->conns);

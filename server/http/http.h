@@ -9,10 +9,12 @@
 #include "server/statement/statement.h"
 
 struct http;
+struct proxy_list;
 
-/* Starts to serve on `address`, which has the form host:port. Must run on core 0. */
-int http_listen(struct task *task, struct sql_node *node, const char *address, struct http **out,
-                struct err *err) MUST_CHECK;
+/* Starts to serve on `address`, which has the form host:port. `proxies` may be NULL. Must run on
+ * core 0. */
+int http_listen(struct task *task, struct sql_node *node, const char *address,
+                const struct proxy_list *proxies, struct http **out, struct err *err) MUST_CHECK;
 /* Registers the RPC methods that the HTTP ports of other nodes call. Must precede rpc_listen. */
 void http_serve_nodes(struct sql_node *node);
 /* Closes the port and cancels all requests. It does not wait for them, because a commit may end

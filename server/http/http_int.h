@@ -16,6 +16,7 @@
 enum { HTTP_SMALL_BODY_BYTES = 64 * 1024, HTTP_BODY_BYTES_MAX = 16 << 20, HTTP_RATE_SLOTS = 1024 };
 
 struct http {
+    const struct proxy_list *proxies;
     struct sql_node *node;
     struct listener *listener;
     struct task *acceptor; /* NULL once the port is closed. */
@@ -40,8 +41,10 @@ struct http_conn {
     struct buf in;    /* Bytes that have been received but not parsed. */
     struct buf basic; /* The decoded Basic credentials of the current request. */
     bool has_received;
-    bool is_busy;    /* It serves an accepted request, so it is not closed to make room. */
-    bool is_closing; /* It takes no further request. */
+    bool is_proxied;         /* The peer is listed in --proxy-from. */
+    bool lacks_proxy_header; /* The peer is listed but has sent no header, so it may only probe. */
+    bool is_busy;            /* It serves an accepted request, so it is not closed to make room. */
+    bool is_closing;         /* It takes no further request. */
 };
 
 struct http_request {

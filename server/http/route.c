@@ -1,6 +1,7 @@
 /* route.c: the table of routes, and the handlers of the health and status pages. */
 #include "server/http/http_int.h"
 #include "server/http/metrics.h"
+#include "server/security/auth/proxy_protocol.h"
 #include "server/status/status.h"
 #include "server/status/trouble.h"
 
@@ -120,6 +121,13 @@ static bool check_method(const char *method, bool needs_post, struct http_answer
 static bool admit(struct task *task, struct http_request *r, const struct route *route,
                   struct http_answer *a)
 {
+    /* A health probe may share its address with a proxy, so it needs no header. */
+    if (r->conn->lacks_proxy_header && route->kind != ROUTE_PROBE) {
+        struct err err;
+        proxy_header_refuse(r->node->log, r->sock, PROXY_ABSENT, &err);
+        http_refuse(a, 400, "%s", err.message);
+        return false;
+    }
     switch (route->kind) {
     case ROUTE_PROBE:
         r->conn->is_busy = !*r->head.authorization; /* A password guess may be made to wait. */

@@ -646,7 +646,8 @@ static int start_node(struct task *task, struct node *node, struct err *err)
     if (!rc && node->sql.login)
         rc = listen_locally(task, node, err);
     if (!rc && node->config.http)
-        rc = http_listen(task, &node->sql, node->config.http, &node->http, err);
+        rc = http_listen(task, &node->sql, node->config.http, node->config.proxies, &node->http,
+                         err);
     if (!rc)
         rc = open_rpc(task, node, err);
     if (!rc && node->config.recover)

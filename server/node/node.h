@@ -71,6 +71,7 @@ struct node_config {
     const struct token *token;
     const char *token_file, *join_secret_file;
     const char *certs, *names, *socket_dir;
+    const struct proxy_list *proxies; /* NULL if no peer uses the PROXY protocol. */
     void (*tell)(void *arg, const char *line); /* to whoever has started it */
     /* Called once each, from a fiber; arg is passed through. */
     void (*ready)(void *arg);

@@ -22,7 +22,7 @@ static void take_handed(struct task *task, void *arg)
     if (atomic_load(&h->node->sql.stopping))
         sock_close(h->sock);
     else
-        pgwire_accept(task->core, &h->node->sql, h->sock);
+        pgwire_accept(task->core, &h->node->sql, h->node->config.proxies, h->sock);
 }
 
 /* The serving cores get new connections in turn. The kernel's choice among the listeners is random,

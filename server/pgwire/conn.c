@@ -9,6 +9,7 @@
 #include "base/runtime/wait_event.h"
 #include "server/notify/notify.h"
 #include "server/pgwire/pgwire_int.h"
+#include "server/security/auth/proxy_protocol.h"
 #include "server/session/session_admission.h"
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -538,9 +539,11 @@ struct pg_conn *conn_create(struct core *core, struct sql_node *node, struct soc
     return c;
 }
 
-void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_sock)
+void pgwire_accept(struct core *core, struct sql_node *node, const struct proxy_list *proxies,
+                   struct sock *take_sock)
 {
     struct pg_conn *c = conn_create(core, node, take_sock);
+    c->proxies = proxy_list_has_peer(proxies, c->sock) ? proxies : NULL;
     join_strangers(c);
     sock_on_readable(c->sock, wake_conn, c);
 }

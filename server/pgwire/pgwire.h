@@ -27,10 +27,12 @@
 
 #include "server/statement/statement.h"
 
+struct proxy_list;
 struct sock;
 
-/* Serves the connection; owns the socket. On its core. */
-void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_sock);
+/* Serves the connection; owns the socket. On its core. `proxies` may be NULL. */
+void pgwire_accept(struct core *core, struct sql_node *node, const struct proxy_list *proxies,
+                   struct sock *take_sock);
 /* Lets other nodes hand sessions to this one (handoff_int.h). Call it before rpc_listen. */
 void pgwire_serve_handoffs(struct sql_node *node);
 /* Asks every connection of the running core to end; true when none is left. One that is at work

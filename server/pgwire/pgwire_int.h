@@ -27,6 +27,7 @@ struct pg_conn {
     struct sql_node *node;
     struct core *core;
     struct sock *sock; /* It is NULL in a proxy. */
+    const struct proxy_list *proxies; /* It is set while a PROXY header is awaited. */
     struct session *session;
     struct task *task; /* NULL: idle */
     uint8_t phase;     /* enum conn_phase */

@@ -12,6 +12,7 @@
 #include "server/pgwire/startup_options.h"
 #include "server/security/auth/oauth_bearer.h"
 #include "server/security/auth/oidc.h"
+#include "server/security/auth/proxy_protocol.h"
 #include "server/security/login.h"
 #include "server/session/activity.h"
 #include "server/session/audit.h"
@@ -458,8 +459,23 @@ static int answer_request(struct task *task, struct pg_conn *c, uint32_t code, b
     return rc;
 }
 
+/* The header counts toward the time that the client has to log in. */
+static int read_proxy_header(struct task *task, struct pg_conn *c, bool *over, struct err *err)
+{
+    struct buf in = {0};
+    enum proxy_status status = proxy_header_read(task, c->proxies, c->sock, &in);
+    buf_done(&in);
+    c->proxies = NULL;
+    *over = status == PROXY_INCOMPLETE;
+    return *over || status == PROXY_COMPLETE
+               ? 0
+               : proxy_header_refuse(c->node->log, c->sock, status, err);
+}
+
 int startup_step(struct task *task, struct pg_conn *c, bool *over, struct err *err)
 {
+    if (c->proxies)
+        return read_proxy_header(task, c, over, err);
     bool got;
     int rc = conn_need(task, c, 4, &got, err);
     *over = !got;

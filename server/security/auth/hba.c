@@ -75,6 +75,11 @@ static void format_address(const uint8_t *a, bool v4, char out[RULE_ADDRESS_BYTE
         format_v6(a, out);
 }
 
+void rule_address_text(const uint8_t address[16], char out[RULE_ADDRESS_BYTES])
+{
+    format_address(address, is_v4(address), out);
+}
+
 void rule_address_format(const struct rule *rule, char address[RULE_ADDRESS_BYTES],
                          char mask[RULE_ADDRESS_BYTES])
 {
@@ -211,6 +216,14 @@ bool hba_matches_role(const struct rule_word *w, const struct rule_client *clien
     return is_keyword(w, "all") || strcmp(w->text, client->role) == 0;
 }
 
+static bool is_for_loopback(const struct rule *rule)
+{
+    static const uint8_t loopback_v6[16] = {[15] = 1};
+    return is_v4(rule->address)
+               ? rule->address[V4_AT] == 127 && rule->mask[V4_AT] == 0xff
+               : memcmp(rule->address, loopback_v6, sizeof loopback_v6) == 0 && rule->mask[15];
+}
+
 static bool matches_address(const struct rule *rule, const struct rule_client *c)
 {
     if ((rule->kind == RULE_LOCAL) != c->is_local || (rule->kind == RULE_HOSTSSL && !c->has_tls) ||
@@ -218,6 +231,9 @@ static bool matches_address(const struct rule *rule, const struct rule_client *c
         return false;
     if (rule->place != RULE_NETWORK)
         return rule->place == RULE_ANYWHERE || c->is_here;
+    /* A proxy may name a loopback address, but the trust is meant for this machine. */
+    if (rule->method == RULE_TRUST && !c->is_here && is_for_loopback(rule))
+        return false;
     for (int i = 0; i < 16; i++)
         if ((rule->address[i] ^ c->address[i]) & rule->mask[i])
             return false;

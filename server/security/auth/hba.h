@@ -85,6 +85,8 @@ const char *rule_method_name(enum rule_method method);
 /* Parses a numeric IPv4 or IPv6 address. Returns false if `text` is not one. */
 bool rule_address_parse(const char *text, uint8_t out[16]);
 enum { RULE_ADDRESS_BYTES = 48 };
+/* Formats a result of rule_address_parse in its canonical form. */
+void rule_address_text(const uint8_t address[16], char out[RULE_ADDRESS_BYTES]);
 /* Formats the rule's address and mask as pg_hba_file_rules shows them. A part that the rule lacks
  * becomes an empty string. */
 void rule_address_format(const struct rule *rule, char address[RULE_ADDRESS_BYTES],
