@@ -66,13 +66,23 @@ check 'with existing Secrets, two renderings are equal' prints "$(render --set $
 check 'a new version of the password runs the Job again' \
     test "$(app_job --set $existing)" != "$(app_job --set $existing,app.passwordVersion=2)"
 check 'an upgrade can reuse values that lack the newer keys' is_valid \
-    --set app=null,upgrade=null,service.publishHttp=null,backup.continuous=null,backup.withIndexes=null,standby=null
+    --set app=null,upgrade=null,service.publishHttp=null,backup.continuous=null,backup.withIndexes=null,standby=null \
+    --set serviceAccount=null,service.proxyFrom=null,backup.credentialsFileSecret=null
 standby=standby.source=s3://a/east,standby.delay=1h,backup.endpoint=https://s3.example,auth.existingSecret=auth
 check 'a standby' is_valid --set $standby,app.username=shop,backup.destination=s3://a/west,backup.withIndexes=true
 check 'a standby follows and archives, and creates no role' prints \
     "cairn-kubernetes backup schedule s3://a/west --every 1d --keep 14d --endpoint https://s3.example --region us-east-1 --continuous --with-indexes
 cairn-kubernetes standby follow s3://a/east --delay 1h --endpoint https://s3.example --region us-east-1" \
     query Job 'select(.metadata.name | test("-(schedule|standby|app)-")).spec.template.spec.containers[0].command | join(" ")'
+node_variable() { query StatefulSet ".spec.template.spec.containers[0].env[] | select(.name == \"$1\").value"; }
+check 'a role, a credentials file and proxies' is_valid \
+    --set 'serviceAccount.annotations.role=a,backup.credentialsFileSecret=keys,service.proxyFrom={10.0.0.0/28,fd00::1}'
+check 'the ServiceAccount has the annotation' prints a query ServiceAccount .metadata.annotations.role
+check 'a new annotation restarts the pods' test "$(pod_template)" != "$(pod_template --set serviceAccount.annotations.role=a)"
+check 'the nodes know the proxies' prints 10.0.0.0/28,fd00::1 node_variable CAIRN_PROXY_FROM
+check 'the credentials are mounted without a subPath, so they are refreshed' \
+    prints "$(node_variable AWS_SHARED_CREDENTIALS_FILE)" query StatefulSet \
+    '(.spec.template.spec.containers[0].volumeMounts[] | select(.name == "bucket" and (.subPath | not)).mountPath + "/credentials")'
 check 'scaling restarts no pod' prints "$(pod_template --set replicas=3)" pod_template --set replicas=5
 
 while read -r values message; do
@@ -84,6 +94,8 @@ auth.username=cairn cannot be cairn
 app.username=postgres names a new role
 app.existingSecret=a needs app.username
 backup.destination=s3://a/b needs backup.endpoint
+backup.credentialsSecret=a,backup.credentialsFileSecret=b cannot be combined
+service.proxyFrom={0.0.0.0/0} proxyFrom
 standby.delay=1h needs standby.source
 standby.source=s3://a/b,backup.endpoint=e needs auth.existingSecret
 backup.destination=/tmp/a must be below /backups

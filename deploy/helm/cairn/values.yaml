@@ -60,6 +60,14 @@ service:
   port: 7432
   publishHttp: true # Whether the Service also has port 7480, for the console and cairnctl.
   annotations: {}
+  # The addresses or networks of a load balancer that uses the PROXY protocol. They must not include
+  # those of other pods, whose connections have no such header.
+  proxyFrom: []
+
+serviceAccount:
+  # For example, {eks.amazonaws.com/role-arn: ARN} gives the nodes a role for the bucket.
+  # A change restarts the pods one at a time.
+  annotations: {}
 
 backup:
   destination: "" # s3://BUCKET/PREFIX, or /backups/NAME with existingClaim. Empty means no backups.
@@ -72,6 +80,9 @@ backup:
   endpoint: ""
   region: ""
   credentialsSecret: "" # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  # Instead, a Secret whose key "credentials" has the format of ~/.aws/credentials. The nodes read a
+  # changed file without a restart.
+  credentialsFileSecret: ""
   keySecret: "" # A Secret like storeKeySecret, which encrypts the backups.
   existingClaim: "" # A ReadWriteMany claim, which all pods mount at /backups.
 

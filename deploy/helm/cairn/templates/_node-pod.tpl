@@ -1,9 +1,12 @@
 {{/* The pod template of the StatefulSet. */}}
 {{- define "cairn.nodePod" -}}
 {{- $name := include "cairn.name" . -}}
+{{- $hashes := dict "cairn/settings" (include "cairn.settings" . | sha256sum) -}}
+{{- /* A cloud's webhook reads the annotations of the ServiceAccount only when a pod is created. */ -}}
+{{- with (.Values.serviceAccount).annotations }}{{ $_ := set $hashes "cairn/service-account" (toJson . | sha256sum) }}{{ end -}}
 metadata:
   labels: {{ merge (include "cairn.selector" . | fromYaml) .Values.podLabels | toJson }}
-  annotations: {{ merge (dict "cairn/settings" (include "cairn.settings" . | sha256sum)) .Values.podAnnotations | toJson }}
+  annotations: {{ merge $hashes .Values.podAnnotations | toJson }}
 spec:
   {{- include "cairn.pod" . | nindent 2 }}
   serviceAccountName: {{ $name }}
@@ -60,6 +63,8 @@ spec:
             "CAIRN_RESTORE_KEY" (and .Values.backup.keySecret "file:/etc/cairn/backup-key/key")
             "CAIRN_RESTORE_FROM" .Values.init.restoreFrom
             "CAIRN_RESTORE_AS_OF" .Values.init.restoreAsOf
+            "CAIRN_PROXY_FROM" (join "," (.Values.service.proxyFrom | default list))
+            "AWS_SHARED_CREDENTIALS_FILE" (and .Values.backup.credentialsFileSecret "/etc/cairn/bucket/credentials")
             "AWS_ENDPOINT_URL" .Values.backup.endpoint
             "AWS_REGION" .Values.backup.region }}
         {{- if $value }}
@@ -92,6 +97,7 @@ spec:
       {{- $secrets := dict "certs" (include "cairn.tlsSecret" .) "auth" (include "cairn.authSecret" .) }}
       {{- with .Values.storeKeySecret }}{{ $_ := set $secrets "store-key" . }}{{ end }}
       {{- with .Values.backup.keySecret }}{{ $_ := set $secrets "backup-key" . }}{{ end }}
+      {{- with .Values.backup.credentialsFileSecret }}{{ $_ := set $secrets "bucket" . }}{{ end }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/cairn}
         - {name: tmp, mountPath: /tmp}

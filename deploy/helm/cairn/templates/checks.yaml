@@ -41,6 +41,9 @@
 {{- fail (printf "The directory %s must be below /backups, and needs backup.existingClaim." .) }}
 {{- end }}
 {{- end }}
+{{- if and .Values.backup.credentialsSecret .Values.backup.credentialsFileSecret }}
+{{- fail "backup.credentialsSecret cannot be combined with backup.credentialsFileSecret." }}
+{{- end }}
 {{- if and .Values.init.restoreFrom (eq .Values.init.restoreFrom .Values.backup.destination) }}
 {{- fail "A restored cluster needs a backup.destination of its own, which differs from init.restoreFrom." }}
 {{- end }}

@@ -3,6 +3,9 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "cairn.metadata" (list . "") | nindent 2 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 ---
 # A stopping pod reads its StatefulSet to find out whether it is being removed or upgraded.
 apiVersion: rbac.authorization.k8s.io/v1
