@@ -216,7 +216,7 @@ static const char *fill_filter(const char *filter, const char *name, struct aren
     for (const char *at; (at = strstr(filter, USER_NAME)); filter = at + strlen(USER_NAME)) {
         buf_put(&text, filter, (size_t)(at - filter));
         for (const char *c = name; *c; c++)
-            buf_put_text(&text, *c == '$' ? "\\24" : (char[]){*c, 0});
+            buf_printf(&text, *c == '$' ? "\\%02x" : "%c", *c);
     }
     const char *filled = arena_printf(arena, "%s%s", buf_text(&text), filter);
     buf_done(&text);
