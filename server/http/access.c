@@ -18,8 +18,6 @@
 #include "server/security/login.h"
 #include "server/session/audit.h"
 
-#define STARTING "the node is starting and has not loaded the roles yet"
-
 /* Returns what follows `scheme` in the Authorization header, or NULL for another scheme. */
 static const char *find_credentials(const struct http_request *r, const char *scheme)
 {
@@ -197,8 +195,8 @@ bool access_authenticate(struct task *task, const struct http_request *r,
     struct err err;
     if (!access_check_encryption(r, client, a))
         return false;
-    if (client->password && !atomic_load(&r->node->accepting)) {
-        http_refuse(a, 503, STARTING);
+    if ((*client->role || client->password) && !atomic_load(&r->node->accepting)) {
+        http_refuse(a, 503, "the node is starting and has not loaded the roles yet");
     } else if (!*client->role && client->password && access_token(r)) {
         http_refuse(a, 401, "the token is not signed, or no login rule finds a user name in it");
     } else if (!*client->role && access_token(r)) {
@@ -206,8 +204,6 @@ bool access_authenticate(struct task *task, const struct http_request *r,
     } else if (!*client->role) {
         http_refuse(a, 401, "%sauthenticate with a role and its password",
                     r->node->login ? "this node runs in secure mode: " : "");
-    } else if (!atomic_load(&r->node->accepting)) {
-        http_refuse(a, 503, STARTING);
     } else if (log_in(task, r->node, client, &err)) {
         access_audit_login(r, client, &err);
         metric_add(task->core->metrics, METRIC_logins_refused, 1);

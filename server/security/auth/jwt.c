@@ -107,12 +107,12 @@ bool jwt_member(struct jsonb object, const char *name, struct jsonb *out)
     return true;
 }
 
+/* The characters of a string follow the first byte of its node. */
 static const char *copy_string(struct jsonb value, struct arena *arena)
 {
     if (jsonb_kind(value) != JSON_STRING)
         return NULL;
-    struct datum text = jsonb_scalar(value);
-    return arena_strndup(arena, (const char *)view_data(&text.u.bytes), text.u.bytes.len);
+    return arena_strndup(arena, (const char *)value.at + 1, value.len - 1);
 }
 
 const char *jwt_string(struct jsonb object, const char *name, struct arena *arena)
@@ -154,11 +154,8 @@ bool jwt_seconds(struct jsonb object, const char *name, int64_t *out)
 
 static bool is_string(struct jsonb value, const char *expected)
 {
-    if (jsonb_kind(value) != JSON_STRING)
-        return false;
-    struct datum text = jsonb_scalar(value);
-    return text.u.bytes.len == strlen(expected) &&
-           memcmp(view_data(&text.u.bytes), expected, text.u.bytes.len) == 0;
+    return jsonb_kind(value) == JSON_STRING && value.len - 1 == strlen(expected) &&
+           memcmp(value.at + 1, expected, value.len - 1) == 0;
 }
 
 /* Returns true if the member is this string, or an array that contains it. */

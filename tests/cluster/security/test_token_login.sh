@@ -7,7 +7,7 @@
 PSQL18=build/postgresql-18/bin/psql
 [ -x $PSQL18 ] || skip 'psql 18 is missing; run make deps'
 CORES=2 node_up 1
-OIDC_TLS=1
+export OIDC_TLS=1
 oidc_up $((PORT + 1))
 said 1 '^ready'
 CA=$DIR/n1/certs/ca.crt
