@@ -7,7 +7,7 @@ use_ram_disk
 NODES=6 REGIONS=fra,iad start_cluster "$1"
 A=$(node_url 1) B=$(node_url 5)
 SHOP=${A%/*}/shop
-run() { sql "$A" -c 'SET client_min_messages = warning' -c "$1" || exit 1; }
+run() { sql_across_elections "$A" -c 'SET client_min_messages = warning' -c "$1" || exit 1; }
 state_of() { psql -X -q -A -t -v VERBOSITY=sqlstate "$A" -c "$1" 2>&1; }
 places() { sql "${2:-$B}" -c "SELECT string_agg(DISTINCT tablespace || regions::text, ' ') FROM cairn_table_placement WHERE relation::text ~ '$1'"; }
 is_in() { [ "$(places "$1" "${3:-$B}")" = "$2" ]; }
@@ -44,7 +44,7 @@ TENANTS="CREATE TABLE sale (tenant int, id bigint GENERATED ALWAYS AS IDENTITY, 
     CREATE INDEX ON sale (n); CREATE TABLE tally (id int PRIMARY KEY, n int); INSERT INTO tally VALUES (1, 0);
     INSERT INTO sale (tenant, n) SELECT 1 + i % 2, 0 FROM generate_series(1, ${ROWS:-4000}) i"
 run 'CREATE DATABASE shop TABLESPACE eu'
-sql "$SHOP" -c "$TENANTS" || exit 1
+sql_across_elections "$SHOP" -c "$TENANTS" || exit 1
 # write URL repeats a transaction until the file "stop" exists. It sends one only while the two
 # writers keep up, so that none is left waiting in the pipe.
 write() {
@@ -58,7 +58,7 @@ write() {
 has_written() { [ "$(wc -l <"$DIR/written")" -ge "$1" ]; }
 move() { # STATEMENT
     eventually has_written $(($(wc -l <"$DIR/written") + 4))
-    sql "$SHOP" -c 'SET client_min_messages = warning' -c "$1" || exit 1
+    (sql_across_elections "$SHOP" -c 'SET client_min_messages = warning' -c "$1") || exit 1
     eventually has_written $(($(wc -l <"$DIR/written") + 4))
 }
 eventually is_true 'bool_and(policy_met) FROM cairn_table_placement'
