@@ -39,6 +39,11 @@ async function leave(): Promise<void> {
 
 /** Handles the provider's answer, and returns true if the user is now logged in. */
 async function continueSignIn(answer: URLSearchParams): Promise<boolean> {
+  show(
+    <main class="login" aria-busy="true">
+      <p class="muted">Signing in…</p>
+    </main>,
+  );
   try {
     const proof = await redeem(answer);
     const [role, ...others] = proof.roles;
@@ -48,7 +53,12 @@ async function continueSignIn(answer: URLSearchParams): Promise<boolean> {
     }
     show(rolePage(proof, start, showLogin));
   } catch (cause) {
-    showLogin(<ServerMessage tone="critical" report={ApiError.from(cause).report} />);
+    const logoutUrl = providerLogoutUrl();
+    showLogin(
+      <ServerMessage tone="critical" report={ApiError.from(cause).report}>
+        {logoutUrl && <a href={logoutUrl}>Sign out to use another account.</a>}
+      </ServerMessage>,
+    );
   }
   return false;
 }

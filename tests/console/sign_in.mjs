@@ -1,13 +1,15 @@
 // Tests the sign-in through OpenID Connect against the provider of tests/cluster/support/oidc.sh.
-// Usage: node sign_in.mjs SCRATCH_DIR SITE_URL ISSUER SQL_URL HTTP_ADDRESS HTTP_ADDRESS
+// Usage: node sign_in.mjs SCRATCH_DIR SITE_URL ISSUER SQL_URL HTTP_ADDRESS HTTP_ADDRESS CAIRNCTL
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import http from "node:http";
+import { gunzipSync } from "node:zlib";
 import { Browser } from "./browser.mjs";
 import { eventually, runSteps, sql } from "./support.mjs";
 
-const [directory, site, issuer, database, first, second] = process.argv.slice(2);
+const [directory, site, issuer, database, first, second, cairnctl] = process.argv.slice(2);
 const SECRET = "s3cret +:%/&";
 const ODD_ROLE = "<u>a&b</u>";
 const PROVIDER = `issuer=${issuer} audience=cairn ca_file=${directory}/oidc.crt map=people`;
@@ -198,6 +200,7 @@ await runSteps(
     async "a person without a role is told what to ask for"() {
       await signIn("carol");
       await fails("login_maps");
+      await browser.see("Sign out to use another account", "a");
       await browser.resize(390);
       await capture("sign_in_no_role");
       await browser.until(() => document.documentElement.scrollWidth <= innerWidth);
@@ -241,16 +244,21 @@ await runSteps(
       await browser.see("analyst", ".top");
     },
 
-    async "a role that is no superuser cannot read the secret, and no log has it"() {
+    async "a role that is no superuser cannot read the secret, and no log or bundle has it"() {
       const run = async (query) => post("sql", { sql: query }, await token());
       for (const query of ["TABLE pg_settings", "SHOW login_rules", "TABLE pg_hba_file_rules"])
         assert.doesNotMatch(JSON.stringify(await run(query)), /s3cret/);
       for (const node of [1, 2])
         assert.doesNotMatch(readFileSync(`${directory}/nodes/n${node}.log`, "latin1"), /s3cret/);
+      const bundle = `${directory}/bundle.tgz`;
+      execFileSync(cairnctl, ["debug", "bundle", bundle, "--url", first], { stdio: "pipe" });
+      const content = gunzipSync(readFileSync(bundle)).toString("latin1");
+      assert.ok(content.includes("http_allowed_hosts") && !content.includes("s3cret"));
     },
 
     async "a change of the rule ends the login"() {
       await useRules("client_id=public", "jwt");
+      await browser.run(() => (location.hash = "#/tables"));
       await browser.see("Your login has expired");
     },
 

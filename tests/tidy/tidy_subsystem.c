@@ -20,7 +20,7 @@ static const struct subsystem subsystems[] = {
     {"server/lock/", {NULL}},
     {"server/notify/", {"notify.h"}},
     {"server/sequence/", {"sequence.h", "sequence_sweep.h"}},
-    {"server/security/", {"login.h", "auth/"}},
+    {"server/security/", {"login.h", "console_login.h", "auth/"}},
     {"server/monitor/", {NULL}},
     {"server/job/", {"job.h", "job_store.h", "job_archive.h"}},
     {"server/subscription/", {NULL}},

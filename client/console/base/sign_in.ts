@@ -70,6 +70,8 @@ export async function redeem(answer: URLSearchParams): Promise<Proof> {
           : "Sign in again. If that fails too, show this message to your administrator.",
     });
   }
+  // A user who is refused now needs the sign-out page, or the provider picks the same account again.
+  sessionStorage.setItem(LOGOUT_KEY, attempt.logout_url ?? "");
   const { verifier, database } = attempt;
   const body = { redirect_uri: redirectUri(), code: answer.get("code"), verifier, database };
   return { ...attempt, ...(await post<Proof>("api/v1/oidc/redeem", body, TIMEOUT_MS)) };
@@ -82,7 +84,7 @@ export async function takeRole(proof: Proof, user: string): Promise<void> {
   sessionStorage.setItem(LOGOUT_KEY, proof.logout_url ?? "");
 }
 
-/** Returns the provider's sign-out page, "" if it has none, or null after a login with a password. */
+/** Returns the provider's sign-out page, "" if it has none, or null if this tab has not signed in. */
 export function providerLogoutUrl(): string | null {
   return sessionStorage.getItem(LOGOUT_KEY);
 }
