@@ -214,7 +214,7 @@ static const char *fill_filter(const char *filter, const char *name, struct aren
 {
     struct buf text = {0};
     for (const char *at; (at = strstr(filter, USER_NAME)); filter = at + strlen(USER_NAME)) {
-        buf_put(&text, filter, (size_t)(at - filter));
+        buf_printf(&text, "%.*s", (int)(at - filter), filter);
         for (const char *c = name; *c; c++)
             buf_printf(&text, *c == '$' ? "\\%02x" : "%c", *c);
     }

@@ -118,4 +118,11 @@ host all all all peer'"
 has 'samehost, loopback and peer' 'Peer authentication failed' "$(via 127.0.0.1 "$V2" cairn -c 'SELECT 1')"
 has 'a rule that rejects the client' 'rejects connection for host "127.0.0.8"' "$(via 127.0.0.8 "$V2" app -c 'SELECT 1')"
 check 'a rule that admits the client' 1 "$(via 127.0.0.9 "$V2" app -c 'SELECT 1')"
+
+# ---- a client on another machine is asked for a secret in clear only under TLS ----
+for method in 'ldap ldapserver=127.0.0.1 ldapprefix=cn=' password; do
+    check "the rule $method" '' "$(sql -h "$DIR" -p "$PORT" -U cairn cairn -c "ALTER SYSTEM SET login_rules = 'host all all all $method'" 2>&1)"
+    has "$method without TLS" 'the authentication method requires SSL' "$(PGSSLMODE=disable via 127.0.0.9 "$V2" app -c 'SELECT 1')"
+done
+check 'password with TLS' password:app "$(PGSSLMODE=require via 127.0.0.9 "$V2" app -c 'SELECT system_user')"
 end_rounds
