@@ -19,7 +19,7 @@ struct login_facts {
     const char *method; /* The authentication method that was used or required. A static string. */
     char identity
         [LOGIN_IDENTITY_BYTES]; /* The name that the method verifies, or empty if it verifies none. */
-    bool is_mapped; /* True if `identity` names a person whose name may not be the role's. */
+    bool is_mapped; /* True if a map or a provider has tied `identity` to the role. */
 };
 
 /* Returns the person whom the audit log names beside the role, or NULL. `facts` may be NULL. */
