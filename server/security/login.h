@@ -127,7 +127,8 @@ int token_login_refuse(const struct login *login, struct err *err);
 MUST_CHECK int token_login_identity(const struct rule *rule, struct jsonb claims,
                                     struct arena *arena, struct login_identity *out,
                                     struct err *err);
-/* Acts as login_accept_identity for verified claims, obeys delegate_ident_mapping, and sets life_s. */
+/* Acts as login_accept_identity for verified claims, obeys delegate_ident_mapping, and sets
+ * life_s. */
 MUST_CHECK int token_login_accept(struct task *task, struct sql_node *node, struct login *login,
                                   struct jsonb claims, struct err *err);
 /* Writes the user name of an unverified token, as the first rule for its issuer would read it, or
