@@ -17,8 +17,7 @@ struct login_facts {
     bool has_tls;
     struct tls_connection_info tls;
     const char *method; /* The authentication method that was used or required. A static string. */
-    char identity
-        [LOGIN_IDENTITY_BYTES]; /* The name that the method verifies, or empty. */
+    char identity[LOGIN_IDENTITY_BYTES]; /* The name that the method verifies, or empty. */
     bool is_mapped; /* True if a map or a provider has tied `identity` to the role. */
 };
 
