@@ -289,7 +289,10 @@ await runSteps(
       // On a very slow machine, the token is refused as expired before the login begins.
       await configure({ id_token_ttl: 1 });
       await signIn("dave");
-      await browser.see("expired", ".login .notice");
+      await browser.until(() => {
+        if (document.querySelector("nav")) location.hash = "#/sessions"; // It refreshes often.
+        return document.querySelector(".login .notice")?.textContent.includes("expired");
+      });
       assert.equal(await token(), null);
     },
   },
