@@ -1,0 +1,112 @@
+/* shape.h: the values of the types geometry and geography, in memory and as they are stored.
+ *
+ *     stored := u8 format, u8 flags, i32 SRID, [bounds], body
+ *     flags  := the kind in bits 0 to 2, then SHAPE_FLAG_Z, SHAPE_FLAG_M and SHAPE_FLAG_EMPTY
+ *     bounds := f64 x min, y min, x max, y max; absent for a point and for an empty shape
+ *     body   := the coordinates                       for a point, or nothing if it is empty
+ *             | list                                  for all other kinds
+ *     list   := u32 count, the coordinates            for a line string, a ring and a nested point
+ *             | u32 count, list x count               for a polygon and the three multi kinds
+ *             | u32 count, (u8 kind, list) x count    for a collection
+ *
+ * Numbers are little-endian and not aligned. Both types have this format, and the bounds of a
+ * geography are those of its vertices. The format belongs to cluster version 14.
+ *
+ * Invariants:
+ * 1. All parts of a shape have the same dimensions. Only the SRID of the outermost one is stored.
+ * 2. A shape has exactly one stored form, which needs no library to be written or read.
+ * 3. Shapes are nested at most SHAPE_DEPTH_MAX deep, so code may recurse over their parts.
+ */
+#ifndef CAIRN_EXTENSIONS_POSTGIS_SHAPE_SHAPE_H
+#define CAIRN_EXTENSIONS_POSTGIS_SHAPE_SHAPE_H
+
+#include "types/func/kern_row.h"
+
+enum { TYPE_GEOMETRY = 7501, TYPE_GEOMETRY_ARRAY, TYPE_GEOGRAPHY, TYPE_GEOGRAPHY_ARRAY };
+enum { TYPE_BOX2D = 7505, TYPE_BOX2D_ARRAY, TYPE_BOX3D, TYPE_BOX3D_ARRAY };
+enum { SRID_UNKNOWN = 0, SRID_WEB_MERCATOR = 3857, SRID_WGS84 = 4326, SRID_MAX = 999999 };
+enum { SHAPE_DEPTH_MAX = 32 };
+
+/* The numbers are those of the well-known binary format. */
+enum geom_kind {
+    GEOM_POINT = 1,
+    GEOM_LINESTRING,
+    GEOM_POLYGON,
+    GEOM_MULTIPOINT,
+    GEOM_MULTILINESTRING,
+    GEOM_MULTIPOLYGON,
+    GEOM_COLLECTION,
+};
+
+/* A point or a line string has `count` vertices. Any other kind has `count` parts. The parts of a
+ * polygon are its rings, which are line strings, and the first is the exterior one. */
+struct geom {
+    uint8_t kind; /* An enum geom_kind. */
+    bool has_z, has_m;
+    int32_t srid;
+    uint32_t count;
+    double *coordinates; /* Each vertex has x and y, then z and m if the shape has them. */
+    struct geom *parts;
+};
+
+struct geom_bounds {
+    double x_min, y_min, x_max, y_max;
+};
+
+/* What the first bytes of a stored shape say. The bounds of an empty shape are zero. */
+struct geom_header {
+    uint8_t kind;
+    bool has_z, has_m, is_empty;
+    int32_t srid;
+    struct geom_bounds bounds;
+};
+
+static inline bool geom_has_parts(const struct geom *g)
+{
+    return g->kind > GEOM_LINESTRING;
+}
+static inline uint32_t geom_dimensions(const struct geom *g)
+{
+    return 2U + g->has_z + g->has_m;
+}
+static inline double *geom_vertex(const struct geom *g, uint32_t i)
+{
+    return g->coordinates + (size_t)i * geom_dimensions(g);
+}
+
+/* Gives *out `count` zeroed vertices or parts, and the dimensions and SRID of `like`. Fails with
+ * out_of_memory (53200) or program_limit_exceeded (54000), and may yield. */
+MUST_CHECK int geom_make(enum geom_kind kind, const struct geom *like, uint32_t count,
+                         struct arena *arena, struct geom *out, struct err *err);
+uint64_t geom_count_vertices(const struct geom *g);
+static inline bool geom_is_empty(const struct geom *g)
+{
+    return !geom_count_vertices(g);
+}
+/* Returns false if the shape is empty. */
+bool geom_find_bounds(const struct geom *g, struct geom_bounds *out);
+
+/* Reads the header in constant time. Fails with data_corrupted (XX001). */
+MUST_CHECK int geom_peek(const struct bytes_view *stored, struct geom_header *out, struct err *err);
+/* Copies a stored shape into the arena, where the caller may change it. It may yield. */
+MUST_CHECK int geom_load(const struct bytes_view *stored, struct arena *arena, struct geom *out,
+                         struct err *err);
+/* Fails with program_limit_exceeded (54000) if the shape is too large or nested too deeply. */
+MUST_CHECK int geom_store(const struct geom *g, struct arena *arena, struct datum *out,
+                          struct err *err);
+
+/* ---- for kernels ---- */
+
+MUST_CHECK static inline int geom_argument(struct kern_row *r, uint32_t arg, struct geom *out,
+                                           struct err *err)
+{
+    return geom_load(&r->arg[arg].u.bytes, r->arena, out, err);
+}
+MUST_CHECK static inline int give_geom(struct kern_row *r, const struct geom *g, struct err *err)
+{
+    return geom_store(g, r->arena, &r->out, err);
+}
+/* Fails with internal_error (XX000), as PostGIS does, unless the SRIDs are equal. */
+MUST_CHECK int geom_check_same_srid(int32_t a, int32_t b, struct err *err);
+
+#endif
