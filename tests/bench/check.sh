@@ -7,8 +7,8 @@ trap 'rm -rf "$OUT"' EXIT
 # A Node.js that is not the distribution's does not search these folders.
 export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
 
-pyflakes3 plans failovers.py region_targets.py regions.py scaling.py shares.py vectors.py vector_classes.py regress
-mypy --config-file plans/mypy.ini --cache-dir=/dev/null plans/*.py failovers.py region_targets.py regions.py scaling.py shares.py vectors.py vector_classes.py
+pyflakes3 plans failovers.py region_targets.py regions.py scaling.py shares.py spatial_compare.py vectors.py vector_classes.py regress
+mypy --config-file plans/mypy.ini --cache-dir=/dev/null plans/*.py failovers.py region_targets.py regions.py scaling.py shares.py spatial_compare.py vectors.py vector_classes.py
 mypy --config-file plans/mypy.ini --cache-dir=/dev/null regress/*.py
 pyflakes3 partial_faults
 mypy --config-file plans/mypy.ini --cache-dir=/dev/null partial_faults/*.py

@@ -1,0 +1,169 @@
+#!/usr/bin/env python3
+"""Compares the spatial functions of Cairn with those of a running PostGIS on random shapes.
+
+Usage: spatial_compare.py CAIRN_URL POSTGIS_URL [--only REGEX] [--count N] [--seed N]
+
+Both databases need the extension postgis. Each entry of CALLS is an SQL expression in which every
+{name} is replaced by a random value of the generator of that name in VALUES. Errors are compared by
+their SQLSTATE, and the numbers in a result may differ by a relative --tolerance.
+"""
+import argparse
+import math
+import random
+import re
+import subprocess
+import sys
+from typing import Callable
+
+KINDS = ["POINT", "LINESTRING", "POLYGON", "MULTIPOINT", "MULTILINESTRING", "MULTIPOLYGON",
+         "GEOMETRYCOLLECTION"]
+NUMBER = re.compile(r"-?\d+(?:\.\d+)?(?:e[-+]?\d+)?")
+
+
+class Shapes:
+    """Generates the arguments of one call, which mostly share their dimensions and SRID."""
+
+    def __init__(self, rng: random.Random) -> None:
+        self.rng = rng
+        self.dimensions = rng.choice(["", "", "", "Z", "M", "ZM"])
+        self.srid = rng.choice([0, 0, 4326, 3857])
+        # Whole numbers make shapes touch and distances tie.
+        self.digits = rng.choice([0, 3, 3])
+
+    def number(self, low: float = -10, high: float = 10) -> float:
+        return round(self.rng.uniform(low, high), self.digits) + 0.0
+
+    def vertex(self, x: float, y: float) -> str:
+        values = [round(x, self.digits) + 0.0, round(y, self.digits) + 0.0]
+        return " ".join(f"{v:.10g}" for v in values + [self.number() for _ in self.dimensions])
+
+    def ring(self, x: float, y: float, radius: float) -> str:
+        count = self.rng.randint(4, 8)
+        angles = [(i + self.rng.random() / 2) * math.tau / count for i in range(count)]
+        radii = [radius * self.rng.uniform(0.7, 1) for _ in angles]
+        ring = [self.vertex(x + r * math.cos(a), y + r * math.sin(a)) for a, r in zip(angles, radii)]
+        return "(" + ",".join((ring + ring[:1])[::self.rng.choice([1, -1])]) + ")"
+
+    def body(self, kind: str, depth: int = 0) -> str:
+        rng = self.rng
+        if rng.random() < 0.05:
+            return "EMPTY"
+        if kind == "POINT":
+            parts = [self.vertex(self.number(), self.number())]
+        elif kind == "LINESTRING":
+            parts = [self.vertex(self.number(), self.number()) for _ in range(rng.randint(2, 6))]
+            parts += rng.choice([[], [], [], parts[:1], parts[-1:]])
+        elif kind == "POLYGON":
+            x, y, radius = self.number(), self.number(), rng.uniform(3, 9)
+            parts = [self.ring(x, y, r) for r in [radius, radius / 3][:rng.randint(1, 2)]]
+        elif kind == "GEOMETRYCOLLECTION":
+            kinds = KINDS[:6] if depth else KINDS
+            parts = [self.wkt(rng.choice(kinds), depth + 1) for _ in range(rng.randint(1, 3))]
+        else:
+            parts = [self.body(kind[len("MULTI"):]) for _ in range(rng.randint(1, 3))]
+        return "(" + ",".join(parts) + ")"
+
+    def wkt(self, kind: str, depth: int = 0) -> str:
+        return f"{kind} {self.dimensions} {self.body(kind, depth)}"
+
+    def geometry(self, *kinds: str) -> str:
+        if self.rng.random() < 0.05:
+            self.dimensions = self.rng.choice(["", "Z", "M", "ZM"])
+        if self.rng.random() < 0.02:
+            self.srid = self.rng.choice([0, 4326])
+        if self.rng.random() < 0.02:
+            return "NULL::geometry"
+        return f"'SRID={self.srid};{self.wkt(self.rng.choice(kinds or KINDS))}'::geometry"
+
+
+VALUES: dict[str, Callable[[Shapes], object]] = {
+    "g": lambda s: s.geometry(),
+    "point": lambda s: s.geometry("POINT"),
+    "line": lambda s: s.geometry("LINESTRING"),
+    "polygon": lambda s: s.geometry("POLYGON"),
+    "area": lambda s: s.geometry("POLYGON", "MULTIPOLYGON"),
+    "simple": lambda s: s.geometry(*KINDS[:6]),
+    "wkt": lambda s: f"'{s.wkt(s.rng.choice(KINDS))}'",
+    "x": lambda s: s.number(),
+    "size": lambda s: s.number(0, 6),
+    "fraction": lambda s: s.rng.choice([0, 1, 0.5, round(s.rng.random(), 3)]),
+    "n": lambda s: s.rng.randint(-2, 4),
+    "bool": lambda s: s.rng.choice(["true", "false"]),
+}
+
+CALLS: list[str] = []
+
+
+def shapes(*calls: str) -> list[str]:
+    """Wraps calls that return a geometry, so that their numbers can be compared."""
+    return [f"ST_AsEWKT({call})" for call in calls]
+
+
+# ---- types and formats ----
+
+# ---- accessors, constructors, editors and planar measures ----
+
+# ---- predicates and operations of GEOS ----
+
+# ---- geography and coordinate systems ----
+
+# ---- operators on bounding boxes ----
+
+# ---- tiles and lines ----
+
+# ---- the comparison ----
+
+
+def generate(call: str, rng: random.Random) -> str:
+    source = Shapes(rng)
+    return re.sub(r"\{([a-z_]+)\}", lambda match: str(VALUES[match[1]](source)), call)
+
+
+def evaluate(url: str, expressions: list[str]) -> list[str]:
+    """Returns the text or the SQLSTATE of each expression."""
+    script = "".join(f"SELECT ({e})::text;\n\\echo @@ :SQLSTATE\n" for e in expressions)
+    done = subprocess.run(["psql", "-XqAt", "-P", "null=NULL", url], input=script, text=True,
+                          capture_output=True, check=False)
+    answers = re.findall(r"(.*?)@@ (\w{5})\n", done.stdout, re.DOTALL)
+    if len(answers) != len(expressions):
+        sys.exit(f"{url} stopped at {expressions[len(answers)]}\n{done.stderr[-300:]}")
+    return [text.strip() if state == "00000" else f"ERROR_{state}" for text, state in answers]
+
+
+def is_same(a: str, b: str, tolerance: float) -> bool:
+    if a.startswith("ERROR_") or NUMBER.sub("#", a) != NUMBER.sub("#", b):
+        return a == b
+    return all(x == y or (not (x + y).isdigit() and
+                          math.isclose(float(x), float(y), rel_tol=tolerance, abs_tol=tolerance))
+               for x, y in zip(NUMBER.findall(a), NUMBER.findall(b)))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("cairn_url")
+    parser.add_argument("postgis_url")
+    parser.add_argument("--only", default="", help="run the calls that match this expression")
+    parser.add_argument("--count", type=int, default=100, help="cases for each call")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--show", type=int, default=2, help="differences to print for each call")
+    parser.add_argument("--tolerance", type=float, default=1e-9)
+    options = parser.parse_args()
+    calls = [call for call in CALLS if re.search(options.only, call, re.IGNORECASE)]
+    failed = 0
+    for call in calls:
+        rng = random.Random(f"{options.seed} {call}")
+        cases = [generate(call, rng) for _ in range(options.count)]
+        answers = zip(cases, evaluate(options.cairn_url, cases),
+                      evaluate(options.postgis_url, cases))
+        wrong = [row for row in answers if not is_same(row[1], row[2], options.tolerance)]
+        failed += len(wrong)
+        if wrong:
+            print(f"{len(wrong)} of {len(cases)} differ: {call}")
+        for case, ours, theirs in sorted(wrong, key=lambda row: len(row[0]))[:options.show]:
+            print(f"  {case}\n    Cairn:   {ours}\n    PostGIS: {theirs}")
+    print(f"{failed} of {len(calls) * options.count} cases differ")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
