@@ -1,0 +1,66 @@
+/* operation.h: the planar operations of GEOS on shapes in memory.
+ *
+ * Every function may wait for a worker thread, and charges GEOS's memory to the arena's account.
+ * It fails with the error of a canceled statement, with out_of_memory (53200), with
+ * undefined_file (58P01) if the node lacks GEOS, and with internal_error (XX000) if GEOS refuses a
+ * shape. A result has the SRID of `a` and no M, and has Z if an argument has it.
+ */
+#ifndef CAIRN_EXTENSIONS_POSTGIS_GEOS_OPERATION_H
+#define CAIRN_EXTENSIONS_POSTGIS_GEOS_OPERATION_H
+
+#include "extensions/postgis/shape/shape.h"
+
+enum geos_operation {
+    /* These take `a` and `b`. The number is the size of a grid, or negative for none. */
+    GEOS_INTERSECTION,
+    GEOS_UNION,
+    GEOS_DIFFERENCE,
+    GEOS_SYMMETRIC_DIFFERENCE,
+    GEOS_SNAP, /* The number is the tolerance. */
+    /* The following take only `a`. */
+    GEOS_UNARY_UNION,      /* The number is the size of a grid, or negative for none. */
+    GEOS_REDUCE_PRECISION, /* The number is the size of the grid. The result is valid. */
+    GEOS_BUFFER,           /* The number is the radius. It uses `style`. */
+    GEOS_OFFSET_CURVE,     /* The number is the distance. It uses `style`. */
+    GEOS_SIMPLIFY,         /* The number is the tolerance. It preserves the topology. */
+    GEOS_CLIP,             /* It uses `box`. The result may be invalid. */
+    GEOS_MAKE_VALID,
+    GEOS_MAKE_VALID_STRUCTURE, /* Collapsed parts are kept unless the number is 0. */
+    GEOS_CENTROID,
+    GEOS_POINT_ON_SURFACE,
+    GEOS_CONVEX_HULL,
+    GEOS_ORIENTED_ENVELOPE,
+    GEOS_LINE_MERGE, /* Directions are respected unless the number is 0. */
+    GEOS_NODE,
+    GEOS_POLYGONIZE,
+    GEOS_BUILD_AREA,
+};
+
+struct geos_style {
+    int32_t quarter_segments;
+    int32_t cap, join; /* The numbers of GEOS, where 1 is round. */
+    double mitre_limit;
+    int32_t side; /* 1 is left, -1 is right, and 0 is both. */
+};
+
+struct geos_request {
+    enum geos_operation operation;
+    const struct geom *a, *b;
+    double number;
+    struct geos_style style;
+    struct geom_bounds box;
+};
+
+/* Reads options such as "quad_segs=8 endcap=round". An empty text gives the defaults. Fails with
+ * internal_error (XX000), as PostGIS does. */
+MUST_CHECK int geos_parse_style(const char *options, struct geos_style *out, struct err *err);
+/* The result is in the arena, and may share memory with an argument. `out` may be an argument. */
+MUST_CHECK int geos_compute(const struct geos_request *request, struct arena *arena,
+                            struct geom *out, struct err *err);
+/* Sets *reason to NULL if the shape is valid. `flags` are those of ST_IsValid, normally 0. */
+MUST_CHECK int geos_check_valid(const struct geom *g, int32_t flags, struct arena *arena,
+                                const char **reason, struct err *err);
+/* Returns the version of this node's library, such as "3.11.1-CAPI-1.17.1". */
+MUST_CHECK int geos_version(const char **out, struct err *err);
+
+#endif
