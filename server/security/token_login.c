@@ -84,9 +84,13 @@ static int check_token(struct task *task, struct sql_node *node, struct login *l
                                .audience = rule->options[RULE_OPTION_audience],
                                .scope = token_rule_required_scope(rule, &login->arena)};
     struct jsonb claims;
-    if (oidc_verify(task, node->login->oidc, &issuer, &check, &login->arena, &claims, err))
-        return err->code;
-    return token_login_accept(task, node, login, claims, err);
+    struct arena arena; /* A refused client can keep the login's arena until its time is over. */
+    arena_init(&arena, NULL);
+    int rc = oidc_verify(task, node->login->oidc, &issuer, &check, &arena, &claims, err);
+    if (!rc)
+        rc = token_login_accept(task, node, login, claims, err);
+    arena_done(&arena);
+    return rc;
 }
 
 int token_login_verify(struct task *task, struct sql_node *node, struct login *login,

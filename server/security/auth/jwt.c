@@ -19,7 +19,7 @@ static const char ALPHABET[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuv
 
 /* The upper limits bound the time that an unauthenticated client can cost. */
 enum { RSA_BITS_MIN = 2048, RSA_BITS_MAX = 8192, EXPONENT_BYTES_MAX = 8, KEYS_TRIED_MAX = 4 };
-enum { NESTING_MAX = 32, EXPONENT_CHARACTERS_MAX = 3 };
+enum { NESTING_MAX = 32, DECIMAL_EXPONENT_MAX = 20 };
 enum { COORDINATE_BYTES_MAX = 66 };
 
 enum family { FAMILY_PKCS1, FAMILY_PSS, FAMILY_ECDSA, FAMILY_EDDSA };
@@ -51,12 +51,16 @@ struct octets {
 
 /* ---- JSON ---- */
 
-static bool has_long_exponent(const struct json_reader *reader)
+static bool has_large_exponent(const struct json_reader *reader)
 {
     size_t len = (size_t)(reader->token_end - reader->token);
     const uint8_t *mark = memchr(reader->token, 'e', len);
     mark = mark ? mark : memchr(reader->token, 'E', len);
-    return mark && reader->token_end - mark > 1 + EXPONENT_CHARACTERS_MAX;
+    int exponent = 0;
+    for (; mark && mark < reader->token_end && exponent <= DECIMAL_EXPONENT_MAX; mark++)
+        if (*mark >= '0' && *mark <= '9')
+            exponent = exponent * 10 + (*mark - '0');
+    return exponent > DECIMAL_EXPONENT_MAX;
 }
 
 /* Deep nesting and large exponents would make a short text expensive to convert. */
@@ -68,7 +72,7 @@ static bool is_plain_json(const void *text, size_t len)
     json_open(&reader, text, len, false);
     do
         is_plain = !json_next(&reader, &ignored) && json_depth(&reader) <= NESTING_MAX &&
-                   (reader.event != JSON_NUMBER || !has_long_exponent(&reader));
+                   (reader.event != JSON_NUMBER || !has_large_exponent(&reader));
     while (is_plain && reader.event != JSON_DONE);
     json_close(&reader);
     return is_plain;
@@ -78,13 +82,17 @@ bool jwt_parse_object(const void *text, size_t len, struct arena *arena, struct 
 {
     struct err ignored; /* Its message would quote the text. */
     struct datum value;
-    if (!len || text_check(text, len, &ignored) || !is_plain_json(text, len) ||
-        jsonb_in(text, len, arena, &value, &ignored))
+    struct arena scratch;
+    if (!len || text_check(text, len, &ignored) || !is_plain_json(text, len))
         return false;
-    /* A short value is stored inside the datum. */
-    out->len = value.u.bytes.len;
-    out->at = arena_memdup(arena, view_data(&value.u.bytes), out->len);
-    return jsonb_kind(*out) == JSON_OBJECT;
+    arena_init(&scratch, NULL);
+    bool is_parsed = !jsonb_in(text, len, &scratch, &value, &ignored);
+    if (is_parsed) {
+        out->len = value.u.bytes.len;
+        out->at = arena_memdup(arena, view_data(&value.u.bytes), out->len);
+    }
+    arena_done(&scratch);
+    return is_parsed && jsonb_kind(*out) == JSON_OBJECT;
 }
 
 static bool find_member(struct jsonb object, const char *name, size_t len, struct jsonb *out)
