@@ -145,6 +145,9 @@ void access_grant(struct sql_node *node, struct http_client *client, const struc
                                    .password_changes = login->password_changes,
                                    .policy = login->policy,
                                    .life_s = login->life_s};
+    if (is_central && (!grant->life_s || grant->life_s > BEARER_TOKEN_CENTRAL_LIFE_S))
+        grant->life_s = BEARER_TOKEN_CENTRAL_LIFE_S;
+    snprintf(grant->person, sizeof grant->person, "%s", is_central ? login->person : "");
     snprintf(grant->role, sizeof grant->role, "%.63s", client->role);
     snprintf(grant->database, sizeof grant->database, "%.63s", client->database);
     snprintf(grant->identity, sizeof grant->identity, "%s",
@@ -157,6 +160,8 @@ static int log_in(struct task *task, struct sql_node *node, struct http_client *
 {
     struct login login = {
         .facts = &client->facts, .role = client->role, .database = client->database};
+    if (client->has_token && *client->grant.person)
+        login.person = client->grant.person;
     int rc = node->login ? login_begin(task, node, &login, err) : 0;
     if (!rc && client->has_token)
         rc = use_grant(client, find_role_oid(node, client->role), &login, err);

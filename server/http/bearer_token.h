@@ -11,6 +11,8 @@
 #include "server/session/login_facts.h"
 
 enum { BEARER_TOKEN_LIFE_S = 12 * 3600 };
+/* A directory or a provider is not asked again, so a lost group or account shows only at expiry. */
+enum { BEARER_TOKEN_CENTRAL_LIFE_S = 3600 };
 
 /* What the holder of a token proved at login. */
 struct bearer_grant {
@@ -22,7 +24,8 @@ struct bearer_grant {
     /* The person for whom a directory or a provider has vouched, or "", and login.policy then. */
     char identity[LOGIN_IDENTITY_BYTES];
     uint64_t policy;
-    uint64_t life_s; /* A shorter life than BEARER_TOKEN_LIFE_S, or 0. */
+    char person[LOGIN_IDENTITY_BYTES]; /* See struct login. A client certificate must match it. */
+    uint64_t life_s;                   /* A shorter life than BEARER_TOKEN_LIFE_S, or 0. */
 };
 
 struct bearer_tokens {

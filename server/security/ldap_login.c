@@ -2,6 +2,7 @@
 #include "server/security/ldap_login.h"
 
 #include <ctype.h>
+#include <strings.h>
 
 #include "base/runtime/log.h"
 #include "server/security/auth/ldap_rule.h"
@@ -61,4 +62,11 @@ void ldap_login_fold(const char *name, char *out, size_t size)
             out[len++] = (char)tolower(*at);
     }
     out[len] = 0;
+}
+
+bool ldap_login_shares_count(const char *name)
+{
+    char folded[LOGIN_IDENTITY_BYTES];
+    ldap_login_fold(name, folded, sizeof folded);
+    return strcasecmp(folded, name) != 0;
 }

@@ -14,5 +14,8 @@ MUST_CHECK int ldap_login_verify(struct task *task, struct sql_node *node, struc
  * case and extra spaces and normalize Unicode, so other spellings must not bring more guesses. All
  * names with characters outside ASCII therefore share one count. */
 void ldap_login_fold(const char *name, char *out, size_t size);
+/* Returns true if the name may be counted together with another person's. Its right password must
+ * then not clear the count, or one person could guess the other's password without delay. */
+bool ldap_login_shares_count(const char *name);
 
 #endif

@@ -322,7 +322,7 @@ static int authenticate(struct task *task, struct sql_node *node, const struct p
     arena_init(&login->arena, NULL);
     login->wants_password = false;
     login->rule = NULL;
-    login->person = login->role;
+    login->person = login->person ? login->person : login->role;
     if (is_exempt_from_rules(login->facts)) {
         set_method(task, node, login, RULE_PEER);
         return 0;
@@ -381,6 +381,9 @@ static enum prospect predict(struct session *s, const struct policy *policy)
     struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
     struct err ignored;
     enum prospect prospect = ADMITTED;
+    /* The session does not keep the name that its person gave, but a certificate has it too. */
+    if (strcmp(facts.method, rule_method_name(RULE_LDAP)) == 0 && facts.tls.has_peer)
+        login.person = facts.tls.peer_name;
     if (authenticate(s->task, s->node, policy, &login, &ignored))
         prospect = LOCKED_OUT;
     else if (login.wants_password)
@@ -440,11 +443,11 @@ int login_check_restored_rules(struct session *s, const char *rules, const char 
 static uint64_t key_of(const struct sql_node *node, const struct login *login)
 {
     char folded[LOGIN_IDENTITY_BYTES];
-    bool is_ldap = login->rule && login->rule->method == RULE_LDAP;
-    if (is_ldap)
-        ldap_login_fold(login->person, folded, sizeof folded);
-    return login_throttle_key(node->login->guesses, is_ldap ? folded : login->role,
-                              login->facts->address);
+    if (!login->rule || login->rule->method != RULE_LDAP)
+        return login_throttle_key(node->login->guesses, login->role, login->facts->address);
+    /* A person must not share a count with the role of the same name, or either could clear it. */
+    ldap_login_fold(login->person, folded, sizeof folded);
+    return ~login_throttle_key(node->login->guesses, folded, login->facts->address);
 }
 
 static int wait_turn(struct task *task, const struct login *login, mono_ns turn, struct err *err)
@@ -555,7 +558,10 @@ static int try_directory(struct task *task, struct sql_node *node, struct login 
             wait_turn(task, login, login_throttle_peek(guesses, key, env_mono_ns(node->env)), err);
         return rc ? rc : err->code;
     }
-    int rc = login_conclude(task, node, login, is_right ? SCRAM_RIGHT : SCRAM_WRONG, err);
+    int rc =
+        is_right && ldap_login_shares_count(login->person)
+            ? wait_turn(task, login, login_throttle_peek(guesses, key, env_mono_ns(node->env)), err)
+            : login_conclude(task, node, login, is_right ? SCRAM_RIGHT : SCRAM_WRONG, err);
     return rc ? rc : login_accept_identity(task, node, login, &identity, err);
 }
 

@@ -51,7 +51,9 @@ struct login {
     /* True if the client must still prove itself, with a password or a token as `rule` says. */
     bool wants_password;
     const struct rule *rule; /* The matching rule, or NULL if the client is exempt or refused. */
-    const char *person;      /* The name that the client claims in an LDAP directory. */
+    /* The name that the client claims in an LDAP directory. The caller may set it for a client that
+     * has logged in before. */
+    const char *person;
     /* A hash of the rule's method and options and of the user name maps. What a directory or a
      * provider has proved stays valid only under the same policy. */
     uint64_t policy;

@@ -23,6 +23,8 @@
 
 struct oidc;
 
+/* These are limits that the manual promises, and they decide which logins succeed. They therefore
+ * are not in optimization.def, whose values change no result. Tests pass shorter ones. */
 struct oidc_times {
     uint32_t request_ms, fresh_ms, usable_ms, pause_ms;
 };

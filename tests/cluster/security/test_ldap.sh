@@ -99,7 +99,17 @@ as ada/dba ada-secret 'CREATE TABLE audited ()'
 check 'the audit log names the person' '1 1' "$(for line in "ddl.*\"login\":\"dba\",\"system_user\":\"cn=ada,$PEOPLE\"" \
     "login.*\"login\":\"bob/ada\",\"system_user\":\"cn=bob,$PEOPLE\".*28000"; do grep -am 1 -c "^{\"audit\":\"$line" "$DIR/n1.log"; done | xargs)"
 api() { path=$1 body=$2 && shift 2 && http -H 'Content-Type: application/json' -H 'X-Cairn: 1' -d "$body" "$@" "https://$(http_of 1)/api/v1/$path"; }
-token=$(api login '{"user":"bob/analyst","password":"bob-secret"}' | jq -r .token)
+BOB='{"user":"bob/analyst","password":"bob-secret"}'
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=bob -CA "$DIR/n1/certs/ca.crt" \
+    -CAkey "$DIR/n1/certs/ca.key" -keyout "$DIR/bob.pem" -out "$DIR/bob.crt" 2>/dev/null
+certified() { api "$@" --cert "$DIR/bob.crt" --key "$DIR/bob.pem"; }
+rules "hostssl all all all ldap ldaptimeout=60 $SERVER $SEARCH map=corp ldapgroupbasedn=dc=example clientcert=verify-full" >/dev/null
+token=$(certified login "$BOB" | jq -r .token)
+has "a token with the person's certificate" '["analyst"]' "$(certified sql '{"sql":"SELECT user"}' -H "Authorization: Bearer $token")"
+has "another person's certificate" 'certificate authentication failed' "$(certified login '{"user":"cy/analyst","password":"cy-secret"}')"
+use "$SERVER $SEARCH map=corp ldapgroupbasedn=dc=example"
+check "the life of the console's token" 3600 "$(api login "$BOB" | jq .expires_in)"
+token=$(api login "$BOB" | jq -r .token)
 has "the console's token keeps the person" "analyst ldap:cn=bob,$PEOPLE" \
     "$(api sql '{"sql":"SELECT concat(user, chr(32), system_user)"}' -H "Authorization: Bearer $token")"
 printf '%s\n' 'dn: cn=analysts,dc=example' 'changetype: modify' 'delete: member' "member: cn=bob,$PEOPLE" | ldap_change "$GOOD"

@@ -12,6 +12,7 @@
 #include "server/security/auth/hba.h"
 #include "server/security/auth/login_throttle.h"
 #include "server/security/auth/scram.h"
+#include "server/security/ldap_login.h"
 #include "tests/support/rt_test.h"
 
 #define SECOND UINT64_C(1000000000)
@@ -335,6 +336,13 @@ static void test_initial_token_expires_with_ca_age(void **state)
     rt_test_run(come_late, NULL);
 }
 
+static void test_ldap_names_that_share_a_count(void **state)
+{
+    assert_false(ldap_login_shares_count("Ada@example.com"));
+    assert_true(ldap_login_shares_count("a da"));
+    assert_true(ldap_login_shares_count("\uff42ob")); /* A directory reads this name as bob. */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -342,6 +350,7 @@ int main(void)
         cmocka_unit_test(test_scram_rejects_downgrade),
         cmocka_unit_test(test_rules),
         cmocka_unit_test(test_guessers_take_turns),
+        cmocka_unit_test(test_ldap_names_that_share_a_count),
         cmocka_unit_test(test_tokens),
         cmocka_unit_test(test_serials),
         cmocka_unit_test(test_certificate_is_renewed),
