@@ -273,11 +273,14 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
     int rc = check_right(r->node, client.role, right, &err);
     if (rc || right == HTTP_MAY_MANAGE) /* A monitor would add a record every few seconds. */
         access_audit_login(r, &client, rc ? &err : NULL);
-    if (rc)
+    if (rc) {
         http_refuse_error(a, 403, &err);
-    else
-        snprintf(a->role, sizeof a->role, "%.63s", client.role);
-    return !rc;
+        return false;
+    }
+    const char *person = login_facts_person(&client.facts);
+    snprintf(a->role, sizeof a->role, "%.63s", client.role);
+    snprintf(a->person, sizeof a->person, "%s", person ? person : "");
+    return true;
 }
 
 void access_audit(const struct http_request *r, const char *command, const struct http_answer *a)
@@ -295,7 +298,7 @@ void access_audit(const struct http_request *r, const char *command, const struc
                   &(struct audit_command){.command = command,
                                           .argument = *a->subject ? a->subject : r->head.query,
                                           .role = a->role,
-                                          .system_user = system_user,
+                                          .system_user = *a->role ? a->person : system_user,
                                           .address = sock_peer(r->sock),
                                           .status = a->status});
     if (catalog)

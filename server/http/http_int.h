@@ -68,6 +68,7 @@ struct http_answer {
     /* For the audit log: the role that access_check authenticated, or "" for the operating system
      * user that runs the node. */
     char role[64];
+    char person[LOGIN_IDENTITY_BYTES]; /* The name that was mapped to that role, or "". */
     char subject[160]; /* The object that the command acted on, for the audit log. */
 };
 

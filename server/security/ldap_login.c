@@ -17,11 +17,14 @@ static int ask_servers(struct task *task, struct sql_node *node, struct login *l
         if (!ldap_client_check(task, node->login->ldap, server, request, &login->arena, out,
                                &reason))
             return 0;
-        if (task_check(task, err))
-            return err->code;
+        bool is_over = task_check(task, err) != 0;
+        if (is_over)
+            err_set(&reason, err->code, "no answer before the login ended: %.200s", err->message);
         log_event(node->log, LOG_WARN, "ldap_failed", LOG_TEXT("server", server->host),
                   LOG_U64("port", server->port), LOG_U64("line", login->rule->line),
                   LOG_TEXT("reason", reason.message));
+        if (is_over)
+            break;
     }
     err_set(err, ERR_CANNOT_CONNECT_NOW, "could not check the login with the LDAP directory");
     return err_hint(err, "The event ldap_failed in the server log gives the reason.");

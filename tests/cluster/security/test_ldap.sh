@@ -98,6 +98,9 @@ check 'a role of another rule is not reached' "$(refused ada/app)" "$(as ada/app
 as ada/dba ada-secret 'CREATE TABLE audited ()'
 check 'the audit log names the person' '1 1' "$(for line in "ddl.*\"login\":\"dba\",\"system_user\":\"cn=ada,$PEOPLE\"" \
     "login.*\"login\":\"bob/ada\",\"system_user\":\"cn=bob,$PEOPLE\".*28000"; do grep -am 1 -c "^{\"audit\":\"$line" "$DIR/n1.log"; done | xargs)"
+http -u ada/dba:ada-secret -H 'X-Cairn: 1' -H 'Host: db.example' -X POST "https://$(http_of 1)/cert/client?bob" >/dev/null
+has 'also for an administrative request' "\"login\":\"dba\",\"system_user\":\"cn=ada,$PEOPLE\"" \
+    "$(grep -a 'CREATE CERTIFICATE' "$DIR/n1.log")"
 api() { path=$1 body=$2 && shift 2 && http -H 'Content-Type: application/json' -H 'X-Cairn: 1' -d "$body" "$@" "https://$(http_of 1)/api/v1/$path"; }
 BOB='{"user":"bob/analyst","password":"bob-secret"}'
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=bob -CA "$DIR/n1/certs/ca.crt" \
@@ -176,4 +179,5 @@ has_thread() { grep -x ldap "/proc/$(cat "$DIR/n1.pid")"/task/*/comm; }
 eventually has_thread
 node_down 1
 check 'a node stops without waiting for it' '0 0' "$? $(grep -ac 'no answer within 60' "$DIR/n1.log")"
+has 'a login that ends first names the directory' 'no answer before the login ended' "$(reason failed)"
 end_rounds
