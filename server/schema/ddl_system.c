@@ -268,6 +268,15 @@ static int check_restored(struct ddl *d, const struct cat_object *saved, const c
     return check_name(name, err) ? err->code : check_value(d, name, value, err);
 }
 
+/* The warning may be the only copy of a value that is left, so as much as possible is shown. */
+static const char *hide_secrets(const struct ddl *d, const char *name, const char *value)
+{
+    if (!password_text_is_secret(value, strlen(value)))
+        return value;
+    return strcmp(name, "login_rules") == 0 ? rule_line_hide_secrets(value, d->arena)
+                                            : "(not shown, because it contains a password)";
+}
+
 int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err *err)
 {
     int rc = 0;
@@ -284,10 +293,7 @@ int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err
         if (check_restored(d, saved, name, value, &reason))
             session_notice(d->s, "WARNING", ERR_WARNING,
                            "setting \"%s\" was not restored: %s. Its value was:\n%s", name,
-                           reason.message,
-                           password_text_is_secret(value, strlen(value))
-                               ? "(not shown, because it contains a password)"
-                               : value);
+                           reason.message, hide_secrets(d, name, value));
         else
             rc = store(d, name, value, err);
     }

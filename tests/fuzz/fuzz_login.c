@@ -57,6 +57,8 @@ static void try_rules(const char *text)
     arena_init(&arena, NULL);
     if (!hba_parse(text, &arena, &rules, &err))
         hba_match(rules, &client);
+    const char *shown = rule_line_hide_secrets(text, &arena);
+    assert(!rules || *shown);
     for (const struct rule *r = rules; r; r = r->next) {
         struct ldap_rule ldap;
         struct ldap_request request;

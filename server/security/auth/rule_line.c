@@ -39,6 +39,7 @@ static struct rule_word *take_word(struct rule_line *l)
     struct buf text = {0};
     bool is_in_quotes = false, has_closed = false;
     word->is_quoted = peek(l) == '"';
+    word->from = l->rest;
     for (char c; (c = peek(l)) && c != '\n' && (is_in_quotes || !strchr(BLANKS ",#", c));) {
         l->rest++;
         l->has_new_syntax |= has_closed || (c == '"' && !word->is_quoted);
@@ -51,6 +52,7 @@ static struct rule_word *take_word(struct rule_line *l)
             is_in_quotes = !is_in_quotes;
         }
     }
+    word->to = l->rest;
     word->text = arena_strdup(l->arena, buf_text(&text));
     buf_done(&text);
     return *word->text && !is_in_quotes ? word : NULL;
@@ -96,4 +98,31 @@ const char *rule_line_take(struct rule_line *l)
 {
     const struct rule_word *word = l->at < l->n_fields ? l->fields[l->at++] : NULL;
     return word && !word->next ? word->text : "";
+}
+
+static void put_unless_secret(const struct rule_word *w, struct buf *out)
+{
+    static const char *const secrets[] = {"ldapbindpasswd=", "client_secret="};
+    for (size_t i = 0; i < sizeof secrets / sizeof *secrets; i++)
+        if (strncmp(w->text, secrets[i], strlen(secrets[i])) == 0) {
+            buf_printf(out, "%s\"...\"", secrets[i]);
+            return;
+        }
+    buf_put(out, w->from, (size_t)(w->to - w->from));
+}
+
+const char *rule_line_hide_secrets(const char *text, struct arena *arena)
+{
+    struct rule_line l = {.arena = arena, .noun = "login rule", .rest = text};
+    struct buf out = {0};
+    struct err ignored;
+    while (!rule_line_next(&l, &ignored) && l.n_fields)
+        for (uint32_t i = 0; i < l.n_fields; i++)
+            for (const struct rule_word *w = l.fields[i]; w; w = w->next) {
+                put_unless_secret(w, &out);
+                buf_put_text(&out, w->next ? "," : i + 1 < l.n_fields ? " " : "\n");
+            }
+    const char *result = arena_strdup(arena, buf_text(&out));
+    buf_done(&out);
+    return result;
 }

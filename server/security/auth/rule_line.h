@@ -15,7 +15,8 @@ enum { RULES_BYTES_MAX = 64 * 1024, RULE_FIELDS_MAX = 48 };
 struct rule_word {
     struct rule_word *next;
     const char *text;
-    bool is_quoted; /* True if the word begins with a quote, so that it is no keyword. */
+    const char *from, *to; /* The word as it is written in the line. */
+    bool is_quoted;        /* True if the word begins with a quote, so that it is no keyword. */
 };
 
 /* The caller sets the first three members and zeroes the others. */
@@ -39,5 +40,8 @@ const char *rule_line_take(struct rule_line *l);
  * only up to an equals sign, because a password may follow. */
 int rule_line_refuse(const struct rule_line *l, const char *what, const char *word,
                      struct err *err);
+/* Returns login rules without their comments, and with "..." for the value of each secret option.
+ * The result ends before a line that cannot be split. */
+const char *rule_line_hide_secrets(const char *text, struct arena *arena);
 
 #endif

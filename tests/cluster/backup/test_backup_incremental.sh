@@ -53,7 +53,9 @@ for setting in "statement_timeout = '77min'" "lock_timeout = '77s'" "login_rules
     check "$setting" '' "$(q "ALTER SYSTEM SET $setting")"
 done
 ends 0 'whole as of' backup create "$BAK"
-check 'rules for the socket only' '' "$(sql -h "$(node_store 1)" -p "$PORT" -U cairn -c "ALTER SYSTEM SET login_rules = 'local all all trust'" 2>&1)"
+VISITORS='host all ann,bob all ldap ldapurl="ldap://127.0.0.1/o=a,c=b" ldapbinddn=cn=r'
+check 'rules for the socket only' '' "$(sql -h "$(node_store 1)" -p "$PORT" -U cairn -c "ALTER SYSTEM SET login_rules = 'local all all trust
+$VISITORS \"ldapbindpasswd=a hush\" # ldapbindpasswd=hush'" 2>&1)"
 sql -h "$(node_store 1)" -p "$PORT" -U cairn -c 'ALTER SYSTEM SET default_transaction_read_only = on' \
     -c 'SET default_transaction_read_only = off' -c "ALTER SYSTEM SET backup_schedule = 'to=$DIR/strict pace=100'"
 has_strict_backup() { "$BUILD/cairnctl" backup ls "$DIR/strict"; }
@@ -77,6 +79,7 @@ ends 0 'visitor all ldap map=corp ldapserver=127.0.0.1 ldapprefix=cn=' rules sho
 ends 0 'corp group:guests visitor' maps show
 new_cluster
 ends 0 'setting "login_rules" was not restored' restore "$DIR/strict"
+check 'the warning has the rules without their secrets' "$VISITORS ldapbindpasswd=\"...\"" "$(grep 'ldap\|hush' "$DIR/said")"
 check 'the client is not locked out' 77min "$(q 'SHOW statement_timeout')"
 check 'the cluster accepts writes' '' "$(q 'DROP TABLE many')"
 new_cluster
