@@ -15,6 +15,7 @@
 #include "planner/catalog/role.h"
 #include "server/catalog/node_catalog.h"
 #include "server/http/http_int.h"
+#include "server/security/auth/token_rule.h"
 #include "server/security/login.h"
 #include "server/session/audit.h"
 
@@ -54,6 +55,7 @@ static void take_signed_token(const struct http_request *r, const char *token,
                               struct http_client *out)
 {
     out->password = token;
+    out->is_signed_token = true;
     if (!*r->head.role && atomic_load(&r->node->accepting))
         token_login_guess_role(r->node, token, out->token_user, sizeof out->token_user);
     if (*r->head.role || *out->token_user)
@@ -155,6 +157,18 @@ void access_grant(struct sql_node *node, struct http_client *client, const struc
     memcpy(grant->stored_key, login->verifier.stored_key, SCRAM_KEY_BYTES);
 }
 
+/* A bearer token is never tried as a password. A directory would learn the token, and would count
+ * it against the person's account. */
+static int try_secret(struct task *task, struct sql_node *node, const struct http_client *client,
+                      struct login *login, struct err *err)
+{
+    if (!client->is_signed_token || token_rule_applies(login->rule))
+        return login_try_password(task, node, login, client->password, err);
+    err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+            "the login rule for user \"%.63s\" does not accept tokens", login->role);
+    return err_hint(err, "To log in as another role, name it in the header X-Cairn-Role.");
+}
+
 static int log_in(struct task *task, struct sql_node *node, struct http_client *client,
                   struct err *err)
 {
@@ -166,7 +180,7 @@ static int log_in(struct task *task, struct sql_node *node, struct http_client *
     if (!rc && client->has_token)
         rc = use_grant(client, find_role_oid(node, client->role), &login, err);
     else if (!rc && login.wants_password)
-        rc = login_try_password(task, node, &login, client->password, err);
+        rc = try_secret(task, node, client, &login, err);
     if (!rc && !client->has_token)
         access_grant(node, client, &login);
     if (node->login)

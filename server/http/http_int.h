@@ -123,6 +123,7 @@ struct http_client {
     const char *role;     /* The role that the client claims to be, or "". */
     const char *password; /* NULL if the client has sent none. */
     const char *database;
+    bool is_signed_token; /* True if `password` is a provider's bearer token. */
     bool has_token;
     struct bearer_grant grant; /* What the client has proved, now or when it got its token. */
     char token_user[64];       /* The name that a signed bearer token claims. */

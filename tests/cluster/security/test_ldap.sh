@@ -36,6 +36,8 @@ check 'the library is not loaded before the first login' 0 "$(grep -c libldap "/
 check 'simple bind' "ada|ldap:cn=ada,$PEOPLE" "$(as ada ada-secret 'SELECT user, system_user')"
 check "the role's own password" "$(refused ada)" "$(as ada stored)"
 check 'an unknown person' "$(refused eve)" "$(as eve eve-secret)"
+has 'a bearer token is not sent to the directory' 'does not accept tokens' \
+    "$(http -H 'Authorization: Bearer e30.e30.c2ln' -H 'X-Cairn-Role: ada' "https://$(http_of 1)/status")"
 check 'HTTP: right, wrong, empty' '200 401 401' "$(page -u ada:ada-secret) $(page -u ada:wrong) $(page -u ada:)"
 has 'why the last was refused' 'the password is empty' "$(reason refused)"
 # shellcheck disable=SC2016 # bash expands them
