@@ -181,6 +181,8 @@ static void run_conn(struct task *task, void *arg)
     while (!conn->is_closing) {
         set_timeout(task, HTTP_TIMEOUT_NS);
         size_t head_size = receive_head(task, conn);
+        if (!conn->is_proxied)
+            proxy_header_log_unlisted(http->node->log, conn->sock, conn->in.data, conn->in.len);
         if (!head_size || conn->is_closing)
             break;
         if (!serve_request(task, conn, head_size)) {

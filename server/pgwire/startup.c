@@ -484,8 +484,10 @@ int startup_step(struct task *task, struct pg_conn *c, bool *over, struct err *e
     if (c->in[c->in_at] == TLS_FIRST_BYTE && !c->flushed && !tls_is_on(c->sock) && find_tls(c))
         return start_direct(task, c, over, err);
     uint32_t len = load_be32(c->in + c->in_at);
-    if (len < 8 || len > STARTUP_BYTES_MAX)
+    if (len < 8 || len > STARTUP_BYTES_MAX) {
+        proxy_header_log_unlisted(c->node->log, c->sock, c->in + c->in_at, conn_pending(c));
         return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid length of startup packet");
+    }
     rc = conn_need(task, c, len, &got, err);
     *over = !got;
     if (rc || !got)

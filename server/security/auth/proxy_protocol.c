@@ -222,3 +222,16 @@ int proxy_header_refuse(struct log *log, const struct sock *sock, enum proxy_sta
     return err_hint(err,
                     "Enable the PROXY protocol in the proxy, or connect from another address.");
 }
+
+void proxy_header_log_unlisted(struct log *log, const struct sock *sock, const uint8_t *data,
+                               size_t len)
+{
+    enum { TELLING_BYTES = 4, REASON_BYTES = 160 };
+    struct proxy_header header;
+    char reason[REASON_BYTES];
+    if (len < TELLING_BYTES || proxy_header_parse(data, len, &header) == PROXY_ABSENT)
+        return;
+    snprintf(reason, sizeof reason,
+             "%s sent a PROXY protocol header, but is not listed in --proxy-from", sock_peer(sock));
+    log_event(log, LOG_INFO, "proxy_header_refused", LOG_TEXT("reason", reason));
+}

@@ -74,5 +74,9 @@ enum proxy_status proxy_header_read(struct task *task, const struct proxy_list *
  * protocol_violation (08P01). */
 int proxy_header_refuse(struct log *log, const struct sock *sock, enum proxy_status status,
                         struct err *err);
+/* Logs it if the first bytes from a peer that is no proxy look like a header. The caller refuses
+ * them like any other malformed message. */
+void proxy_header_log_unlisted(struct log *log, const struct sock *sock, const uint8_t *data,
+                               size_t len);
 
 #endif

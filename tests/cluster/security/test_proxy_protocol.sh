@@ -85,6 +85,8 @@ has 'an unlisted peer' 'invalid length of startup packet' "$(PGSSLMODE=disable v
 code() { curl -sk -o /dev/null -w '%{http_code}' "$@"; }
 check 'an unlisted peer with version 1' 400 "$(code --haproxy-protocol "http://$(http_of 1)/health")"
 check 'an unlisted peer with version 2' 400 "$(code "http://127.0.0.1:$UNLISTED_WEB/health")"
+has_logged_unlisted() { [ "$(grep -ac 'proxy_header_refused.*is not listed' "$DIR/n1.log")" -ge 3 ]; }
+eventually has_logged_unlisted
 check 'probes need no header' '200 200' "$(code "http://127.0.0.1:$BARE_WEB/ready") $(code "https://127.0.0.1:$BARE_WEB/health")"
 has 'other requests do' 'header is missing' "$(curl -sk -u app:secret "https://127.0.0.1:$BARE_WEB/metrics")"
 has 'cairnctl on the machine of the node' app "$(at 1 user ls)"
