@@ -150,7 +150,9 @@ static int find_user(const struct exchange *x, struct err *err)
     else if (status)
         rc = fail(x, "search for the user", status, err);
     else if (!dn || !*dn)
-        x->out->refusal = "the search found no entry";
+        x->out->refusal = r->scope == LDAP_IN_BASE
+                              ? "the search found no entry; the scope in ldapurl is base, not sub"
+                              : "the search found no entry";
     else
         buf_put_text(&x->out->dn, dn);
     x->lib->ldap_memfree(dn);

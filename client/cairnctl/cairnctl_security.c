@@ -16,6 +16,7 @@
 #include "base/config/flag.h"
 #include "base/crypto/cert.h"
 #include "base/crypto/token.h"
+#include "base/utf8.h"
 #include "client/cairnctl/cairnctl_ask.h"
 #include "client/cairnctl/cairnctl_exit.h"
 #include "client/cairnctl/cairnctl_security_int.h"
@@ -213,6 +214,8 @@ static int make_first_token(struct command *c)
 
 /* ---- rules and maps ---- */
 
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
 /* An SQL expression that puts a text in double quotes if the rules' syntax requires them. */
 #define QUOTED(text)                                                                               \
     "CASE WHEN " text " ~ E'[[:space:],#\"\\\\\\\\]|^@' THEN '\"' || replace(" text                \
@@ -251,6 +254,24 @@ static int show_maps(struct command *c)
                                            "FROM pg_catalog.pg_ident_file_mappings");
 }
 
+/* Refuses a file of which the server would see only a part. libpq stops at a NUL, and a comment
+ * continues past a carriage return. */
+static int check_lines(const char *path, const char *text, size_t len)
+{
+    size_t valid_len = utf8_valid_prefix(text, len), line = 1;
+    for (size_t i = 0; i < len; line += text[i++] == '\n') {
+        bool is_lone_return = text[i] == '\r' && !strchr("\r\n", text[i + 1]);
+        if (i < valid_len && text[i] && !is_lone_return)
+            continue;
+        char problem[128];
+        snprintf(problem, sizeof problem, "line %zu %s", line,
+                 is_lone_return ? "ends with a carriage return only; save the file with LF or CRLF"
+                                : "has a NUL or a byte that is not UTF-8; save the file as UTF-8");
+        return security_fail(CTL_REFUSED, path, problem);
+    }
+    return 0;
+}
+
 /* Sets login_rules or login_maps from the file given as the argument. Without an argument, restores
  * the default. */
 static int set_from_file(struct command *c, const char *noun)
@@ -258,9 +279,14 @@ static int set_from_file(struct command *c, const char *noun)
     struct buf text = {0}, sql = {0};
     PGconn *conn = NULL;
     int rc = c->argument ? read_file(c->argument, &text) : 0;
+    const char *lines = buf_text(&text);
+    if (!rc)
+        rc = check_lines(c->argument, lines, text.len);
+    if (strncmp(lines, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
+        lines += strlen(BYTE_ORDER_MARK);
     if (!rc)
         rc = security_connect(c->url, &c->cluster, &conn);
-    char *literal = rc ? NULL : PQescapeLiteral(conn, buf_text(&text), text.len);
+    char *literal = rc ? NULL : PQescapeLiteral(conn, lines, strlen(lines));
     if (!rc && !literal)
         rc = security_fail(CTL_REFUSED, "the file is not valid text", PQerrorMessage(conn));
     if (!rc) {

@@ -10,6 +10,7 @@
 #include "planner/catalog/role.h"
 #include "server/catalog/node_catalog.h"
 #include "server/security/ldap_login.h"
+#include "server/security/rule_warning.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
@@ -354,13 +355,6 @@ void login_done(struct login *login)
 
 enum prospect { LOCKED_OUT, NEEDS_PASSWORD, ADMITTED };
 
-static bool has_map(const struct user_map *maps, const char *name)
-{
-    while (maps && strcmp(maps->name, name) != 0)
-        maps = maps->next;
-    return maps != NULL;
-}
-
 /* A directory or a provider cannot be asked without the client. The session's user is therefore
  * assumed to pass only the method that it has used, and only if the rule's map exists. */
 static bool may_pass_central(const struct session *s, const struct policy *policy,
@@ -370,8 +364,8 @@ static bool may_pass_central(const struct session *s, const struct policy *polic
     struct user_map *maps;
     struct err ignored;
     return strcmp(login->facts->method, s->login->method) == 0 &&
-           (!name ||
-            (!user_map_parse(policy->maps, &login->arena, &maps, &ignored) && has_map(maps, name)));
+           (!name || (!user_map_parse(policy->maps, &login->arena, &maps, &ignored) &&
+                      user_map_exists(maps, name)));
 }
 
 /* Predicts what the session's client would meet if it logged in again. */
@@ -417,8 +411,12 @@ int login_check_rules(struct session *s, const char *rules, const char *maps, st
 {
     struct policy next = {&s->view, rules, maps};
     int rc = check_syntax(s, &next, err);
-    if (rc || !s->login || predict(s, &next) != LOCKED_OUT)
+    if (rc)
         return rc;
+    if (!s->login || predict(s, &next) != LOCKED_OUT) {
+        rule_warning_send(s, rules, maps);
+        return 0;
+    }
     err_set(err, ERR_INVALID_PARAMETER_VALUE, "these login %s would lock out the current session",
             strcmp(rules, login_rules(s->view.catalog)) == 0 ? "maps" : "rules");
     return err_hint(err, "If that is intended, set them through a node's Unix socket.");

@@ -147,8 +147,11 @@ static int take_method(struct rule_line *l, struct rule *rule, struct err *err)
     /* Treat "md5" as SCRAM. PostgreSQL also uses SCRAM under this method for a role that has a
      * SCRAM verifier. */
     int method = strcmp(word, "md5") == 0 ? RULE_SCRAM : find_name(methods, word);
-    if (method < 0)
-        return rule_line_refuse(l, "unsupported authentication method", word, err);
+    if (method < 0) {
+        rule_line_refuse(l, "unsupported authentication method", word, err);
+        return err_hint(err, "The methods are scram-sha-256, password, cert, peer, peer-or-scram, "
+                             "ldap, oauth, jwt, trust and reject.");
+    }
     rule->method = (enum rule_method)method;
     l->has_new_syntax |= method > RULE_PEER_OR_SCRAM;
     return rule_options_take(l, rule, err);
@@ -158,6 +161,8 @@ static int take_rule(struct rule_line *l, struct rule *rule, struct err *err)
 {
     const char *word = rule_line_take(l);
     int kind = find_name(kinds, word);
+    if (rule_line_is_include(l))
+        return rule_line_refuse(l, "files are not supported:", word, err);
     if (kind < 0)
         return rule_line_refuse(l, "invalid connection type", word, err);
     rule->line = l->number;
@@ -177,8 +182,12 @@ int hba_parse(const char *text, struct arena *arena, struct rule **out, struct e
     int rc;
     while (!(rc = rule_line_next(&l, err)) && l.n_fields) {
         *next = arena_new(arena, struct rule);
-        if (take_rule(&l, *next, err))
-            return err->code;
+        rc = take_rule(&l, *next, err);
+        /* Stored rules with the older methods may have such characters in names. */
+        if (l.has_lookalike && (rc || rule_is_central(*next)))
+            return rule_line_refuse_lookalike(&l, err);
+        if (rc)
+            return rc;
         const char *problem = token_rule_check_same_client(first, *next);
         if (problem)
             return rule_line_refuse(&l, problem, NULL, err);

@@ -113,7 +113,7 @@ static const char *read_servers(const char **options, struct arena *arena, struc
         if (out->n_servers == LDAP_SERVERS_MAX)
             return "ldapserver can name at most 8 servers";
         if (!read_server(arena_strndup(arena, at, len), port, &out->servers[out->n_servers++]))
-            return "an LDAP server must be given as HOST or HOST:PORT";
+            return "LDAP servers must be given as HOST or HOST:PORT, separated by spaces";
         at += len;
     }
     return out->n_servers ? NULL
@@ -134,14 +134,25 @@ static const char *read_connection(const char **options, struct ldap_request *ou
         return "cannot use ldaptls with the scheme ldaps";
     out->security = is_ldaps ? LDAP_OVER_TLS : starts_tls ? LDAP_START_TLS : LDAP_CLEARTEXT;
     out->ca_file = VALUE(ldapcafile);
-    if (out->ca_file && (out->security == LDAP_CLEARTEXT || *out->ca_file != '/'))
-        return "ldapcafile must be an absolute path, and requires ldaptls=1 or the scheme ldaps";
+    if (out->ca_file && out->security == LDAP_CLEARTEXT)
+        return "ldapcafile requires ldaptls=1 or the scheme ldaps";
+    if (out->ca_file && *out->ca_file != '/')
+        return "ldapcafile must be an absolute path";
     out->timeout_s =
         VALUE(ldaptimeout) ? parse_number(VALUE(ldaptimeout), TIMEOUT_S_MAX) : TIMEOUT_S;
     return out->timeout_s ? NULL : "ldaptimeout must be a number of seconds from 1 to 60";
 }
 
 /* ---- the user's entry and groups ---- */
+
+/* Finds the usual mistake in a filter. The library parses the rest at each login. */
+static bool is_balanced(const char *filter)
+{
+    int depth = 0;
+    for (const char *at = filter; *at && depth >= 0; at += *at == '\\' && at[1] ? 2 : 1)
+        depth += (*at == '(') - (*at == ')');
+    return depth == 0;
+}
 
 static const char *read_user(const char **options, struct arena *arena, struct ldap_rule *out)
 {
@@ -164,6 +175,8 @@ static const char *read_user(const char **options, struct arena *arena, struct l
         return "cannot use ldapsearchattribute together with ldapsearchfilter";
     if (r->filter && !strstr(r->filter, USER_NAME))
         return "ldapsearchfilter must contain $username";
+    if (r->filter && !is_balanced(r->filter))
+        return "the parentheses in ldapsearchfilter are not balanced";
     if (!r->filter)
         r->filter = arena_printf(arena, "(%s=" USER_NAME ")", attribute ? attribute : "uid");
     return NULL;
@@ -181,6 +194,8 @@ static const char *read_groups(const char **options, struct ldap_request *out)
         return "ldapgroupfilter requires ldapgroupbasedn";
     if (filter && !strstr(filter, USER_NAME) && !strstr(filter, LDAP_USER_DN))
         return "ldapgroupfilter must contain $dn or $username";
+    if (filter && !is_balanced(filter))
+        return "the parentheses in ldapgroupfilter are not balanced";
     return NULL;
 }
 

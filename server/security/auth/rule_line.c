@@ -32,6 +32,15 @@ static char peek(struct rule_line *l)
     return *l->rest;
 }
 
+static bool is_lookalike(const char *at)
+{
+    static const char *const lookalikes[] = {"\u00a0", "\u201c", "\u201d", "\u201e", "\ufeff"};
+    for (size_t i = 0; i < sizeof lookalikes / sizeof *lookalikes; i++)
+        if (strncmp(at, lookalikes[i], strlen(lookalikes[i])) == 0)
+            return true;
+    return false;
+}
+
 /* Returns NULL if the word is empty or its quote is not closed. */
 static struct rule_word *take_word(struct rule_line *l)
 {
@@ -41,6 +50,7 @@ static struct rule_word *take_word(struct rule_line *l)
     word->is_quoted = peek(l) == '"';
     word->from = l->rest;
     for (char c; (c = peek(l)) && c != '\n' && (is_in_quotes || !strchr(BLANKS ",#", c));) {
+        l->has_lookalike |= !is_in_quotes && is_lookalike(l->rest);
         l->rest++;
         l->has_new_syntax |= has_closed || (c == '"' && !word->is_quoted);
         if (c != '"' || (is_in_quotes && peek(l) == '"')) {
@@ -88,10 +98,25 @@ int rule_line_next(struct rule_line *l, struct err *err)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "%ss are longer than %d bytes", l->noun,
                        RULES_BYTES_MAX);
     l->n_fields = l->at = 0;
+    l->has_lookalike = false;
     while (*l->rest && !l->n_fields)
         if (split_line(l, err))
             return err->code;
     return 0;
+}
+
+int rule_line_refuse_lookalike(const struct rule_line *l, struct err *err)
+{
+    rule_line_refuse(l, "found a typographic quote, a no-break space or a byte order mark", NULL,
+                     err);
+    return err_hint(err, "Type the line again with plain spaces and straight double quotes.");
+}
+
+bool rule_line_is_include(const struct rule_line *l)
+{
+    const char *word = l->fields[0]->text;
+    return l->n_fields == 2 && (strcmp(word, "include") == 0 || strcmp(word, "include_dir") == 0 ||
+                                strcmp(word, "include_if_exists") == 0);
 }
 
 const char *rule_line_take(struct rule_line *l)

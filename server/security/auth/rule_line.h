@@ -29,6 +29,9 @@ struct rule_line {
     uint32_t n_fields, at;
     struct rule_word *fields[RULE_FIELDS_MAX];
     bool has_new_syntax; /* True once the text has used something that needs CENTRAL_LOGIN_LEVEL. */
+    /* True if the line has, outside quotes, a character that only looks like a quote or a space.
+     * Text that is copied from a document often does. */
+    bool has_lookalike;
 };
 
 /* Reads the next line that has fields, or sets n_fields to 0 at the end of the text. */
@@ -43,5 +46,9 @@ int rule_line_refuse(const struct rule_line *l, const char *what, const char *wo
 /* Returns login rules without their comments, and with "..." for the value of each secret option.
  * The result ends before a line that cannot be split. */
 const char *rule_line_hide_secrets(const char *text, struct arena *arena);
+/* Fails like rule_line_refuse, because of has_lookalike. */
+int rule_line_refuse_lookalike(const struct rule_line *l, struct err *err);
+/* Returns true if the line is one of PostgreSQL's directives that include files. */
+bool rule_line_is_include(const struct rule_line *l);
 
 #endif

@@ -41,7 +41,8 @@ static int take_option(struct rule_line *l, const char *word, struct rule *rule,
         return 0;
     }
     rule_line_refuse(l, "unsupported authentication option", word, err);
-    return err_hint(err, "Put a value that contains spaces or commas in double quotes.");
+    return err_hint(err, "Check its spelling, and put a value that contains spaces or commas in "
+                         "double quotes.");
 }
 
 static int check_certificate(const struct rule_line *l, struct rule *rule, struct err *err)

@@ -29,6 +29,10 @@ static const char *find_reference(const struct user_map *m)
 
 static int take_line(struct rule_line *l, struct user_map *m, struct err *err)
 {
+    if (l->has_lookalike)
+        return rule_line_refuse_lookalike(l, err);
+    if (rule_line_is_include(l))
+        return rule_line_refuse(l, "files are not supported:", l->fields[0]->text, err);
     if (l->n_fields != 3 || l->fields[0]->next || l->fields[1]->next || l->fields[2]->next) {
         rule_line_refuse(l, "expected a map name, a system user and a role", NULL, err);
         return err_hint(err, "Put a name that contains spaces or commas in double quotes.");
@@ -96,6 +100,13 @@ int user_map_check(const struct user_map *maps, struct err *err)
 }
 
 /* ---- matching ---- */
+
+bool user_map_exists(const struct user_map *maps, const char *name)
+{
+    while (maps && strcmp(maps->name, name) != 0)
+        maps = maps->next;
+    return maps != NULL;
+}
 
 /* Sets *first to the match of the first subexpression. */
 static int search(const struct rule_word *w, const char *text, struct regex_span *first,

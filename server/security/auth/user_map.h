@@ -49,5 +49,6 @@ MUST_CHECK int user_map_match(const struct user_map *maps, const char *name,
 MUST_CHECK int user_map_roles(const struct user_map *maps, const char *name,
                               const struct login_identity *identity, struct arena *arena,
                               struct rule_word **out, struct err *err);
+bool user_map_exists(const struct user_map *maps, const char *name);
 
 #endif

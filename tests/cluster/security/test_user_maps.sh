@@ -57,6 +57,7 @@ while IFS='|' read -r line message; do has "the map $line" "$message" "$(maps ''
 m a|line 2: expected a map name
 m /( a|line 2: invalid regular expression
 m /a \1|has no subexpression
+include more.conf|files are not supported
 m group:g all|one named role
 m group:g +staff|one named role
 m group:g /a|one named role
@@ -72,7 +73,28 @@ ldap ldapurl=ldaps://a/b ldaptls=1|cannot use ldaptls
 ldap ldapserver=a ldapprefix=a ldaptls=yes|must be 0 or 1
 ldap ldapurl=ldap://a/b?c?d|the scope
 ldap ldapurl=ldap://a/b ldapsearchfilter=(c=d)|must contain
+ldap ldapurl=ldap://a/b ldapsearchfilter=(&(a=b)(c=$username)|not balanced
+oidc|The methods are
 ldap ldapurl=ldap://a/b ldapgroupattribute=c|require the option map
+EOF
+# These files come from editors and documents. None may lose a line or a meaning silently.
+while IFS='|' read -r text message; do
+    has "the file $text" "$message" "$(printf '%b' "$text" | at 1 maps set -)"
+done <<'EOF'
+# a comment\rm a b\r|line 1 ends with a carriage return
+m a b\nm c d\0\nm e f|line 2 has a NUL
+m a b\nm jos\0351 b|line 2 has a NUL or a byte that is not UTF-8
+m group:\0342\0200\0234g\0342\0200\0235 ann|typographic quote
+m\0302\0240a b|no-break space
+\0357\0273\0277m a b\r\n|the maps apply
+EOF
+check 'a byte order mark is no part of the first name' 'm a b' "$(at 1 maps show)"
+while IFS='|' read -r line message; do has "the rule $line" "$message" "$(rules "$line")"; done <<'EOF'
+host "/^db" all all reject|line 2: "/^db" is taken as a name
+host samegroup all all reject|the keyword is samerole
+hostssl all all all cert map=absent|"absent" is not a user name map
+host all all all ldap ldapurl=ldap://a/b ldapbinddn=c|has no ldapbindpasswd
+include_dir rules.d|files are not supported
 EOF
 has 'rules that move their maker to a directory' 'would lock out' \
     "$(echo 'host all all all ldap ldapserver=127.0.0.1 ldapprefix=a' | at 1 rules set -)"

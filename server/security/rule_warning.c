@@ -1,0 +1,54 @@
+/* rule_warning.c: finds likely mistakes in valid login rules. */
+#include "server/security/rule_warning.h"
+
+#include <string.h>
+
+#include "server/security/auth/user_map.h"
+#include "server/session/session.h"
+
+static void warn(struct session *s, const struct rule *rule, const char *word, const char *problem)
+{
+    session_notice(s, "WARNING", ERR_WARNING, "login rule on line %u: \"%.63s\" %s", rule->line,
+                   word, problem);
+}
+
+/* PostgreSQL gives these words a meaning. Here they match only a name with that spelling. */
+static void check_names(struct session *s, const struct rule *rule, const struct rule_word *words)
+{
+    for (const struct rule_word *w = words; w; w = w->next) {
+        if (w->text[0] == '/')
+            warn(s, rule, w->text, "is taken as a name, because rules have no regular expressions");
+        if (words == rule->databases && !w->is_quoted && strcmp(w->text, "samegroup") == 0)
+            warn(s, rule, w->text, "is taken as a name; the keyword is samerole");
+    }
+}
+
+static void check_options(struct session *s, const struct rule *rule, const struct user_map *maps)
+{
+    const char *map = rule->options[RULE_OPTION_map];
+    const char *password = rule->options[RULE_OPTION_ldapbindpasswd];
+    bool has_password = password && *password;
+    if (map && !user_map_exists(maps, map))
+        warn(s, rule, map, "is not a user name map, so the rule admits nobody until it is one");
+    if (rule->options[RULE_OPTION_ldapbinddn] && !has_password)
+        warn(s, rule, "ldapbinddn", "has no ldapbindpasswd, so searches are anonymous or fail");
+    if (!rule->options[RULE_OPTION_ldapbinddn] && has_password)
+        warn(s, rule, "ldapbindpasswd", "has no ldapbinddn, so searches are anonymous");
+}
+
+void rule_warning_send(struct session *s, const char *rules_text, const char *maps_text)
+{
+    struct arena arena;
+    struct rule *rules = NULL;
+    struct user_map *maps = NULL;
+    struct err ignored;
+    arena_init(&arena, NULL);
+    if (!hba_parse(rules_text, &arena, &rules, &ignored) &&
+        !user_map_parse(maps_text, &arena, &maps, &ignored))
+        for (const struct rule *rule = rules; rule; rule = rule->next) {
+            check_names(s, rule, rule->databases);
+            check_names(s, rule, rule->roles);
+            check_options(s, rule, maps);
+        }
+    arena_done(&arena);
+}
