@@ -9,26 +9,53 @@
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 #include "types/type/scalar/scalar_io.h"
+#include "types/type/type_module.h"
+
+static int refuse_expression(struct err *err)
+{
+    return err_set(err, ERR_SYNTAX_ERROR, "type modifiers must be simple constants or identifiers");
+}
 
 static int read_text_mod(const struct ast_node *item, int32_t *out, struct err *err)
 {
     const struct ast_a_const *c = ast_is(a_const, item) ? ast_to(a_const, item) : NULL;
     int64_t value;
     if (!c || !c->text)
-        return err_set(err, ERR_SYNTAX_ERROR,
-                       "type modifiers must be simple constants or identifiers");
+        return refuse_expression(err);
     if (scalar_int_in(c->text, strlen(c->text), INT32_MIN, INT32_MAX, "integer", &value, err))
         return err->code;
     *out = (int32_t)value;
     return 0;
 }
 
-static int read_mods(const struct ast_type_name *name, int32_t *mods, uint32_t *n, struct err *err)
+/* Returns the text of an identifier or a constant, or NULL for any other expression. */
+static const char *find_word(const struct ast_node *item, struct arena *arena)
+{
+    if (ast_is(column_ref, item)) {
+        const struct ast_list *fields = ast_to(column_ref, item)->fields;
+        bool is_name = ast_count(fields) == 1 && ast_is(string, fields->items[0]);
+        return is_name ? ast_string_at(fields, 0) : NULL;
+    }
+    const struct ast_a_const *c = ast_is(a_const, item) ? ast_to(a_const, item) : NULL;
+    if (c && c->kind == AST_CONST_INT)
+        return arena_printf(arena, "%d", (int32_t)c->ival);
+    return c ? c->text : NULL;
+}
+
+static int read_mods(const struct ast_type_name *name, uint32_t type, struct arena *arena,
+                     int32_t *mods, uint32_t *n, struct err *err)
 {
     *n = ast_count(name->typmods);
     if (*n > 4)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid type modifier");
-    for (uint32_t i = 0; i < *n; i++) {
+    const struct type_modifier *modifier = *n ? type_module_modifier(type) : NULL;
+    bool has_word = modifier && modifier->read_word;
+    if (has_word) {
+        const char *word = find_word(name->typmods->items[0], arena);
+        if (word ? modifier->read_word(word, mods, err) : refuse_expression(err))
+            return err->code;
+    }
+    for (uint32_t i = has_word; i < *n; i++) {
         const struct ast_node *item = name->typmods->items[i];
         if (ast_is(a_const, item) && ast_to(a_const, item)->kind == AST_CONST_INT)
             mods[i] = (int32_t)ast_to(a_const, item)->ival;
@@ -112,7 +139,7 @@ int bind_declared_type(const struct planner_options *options, const struct ast_t
     *typmod = -1;
     int rc = find_type(options, name, arena, type, err);
     if (rc == 0)
-        rc = read_mods(name, mods, &n_mods, err);
+        rc = read_mods(name, *type, arena, mods, &n_mods, err);
     if (rc == 0 && n_mods && *type >= USER_TYPE_FIRST)
         rc = err_set(err, ERR_SYNTAX_ERROR, "type modifier is not allowed for type \"%s\"",
                      ast_string_at(name->names, ast_count(name->names) - 1));

@@ -219,7 +219,10 @@ void type_format(uint32_t oid, int32_t typmod, struct buf *out)
     uint32_t base = is_array ? t->elem : oid;
     if (!format_scalar(base, typmod, out))
         buf_put_text(out, is_array ? type_info(base)->name : t->name);
-    if (typmod >= 0 && type_module(base) && type_module(base)->modifier)
+    const struct type_modifier *modifier = typmod >= 0 ? type_module_modifier(base) : NULL;
+    if (modifier && modifier->write)
+        modifier->write(typmod, out);
+    else if (modifier)
         buf_printf(out, "(%d)", typmod);
     if (is_array)
         buf_put_text(out, "[]");

@@ -134,12 +134,6 @@ static int fit_elements(uint32_t elem, int32_t typmod, bool explicit_cast,
     return rc;
 }
 
-static const struct type_modifier *find_modifier(uint32_t oid)
-{
-    const struct type_module *module = type_module(oid);
-    return module ? module->modifier : NULL;
-}
-
 int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const struct datum *value,
                        struct arena *arena, struct datum *out, struct err *err)
 {
@@ -182,11 +176,11 @@ int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const s
         return rc;
     }
     default: {
-        const struct type_modifier *modifier = find_modifier(oid);
-        if (modifier)
-            return modifier->apply(oid, typmod, explicit_cast, value, arena, out, err);
         if (array_element_type(oid))
             return fit_elements(array_element_type(oid), typmod, explicit_cast, v, arena, out, err);
+        const struct type_modifier *modifier = type_module_modifier(oid);
+        if (modifier)
+            return modifier->apply(oid, typmod, explicit_cast, value, arena, out, err);
         *out = *value;
         return 0;
     }
@@ -251,7 +245,7 @@ int type_mod_in(uint32_t oid, const int32_t *mods, uint32_t n_mods, int32_t *typ
                 struct err *err)
 {
     uint32_t base = array_element_type(oid) ? array_element_type(oid) : oid;
-    const struct type_modifier *modifier = find_modifier(base);
+    const struct type_modifier *modifier = type_module_modifier(base);
     if (modifier)
         return modifier->read(base, mods, n_mods, typmod, err);
     switch (base) {

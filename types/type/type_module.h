@@ -24,8 +24,7 @@ struct type_module_input {
     struct arena *arena; /* The arena in which the resulting value is allocated. */
 };
 
-/* The functions for a type's modifier, such as the 3 in bit(3). The modifier is shown as a
- * number. */
+/* The functions for a type's modifier, such as the 3 in bit(3). */
 struct type_modifier {
     /* Encodes the numbers that follow the type's name. */
     int (*read)(uint32_t type, const int32_t *numbers, uint32_t count, int32_t *typmod,
@@ -33,6 +32,10 @@ struct type_modifier {
     /* Makes a value fit the modifier in an assignment or an explicit cast, or fails. */
     int (*apply)(uint32_t type, int32_t typmod, bool is_explicit, const struct datum *value,
                  struct arena *arena, struct datum *out, struct err *err);
+    /* If this is set, the first modifier is a word, which it turns into the first number. */
+    int (*read_word)(const char *word, int32_t *number, struct err *err);
+    /* Appends the modifier with its parentheses. Without this, it is shown as a number. */
+    void (*write)(int32_t typmod, struct buf *out);
 };
 
 /* Appends the key of a value inside another. `is_collated` is true if a locale orders it. */
@@ -52,6 +55,8 @@ struct type_module {
     void (*key_append)(const struct bytes_view *v, struct buf *out);
     const struct type_modifier *modifier; /* NULL if the type takes none. */
     uint8_t wire_version;
+    /* If this is set, it appends the JSON text that to_json and related functions give a value. */
+    int (*put_json)(const struct datum *value, struct buf *out, struct err *err);
     /* Only ranges have this function. It appends a key whose bounds `put` writes to `out`. */
     void (*key_append_with)(const struct bytes_view *v, type_module_put *put, void *ctx,
                             struct buf *out);
@@ -59,6 +64,9 @@ struct type_module {
 
 /* Returns the module that implements `type`, or NULL if the type is not implemented by a module. */
 const struct type_module *type_module(uint32_t type);
+
+/* Returns the modifier functions of a type, or of the elements of an array type, or NULL. */
+const struct type_modifier *type_module_modifier(uint32_t type);
 
 /* Compares two values of a type that has `key_append`. Returns a negative, zero or positive result.
  */

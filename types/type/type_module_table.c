@@ -1,4 +1,5 @@
 /* type_module_table.c: maps each type to the module that implements it. */
+#include "types/type/array.h"
 #include "types/type/bit.h"
 #include "types/type/collator.h"
 #include "types/type/type_module.h"
@@ -7,6 +8,13 @@
 #define TYPE_MODULE(type, module) extern const struct type_module module;
 #include "types/builtin/type_module.def"
 #undef TYPE_MODULE
+
+const struct type_modifier *type_module_modifier(uint32_t type)
+{
+    uint32_t element = array_element_type(type);
+    const struct type_module *module = type_module(element ? element : type);
+    return module ? module->modifier : NULL;
+}
 
 const struct type_module *type_module(uint32_t type)
 {

@@ -9,6 +9,41 @@
 enum { SHAPE_FORMAT = 1, HEADER_BYTES = 6 };
 enum { SHAPE_KIND_MASK = 7, SHAPE_FLAG_Z = 8, SHAPE_FLAG_M = 16, SHAPE_FLAG_EMPTY = 32 };
 
+const char *geom_kind_name(uint32_t kind)
+{
+    static const char *const names[GEOM_KIND_NAMED_MAX + 1] = {
+        "Geometry", "Point", "LineString", "Polygon", "MultiPoint", "MultiLineString",
+        "MultiPolygon", "GeometryCollection", "CircularString", "CompoundCurve", "CurvePolygon",
+        "MultiCurve", "MultiSurface", "PolyhedralSurface", "Triangle", "Tin"};
+    return kind <= GEOM_KIND_NAMED_MAX ? names[kind] : "Invalid type";
+}
+
+int geom_check_kind(uint32_t kind, struct err *err)
+{
+    return kind <= GEOM_COLLECTION ? 0
+                                   : err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                                             "geometry type %s is not supported", geom_kind_name(kind));
+}
+
+int geom_check_depth(uint32_t depth, struct err *err)
+{
+    return depth <= SHAPE_DEPTH_MAX ? 0
+                                    : err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                                              "a shape is nested more than %d levels deep", SHAPE_DEPTH_MAX);
+}
+
+int32_t geom_clamp_srid(int32_t srid)
+{
+    enum { RESERVED_FIRST = 999000, RESERVED_COUNT = 999 };
+    return srid < 0 ? SRID_UNKNOWN : srid > SRID_MAX ? RESERVED_FIRST + srid % RESERVED_COUNT : srid;
+}
+
+bool geom_has_same_ends(const struct geom *line)
+{
+    const void *first = line->coordinates;
+    return !line->count || memcmp(first, geom_vertex(line, line->count - 1), 2 * sizeof(double)) == 0;
+}
+
 int geom_make(enum geom_kind kind, const struct geom *like, uint32_t count, struct arena *arena,
               struct geom *out, struct err *err)
 {
@@ -90,11 +125,6 @@ static uint8_t *put_coordinates(const struct geom *g, uint8_t *at)
     return at + coordinate_bytes(g);
 }
 
-static uint8_t part_kind(const struct geom *g)
-{
-    return g->kind == GEOM_POLYGON ? GEOM_LINESTRING : g->kind - GEOM_POLYGON;
-}
-
 static uint8_t *put_list(const struct geom *g, uint8_t *at)
 {
     store_le32(at, g->count);
@@ -104,7 +134,7 @@ static uint8_t *put_list(const struct geom *g, uint8_t *at)
     for (uint32_t i = 0; i < g->count; i++) {
         const struct geom *part = &g->parts[i];
         assert(part->has_z == g->has_z && part->has_m == g->has_m);
-        assert(g->kind == GEOM_COLLECTION || part->kind == part_kind(g));
+        assert(g->kind == GEOM_COLLECTION || part->kind == geom_part_kind(g->kind));
         if (g->kind == GEOM_COLLECTION)
             *at++ = part->kind;
         at = put_list(part, at);
@@ -118,8 +148,7 @@ int geom_store(const struct geom *g, struct arena *arena, struct datum *out, str
     size_t bytes = HEADER_BYTES;
     bool is_point = g->kind == GEOM_POINT;
     if (!is_point && !measure_list(g, 1, &bytes))
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                       "a shape is nested more than %d levels deep", SHAPE_DEPTH_MAX);
+        return geom_check_depth(SHAPE_DEPTH_MAX + 1, err);
     bool has_bounds = !is_point && geom_find_bounds(g, &bounds);
     bool is_empty = is_point ? !g->count : !has_bounds;
     bytes += is_point ? coordinate_bytes(g) : has_bounds ? sizeof bounds : 0;
@@ -136,6 +165,18 @@ int geom_store(const struct geom *g, struct arena *arena, struct datum *out, str
     at = is_point ? put_coordinates(g, at) : put_list(g, at);
     assert(at == data + bytes);
     *out = datum_bytes(data, (uint32_t)bytes);
+    return 0;
+}
+
+int geom_copy_with_srid(const struct bytes_view *stored, int32_t srid, struct arena *arena,
+                        struct datum *out, struct err *err)
+{
+    uint8_t *data = form_zeros(arena, stored->len, err);
+    if (!data)
+        return err->code;
+    compute_copy(data, view_data(stored), stored->len);
+    store_le32(data + 2, (uint32_t)srid);
+    *out = datum_bytes(data, stored->len);
     return 0;
 }
 
@@ -187,7 +228,7 @@ static int take_list(struct loader *l, uint8_t kind, uint32_t count, uint32_t de
     if (!geom_has_parts(out) && count)
         compute_copy(out->coordinates, buf_take(&l->in, count * least_bytes), count * least_bytes);
     for (uint32_t i = 0; geom_has_parts(out) && i < count; i++) {
-        uint8_t inner = kind == GEOM_COLLECTION ? buf_take_u8(&l->in) : part_kind(out);
+        uint8_t inner = kind == GEOM_COLLECTION ? buf_take_u8(&l->in) : geom_part_kind(kind);
         if (take_list(l, inner, buf_take_le32(&l->in), depth + 1, &out->parts[i]))
             return l->err->code;
     }

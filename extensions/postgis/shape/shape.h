@@ -37,6 +37,8 @@ enum geom_kind {
     GEOM_MULTIPOLYGON,
     GEOM_COLLECTION,
 };
+/* The kinds after GEOM_COLLECTION are curves and surfaces, of which Cairn knows only the names. */
+enum { GEOM_KIND_NAMED_MAX = 15 };
 
 /* A point or a line string has `count` vertices. Any other kind has `count` parts. The parts of a
  * polygon are its rings, which are line strings, and the first is the exterior one. */
@@ -74,6 +76,22 @@ static inline double *geom_vertex(const struct geom *g, uint32_t i)
     return g->coordinates + (size_t)i * geom_dimensions(g);
 }
 
+/* Returns the kind of the parts of a polygon or of one of the three multi kinds. */
+static inline uint8_t geom_part_kind(uint8_t kind)
+{
+    return kind == GEOM_POLYGON ? GEOM_LINESTRING : kind - GEOM_POLYGON;
+}
+/* Returns a name such as "MultiPoint". The name of kind 0 is "Geometry". */
+const char *geom_kind_name(uint32_t kind);
+/* Fails with feature_not_supported (0A000) for a curve or a surface. */
+MUST_CHECK int geom_check_kind(uint32_t kind, struct err *err);
+/* Fails with program_limit_exceeded (54000) beyond SHAPE_DEPTH_MAX. The outermost depth is 1. */
+MUST_CHECK int geom_check_depth(uint32_t depth, struct err *err);
+/* Maps any number to an SRID from 0 to SRID_MAX, as PostGIS does. */
+int32_t geom_clamp_srid(int32_t srid);
+/* Returns whether the first and last vertex of a line string have the same bytes in X and Y. */
+bool geom_has_same_ends(const struct geom *line);
+
 /* Gives *out `count` zeroed vertices or parts, and the dimensions and SRID of `like`. Fails with
  * out_of_memory (53200) or program_limit_exceeded (54000), and may yield. */
 MUST_CHECK int geom_make(enum geom_kind kind, const struct geom *like, uint32_t count,
@@ -94,6 +112,9 @@ MUST_CHECK int geom_load(const struct bytes_view *stored, struct arena *arena, s
 /* Fails with program_limit_exceeded (54000) if the shape is too large or nested too deeply. */
 MUST_CHECK int geom_store(const struct geom *g, struct arena *arena, struct datum *out,
                           struct err *err);
+/* Copies a stored shape, whose header is valid, and gives the copy another SRID. */
+MUST_CHECK int geom_copy_with_srid(const struct bytes_view *stored, int32_t srid,
+                                   struct arena *arena, struct datum *out, struct err *err);
 
 /* ---- for kernels ---- */
 

@@ -4,12 +4,19 @@
 
 #include "base/config/optimization.h"
 #include "types/func/json/kern_json.h"
+#include "types/type/extension.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/numeric/numeric_small.h"
 #include "types/type/record.h"
+#include "types/type/type_module.h"
 #include "types/type/user_type.h"
 
 enum shape { SHAPE_TEXT, SHAPE_BOOL, SHAPE_NUMBER, SHAPE_TIME, SHAPE_JSON, SHAPE_ARRAY, SHAPE_ROW };
+
+static bool has_own_json(uint32_t type)
+{
+    return extension_has(type) && type_module(type) && type_module(type)->put_json;
+}
 
 static enum shape shape_of(uint32_t type)
 {
@@ -34,7 +41,7 @@ static enum shape shape_of(uint32_t type)
     case TYPE_RECORD:
         return SHAPE_ROW;
     default:
-        return array_element_type(type) ? SHAPE_ARRAY : SHAPE_TEXT;
+        return array_element_type(type) ? SHAPE_ARRAY : has_own_json(type) ? SHAPE_JSON : SHAPE_TEXT;
     }
 }
 
@@ -90,6 +97,8 @@ static int put_plain(const struct type_env *env, uint32_t type, const struct dat
     }
     if (shape_of(type) == SHAPE_TIME)
         return put_time(env, type, d, out, err);
+    if (has_own_json(type))
+        return type_module(type)->put_json(d, out, err);
     return type_out(env, type == TYPE_HSTORE ? TYPE_JSONB : type, d, out, err);
 }
 
@@ -258,7 +267,7 @@ static int add_text(const struct type_env *env, uint32_t type, const struct datu
     int rc = put_plain(env, type, d, &text, err);
     if (rc == 0 && key) {
         jsonb_build_key(b, text.data, text.len);
-    } else if (rc == 0 && shape_of(type) == SHAPE_NUMBER && is_number(&text)) {
+    } else if (rc == 0 && (has_own_json(type) || (shape_of(type) == SHAPE_NUMBER && is_number(&text)))) {
         rc = jsonb_build_text(b, text.data, text.len, err);
     } else if (rc == 0) {
         v = jsonb_value_string(text.data, text.len, b->arena);

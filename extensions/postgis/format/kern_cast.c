@@ -1,0 +1,112 @@
+/* kern_cast.c: the casts among the spatial types and PostgreSQL's geometric types. */
+#include "extensions/postgis/format/type.h"
+#include "extensions/postgis/shape/box.h"
+#include "types/type/module/geometry.h"
+
+ROW_KERNEL(geom_to_geography)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code
+                                        : geom_store_as(TYPE_GEOGRAPHY, &g, r->arena, &r->out, err);
+}
+
+ROW_KERNEL(geom_from_geography)
+{
+    return give(r, r->arg[0]);
+}
+
+ROW_KERNEL(geom_from_input_text)
+{
+    return type_in(r->call->env, TYPE_GEOMETRY, -1, (const char *)row_data(r, 0), row_len(r, 0),
+                   r->arena, &r->out, err);
+}
+
+/* ---- boxes ---- */
+
+/* Converts a geometry, a box2d or a box3d to a box2d, a box3d or a box. */
+ROW_KERNEL(geom_to_box)
+{
+    struct geom_box box;
+    struct geom g;
+    if (r->call->info->args[0] != TYPE_GEOMETRY)
+        box = geom_box_load(&r->arg[0].u.bytes);
+    else if (geom_argument(r, 0, &g, err))
+        return err->code;
+    else if (!geom_find_box(&g, &box))
+        return give_null(r);
+    if (r->call->info->result != TYPE_BOX)
+        return give(r, geom_box_store(&box, r->call->info->result, r->arena));
+    shape_put_box((struct point){box.xy.x_min, box.xy.y_min},
+                  (struct point){box.xy.x_max, box.xy.y_max}, r->text);
+    return give_text(r);
+}
+
+/* The result has as many dimensions as the box has an extent in. */
+ROW_KERNEL(geom_from_box)
+{
+    enum { X = 1, Y = 2, Z = 4, RING_VERTICES = 5, POLYHEDRAL_SURFACE = 13 };
+    struct geom_box box = geom_box_load(&r->arg[0].u.bytes);
+    const double low[] = {box.xy.x_min, box.xy.y_min, box.z_min};
+    const double high[] = {box.xy.x_max, box.xy.y_max, box.z_max};
+    int axes = (low[0] != high[0]) * X | (low[1] != high[1]) * Y | (low[2] != high[2]) * Z;
+    if (axes == (X | Y | Z))
+        return geom_check_kind(POLYHEDRAL_SURFACE, err);
+    int dimension = __builtin_popcount((unsigned)axes), first = axes & Y ? Y : X;
+    /* Each entry has the axes on which that vertex is at the high end. */
+    const int corners[RING_VERTICES] = {0, dimension == 1 ? axes : first, axes, axes ^ first, 0};
+    double coordinates[3 * RING_VERTICES];
+    struct geom g = {dimension ? GEOM_LINESTRING : GEOM_POINT,
+                     r->call->info->args[0] == TYPE_BOX3D,
+                     false,
+                     box.srid,
+                     dimension == 2 ? RING_VERTICES : (uint32_t)dimension + 1,
+                     coordinates};
+    for (uint32_t i = 0; i < g.count; i++)
+        for (uint32_t k = 0; k < geom_dimensions(&g); k++)
+            geom_vertex(&g, i)[k] = corners[i] >> k & 1 ? high[k] : low[k];
+    struct geom polygon = {GEOM_POLYGON, g.has_z, false, g.srid, 1, NULL, &g};
+    return give_geom(r, dimension == 2 ? &polygon : &g, err);
+}
+
+/* ---- point, path and polygon ---- */
+
+static uint8_t kind_for(uint32_t type)
+{
+    return type == TYPE_POINT ? GEOM_POINT : type == TYPE_PATH ? GEOM_LINESTRING : GEOM_POLYGON;
+}
+
+ROW_KERNEL(geom_to_geometric)
+{
+    uint32_t type = r->call->info->result;
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    if (g.kind != kind_for(type))
+        return err_set(err, ERR_INTERNAL_ERROR, "geometry_to_%s only accepts %ss",
+                       type_info(type)->name, geom_kind_name(kind_for(type)));
+    const struct geom *line = type == TYPE_POLYGON && g.count ? g.parts : &g;
+    if (!line->count)
+        return give_null(r);
+    size_t bytes = line->count * sizeof(struct point) + (type == TYPE_PATH ? sizeof(double) : 0);
+    struct point *points = form_zeros(r->arena, bytes, err);
+    if (!points)
+        return err->code;
+    for (uint32_t i = 0; i < line->count && !compute_byte(i); i++)
+        memcpy(&points[i], geom_vertex(line, i), sizeof *points);
+    return give_bytes(r, points, bytes);
+}
+
+ROW_KERNEL(geom_from_geometric)
+{
+    struct shape s = shape_of(r->call->info->args[0], &r->arg[0].u.bytes);
+    uint32_t count = (uint32_t)shape_points(&s);
+    struct geom line, polygon = {GEOM_POLYGON, .count = 1, .parts = &line};
+    if (geom_make(s.type == TYPE_POINT ? GEOM_POINT : GEOM_LINESTRING, &polygon, count + 1,
+                  r->arena, &line, err))
+        return err->code;
+    compute_copy(line.coordinates, s.numbers, count * sizeof(struct point));
+    line.count = count;
+    if (s.type == TYPE_POLYGON && !geom_has_same_ends(&line))
+        memcpy(geom_vertex(&line, line.count++), line.coordinates, sizeof(struct point));
+    return give_geom(r, s.type == TYPE_POLYGON ? &polygon : &line, err);
+}
