@@ -103,6 +103,53 @@ def shapes(*calls: str) -> list[str]:
 
 # ---- accessors, constructors, editors and planar measures ----
 
+CALLS += [f"{name}({{g}})" for name in """
+    GeometryType ST_GeometryType ST_SRID ST_X ST_Y ST_Z ST_M ST_XMin ST_XMax ST_YMin ST_YMax ST_ZMin
+    ST_ZMax ST_IsEmpty ST_IsCollection ST_IsClosed ST_NDims ST_CoordDim ST_Zmflag ST_Dimension
+    ST_NPoints ST_NRings ST_NumPoints ST_NumGeometries ST_NumInteriorRings ST_IsPolygonCW
+    ST_IsPolygonCCW ST_Area ST_Length ST_3DLength ST_Perimeter ST_3DPerimeter""".split()]
+CALLS += shapes(*(f"ST_{name}({{g}})" for name in """
+    Envelope Points LineFromMultiPoint Multi Force2D Force3D Force3DM Force4D ForceCollection
+    CollectionExtract StartPoint EndPoint ExteriorRing Reverse ForcePolygonCW ForcePolygonCCW
+    ForceRHR FlipCoordinates ShiftLongitude RemoveRepeatedPoints""".split()))
+CALLS += [f"SELECT string_agg(path::text || ST_AsEWKT(geom), ' ') FROM ST_Dump{unit}({{g}})"
+          for unit in ["", "Points", "Segments", "Rings"]]
+CALLS += [f"SELECT {call} FROM (VALUES (1, {{g}}), (2, {{point}}), (3, {{g}})) v (i, g)"
+          for call in ["ST_Extent(g)", "ST_3DExtent(g)", "ST_SRID(ST_3DExtent(g)::geometry)",
+                       *shapes("ST_Collect(g ORDER BY i DESC)", "ST_MakeLine(g ORDER BY i)")]]
+CALLS += [
+    "ST_Distance({g}, {g})", "{g} <-> {g}", "ST_DWithin({g}, {g}, {x})", "ST_MaxDistance({g}, {g})",
+    "ST_Distance({point}, {point})", "ST_DFullyWithin({g}, {g}, 4 * {size})",
+    "ST_Distance(ST_Segmentize({g}, 0.3), ST_Segmentize({g}, 0.3))",
+    "ST_3DDistance(ST_Affine(ST_Force3D(ST_Force2D({g})), 1, 0, 0, 0, 1, 0, {x}, {x}, 1, 0, 0, {x}),"
+    " ST_Force3D(ST_Collect({line}, {point})))",
+    "ST_3DDWithin({line}, {line}, {size})", "ST_Azimuth({point}, {point})",
+    "ST_OrderingEquals({g}, {g})", "ST_3DMakeBox({point}, {point})",
+    "ST_MakeBox2D({point}, {point})", "ST_Expand({g}::box2d, {x})",
+    "ST_Expand({g}::box3d, {x}, {x}, {x})",
+]
+CALLS += shapes(
+    "ST_SetSRID({g}, {n})", "ST_Point({x}, {x}, {n})", "ST_PointM({x}, {x}, {x}, 4326)",
+    "ST_MakePoint({x}, {x}, {x}, {x})", "ST_MakeEnvelope({x}, {x}, {x}, {x}, {n})",
+    "ST_Expand({g}, {x})", "ST_Expand({g}, {x}, {x}, {x}, {x})", "ST_Collect({g}, {g})",
+    "ST_Collect(ARRAY[{g}, {g}, {g}])", "ST_MakeLine({point}, {line})", "ST_MakeLine({g}, {g})",
+    "ST_MakeLine(ARRAY[{g}, {g}, {g}])", "ST_MakePolygon({line})", "ST_Polygon({line}, {n})",
+    "ST_MakePolygon(ST_ExteriorRing({polygon}), ARRAY[ST_ExteriorRing({polygon})])",
+    "ST_Force4D({g}, {x}, {x})", "ST_Force3DM({g}, {x})", "ST_CollectionExtract({g}, {n})",
+    "ST_GeometryN({g}, {n})", "ST_PointN({g}, {n})", "ST_InteriorRingN({g}, {n})",
+    "ST_Translate({g}, {x}, {x}, {x})", "ST_TransScale({g}, {x}, {x}, {x}, {x})",
+    "ST_Scale({g}, {x}, {x})", "ST_Scale({g}, {g})", "ST_Scale({g}, {point}, {point})",
+    "ST_Rotate({g}, {x})", "ST_Rotate({g}, {x}, {x}, {x})", "ST_Rotate({g}, {x}, {point})",
+    "ST_Affine({g}" + ", {x}" * 6 + ")", "ST_Affine({g}" + ", {x}" * 12 + ")",
+    "ST_SnapToGrid({g}, {x})", "ST_SnapToGrid({g}, {x}, {x}, {size}, {size})",
+    "ST_SnapToGrid({g}, {point}, {size}, {size}, {size}, {size})",
+    "ST_Simplify({g}, {size})", "ST_Simplify({g}, {x}, {bool})",
+    "ST_RemoveRepeatedPoints({g}, {x})", "ST_Segmentize({g}, {size})",
+    "ST_AddPoint({line}, {point}, {n})", "ST_SetPoint({line}, {n}, {point})",
+    "ST_RemovePoint({line}, {n})", "ST_ClosestPoint({g}, {g})", "ST_ShortestLine({g}, {g})",
+    "ST_LongestLine({g}, {g})",
+)
+
 # ---- predicates and operations of GEOS ----
 
 # ---- geography and coordinate systems ----

@@ -2,7 +2,7 @@
 
 #include "base/runtime/compute.h"
 
-#define AGG(...)
+#define AGG(oid, trans, final_func, trans_type, sort, family, final, ordered) AGG_FINAL(final)
 #define OWN_AGG(oid, trans, final_func, trans_type, family, bytes)                                 \
     AGG_FAMILY(family) AGG_FINAL(family)
 #include "types/builtin/agg.def"
