@@ -43,7 +43,12 @@ copy_programs() {
     install -t "$ROOT/usr/bin" /bin/bash /bin/busybox /usr/bin/curl /usr/bin/zstd
     copy_dump_programs
     install -s -t "$ROOT/usr/libexec" "$CLIENTS"/{psql,pg_isready} "$BUILD/cairnsql"
-    ldd "$ROOT"/usr/{local/bin,bin,libexec}/* | awk '/^\t/' | grep -o '/[^ ]*' | sort -u >"$WORK/libraries"
+    # cairnd loads GEOS and PROJ at first use, so ldd does not list them.
+    local spatial=(/usr/lib/*/libgeos_c.so.1 /usr/lib/*/libproj.so.25)
+    {
+        ldd "$ROOT"/usr/{local/bin,bin,libexec}/* "${spatial[@]}" | awk '/^\t/' | grep -o '/[^ ]*'
+        printf '%s\n' "${spatial[@]}"
+    } | sort -u >"$WORK/libraries"
     while read -r name; do install -D "$name" "$ROOT/usr${name#/usr}"; done <"$WORK/libraries"
     for name in $(/bin/busybox --list); do
         [ -e "$ROOT/usr/bin/$name" ] || ln -s busybox "$ROOT/usr/bin/$name"
@@ -61,6 +66,7 @@ copy_data() {
     tar -C / --exclude=zoneinfo/right -cf - usr/share/zoneinfo usr/lib/locale/C.utf8 usr/lib/terminfo |
         tar -C "$ROOT" -xf -
     install -D -m 644 -t "$ROOT/etc/ssl/certs" /etc/ssl/certs/ca-certificates.crt
+    install -D -m 644 -t "$ROOT/usr/share/proj" /usr/share/proj/proj.{db,ini}
     # cairnd loads OpenLDAP's library at first use. It is in the image because libpq needs it too.
     grep -q /libldap "$WORK/libraries"
     install -d "$ROOT/etc/ldap"
@@ -88,7 +94,7 @@ record_packages() {
     install -d "$ROOT/var/lib/dpkg/status.d" "$ROOT/usr/share/common-licenses"
     cp -a /usr/share/common-licenses/. "$ROOT/usr/share/common-licenses"
     (cd "$HERE/../.." && deploy/package/licenses.sh "$ROOT/usr/share/doc/cairn/licenses")
-    for package in bash busybox curl zstd ca-certificates tzdata ncurses-base $(
+    for package in bash busybox curl zstd ca-certificates tzdata ncurses-base proj-data $(
         { xargs realpath <"$WORK/libraries" && echo "$CLIENTS/psql"; } | sed 's|^/usr|*|' |
             xargs dpkg-query -S | grep -v '^diversion' | cut -d : -f 1 | sort -u
     ); do
