@@ -3,7 +3,7 @@ EXTENSION_LIST := extensions/list.txt
 FOLDERS_extensions := $(addprefix extensions/,$(shell grep -v '^[^a-z]' $(EXTENSION_LIST)))
 $(B)/lib/libextensions.a: $(EXTENSION_LIST)
 
-BUILTIN_TABLES := $(patsubst %,$(B)/gen/types/builtin/%.def,agg cast extension file func \
+BUILTIN_TABLES := $(patsubst %,$(B)/gen/types/builtin/%.def,absent agg cast extension file func \
 	func_in func_out index_class index_method native opclass oper setting type type_module \
 	vector_method)
 GEN_HDR_extensions := $(BUILTIN_TABLES)

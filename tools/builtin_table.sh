@@ -28,7 +28,7 @@ check_rows() {
         /^(\/\*| \*|$)/ { next }
         $1 ~ /^(PG_(BOOL|TEXT|INT|REAL|ENUM)|NATIVE|VECTOR_METHOD)$/ { next }
         $1 !~ /^(EXTENSION|TYPE|TYPE_MODULE|FUNC|FUNC_IN|FUNC_OUT|AGG|OWN_AGG|OPER|CAST)$/ &&
-            $1 !~ /^(OPCLASS|STRATEGY|INDEX_METHOD|INDEX_CLASS)$/ {
+            $1 !~ /^(ABSENT|OPCLASS|STRATEGY|INDEX_METHOD|INDEX_CLASS)$/ {
             fail("this is not a row of any table")
             next
         }
@@ -43,7 +43,7 @@ check_rows() {
         }
         { oid = ($1 == "TYPE" ? $3 : $2) + 0 }
         oid < first || oid > last { fail("OID " oid " is outside the range of the extension") }
-        $1 !~ /^FUNC_/ && seen[$1, oid]++ { fail("OID " oid " is used twice") }
+        $1 !~ /^(FUNC_|ABSENT)/ && seen[$1, oid]++ { fail("OID " oid " is used twice") }
         END { exit failed }' /dev/null $definitions
 }
 
@@ -68,6 +68,7 @@ type_module) rows TYPE_MODULE ;;
 func) rows FUNC types/func/func.def | by_oid ;;
 func_in) rows FUNC_IN types/func/func_in.def ;;
 func_out) rows FUNC_OUT types/func/func_out.def ;;
+absent) rows ABSENT ;;
 agg) rows 'AGG|OWN_AGG' types/func/aggregate/agg.def | by_oid ;;
 oper) rows OPER types/func/oper.def | by_oid ;;
 cast) rows CAST types/func/cast.def | sort -s -t , -k 2,2n -k 3,3n ;;

@@ -174,10 +174,8 @@ static void add_func(struct binder *b, struct choice *choice, const struct func_
         choice->items[choice->n++] = c;
 }
 
-static int report_no_func(struct binder *b, const char *name, const struct call_args *call,
-                          uint32_t found, const struct ast_node *at, struct err *err)
+static struct buf describe_call(struct binder *b, const char *name, const struct call_args *call)
 {
-    bool ambiguous = found > 1; /* one: it is of the other kind */
     struct buf text;
     buf_init(&text);
     buf_printf(&text, "%s(", name);
@@ -188,6 +186,23 @@ static int report_no_func(struct binder *b, const char *name, const struct call_
         buf_put_text(&text, type_name(call->items[i]->type, b->arena));
     }
     buf_put_text(&text, ")");
+    return text;
+}
+
+static int refuse_absent(struct binder *b, const char *name, const struct call_args *call,
+                         const struct ast_node *at, struct err *err)
+{
+    struct buf text = describe_call(b, name, call);
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported", buf_text(&text));
+    buf_done(&text);
+    return bind_error(b, at, err);
+}
+
+static int report_no_func(struct binder *b, const char *name, const struct call_args *call,
+                          uint32_t found, const struct ast_node *at, struct err *err)
+{
+    bool ambiguous = found > 1; /* one: it is of the other kind */
+    struct buf text = describe_call(b, name, call);
     const char *kind = call->of_procedure ? "procedure" : "function";
     if (ambiguous) {
         err_set(err, ERR_AMBIGUOUS_FUNCTION, "%s %s is not unique", kind, buf_text(&text));
@@ -219,6 +234,25 @@ static bool is_absent(const char *name)
     };
     for (uint32_t i = 0; i < sizeof absent / sizeof *absent; i++)
         if (strcmp(absent[i], name) == 0)
+            return true;
+    return false;
+}
+
+/* Returns whether an extension in this schema, or on the path, lacks a function of this name. */
+static bool is_absent_from_extension(const struct binder *b, const char *schema, const char *name)
+{
+    static const struct {
+        uint32_t extension;
+        const char *names;
+    } rows[] = {
+#define ABSENT(extension, names) {extension, " " names " "},
+#include "types/builtin/absent.def"
+#undef ABSENT
+        {0}};
+    const char *word = arena_printf(b->arena, " %s ", name);
+    for (uint32_t i = 0; rows[i].names && !strchr(name, ' '); i++)
+        if (strstr(rows[i].names, word) && catalog_extension(b->view, rows[i].extension) &&
+            catalog_builtin_is_in(b->view, rows[i].extension, schema))
             return true;
     return false;
 }
@@ -545,6 +579,9 @@ static int choose_among(struct binder *b, const char *text, const char *schema, 
     const char *home = schema || choice->n == 1 ? schema : find_type_schema(b, text);
     if (choice->n != 1 && home && is_cast_call(b, home, text, call, result))
         return 0;
+    if (!choice->n && !call->of_procedure && is_absent_from_extension(b, schema, text) &&
+        !bind_find_routines(b, schema, text))
+        return refuse_absent(b, full, call, at, err);
     if (choice->n != 1)
         return report_no_func(b, full, call, choice->n, at, err);
     *chosen = choice->items[0];
@@ -831,7 +868,7 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
 }
 
 bool resolve_has_user_defined_oper(struct binder *b, const char *name, struct expr *left,
-                            struct expr *right)
+                                   struct expr *right)
 {
     const struct stored_func *all = b->view_depth ? NULL : bind_find_routines(b, NULL, name);
     struct expr *both[2] = {left, right};
