@@ -3,6 +3,9 @@
 
 #include <string.h>
 
+#include "planner/catalog/collation.h"
+#include "planner/catalog/extension_member.h"
+
 static const struct {
     struct cat_object object;
     const char *text;
@@ -26,6 +29,13 @@ const struct cat_object *extension_bundled_next(const char *name, uint64_t *at)
 bool extension_is_bundled(const char *name)
 {
     return extension_bundled_next(name, &(uint64_t){0});
+}
+
+bool extension_is_relocatable(const struct cat_object *extension)
+{
+    if (extension_script_version(extension))
+        return cat_attribute(extension, "relocatable") != NULL;
+    return !extension_is_bundled(extension->name);
 }
 
 const char *extension_bundled_text(const struct cat_object *file)

@@ -29,6 +29,7 @@ class Shapes:
         self.srid = rng.choice([0, 0, 4326, 3857])
         # Whole numbers make shapes touch and distances tie.
         self.digits = rng.choice([0, 3, 3])
+        self.place = rng.randrange(5)
 
     def number(self, low: float = -10, high: float = 10) -> float:
         return round(self.rng.uniform(low, high), self.digits) + 0.0
@@ -153,6 +154,46 @@ CALLS += shapes(
 # ---- predicates and operations of GEOS ----
 
 # ---- geography and coordinate systems ----
+
+
+def geography(s: Shapes, *kinds: str) -> str:
+    """Rotates a shape to the place of its call, such as a pole or the antimeridian."""
+    longitude, latitude = [(0, 0), (13, 52), (180, -17), (40, 90), (-70, -85)][s.place]
+    tilt, scale = math.radians(latitude), [1, 0.001][s.srid == 3857]
+
+    def move(match: re.Match[str]) -> str:
+        lon, lat = (math.radians(float(v) * scale) for v in (match[1], match[2]))
+        x, y, z = math.cos(lat) * math.cos(lon), math.cos(lat) * math.sin(lon), math.sin(lat)
+        x, z = x * math.cos(tilt) - z * math.sin(tilt), x * math.sin(tilt) + z * math.cos(tilt)
+        lon = (math.degrees(math.atan2(y, x)) + longitude + 180) % 360 - 180
+        return f"{lon:.9f} {math.degrees(math.atan2(z, math.hypot(x, y))):.9f}"
+
+    s.digits = 3
+    text = s.wkt(s.rng.choice(kinds or KINDS[:6]))
+    return "'" + re.sub(r"(?<=[(,])([-\d.]+) ([-\d.]+)", move, text) + "'::geography"
+
+
+VALUES["geog"] = geography
+VALUES["place"] = lambda s: geography(s, "POINT")
+VALUES["region"] = lambda s: geography(s, "POLYGON")
+VALUES["system"] = lambda s: s.rng.choice([3857, 4269, 4978, 3035, 32631, 27700, 2154, 54009, 4807])
+CALLS += [f"ST_{name}({{geog}}, {{bool}})" for name in ["Area", "Length", "Perimeter"]]
+CALLS += [
+    "ST_Distance({geog}, {geog}, {bool})", "ST_Distance({place}, {place}, {bool})",
+    "{geog} <-> {geog}", "ST_DWithin({geog}, {geog}, {size} * 1e5, {bool})",
+    "ST_DWithin({place}, {place}, {size} * 200)", "ST_Intersects({geog}, {geog})",
+    "ST_Covers({region}, {place})", "ST_CoveredBy({geog}, {region})",
+    "ST_Azimuth({place}, {place})", "ST_DistanceSphere({geog}::geometry, {geog}::geometry)",
+    "ST_DistanceSpheroid({geog}::geometry, {geog}::geometry, 'SPHEROID[\"x\",6378000,290]')",
+    "ST_LengthSpheroid({geog}::geometry, 'SPHEROID[\"x\",6378000,290]')",
+    "ST_Area(ST_Intersection({region}, {region}))", "ST_Area(ST_Buffer({geog}, {size} * 1000))",
+]
+CALLS += shapes(
+    "ST_Project({place}, {x} * 1e6, {x})", "ST_Centroid({geog}, {bool})",
+    "ST_Segmentize({geog}, {size} * 1e5)", "ST_Buffer({place}, {size} * 1000, 2)",
+    "ST_Transform({g}, {system})", "ST_Transform({geog}::geometry, {system})",
+    "ST_Transform({g}, '+proj=moll')", "ST_Transform({g}, 'EPSG:4326', {system})",
+)
 
 # ---- operators on bounding boxes ----
 

@@ -4,16 +4,13 @@
 #include <math.h>
 #include <strings.h>
 
+#include "extensions/postgis/projection/reference_system.h"
+
 /* ---- geography ---- */
 
 int geography_check_srid(int32_t srid, struct err *err)
 {
-    if (srid == SRID_WEB_MERCATOR)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                       "Only lon/lat coordinate systems are supported in geography.");
-    return srid == SRID_WGS84 ? 0
-                              : err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                                        "geography with SRID %d is not supported", srid);
+    return geography_find_spheroid(srid, &(struct spheroid){0}, err);
 }
 
 /* A number that exceeds the limit only by a rounding error becomes the limit. */

@@ -25,8 +25,7 @@ static void add_extension(struct system_rows *rows, const struct extension *x,
     system_row_text(rows, "extname", x->name);
     system_row_int(rows, "extowner", obj ? obj->owner : OID_ROLE_CAIRN);
     system_row_int(rows, "extnamespace", obj ? obj->namespace_oid : OID_PG_CATALOG);
-    system_row_bool(rows, "extrelocatable",
-                    obj && (x->number || cat_attribute(obj, "relocatable")));
+    system_row_bool(rows, "extrelocatable", obj && extension_is_relocatable(obj));
     system_row_text(rows, "extversion", extension_version_in(x, rows->view->pg_version));
 }
 
@@ -168,7 +167,7 @@ static void add_available(struct system_rows *rows, bool as_versions)
                 system_row_bool(rows, "installed", installed);
             system_row_bool(rows, "superuser", true);
             system_row_bool(rows, "trusted", true);
-            system_row_bool(rows, "relocatable", i < n);
+            system_row_bool(rows, "relocatable", i < n && !extension_is_bundled(x->name));
             system_row_text(rows, "schema", i < n ? NULL : "pg_catalog");
         } else if (cat_column_named(rows->relation, "installed_version")) {
             system_row_text(rows, "installed_version", installed ? version : NULL);

@@ -222,7 +222,10 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
          builtin_version(BUILTIN_EXTENSION, x->number) >= KV_LEVEL_LIVE_DATA))
         public_type_raise_arrays(obj);
     public_type_set_high(obj, !store || store_level(store) >= CATALOG_CONVENTIONS_LEVEL);
-    return ddl_put(d, NULL, obj, err);
+    if (ddl_put(d, NULL, obj, err))
+        return err->code;
+    struct extension_script script = {x->name, NULL, x->version, oid, namespace_oid};
+    return extension_is_bundled(x->name) ? extension_script_run(d, &script, err) : 0;
 }
 
 static int create_schema(struct ddl *d, const char *name, struct err *err)

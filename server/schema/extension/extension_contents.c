@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "planner/catalog/extension_bundled.h"
 #include "server/schema/extension/extension_int.h"
 
 /* ---- ADD and DROP ---- */
@@ -166,7 +167,7 @@ int ddl_extension_move_members(struct ddl *d, const struct cat_object *extension
                        "cannot move extension \"%s\" into schema \"%s\" because the extension "
                        "contains the schema",
                        extension->name, catalog_view_namespace_name(d->view, namespace_oid));
-    if (extension_script_version(extension) && !cat_attribute(extension, "relocatable"))
+    if (!extension_is_relocatable(extension))
         return refuse_move(extension, err);
     int rc = check_not_pinned(d, extension, err);
     for (uint64_t at = 0;

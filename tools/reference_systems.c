@@ -1,0 +1,141 @@
+/* reference_systems.c: extracts the coordinate systems of EPSG and ESRI from PROJ's database.
+ *
+ * Printing them takes seconds, which CREATE EXTENSION cannot spend. The output is included by
+ * extensions/postgis/projection/reference_system.c, and has these macros:
+ *
+ *     SYSTEM(srid, is_esri, semi-major axis, flattening)    the axis is 0 unless it is geographic
+ *     TEXTS(length, bytes)    a Zstandard frame with "srtext\0proj4text\0" for each system
+ */
+#include <proj.h>
+#include <proj_experimental.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <zstd.h>
+
+enum { SRID_MAX = 998999, TEXT_MAX = 2048, NAME_BYTES = 256, DATUMS_MAX = 4096 };
+
+/* The +towgs84 parameter of a geodetic system, which is slow to find. */
+struct shift {
+    char name[NAME_BYTES], parameter[NAME_BYTES];
+};
+
+struct extractor {
+    PJ_CONTEXT *context;
+    FILE *texts;
+    struct shift shifts[DATUMS_MAX];
+    int shift_count;
+    const char *authorities[SRID_MAX + 1];
+};
+
+static void require(bool is_true, const char *what)
+{
+    if (is_true)
+        return;
+    (void)fprintf(stderr, "reference_systems: could not %s\n", what);
+    exit(1);
+}
+
+static const char *find_shift(struct extractor *x, const PJ *geodetic)
+{
+    const char *name = proj_get_name(geodetic);
+    for (int i = 0; i < x->shift_count; i++)
+        if (strcmp(x->shifts[i].name, name) == 0)
+            return x->shifts[i].parameter;
+    require(x->shift_count < DATUMS_MAX, "hold all datums");
+    struct shift *shift = &x->shifts[x->shift_count++];
+    (void)snprintf(shift->name, NAME_BYTES, "%s", name);
+    PJ *bound = proj_crs_create_bound_crs_to_WGS84(x->context, geodetic, NULL);
+    const char *text = bound ? proj_as_proj_string(x->context, bound, PJ_PROJ_4, NULL) : NULL;
+    const char *at = text ? strstr(text, " +towgs84=") : NULL;
+    if (at)
+        (void)snprintf(shift->parameter, NAME_BYTES, "%.*s", (int)strcspn(at + 1, " ") + 1, at);
+    proj_destroy(bound);
+    return shift->parameter;
+}
+
+static void put_texts(struct extractor *x, const PJ *system, const PJ *geodetic)
+{
+    const char *const options[] = {"MULTILINE=NO", NULL};
+    const char *text = proj_as_wkt(x->context, system, PJ_WKT1_GDAL, options);
+    if (!text)
+        text = proj_as_wkt(x->context, system, PJ_WKT2_2019_SIMPLIFIED, options);
+    (void)fprintf(x->texts, "%s%c", text && strlen(text) <= TEXT_MAX ? text : "", 0);
+    text = proj_as_proj_string(x->context, system, PJ_PROJ_4, NULL);
+    const char *end = text ? strstr(text, " +no_defs") : NULL;
+    if (end) {
+        bool has_datum =
+            strstr(text, "+datum=") || strstr(text, "+nadgrids=") || strstr(text, "+towgs84=");
+        (void)fprintf(x->texts, "%.*s%s +no_defs ", (int)(end - text), text,
+                      has_datum ? "" : find_shift(x, geodetic));
+    }
+    (void)fputc(0, x->texts);
+}
+
+static void put_system(struct extractor *x, int srid)
+{
+    char code[NAME_BYTES];
+    double axis = 0, inverse = 0;
+    (void)snprintf(code, sizeof code, "%d", srid);
+    PJ *system =
+        proj_create_from_database(x->context, x->authorities[srid], code, PJ_CATEGORY_CRS, 0, NULL);
+    PJ *geodetic = system ? proj_crs_get_geodetic_crs(x->context, system) : NULL;
+    if (geodetic) { /* A vertical system has none. */
+        PJ *level = proj_crs_get_sub_crs(x->context, system, 0);
+        PJ *ellipsoid = proj_get_ellipsoid(x->context, geodetic);
+        PJ_TYPE type = proj_get_type(level ? level : system);
+        if (type == PJ_TYPE_GEOGRAPHIC_2D_CRS || type == PJ_TYPE_GEOGRAPHIC_3D_CRS)
+            proj_ellipsoid_get_parameters(x->context, ellipsoid, &axis, NULL, NULL, &inverse);
+        printf("SYSTEM(%d, %d, %.17g, %.17g)\n", srid, strcmp(x->authorities[srid], "ESRI") == 0,
+               axis, inverse ? 1 / inverse : 0);
+        put_texts(x, system, geodetic);
+        proj_destroy(ellipsoid);
+        proj_destroy(level);
+    }
+    proj_destroy(geodetic);
+    proj_destroy(system);
+}
+
+static void add_codes(struct extractor *x, const char *authority)
+{
+    char **codes = proj_get_codes_from_database(x->context, authority, PJ_TYPE_CRS, 1);
+    require(codes != NULL, "read proj.db");
+    for (char **code = codes; *code; code++) {
+        long srid = strtol(*code, NULL, 10);
+        if (srid > 0 && srid <= SRID_MAX && !x->authorities[srid])
+            x->authorities[srid] = authority;
+    }
+    proj_string_list_destroy(codes);
+}
+
+int main(void)
+{
+    char *texts = NULL;
+    size_t len = 0;
+    struct extractor *x = calloc(1, sizeof *x);
+    require(x != NULL, "allocate memory");
+    x->context = proj_context_create();
+    x->texts = open_memstream(&texts, &len);
+    require(x->context && x->texts, "allocate memory");
+    proj_context_set_enable_network(x->context, 0);
+    proj_log_level(x->context, PJ_LOG_NONE);
+    add_codes(x, "EPSG");
+    add_codes(x, "ESRI");
+    for (int srid = 1; srid <= SRID_MAX; srid++)
+        if (x->authorities[srid])
+            put_system(x, srid);
+    unsigned char *frame = fclose(x->texts) ? NULL : malloc(ZSTD_compressBound(len));
+    require(frame != NULL, "allocate memory");
+    size_t frame_len = ZSTD_compress(frame, ZSTD_compressBound(len), texts, len, 9);
+    require(!ZSTD_isError(frame_len), "compress the texts");
+    printf("TEXTS(%zu, \"", len);
+    for (size_t i = 0; i < frame_len; i++)
+        printf("\\%o%s", frame[i], i % 256 == 255 ? "\"\n\"" : "");
+    printf("\")\n");
+    proj_context_destroy(x->context);
+    free(frame);
+    free(texts);
+    free(x);
+    return fflush(stdout) != 0;
+}
