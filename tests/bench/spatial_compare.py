@@ -153,6 +153,41 @@ CALLS += shapes(
 
 # ---- predicates and operations of GEOS ----
 
+
+def whole_shape(source: Shapes) -> str:
+    """Returns a shape without empty parts, on which GEOS can crash PostGIS's server."""
+    while re.search(r"\(.*EMPTY", text := source.geometry()):
+        pass
+    return text
+
+
+VALUES["whole"] = whole_shape
+CALLS += [f"ST_{name}({arguments})"
+          for name in ["Intersects", "Contains", "ContainsProperly", "Within", "Covers",
+                       "CoveredBy", "Equals", "Disjoint", "Touches", "Crosses", "Overlaps"]
+          for arguments in ["{whole}, {whole}", "{polygon}, {point}"]]
+CALLS += [
+    "ST_Relate({whole}, {whole})", "ST_Relate({line}, {line}, {n})",
+    "ST_Relate({whole}, {whole}, 'T*****FF*')", "ST_IsValid({whole})", "ST_IsValid({whole}, 1)",
+    "ST_IsValidReason({whole})", "ST_IsSimple({whole})", "ST_IsRing({line})",
+    "ST_HausdorffDistance({whole}, {whole})", "ST_HausdorffDistance({whole}, {whole}, {fraction})",
+    "(SELECT array_agg(ST_AsEWKT(p)) FROM ST_Subdivide({whole}, 6) p)"]
+CALLS += shapes(
+    "ST_Intersection({whole}, {whole})", "ST_Intersection({whole}, {whole}, 0.5)",
+    "ST_Union({whole}, {whole})", "ST_Union(ARRAY[{whole}, {whole}, {whole}])",
+    "(SELECT ST_Union(g) FROM unnest(ARRAY[{whole}, {whole}]) g)", "ST_UnaryUnion({whole})",
+    "ST_Difference({whole}, {whole})", "ST_SymDifference({whole}, {whole})",
+    "ST_Buffer({whole}, {x}, {n})",
+    "ST_Buffer({whole}, {size}, 'endcap=flat join=mitre mitre_limit=2')",
+    "ST_Buffer({line}, {size}, 'side=right quad_segs=2')", "ST_Centroid({whole})",
+    "ST_PointOnSurface({whole})", "ST_ConvexHull({whole})", "ST_OrientedEnvelope({whole})",
+    "ST_Boundary({whole})", "ST_SimplifyPreserveTopology({whole}, {size})",
+    "ST_MakeValid({whole})", "ST_MakeValid({whole}, 'method=structure')", "ST_LineMerge({whole})",
+    "ST_LineMerge({whole}, {bool})", "ST_Polygonize(ARRAY[{whole}, {whole}])",
+    "ST_BuildArea({whole})", "ST_Snap({whole}, {whole}, {size})",
+    "ST_ReducePrecision({whole}, {fraction})", "ST_ClipByBox2D({whole}, 'BOX(-3 -4,5 6)')",
+    "ST_MinimumBoundingCircle({whole}, 2)")
+
 # ---- geography and coordinate systems ----
 
 

@@ -2,8 +2,8 @@
  *
  * Every function may wait for a worker thread, and charges GEOS's memory to the arena's account.
  * It fails with the error of a canceled statement, with out_of_memory (53200), with
- * undefined_file (58P01) if the node lacks GEOS, and with internal_error (XX000) if GEOS refuses a
- * shape. A result has the SRID of `a` and no M, and has Z if an argument has it.
+ * object_not_in_prerequisite_state (55000) if the node lacks GEOS, and with internal_error (XX000) if GEOS refuses a
+ * shape. A number beyond 1e100 fails with invalid_parameter_value (22023). A result has the SRID of `a` and no M, and has Z if an argument has it.
  */
 #ifndef CAIRN_EXTENSIONS_POSTGIS_GEOS_OPERATION_H
 #define CAIRN_EXTENSIONS_POSTGIS_GEOS_OPERATION_H
@@ -25,7 +25,7 @@ enum geos_operation {
     GEOS_SIMPLIFY,         /* The number is the tolerance. It preserves the topology. */
     GEOS_CLIP,             /* It uses `box`. The result may be invalid. */
     GEOS_MAKE_VALID,
-    GEOS_MAKE_VALID_STRUCTURE, /* Collapsed parts are kept unless the number is 0. */
+    GEOS_REPAIR_STRUCTURE, /* Collapsed parts are kept unless the number is 0. */
     GEOS_CENTROID,
     GEOS_POINT_ON_SURFACE,
     GEOS_CONVEX_HULL,
@@ -60,6 +60,15 @@ MUST_CHECK int geos_compute(const struct geos_request *request, struct arena *ar
 /* Sets *reason to NULL if the shape is valid. `flags` are those of ST_IsValid, normally 0. */
 MUST_CHECK int geos_check_valid(const struct geom *g, int32_t flags, struct arena *arena,
                                 const char **reason, struct err *err);
+/* Finds the smallest circle around a shape that is not empty. */
+MUST_CHECK int geos_find_circle(const struct geom *g, struct arena *arena, struct geom *center,
+                                double *radius, struct err *err);
+/* Unites shapes that have the same SRID. There is at least one. */
+MUST_CHECK int geos_unite(struct geom *shapes, uint32_t count, double grid, struct arena *arena,
+                          struct geom *out, struct err *err);
+/* Forms polygons from the lines of shapes that have the same SRID. There is at least one. */
+MUST_CHECK int geos_polygonize(struct geom *shapes, uint32_t count, struct arena *arena,
+                               struct geom *out, struct err *err);
 /* Returns the version of this node's library, such as "3.11.1-CAPI-1.17.1". */
 MUST_CHECK int geos_version(const char **out, struct err *err);
 
