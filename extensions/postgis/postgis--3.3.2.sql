@@ -61,3 +61,185 @@ CREATE FUNCTION st_transform(geom geometry, to_proj text) RETURNS geometry
 CREATE FUNCTION st_transform(geom geometry, from_proj text, to_srid integer) RETURNS geometry
     LANGUAGE sql IMMUTABLE STRICT
     AS 'SELECT @extschema@._st_transform($1, $2, $3, @extschema@._postgis_user_systems())';
+
+-- Versions. Clients parse these texts, so they have the form of PostGIS's.
+
+CREATE FUNCTION postgis_version() RETURNS text LANGUAGE sql IMMUTABLE
+    AS $$SELECT '3.3 USE_GEOS=1 USE_PROJ=1 USE_STATS=1'$$;
+CREATE FUNCTION postgis_lib_version() RETURNS text LANGUAGE sql IMMUTABLE AS $$SELECT '3.3.2'$$;
+CREATE FUNCTION postgis_scripts_installed() RETURNS text LANGUAGE sql IMMUTABLE AS $$SELECT '3.3.2'$$;
+CREATE FUNCTION postgis_scripts_released() RETURNS text LANGUAGE sql IMMUTABLE AS $$SELECT '3.3.2'$$;
+CREATE FUNCTION postgis_full_version() RETURNS text LANGUAGE sql STABLE AS $$
+    SELECT pg_catalog.format('POSTGIS="3.3.2 (implemented by Cairn)" [EXTENSION] PGSQL="%s" GEOS="%s" PROJ="%s"',
+        pg_catalog.current_setting('server_version_num')::integer / 10000 * 10,
+        @extschema@.postgis_geos_version(), @extschema@.postgis_proj_version())
+$$;
+
+-- The spatial columns. A column of type geometry declares its properties in its type modifier, or
+-- else in check constraints like those of AddGeometryColumn.
+
+CREATE VIEW _postgis_columns AS
+SELECT n.nspname, c.relname, a.attname, t.typname, a.attrelid, a.attnum, a.atttypmod
+FROM pg_catalog.pg_attribute a
+    JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
+    JOIN pg_catalog.pg_extension e ON e.extnamespace = t.typnamespace AND e.extname = 'postgis'
+    JOIN pg_catalog.pg_class c ON c.oid = a.attrelid
+    JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+WHERE t.typname IN ('geometry', 'geography') AND NOT a.attisdropped AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
+    AND NOT pg_catalog.pg_is_other_temp_schema(n.oid) AND pg_catalog.has_table_privilege(c.oid, 'SELECT');
+
+CREATE VIEW _postgis_checks AS
+SELECT conrelid, conkey[1] AS attnum, conname,
+    substring(definition, 'st_ndims\(.+?\) = (\d)\)')::integer AS dimensions,
+    substring(definition, 'st_srid\(.+?\) = (\d{1,6})\)')::integer AS srid,
+    substring(definition, 'geometrytype\(.+?\) = ''([A-Z]+)''') AS type
+FROM (SELECT conrelid, conkey, conname, pg_catalog.pg_get_constraintdef(oid) AS definition
+    FROM pg_catalog.pg_constraint WHERE contype = 'c' AND cardinality(conkey) = 1) checks;
+
+CREATE VIEW geometry_columns AS
+SELECT current_database()::varchar(256) AS f_table_catalog, nspname AS f_table_schema, relname AS f_table_name,
+    attname AS f_geometry_column, coalesce(postgis_typmod_dims(atttypmod), k.dimensions, 2) AS coord_dimension,
+    coalesce(nullif(postgis_typmod_srid(atttypmod), 0), k.srid, 0) AS srid,
+    regexp_replace(coalesce(nullif(upper(postgis_typmod_type(atttypmod) COLLATE "C"), 'GEOMETRY'), k.type, 'GEOMETRY'),
+        'ZM?$', '')::varchar(30) COLLATE "default" AS type
+FROM _postgis_columns c LEFT JOIN (
+    SELECT conrelid, attnum, min(dimensions) AS dimensions, min(srid) AS srid, min(type) AS type
+    FROM _postgis_checks GROUP BY conrelid, attnum) k ON k.conrelid = c.attrelid AND k.attnum = c.attnum
+WHERE typname = 'geometry';
+
+CREATE VIEW geography_columns AS
+SELECT current_database() AS f_table_catalog, nspname AS f_table_schema, relname AS f_table_name,
+    attname AS f_geography_column, postgis_typmod_dims(atttypmod) AS coord_dimension,
+    postgis_typmod_srid(atttypmod) AS srid, postgis_typmod_type(atttypmod) AS type
+FROM _postgis_columns WHERE typname = 'geography';
+
+GRANT SELECT ON geometry_columns, geography_columns, _postgis_checks TO PUBLIC;
+
+-- Functions that manage columns. An empty schema name stands for the search path.
+
+CREATE FUNCTION _postgis_table_schema(schema_name text, table_name text) RETURNS name LANGUAGE sql STABLE AS $$
+    SELECT n.nspname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+    WHERE c.oid = pg_catalog.concat_ws('.', pg_catalog.quote_ident(nullif($1, '')),
+        pg_catalog.quote_ident($2))::pg_catalog.regclass
+$$;
+
+CREATE FUNCTION _postgis_known_srid(wanted integer) RETURNS integer LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF wanted < 0 THEN
+        RAISE NOTICE 'SRID % is replaced with 0, which stands for an unknown system', wanted;
+    ELSIF wanted > 0 AND NOT EXISTS (SELECT FROM @extschema@.spatial_ref_sys WHERE srid = wanted) THEN
+        RAISE 'SRID % is not in spatial_ref_sys', wanted;
+    END IF;
+    RETURN greatest(wanted, 0);
+END $$;
+
+CREATE FUNCTION find_srid(varchar, varchar, varchar) RETURNS integer LANGUAGE plpgsql STABLE STRICT AS $$
+DECLARE
+    result integer := (SELECT srid FROM @extschema@.geometry_columns
+        WHERE f_geometry_column = $3 AND (f_table_name = $2 AND $1 IN ('', f_table_schema)
+            OR $1 = '' AND $2 = f_table_schema || '.' || f_table_name)
+        ORDER BY pg_catalog.array_position(pg_catalog.current_schemas(true), f_table_schema), f_table_schema LIMIT 1);
+BEGIN
+    IF result IS NULL THEN
+        RAISE 'column "%" of relation "%" is not in geometry_columns', $3, $2;
+    END IF;
+    RETURN result;
+END $$;
+
+CREATE FUNCTION addgeometrycolumn(catalog_name varchar, schema_name varchar, table_name varchar, column_name varchar,
+    new_srid_in integer, new_type varchar, new_dim integer, use_typmod boolean DEFAULT true)
+    RETURNS text LANGUAGE plpgsql STRICT AS $$
+DECLARE
+    home name := @extschema@._postgis_table_schema(schema_name, table_name);
+    srid integer := @extschema@._postgis_known_srid(new_srid_in);
+    parts text[] := pg_catalog.regexp_match(pg_catalog.upper(new_type COLLATE "C"), '^([A-Z]*[A-LN-Y])(Z?M?)$');
+    suffix text := CASE new_dim WHEN 2 THEN '' WHEN 3 THEN coalesce(nullif(parts[2], ''), 'Z') WHEN 4 THEN 'ZM' END;
+    modified text := pg_catalog.format('@extschema@.geometry(%s%s, %s)', parts[1], suffix, srid);
+BEGIN
+    IF (parts[2] IN ('', suffix) AND pg_catalog.length(suffix) = new_dim - 2) IS NOT TRUE THEN
+        RAISE 'there is no geometry type "%" with % dimensions', new_type, new_dim;
+    END IF;
+    IF use_typmod THEN
+        EXECUTE pg_catalog.format('ALTER TABLE %I.%I ADD %I %s', home, table_name, column_name, modified);
+    ELSE
+        EXECUTE 'SELECT NULL::' || modified; -- This checks the name of the type.
+        EXECUTE pg_catalog.format('ALTER TABLE %I.%I ADD %3$I @extschema@.geometry '
+            'CONSTRAINT %4$I CHECK (@extschema@.st_srid(%3$I) = %5$s) '
+            'CONSTRAINT %6$I CHECK (@extschema@.st_ndims(%3$I) = %7$s)',
+            home, table_name, column_name, 'enforce_srid_' || column_name, srid, 'enforce_dims_' || column_name, new_dim);
+        IF parts[1] <> 'GEOMETRY' THEN
+            EXECUTE pg_catalog.format(
+                'ALTER TABLE %I.%I ADD CONSTRAINT %I CHECK (@extschema@.geometrytype(%4$I) = %5$L OR %4$I IS NULL)',
+                home, table_name, 'enforce_geotype_' || column_name, column_name,
+                parts[1] || CASE suffix WHEN 'M' THEN 'M' ELSE '' END);
+        END IF;
+    END IF;
+    RETURN pg_catalog.format('%s.%s.%s SRID:%s TYPE:%s DIMS:%s ', home, table_name, column_name, srid, new_type, new_dim);
+END $$;
+CREATE FUNCTION addgeometrycolumn(schema_name varchar, table_name varchar, column_name varchar,
+    new_srid integer, new_type varchar, new_dim integer, use_typmod boolean DEFAULT true)
+    RETURNS text LANGUAGE sql STRICT AS $$SELECT @extschema@.addgeometrycolumn('', $1, $2, $3, $4, $5, $6, $7)$$;
+CREATE FUNCTION addgeometrycolumn(table_name varchar, column_name varchar,
+    new_srid integer, new_type varchar, new_dim integer, use_typmod boolean DEFAULT true)
+    RETURNS text LANGUAGE sql STRICT AS $$SELECT @extschema@.addgeometrycolumn('', '', $1, $2, $3, $4, $5, $6)$$;
+
+CREATE FUNCTION updategeometrysrid(catalogn_name varchar, schema_name varchar, table_name varchar,
+    column_name varchar, new_srid_in integer) RETURNS text LANGUAGE plpgsql STRICT AS $$
+DECLARE
+    home name := @extschema@._postgis_table_schema(schema_name, table_name);
+    target text := pg_catalog.format('%I.%I', home, table_name);
+    new_srid integer := @extschema@._postgis_known_srid(new_srid_in);
+    position_in_table smallint;
+    modifier integer;
+    check_name name;
+BEGIN
+    PERFORM @extschema@.find_srid(home::varchar, table_name, column_name);
+    SELECT attnum, atttypmod INTO position_in_table, modifier FROM pg_catalog.pg_attribute
+    WHERE attrelid = target::pg_catalog.regclass AND attname = column_name;
+    SELECT conname INTO check_name FROM @extschema@._postgis_checks
+    WHERE conrelid = target::pg_catalog.regclass AND attnum = position_in_table AND srid IS NOT NULL;
+    IF check_name IS NOT NULL THEN
+        EXECUTE pg_catalog.format('ALTER TABLE %s DROP CONSTRAINT %I', target, check_name);
+    END IF;
+    IF modifier >= 0 THEN
+        EXECUTE pg_catalog.format('ALTER TABLE %s ALTER %2$I TYPE @extschema@.geometry(%3$s, %4$s) '
+            'USING @extschema@.st_setsrid(%2$I, %4$s)', target, column_name, @extschema@.postgis_typmod_type(modifier), new_srid);
+    ELSE
+        EXECUTE pg_catalog.format('UPDATE %s SET %2$I = @extschema@.st_setsrid(%2$I, %3$s)', target, column_name, new_srid);
+        EXECUTE pg_catalog.format('ALTER TABLE %s ADD CONSTRAINT %I CHECK (@extschema@.st_srid(%I) = %s)',
+            target, 'enforce_srid_' || column_name, column_name, new_srid);
+    END IF;
+    RETURN pg_catalog.format('%s.%s.%s SRID changed to %s', home, table_name, column_name, new_srid);
+END $$;
+CREATE FUNCTION updategeometrysrid(varchar, varchar, varchar, integer) RETURNS text LANGUAGE sql STRICT
+    AS $$SELECT @extschema@.updategeometrysrid('', $1, $2, $3, $4)$$;
+CREATE FUNCTION updategeometrysrid(varchar, varchar, integer) RETURNS text LANGUAGE sql STRICT
+    AS $$SELECT @extschema@.updategeometrysrid('', '', $1, $2, $3)$$;
+
+CREATE FUNCTION dropgeometrycolumn(catalog_name varchar, schema_name varchar, table_name varchar, column_name varchar)
+    RETURNS text LANGUAGE plpgsql STRICT AS $$
+DECLARE
+    home name := @extschema@._postgis_table_schema(schema_name, table_name);
+BEGIN
+    PERFORM @extschema@.find_srid(home::varchar, table_name, column_name);
+    EXECUTE pg_catalog.format('ALTER TABLE %I.%I DROP %I', home, table_name, column_name);
+    RETURN pg_catalog.format('%s.%s.%s effectively removed.', home, table_name, column_name);
+END $$;
+CREATE FUNCTION dropgeometrycolumn(schema_name varchar, table_name varchar, column_name varchar)
+    RETURNS text LANGUAGE sql STRICT AS $$SELECT @extschema@.dropgeometrycolumn('', $1, $2, $3)$$;
+CREATE FUNCTION dropgeometrycolumn(table_name varchar, column_name varchar)
+    RETURNS text LANGUAGE sql STRICT AS $$SELECT @extschema@.dropgeometrycolumn('', '', $1, $2)$$;
+
+-- Here an empty schema name stands for the current schema, because the table need not exist.
+CREATE FUNCTION dropgeometrytable(catalog_name varchar, schema_name varchar, table_name varchar)
+    RETURNS text LANGUAGE plpgsql STRICT AS $$
+DECLARE
+    home name := coalesce(nullif(schema_name, ''), pg_catalog.current_schema());
+BEGIN
+    EXECUTE pg_catalog.format('DROP TABLE IF EXISTS %I.%I', home, table_name);
+    RETURN pg_catalog.format('%s.%s dropped.', home, table_name);
+END $$;
+CREATE FUNCTION dropgeometrytable(schema_name varchar, table_name varchar) RETURNS text LANGUAGE sql STRICT
+    AS $$SELECT @extschema@.dropgeometrytable('', $1, $2)$$;
+CREATE FUNCTION dropgeometrytable(table_name varchar) RETURNS text LANGUAGE sql STRICT
+    AS $$SELECT @extschema@.dropgeometrytable('', '', $1)$$;
