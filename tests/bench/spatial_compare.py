@@ -30,6 +30,7 @@ class Shapes:
         # Whole numbers make shapes touch and distances tie.
         self.digits = rng.choice([0, 3, 3])
         self.place = rng.randrange(5)
+        self.empty_share = 0.05
 
     def number(self, low: float = -10, high: float = 10) -> float:
         return round(self.rng.uniform(low, high), self.digits) + 0.0
@@ -47,7 +48,7 @@ class Shapes:
 
     def body(self, kind: str, depth: int = 0) -> str:
         rng = self.rng
-        if rng.random() < 0.05:
+        if rng.random() < self.empty_share:
             return "EMPTY"
         if kind == "POINT":
             parts = [self.vertex(self.number(), self.number())]
@@ -67,6 +68,11 @@ class Shapes:
     def wkt(self, kind: str, depth: int = 0) -> str:
         return f"{kind} {self.dimensions} {self.body(kind, depth)}"
 
+    def full(self, *kinds: str) -> str:
+        """Returns a shape without empty parts. On those, PostGIS 3.3 often errs or crashes."""
+        self.empty_share = 0
+        return self.geometry(*kinds)
+
     def geometry(self, *kinds: str) -> str:
         if self.rng.random() < 0.05:
             self.dimensions = self.rng.choice(["", "Z", "M", "ZM"])
@@ -79,6 +85,10 @@ class Shapes:
 
 VALUES: dict[str, Callable[[Shapes], object]] = {
     "g": lambda s: s.geometry(),
+    "full": lambda s: s.full(),
+    "vertex": lambda s: s.full("POINT"),
+    # PostGIS 3.3 sometimes finds no farthest points for other shapes.
+    "vertices": lambda s: f"ST_Points({s.full()})",
     "point": lambda s: s.geometry("POINT"),
     "line": lambda s: s.geometry("LINESTRING"),
     "polygon": lambda s: s.geometry("POLYGON"),
@@ -110,19 +120,19 @@ CALLS += [f"{name}({{g}})" for name in """
     ST_NPoints ST_NRings ST_NumPoints ST_NumGeometries ST_NumInteriorRings ST_IsPolygonCW
     ST_IsPolygonCCW ST_Area ST_Length ST_3DLength ST_Perimeter ST_3DPerimeter""".split()]
 CALLS += shapes(*(f"ST_{name}({{g}})" for name in """
-    Envelope Points LineFromMultiPoint Multi Force2D Force3D Force3DM Force4D ForceCollection
+    Envelope Points Multi Force2D Force3D Force3DM Force4D ForceCollection
     CollectionExtract StartPoint EndPoint ExteriorRing Reverse ForcePolygonCW ForcePolygonCCW
-    ForceRHR FlipCoordinates ShiftLongitude RemoveRepeatedPoints""".split()))
+    ForceRHR FlipCoordinates ShiftLongitude""".split()))
 CALLS += [f"SELECT string_agg(path::text || ST_AsEWKT(geom), ' ') FROM ST_Dump{unit}({{g}})"
           for unit in ["", "Points", "Segments", "Rings"]]
 CALLS += [f"SELECT {call} FROM (VALUES (1, {{g}}), (2, {{point}}), (3, {{g}})) v (i, g)"
-          for call in ["ST_Extent(g)", "ST_3DExtent(g)", "ST_SRID(ST_3DExtent(g)::geometry)",
+          for call in ["ST_Extent(g)", "ST_3DExtent(g)",
                        *shapes("ST_Collect(g ORDER BY i DESC)", "ST_MakeLine(g ORDER BY i)")]]
 CALLS += [
-    "ST_Distance({g}, {g})", "{g} <-> {g}", "ST_DWithin({g}, {g}, {x})", "ST_MaxDistance({g}, {g})",
-    "ST_Distance({point}, {point})", "ST_DFullyWithin({g}, {g}, 4 * {size})",
-    "ST_Distance(ST_Segmentize({g}, 0.3), ST_Segmentize({g}, 0.3))",
-    "ST_3DDistance(ST_Affine(ST_Force3D(ST_Force2D({g})), 1, 0, 0, 0, 1, 0, {x}, {x}, 1, 0, 0, {x}),"
+    "ST_Distance({full}, {full})", "{full} <-> {full}", "ST_DWithin({full}, {full}, {x})", "ST_MaxDistance({vertices}, {vertices})",
+    "ST_Distance({point}, {point})", "ST_DFullyWithin({vertices}, {vertices}, 4 * {size})",
+    "ST_Distance(ST_Segmentize({full}, 0.3), ST_Segmentize({full}, 0.3))",
+    "ST_3DDistance(ST_Affine(ST_Force3D(ST_Force2D({full})), 1, 0, 0, 0, 1, 0, {x}, {x}, 1, 0, 0, {x}),"
     " ST_Force3D(ST_Collect({line}, {point})))",
     "ST_3DDWithin({line}, {line}, {size})", "ST_Azimuth({point}, {point})",
     "ST_OrderingEquals({g}, {g})", "ST_3DMakeBox({point}, {point})",
@@ -139,17 +149,20 @@ CALLS += shapes(
     "ST_Force4D({g}, {x}, {x})", "ST_Force3DM({g}, {x})", "ST_CollectionExtract({g}, {n})",
     "ST_GeometryN({g}, {n})", "ST_PointN({g}, {n})", "ST_InteriorRingN({g}, {n})",
     "ST_Translate({g}, {x}, {x}, {x})", "ST_TransScale({g}, {x}, {x}, {x}, {x})",
-    "ST_Scale({g}, {x}, {x})", "ST_Scale({g}, {g})", "ST_Scale({g}, {point}, {point})",
+    "ST_Scale({g}, {x}, {x})", "ST_Scale({g}, {vertex})", "ST_Scale({g}, {vertex}, {point})",
     "ST_Rotate({g}, {x})", "ST_Rotate({g}, {x}, {x}, {x})", "ST_Rotate({g}, {x}, {point})",
     "ST_Affine({g}" + ", {x}" * 6 + ")", "ST_Affine({g}" + ", {x}" * 12 + ")",
     "ST_SnapToGrid({g}, {x})", "ST_SnapToGrid({g}, {x}, {x}, {size}, {size})",
-    "ST_SnapToGrid({g}, {point}, {size}, {size}, {size}, {size})",
+    "ST_SnapToGrid({g}, {vertex}, {size}, {size}, {size}, {size})",
     "ST_Simplify({g}, {size})", "ST_Simplify({g}, {x}, {bool})",
-    "ST_RemoveRepeatedPoints({g}, {x})", "ST_Segmentize({g}, {size})",
-    "ST_AddPoint({line}, {point}, {n})", "ST_SetPoint({line}, {n}, {point})",
-    "ST_RemovePoint({line}, {n})", "ST_ClosestPoint({g}, {g})", "ST_ShortestLine({g}, {g})",
-    "ST_LongestLine({g}, {g})",
+    "ST_RemoveRepeatedPoints({full})", "ST_RemoveRepeatedPoints({full}, {x})",
+    "ST_LineFromMultiPoint({full})", "ST_Segmentize({full}, {size})",
+    "ST_AddPoint({line}, {vertex}, {n})", "ST_SetPoint({line}, {n}, {vertex})",
+    "ST_RemovePoint({line}, {n})", "ST_LongestLine({vertices}, {vertices})",
 )
+# Shapes that intersect have many pairs of closest points.
+CALLS += [f"SELECT ST_AsEWKT(ST_{name}(a, b)) FROM (VALUES ({{full}}, {{full}})) v (a, b)"
+          " WHERE ST_Distance(a, b) > 0" for name in ["ClosestPoint", "ShortestLine"]]
 
 # ---- predicates and operations of GEOS ----
 

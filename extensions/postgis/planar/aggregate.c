@@ -27,7 +27,7 @@ static void include_box(struct extent_state *state, const struct geom_box *b)
                                     fmax(a->xy.x_max, b->xy.x_max), fmax(a->xy.y_max, b->xy.y_max)},
                                    fmin(a->z_min, b->z_min),
                                    fmax(a->z_max, b->z_max),
-                                   a->srid};
+                                   b->srid};
     state->has_box = true;
 }
 
@@ -115,8 +115,10 @@ static int finish_lists(planar_combine_fn *combine, uint8_t *const *states, uint
         const struct agg_state_array *list = agg_state(states, at, i);
         struct datum result = datum_null(PHYS_BYTES);
         if (list->n) {
-            struct array shapes = {
-                .elem = TYPE_GEOMETRY, .n = list->n, .at = list->data, .end = list->data + list->len};
+            struct array shapes = {.elem = TYPE_GEOMETRY,
+                                   .n = list->n,
+                                   .at = list->data,
+                                   .end = list->data + list->len};
             rc = planar_combine(&shapes, combine, &scratch, &result, err);
         }
         if (rc || result.null)

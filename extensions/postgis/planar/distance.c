@@ -30,7 +30,7 @@ struct element {
 };
 
 struct run {
-    const struct geom *chain; /* A point, a line string, a ring, or the polygon of a face. */
+    const struct geom *chain;  /* A point, a line string, a ring, or the polygon of a face. */
     const struct plane *plane; /* Only a face has one. */
     uint32_t element, ring, first;
     uint32_t curve_position;
@@ -253,12 +253,17 @@ static struct segment segment_of(const struct search *s, const struct run *run, 
 
 static void compare_edges(struct search *s, const struct run *a, const struct run *b)
 {
+    /* PostGIS follows a line string until it meets a polygon, whichever argument it is. */
+    bool is_b_first = s->a.elements[a->element].shape->kind == GEOM_POLYGON &&
+                      s->b.elements[b->element].shape->kind == GEOM_LINESTRING;
     for (uint32_t i = a->first; i < run_end(a); i++) {
         struct segment edge = segment_of(s, a, i);
         for (uint32_t j = b->first; j < run_end(b); j++) {
             struct segment other = segment_of(s, b, j);
             struct planar_gap gap = segment_gap(&edge, &other, s->is_3d);
-            offer(s, &gap, (uint32_t[]){a->element, b->element, a->ring + 1, b->ring, i, j});
+            offer(s, &gap,
+                  (uint32_t[]){a->element, b->element, a->ring + 1, b->ring, is_b_first ? j : i,
+                               is_b_first ? i : j});
         }
     }
 }

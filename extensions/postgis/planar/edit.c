@@ -136,6 +136,8 @@ int planar_force(struct geom *g, bool has_z, bool has_m, double z, double m, str
     struct geom old = *g, like = {.has_z = has_z, .has_m = has_m, .srid = g->srid};
     if (g->has_z == has_z && g->has_m == has_m)
         return 0;
+    if (geom_is_empty(g))
+        g->count = 0;
     g->has_z = has_z;
     g->has_m = has_m;
     if (!geom_has_parts(g) && geom_make(old.kind, &like, old.count, arena, g, err))

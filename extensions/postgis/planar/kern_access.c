@@ -1,4 +1,6 @@
 /* kern_access.c: the functions that read a property or a part of a shape, and the dumps. */
+#include <ctype.h>
+
 #include "extensions/postgis/planar/planar_int.h"
 #include "types/type/type_module.h"
 
@@ -18,15 +20,13 @@ static int give_i16(struct kern_row *r, int value)
 
 static int give_kind(struct kern_row *r, const struct geom_header *h, bool is_standard)
 {
-    static const char *const names[][2] = {{"POINT", "ST_Point"},
-                                           {"LINESTRING", "ST_LineString"},
-                                           {"POLYGON", "ST_Polygon"},
-                                           {"MULTIPOINT", "ST_MultiPoint"},
-                                           {"MULTILINESTRING", "ST_MultiLineString"},
-                                           {"MULTIPOLYGON", "ST_MultiPolygon"},
-                                           {"GEOMETRYCOLLECTION", "ST_GeometryCollection"}};
-    buf_printf(r->text, "%s%s", names[h->kind - GEOM_POINT][is_standard],
-               !is_standard && h->has_m && !h->has_z ? "M" : "");
+    const char *name = geom_kind_name(h->kind);
+    if (is_standard)
+        buf_printf(r->text, "ST_%s", name);
+    for (; !is_standard && *name; name++)
+        buf_put_u8(r->text, (uint8_t)toupper((unsigned char)*name));
+    if (!is_standard && h->has_m && !h->has_z)
+        buf_put_u8(r->text, 'M');
     return give_text(r);
 }
 

@@ -90,12 +90,21 @@ ROW_KERNEL(st_envelope)
     return give_geom(r, &line, err);
 }
 
-static void widen(struct vertex *v, void *context)
+/* As in PostGIS, the holes of a polygon do not count for Z and M. */
+static void widen(const struct geom *g, bool is_hole, struct vertex range[2])
 {
-    struct vertex *range = context;
-    for (int k = 0; k < 4; k++) {
-        range[0].at[k] = fmin(range[0].at[k], v->at[k]);
-        range[1].at[k] = fmax(range[1].at[k], v->at[k]);
+    for (uint32_t i = 0; i < g->count; i++) {
+        if (i % 16 == 0)
+            compute_tick(2);
+        if (geom_has_parts(g)) {
+            widen(&g->parts[i], i && g->kind == GEOM_POLYGON, range);
+            continue;
+        }
+        struct vertex v = vertex_get(g, i);
+        for (int k = 0; k < (is_hole ? 2 : 4); k++) {
+            range[0].at[k] = fmin(range[0].at[k], v.at[k]);
+            range[1].at[k] = fmax(range[1].at[k], v.at[k]);
+        }
     }
 }
 
@@ -107,7 +116,7 @@ ROW_KERNEL(st_expand)
         return err->code;
     if (geom_is_empty(&g))
         return give(r, r->arg[0]);
-    planar_each_vertex(&g, widen, range);
+    widen(&g, false, range);
     for (uint32_t k = 0; k < 4; k++) {
         range[0].at[k] -= margin_of(r, k);
         range[1].at[k] += margin_of(r, k);

@@ -144,8 +144,8 @@ int planar_make_line(struct geom *shapes, uint32_t count, struct arena *arena, s
             continue;
         if (line.kind && geom_check_same_srid(line.srid, g->srid, err))
             return err->code;
-        line = (struct geom){GEOM_LINESTRING, line.has_z || g->has_z, line.has_m || g->has_m,
-                             g->srid};
+        line =
+            (struct geom){GEOM_LINESTRING, line.has_z || g->has_z, line.has_m || g->has_m, g->srid};
         total += geom_count_vertices(g);
     }
     *out = datum_null(PHYS_BYTES);
@@ -215,8 +215,8 @@ static int give_polygon(struct kern_row *r, struct geom *rings, uint32_t count, 
                             : !planar_is_closed(ring)         ? "be closed"
                                                               : NULL;
         if (fault)
-            return err_set(err, ERR_INTERNAL_ERROR, "%s must %s",
-                           ring == rings ? "shell" : "holes", fault);
+            return err_set(err, ERR_INTERNAL_ERROR, "%s must %s", ring == rings ? "shell" : "holes",
+                           fault);
         if (check_alike(rings, ring, err))
             return err->code;
     }

@@ -23,7 +23,8 @@ static void shift_longitude(struct vertex *v, void *context)
 
 ROW_KERNEL(st_setsrid)
 {
-    return geom_copy_with_srid(&r->arg[0].u.bytes, geom_clamp_srid(r->arg[1].u.i32), r->arena, &r->out, err);
+    return geom_copy_with_srid(&r->arg[0].u.bytes, geom_clamp_srid(r->arg[1].u.i32), r->arena,
+                               &r->out, err);
 }
 
 EDIT_KERNEL(st_reverse, planar_reverse(&g))
@@ -149,7 +150,8 @@ static int transform_row(struct func_call *call, uint32_t row, struct arena *scr
                          struct err *err)
 {
     /* The places of the arguments in the matrix, for two and for three dimensions. */
-    static const uint8_t places[][12] = {{0, 1, 4, 5, 3, 7}, {0, 1, 2, 4, 5, 6, 8, 9, 10, 3, 7, 11}};
+    static const uint8_t places[][12] = {{0, 1, 4, 5, 3, 7},
+                                         {0, 1, 2, 4, 5, 6, 8, 9, 10, 3, 7, 11}};
     double matrix[3][4] = {[2][2] = 1};
     for (uint32_t k = 1; k < call->n_args; k++) {
         uint8_t place = places[call->n_args > 7][k - 1];
@@ -189,9 +191,9 @@ static void scale(struct vertex *v, void *context)
 {
     const struct scaling *s = context;
     for (int k = 0; k < 4; k++)
-        v->at[k] = s->origin.at[k] == 0 ? v->at[k] * s->factor.at[k]
-                                        : (v->at[k] - s->origin.at[k]) * s->factor.at[k] +
-                                              s->origin.at[k];
+        v->at[k] = s->origin.at[k] == 0
+                       ? v->at[k] * s->factor.at[k]
+                       : (v->at[k] - s->origin.at[k]) * s->factor.at[k] + s->origin.at[k];
 }
 
 EDIT_KERNEL(st_scale, planar_each_vertex(&g, scale,
@@ -201,7 +203,6 @@ EDIT_KERNEL(st_scale, planar_each_vertex(&g, scale,
 ROW_KERNEL(st_scale_by_point)
 {
     struct geom g, factor, origin = {0};
-    struct scaling s = {{{1, 1, 1, 1}}};
     if (geom_argument(r, 0, &g, err) || geom_argument(r, 1, &factor, err) ||
         (r->n_args > 2 && geom_argument(r, 2, &origin, err)))
         return err->code;
@@ -209,8 +210,9 @@ ROW_KERNEL(st_scale_by_point)
         return refuse_argument("Scale factor geometry parameter must be a point", err);
     if (planar_force(&factor, true, true, 1, 1, r->arena, err))
         return err->code;
-    if (factor.count)
-        s.factor = vertex_get(&factor, 0);
+    if (!factor.count)
+        return refuse_argument("the factor of ST_Scale must not be empty", err);
+    struct scaling s = {vertex_get(&factor, 0)};
     if (origin.kind == GEOM_POINT && origin.count)
         s.origin = vertex_get(&origin, 0);
     s.origin.at[3] = 0;

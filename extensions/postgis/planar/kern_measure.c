@@ -26,9 +26,11 @@ ROW_KERNEL(st_azimuth)
     if (peek_pair(&r->arg[0].u.bytes, &r->arg[1].u.bytes, h, err))
         return err->code;
     if (h[0].kind != GEOM_POINT || h[1].kind != GEOM_POINT || h[0].is_empty || h[1].is_empty)
-        return refuse_argument("the arguments of ST_Azimuth must be points that are not empty", err);
+        return refuse_argument("the arguments of ST_Azimuth must be points that are not empty",
+                               err);
     double dx = h[1].bounds.x_min - h[0].bounds.x_min, dy = h[1].bounds.y_min - h[0].bounds.y_min;
-    return dx == 0 && dy == 0 ? give_null(r) : give_f64(r, fmod(2 * M_PI + M_PI / 2 - atan2(dy, dx), 2 * M_PI));
+    return dx == 0 && dy == 0 ? give_null(r)
+                              : give_f64(r, fmod(2 * M_PI + M_PI / 2 - atan2(dy, dx), 2 * M_PI));
 }
 
 /* ---- distances ---- */

@@ -61,11 +61,11 @@ MUST_CHECK static inline int refuse_argument(const char *message, struct err *er
 }
 
 /* Defines a function that loads its first argument into `g`, and then evaluates `result`. */
-#define SHAPE_KERNEL(name, result) \
-    ROW_KERNEL(name) \
-    { \
-        struct geom g; \
-        return geom_argument(r, 0, &g, err) ? (int)err->code : (result); \
+#define SHAPE_KERNEL(name, result)                                                                 \
+    ROW_KERNEL(name)                                                                               \
+    {                                                                                              \
+        struct geom g;                                                                             \
+        return geom_argument(r, 0, &g, err) ? (int)err->code : (result);                           \
     }
 
 typedef void planar_vertex_fn(struct vertex *v, void *context);

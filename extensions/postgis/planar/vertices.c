@@ -120,8 +120,11 @@ ROW_KERNEL(st_simplify)
         return err->code;
     if (g.kind == GEOM_POINT || g.kind == GEOM_MULTIPOINT || geom_is_empty(&g))
         return give(r, r->arg[0]);
+    uint64_t vertex_count = geom_count_vertices(&g);
     if (planar_simplify(&g, r->arg[1].u.f64, r->n_args > 2 && r->arg[2].u.b, r->arena, err))
         return err->code;
+    if (geom_count_vertices(&g) == vertex_count)
+        return give(r, r->arg[0]);
     return geom_is_empty(&g) ? give_null(r) : give_geom(r, &g, err);
 }
 
@@ -162,22 +165,23 @@ static int compare_points(const void *a, const void *b, void *context)
     return 0;
 }
 
-/* Sweeps along each axis, and so leaves the points sorted by y. */
+/* Sweeps along y and then along x. Each point that remains removes the later ones near it. */
 static int thin_points(struct geom *g, double tolerance, struct arena *arena, struct err *err)
 {
     planar_drop_collapsed(g);
     if (type_check_room(arena, g->count * sizeof *g, err))
         return err->code;
-    for (int axis = 0; axis < 2; axis++) {
+    for (int axis = 1; axis >= 0; axis--) {
         sort_stable(g->parts, g->count, sizeof *g, compare_points, &axis, compute_over);
         for (uint32_t i = 0; i < g->count; i++)
             for (uint32_t j = i + 1; g->parts[i].count && j < g->count; j++) {
                 const double *p = g->parts[i].coordinates, *q = g->parts[j].coordinates;
+                bool is_near = squared_distance(p, q) <= tolerance * tolerance;
                 if (compute_check(1, err))
                     return err->code;
-                if (!(q[axis] - p[axis] <= tolerance))
+                if (!(q[axis] - p[axis] <= tolerance) || (tolerance == 0 && !is_near))
                     break;
-                if (squared_distance(p, q) <= tolerance * tolerance)
+                if (is_near)
                     g->parts[j].count = 0;
             }
         planar_drop_collapsed(g);
@@ -208,9 +212,10 @@ ROW_KERNEL(st_removerepeatedpoints)
     struct geom g;
     if (geom_argument(r, 0, &g, err))
         return err->code;
-    if (geom_is_empty(&g))
-        return give(r, r->arg[0]);
-    return thin(&g, r->arg[1].u.f64, r->arena, err) ? (int)err->code : give_geom(r, &g, err);
+    uint64_t vertex_count = geom_count_vertices(&g);
+    if (thin(&g, r->arg[1].u.f64, r->arena, err))
+        return err->code;
+    return geom_count_vertices(&g) == vertex_count ? give(r, r->arg[0]) : give_geom(r, &g, err);
 }
 
 /* ---- ST_Segmentize ---- */
@@ -247,7 +252,7 @@ static int segmentize(struct geom *g, double length_max, struct arena *arena, st
         for (uint32_t j = 1; j <= pieces; j++) {
             struct vertex v = b;
             for (int k = 0; j < pieces && k < 4; k++)
-                v.at[k] = a.at[k] + (b.at[k] - a.at[k]) * ((double)j / pieces);
+                v.at[k] = a.at[k] + (b.at[k] - a.at[k]) * j / pieces;
             if (j % 64 == 0 && compute_check(8, err))
                 return err->code;
             vertex_set(g, next++, v);
@@ -276,10 +281,10 @@ static int load_kind(struct kern_row *r, uint32_t arg, enum geom_kind kind, stru
 {
     if (geom_argument(r, arg, out, err))
         return err->code;
-    return out->kind == kind ? 0
-                             : err_set(err, ERR_INTERNAL_ERROR, "argument %u of %s must be a %s",
-                                       arg + 1, r->call->info->name,
-                                       kind == GEOM_POINT ? "POINT" : "LINESTRING");
+    return out->kind == kind
+               ? 0
+               : err_set(err, ERR_INTERNAL_ERROR, "argument %u of %s must be a %s", arg + 1,
+                         r->call->info->name, kind == GEOM_POINT ? "POINT" : "LINESTRING");
 }
 
 static int check_index(int64_t index, uint32_t count, struct err *err)

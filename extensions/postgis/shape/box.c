@@ -3,12 +3,13 @@
 
 #include <math.h>
 
-/* A coordinate that is NaN is left out. */
+/* A coordinate that is NaN is left out. So are the holes of a polygon, as in PostGIS. */
 static void extend_heights(const struct geom *g, struct geom_box *box, size_t *steps)
 {
     for (uint32_t i = 0; i < g->count && !compute_byte((*steps)++); i++) {
         if (geom_has_parts(g)) {
-            extend_heights(&g->parts[i], box, steps);
+            if (!i || g->kind != GEOM_POLYGON)
+                extend_heights(&g->parts[i], box, steps);
         } else {
             box->z_min = fmin(box->z_min, geom_vertex(g, i)[2]);
             box->z_max = fmax(box->z_max, geom_vertex(g, i)[2]);
