@@ -31,6 +31,11 @@ void geom_writer_put_numbers(struct geom_writer *w, const double *numbers, uint3
 /* Converts a decimal number whose syntax the caller has checked. Returns false if it is longer
  * than 1,000 bytes. */
 bool format_read_number(const char *text, size_t len, double *out);
+/* Returns the number of commas in a list plus one. The text starts after the opening bracket, and
+ * `brackets` has the opening and the closing one. */
+uint32_t format_count_items(const char *text, const char *end, const char *brackets);
+/* Returns the name of a built-in coordinate system, such as "EPSG:4326" or its URN, or NULL. */
+const char *format_name_system(int32_t srid, bool is_long, struct arena *arena);
 
 static inline struct geom_writer geom_writer_of(struct kern_row *r, int32_t decimals,
                                                 struct err *err)

@@ -41,31 +41,10 @@ ROW_KERNEL(geom_to_box)
     return give_text(r);
 }
 
-/* The result has as many dimensions as the box has an extent in. */
 ROW_KERNEL(geom_from_box)
 {
-    enum { X = 1, Y = 2, Z = 4, RING_VERTICES = 5, POLYHEDRAL_SURFACE = 13 };
     struct geom_box box = geom_box_load(&r->arg[0].u.bytes);
-    const double low[] = {box.xy.x_min, box.xy.y_min, box.z_min};
-    const double high[] = {box.xy.x_max, box.xy.y_max, box.z_max};
-    int axes = (low[0] != high[0]) * X | (low[1] != high[1]) * Y | (low[2] != high[2]) * Z;
-    if (axes == (X | Y | Z))
-        return geom_check_kind(POLYHEDRAL_SURFACE, err);
-    int dimension = __builtin_popcount((unsigned)axes), first = axes & Y ? Y : X;
-    /* Each entry has the axes on which that vertex is at the high end. */
-    const int corners[RING_VERTICES] = {0, dimension == 1 ? axes : first, axes, axes ^ first, 0};
-    double coordinates[3 * RING_VERTICES];
-    struct geom g = {dimension ? GEOM_LINESTRING : GEOM_POINT,
-                     r->call->info->args[0] == TYPE_BOX3D,
-                     false,
-                     box.srid,
-                     dimension == 2 ? RING_VERTICES : (uint32_t)dimension + 1,
-                     coordinates};
-    for (uint32_t i = 0; i < g.count; i++)
-        for (uint32_t k = 0; k < geom_dimensions(&g); k++)
-            geom_vertex(&g, i)[k] = corners[i] >> k & 1 ? high[k] : low[k];
-    struct geom polygon = {GEOM_POLYGON, g.has_z, false, g.srid, 1, NULL, &g};
-    return give_geom(r, dimension == 2 ? &polygon : &g, err);
+    return geom_store_box(&box, r->call->info->args[0] == TYPE_BOX3D, r->arena, &r->out, err);
 }
 
 /* ---- point, path and polygon ---- */

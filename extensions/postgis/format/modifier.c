@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "extensions/postgis/format/type.h"
+#include "extensions/postgis/projection/reference_system.h"
 
 enum { MODIFIER_M = 1, MODIFIER_Z = 2, DIMENSION_MASK = 3 };
 enum { KIND_SHIFT = 2, KIND_MASK = 63, SRID_SHIFT = 8, SRID_MASK = 0xfffff };
@@ -45,7 +46,7 @@ static int read_modifier(uint32_t type, const int32_t *numbers, uint32_t count, 
     int32_t srid = count > 1 ? geom_clamp_srid(numbers[1]) : SRID_UNKNOWN;
     if (type == TYPE_GEOGRAPHY && srid == SRID_UNKNOWN)
         srid = SRID_WGS84;
-    if (type == TYPE_GEOGRAPHY && geography_check_srid(srid, err))
+    if (type == TYPE_GEOGRAPHY && geography_find_spheroid(srid, &(struct spheroid){0}, err))
         return err->code;
     *typmod = srid << SRID_SHIFT | (count ? numbers[0] : 0);
     return 0;

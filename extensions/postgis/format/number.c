@@ -1,4 +1,4 @@
-/* number.c: reads and writes the numbers of the text formats. */
+/* number.c: what the text formats share, which is mainly their numbers. */
 #include <float.h>
 #include <math.h>
 #include <stdio.h>
@@ -26,6 +26,17 @@ bool format_read_number(const char *text, size_t len, double *out)
     copy[len] = 0;
     *out = strtod(copy, NULL);
     return true;
+}
+
+uint32_t format_count_items(const char *text, const char *end, const char *brackets)
+{
+    uint32_t count = 1;
+    int64_t depth = 0;
+    for (size_t i = 0; text + i < end && depth >= 0 && !compute_byte(i); i++) {
+        depth += (text[i] == brackets[0]) - (text[i] == brackets[1]);
+        count += !depth && text[i] == ',';
+    }
+    return count;
 }
 
 bool geom_writer_step(struct geom_writer *w)

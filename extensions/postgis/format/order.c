@@ -1,8 +1,9 @@
 /* order.c: the order of shapes, in which nearby shapes tend to be adjacent.
  *
- *     key := u8 0 if the shape is empty and 1 if not, be64 position, the stored shape
+ *     key := u8 0 if the shape is empty and 1 if not, be64 position, u8 kind, body,
+ *            be32 SRID, u8 has Z, u8 has M
  *
- * The position is that of the center of the bounds on a Hilbert curve. Keys are stored in indexes,
+ * The body is that of the stored shape. The position is that of the center of the bounds on a Hilbert curve. Keys are stored in indexes,
  * so they use no function of libm whose result could differ between machines.
  */
 #include <math.h>
@@ -33,32 +34,41 @@ static uint64_t hilbert_position(uint32_t x, uint32_t y)
     return position;
 }
 
-static void find_prefix(const struct bytes_view *value, uint8_t out[KEY_PREFIX_BYTES])
+/* Returns the header. A corrupt value sorts with the empty shapes. */
+static struct geom_header find_prefix(const struct bytes_view *value, uint8_t out[KEY_PREFIX_BYTES])
 {
     struct geom_header h = {0};
     struct err ignored;
-    out[0] = !geom_peek(value, &h, &ignored) && !h.is_empty;
+    if (geom_peek(value, &h, &ignored))
+        h = (struct geom_header){.is_empty = true};
+    out[0] = !h.is_empty;
     store_be64(out + 1, hilbert_position(center_bits(h.bounds.y_min, h.bounds.y_max),
                                          center_bits(h.bounds.x_min, h.bounds.x_max)));
+    return h;
 }
 
 void geom_append_key(const struct bytes_view *value, struct buf *out)
 {
-    find_prefix(value, buf_extend(out, KEY_PREFIX_BYTES));
-    buf_put(out, view_data(value), value->len);
+    struct geom_header h = find_prefix(value, buf_extend(out, KEY_PREFIX_BYTES));
+    uint32_t skipped = h.kind ? geom_header_bytes(&h) : 0;
+    buf_put_u8(out, h.kind);
+    buf_put(out, view_data(value) + skipped, value->len - skipped);
+    buf_put_be32(out, (uint32_t)h.srid);
+    buf_put_u8(out, h.has_z);
+    buf_put_u8(out, h.has_m);
 }
 
 int geom_compare(const struct bytes_view *a, const struct bytes_view *b)
 {
+    static const struct type_module by_key = {.key_append = geom_append_key};
     uint8_t first[KEY_PREFIX_BYTES], second[KEY_PREFIX_BYTES];
-    int by_bytes = view_compare(a, b);
-    compute_tick(COMPUTE_BYTES(a->len < b->len ? a->len : b->len));
-    if (!by_bytes)
-        return 0;
     find_prefix(a, first);
     find_prefix(b, second);
     int by_position = memcmp(first, second, sizeof first);
-    return by_position ? by_position : by_bytes;
+    if (by_position)
+        return by_position;
+    compute_tick(COMPUTE_BYTES(a->len));
+    return view_compare(a, b) ? form_compare(&by_key, a, b) : 0;
 }
 
 ROW_KERNEL(geometry_hash)

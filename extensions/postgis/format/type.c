@@ -8,11 +8,6 @@
 
 /* ---- geography ---- */
 
-int geography_check_srid(int32_t srid, struct err *err)
-{
-    return geography_find_spheroid(srid, &(struct spheroid){0}, err);
-}
-
 /* A number that exceeds the limit only by a rounding error becomes the limit. */
 static double nudge(double degrees, double limit)
 {
@@ -59,7 +54,7 @@ int geom_store_as(uint32_t type, struct geom *g, struct arena *arena, struct dat
     size_t steps = 0;
     if (type == TYPE_GEOGRAPHY) {
         g->srid = g->srid == SRID_UNKNOWN ? SRID_WGS84 : g->srid;
-        if (geography_check_srid(g->srid, err))
+        if (geography_find_spheroid(g->srid, &(struct spheroid){0}, err))
             return err->code;
         coerce_coordinates(g, &steps);
     }
@@ -83,6 +78,8 @@ static int parse_text(const struct type_module_input *in, struct arena *arena, s
 {
     bool is_geometry = in->type == TYPE_GEOMETRY;
     size_t prefix = is_geometry && in->len ? measure_hex_prefix(in->text, in->len) : 0;
+    if (is_geometry && in->len && in->text[0] == '{')
+        return geojson_read(in->text, in->len, SRID_UNKNOWN, arena, out, err);
     if (!in->len || in->text[prefix] != '0')
         return wkt_read(in->text, in->len, arena, out, err);
     if (wkb_read(in->text + prefix, in->len - prefix, WKB_HEX, arena, out, err))
@@ -157,7 +154,7 @@ const struct type_module geometry_module = {.in = read_text,
                                             .send = write_binary,
                                             .compare = geom_compare,
                                             .key_append = geom_append_key,
-                                            .modifier = &geom_modifier};
+                                            .modifier = &geom_modifier, .put_json = geom_put_json};
 const struct type_module geography_module = {.in = read_text,
                                              .out = write_text,
                                              .recv = read_binary,

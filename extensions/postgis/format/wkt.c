@@ -93,18 +93,6 @@ static bool take_number(struct reader *r, double *out)
     return true;
 }
 
-/* Returns the number of items in the list whose opening parenthesis was just read. */
-static uint32_t count_items(const struct reader *r)
-{
-    uint32_t count = 1;
-    int64_t depth = 0;
-    for (size_t i = 0; r->at + i < r->end && depth >= 0 && !compute_byte(i); i++) {
-        depth += (r->at[i] == '(') - (r->at[i] == ')');
-        count += !depth && r->at[i] == ',';
-    }
-    return count;
-}
-
 /* `tag` has the dimensions that the text declares, if any. */
 static int read_vertices(struct reader *r, uint8_t kind, const struct geom *tag, uint32_t count,
                          struct geom *out)
@@ -192,7 +180,7 @@ static int read_body(struct reader *r, uint8_t kind, const struct geom *tag, uin
         return r->err->code;
     if (!take(r, "("))
         return take(r, "EMPTY") ? geom_make(kind, tag, 0, r->arena, out, r->err) : refuse_syntax(r);
-    uint32_t count = count_items(r);
+    uint32_t count = format_count_items(r->at, r->end, "()");
     if (kind <= GEOM_LINESTRING ? read_vertices(r, kind, tag, count, out)
                                 : geom_make(kind, tag, count, r->arena, out, r->err) ||
                                       read_parts(r, tag, depth, out))

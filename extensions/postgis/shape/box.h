@@ -30,7 +30,12 @@ static inline struct datum geom_box_store(const struct geom_box *box, uint32_t t
     uint32_t bytes = type == TYPE_BOX2D ? BOX2D_BYTES : BOX3D_BYTES;
     return datum_bytes(arena_memdup(arena, box, bytes), bytes);
 }
-/* Returns false if the shape is empty. The range of Z is zero if the shape has no Z. */
+/* Returns false if the shape is empty. The range of Z is zero if the shape has no Z. As in PostGIS,
+ * the holes of polygons do not count, although they do for the stored bounds. */
 bool geom_find_box(const struct geom *g, struct geom_box *out);
+/* Stores the point, the line or the polygon that a box covers. Fails with feature_not_supported
+ * (0A000) if the box has a volume. */
+MUST_CHECK int geom_store_box(const struct geom_box *box, bool has_z, struct arena *arena,
+                              struct datum *out, struct err *err);
 
 #endif

@@ -60,18 +60,30 @@ int geom_make(enum geom_kind kind, const struct geom *like, uint32_t count, stru
 uint64_t geom_count_vertices(const struct geom *g)
 {
     uint64_t count = geom_has_parts(g) ? 0 : g->count;
-    for (uint32_t i = 0; geom_has_parts(g) && i < g->count; i++)
+    for (uint32_t i = 0; geom_has_parts(g) && i < g->count; i++) {
+        (void)compute_byte(i);
         count += geom_count_vertices(&g->parts[i]);
+    }
     return count;
 }
 
-/* A coordinate that is NaN is left out. */
-static void extend_bounds(const struct geom *g, struct geom_bounds *b)
+bool geom_is_empty(const struct geom *g)
 {
     for (uint32_t i = 0; i < g->count; i++) {
         (void)compute_byte(i);
+        if (!geom_has_parts(g) || !geom_is_empty(&g->parts[i]))
+            return false;
+    }
+    return true;
+}
+
+/* A coordinate that is NaN is left out. */
+static void extend_bounds(const struct geom *g, struct geom_bounds *b, size_t *steps)
+{
+    for (uint32_t i = 0; i < g->count; i++) {
+        (void)compute_byte((*steps)++);
         if (geom_has_parts(g)) {
-            extend_bounds(&g->parts[i], b);
+            extend_bounds(&g->parts[i], b, steps);
             continue;
         }
         const double *v = geom_vertex(g, i);
@@ -85,7 +97,7 @@ static void extend_bounds(const struct geom *g, struct geom_bounds *b)
 bool geom_find_bounds(const struct geom *g, struct geom_bounds *out)
 {
     *out = (struct geom_bounds){INFINITY, INFINITY, -INFINITY, -INFINITY};
-    extend_bounds(g, out);
+    extend_bounds(g, out, &(size_t){0});
     if (out->x_min > out->x_max)
         out->x_min = out->x_max = NAN;
     if (out->y_min > out->y_max)
@@ -112,9 +124,11 @@ static bool measure_list(const struct geom *g, uint32_t depth, size_t *bytes)
 {
     *bytes += sizeof(uint32_t) + (geom_has_parts(g) ? 0 : coordinate_bytes(g));
     *bytes += g->kind == GEOM_COLLECTION ? g->count : 0;
-    for (uint32_t i = 0; geom_has_parts(g) && i < g->count; i++)
+    for (uint32_t i = 0; geom_has_parts(g) && i < g->count; i++) {
+        (void)compute_byte(i);
         if (depth == SHAPE_DEPTH_MAX || !measure_list(&g->parts[i], depth + 1, bytes))
             return false;
+    }
     return true;
 }
 
@@ -135,6 +149,7 @@ static uint8_t *put_list(const struct geom *g, uint8_t *at)
         const struct geom *part = &g->parts[i];
         assert(part->has_z == g->has_z && part->has_m == g->has_m);
         assert(g->kind == GEOM_COLLECTION || part->kind == geom_part_kind(g->kind));
+        (void)compute_byte(i);
         if (g->kind == GEOM_COLLECTION)
             *at++ = part->kind;
         at = put_list(part, at);
@@ -208,6 +223,11 @@ int geom_peek(const struct bytes_view *stored, struct geom_header *out, struct e
     return 0;
 }
 
+uint32_t geom_header_bytes(const struct geom_header *h)
+{
+    return HEADER_BYTES + (h->kind == GEOM_POINT || h->is_empty ? 0 : sizeof h->bounds);
+}
+
 struct loader {
     struct buf_reader in;
     struct geom like;
@@ -229,6 +249,7 @@ static int take_list(struct loader *l, uint8_t kind, uint32_t count, uint32_t de
         compute_copy(out->coordinates, buf_take(&l->in, count * least_bytes), count * least_bytes);
     for (uint32_t i = 0; geom_has_parts(out) && i < count; i++) {
         uint8_t inner = kind == GEOM_COLLECTION ? buf_take_u8(&l->in) : geom_part_kind(kind);
+        (void)compute_byte(i);
         if (take_list(l, inner, buf_take_le32(&l->in), depth + 1, &out->parts[i]))
             return l->err->code;
     }
@@ -246,8 +267,8 @@ int geom_load(const struct bytes_view *stored, struct arena *arena, struct geom 
                        arena,
                        err};
     bool is_point = h.kind == GEOM_POINT;
-    (void)buf_take(&l.in, HEADER_BYTES + (is_point || h.is_empty ? 0 : sizeof h.bounds));
+    (void)buf_take(&l.in, geom_header_bytes(&h));
     if (take_list(&l, h.kind, is_point ? !h.is_empty : buf_take_le32(&l.in), 1, out))
         return err->code;
-    return buf_reader_left(&l.in) ? refuse_stored(err) : 0;
+    return buf_reader_left(&l.in) || geom_is_empty(out) != h.is_empty ? refuse_stored(err) : 0;
 }

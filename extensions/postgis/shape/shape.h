@@ -97,15 +97,14 @@ bool geom_has_same_ends(const struct geom *line);
 MUST_CHECK int geom_make(enum geom_kind kind, const struct geom *like, uint32_t count,
                          struct arena *arena, struct geom *out, struct err *err);
 uint64_t geom_count_vertices(const struct geom *g);
-static inline bool geom_is_empty(const struct geom *g)
-{
-    return !geom_count_vertices(g);
-}
+bool geom_is_empty(const struct geom *g);
 /* Returns false if the shape is empty. */
 bool geom_find_bounds(const struct geom *g, struct geom_bounds *out);
 
 /* Reads the header in constant time. Fails with data_corrupted (XX001). */
 MUST_CHECK int geom_peek(const struct bytes_view *stored, struct geom_header *out, struct err *err);
+/* Returns the offset of the body in a stored shape. */
+uint32_t geom_header_bytes(const struct geom_header *h);
 /* Copies a stored shape into the arena, where the caller may change it. It may yield. */
 MUST_CHECK int geom_load(const struct bytes_view *stored, struct arena *arena, struct geom *out,
                          struct err *err);
