@@ -33,7 +33,7 @@ KERNEL_OBJ := $(patsubst %,$(B)/obj/types/func/%.o,kern_compare kern_compare_byt
 $(KERNEL_OBJ): CFLAGS_ALL += $(if $(filter -O2,$(OPT)),-O3)
 
 # The fuzzers of types/, mutated without libFuzzer: make VARIANT=asan build/asan/tests/fuzz/fuzz_expr, then run it.
-FUZZ_TYPES := form numeric datetime expr value json regex
+FUZZ_TYPES := form numeric datetime expr value json regex shape
 $(foreach f,$(FUZZ_TYPES),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_TYPES),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_types)
 $(foreach f,$(FUZZ_TYPES),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

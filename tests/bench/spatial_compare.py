@@ -112,6 +112,36 @@ def shapes(*calls: str) -> list[str]:
 
 # ---- types and formats ----
 
+VALUES.update({
+    "wide": lambda s: f"{s.rng.uniform(-10, 10):.{s.rng.randint(0, 17)}f}e{s.rng.randint(-20, 25)}",
+    "digits": lambda s: s.rng.randint(-1, 18),
+    "degrees": lambda s: s.rng.choice([s.number(-800, 800), 90 * s.rng.randint(-9, 9)]),
+    "bit": lambda s: s.rng.randint(0, 1),
+    "gml": lambda s: s.rng.randint(0, 7) + s.rng.choice([0, 16, 32, 48]),
+    "order": lambda s: s.rng.choice(["'NDR'", "'XDR'", "'xdr'", "'other'"]),
+    "modifier": lambda s: s.rng.choice(KINDS + ["GEOMETRY"] * 7) + s.dimensions +
+                s.rng.choice(["", ",4326"]),
+    # PostGIS can crash when it writes an empty part as SVG or as GML 3.
+    "whole": lambda s: next(g for g in iter(s.geometry, "") if "EMPTY" not in g),
+})
+# A hash makes the comparison of numbers exact.
+CALLS += [f"md5({call})" for call in [
+    "ST_AsText('POINT({wide} {wide})'::geometry, {digits})", "ST_AsText({g})", "ST_AsEWKT({g}, {n})",
+    "ST_AsText({wkt})", "ST_AsBinary({g}, {order})", "ST_AsEWKB({g})", "ST_AsHEXEWKB({g}, {order})",
+    "ST_AsGeoJSON({whole}, {digits}, {digits})", "to_jsonb({whole})::text", "{whole}::json::text",
+    "ST_AsGeoJSON({whole}::geography)", "ST_AsSVG({whole}, {bit}, {digits})", "ST_AsGML({g})",
+    "ST_AsGML(2 + {bit}, {whole}, {digits}, {gml}, 'p', 'i')", "ST_AsGML({g}::geography)",
+    "ST_GeoHash({g}, {n})", "ST_GeoHash(ST_Scale({g}, 0.001, 0.001))",
+    "ST_GeomFromGeoHash(ST_GeoHash({point}), {digits})::text", "{g}::geometry({modifier})::text",
+    "ST_PointFromGeoHash(ST_GeoHash({point}), {digits})::text", "{g}::geography({modifier})::text",
+    "'LINESTRING({degrees} {degrees},{degrees} {degrees})'::geography::text",
+    "ST_GeomFromGeoJSON(ST_AsGeoJSON({whole}))::text", "ST_GeomFromWKB(ST_AsBinary({g}), {n} + 2)::text",
+    "ST_GeogFromWKB(ST_AsEWKB({g}, 'XDR'))::text", "ST_MPolyFromText({wkt}, 4326)::text",
+    "{g}::box2d::geometry::text", "{g}::box3d::text", "{g}::box::text", "{line}::path::geometry::text",
+    "'BOX3D({bit} {bit} 0,1 {bit} {bit})'::box3d::geometry::geometry(GeometryZ)::box2d::text",
+    "{polygon}::polygon::geometry::text", "{point}::point::geometry::text"]]
+CALLS += ["ST_AsKML({g}, 5)", "ST_AsKML({g}::geography, {n}, 'k')", "{wkt}::geometry < {wkt}::geometry"]
+
 # ---- accessors, constructors, editors and planar measures ----
 
 CALLS += [f"{name}({{g}})" for name in """
