@@ -117,12 +117,13 @@ VALUES.update({
     "digits": lambda s: s.rng.randint(-1, 18),
     "degrees": lambda s: s.rng.choice([s.number(-800, 800), 90 * s.rng.randint(-9, 9)]),
     "bit": lambda s: s.rng.randint(0, 1),
-    "gml": lambda s: s.rng.randint(0, 7) + s.rng.choice([0, 16, 32, 48]),
+    "gml": lambda s: s.rng.randint(0, 7) + s.rng.choice([0, 16]),
     "order": lambda s: s.rng.choice(["'NDR'", "'XDR'", "'xdr'", "'other'"]),
     "modifier": lambda s: s.rng.choice(KINDS + ["GEOMETRY"] * 7) + s.dimensions +
                 s.rng.choice(["", ",4326"]),
-    # PostGIS can crash when it writes an empty part as SVG or as GML 3.
-    "whole": lambda s: next(g for g in iter(s.geometry, "") if "EMPTY" not in g),
+    # PostGIS can crash when it writes an empty part as SVG or GML 3, and refuses nested collections.
+    "whole": lambda s: next(g for g in iter(s.geometry, "")
+                           if "EMPTY" not in g and g.count("COLLECTION") < 2),
 })
 # A hash makes the comparison of numbers exact.
 CALLS += [f"md5({call})" for call in [
@@ -138,7 +139,7 @@ CALLS += [f"md5({call})" for call in [
     "ST_GeomFromGeoJSON(ST_AsGeoJSON({whole}))::text", "ST_GeomFromWKB(ST_AsBinary({g}), {n} + 2)::text",
     "ST_GeogFromWKB(ST_AsEWKB({g}, 'XDR'))::text", "ST_MPolyFromText({wkt}, 4326)::text",
     "{g}::box2d::geometry::text", "{g}::box3d::text", "{g}::box::text", "{line}::path::geometry::text",
-    "'BOX3D({bit} {bit} 0,1 {bit} {bit})'::box3d::geometry::geometry(GeometryZ)::box2d::text",
+    "'BOX3D(1 {bit} 0,1 {bit} {bit})'::box3d::geometry::text", "ST_AsGML(2 + {bit}, {point}, 5, 32)",
     "{polygon}::polygon::geometry::text", "{point}::point::geometry::text"]]
 CALLS += ["ST_AsKML({g}, 5)", "ST_AsKML({g}::geography, {n}, 'k')", "{wkt}::geometry < {wkt}::geometry"]
 

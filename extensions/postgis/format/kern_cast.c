@@ -75,6 +75,7 @@ ROW_KERNEL(geom_to_geometric)
     return give_bytes(r, points, bytes);
 }
 
+/* As in PostGIS, a vertex that repeats the previous one is left out. */
 ROW_KERNEL(geom_from_geometric)
 {
     struct shape s = shape_of(r->call->info->args[0], &r->arg[0].u.bytes);
@@ -83,8 +84,12 @@ ROW_KERNEL(geom_from_geometric)
     if (geom_make(s.type == TYPE_POINT ? GEOM_POINT : GEOM_LINESTRING, &polygon, count + 1,
                   r->arena, &line, err))
         return err->code;
-    compute_copy(line.coordinates, s.numbers, count * sizeof(struct point));
-    line.count = count;
+    line.count = 0;
+    for (uint32_t i = 0; i < count && !compute_byte(i); i++) {
+        struct point p = shape_point(&s, i), previous = i ? shape_point(&s, i - 1) : p;
+        if (!i || p.x != previous.x || p.y != previous.y)
+            memcpy(geom_vertex(&line, line.count++), &p, sizeof p);
+    }
     if (s.type == TYPE_POLYGON && !geom_has_same_ends(&line))
         memcpy(geom_vertex(&line, line.count++), line.coordinates, sizeof(struct point));
     return give_geom(r, s.type == TYPE_POLYGON ? &polygon : &line, err);

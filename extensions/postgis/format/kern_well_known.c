@@ -65,7 +65,7 @@ ROW_KERNEL(st_ashexewkb)
 /* ---- reading ---- */
 
 /* Reads text or binary, according to the argument's type. The result is NULL unless the shape is
- * of the given kind, or that is 0. */
+ * of the given kind, or that is 0. To PostGIS, a shape with only M is of another kind. */
 static int give_parsed(struct kern_row *r, uint8_t kind, struct err *err)
 {
     uint32_t type = r->call->info->result;
@@ -77,7 +77,8 @@ static int give_parsed(struct kern_row *r, uint8_t kind, struct err *err)
         return err->code;
     if (r->n_args > 1 && r->arg[1].u.i32 != SRID_OMITTED)
         g.srid = geom_clamp_srid(r->arg[1].u.i32);
-    return kind && g.kind != kind ? give_null(r) : geom_store_as(type, &g, r->arena, &r->out, err);
+    bool is_other = kind && (g.kind != kind || (g.has_m && !g.has_z));
+    return is_other ? give_null(r) : geom_store_as(type, &g, r->arena, &r->out, err);
 }
 
 ROW_KERNEL(geom_parse)

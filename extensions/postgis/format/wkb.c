@@ -167,14 +167,20 @@ struct writer {
     size_t steps;
 };
 
-static size_t measure_body(const struct geom *g, size_t *steps)
+/* The ISO form of an empty shape has no parts. */
+static uint32_t count_written(const struct writer *w, const struct geom *g)
+{
+    return !(w->options & WKB_EXTENDED) && geom_is_empty(g) ? 0 : g->count;
+}
+
+static size_t measure_body(struct writer *w, const struct geom *g)
 {
     size_t vertex_bytes = geom_dimensions(g) * sizeof(double), bytes = COUNT_BYTES;
-    (void)compute_byte((*steps)++);
+    (void)compute_byte(w->steps++);
     if (!geom_has_parts(g))
         return g->kind == GEOM_POINT ? vertex_bytes : bytes + g->count * vertex_bytes;
-    for (uint32_t i = 0; i < g->count; i++)
-        bytes += (g->kind == GEOM_POLYGON ? 0 : HEAD_BYTES) + measure_body(&g->parts[i], steps);
+    for (uint32_t i = 0, count = count_written(w, g); i < count; i++)
+        bytes += (g->kind == GEOM_POLYGON ? 0 : HEAD_BYTES) + measure_body(w, &g->parts[i]);
     return bytes;
 }
 
@@ -220,10 +226,11 @@ static void put_body(struct writer *w, const struct geom *g)
         put_coordinates(w, g->count ? g->coordinates : empty, geom_dimensions(g));
         return;
     }
-    put_number(w, g->count, COUNT_BYTES);
+    uint32_t count = count_written(w, g);
+    put_number(w, count, COUNT_BYTES);
     if (g->kind == GEOM_LINESTRING)
         put_coordinates(w, g->coordinates, (size_t)g->count * geom_dimensions(g));
-    for (uint32_t i = 0; geom_has_parts(g) && i < g->count; i++) {
+    for (uint32_t i = 0; geom_has_parts(g) && i < count; i++) {
         if (g->kind != GEOM_POLYGON)
             put_head(w, &g->parts[i], false);
         put_body(w, &g->parts[i]);
@@ -235,7 +242,7 @@ int wkb_write(const struct geom *g, unsigned options, const struct arena *arena,
 {
     struct writer w = {.options = options};
     bool has_srid = (options & WKB_EXTENDED) && g->srid != SRID_UNKNOWN;
-    size_t bytes = HEAD_BYTES + (has_srid ? sizeof g->srid : 0) + measure_body(g, &w.steps);
+    size_t bytes = HEAD_BYTES + (has_srid ? sizeof g->srid : 0) + measure_body(&w, g);
     bytes *= options & WKB_HEX ? 2 : 1;
     if (type_check_room(arena, bytes, err))
         return err->code;
