@@ -86,12 +86,6 @@ static void close_entries(struct key_streams *all, struct kv_scan *scan)
     kv_scan_close(all->x->env.task, scan);
 }
 
-static struct bytes_view row_key_at(const struct batch *entries, uint32_t i)
-{
-    const struct vec *keys = &entries->cols[0];
-    return item_key_row((const struct bytes_view *)keys->data + batch_row(entries, i));
-}
-
 /* ---- reading the entries of one item ---- */
 
 /* Returns a view of the last `len` bytes of an entry, as view_of would. A short suffix is read with
@@ -373,6 +367,7 @@ struct collector {
     struct key_streams *all;
     struct arena arena; /* Holds the keys until the set is known to fit in memory. */
     struct item_list keys;
+    const struct item_filter *filter;
     bool overflows;
 };
 
@@ -533,28 +528,22 @@ int key_stream_of_ctids(struct key_streams *all, const struct kv_schema *table,
 
 /* ---- searches over items ---- */
 
-struct item_source {
-    struct key_streams *all;
-    const struct kv_schema *index;
-    uint8_t key_number;
-};
-
+/* `key` is a scratch buffer. */
 static struct kv_span make_span(const struct item_source *from, const struct item_search *leaf,
-                                struct arena *arena)
+                                struct buf *key)
 {
-    struct buf key = {0};
     struct kv_span span = {0};
     uint32_t open = leaf->kind == ITEM_SPAN ? ITEM_KEY_END_BYTES : 0;
-    item_key_put(&key, from->key_number, &leaf->low);
-    span.start = arena_memdup(arena, key.data, key.len);
-    span.start_len = (uint32_t)key.len;
-    buf_reset(&key);
-    item_key_put(&key, from->key_number, open ? &leaf->high : &leaf->low);
-    key.len -= open;
-    (void)key_prefix_end(&key);
-    span.end = arena_memdup(arena, key.data, key.len);
-    span.end_len = (uint32_t)key.len;
-    buf_done(&key);
+    buf_reset(key);
+    item_key_put(key, from->key_number, &leaf->low);
+    span.start = arena_memdup(&from->all->arena, key->data, key->len);
+    span.start_len = (uint32_t)key->len;
+    buf_reset(key);
+    item_key_put(key, from->key_number, open ? &leaf->high : &leaf->low);
+    key->len -= open;
+    (void)key_prefix_end(key);
+    span.end = arena_memdup(&from->all->arena, key->data, key->len);
+    span.end_len = (uint32_t)key->len;
     return span;
 }
 
@@ -583,56 +572,96 @@ static uint32_t merge_spans(struct kv_span *spans, uint32_t n)
     return kept;
 }
 
-static int collect_spans(struct collector *c, const struct item_source *from, struct kv_span *spans,
-                         uint32_t n, struct err *err)
+int key_stream_visit(const struct item_source *from, struct item_search *const *leaves, uint32_t n,
+                     uint32_t entries_max, key_stream_visitor *visit, void *ctx, struct err *err)
 {
-    struct kv_scan_spec spec = {
-        .schema = from->index, .spans = spans, .n_spans = merge_spans(spans, n), .with_key = true};
+    struct kv_span *spans = arena_array(&from->all->arena, struct kv_span, n + 1);
+    struct buf key = {0};
+    item_key_put(&key, from->key_number, &(struct bytes_view){0});
+    uint32_t around = (uint32_t)key.len; /* The bytes before and after an item. */
+    for (uint32_t i = 0; i < n; i++) {
+        spans[i] = make_span(from, leaves[i], &key);
+        compute_tick(2);
+    }
+    buf_done(&key);
+    struct kv_scan_spec spec = {.schema = from->index,
+                                .spans = spans,
+                                .n_spans = merge_spans(spans, n),
+                                .with_key = true,
+                                .limit_hint = entries_max};
     struct kv_scan *scan;
     struct batch *b = NULL;
-    uint32_t rows = BATCH_ROWS;
-    if (c->all->set_keys_max && c->all->set_keys_max < BATCH_ROWS)
-        spec.limit_hint = rows = (uint32_t)c->all->set_keys_max + 1;
-    int rc = spec.n_spans ? open_entries(c->all, &spec, &scan, err) : 0;
+    uint64_t left = entries_max ? entries_max : UINT64_MAX;
+    int rc = spec.n_spans ? open_entries(from->all, &spec, &scan, err) : 0;
     if (rc || !spec.n_spans)
         return rc;
-    while (!c->overflows && !(rc = kv_scan_next(c->all->x->env.task, scan, rows, &b, err)) && b) {
+    while (left &&
+           !(rc = kv_scan_next(from->all->x->env.task, scan,
+                               left < BATCH_ROWS ? (uint32_t)left : BATCH_ROWS, &b, err)) &&
+           b) {
         vec_flatten(&b->cols[0], b->sel, b->n_sel, b->arena);
-        for (uint32_t i = 0; i < batch_count(b); i++) {
-            struct bytes_view key = row_key_at(b, i);
-            collect(c, &key);
+        for (uint32_t i = 0; left && i < batch_count(b); i++) {
+            const struct bytes_view *entry =
+                (const struct bytes_view *)b->cols[0].data + batch_row(b, i);
+            struct bytes_view row = item_key_row(entry);
+            uint32_t len = entry->len - row.len > around ? entry->len - row.len - around : 0;
+            struct bytes_view item = view_of(view_data(entry) + around - ITEM_KEY_END_BYTES, len);
+            left = visit(ctx, &item, &row) ? left - 1 : 0;
         }
         batch_destroy(b);
     }
-    close_entries(c->all, scan);
+    close_entries(from->all, scan);
     return rc;
+}
+
+static bool collect_entry(void *ctx, const struct bytes_view *item, const struct bytes_view *row)
+{
+    struct collector *c = ctx;
+    if (!c->filter || c->filter->accepts(c->filter, view_data(item), item->len))
+        collect(c, row);
+    return !c->overflows;
 }
 
 static int search_items(const struct item_source *from, const struct item_search *search,
                         struct key_stream **out, struct err *err);
 
-/* Creates a stream of the keys that at least `least` of the searches in `parts` find. All single
- * items and item ranges among them are read with one scan. */
-static int search_any(const struct item_source *from, const struct item_search *const *parts,
-                      uint32_t n, uint32_t least, struct key_stream **out, struct err *err)
+/* Creates a stream of the keys that an ITEM_OR finds. All single items and item ranges among its
+ * parts are read with one scan. */
+static int search_any(const struct item_source *from, const struct item_search *search,
+                      struct key_stream **out, struct err *err)
 {
     struct collector c;
-    uint32_t n_spans = 0;
+    struct key_streams *all = from->all;
+    uint32_t n_leaves = 0;
     int rc = 0;
-    begin_set(&c, from->all);
-    struct kv_span *spans = arena_array(&from->all->arena, struct kv_span, n + 1);
-    for (uint32_t i = 0; i < n && !rc && !c.overflows; i++) {
+    begin_set(&c, all);
+    c.filter = search->filter;
+    struct item_search **leaves =
+        arena_array(&all->arena, struct item_search *, search->n_parts + 1);
+    for (uint32_t i = 0; i < search->n_parts && !rc && !c.overflows; i++) {
         struct key_stream *part = NULL;
-        if (parts[i]->kind == ITEM_ONE || parts[i]->kind == ITEM_SPAN)
-            spans[n_spans++] = make_span(from, parts[i], &from->all->arena);
-        else if (!(rc = search_items(from, parts[i], &part, err)))
+        if (search->parts[i]->kind == ITEM_ONE || search->parts[i]->kind == ITEM_SPAN)
+            leaves[n_leaves++] = search->parts[i];
+        else if (!(rc = search_items(from, search->parts[i], &part, err)))
             rc = collect_stream(&c, part, err);
-        compute_tick(2);
+        compute_tick(1);
     }
-    if (!rc)
-        rc = collect_spans(&c, from, spans, n_spans, err);
-    *out = end_set(&c, least);
+    /* Without a filter, this many entries overflow the set. */
+    bool is_limited = all->set_keys_max && all->set_keys_max < BATCH_ROWS && !c.filter;
+    if (!rc && !c.overflows)
+        rc = key_stream_visit(from, leaves, n_leaves,
+                              is_limited ? (uint32_t)all->set_keys_max + 1 : 0, collect_entry, &c,
+                              err);
+    *out = end_set(&c, search->least);
     return rc;
+}
+
+static int search_span(const struct item_source *from, struct item_search span,
+                       struct key_stream **out, struct err *err)
+{
+    struct item_search *part = &span,
+                       any = {.kind = ITEM_OR, .least = 1, .n_parts = 1, .parts = &part};
+    return search_any(from, &any, out, err);
 }
 
 /* Returns true if an OR search has only a few single index items (such as words). Their key streams
@@ -684,12 +713,11 @@ static int search_items(const struct item_source *from, const struct item_search
         item_key_put(&(*out)->item, from->key_number, &search->low);
         return read_page(*out, &(struct bytes_view){0}, false, err);
     case ITEM_SPAN:
-        return search_any(from, &search, 1, 1, out, err);
+        return search_span(from, *search, out, err);
     case ITEM_OR:
         if (is_merged(search))
             return search_merged(from, search, out, err);
-        return search_any(from, (const struct item_search *const *)search->parts, search->n_parts,
-                          search->least, out, err);
+        return search_any(from, search, out, err);
     case ITEM_AND:
         return search_all(from, search, out, err);
     default:

@@ -33,6 +33,23 @@ void key_streams_init(struct key_streams *all, struct exec *x, const struct kv_r
                       struct plan_actual *actual);
 void key_streams_done(struct key_streams *all); /* Frees all streams. `all` can be reused. */
 
+/* One key column of an inverted index. */
+struct item_source {
+    struct key_streams *all;
+    const struct kv_schema *index;
+    uint8_t key_number;
+};
+
+/* Receives the item and the table's key of an entry, and returns whether it wants more. The item is
+ * valid only if it has no zero byte. */
+typedef bool key_stream_visitor(void *ctx, const struct bytes_view *item,
+                                const struct bytes_view *row);
+/* Visits the entries that the ITEM_ONE and ITEM_SPAN searches in `leaves` find, in no order. It
+ * stops after `entries_max` entries, unless that is 0. */
+int key_stream_visit(const struct item_source *from, struct item_search *const *leaves, uint32_t n,
+                     uint32_t entries_max, key_stream_visitor *visit, void *ctx,
+                     struct err *err) MUST_CHECK;
+
 /* Creates a stream of the keys of the rows that `search` finds in an inverted index. */
 int key_stream_of_items(struct key_streams *all, const struct kv_schema *index, uint8_t key_number,
                         const struct item_search *search, struct key_stream **out,

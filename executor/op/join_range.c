@@ -7,12 +7,15 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "executor/fragment.h"
+#include "executor/op/box_tree.h"
 #include "executor/rows/column_sort.h"
 #include "executor/rows/key_table.h"
+#include "types/index/index_class.h"
 #include "types/type/type.h"
 
 enum { LEFT, RIGHT };
 enum { START, END };
+enum { SHAPE, DISTANCE };
 enum { BUILD_ROW_BYTES = 96 }; /* The most memory for each row while the index is built. */
 
 struct range_index {
@@ -23,6 +26,7 @@ struct range_index {
      * has the highest rank, so every search finds a leaf. */
     int64_t *ends;
     uint32_t *rows, *positions; /* The row at each position, and the position of each row. */
+    struct box_tree tree;       /* In a join by boxes, it replaces all but row_count. */
 };
 
 struct join_range {
@@ -33,7 +37,9 @@ struct join_range {
     struct arena arena;
     bool is_tried;
     uint64_t left_count;
-    struct vec limits[2]; /* The ranks of the last left batch. */
+    struct vec limits[2];           /* The ranks of the last left batch. */
+    const struct grid_space *space; /* It is NULL unless this is a join by boxes. */
+    struct tree_box *boxes;         /* Those of the last left batch. */
     enum { LIMITS_UNKNOWN, LIMITS_KNOWN, LIMITS_FAILED } limits_state;
 };
 
@@ -42,6 +48,7 @@ int join_range_open(struct exec *x, const struct plan_join_bound *bounds,
 {
     struct join_range *range = op_alloc(x, sizeof *range);
     *range = (struct join_range){.x = x, .bounds = bounds, .is_tried = original != NULL};
+    range->space = bounds[DISTANCE].type_oid ? NULL : item_space_of(bounds[SHAPE].type_oid);
     if (original)
         range->index = original->index;
     arena_init(&range->arena, x->env.account);
@@ -116,6 +123,63 @@ static int ignore_value_error(int rc, struct err *err)
     return 0;
 }
 
+/* ---- boxes ---- */
+
+/* Sets the box of each live row, grown by the distance if this side has it. */
+static int find_boxes(struct join_range *range, int side, struct batch *b, struct tree_box *boxes,
+                      struct err *err)
+{
+    const struct grid_space *space = range->space;
+    bool has_distance = range->programs[DISTANCE][side].exec != NULL;
+    uint32_t live = batch_count(b), n_ok;
+    struct vec values[2];
+    for (int bound = SHAPE; bound <= (has_distance ? DISTANCE : SHAPE); bound++) {
+        if (expr_eval(range->x->env.task, range->programs[bound][side].exec, b, live,
+                      &values[bound], b->arena, &n_ok, err))
+            return err->code;
+        vec_flatten(&values[bound], b->sel, b->n_sel, b->arena);
+    }
+    struct arena scratch;
+    int rc = 0;
+    arena_init(&scratch, range->x->env.account);
+    for (uint32_t i = 0; !rc && i < live; i++) {
+        uint32_t row = batch_row(b, i);
+        struct datum shape = vec_datum(&values[SHAPE], row), distance = {0};
+        struct grid_box box;
+        if (has_distance)
+            distance = vec_datum(&values[DISTANCE], row);
+        boxes[row] = box_tree_no_box();
+        if (shape.null || distance.null ||
+            (rc = space->find_box(range->bounds[SHAPE].type_oid, &shape, &scratch, &box, err)))
+            continue;
+        box = grid_widen(space, &box, distance.u.f64 / space->within_unit);
+        boxes[row] = box_tree_round(&box);
+        if (scratch.total_bytes)
+            arena_reset(&scratch);
+    }
+    arena_done(&scratch);
+    return rc ? rc : compute_check(1 + live, err);
+}
+
+static int build_tree(struct join_range *range, const struct row_store *right, struct err *err)
+{
+    struct arena scratch;
+    int rc = 0;
+    arena_init(&scratch, range->x->env.account);
+    struct tree_box *boxes = arena_alloc(&scratch, right->n * sizeof *boxes);
+    for (uint32_t at = 0; !rc && at < right->n; at += BATCH_ROWS) {
+        uint32_t count = right->n - at < BATCH_ROWS ? right->n - at : BATCH_ROWS;
+        struct batch *b = row_store_batch(right, at, count, false, scratch.account);
+        rc = find_boxes(range, RIGHT, b, boxes + at, err);
+        batch_destroy(b);
+    }
+    if (!rc)
+        rc = box_tree_build(range->space, boxes, right->n, &range->arena, &range->index.tree, err);
+    range->index.row_count = rc ? 0 : right->n;
+    arena_done(&scratch);
+    return rc;
+}
+
 /* ---- building ---- */
 
 static void fill_index(struct range_index *index, const struct row_store *ranks,
@@ -183,9 +247,10 @@ int join_range_prepare(struct join_range *range, const struct row_store *right, 
     if (range->is_tried || range->left_count < rows_min || right->n < rows_min)
         return 0;
     range->is_tried = true;
-    if (!mem_has_room(range->x->env.account, (uint64_t)right->n * BUILD_ROW_BYTES))
+    uint64_t row_bytes = range->space ? BOX_TREE_ROW_BYTES : BUILD_ROW_BYTES;
+    if (!mem_has_room(range->x->env.account, right->n * row_bytes))
         return 0;
-    return ignore_value_error(build_index(range, right, err), err);
+    return ignore_value_error((range->space ? build_tree : build_index)(range, right, err), err);
 }
 
 /* ---- searching ---- */
@@ -216,17 +281,23 @@ int join_range_find(struct join_range *range, struct batch *left, uint32_t *firs
 {
     int rc = 0;
     if (range->index.row_count && range->limits_state == LIMITS_UNKNOWN) {
-        rc = rank_rows(range, LEFT, left, range->limits, err);
+        if (range->space)
+            range->boxes = arena_alloc(left->arena, left->n_rows * sizeof *range->boxes);
+        rc = range->space ? find_boxes(range, LEFT, left, range->boxes, err)
+                          : rank_rows(range, LEFT, left, range->limits, err);
         range->limits_state = rc ? LIMITS_FAILED : LIMITS_KNOWN;
     }
     *is_used = range->index.row_count && range->limits_state == LIMITS_KNOWN;
     for (uint32_t i = 0; *is_used && i < batch_count(left); i++)
-        firsts[i] = search(range, batch_row(left, i), 1);
+        firsts[i] = range->space ? join_range_next(range, batch_row(left, i), KEY_NONE)
+                                 : search(range, batch_row(left, i), 1);
     return ignore_value_error(rc, err);
 }
 
 uint32_t join_range_next(const struct join_range *range, uint32_t left_row, uint32_t right_row)
 {
+    if (range->space)
+        return box_tree_next(&range->index.tree, &range->boxes[left_row], right_row);
     return search(range, left_row,
                   (size_t)range->index.leaf_count + range->index.positions[right_row] + 1);
 }

@@ -9,7 +9,7 @@
 
 struct search {
     const struct plan_search *plan;
-    struct program operand;
+    struct program operand, distance;
     struct search *parts;
 };
 
@@ -61,7 +61,11 @@ static int search_items(struct key_scan_op *k, struct search *s, struct key_stre
                                .host = x->env.host,
                                .arena = &k->streams.arena};
     int rc = program_scalar(x, &s->operand, c.arena, &c.operand, err);
-    if (!rc && c.operand.null)
+    struct datum distance = {0};
+    if (!rc && s->plan->distance)
+        rc = program_scalar(x, &s->distance, c.arena, &distance, err);
+    c.distance = distance.u.f64;
+    if (!rc && (c.operand.null || distance.null))
         items = item_search_join(c.arena, ITEM_OR, NULL, 0);
     else if (!rc)
         rc = s->plan->each ? search_each(way, c, &items, err) : way->search(&c, &items, err);
@@ -240,6 +244,8 @@ static int open_search(struct exec *x, plan_off at, struct search *out, struct e
     out->plan = plan_at(bytes, at, struct plan_search);
     out->parts = op_alloc(x, sizeof *out->parts * (out->plan->parts.n + 1));
     int rc = program_open(x, out->plan->operand, &out->operand, err);
+    if (!rc)
+        rc = program_open(x, out->plan->distance, &out->distance, err);
     for (uint32_t i = 0; i < out->plan->parts.n && !rc; i++)
         rc = open_search(x, plan_list_get(bytes, out->plan->parts, i), &out->parts[i], err);
     return rc;

@@ -21,6 +21,18 @@ uint32_t index_item_class(const struct cat_index *x, uint32_t k)
     return class ? class->oid : 0;
 }
 
+bool index_may_use_grid(const struct cat_index *x, uint32_t k)
+{
+    return x->form == INDEX_INVERTED &&
+           item_support_of(index_item_class(x, k)) == &item_support_shape;
+}
+
+uint32_t index_stored_class(const struct cat_index *x, uint32_t k)
+{
+    bool is_on_grid = x->keys[k].sort_version == INDEX_STAMP_GRID && index_may_use_grid(x, k);
+    return index_item_class(x, k) | (is_on_grid ? ITEM_CLASS_ON_GRID : 0);
+}
+
 uint32_t index_class_oid(const struct cat_index *x, uint32_t k)
 {
     if (x->keys[k].opclass)

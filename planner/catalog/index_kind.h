@@ -16,6 +16,13 @@ const char *index_class_name(const struct cat_index *x, uint32_t k);
 /* Returns the OID of key part k's operator class if that class is in item_class_table and so
  * extracts index keys from a value. Returns 0 for a scalar key part. */
 uint32_t index_item_class(const struct cat_index *x, uint32_t k);
+/* The sort_version of a built-in geometric key whose entries are on the even grid (grid.h). */
+enum { INDEX_STAMP_GRID = 1 };
+enum { INDEX_GRID_LEVEL = 14 }; /* The cluster version that added those entries. */
+/* Returns the argument of item_support_of for the stored entries of key part `k`. */
+uint32_t index_stored_class(const struct cat_index *x, uint32_t k);
+/* Returns whether key part `k` gets INDEX_STAMP_GRID when it is built under cluster version 14. */
+bool index_may_use_grid(const struct cat_index *x, uint32_t k);
 /* Returns the number of the extension that the operator class of key part `k` requires, or 0 if it
  * requires none. */
 uint32_t index_extension(const struct cat_index *x, uint32_t k);

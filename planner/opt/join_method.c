@@ -18,6 +18,7 @@
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/node/access_term.h"
+#include "planner/opt/node/box_terms.h"
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/range_terms.h"
 #include "planner/opt/node/row_hints.h"
@@ -26,7 +27,7 @@
 #include "planner/opt/subquery_cache.h"
 #include "types/expr/imply.h"
 
-enum { EXCESS_MAX = 10000 };
+enum { EXCESS_MAX = 10000, SHAPE_FETCH_US = 2 };
 
 static void set_join_outs(struct planner *p, struct pnode *n, struct pnode *l, struct pnode *r)
 {
@@ -86,7 +87,9 @@ static struct pnode *nested_join(struct planner *p, const struct unit *l, const 
     if (fmin(l->node->rows, r->node->rows) >= (double)OPTIMIZATION(range_join_rows) &&
         range_join_find(p, n, &range)) {
         /* An index range scan for each outer row is estimated to find the same share. */
-        n->scanned = fmax(l->node->rows * r->node->rows * STAT_DEFAULT_BETWEEN, l->node->rows);
+        double share =
+            range.is_by_boxes ? term_selectivity(p, range.terms[0]) : STAT_DEFAULT_BETWEEN;
+        n->scanned = fmax(l->node->rows * r->node->rows * share, l->node->rows);
         n->rows = fmin(n->rows, n->scanned);
     }
     node_price(p, n);
@@ -337,7 +340,8 @@ static bool may_bound_index(struct planner *p, struct rel *rel, const struct joi
             (e->op == EXPR_FUNC && e->oper && e->n_args == 2 &&
              oper_strategy(e->oper) != STRATEGY_NONE && oper_strategy(e->oper) != STRATEGY_EQ))
             any |= is_indexed(rel, e->args[0]) || is_indexed(rel, e->args[1]);
-        if (e->op == EXPR_FUNC && e->oper && e->n_args == 2)
+        if ((e->op == EXPR_FUNC && e->oper && e->n_args == 2) ||
+            box_term_read(e, &(struct box_term){0}))
             any |= is_searchable(p, rel, e->args[0]) || is_searchable(p, rel, e->args[1]);
         if (e->op == EXPR_OR || e->op == EXPR_IN || e->op == EXPR_ROW_COMPARE)
             expr_walk(e, find_indexed, &within);
@@ -597,6 +601,14 @@ static double find_run_skew(struct planner *p, const struct unit *l, const struc
     return sqrt(key_skew(p, term->args[!side], l->node->rows));
 }
 
+static bool joins_by_boxes(const struct join_request *ask)
+{
+    for (uint32_t i = 0; i < ask->n_terms; i++)
+        if (box_term_read(ask->terms[i], &(struct box_term){0}))
+            return true;
+    return false;
+}
+
 /* Builds a nested loop join whose inner side is planned with the values of the left row as
  * parameters. Returns NULL if that is impossible or not worthwhile. */
 static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
@@ -631,8 +643,12 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
         fed.node = inner.cached;
     struct pnode *join = apply_join(p, l, &fed, NULL, 0, ask->type);
     join->n_order = l->leads ? join->n_order : 0;
-    join->rows = fmin(join->rows, rows);
+    /* Only the estimate of the join knows the size of the left side's shapes. */
+    double missed =
+        joins_by_boxes(ask) && ask->type <= PLAN_JOIN_LEFT ? fmax(rows - join->rows, 0) : 0;
+    join->rows = fmin(join->rows, rows) + missed;
     node_price(p, join);
+    join->cost += missed * SHAPE_FETCH_US;
     join->cost += (find_run_skew(p, l, r, ask) - 1) * l->node->rows * inner.fed->node->cost;
     return join;
 }
@@ -945,6 +961,8 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
     if (!t.n_hash)
         offer(&c, nested_join(p, l, &deciding, ask->terms, ask->n_terms, &t, ask->type), l,
               &deciding);
+    if (!t.n_hash && ask->type == PLAN_JOIN_INNER && joins_by_boxes(ask))
+        offer(&c, nested_join(p, r, l, ask->terms, ask->n_terms, &t, ask->type), r, l);
     if (!ask->null_aware && OPTIMIZATION(lookup_join))
         offer_lookups(&c, l, r, &t);
     return 0;

@@ -23,6 +23,7 @@ struct plan_search {
     plan_off oper; /* The name of the operator. */
     /* A program without column inputs. If it raises an error, an index search matches all rows. */
     plan_off operand;
+    plan_off distance; /* Such a program for item_condition.distance, or 0. */
 };
 
 /* Returns the table rows that `search` finds, and those whose key the child outputs, each row only
@@ -43,10 +44,12 @@ enum { PLAN_VECTOR_PATIENCE = 40 }; /* The default of hnsw.ef_search. */
 
 /* Returns the table rows that pass `filter`, approximately in the order of `distance`. The output
  * is `columns`, optionally the row's key, and the distance. The child outputs the keys of the same
- * rows in the exact order, and runs only if the index does not suffice. */
+ * rows in the exact order, and runs only if the index does not suffice. With an index of shapes,
+ * the order of the scan is exact too. */
 struct plan_vector_scan {
     struct plan_op op;
     uint16_t table_schema, index_schema;
+    uint8_t key; /* Which key column of the index is searched. */
     uint32_t class_oid, type, dimensions;
     uint32_t lists;           /* The option of an ivfflat index, or 0. */
     struct plan_list columns; /* Stable column IDs. */

@@ -161,6 +161,14 @@ const struct item_class *item_class_default(uint32_t method, uint32_t type)
 
 const struct item_support *item_support_of(uint32_t class_oid)
 {
+    if (class_oid & ITEM_CLASS_ON_GRID)
+        return &item_support_shape_on_grid;
     const struct item_class *class = item_class_by_oid(class_oid);
     return class && class->way ? class->way : &item_support_scalar;
+}
+
+const struct grid_space *item_space_of(uint32_t type)
+{
+    const struct item_class *class = item_class_default(INDEX_GIST, type);
+    return class && class->way ? class->way->space : NULL;
 }

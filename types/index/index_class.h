@@ -63,14 +63,18 @@ const struct item_class *item_class_of_distance(uint32_t oper);
 bool item_class_accepts(const struct item_class *class, uint32_t type);
 /* Returns NULL if the access method has no default class for the type. */
 const struct item_class *item_class_default(uint32_t method, uint32_t type);
+/* This is added to the OID of a class with item_support_shape if the index has the newer keys. */
+enum { ITEM_CLASS_ON_GRID = 1 << 30 };
 /* Returns the support functions of the operator class with this OID. OID 0 selects those for plain
  * scalar values. */
 const struct item_support *item_support_of(uint32_t class_oid);
+/* Returns the space of a type's default gist class, or NULL. */
+const struct grid_space *item_space_of(uint32_t type);
 
 extern const struct item_support item_support_scalar, item_support_array, item_support_jsonb,
     item_support_jsonb_path;
 extern const struct item_support item_support_range, item_support_inet, item_support_tsvector,
-    item_support_shape;
+    item_support_shape, item_support_shape_on_grid;
 
 /* Maps the first and last value of a range to integers. The intervals [*low, *high] of overlapping
  * ranges always intersect, and those of merely adjacent ranges rarely do. Returns false if the

@@ -131,11 +131,16 @@ struct item_search *item_search_list(enum item_search_kind kind, struct item_lis
     return item_search_join(list->arena, kind, parts, list->n);
 }
 
-bool item_support_has_operator(const struct item_support *way, const char *oper)
+bool item_names_have(const char *names, const char *name)
 {
-    size_t len = strlen(oper);
-    for (const char *at = strstr(way->opers, oper); at; at = strstr(at + 1, oper))
+    size_t len = strlen(name);
+    for (const char *at = strstr(names, name); at; at = strstr(at + 1, name))
         if (at[-1] == ' ' && at[len] == ' ')
             return true;
     return false;
+}
+
+bool item_support_has_operator(const struct item_support *way, const char *oper)
+{
+    return item_names_have(way->opers, oper);
 }

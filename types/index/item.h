@@ -18,6 +18,7 @@
 #include "types/type/type.h"
 
 struct expr_host;
+struct grid_space;
 
 /* An index key that exceeds ITEM_BYTES_MAX is replaced by its first ITEM_HEAD bytes and a hash of
  * the whole key. */
@@ -47,6 +48,11 @@ enum item_search_kind {
     ITEM_OR,
 };
 
+/* Tests the keys that the spans of a search contain. Such keys must have no zero byte. */
+struct item_filter {
+    bool (*accepts)(const struct item_filter *filter, const uint8_t *key, uint32_t len);
+};
+
 struct item_search {
     uint8_t kind; /* An enum item_search_kind value. */
     uint8_t depth;
@@ -55,6 +61,7 @@ struct item_search {
     struct bytes_view low, high;
     uint32_t least, n_parts;
     struct item_search **parts;
+    const struct item_filter *filter; /* For an ITEM_OR of spans, or NULL. */
 };
 
 struct item_search *item_search_every(struct arena *arena);
@@ -78,6 +85,7 @@ struct item_condition {
     struct datum operand;
     struct expr_host *host; /* Provides access to session settings. NULL during planning. */
     struct arena *arena;
+    double distance; /* For shapes, how far apart the boxes may be (grid.h). */
 };
 
 /* The support functions for one family of types, which extract the index keys of a value and
@@ -87,8 +95,12 @@ struct item_support {
     const char *opers;
     int (*items)(uint32_t type, const struct datum *value, struct item_list *out, struct err *err);
     int (*search)(const struct item_condition *c, struct item_search **out, struct err *err);
+    /* If it is set, the planner also uses the index for the functions that the space lists. */
+    const struct grid_space *space;
 };
 
+/* Returns whether a list of names, each surrounded by spaces, has `name`. */
+bool item_names_have(const char *names, const char *name);
 bool item_support_has_operator(const struct item_support *way, const char *oper);
 
 #endif

@@ -1,12 +1,13 @@
-/* item_shape.c: the inverted index key of a geometric value, which is the smallest quadtree cell
- * that contains its bounding box.
+/* item_shape.c: the inverted index keys of points, boxes, circles and polygons.
  *
- * Each coordinate is mapped to a position, the first 32 bits of its order-preserving encoding. The
+ * An index has the keys of grid.h, unless it was built before cluster version 14. A value then has
+ * one key, which is the smallest quadtree cell that contains its bounding box. Each coordinate is mapped to a position, the first 32 bits of its order-preserving encoding. The
  * key of a cell has one digit per level, which holds one bit of x and one bit of y.
  */
 #include <math.h>
 
 #include "base/runtime/compute.h"
+#include "types/index/grid.h"
 #include "types/index/index_class.h"
 #include "types/type/module/geometry.h"
 
@@ -83,12 +84,16 @@ static int add_cell(uint32_t type, const struct datum *value, struct item_list *
     return 0;
 }
 
+static bool has_box(uint32_t type)
+{
+    return type == TYPE_POINT || type == TYPE_BOX || type == TYPE_CIRCLE || type == TYPE_POLYGON;
+}
+
 /* Builds a search for all cells that intersect the operand's bounding box. At the last level
  * searched, it also includes all descendants of those cells. */
 static int search_area(const struct item_condition *c, struct item_search **out, struct err *err)
 {
-    if (c->type != TYPE_POINT && c->type != TYPE_BOX && c->type != TYPE_CIRCLE &&
-        c->type != TYPE_POLYGON) {
+    if (!has_box(c->type)) {
         *out = item_search_every(c->arena);
         return 0;
     }
@@ -111,3 +116,44 @@ static int search_area(const struct item_condition *c, struct item_search **out,
 }
 
 const struct item_support item_support_shape = {" && @> <@ ~= ", add_cell, search_area};
+
+/* ---- keys on the even grid ---- */
+
+static int find_box(uint32_t type, const struct datum *value, struct arena *arena,
+                    struct grid_box *out, struct err *err)
+{
+    struct shape s = shape_of(type, &value->u.bytes);
+    double radius = type == TYPE_CIRCLE ? shape_last(&s) : 0;
+    *out = (struct grid_box){{HUGE_VAL, HUGE_VAL}, {-HUGE_VAL, -HUGE_VAL}};
+    for (size_t i = 0; i < 2 * shape_points(&s); i++) {
+        double low = shape_number(&s, i) - radius, high = shape_number(&s, i) + radius;
+        if (!(low <= high)) {
+            out->low[0] = NAN;
+            break;
+        }
+        out->low[i % 2] = low < out->low[i % 2] ? low : out->low[i % 2];
+        out->high[i % 2] = high > out->high[i % 2] ? high : out->high[i % 2];
+        compute_tick(i % 8 == 0);
+    }
+    return 0;
+}
+
+static const struct grid_space plane = {
+    .axis_count = 2, .find_box = find_box, .within_unit = 1, .tolerance = 10 * SHAPE_EPSILON};
+
+static int add_grid_keys(uint32_t type, const struct datum *value, struct item_list *out,
+                         struct err *err)
+{
+    return grid_add_keys(&plane, type, value, out, err);
+}
+
+static int search_grid(const struct item_condition *c, struct item_search **out, struct err *err)
+{
+    if (has_box(c->type))
+        return grid_search(&plane, c, out, err);
+    *out = item_search_every(c->arena);
+    return 0;
+}
+
+const struct item_support item_support_shape_on_grid = {" && @> <@ ~= ", add_grid_keys,
+                                                        search_grid};

@@ -99,6 +99,7 @@ struct psearch {
     uint32_t key;
     const char *oper;
     struct expr *subject, *operand;
+    struct expr *distance; /* It is NULL unless the boxes of two shapes may be apart. */
     bool each;
     bool narrows_child; /* plan_key_scan.intersects */
     double share;       /* The estimated fraction of the table's rows that the search finds. */

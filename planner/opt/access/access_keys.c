@@ -7,6 +7,8 @@
 #include "planner/bind/leakproof.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
+#include "planner/opt/access/access_nearest.h"
+#include "planner/opt/node/box_terms.h"
 #include "planner/plan/plan_index.h"
 #include "types/type/array.h"
 
@@ -105,6 +107,23 @@ static const struct expr *peel_case(struct planner *p, const struct expr *term, 
     return agrees ? e->args[0] : e;
 }
 
+static struct psearch *search_box(struct finder *f, const struct box_term *term, struct psearch s)
+{
+    struct planner *p = f->p;
+    if (item_support_of(index_item_class(s.index, s.key))->space != term->space ||
+        (term->distance && !is_known_before(p, term->distance)))
+        return NULL;
+    int side = is_key(&s, term->shapes[1]);
+    if (!is_key(&s, term->shapes[side]) || !is_known_before(p, term->shapes[!side]))
+        return NULL;
+    s.oper = "&&";
+    s.operand = term->shapes[!side];
+    s.distance = term->distance;
+    s.share = box_term_share(p, term);
+    f->out->row_cost += COST_TEST_COLUMN;
+    return arena_memdup(p->arena, &s, sizeof s);
+}
+
 static struct psearch *search_key(struct finder *f, struct expr *term, const struct cat_index *x,
                                   uint32_t k)
 {
@@ -114,6 +133,9 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
                         .key = k,
                         .subject = index_trees(p, f->s->rel, x)->keys[k],
                         .each = term->op == EXPR_ANY_ARRAY};
+    struct box_term box;
+    if (box_term_read(term, &box))
+        return search_box(f, &box, s);
     for (int side = 0; side < (s.each ? 1 : 2); side++) {
         s.operand = term->args[1 - side];
         s.oper = name_operator(term, side);
@@ -131,7 +153,8 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
     return NULL;
 }
 
-const struct index_paths index_paths_inverted = {.search_key = search_key};
+const struct index_paths index_paths_inverted = {.search_key = search_key,
+                                                 .plan_nearest = nearest_plan_shapes};
 
 static struct psearch *search_ctid(struct finder *f, const struct expr *term, int side)
 {
@@ -155,8 +178,9 @@ static struct psearch *search_atom(struct finder *f, struct expr *term)
         return search_ctid(f, term, ctid_side);
     bool binary = (term->op == EXPR_FUNC || term->op == EXPR_ANY_ARRAY) && term->oper &&
                   term->n_args == 2 && !term->sub;
+    bool is_searchable = binary || box_term_read(term, &(struct box_term){0});
     struct psearch *found = NULL;
-    for (uint32_t i = 0; binary && i < f->n_indexes; i++)
+    for (uint32_t i = 0; is_searchable && i < f->n_indexes; i++)
         for (uint32_t k = 0; !found && k < f->indexes[i]->n_keys; k++)
             found = index_paths_of(f->indexes[i])->search_key(f, term, f->indexes[i], k);
     return found;

@@ -7,6 +7,7 @@
 #include "planner/bind/leakproof.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
+#include "planner/opt/node/box_terms.h"
 #include "planner/plan/plan_index.h"
 #include "types/index/index_class.h"
 
@@ -19,7 +20,8 @@ static const double start_us = 30, entry_us = 0.02, entry_dimension_us = 0.00005
 const struct expr *nearest_distance(const struct expr_order *key)
 {
     const struct expr *e = key->expr;
-    bool is_distance = e->op == EXPR_FUNC && item_class_of_distance(e->oper);
+    bool is_distance =
+        e->op == EXPR_FUNC && (item_class_of_distance(e->oper) || box_term_space_of_distance(e));
     return is_distance && !key->desc && !key->nulls_first ? e : NULL;
 }
 
@@ -46,7 +48,9 @@ static bool is_cutoff(const struct expr *term, const struct expr *distance)
                       *more = term->args[strategy < STRATEGY_EQ];
     if (is_row_independent(more))
         return expr_equal(less, distance);
-    return is_row_independent(less) && more->op == EXPR_FUNC && more->oper == OPER_FLOAT8_MINUS &&
+    /* The second form is true for NaN, which an exact order must not lose. */
+    return !box_term_space_of_distance(distance) && is_row_independent(less) &&
+           more->op == EXPR_FUNC && more->oper == OPER_FLOAT8_MINUS &&
            is_row_independent(more->args[0]) && expr_equal(more->args[1], distance);
 }
 
@@ -83,14 +87,14 @@ struct nearest_request {
     struct expr *guard; /* If not NULL, the path may read the index only while this is true. */
 };
 
-/* Returns the operand that `distance` compares the key of `x` with, or NULL. */
+/* Returns the operand that `distance` compares key `k` of `x` with, or NULL. */
 static struct expr *find_query(struct planner *p, const struct rel *rel, const struct cat_index *x,
-                               const struct expr *distance)
+                               uint32_t k, const struct expr *distance)
 {
     const struct bound_index *trees = index_trees(p, rel, x);
     for (int side = 0; trees && side < 2; side++) {
         struct expr *query = distance->args[1 - side];
-        if (expr_equal(expr_bare(distance->args[side]), expr_bare(trees->keys[0])) &&
+        if (expr_equal(expr_bare(distance->args[side]), expr_bare(trees->keys[k])) &&
             is_known_before(p, query))
             return query;
     }
@@ -178,6 +182,22 @@ static void price_scan(struct planner *p, struct pnode *n, struct pnearest *sear
     n->cost = n->startup + entries * (search->row_us + further * search->entry_us);
 }
 
+/* The entries have the boxes, so the scan fetches few rows that are too far. */
+static void price_shape_scan(struct planner *p, struct pnode *n, struct pnearest *search)
+{
+    const double box_us = 0.15, shape_distance_us = 0.2;
+    double all = rel_known(p, n->rel)->rows;
+    double entries = fmax(all * index_share(p, n->rel, n->index, NULL, 0), 1);
+    n->rows = fmax(fmin(all * terms_selectivity(p, n->terms, n->n_terms), entries), 1);
+    n->scanned = entries;
+    node_price(p, n);
+    search->entry_us = box_us;
+    search->row_us = fetch_us + shape_distance_us;
+    search->exact_us = n->child[0]->child[0]->cost + n->rows * shape_distance_us;
+    n->startup = start_us;
+    n->cost = n->startup + entries * (search->row_us + search->entry_us);
+}
+
 /* A scan whose query vector is null leaves everything to its exact search. */
 static struct expr *guard_query(struct planner *p, struct expr *guard, struct expr *query)
 {
@@ -190,13 +210,12 @@ static struct expr *guard_query(struct planner *p, struct expr *guard, struct ex
 }
 
 static int plan_scan(struct planner *p, const struct nearest_request *request,
-                     const struct cat_index *x, struct pnode **out, struct err *err)
+                     const struct cat_index *x, uint32_t k, struct pnode **out, struct err *err)
 {
     const struct search *s = request->search;
     struct divided_terms t = request->terms;
     double taken = limit_value(p->limit, p->offset);
-    bool has_operator = item_class_by_oid(index_class_oid(x, 0))->distance == s->order->expr->oper;
-    struct expr *query = has_operator ? find_query(p, s->rel, x, s->order->expr) : NULL;
+    struct expr *query = find_query(p, s->rel, x, k, s->order->expr);
     struct pnode *exact = NULL;
     *out = NULL;
     if (!query || may_reveal_rows(p, request, query))
@@ -207,7 +226,8 @@ static int plan_scan(struct planner *p, const struct nearest_request *request,
     *search = (struct pnearest){.query = guard_query(p, request->guard, query),
                                 .distance = s->order->expr,
                                 .cutoff = t.cutoff,
-                                .class_oid = index_class_oid(x, 0),
+                                .class_oid = index_class_oid(x, k),
+                                .key = (uint8_t)k,
                                 .dimensions = (uint32_t)x->keys->typmod,
                                 .lists = (uint32_t)index_option_int(x, "lists")};
     struct pnode *n = node_new(p, PLAN_OP_VECTOR_SCAN, exact, NULL);
@@ -221,7 +241,7 @@ static int plan_scan(struct planner *p, const struct nearest_request *request,
     n->offset = p->offset && is_known_before(p, p->offset) ? p->offset : NULL;
     choose_table_columns(p, n, s->rel);
     n->outs[n->n_outs++] = search->distance;
-    price_scan(p, n, search);
+    (x->form == INDEX_VECTOR ? price_scan : price_shape_scan)(p, n, search);
     if (OPTIMIZATION_IS_FORCED(index_scan))
         search->exact_us = UINT32_MAX;
     n = node_filter(p, n, t.above, t.above_count);
@@ -231,7 +251,29 @@ static int plan_scan(struct planner *p, const struct nearest_request *request,
     return 0;
 }
 
-const struct index_paths index_paths_vector = {.plan_nearest = plan_scan};
+static int plan_vectors(struct planner *p, const struct nearest_request *request,
+                        const struct cat_index *x, struct pnode **out, struct err *err)
+{
+    uint32_t oper = request->search->order->expr->oper;
+    *out = NULL;
+    return item_class_by_oid(index_class_oid(x, 0))->distance == oper
+               ? plan_scan(p, request, x, 0, out, err)
+               : 0;
+}
+
+const struct index_paths index_paths_vector = {.plan_nearest = plan_vectors};
+
+int nearest_plan_shapes(struct planner *p, const struct nearest_request *request,
+                        const struct cat_index *x, struct pnode **out, struct err *err)
+{
+    const struct grid_space *space = box_term_space_of_distance(request->search->order->expr);
+    *out = NULL;
+    for (uint32_t k = 0; space && !*out && k < x->n_keys; k++)
+        if (item_support_of(index_item_class(x, k))->space == space &&
+            plan_scan(p, request, x, k, out, err))
+            return err->code;
+    return 0;
+}
 
 /* ---- choosing an index ---- */
 

@@ -434,7 +434,8 @@ static void describe_join(struct planner *p, const struct pnode *n, struct buf *
     }
     struct range_join range;
     if (range_join_find(p, n, &range))
-        add_line(p, details, "Range Cond", range.terms, 2, " AND ");
+        add_line(p, details, range.is_by_boxes ? "Box Cond" : "Range Cond", range.terms,
+                 range.is_by_boxes ? 1 : 2, " AND ");
     add_line(p, details, "Join Filter", n->terms, n->n_terms, " AND ");
 }
 
@@ -518,7 +519,9 @@ static const char *name_command(const struct query *q)
 static void describe_vector_scan(struct planner *p, const struct pnode *n, struct buf *title,
                                  struct buf *details)
 {
-    buf_printf(title, "Vector Scan using %s on %s", n->index->name, n->rel->object->name);
+    buf_printf(title, "%s Scan using %s on %s",
+               n->index->form == INDEX_VECTOR ? "Vector" : "Nearest", n->index->name,
+               n->rel->object->name);
     add_line(p, details, "Order By", &n->nearest->distance, 1, "");
     add_line(p, details, "Cutoff", &n->nearest->cutoff, n->nearest->cutoff != NULL, "");
 }

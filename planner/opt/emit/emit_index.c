@@ -69,7 +69,7 @@ static void emit_inverted(struct planner *p, const struct cat_index *x, struct b
 {
     uint32_t *items = arena_array(p->arena, uint32_t, x->n_keys);
     for (uint32_t k = 0; k < x->n_keys; k++) {
-        struct plan_item_source source = {index_item_class(x, k), trees->keys[k]->type};
+        struct plan_item_source source = {index_stored_class(x, k), trees->keys[k]->type};
         items[k] = plan_put(&p->pb, &source, sizeof source);
     }
     t->items = plan_put_list(&p->pb, items, x->n_keys);
@@ -134,7 +134,7 @@ static int emit_exclusion(struct planner *p, const struct cat_relation *r,
                                .is_key = index_is_unique(r, x) && !x->without_overlaps};
     for (uint32_t k = 0; k < n; k++) {
         const struct oper_info *oper = oper_info(x->keys[k].oper);
-        uint32_t type = x->keys[k].type_oid, class_oid = index_item_class(x, k);
+        uint32_t type = x->keys[k].type_oid, class_oid = index_stored_class(x, k);
         struct plan_exclusion_key key = {exclusion_kind(oper, class_oid), type, class_oid,
                                          .oper = plan_put_str(&p->pb, oper->name)};
         bool has_fields = collation_reach_of_fields(p->b->view, type) == REACH_ALL;
@@ -240,12 +240,14 @@ static int emit_search(struct planner *p, const struct psearch *s, plan_off *out
     x.parts = plan_put_list(&p->pb, parts, s->n_parts);
     if (!rc && s->kind == PLAN_SEARCH_ITEMS) {
         x.schema = (uint16_t)emit_schema(p, s->index->schema);
-        x.class_oid = index_item_class(s->index, s->key);
+        x.class_oid = index_stored_class(s->index, s->key);
         x.operand_type = s->operand->type;
         x.oper = plan_put_str(&p->pb, s->oper);
     }
     if (!rc && s->operand)
         rc = emit_program(p, NULL, NULL, &s->operand, 1, false, &x.operand, err);
+    if (!rc && s->distance)
+        rc = emit_program(p, NULL, NULL, &s->distance, 1, false, &x.distance, err);
     if (!rc)
         *out = plan_put(&p->pb, &x, sizeof x);
     return rc;
@@ -281,7 +283,8 @@ int emit_vector_scan(struct planner *p, struct pnode *n, const plan_off *kids, p
     const struct pnode *rows = n->own ? n->own : n;
     struct pnode fetched = {.outs = rows->outs, .n_outs = n->n_ids + n->with_key};
     struct plan_vector_scan s = {.class_oid = search->class_oid,
-                                 .type = n->index->keys->type_oid,
+                                 .type = n->index->keys[search->key].type_oid,
+                                 .key = search->key,
                                  .dimensions = search->dimensions,
                                  .lists = search->lists,
                                  .entry_us = (float)search->entry_us,
@@ -318,6 +321,10 @@ static void describe_search(struct planner *p, const struct psearch *s, struct b
     }
     if (s->operand)
         expr_print(p, s->operand, out);
+    if (s->distance) {
+        buf_put_text(out, " within ");
+        expr_print(p, s->distance, out);
+    }
     buf_put_text(out, ")");
 }
 

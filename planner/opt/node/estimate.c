@@ -5,6 +5,7 @@
  * tried on the column's most common values and the bounds of its histogram.
  */
 #include "planner/opt/node/estimate.h"
+#include "planner/opt/node/box_terms.h"
 
 #include <math.h>
 #include <string.h>
@@ -474,6 +475,9 @@ static double null_share(struct planner *p, const struct expr *e)
 static double function_share(struct planner *p, struct expr *e)
 {
     struct comparison c;
+    struct box_term box;
+    if (box_term_read(e, &box))
+        return box_term_share(p, &box);
     if (read_comparison(p, e, &c))
         return comparison_share(p, &c);
     double share = probe_share(p, e);

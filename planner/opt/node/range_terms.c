@@ -2,6 +2,7 @@
 #include "planner/opt/node/range_terms.h"
 
 #include "base/config/optimization.h"
+#include "planner/opt/node/box_terms.h"
 
 /* An expression with one of these traits may not be evaluated more or less often. */
 enum {
@@ -46,11 +47,33 @@ static bool find_other_input(const struct expr *e, void *ctx, bool *stop)
     return true;
 }
 
-static bool is_computed_from(const struct pnode *child, const struct expr *e)
+static bool reads_only_child(const struct pnode *child, const struct expr *e)
 {
     struct side_check check = {child};
     expr_walk(e, find_other_input, &check);
-    return !check.reads_other && (expr_traits(e) & EXPR_HAS_COLUMN);
+    return !check.reads_other;
+}
+
+static bool is_computed_from(const struct pnode *child, const struct expr *e)
+{
+    return reads_only_child(child, e) && (expr_traits(e) & EXPR_HAS_COLUMN);
+}
+
+/* Like an index search, a join by boxes evaluates no condition for shapes that are far apart. */
+static bool take_boxes(const struct pnode *join, struct expr *term, struct range_join *out)
+{
+    struct box_term box;
+    if (!box_term_read(term, &box) || (expr_traits(term) & (OBSERVABLE & ~EXPR_WAITS)))
+        return false;
+    int right = !is_computed_from(join->child[1], box.shapes[0]);
+    int side = box.distance && !reads_only_child(join->child[0], box.distance);
+    if (!is_computed_from(join->child[1], box.shapes[right]) ||
+        !is_computed_from(join->child[0], box.shapes[!right]) ||
+        (side && !reads_only_child(join->child[1], box.distance)))
+        return false;
+    *out = (struct range_join){{term}, {{box.shapes[!right], box.shapes[right]}}, true};
+    out->operands[1][side] = box.distance;
+    return true;
 }
 
 /* Takes the term if it is a bound that `out` still lacks. */
@@ -75,9 +98,14 @@ static bool take_bound(const struct pnode *join, struct expr *term, struct range
 bool range_join_find(struct planner *p, const struct pnode *join, struct range_join *out)
 {
     *out = (struct range_join){0};
-    if (join->kind != PLAN_OP_NESTED_JOIN || join->n_terms < 2 || join->null_aware ||
+    if (join->kind != PLAN_OP_NESTED_JOIN || !join->n_terms || join->null_aware ||
         join->join_type == PLAN_JOIN_FULL || (p->statement_traits & EXPR_SETS_SETTING) ||
         OPTIMIZATION(range_join_rows) == OPTIMIZATION_NEVER)
+        return false;
+    for (uint32_t i = 0; i < join->n_terms; i++)
+        if (take_boxes(join, join->terms[i], out))
+            return true;
+    if (join->n_terms < 2)
         return false;
     struct expr **terms = order_terms(p, join->terms, join->n_terms);
     for (uint32_t i = 0; i < join->n_terms; i++) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/index_kind.h"
 #include "server/catalog/icu/icu_service.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
@@ -35,7 +36,9 @@ void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
         struct cat_key_part *key = &index->keys[k];
         char rules[COLLATOR_RULES_MAX];
         bool is_row = is_sorted_row(d, index, key);
-        key->sort_version = 0;
+        bool is_on_grid = index_may_use_grid(index, k) && d->s->node->store &&
+                          store_level(d->s->node->store) >= INDEX_GRID_LEVEL;
+        key->sort_version = is_on_grid ? INDEX_STAMP_GRID : 0;
         if (!is_row && !collation_orders_key(key) && !is_sorted_array(d, index, key))
             continue;
         collation_rules(d->view, is_row ? COLLATION_FIELDS : key->collation, rules);

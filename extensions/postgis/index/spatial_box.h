@@ -1,0 +1,17 @@
+/* spatial_box.h: the bounding boxes on which the operators and the index keys rest.
+ *
+ * The box of a geography is geocentric: it contains the shape on the unit sphere in three
+ * dimensions. The poles and the antimeridian are therefore places like any other. Index keys depend
+ * on that box, so it is computed without libm, and its results must never change.
+ */
+#ifndef CAIRN_EXTENSIONS_POSTGIS_INDEX_SPATIAL_BOX_H
+#define CAIRN_EXTENSIONS_POSTGIS_INDEX_SPATIAL_BOX_H
+
+#include "extensions/postgis/shape/shape.h"
+#include "types/index/grid.h"
+
+/* Sets *out to the box of a stored geography with its arcs and interiors, unless it is empty. */
+MUST_CHECK int spatial_box_of_geography(const struct bytes_view *stored, struct arena *arena,
+                                        struct grid_box *out, bool *is_empty, struct err *err);
+
+#endif
