@@ -49,6 +49,8 @@ int join_range_open(struct exec *x, const struct plan_join_bound *bounds,
     struct join_range *range = op_alloc(x, sizeof *range);
     *range = (struct join_range){.x = x, .bounds = bounds, .is_tried = original != NULL};
     range->space = bounds[DISTANCE].type_oid ? NULL : item_space_of(bounds[SHAPE].type_oid);
+    if (bug_if(!bounds[DISTANCE].type_oid && !range->space, err))
+        return err->code;
     if (original)
         range->index = original->index;
     arena_init(&range->arena, x->env.account);

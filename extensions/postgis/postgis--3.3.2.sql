@@ -243,3 +243,21 @@ CREATE FUNCTION dropgeometrytable(schema_name varchar, table_name varchar) RETUR
     AS $$SELECT @extschema@.dropgeometrytable('', $1, $2)$$;
 CREATE FUNCTION dropgeometrytable(table_name varchar) RETURNS text LANGUAGE sql STRICT
     AS $$SELECT @extschema@.dropgeometrytable('', '', $1)$$;
+
+-- The statistics keep too few shapes for an extent, so these functions read the column.
+
+CREATE FUNCTION _postgis_column_extent(relation regclass, column_name text, parent_only boolean) RETURNS box2d
+    LANGUAGE plpgsql STABLE STRICT AS $$
+DECLARE
+    extent @extschema@.box2d;
+BEGIN
+    EXECUTE pg_catalog.format('SELECT @extschema@.st_extent(%I::@extschema@.geometry) FROM %s %s',
+        column_name, CASE WHEN parent_only THEN 'ONLY' END, relation) INTO extent;
+    RETURN extent;
+END $$;
+CREATE FUNCTION st_estimatedextent(text, text, text, boolean) RETURNS box2d LANGUAGE sql STABLE STRICT
+    AS $$SELECT @extschema@._postgis_column_extent(pg_catalog.format('%I.%I', $1, $2)::regclass, $3, $4)$$;
+CREATE FUNCTION st_estimatedextent(text, text, text) RETURNS box2d LANGUAGE sql STABLE STRICT
+    AS 'SELECT @extschema@.st_estimatedextent($1, $2, $3, false)';
+CREATE FUNCTION st_estimatedextent(text, text) RETURNS box2d LANGUAGE sql STABLE STRICT
+    AS 'SELECT @extschema@._postgis_column_extent(pg_catalog.quote_ident($1)::regclass, $2, false)';

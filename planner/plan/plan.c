@@ -309,9 +309,10 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
     }
     case PLAN_OP_NESTED_JOIN: {
         const struct plan_join_bound *b = ((const struct plan_nested_join *)op)->bounds;
+        bool is_by_boxes = b->type_oid && !b[1].type_oid; /* Its distance is optional. */
         for (int i = 0; i < 4; i++)
             if (!has_program(c, b[i / 2].programs[i % 2]) ||
-                !b[i / 2].programs[i % 2] != !b->type_oid)
+                (!b[i / 2].programs[i % 2] != !b->type_oid && !(is_by_boxes && i >= 2)))
                 return false;
         return true;
     }
