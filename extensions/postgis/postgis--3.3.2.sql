@@ -40,8 +40,8 @@ BEGIN
         RAISE program_limit_exceeded USING MESSAGE = 'the user-defined rows of spatial_ref_sys exceed 512 kB';
     END IF;
     IF after <> before THEN
-        EXECUTE format('CREATE OR REPLACE FUNCTION @extschema@._postgis_user_systems() RETURNS text '
-            'LANGUAGE sql IMMUTABLE STRICT AS %L', format('SELECT %L::pg_catalog.text', after));
+        EXECUTE 'CREATE OR REPLACE FUNCTION @extschema@._postgis_user_systems() RETURNS text ' ||
+            format('LANGUAGE sql IMMUTABLE STRICT AS %L', format('SELECT %L::pg_catalog.text', after));
     END IF;
     RETURN NULL;
 END $$;
@@ -154,7 +154,7 @@ DECLARE
     srid integer := @extschema@._postgis_known_srid(new_srid_in);
     parts text[] := pg_catalog.regexp_match(pg_catalog.upper(new_type COLLATE "C"), '^([A-Z]*[A-LN-Y])(Z?M?)$');
     suffix text := CASE new_dim WHEN 2 THEN '' WHEN 3 THEN coalesce(nullif(parts[2], ''), 'Z') WHEN 4 THEN 'ZM' END;
-    modified text := pg_catalog.format('@extschema@.geometry(%s%s, %s)', parts[1], suffix, srid);
+    modified text := '@extschema@.' || pg_catalog.format('geometry(%s%s, %s)', parts[1], suffix, srid);
 BEGIN
     IF (parts[2] IN ('', suffix) AND pg_catalog.length(suffix) = new_dim - 2) IS NOT TRUE THEN
         RAISE 'there is no geometry type "%" with % dimensions', new_type, new_dim;
@@ -163,15 +163,15 @@ BEGIN
         EXECUTE pg_catalog.format('ALTER TABLE %I.%I ADD %I %s', home, table_name, column_name, modified);
     ELSE
         EXECUTE 'SELECT NULL::' || modified; -- This checks the name of the type.
-        EXECUTE pg_catalog.format('ALTER TABLE %I.%I ADD %3$I @extschema@.geometry '
-            'CONSTRAINT %4$I CHECK (@extschema@.st_srid(%3$I) = %5$s) '
-            'CONSTRAINT %6$I CHECK (@extschema@.st_ndims(%3$I) = %7$s)',
-            home, table_name, column_name, 'enforce_srid_' || column_name, srid, 'enforce_dims_' || column_name, new_dim);
+        EXECUTE pg_catalog.format('ALTER TABLE %I.%I ADD %3$I %8$s.geometry '
+            'CONSTRAINT %4$I CHECK (%8$s.st_srid(%3$I) = %5$s) CONSTRAINT %6$I CHECK (%8$s.st_ndims(%3$I) = %7$s)',
+            home, table_name, column_name, 'enforce_srid_' || column_name, srid, 'enforce_dims_' || column_name, new_dim,
+            '@extschema@');
         IF parts[1] <> 'GEOMETRY' THEN
             EXECUTE pg_catalog.format(
-                'ALTER TABLE %I.%I ADD CONSTRAINT %I CHECK (@extschema@.geometrytype(%4$I) = %5$L OR %4$I IS NULL)',
+                'ALTER TABLE %I.%I ADD CONSTRAINT %I CHECK (%6$s.geometrytype(%4$I) = %5$L OR %4$I IS NULL)',
                 home, table_name, 'enforce_geotype_' || column_name, column_name,
-                parts[1] || CASE suffix WHEN 'M' THEN 'M' ELSE '' END);
+                parts[1] || CASE suffix WHEN 'M' THEN 'M' ELSE '' END, '@extschema@');
         END IF;
     END IF;
     RETURN pg_catalog.format('%s.%s.%s SRID:%s TYPE:%s DIMS:%s ', home, table_name, column_name, srid, new_type, new_dim);
@@ -202,12 +202,12 @@ BEGIN
         EXECUTE pg_catalog.format('ALTER TABLE %s DROP CONSTRAINT %I', target, check_name);
     END IF;
     IF modifier >= 0 THEN
-        EXECUTE pg_catalog.format('ALTER TABLE %s ALTER %2$I TYPE @extschema@.geometry(%3$s, %4$s) '
-            'USING @extschema@.st_setsrid(%2$I, %4$s)', target, column_name, @extschema@.postgis_typmod_type(modifier), new_srid);
+        EXECUTE pg_catalog.format('ALTER TABLE %s ALTER %2$I TYPE %5$s.geometry(%3$s, %4$s) USING %5$s.st_setsrid(%2$I, %4$s)',
+            target, column_name, @extschema@.postgis_typmod_type(modifier), new_srid, '@extschema@');
     ELSE
-        EXECUTE pg_catalog.format('UPDATE %s SET %2$I = @extschema@.st_setsrid(%2$I, %3$s)', target, column_name, new_srid);
-        EXECUTE pg_catalog.format('ALTER TABLE %s ADD CONSTRAINT %I CHECK (@extschema@.st_srid(%I) = %s)',
-            target, 'enforce_srid_' || column_name, column_name, new_srid);
+        EXECUTE pg_catalog.format('UPDATE %s SET %2$I = %3$s.st_setsrid(%2$I, %4$s)', target, column_name, '@extschema@', new_srid);
+        EXECUTE pg_catalog.format('ALTER TABLE %s ADD CONSTRAINT %I CHECK (%s.st_srid(%I) = %s)',
+            target, 'enforce_srid_' || column_name, '@extschema@', column_name, new_srid);
     END IF;
     RETURN pg_catalog.format('%s.%s.%s SRID changed to %s', home, table_name, column_name, new_srid);
 END $$;
