@@ -58,7 +58,8 @@ $(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql/cairnsql_p
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(FILE_LIBS) $(LIBS_SYS) \
 		-Wl,--wrap=mem_alloc,--wrap=mem_zalloc,--wrap=mem_resize
 all: $(B)/cairnctl
-FILE_FUZZERS := tests/fuzz/fuzz_import tests/fuzz/fuzz_parquet tests/fuzz/fuzz_workbook
+FILE_FUZZERS := tests/fuzz/fuzz_import tests/fuzz/fuzz_parquet tests/fuzz/fuzz_workbook \
+	tests/fuzz/fuzz_geojson_file
 $(FILE_FUZZERS:%=$(B)/obj/%.o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(FILE_FUZZERS:%=$(B)/%): $(B)/%: $(B)/obj/%.o $(BACKUP_OBJ) \
 		$(filter $(B)/obj/client/files/% $(B)/obj/client/parquet/% $(B)/obj/client/workbook/%,$(CAIRNCTL_OBJ)) \

@@ -338,10 +338,11 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "  cairnctl import orders.csv --primary-key id\n"
      "  cairnctl import march.csv.gz --into orders --date-order dmy --rejects bad.csv\n",
      ctl_import_file_main},
-    {"export", "[TABLE] FILE", "Write a table or a query as CSV, JSON Lines or Parquet.",
+    {"export", "[TABLE] FILE", "Write a table or a query as CSV, JSON, GeoJSON or Parquet.",
      "--url --database --query --format --delimiter --spreadsheet --overwrite --quiet",
-     "The extension chooses the format: .csv, .tsv, .jsonl or .parquet. A further .gz, .zst,\n"
-     ".xz, .bz2 or .lz4 compresses the file. A FILE of - is standard output.\n"
+     "The extension chooses the format: .csv, .tsv, .jsonl, .parquet, .geojson, .geojsonl or\n"
+     ".geojsons. A further .gz, .zst, .xz, .bz2 or .lz4 compresses the file. A FILE of - is\n"
+     "standard output.\n"
      "\n"
      "Examples\n"
      "  cairnctl export orders orders.parquet\n"
@@ -517,7 +518,9 @@ const struct ctl_option ctl_options[] = {
     {"--scan-all", NULL, "Examine the whole file before loading it, not only the first 4 MB."},
     {"--ignore-extra-columns", NULL, "Leave out the columns that the table lacks."},
     {"--rejects", "FILE", "Write bad rows with their line numbers to this new CSV file."},
-    {"--format", "NAME", "The file's format: csv, tsv, jsonl, parquet or, to import, sqlite."},
+    {"--format", "NAME",
+     "The file's format: csv, tsv, jsonl, parquet, geojson, geojsonl, geojsons or, to import, "
+     "sqlite."},
     {"--encoding", "NAME", "The encoding of a file that is not Unicode, such as windows-1252."},
     {"--delimiter", "CHARACTER", "The character between fields, or the word tab."},
     {"--quote", "double|single|none", "The quotation marks around fields. The default is double."},

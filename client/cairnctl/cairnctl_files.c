@@ -22,7 +22,8 @@ static enum ctl_exit check_values(const struct ctl_arguments *a)
     static const struct {
         const char *option, *pattern, *expected;
     } rules[] = {
-        {"--format", "^(csv|tsv|jsonl|parquet|sqlite)$", "csv, tsv, jsonl, parquet or sqlite"},
+        {"--format", "^(csv|tsv|jsonl|geojson[ls]?|parquet|sqlite)$",
+         "csv, tsv, jsonl, parquet, geojson, geojsonl, geojsons or sqlite"},
         {"--delimiter", "^([\t !#-~]|tab|\\\\t)$",
          "tab, or one ASCII character other than a quotation mark"},
         {"--quote", "^(double|single|none)$", "double, single or none"},
@@ -180,9 +181,15 @@ static enum ctl_exit choose_format(const struct ctl_arguments *a, struct export_
         o->format = EXPORT_JSON;
     else if (spelling_is_one_of(name, "parquet|"))
         o->format = EXPORT_PARQUET;
+    else if (spelling_is_one_of(name, "geojson|"))
+        o->format = EXPORT_GEOJSON;
+    else if (spelling_is_one_of(name, "geojsonl|"))
+        o->format = EXPORT_GEOJSON_LINES;
+    else if (spelling_is_one_of(name, "geojsons|"))
+        o->format = EXPORT_GEOJSON_SEQUENCE;
     else if (!spelling_is_one_of(name, "csv|tsv|"))
-        return ctl_arguments_refuse(a,
-                                    "the extension or --format must be csv, tsv, jsonl or parquet");
+        return ctl_arguments_refuse(a, "the extension or --format must be csv, tsv, jsonl, "
+                                       "parquet, geojson, geojsonl or geojsons");
     const char *delimiter = delimiter_of(a, spelling_is_one_of(name, "tsv|"));
     if (o->format != EXPORT_CSV && (delimiter || o->is_for_spreadsheet))
         return ctl_arguments_refuse(a, "--delimiter and --spreadsheet apply only to CSV and TSV");

@@ -10,12 +10,42 @@
 #include "client/files/footer.h"
 #include "client/files/header_choice.h"
 #include "client/files/legacy_encoding.h"
+#include "client/files/output.h"
+#include "client/files/spelling.h"
 #include "client/files/unfinished.h"
 #include "client/workbook/workbook.h"
 
 static bool is_format(const struct data_file *f, const char *name)
 {
     return strcmp(f->format, name) == 0;
+}
+
+/* GeoJSON whose first line is a whole object is also JSON Lines, so it needs its name or --format.
+ */
+static void recognize_text(struct data_file *f)
+{
+    const char *name = basename(f->path), *text = buf_text(&f->input.window) + f->input.at;
+    size_t len = f->input.window.len - f->input.at;
+    const char *first = text + strspn(text, " \t\r\n"), *line_end = first + strcspn(first, "\r\n");
+    bool is_json = text[strspn(text, "[ \t\r\n")] == '{' || strcasestr(name, ".json") ||
+                   strcasestr(name, ".ndjson");
+    f->has_features = source_geojson_recognize(text, len);
+    if (f->has_features &&
+        (*first != '{' || (*line_end && !source_json_skip_value(first, line_end))))
+        f->format = "geojson";
+    else
+        f->format = is_json ? "jsonl" : "csv";
+}
+
+static bool has_geojson_name(const char *path)
+{
+    size_t len = output_uncompressed_length(path);
+    if (len > strlen(".zip") &&
+        strncasecmp(path + len - strlen(".zip"), ".zip", strlen(".zip")) == 0)
+        len -= strlen(".zip");
+    const char *dot = memrchr(path, '.', len);
+    return dot && spelling_is_one_of((struct field){dot + 1, path + len - dot - 1},
+                                     "geojson|geojsonl|geojsons|geojsonseq|");
 }
 
 static int open_file(struct data_file *f, struct err *err)
@@ -64,11 +94,7 @@ static int open_file(struct data_file *f, struct err *err)
         return 0;
     if (input_decode(in, f->options->encoding, err))
         return err->code;
-    text = buf_text(&in->window) + in->at;
-    bool is_json = text[strspn(text, "[ \t\r\n")] == '{' ||
-                   strcasestr(basename(f->path), ".json") ||
-                   strcasestr(basename(f->path), ".ndjson");
-    f->format = is_json ? "jsonl" : "csv";
+    recognize_text(f);
     return 0;
 }
 
@@ -81,8 +107,11 @@ static int check_options(const struct data_file *f, struct err *err)
         why = "--delimiter, --quote and --keep-spaces apply only to CSV and TSV";
     else if (!has_cells && (o->header || o->null || o->keeps_empty_rows))
         why = "--header, --null and --keep-empty-rows apply only to CSV, TSV and workbooks";
-    else if (!is_format(f, "csv") && !is_format(f, "jsonl") && o->encoding)
+    else if (!is_format(f, "csv") && !is_format(f, "jsonl") && !is_format(f, "geojson") &&
+             o->encoding)
         why = "--encoding applies only to text files";
+    else if (is_format(f, "geojson") && o->skip_lines)
+        why = "--skip-lines does not apply to GeoJSON";
     else if (!has_cells && !is_format(f, "jsonl") && o->skip_lines)
         why = "--skip-lines applies only to text files and workbooks";
     else if (!is_format(f, "sqlite") && !is_format(f, "workbook") && o->from)
@@ -102,10 +131,12 @@ int data_file_open(struct data_file *f, struct err *err)
 {
     const char *name = basename(f->path);
     f->format = f->options->format ? f->options->format : "";
+    if (*f->format ? strncmp(f->format, "geojson", strlen("geojson")) == 0 : has_geojson_name(name))
+        f->format = "geojson";
     if (open_file(f, err)) {
         if (!*f->format && (strcasestr(name, ".jsonl") || strcasestr(name, ".ndjson")))
             f->format = "jsonl";
-        f->is_empty = f->input.is_empty && is_format(f, "jsonl");
+        f->is_empty = f->input.is_empty && (is_format(f, "jsonl") || is_format(f, "geojson"));
         if (!f->is_empty)
             return err->code;
     }
@@ -252,8 +283,12 @@ int data_file_read(struct data_file *f, const char *member, struct source *s, st
         return source_sqlite_open(s, f->db, member, err);
     if (f->workbook)
         return read_sheet(f->workbook, member, s, err);
+    if (is_format(f, "geojson"))
+        return source_geojson_open(s, err);
     if (is_format(f, "jsonl")) {
         source_json_open(s);
+        if (f->has_features)
+            source_note(s, "The file looks like GeoJSON. --format geojson loads its features.");
         return 0;
     }
     if (!s->encoding && legacy_encoding_recognize(f->fd, &s->encoding, err) && !has_ascii_table(s))

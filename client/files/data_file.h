@@ -11,6 +11,7 @@ struct data_file {
     const char *path, *format;
     bool is_one_of_several;
     bool is_empty;        /* It is JSON Lines without a line, and therefore has no columns. */
+    bool has_features;    /* It is read as JSON Lines, but looks like GeoJSON. */
     char spool[PATH_MAX]; /* The name of the temporary copy while it has one. */
     char compression[16];
     int fd;

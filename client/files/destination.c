@@ -147,7 +147,9 @@ static int check_exported_type(PGconn *conn, const struct source *s, int column,
     regex_t pattern;
     PGresult *found;
     *is_usable = false;
-    if (!type || regcomp(&pattern, "^([a-z0-9_. ]|\"[^\"]+\"|\\([0-9]+(,-?[0-9]+)?\\)|\\[])+$",
+    if (!type || regcomp(&pattern,
+                         "^([a-z0-9_. ]|\"[^\"]+\"|\\([0-9]+(,-?[0-9]+)?\\)|\\[]|"
+                         "\\([A-Za-z]+(,[0-9]+)?\\))+$",
                          REG_EXTENDED | REG_NOSUB))
         return 0;
     bool is_name = regexec(&pattern, type, 0, NULL, 0) == 0;
@@ -167,6 +169,26 @@ static int check_exported_type(PGconn *conn, const struct source *s, int column,
     return 0;
 }
 
+/* Qualifies the type geometry, because the search path may lack it or have another of that name. */
+static int put_postgis_schema(PGconn *conn, struct buf *sql, struct err *err)
+{
+    PGresult *found;
+    if (statement_run(conn,
+                      "SELECT extnamespace::pg_catalog.regnamespace FROM pg_catalog.pg_extension "
+                      "WHERE extname OPERATOR(pg_catalog.=) 'postgis'",
+                      NULL, &found, err))
+        return err->code;
+    bool is_installed = PQntuples(found);
+    if (is_installed)
+        buf_printf(sql, "%s.", PQgetvalue(found, 0, 0));
+    PQclear(found);
+    if (is_installed)
+        return 0;
+    err_set(err, ERR_UNDEFINED_OBJECT,
+            "GeoJSON needs the extension postgis, which this database lacks");
+    return err_hint(err, "Run CREATE EXTENSION postgis, and repeat the import.");
+}
+
 static int put_inferred_type(PGconn *conn, const struct mapping *m, int column, struct buf *sql,
                              struct err *err)
 {
@@ -174,6 +196,9 @@ static int put_inferred_type(PGconn *conn, const struct mapping *m, int column, 
     const struct table_plan_column *planned =
         m->plan ? table_plan_find(m->plan, m->columns[column].name) : NULL;
     bool is_exported = false;
+    if (c->is_geometry && (!planned || !strncmp(planned->type, "geometry", strlen("geometry"))) &&
+        put_postgis_schema(conn, sql, err))
+        return err->code;
     if ((!planned || planned->exported_type) &&
         check_exported_type(conn, m->source, column, &is_exported, err))
         return err->code;
@@ -357,13 +382,37 @@ static int match_columns(PGconn *conn, const PGresult *targets, bool is_new, str
                  : err_set(err, ERR_UNDEFINED_COLUMN, "the table has none of the file's columns");
 }
 
+/* Gives the geometry of GeoJSON the name of the first spatial column that no property names. */
+static void name_geometry(const PGresult *targets, struct source *s)
+{
+    struct source_column *geometry = &s->columns[s->column_count ? s->column_count - 1 : 0];
+    for (int i = 0; geometry->is_geometry && i < PQntuples(targets); i++) {
+        const char *name = PQgetvalue(targets, i, NAME);
+        bool is_free = json_shape_is_spatial(PQgetvalue(targets, i, OUTPUT)) &&
+                       !*PQgetvalue(targets, i, GENERATED);
+        for (const struct source_column *c = s->columns; is_free && c < geometry; c++)
+            is_free = strcmp(c->name, name) != 0;
+        if (is_free) {
+            free(geometry->name);
+            geometry->name = mem_strdup(name);
+            source_note(s, "The geometries go into column \"%s\".", name);
+            return;
+        }
+    }
+}
+
 int destination_prepare(PGconn *conn, const char *table, struct mapping *m, struct buf *copy,
                         struct err *err)
 {
     const struct import_options *o = m->source->options;
     PGresult *targets = NULL;
-    if (destination_name_columns(m, err) || statement_run(conn, columns_sql, table, &targets, err))
+    if (statement_run(conn, columns_sql, table, &targets, err))
         return err->code;
+    name_geometry(targets, m->source);
+    if (destination_name_columns(m, err)) {
+        PQclear(targets);
+        return err->code;
+    }
     bool is_new = !PQntuples(targets);
     if (is_new || o->types || o->primary_key) {
         PQclear(targets);

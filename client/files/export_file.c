@@ -1,4 +1,4 @@
-/* export_file.c: converts the output of COPY to CSV, JSON Lines or Parquet. */
+/* export_file.c: converts the output of COPY to CSV, JSON Lines, GeoJSON or Parquet. */
 #include "client/files/export_file.h"
 
 #include <inttypes.h>
@@ -7,6 +7,7 @@
 #include "client/backup/backup_text.h"
 #include "client/files/csv_field.h"
 #include "client/files/export_header.h"
+#include "client/files/geojson.h"
 #include "client/files/output.h"
 #include "client/parquet/parquet_schema.h"
 #include "client/parquet/parquet_writer.h"
@@ -110,6 +111,24 @@ static int finish_sample(struct exporter *e, struct err *err)
     return code;
 }
 
+static bool is_geojson(const struct exporter *e)
+{
+    return e->options->format >= EXPORT_GEOJSON;
+}
+
+static int put_feature(struct exporter *e, const char *row, struct err *err)
+{
+    enum export_format format = e->options->format;
+    struct buf *out = &e->output.pending;
+    if (format == EXPORT_GEOJSON)
+        buf_put_text(out, e->rows > 1 ? ",\n" : "\n");
+    if (format == EXPORT_GEOJSON_SEQUENCE)
+        buf_put_u8(out, GEOJSON_RECORD_SEPARATOR);
+    int code = geojson_put_feature((struct field){row, strlen(row)}, out, err);
+    buf_put(out, "\n", format != EXPORT_GEOJSON);
+    return code;
+}
+
 static int put_row(struct exporter *e, char *row, struct err *err)
 {
     split_row(e, row);
@@ -126,6 +145,8 @@ static int put_row(struct exporter *e, char *row, struct err *err)
     /* A value of type json keeps its line breaks. */
     for (char *at = row; (at = strpbrk(at, "\r\n"));)
         *at = ' ';
+    if (is_geojson(e))
+        return put_feature(e, row, err);
     buf_put_text(&e->output.pending, row);
     buf_put_u8(&e->output.pending, '\n');
     return 0;
@@ -207,16 +228,43 @@ static void put_json_column(struct buf *sql, const char *name, Oid type, const c
     buf_put_text(sql, name);
 }
 
+/* Finds the first column of type geometry or geography. */
+static int find_geometry(struct exporter *e, int *out, struct err *err)
+{
+    for (int i = 0; i < e->count; i++) {
+        PGresult *type;
+        buf_reset(&e->scratch);
+        buf_printf(&e->scratch,
+                   "SELECT typoutput FROM pg_catalog.pg_type WHERE oid OPERATOR(pg_catalog.=) '%u'",
+                   PQftype(e->columns, i));
+        if (statement_run(e->conn, buf_text(&e->scratch), NULL, &type, err))
+            return err->code;
+        bool is_spatial = PQntuples(type) && json_shape_is_spatial(PQgetvalue(type, 0, 0));
+        PQclear(type);
+        if (is_spatial) {
+            *out = i;
+            return 0;
+        }
+    }
+    err_set(err, ERR_UNDEFINED_COLUMN, "GeoJSON needs a column of type geometry or geography");
+    return err_hint(err, "With the extension postgis, --query can select ST_Point(x, y, 4326).");
+}
+
+/* For GeoJSON, the geometry is the first member of each object. */
 static int put_json_query(struct exporter *e, struct err *err)
 {
+    int first = 0;
+    if (is_geojson(e) && find_geometry(e, &first, err))
+        return err->code;
     buf_put_text(&e->sql, "COPY (SELECT pg_catalog.row_to_json(exported.*) FROM (SELECT ");
-    for (int i = 0; i < e->count; i++) {
+    for (int position = 0; position < e->count; position++) {
+        int i = position ? position - (position <= first) : first;
         const char *pattern;
         if (json_shape_find_losses(e->conn, PQftype(e->columns, i), &pattern, err))
             return err->code;
         buf_reset(&e->scratch);
         statement_put_name(&e->scratch, PQfname(e->columns, i));
-        buf_put(&e->sql, ",", i > 0);
+        buf_put(&e->sql, ",", position > 0);
         put_json_column(&e->sql, buf_text(&e->scratch), PQftype(e->columns, i), pattern);
     }
     buf_printf(&e->sql, " FROM (%s\n) original) exported) TO STDOUT", buf_text(&e->query));
@@ -232,6 +280,8 @@ static int write_rows(struct exporter *e, struct err *err)
     e->is_sampling = o->format == EXPORT_CSV;
     if (statement_run(e->conn, buf_text(&e->sql), NULL, NULL, err))
         return err->code;
+    if (o->format == EXPORT_GEOJSON)
+        buf_put_text(&e->output.pending, "{\"type\":\"FeatureCollection\",\"features\":[");
     char *row;
     int len;
     while ((len = PQgetCopyData(e->conn, &row, false)) > 0) {
@@ -246,6 +296,8 @@ static int write_rows(struct exporter *e, struct err *err)
     backup_progress_clear();
     if (len == -1 ? statement_finish(e->conn, err) : statement_check(e->conn, NULL, NULL, err))
         return err->code;
+    if (o->format == EXPORT_GEOJSON)
+        buf_put_text(&e->output.pending, "\n]}\n");
     if (e->parquet)
         parquet_writer_finish(e->parquet);
     if (e->is_sampling)
@@ -260,7 +312,7 @@ static int run(struct exporter *e, struct err *err)
     const struct export_options *o = e->options;
     if (output_open(&e->output, o->path, o->may_replace, err) || describe(e, err))
         return err->code;
-    if (o->format != EXPORT_JSON)
+    if (o->format != EXPORT_JSON && !is_geojson(e))
         buf_printf(&e->sql, "COPY (%s\n) TO STDOUT", buf_text(&e->query));
     else if (put_json_query(e, err))
         return err->code;

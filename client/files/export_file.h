@@ -4,7 +4,14 @@
 
 #include "client/files/statement.h"
 
-enum export_format { EXPORT_CSV, EXPORT_JSON, EXPORT_PARQUET };
+enum export_format {
+    EXPORT_CSV,
+    EXPORT_JSON,
+    EXPORT_PARQUET,
+    EXPORT_GEOJSON,          /* One FeatureCollection. */
+    EXPORT_GEOJSON_LINES,    /* One feature in each line. */
+    EXPORT_GEOJSON_SEQUENCE, /* A record separator precedes each of those lines. */
+};
 
 struct export_options {
     const char *table, *query; /* One of them is NULL. */

@@ -9,7 +9,7 @@
 #include "client/files/statement.h"
 
 enum { DEPTH_MAX = 16 };
-enum form { SCALAR, JSON, BOX, VECTOR, ARRAY, COMPOSITE, HSTORE };
+enum form { SCALAR, JSON, BOX, SPATIAL, VECTOR, ARRAY, COMPOSITE, HSTORE };
 
 struct json_shape {
     enum form form;
@@ -28,6 +28,7 @@ static enum form form_of(const char *output_function)
 {
     static const char *const names[] = {[JSON] = "json_out|jsonb_out|",
                                         [BOX] = "box_out|",
+                                        [SPATIAL] = "geometry_out|geography_out|",
                                         [VECTOR] = "int2vectorout|oidvectorout|",
                                         [ARRAY] = "array_out|",
                                         [COMPOSITE] = "record_out|",
@@ -37,6 +38,11 @@ static enum form form_of(const char *output_function)
     while (form != SCALAR && !spelling_is_one_of((struct field){name, strlen(name)}, names[form]))
         form--;
     return form;
+}
+
+bool json_shape_is_spatial(const char *output_function)
+{
+    return form_of(output_function) == SPATIAL;
 }
 
 static int read_type(PGconn *conn, const char *type, int depth, struct json_shape *shape,
@@ -72,7 +78,7 @@ int json_shape_create(PGconn *conn, const char *type, struct json_shape **out, s
         return err->code;
     }
     enum form form = shape->form == ARRAY ? shape->parts->form : shape->form;
-    *out = form == SCALAR || form == JSON ? NULL : shape;
+    *out = form == SCALAR || form == JSON || form == SPATIAL ? NULL : shape;
     if (!*out)
         json_shape_destroy(shape);
     return 0;
@@ -93,7 +99,9 @@ int json_shape_find_losses(PGconn *conn, unsigned type, const char **pattern, st
     char number[16];
     snprintf(number, sizeof number, "%u", type);
     int code = read_type(conn, number, 0, shape, err);
-    if (code || (shape->form != ARRAY && shape->form != COMPOSITE))
+    if (!code && has_part(shape, SPATIAL))
+        *pattern = "^"; /* Their cast to json rounds coordinates and drops M. */
+    else if (code || (shape->form != ARRAY && shape->form != COMPOSITE))
         *pattern = NULL;
     else if (shape->form == ARRAY && !shape->parts->part_count)
         *pattern = shape->parts->form == JSON ? "^([[]|[{][{])|[{,]\"null\"" : "^[[]";

@@ -18,6 +18,8 @@ bool json_shape_convert(const struct json_shape *shape, struct field value, stru
  * express, such as an array with bounds. It is NULL if there are none. */
 MUST_CHECK int json_shape_find_losses(struct pg_conn *conn, unsigned type, const char **pattern,
                                       struct err *err);
+/* Returns true for the output functions of geometry and geography. */
+bool json_shape_is_spatial(const char *output_function);
 /* Accepts NULL. */
 void json_shape_destroy(struct json_shape *shape);
 

@@ -28,13 +28,14 @@ struct field {
 
 struct source_column {
     char *name;
-    char type[32]; /* If this is empty, the type is inferred. Otherwise values have its syntax. */
+    char type[40]; /* If this is empty, the type is inferred. Otherwise values have its syntax. */
     int key_position;      /* Its position in the primary key from 1, or 0. */
     char *exported_type;   /* The type that it had in Cairn, according to the file, or NULL. */
     int64_t next_identity; /* The next number that the source would generate for it, or 0. */
     bool is_constant;      /* All rows have the same value. */
     bool is_untyped;       /* Its writer saw only NULLs or empty lists, so `type` is arbitrary. */
     bool is_nested;        /* Its values are JSON that stands for lists, maps and structs. */
+    bool is_geometry;      /* It has the shapes of GeoJSON features, as hexadecimal EWKB. */
     bool is_list;          /* Its values are arrays with one dimension. */
     bool wants_json;       /* The destination needs those arrays as JSON. */
     char decimal_mark;     /* The only mark with which it adds up to its skipped total, or 0. */
@@ -93,6 +94,7 @@ void source_destroy(struct source *s);
 /* One of these functions gives a new source its format. */
 MUST_CHECK int source_csv_open(struct source *s, struct err *err);
 void source_json_open(struct source *s);
+MUST_CHECK int source_geojson_open(struct source *s, struct err *err);
 /* Folders in `label` with names such as year=2024 become columns. */
 MUST_CHECK int source_parquet_open(struct source *s, struct err *err);
 struct workbook;
@@ -108,6 +110,11 @@ MUST_CHECK int source_rewind_text(struct source *s, struct err *err);
 /* Returns true if the current line has totals, or if --skip-lines lists it. */
 bool source_skips_line(const struct source *s);
 void source_note(const struct source *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Returns true if the beginning of a file, which a NUL byte follows, looks like GeoJSON. */
+bool source_geojson_recognize(const char *text, size_t len);
+/* Sets the fields to the members of a JSON object, or sets `problem`. `name` is scratch space. */
+MUST_CHECK int source_json_split(struct source *s, struct field object, struct buf *name,
+                                 struct err *err);
 /* Returns the end of the JSON value at `at`, or NULL if it is incomplete. */
 const char *source_json_skip_value(const char *at, const char *end);
 /* Appends text with the quoting of SQL's arrays, composite values and hstore. */

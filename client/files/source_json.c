@@ -135,11 +135,11 @@ bool source_json_array(struct field f, struct buf *out)
     return is_valid;
 }
 
-/* Stores the value of the current key. The search starts at *column, as keys recur in order. */
-static int store_member(struct source *s, struct field value, int *column, struct err *err)
+/* Stores the value of a key. The search starts at *column, as keys recur in order. */
+static int store_member(struct source *s, struct buf *name, struct field value, int *column,
+                        struct err *err)
 {
-    struct json_lines *j = s->state;
-    const char *key = buf_text(&j->key);
+    const char *key = buf_text(name);
     int tries = 0, count = s->column_count;
     while (tries < count && strcmp(s->columns[(*column + tries) % count].name, key) != 0)
         tries++;
@@ -148,7 +148,7 @@ static int store_member(struct source *s, struct field value, int *column, struc
                 "line %" PRIu64 ": the key \"%s\" does not occur in the first rows", s->line, key);
         return err_hint(err, "Give --scan-all to find the columns in the whole file.");
     }
-    if (tries == count && source_add_column(s, key, j->key.len, err))
+    if (tries == count && source_add_column(s, key, name->len, err))
         return err->code;
     *column = tries == count ? count : (*column + tries) % count;
     if (s->fields[*column].text)
@@ -161,18 +161,17 @@ static int store_member(struct source *s, struct field value, int *column, struc
     return 0;
 }
 
-static int split_object(struct source *s, struct err *err)
+int source_json_split(struct source *s, struct field object, struct buf *name, struct err *err)
 {
-    struct json_lines *j = s->state;
-    const char *at = s->raw.text, *end = at + s->raw.len;
+    const char *at = object.text, *end = at + object.len;
     memset(s->fields, 0, s->column_count * sizeof *s->fields);
     *s->problem = 0;
     for (int column = 0, opener = '{'; at < end && *at == opener; opener = ',') {
         const char *key = skip_space(at + 1, end), *stop = source_json_skip_value(key, end);
-        buf_reset(&j->key);
+        buf_reset(name);
         if (*key == '}')
             at = key;
-        if (!stop || *key != '"' || !source_json_unquote((struct field){key, stop - key}, &j->key))
+        if (!stop || *key != '"' || !source_json_unquote((struct field){key, stop - key}, name))
             break;
         const char *colon = skip_space(stop, end);
         const char *text = colon < end && *colon == ':' ? skip_space(colon + 1, end) : end;
@@ -182,13 +181,13 @@ static int split_object(struct source *s, struct err *err)
         struct field value = {text, stop - text, .is_quoted = *text == '"'};
         if (isalpha((uint8_t)*text) && !spelling_is_one_of(value, "true|false|null|nan|infinity|"))
             break;
-        if (store_member(s, value, &column, err))
+        if (store_member(s, name, value, &column, err))
             return err->code;
         at = skip_space(stop, end);
     }
-    if (at == s->raw.text || at == end || *at != '}' || skip_space(at + 1, end) != end)
+    if (at == object.text || at == end || *at != '}' || skip_space(at + 1, end) != end)
         snprintf(s->problem, sizeof s->problem, "expected one valid JSON object, but found: %.*s",
-                 s->raw.len < 80 ? (int)s->raw.len : 80, s->raw.text);
+                 object.len < 80 ? (int)object.len : 80, object.text);
     return 0;
 }
 
@@ -227,7 +226,7 @@ static int next_json(struct source *s, struct err *err)
         j->is_in_array ^= is_bracket;
         j->has_begun |= is_row || is_bracket;
         if (is_row && !source_skips_line(s))
-            return split_object(s, err);
+            return source_json_split(s, s->raw, &j->key, err);
     }
 }
 

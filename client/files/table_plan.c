@@ -37,6 +37,15 @@ static const char *widen_elements(const char *a, const char *b)
 
 static void widen(struct table_plan_column *c, const char *type)
 {
+    if (!strncmp(c->type, "geometry", strlen("geometry")) &&
+        !strncmp(type, "geometry", strlen("geometry"))) {
+        const char *own = strpbrk(c->type, "Z,"), *rest = strpbrk(type, "Z,"); /* Z, M and SRID. */
+        if (own && rest && strcmp(own, rest) == 0)
+            snprintf(c->type, sizeof c->type, "geometry(Geometry%s", rest);
+        else
+            snprintf(c->type, sizeof c->type, "geometry");
+        return;
+    }
     int array_count = (strchr(c->type, '[') != NULL) + (strchr(type, '[') != NULL);
     snprintf(c->type, sizeof c->type, "%s%s",
              array_count == 1 ? "text" : widen_elements(c->type, type),

@@ -5,7 +5,7 @@
 #include "client/files/source.h"
 
 struct table_plan_column {
-    char name[64], type[32];
+    char name[64], type[40];
     char *exported_type; /* NULL unless all files agree on it. */
     char *heading;       /* As the first file with the column has it. */
     bool has_values;
