@@ -278,6 +278,26 @@ CALLS += shapes(
 
 # ---- tiles and lines ----
 
+VALUES["lines"] = lambda s: s.geometry("LINESTRING", "MULTILINESTRING")
+VALUES["thin"] = lambda s: s.geometry("POINT", "MULTIPOINT", "LINESTRING", "MULTILINESTRING")
+TILE = "'BOX(-6 -5,6 7)', 48, {n}, {bool}"
+CALLS += shapes("ST_LineSubstring({lines}, {fraction} / 2.0, 0.5 + {fraction} / 2.0)",
+                "ST_LineInterpolatePoint({line}, {fraction})",
+                "ST_LineInterpolatePoints({line}, {fraction}, {bool})",
+                "ST_LineFromEncodedPolyline(ST_AsEncodedPolyline(ST_SetSRID({line}, 4326)), {n})",
+                "ST_TileEnvelope({n} + 2, {n} + 1, {n} + 1)",
+                "ST_TileEnvelope(2, {n}, {n}, {g}, {x} / 5.0)",
+                f"ST_AsMVTGeom({{thin}}, {TILE})")
+CALLS += ["SELECT ST_LineLocatePoint({line}, p) FROM (SELECT {point} p) q WHERE NOT ST_IsEmpty(p)",
+          "ST_AsEncodedPolyline(ST_SetSRID({line}, 4326), {n})",
+          # Rings may start at another vertex, and clipped ones may differ by a unit of the grid.
+          "ST_Area(ST_AsMVTGeom({polygon}, 'BOX(-20 -20,20 20)', 400))",
+          "SELECT coalesce(ST_IsValid(t) AND ST_IsPolygonCCW(t), true) "
+          f"FROM ST_AsMVTGeom({{area}}, {TILE}) t",
+          "SELECT ST_AsMVT(q, 'layer', 256, 'g', 'id') "
+          "FROM (VALUES ({n}, {simple}, {x}::float8, {bool}), "
+          "({n}, {simple}, {x}, NULL)) q (id, g, x, b) WHERE ST_AsText(g) !~ 'EMPTY'"]
+
 # ---- the comparison ----
 
 

@@ -17,6 +17,10 @@ void planar_snap(struct geom *g, const double origin[4], const double size[4]);
  * empty unless `keeps_collapsed`. Fails if the statement is canceled or out of memory. */
 MUST_CHECK int planar_simplify(struct geom *g, double tolerance, bool keeps_collapsed,
                                struct arena *arena, struct err *err);
+/* Removes repeated vertices and points, as ST_RemoveRepeatedPoints does. Fails as planar_simplify
+ * does. */
+MUST_CHECK int planar_remove_repeated(struct geom *g, double tolerance, struct arena *arena,
+                                      struct err *err);
 /* Sets *out to a multi shape of all non-empty points, line strings or polygons in `g`, with which
  * it shares its coordinates. Fails as geom_make does. */
 MUST_CHECK int planar_extract(const struct geom *g, enum geom_kind kind, struct arena *arena,

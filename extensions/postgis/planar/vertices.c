@@ -189,7 +189,7 @@ static int thin_points(struct geom *g, double tolerance, struct arena *arena, st
     return 0;
 }
 
-static int thin(struct geom *g, double tolerance, struct arena *arena, struct err *err)
+int planar_remove_repeated(struct geom *g, double tolerance, struct arena *arena, struct err *err)
 {
     if (g->kind == GEOM_MULTIPOINT)
         return thin_points(g, tolerance, arena, err);
@@ -200,7 +200,7 @@ static int thin(struct geom *g, double tolerance, struct arena *arena, struct er
     for (uint32_t i = 0; i < g->count; i++) {
         if (g->kind == GEOM_POLYGON)
             thin_chain(&g->parts[i], tolerance, RING_VERTICES_MIN);
-        else if (thin(&g->parts[i], tolerance, arena, err))
+        else if (planar_remove_repeated(&g->parts[i], tolerance, arena, err))
             return err->code;
     }
     planar_drop_collapsed(g);
@@ -213,7 +213,7 @@ ROW_KERNEL(st_removerepeatedpoints)
     if (geom_argument(r, 0, &g, err))
         return err->code;
     uint64_t vertex_count = geom_count_vertices(&g);
-    if (thin(&g, r->arg[1].u.f64, r->arena, err))
+    if (planar_remove_repeated(&g, r->arg[1].u.f64, r->arena, err))
         return err->code;
     return geom_count_vertices(&g) == vertex_count ? give(r, r->arg[0]) : give_geom(r, &g, err);
 }

@@ -3,14 +3,14 @@
 #include "base/runtime/compute.h"
 
 #define AGG(oid, trans, final_func, trans_type, sort, family, final, ordered) AGG_FINAL(final)
-#define OWN_AGG(oid, trans, final_func, trans_type, family, bytes)                                 \
+#define OWN_AGG(oid, trans, final_func, trans_type, family, bytes, ...)                            \
     AGG_FAMILY(family) AGG_FINAL(family)
 #include "types/builtin/agg.def"
 #undef AGG
 #undef OWN_AGG
 
-#define OWN_AGG(oid_, trans_, final_func_, trans_type_, family_, bytes_)                           \
-    AGG_ROW(oid_, trans_, final_func_, trans_type_, 0, family_, family_, false, bytes_)
+#define OWN_AGG(oid_, trans_, final_func_, trans_type_, family_, bytes_, ...)                      \
+    AGG_ROW(oid_, trans_, final_func_, trans_type_, 0, family_, family_, __VA_ARGS__ + 0, bytes_)
 #define AGG(oid_, trans_, final_func_, trans_type_, sort_, family_, final_, ordered_)              \
     AGG_ROW(oid_, trans_, final_func_, trans_type_, sort_, family_, final_, ordered_,              \
             sizeof(struct agg_state_##family_))
