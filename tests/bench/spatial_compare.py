@@ -87,8 +87,6 @@ VALUES: dict[str, Callable[[Shapes], object]] = {
     "g": lambda s: s.geometry(),
     "full": lambda s: s.full(),
     "vertex": lambda s: s.full("POINT"),
-    # PostGIS 3.3 sometimes finds no farthest points for other shapes.
-    "vertices": lambda s: f"ST_Points({s.full()})",
     "point": lambda s: s.geometry("POINT"),
     "line": lambda s: s.geometry("LINESTRING"),
     "polygon": lambda s: s.geometry("POLYGON"),
@@ -160,8 +158,8 @@ CALLS += [f"SELECT {call} FROM (VALUES (1, {{g}}), (2, {{point}}), (3, {{g}})) v
           for call in ["ST_Extent(g)", "ST_3DExtent(g)",
                        *shapes("ST_Collect(g ORDER BY i DESC)", "ST_MakeLine(g ORDER BY i)")]]
 CALLS += [
-    "ST_Distance({full}, {full})", "{full} <-> {full}", "ST_DWithin({full}, {full}, {x})", "ST_MaxDistance({vertices}, {vertices})",
-    "ST_Distance({point}, {point})", "ST_DFullyWithin({vertices}, {vertices}, 4 * {size})",
+    "ST_Distance({full}, {full})", "{full} <-> {full}", "ST_DWithin({full}, {full}, {x})", "ST_MaxDistance({vertex}, {full})",
+    "ST_Distance({point}, {point})", "ST_DFullyWithin({vertex}, {full}, 4 * {size})",
     "ST_Distance(ST_Segmentize({full}, 0.3), ST_Segmentize({full}, 0.3))",
     "ST_3DDistance(ST_Affine(ST_Force3D(ST_Force2D({full})), 1, 0, 0, 0, 1, 0, {x}, {x}, 1, 0, 0, {x}),"
     " ST_Force3D(ST_Collect({line}, {point})))",
@@ -189,9 +187,9 @@ CALLS += shapes(
     "ST_RemoveRepeatedPoints({full})", "ST_RemoveRepeatedPoints({full}, {x})",
     "ST_LineFromMultiPoint({full})", "ST_Segmentize({full}, {size})",
     "ST_AddPoint({line}, {vertex}, {n})", "ST_SetPoint({line}, {n}, {vertex})",
-    "ST_RemovePoint({line}, {n})", "ST_LongestLine({vertices}, {vertices})",
+    "ST_RemovePoint({line}, {n})", "ST_LongestLine({vertex}, {full})",
 )
-# Shapes that intersect have many pairs of closest points.
+# Shapes that intersect have many pairs of closest points. Other ties may also be broken differently.
 CALLS += [f"SELECT ST_AsEWKT(ST_{name}(a, b)) FROM (VALUES ({{full}}, {{full}})) v (a, b)"
           " WHERE ST_Distance(a, b) > 0" for name in ["ClosestPoint", "ShortestLine"]]
 

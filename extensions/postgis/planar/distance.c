@@ -236,14 +236,46 @@ static void offer(struct search *s, const struct planar_gap *gap, const uint32_t
     s->is_over |= gap->distance <= s->enough;
 }
 
-static void compare_vertices(struct search *s, const struct run *a, const struct run *b)
+/* Returns the best distance that the boxes allow, negated in a search for the farthest points. */
+static double bound(const struct search *s, const struct extent *a, const struct extent *b)
 {
-    for (uint32_t i = a->first; i <= run_end(a); i++)
+    double sum = 0;
+    for (int k = 0; k < 3; k++) {
+        double x = s->is_farthest ? a->high[k] - b->low[k] : a->low[k] - b->high[k];
+        double y = s->is_farthest ? b->high[k] - a->low[k] : b->low[k] - a->high[k];
+        double apart = x > y ? x : y;
+        sum += apart > 0 ? apart * apart : 0;
+    }
+    return s->is_farthest ? -sqrt(sum) : sqrt(sum);
+}
+
+static bool is_hopeless(const struct search *s, double least)
+{
+    return s->may_skip &&
+           least > (s->is_farthest ? -s->best.distance : s->best.distance) + s->slack;
+}
+
+static struct extent extent_of(const struct segment *edge)
+{
+    struct extent box = nothing;
+    extend(&box, edge->from.at, edge->from.at);
+    extend(&box, edge->to.at, edge->to.at);
+    return box;
+}
+
+static void compare_vertices(struct search *s, const struct run *a, const struct run *b,
+                             const struct extent *b_box)
+{
+    for (uint32_t i = a->first; i <= run_end(a); i++) {
+        struct position p = position_of(s, a->chain, i);
+        struct extent box = extent_of(&(struct segment){p, p});
+        if (is_hopeless(s, bound(s, &box, b_box)))
+            continue;
         for (uint32_t j = b->first; j <= run_end(b); j++) {
-            struct planar_gap gap =
-                gap_between(position_of(s, a->chain, i), position_of(s, b->chain, j));
+            struct planar_gap gap = gap_between(p, position_of(s, b->chain, j));
             offer(s, &gap, (uint32_t[]){a->element, b->element, 0, 0, i, j});
         }
+    }
 }
 
 static struct segment segment_of(const struct search *s, const struct run *run, uint32_t i)
@@ -251,15 +283,22 @@ static struct segment segment_of(const struct search *s, const struct run *run, 
     return (struct segment){position_of(s, run->chain, i), position_of(s, run->chain, i + 1)};
 }
 
-static void compare_edges(struct search *s, const struct run *a, const struct run *b)
+static void compare_edges(struct search *s, const struct run *a, const struct run *b,
+                          const struct extent *b_box)
 {
     /* PostGIS follows a line string until it meets a polygon, whichever argument it is. */
     bool is_b_first = s->a.elements[a->element].shape->kind == GEOM_POLYGON &&
                       s->b.elements[b->element].shape->kind == GEOM_LINESTRING;
     for (uint32_t i = a->first; i < run_end(a); i++) {
         struct segment edge = segment_of(s, a, i);
+        struct extent box = extent_of(&edge);
+        if (is_hopeless(s, bound(s, &box, b_box)))
+            continue;
         for (uint32_t j = b->first; j < run_end(b); j++) {
             struct segment other = segment_of(s, b, j);
+            struct extent other_box = extent_of(&other);
+            if (is_hopeless(s, bound(s, &box, &other_box)))
+                continue;
             struct planar_gap gap = segment_gap(&edge, &other, s->is_3d);
             offer(s, &gap,
                   (uint32_t[]){a->element, b->element, a->ring + 1, b->ring, is_b_first ? j : i,
@@ -280,19 +319,6 @@ static void compare_with_face(struct search *s, const struct run *a, const struc
     }
 }
 
-/* Returns the best distance that the boxes allow, negated in a search for the farthest points. */
-static double bound(const struct search *s, struct node a, struct node b)
-{
-    double sum = 0;
-    for (int k = 0; k < 3; k++) {
-        double x = s->is_farthest ? a.box->high[k] - b.box->low[k] : a.box->low[k] - b.box->high[k];
-        double y = s->is_farthest ? b.box->high[k] - a.box->low[k] : b.box->low[k] - a.box->high[k];
-        double apart = x > y ? x : y;
-        sum += apart > 0 ? apart * apart : 0;
-    }
-    return s->is_farthest ? -sqrt(sum) : sqrt(sum);
-}
-
 static double width_of(struct node n)
 {
     return n.box->high[0] - n.box->low[0] + n.box->high[1] - n.box->low[1];
@@ -300,17 +326,16 @@ static double width_of(struct node n)
 
 static void descend(struct search *s, struct node a, struct node b, double least)
 {
-    double best = s->is_farthest ? -s->best.distance : s->best.distance;
-    if (s->is_over || (s->may_skip && least > best + s->slack))
+    if (s->is_over || is_hopeless(s, least))
         return;
     bool are_leaves = a.count == 1 && b.count == 1;
     s->is_over = compute_over(are_leaves ? 20 : 1);
     if (are_leaves) {
         const struct run *x = &s->a.runs[a.first], *y = &s->b.runs[b.first];
         if (s->is_farthest)
-            compare_vertices(s, x, y);
+            compare_vertices(s, x, y, b.box);
         else if (!x->plane && !y->plane)
-            compare_edges(s, x, y);
+            compare_edges(s, x, y, b.box);
         else if (!x->plane || !y->plane)
             compare_with_face(s, x, y);
         return;
@@ -318,7 +343,7 @@ static void descend(struct search *s, struct node a, struct node b, double least
     bool splits_a = b.count == 1 || (a.count > 1 && width_of(a) >= width_of(b));
     struct node x[] = {splits_a ? left_of(a) : a, splits_a ? right_of(a) : a};
     struct node y[] = {splits_a ? b : left_of(b), splits_a ? b : right_of(b)};
-    double bounds[] = {bound(s, x[0], y[0]), bound(s, x[1], y[1])};
+    double bounds[] = {bound(s, x[0].box, y[0].box), bound(s, x[1].box, y[1].box)};
     int first = bounds[1] < bounds[0];
     descend(s, x[first], y[first], bounds[first]);
     descend(s, x[!first], y[!first], bounds[!first]);

@@ -65,7 +65,8 @@ static int32_t count_rings(const struct geom *g)
     return count;
 }
 
-bool planar_is_closed(const struct geom *g)
+/* Returns whether the ends of each line and ring have the same x, y and z. */
+static bool is_closed(const struct geom *g)
 {
     compute_tick(1);
     if (geom_is_empty(g))
@@ -74,7 +75,7 @@ bool planar_is_closed(const struct geom *g)
         return !memcmp(g->coordinates, geom_vertex(g, g->count - 1),
                        (2U + g->has_z) * sizeof(double));
     for (uint32_t i = 0; i < g->count; i++)
-        if (!planar_is_closed(&g->parts[i]))
+        if (!is_closed(&g->parts[i]))
             return false;
     return true;
 }
@@ -114,6 +115,8 @@ static int give_start(struct kern_row *r, const struct geom *g, struct err *err)
 
 static int give_part(struct kern_row *r, const struct geom *g, int64_t number, struct err *err)
 {
+    if (geom_is_empty(g))
+        return give_null(r);
     if (g->kind > GEOM_POLYGON)
         return give_member(r, g, number - 1, err);
     return number == 1 ? give(r, r->arg[0]) : give_null(r);
@@ -138,7 +141,7 @@ SHAPE_KERNEL(st_numgeometries, give_i32(r, geom_is_empty(&g)       ? 0
 SHAPE_KERNEL(st_numinteriorrings,
              g.kind == GEOM_POLYGON ? give_i32(r, (int32_t)g.count - (g.count > 0)) : give_null(r))
 SHAPE_KERNEL(st_dimension, give_i32(r, planar_dimension(&g)))
-SHAPE_KERNEL(st_isclosed, give_bool(r, planar_is_closed(&g)))
+SHAPE_KERNEL(st_isclosed, give_bool(r, is_closed(&g)))
 SHAPE_KERNEL(st_ispolygoncw, give_bool(r, is_oriented(&g, true)))
 SHAPE_KERNEL(st_ispolygonccw, give_bool(r, is_oriented(&g, false)))
 SHAPE_KERNEL(st_pointn, give_point(r, &g, r->arg[1].u.i32, err))

@@ -212,7 +212,7 @@ static int give_polygon(struct kern_row *r, struct geom *rings, uint32_t count, 
     for (const struct geom *ring = rings; ring < rings + count; ring++) {
         const char *fault = ring->kind != GEOM_LINESTRING     ? "be a line"
                             : ring->count < RING_VERTICES_MIN ? "have at least 4 points"
-                            : !planar_is_closed(ring)         ? "be closed"
+                            : !geom_has_same_ends(ring)       ? "be closed"
                                                               : NULL;
         if (fault)
             return err_set(err, ERR_INTERNAL_ERROR, "%s must %s", ring == rings ? "shell" : "holes",

@@ -73,8 +73,6 @@ typedef void planar_vertex_fn(struct vertex *v, void *context);
 void planar_each_vertex(const struct geom *g, planar_vertex_fn *visit, void *context);
 /* Removes the empty parts of a collection, or the rings of a polygon that are too short. */
 void planar_drop_collapsed(struct geom *g);
-/* Returns whether the ends of each line and ring have the same x, y and z. */
-bool planar_is_closed(const struct geom *g);
 
 /* Combines at least one shape into the result of a function, and may change them. */
 typedef int planar_combine_fn(struct geom *shapes, uint32_t count, struct arena *arena,
