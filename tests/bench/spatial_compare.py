@@ -246,7 +246,9 @@ def geography(s: Shapes, *kinds: str) -> str:
         return f"{lon:.9f} {math.degrees(math.atan2(z, math.hypot(x, y))):.9f}"
 
     s.digits = 3
-    text = s.wkt(s.rng.choice(kinds or KINDS[:6]))
+    # PostGIS fails or crashes on a geography with an empty part.
+    while re.search(r"[(,]EMPTY", text := s.wkt(s.rng.choice(kinds or KINDS[:6]))):
+        pass
     return "'" + re.sub(r"(?<=[(,])([-\d.]+) ([-\d.]+)", move, text) + "'::geography"
 
 
