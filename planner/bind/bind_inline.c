@@ -110,11 +110,15 @@ static struct planner_variables *describe_params(struct binder *b, const struct 
     return all;
 }
 
+static int inline_constant(struct binder *b, const struct cat_object *function, struct expr **call,
+                           struct err *err);
+
 /* Binds the function's body in a separate binder, `inner`, whose parameters have the types of the
  * call's arguments. Returns NULL if the body cannot be inlined. Errors are ignored here because the
- * ordinary call reports them at execution time. */
+ * ordinary call reports them at execution time. With `has_constants`, calls of functions that only
+ * return a constant are inlined as well. */
 static struct expr *bind_body(struct binder *b, const struct ast_node *value,
-                              const struct expr *call, struct binder *inner)
+                              const struct expr *call, bool has_constants, struct binder *inner)
 {
     struct planner_options *options = arena_memdup(b->arena, b->opt, sizeof *options);
     struct scope s = {.query = arena_new(b->arena, struct query), .clause = CLAUSE_DEFAULT};
@@ -130,6 +134,7 @@ static struct expr *bind_body(struct binder *b, const struct ast_node *value,
                              .call_cast = b->call_cast,
                              .bind_expr = b->bind_expr,
                              .bind_call = b->bind_call,
+                             .inline_call = has_constants ? inline_constant : NULL,
                              .bound_rel = UINT32_MAX,
                              .n_params = call->n_args - 1,
                              .cap_params = call->n_args - 1,
@@ -222,6 +227,23 @@ void bind_inline_check_schemas(struct binder *b, const struct ast_node *body)
     ast_walk((struct ast_node *)body, b->arena, check_schema, b);
 }
 
+static int inline_constant(struct binder *b, const struct cat_object *function, struct expr **call,
+                           struct err *err)
+{
+    const struct cat_function *f = function->function;
+    struct binder inner;
+    if (!is_plain(f) || f->n_params || f->volatility != 'i' || bind_domain_of(b, *call) ||
+        type_is_record((*call)->type))
+        return 0;
+    const struct ast_node *value = read_body(b, function);
+    struct expr *body = value ? bind_body(b, value, *call, false, &inner) : NULL;
+    if (body && !f->sql_body)
+        bind_inline_check_schemas(&inner, value);
+    if (body && body->op == EXPR_CONST && !inner.refusal && !inner.collates && !inner.n_depends)
+        *call = body;
+    return 0;
+}
+
 int bind_inline_call(struct binder *b, const struct cat_object *function, struct expr **call,
                      struct err *err)
 {
@@ -232,7 +254,7 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
         (*call)->type == TYPE_VOID)
         return 0;
     const struct ast_node *value = read_body(b, function);
-    struct expr *body = value ? bind_body(b, value, *call, &inner) : NULL;
+    struct expr *body = value ? bind_body(b, value, *call, true, &inner) : NULL;
     if (body && !f->sql_body)
         bind_inline_check_schemas(&inner, value);
     if (!body || inner.refusal || inner.collates || !is_equivalent_to_call(b, f, *call, body))
@@ -267,7 +289,7 @@ static const struct expr *find_body(struct binder *b, const struct expr *e)
         routine_call_of(e, b->arena, &call) ? catalog_view_object(b->view, call.oid) : NULL;
     const struct ast_node *value =
         function && is_plain(function->function) ? read_body(b, function) : NULL;
-    const struct expr *body = value ? bind_body(b, value, e, &inner) : NULL;
+    const struct expr *body = value ? bind_body(b, value, e, false, &inner) : NULL;
     if (!body || (function->function->volatility == 's' && (expr_traits(body) & EXPR_HAS_VOLATILE)))
         return NULL;
     if (!function->function->strict)

@@ -8,6 +8,7 @@
 #include "extensions/cube/cube.h"
 #include "extensions/intarray/intarray.h"
 #include "extensions/ltree/ltree.h"
+#include "extensions/postgis/sphere/globe.h"
 #include "extensions/vector/vector.h"
 #include "tests/fuzz/fuzz_main.h"
 #include "types/func/kern_row.h"
@@ -23,6 +24,7 @@ static const struct sample {
     {TYPE_MACADDR, "0800.2b01.0203", "trunc"},
     {TYPE_MACADDR8, "08:00:2b:01:02:03", "macaddr"},
     {TYPE_PG_SNAPSHOT, "10:20:11,11,15", "pg_snapshot_xmax"},
+    {TYPE_SPHEROID, "SPHEROID[\"WGS 84\",6378137,298.257]"},
     {TYPE_TID, "(4000000000,7)"},
     {TYPE_INT4RANGE, "(1,\"5\"]"},
     {TYPE_TSMULTIRANGE, "{(,2020-01-02], empty, [2020-01-01,infinity)}"},

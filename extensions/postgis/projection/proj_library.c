@@ -1,11 +1,11 @@
 /* proj_library.c: the state of PROJ, which belongs to the process like the library itself. */
 #include "extensions/postgis/projection/proj_library.h"
 
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/lock.h"
 #include "base/mem.h"
 #include "base/os/shared_object.h"
 #include "base/runtime/env.h"
@@ -14,11 +14,11 @@
 enum { IDLE_MAX = 16, PROJ_STACK_BYTES = 8 << 20 };
 
 static struct {
-    pthread_mutex_t lock; /* It is held while the library loads, and guards `idle`. */
+    struct lock lock; /* It is held while the library loads, and guards `idle`. */
     atomic_bool is_loaded;
     struct proj_library library;
     struct proj_transformation *idle; /* The most recently used one comes first. */
-} proj = {PTHREAD_MUTEX_INITIALIZER};
+} proj = {{PTHREAD_MUTEX_INITIALIZER}};
 
 /* ---- worker threads ---- */
 
@@ -179,10 +179,10 @@ static int load_library(struct proj_library *l, struct err *err)
 
 static int load_once(void *err)
 {
-    pthread_mutex_lock(&proj.lock);
+    lock_take(&proj.lock);
     int rc = atomic_load(&proj.is_loaded) ? 0 : load_library(&proj.library, err);
     atomic_store(&proj.is_loaded, !rc);
-    pthread_mutex_unlock(&proj.lock);
+    lock_give(&proj.lock);
     return rc;
 }
 
@@ -242,19 +242,19 @@ static struct proj_transformation *create_transformation(const char *from, const
 
 struct proj_transformation *proj_library_take(const char *from, const char *to, struct err *err)
 {
-    pthread_mutex_lock(&proj.lock);
+    lock_take(&proj.lock);
     struct proj_transformation **link = &proj.idle, *t;
     while ((t = *link) && (strcmp(t->from, from) != 0 || strcmp(t->to, to) != 0))
         link = &t->next;
     if (t)
         *link = t->next;
-    pthread_mutex_unlock(&proj.lock);
+    lock_give(&proj.lock);
     return t ? t : create_transformation(from, to, err);
 }
 
 void proj_library_release(struct proj_transformation *take_transformation)
 {
-    pthread_mutex_lock(&proj.lock);
+    lock_take(&proj.lock);
     take_transformation->next = proj.idle;
     proj.idle = take_transformation;
     struct proj_transformation **link = &proj.idle;
@@ -262,7 +262,7 @@ void proj_library_release(struct proj_transformation *take_transformation)
         link = &(*link)->next;
     struct proj_transformation *oldest = *link;
     *link = NULL;
-    pthread_mutex_unlock(&proj.lock);
+    lock_give(&proj.lock);
     if (oldest)
         destroy_transformation(oldest);
 }

@@ -213,6 +213,15 @@ static int convert_as_requested(const struct request *r, struct conversion *c, s
     return convert(c);
 }
 
+/* PostGIS returns NULL if one system is a text and the SRID of the other is unknown. */
+static bool gives_null(const struct request *r, struct arena *arena)
+{
+    const char *definition;
+    struct err unknown;
+    return !r->from.text != !r->to.text &&
+           define_system(r, r->from.text ? r->to : r->from, arena, &definition, &unknown);
+}
+
 /* Transforms rows from position *at on, and advances *at beyond those that are done. */
 static int transform_run(struct func_call *call, uint32_t *at, struct arena *arena, struct err *err)
 {
@@ -221,6 +230,10 @@ static int transform_run(struct func_call *call, uint32_t *at, struct arena *are
     uint32_t count = 1;
     if (read_request(call, call_row(call, *at), &first, err))
         return err->code;
+    if (gives_null(&first, arena)) {
+        out_null(call, call_row(call, (*at)++));
+        return 0;
+    }
     for (size_t bytes = 0; *at + count < call->n; count++) {
         uint32_t row = call_row(call, *at + count);
         bytes += arg_bytes(call, 0, row)->len;

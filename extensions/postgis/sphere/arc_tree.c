@@ -319,8 +319,8 @@ struct arc_gap arc_tree_find_gap(struct arc_tree *a, struct arc_tree *b, double 
 
 /* ---- covering ----
  *
- * An arc is cut wherever it meets either shape. Each piece is then covered wholly or not at all, and
- * so is the area on each of its sides. */
+ * An arc is cut wherever it meets either shape. Each piece is then covered wholly or not at all,
+ * and so is the area on each of its sides. */
 
 static void count_touch(struct probe *p, const struct arc *arc)
 {

@@ -1,8 +1,8 @@
 /* arc_tree.h: distances and containment on the sphere, with a tree of boxes over a shape's arcs.
  *
  * The interior of a ring is the smaller of its two sides. A point is inside a polygon if it is
- * inside an odd number of its rings. All functions may yield, and end early with any result when the
- * statement is canceled (compute_over).
+ * inside an odd number of its rings. All functions may yield, and end early with any result when
+ * the statement is canceled (compute_over).
  */
 #ifndef CAIRN_EXTENSIONS_POSTGIS_SPHERE_ARC_TREE_H
 #define CAIRN_EXTENSIONS_POSTGIS_SPHERE_ARC_TREE_H

@@ -70,7 +70,7 @@ static int spheroid_in(const struct type_module_input *in, struct datum *out, st
     int end = 0;
     if (in->len > SPHEROID_TEXT_MAX ||
         sscanf(arena_strndup(in->arena, in->text, in->len),
-               " SPHEROID %*1[[(] \"%255[^\"]\" ,%255[^,],%255[^])]%*1[])] %n",
+               " SPHEROID %*1[[(] \"%100[^\"]\" ,%255[^,],%255[^])]%*1[])] %n",
                value + NUMBER_BYTES, texts[0], texts[1], &end) != 3 ||
         (size_t)end != in->len)
         return form_bad_syntax(in, "spheroid", err);
@@ -90,8 +90,13 @@ static int spheroid_out(const struct type_env *env, uint32_t type, const struct 
     const char *data = (const char *)view_data(&value->u.bytes);
     double numbers[2];
     memcpy(numbers, data, NUMBER_BYTES);
-    buf_printf(out, "SPHEROID(\"%.*s\",%.15g,%.15g)", (int)value->u.bytes.len - NUMBER_BYTES,
-               data + NUMBER_BYTES, numbers[0], numbers[1]);
+    buf_printf(out, "SPHEROID(\"%.*s\"", (int)value->u.bytes.len - NUMBER_BYTES,
+               data + NUMBER_BYTES);
+    for (int i = 0; i < 2; i++) {
+        buf_put_text(out, ",");
+        scalar_put_float8(out, numbers[i], 0);
+    }
+    buf_put_text(out, ")");
     return 0;
 }
 

@@ -6,6 +6,8 @@
 #include "extensions/postgis/projection/reference_system.h"
 #include "extensions/postgis/sphere/arc.h"
 
+enum { TYPE_SPHEROID = 7898 };
+
 struct globe {
     struct spheroid spheroid;
     const struct proj_library *library; /* It is NULL until globe_load. */

@@ -1,7 +1,7 @@
 /* kern_relation.c: distances and predicates of two shapes on the globe.
  *
- * As in PostGIS, edges are arcs of great circles, and the distance on a spheroid is measured between
- * the places that are closest on the sphere.
+ * As in PostGIS, edges are arcs of great circles, and the distance on a spheroid is measured
+ * between the places that are closest on the sphere.
  */
 #include "base/config/optimization.h"
 #include "base/list.h"
