@@ -110,13 +110,13 @@ static void include_interior(struct grid_box *box)
     }
 }
 
-static struct grid_box find_geocentric_box(const struct geom *g)
+struct grid_box spatial_box_of_shape(const struct geom *g)
 {
     struct grid_box box = {{2, 2, 2}, {-2, -2, -2}};
     if (!geom_has_parts(g))
         include_vertices(&box, g);
     for (uint32_t p = 0; geom_has_parts(g) && p < g->count && !compute_over(1); p++) {
-        struct grid_box part = find_geocentric_box(&g->parts[p]);
+        struct grid_box part = spatial_box_of_shape(&g->parts[p]);
         for (uint32_t i = 0; i < GRID_AXES_MAX && part.low[i] <= part.high[i]; i++) {
             include(&box, i, part.low[i]);
             include(&box, i, part.high[i]);
@@ -140,7 +140,7 @@ int spatial_box_of_geography(const struct bytes_view *stored, struct arena *aren
     struct geom g = {.kind = GEOM_POINT, .count = 1, .coordinates = vertex};
     if (header.kind != GEOM_POINT && geom_load(stored, arena, &g, err))
         return err->code;
-    *out = find_geocentric_box(&g);
+    *out = spatial_box_of_shape(&g);
     return compute_check(0, err);
 }
 

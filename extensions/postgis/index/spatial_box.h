@@ -10,6 +10,8 @@
 #include "extensions/postgis/shape/shape.h"
 #include "types/index/grid.h"
 
+/* Returns the box of a geography that is not empty. */
+struct grid_box spatial_box_of_shape(const struct geom *g);
 /* Sets *out to the box of a stored geography with its arcs and interiors, unless it is empty. */
 MUST_CHECK int spatial_box_of_geography(const struct bytes_view *stored, struct arena *arena,
                                         struct grid_box *out, bool *is_empty, struct err *err);

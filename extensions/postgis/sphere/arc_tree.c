@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "extensions/postgis/index/spatial_box.h"
 #include "types/type/type_module.h"
 
 enum { LEAF_ARCS_MAX = 8, SPATIAL_DEPTH_MAX = 40 };
@@ -42,12 +43,10 @@ static int add_vertices(struct arc_tree *t, const struct geom *g, uint32_t polyg
 {
     const double *from = geom_vertex(g, 0);
     struct unit a = unit_of_place(from);
-    uint32_t first = g->count > 1, end = g->count;
+    uint32_t first = g->count > 1;
     double area = 0;
-    /* A ring that is not closed gets an edge back to its start. */
-    end += polygon && memcmp(from, geom_vertex(g, end - 1), 2 * sizeof *from) != 0;
-    for (uint32_t i = first; i < end; i++) {
-        const double *to = geom_vertex(g, i % g->count);
+    for (uint32_t i = first; i < g->count; i++) {
+        const double *to = geom_vertex(g, i);
         struct arc *arc = &t->root.arcs[t->root.count++];
         *arc = (struct arc){a, i ? unit_of_place(to) : a, from, to, polygon, i == first};
         struct unit sum = unit_add(arc->a, 1, arc->b);
@@ -136,8 +135,9 @@ int arc_tree_build(const struct geom *g, struct arena *arena, struct arc_tree *o
     if (!t.polygons || add_shape(&t, g, 0, err) || split_node(&t.root, 0, arena, err))
         return err->code;
     if (t.polygon_count) {
-        t.bounds = sphere_bounds_find(g);
-        t.bounds = sphere_bounds_expand(&t.bounds, 0);
+        struct grid_box box = spatial_box_of_shape(g);
+        t.bounds = (struct unit_box){{box.low[0], box.low[1], box.low[2]},
+                                     {box.high[0], box.high[1], box.high[2]}};
     }
     *out = t;
     return 0;
@@ -197,22 +197,11 @@ static void count_crossing(struct probe *p, const struct arc *arc)
     p->count = state->is_inside ? p->count + 1 : p->count - 1;
 }
 
-/* A ring that circles the globe several times has no clear interior. Cutting it to its bounds makes
- * the answers agree with those of an index. */
-static bool is_in_bounds(const struct sphere_bounds *bounds, struct unit u)
-{
-    double place[2];
-    unit_to_place(u, place);
-    for (const struct geom_bounds *b = bounds->boxes; b < bounds->boxes + bounds->count; b++)
-        if (place[0] >= b->x_min && place[0] <= b->x_max && place[1] >= b->y_min &&
-            place[1] <= b->y_max)
-            return true;
-    return false;
-}
-
+/* A ring that is open or crosses itself has no clear interior. Cutting it to the box that an index
+ * uses makes the answers agree with those of the index. */
 bool arc_tree_contains(struct arc_tree *t, struct unit u)
 {
-    if (!t->polygon_count || !is_in_bounds(&t->bounds, u))
+    if (!t->polygon_count || unit_box_gap(&t->bounds, &(struct unit_box){u, u}) > TOUCHING)
         return false;
     struct probe p = {.visit = count_crossing, .tree = t, .count = t->covering_count};
     bool is_opposite = unit_dot(u, REFERENCE) < -0.9;

@@ -7,8 +7,8 @@
 #ifndef CAIRN_EXTENSIONS_POSTGIS_SPHERE_ARC_TREE_H
 #define CAIRN_EXTENSIONS_POSTGIS_SPHERE_ARC_TREE_H
 
+#include "extensions/postgis/shape/shape.h"
 #include "extensions/postgis/sphere/arc.h"
-#include "extensions/postgis/sphere/sphere_bounds.h"
 
 struct arc_node {
     struct unit_box box;
@@ -20,7 +20,7 @@ struct arc_node {
 struct arc_tree {
     struct arc_node root;
     uint32_t polygon_count;
-    struct sphere_bounds bounds;    /* It is set only if there are polygons. */
+    struct unit_box bounds; /* It includes the interiors, and is set only if there are polygons. */
     struct polygon_state *polygons; /* Searches change it. */
     uint32_t covering_count;        /* This many polygons contain the reference point. */
     uint64_t search_count;

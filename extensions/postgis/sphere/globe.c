@@ -4,9 +4,11 @@
 
 #include <stdio.h>
 
-#include "extensions/postgis/sphere/sphere_bounds.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/type_module.h"
+
+/* Indexes assume that no radius of curvature is less than this many meters. */
+#define SPHERE_RADIUS_MIN 6.3e6
 
 enum { NUMBER_BYTES = 2 * sizeof(double), SPHEROID_TEXT_MAX = 255 };
 
@@ -15,7 +17,6 @@ int globe_init(struct globe *globe, int32_t srid, bool use_spheroid, struct err 
     struct spheroid s = {0};
     if (geography_find_spheroid(srid, &s, err))
         return err->code;
-    /* An index would miss rows. */
     if (s.axis * (1 - s.flattening) * (1 - s.flattening) < SPHERE_RADIUS_MIN)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "geography on a body smaller than the Earth (SRID %d) is not supported",

@@ -1,8 +1,9 @@
 /* kern_overlay.c: buffers and intersections of geographies, which GEOS computes in a projection. */
 #include "extensions/postgis/geos/operation.h"
+#include "extensions/postgis/index/spatial_box.h"
 #include "extensions/postgis/projection/projection.h"
 #include "extensions/postgis/projection/reference_system.h"
-#include "extensions/postgis/sphere/arc_tree.h"
+#include "extensions/postgis/sphere/arc.h"
 
 /* The middle and the size of the shapes' geocentric box, in degrees. */
 struct extent {
@@ -10,21 +11,13 @@ struct extent {
     double width, height;
 };
 
-static int add_to_box(const struct geom *g, struct unit_box *box, struct arena *arena,
-                      struct err *err)
+static void add_to_box(const struct geom *g, struct unit_box *box)
 {
-    static const struct unit axes[] = {{1}, {-1}, {0, 1}, {0, -1}, {0, 0, 1}, {0, 0, -1}};
-    struct arc_tree tree;
     if (geom_is_empty(g))
-        return 0;
-    if (arc_tree_build(g, arena, &tree, err))
-        return err->code;
-    unit_box_add(box, tree.root.box.low);
-    unit_box_add(box, tree.root.box.high);
-    for (size_t i = 0; i < sizeof axes / sizeof *axes; i++)
-        if (arc_tree_contains(&tree, axes[i]))
-            unit_box_add(box, axes[i]);
-    return 0;
+        return;
+    struct grid_box own = spatial_box_of_shape(g);
+    unit_box_add(box, (struct unit){own.low[0], own.low[1], own.low[2]});
+    unit_box_add(box, (struct unit){own.high[0], own.high[1], own.high[2]});
 }
 
 static struct extent measure_box(const struct unit_box *box)
@@ -75,9 +68,11 @@ static int give_overlay(struct kern_row *r, struct geos_request request, struct 
     struct unit_box box = {{2, 2, 2}, {-2, -2, -2}};
     uint32_t count = request.operation == GEOS_INTERSECTION ? 2 : 1;
     const char *system = NULL;
-    for (uint32_t i = 0; i < count; i++)
-        if (geom_argument(r, i, &shapes[i], err) || add_to_box(&shapes[i], &box, r->arena, err))
+    for (uint32_t i = 0; i < count; i++) {
+        if (geom_argument(r, i, &shapes[i], err))
             return err->code;
+        add_to_box(&shapes[i], &box);
+    }
     const char *plane = choose_projection(measure_box(&box), r->arena);
     for (uint32_t i = 0; i < count; i++) {
         if (reference_system_define(shapes[i].srid ? shapes[i].srid : SRID_WGS84, NULL, r->arena,
