@@ -120,26 +120,27 @@ VALUES.update({
     "modifier": lambda s: s.rng.choice(KINDS + ["GEOMETRY"] * 7) + s.dimensions +
                 s.rng.choice(["", ",4326"]),
     # PostGIS can crash when it writes an empty part as SVG or GML 3, and refuses nested collections.
-    "whole": lambda s: next(g for g in iter(s.geometry, "")
+    "filled": lambda s: next(g for g in iter(s.geometry, "")
                            if "EMPTY" not in g and g.count("COLLECTION") < 2),
 })
 # A hash makes the comparison of numbers exact.
 CALLS += [f"md5({call})" for call in [
     "ST_AsText('POINT({wide} {wide})'::geometry, {digits})", "ST_AsText({g})", "ST_AsEWKT({g}, {n})",
     "ST_AsText({wkt})", "ST_AsBinary({g}, {order})", "ST_AsEWKB({g})", "ST_AsHEXEWKB({g}, {order})",
-    "ST_AsGeoJSON({whole}, {digits}, {digits})", "to_jsonb({whole})::text", "{whole}::json::text",
-    "ST_AsGeoJSON({whole}::geography)", "ST_AsSVG({whole}, {bit}, {digits})", "ST_AsGML({g})",
-    "ST_AsGML(2 + {bit}, {whole}, {digits}, {gml}, 'p', 'i')", "ST_AsGML({g}::geography)",
+    "ST_AsGeoJSON({filled}, {digits}, {digits})", "to_jsonb({filled})::text", "{filled}::json::text",
+    "ST_AsGeoJSON({filled}::geography)", "ST_AsSVG({filled}, {bit}, {digits})", "ST_AsGML({g})",
+    "ST_AsGML(2 + {bit}, {filled}, {digits}, {gml}, 'p', 'i')", "ST_AsGML({g}::geography)",
     "ST_GeoHash({g}, {n})", "ST_GeoHash(ST_Scale({g}, 0.001, 0.001))",
     "ST_GeomFromGeoHash(ST_GeoHash({point}), {digits})::text", "{g}::geometry({modifier})::text",
     "ST_PointFromGeoHash(ST_GeoHash({point}), {digits})::text", "{g}::geography({modifier})::text",
     "'LINESTRING({degrees} {degrees},{degrees} {degrees})'::geography::text",
-    "ST_GeomFromGeoJSON(ST_AsGeoJSON({whole}))::text", "ST_GeomFromWKB(ST_AsBinary({g}), {n} + 2)::text",
+    "ST_GeomFromGeoJSON(ST_AsGeoJSON({filled}))::text", "ST_GeomFromWKB(ST_AsBinary({g}), {n} + 2)::text",
     "ST_GeogFromWKB(ST_AsEWKB({g}, 'XDR'))::text", "ST_MPolyFromText({wkt}, 4326)::text",
     "{g}::box2d::geometry::text", "{g}::box3d::text", "{g}::box::text", "{line}::path::geometry::text",
     "'BOX3D(1 {bit} 0,1 {bit} {bit})'::box3d::geometry::text", "ST_AsGML(2 + {bit}, {point}, 5, 32)",
     "{polygon}::polygon::geometry::text", "{point}::point::geometry::text"]]
-CALLS += ["ST_AsKML({g}, 5)", "ST_AsKML({g}::geography, {n}, 'k')", "{wkt}::geometry < {wkt}::geometry"]
+CALLS += ["ST_AsKML({g}, 5)", "ST_AsKML({g}::geography, {n}, 'k')",
+          "{g} < {g}", "ST_Scale({g}, 0, 0) < ST_Scale({g}, 0, 0)"]
 
 # ---- accessors, constructors, editors and planar measures ----
 

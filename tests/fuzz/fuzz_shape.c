@@ -126,7 +126,9 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     } else if (format == STORED) {
         buf_put(out, view_data(&stored.u.bytes), stored.u.bytes.len);
     } else {
-        buf_put_text(out, format == BOX ? "BOX3D(1 2 3,-4 5e1 3)" : format == GEOHASH ? "9qqj7nmx" : text);
+        buf_put_text(out, format == BOX       ? "BOX3D(1 2 3,-4 5e1 3)"
+                          : format == GEOHASH ? "9qqj7nmx"
+                                              : text);
     }
     arena_done(&arena);
 }

@@ -38,13 +38,16 @@ static int read_box(const struct type_module_input *in, struct datum *out, struc
     const char *name = is_flat ? "BOX(" : "BOX3D(";
     size_t len = strlen(name);
     double corners[2][BOX_DIMENSIONS_MAX];
-    const char *text = in->len > BOX_TEXT_BYTES_MAX ? "" : arena_strndup(in->arena, in->text, in->len);
+    const char *text =
+        in->len > BOX_TEXT_BYTES_MAX ? "" : arena_strndup(in->arena, in->text, in->len);
     if ((is_flat ? strncasecmp(text, name, len) : strncmp(text, name, len)) != 0 ||
-        !((!is_flat && scan_corners(text + len, 3, corners)) || scan_corners(text + len, 2, corners)))
-        return err_set(err, ERR_INTERNAL_ERROR, "%s parser - couldn't parse.  It should look like: %s",
-                       is_flat ? "box2d" : "BOX3D",
-                       is_flat ? "BOX(xmin ymin,xmax ymax)"
-                               : "BOX3D(xmin ymin zmin,xmax ymax zmax) or BOX3D(xmin ymin,xmax ymax)");
+        !((!is_flat && scan_corners(text + len, 3, corners)) ||
+          scan_corners(text + len, 2, corners)))
+        return err_set(
+            err, ERR_INTERNAL_ERROR, "%s parser - couldn't parse.  It should look like: %s",
+            is_flat ? "box2d" : "BOX3D",
+            is_flat ? "BOX(xmin ymin,xmax ymax)"
+                    : "BOX3D(xmin ymin zmin,xmax ymax zmax) or BOX3D(xmin ymin,xmax ymax)");
     double *low = corners[0], *high = corners[1];
     for (uint32_t i = 0; i < BOX_DIMENSIONS_MAX; i++) {
         double first = low[i];

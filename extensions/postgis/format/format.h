@@ -32,7 +32,8 @@ void geom_writer_put_numbers(struct geom_writer *w, const double *numbers, uint3
  * than 1,000 bytes. */
 bool format_read_number(const char *text, size_t len, double *out);
 /* Returns the number of commas in a list plus one. The text starts after the opening bracket, and
- * `brackets` has the opening and the closing one. */
+ * `brackets` has the opening and the closing one. Counting ends at an item that is nested too
+ * deeply for a shape. */
 uint32_t format_count_items(const char *text, const char *end, const char *brackets);
 /* Returns the name of a built-in coordinate system, such as "EPSG:4326" or its URN, or NULL. */
 const char *format_name_system(int32_t srid, bool is_long, struct arena *arena);

@@ -232,7 +232,8 @@ static int32_t find_srid(struct json_text name, struct arena *arena)
 
 static int read_crs(struct reader *r, struct json_text crs, int32_t *srid)
 {
-    static const char *const outer[] = {"type", "properties", NULL}, *const inner[] = {"name", NULL};
+    static const char *const outer[] = {"type", "properties", NULL}, *const inner[] = {"name",
+                                                                                       NULL};
     struct json_text members[2] = {{0}}, name = {0};
     if (find_members(crs, outer, members, r->err))
         return r->err->code;

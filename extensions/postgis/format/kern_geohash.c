@@ -27,14 +27,13 @@ static int32_t choose_length(const struct cell *box)
     struct cell c = world;
     if (box->low[0] == box->high[0] && box->low[1] == box->high[1])
         return POINT_CHARACTERS;
-    for (int32_t bits = 0;; bits += 2) {
-        for (uint32_t axis = 0; axis < 2; axis++) {
-            double at = middle(&c, axis);
-            bool is_upper = box->low[axis] > at;
-            if (!(is_upper || box->high[axis] < at) || at == c.low[axis] || at == c.high[axis])
-                return bits / CHARACTER_BITS;
-            halve(&c, axis, is_upper);
-        }
+    for (uint32_t bits = 0;; bits++) {
+        uint32_t axis = bits % 2;
+        double at = middle(&c, axis);
+        bool is_upper = box->low[axis] > at;
+        if (!(is_upper || box->high[axis] < at) || at == c.low[axis] || at == c.high[axis])
+            return (int32_t)(bits / CHARACTER_BITS);
+        halve(&c, axis, is_upper);
     }
 }
 
@@ -53,6 +52,7 @@ ROW_KERNEL(st_geohash)
                        b.xy.x_min, b.xy.y_min, b.xy.x_max, b.xy.y_max);
     struct cell box = {{b.xy.x_min, b.xy.y_min}, {b.xy.x_max, b.xy.y_max}}, c = world;
     int32_t length = r->arg[1].u.i32 > 0 ? r->arg[1].u.i32 : choose_length(&box);
+    w.rc = type_check_room(r->arena, (size_t)length, err);
     for (uint32_t axis = 0; length-- && geom_writer_step(&w);) {
         uint32_t digit = 0;
         for (uint32_t bit = 0; bit < CHARACTER_BITS; bit++, axis ^= 1) {
@@ -74,7 +74,8 @@ static int decode(const struct kern_row *r, struct cell *out, struct err *err)
     *out = world;
     for (uint32_t i = 0; i < length && !compute_byte(i); i++) {
         uint8_t letter = row_data(r, 0)[i];
-        const char *at = memchr(alphabet, letter >= 'A' ? letter | 32 : letter, sizeof alphabet - 1);
+        const char *at =
+            memchr(alphabet, letter >= 'A' ? letter | 32 : letter, sizeof alphabet - 1);
         if (!at)
             return err_set(err, ERR_INTERNAL_ERROR, "Invalid character '%c' in a geohash",
                            letter & 0x80 ? '?' : letter);
@@ -104,6 +105,7 @@ ROW_KERNEL(geohash_cell)
     if (decode(r, &c, err))
         return err->code;
     struct geom_box box = {{c.low[0], c.low[1], c.high[0], c.high[1]}};
-    return r->call->info->result == TYPE_BOX2D ? give(r, geom_box_store(&box, TYPE_BOX2D, r->arena))
-                                               : geom_store_box(&box, false, r->arena, &r->out, err);
+    return r->call->info->result == TYPE_BOX2D
+               ? give(r, geom_box_store(&box, TYPE_BOX2D, r->arena))
+               : geom_store_box(&box, false, r->arena, &r->out, err);
 }

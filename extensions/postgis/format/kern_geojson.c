@@ -12,19 +12,22 @@ const char *format_name_system(int32_t srid, bool is_long, struct arena *arena)
     const char *name;
     if (srid == SRID_UNKNOWN || reference_system_define(srid, NULL, arena, &name, &ignored))
         return NULL;
-    return is_long ? arena_printf(arena, "urn:ogc:def:crs:%.*s::%d", (int)strcspn(name, ":"), name, srid)
+    return is_long ? arena_printf(arena, "urn:ogc:def:crs:%.*s::%d", (int)strcspn(name, ":"), name,
+                                  srid)
                    : name;
 }
 
 static int put_geometry(struct geom_writer *w, const struct geom *g, int32_t options)
 {
-    bool has_crs = g->srid != SRID_UNKNOWN &&
-                   ((options & (OPTION_SHORT_CRS | OPTION_LONG_CRS)) ||
-                    ((options & OPTION_CRS_UNLESS_WGS84) && g->srid != SRID_WGS84));
-    const char *crs = has_crs ? format_name_system(g->srid, options & OPTION_LONG_CRS, w->arena) : NULL;
+    bool has_crs =
+        g->srid != SRID_UNKNOWN && ((options & (OPTION_SHORT_CRS | OPTION_LONG_CRS)) ||
+                                    ((options & OPTION_CRS_UNLESS_WGS84) && g->srid != SRID_WGS84));
+    const char *crs =
+        has_crs ? format_name_system(g->srid, options & OPTION_LONG_CRS, w->arena) : NULL;
     if (has_crs && !crs) {
         err_set(w->err, ERR_INTERNAL_ERROR, "SRID %d is not a built-in coordinate system", g->srid);
-        return err_hint(w->err, "Set the argument \"options\" to 0, which leaves out the system's name.");
+        return err_hint(w->err,
+                        "Set the argument \"options\" to 0, which leaves out the system's name.");
     }
     geojson_write(w, g, crs, options & OPTION_BOX);
     return w->rc;
@@ -41,7 +44,8 @@ ROW_KERNEL(st_asgeojson)
     return give_text(r);
 }
 
-static int put_json(const struct datum *value, struct arena *arena, struct buf *out, struct err *err)
+static int put_json(const struct datum *value, struct arena *arena, struct buf *out,
+                    struct err *err)
 {
     struct geom_writer w = {out, arena, FORMAT_DECIMALS_DEFAULT, err};
     struct geom g;

@@ -9,6 +9,7 @@ enum {
     OPTION_LONG_CRS = 1,
     OPTION_NO_DIMENSION = 2,
     OPTION_LINESTRING = 4,
+    OPTION_RESERVED = 8,
     OPTION_LATITUDE_FIRST = 16,
     OPTION_ENVELOPE = 32,
 };
@@ -184,8 +185,8 @@ static int read_name(struct kern_row *r, uint32_t arg, const char *suffix, const
     if (row_len(r, arg) > NAME_BYTES_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "a prefix or an identifier cannot exceed %d bytes", NAME_BYTES_MAX);
-    const char *name =
-        arena_printf(r->arena, "%.*s%s", (int)row_len(r, arg), (const char *)row_data(r, arg), suffix);
+    const char *name = arena_printf(r->arena, "%.*s%s", (int)row_len(r, arg),
+                                    (const char *)row_data(r, arg), suffix);
     if (strpbrk(name, *suffix ? "<>&\"'=/ \t\r\n" : "<>&\""))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "\"%s\" is not a valid name in XML", name);
     *out = row_len(r, arg) ? name : empty;
@@ -197,14 +198,19 @@ ROW_KERNEL(st_asgml)
 {
     uint32_t at = r->call->info->args[0] == TYPE_INT4;
     struct markup m = {
-        geom_writer_of(r, has_argument(r, at + 1) ? r->arg[at + 1].u.i32 : FORMAT_DECIMALS_DEFAULT, err),
-        !at ? DIALECT_GML2 : has_argument(r, 0) ? r->arg[0].u.i32 : 0,
+        geom_writer_of(r, has_argument(r, at + 1) ? r->arg[at + 1].u.i32 : FORMAT_DECIMALS_DEFAULT,
+                       err),
+        !at                  ? DIALECT_GML2
+        : has_argument(r, 0) ? r->arg[0].u.i32
+                             : 0,
         has_argument(r, at + 2) ? r->arg[at + 2].u.i32 : 0, "gml:"};
     struct geom g;
     if (m.dialect != DIALECT_GML2 && m.dialect != DIALECT_GML3)
         return err_set(err, ERR_INTERNAL_ERROR, "Only GML 2 and GML 3 are supported");
     if (!has_argument(r, at))
         return give_null(r);
+    if (m.options & OPTION_RESERVED)
+        return err_set(err, ERR_INTERNAL_ERROR, "ST_AsGML has no option %d", OPTION_RESERVED);
     if (format_argument(r, at, &g, err) || read_name(r, at + 3, ":", "", &m.prefix, err) ||
         read_name(r, at + 4, "", NULL, &m.id, err))
         return err->code;

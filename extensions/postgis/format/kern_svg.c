@@ -6,9 +6,10 @@
 /* Relative moves are differences of rounded positions, so that errors do not add up. */
 static void put_path(struct geom_writer *w, const struct geom *line, bool is_ring, bool is_relative)
 {
+    enum { EXACT_POWER_MAX = 22 }; /* No higher power of ten is a double. */
     uint32_t count = line->count - (is_ring && line->count > 1);
     double scale = 1, last[2] = {0, 0};
-    for (int32_t i = 0; i < w->decimals && i < FORMAT_DECIMALS_DEFAULT; i++)
+    for (int32_t i = 0; i < w->decimals && i < EXACT_POWER_MAX; i++)
         scale *= 10;
     for (uint32_t i = 0; i < count && geom_writer_step(w); i++) {
         double numbers[] = {geom_vertex(line, i)[0], -geom_vertex(line, i)[1]};

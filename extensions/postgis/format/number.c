@@ -32,7 +32,8 @@ uint32_t format_count_items(const char *text, const char *end, const char *brack
 {
     uint32_t count = 1;
     int64_t depth = 0;
-    for (size_t i = 0; text + i < end && depth >= 0 && !compute_byte(i); i++) {
+    for (size_t i = 0; text + i < end && depth >= 0 && depth <= SHAPE_DEPTH_MAX && !compute_byte(i);
+         i++) {
         depth += (text[i] == brackets[0]) - (text[i] == brackets[1]);
         count += !depth && text[i] == ',';
     }
@@ -103,7 +104,8 @@ static void round_digits(struct decimal_digits *d, int decimals)
         return;
     }
     bool is_odd = kept && d->digits[kept - 1] % 2;
-    bool is_up = d->digits[kept] > '5' || (d->digits[kept] == '5' && (kept + 1 < d->count || is_odd));
+    bool is_up =
+        d->digits[kept] > '5' || (d->digits[kept] == '5' && (kept + 1 < d->count || is_odd));
     d->count = kept;
     while (is_up && d->count && d->digits[d->count - 1] == '9')
         d->count--;

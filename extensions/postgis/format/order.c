@@ -1,21 +1,24 @@
 /* order.c: the order of shapes, in which nearby shapes tend to be adjacent.
  *
- *     key := u8 0 if the shape is empty and 1 if not, be64 position, u8 kind, body,
- *            be32 SRID, u8 has Z, u8 has M
+ *     key := u8 0 if the shape is empty and 1 if not, be64 position, be32 SRID, u8 has Z, u8 has M,
+ *            u8 kind, the body of the stored shape
  *
- * The body is that of the stored shape. The position is that of the center of the bounds on a Hilbert curve. Keys are stored in indexes,
- * so they use no function of libm whose result could differ between machines.
+ * The position is that of the center of the bounds on a Hilbert curve. Keys are stored in indexes,
+ * so they use no function of libm, whose results could differ between machines.
  */
 #include <math.h>
 
 #include "base/hash.h"
 #include "extensions/postgis/format/type.h"
 
-enum { KEY_PREFIX_BYTES = 9 };
+enum { KEY_PREFIX_BYTES = 9, SRID_WORLD_MERCATOR = 3395 };
 
-static uint32_t center_bits(double min, double max)
+/* The curve runs over the bits of a float. If the system's extent is known, `span` is a power of
+ * two that covers it. The center then becomes a number from 1 to 2, where floats are evenly spaced.
+ */
+static uint32_t center_bits(double min, double max, double span)
 {
-    float center = (float)((min + max) / 2);
+    float center = (float)(span ? 1.5 + (min + max) / 2 / span : (min + max) / 2);
     uint32_t bits;
     memcpy(&bits, &center, sizeof bits);
     return isnan(center) ? UINT32_MAX : bits;
@@ -42,8 +45,11 @@ static struct geom_header find_prefix(const struct bytes_view *value, uint8_t ou
     if (geom_peek(value, &h, &ignored))
         h = (struct geom_header){.is_empty = true};
     out[0] = !h.is_empty;
-    store_be64(out + 1, hilbert_position(center_bits(h.bounds.y_min, h.bounds.y_max),
-                                         center_bits(h.bounds.x_min, h.bounds.x_max)));
+    bool is_mercator = h.srid == SRID_WEB_MERCATOR || h.srid == SRID_WORLD_MERCATOR;
+    double width = is_mercator ? 1 << 26 : h.srid == SRID_WGS84 ? 512 : 0;
+    double height = is_mercator ? width : width / 2;
+    store_be64(out + 1, hilbert_position(center_bits(h.bounds.y_min, h.bounds.y_max, height),
+                                         center_bits(h.bounds.x_min, h.bounds.x_max, width)));
     return h;
 }
 
@@ -51,11 +57,11 @@ void geom_append_key(const struct bytes_view *value, struct buf *out)
 {
     struct geom_header h = find_prefix(value, buf_extend(out, KEY_PREFIX_BYTES));
     uint32_t skipped = h.kind ? geom_header_bytes(&h) : 0;
-    buf_put_u8(out, h.kind);
-    buf_put(out, view_data(value) + skipped, value->len - skipped);
     buf_put_be32(out, (uint32_t)h.srid);
     buf_put_u8(out, h.has_z);
     buf_put_u8(out, h.has_m);
+    buf_put_u8(out, h.kind);
+    buf_put(out, view_data(value) + skipped, value->len - skipped);
 }
 
 int geom_compare(const struct bytes_view *a, const struct bytes_view *b)

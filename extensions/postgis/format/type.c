@@ -154,7 +154,8 @@ const struct type_module geometry_module = {.in = read_text,
                                             .send = write_binary,
                                             .compare = geom_compare,
                                             .key_append = geom_append_key,
-                                            .modifier = &geom_modifier, .put_json = geom_put_json};
+                                            .modifier = &geom_modifier,
+                                            .put_json = geom_put_json};
 const struct type_module geography_module = {.in = read_text,
                                              .out = write_text,
                                              .recv = read_binary,

@@ -181,9 +181,9 @@ static int read_body(struct reader *r, uint8_t kind, const struct geom *tag, uin
     if (!take(r, "("))
         return take(r, "EMPTY") ? geom_make(kind, tag, 0, r->arena, out, r->err) : refuse_syntax(r);
     uint32_t count = format_count_items(r->at, r->end, "()");
-    if (kind <= GEOM_LINESTRING ? read_vertices(r, kind, tag, count, out)
-                                : geom_make(kind, tag, count, r->arena, out, r->err) ||
-                                      read_parts(r, tag, depth, out))
+    if (kind <= GEOM_LINESTRING
+            ? read_vertices(r, kind, tag, count, out)
+            : geom_make(kind, tag, count, r->arena, out, r->err) || read_parts(r, tag, depth, out))
         return r->err->code;
     if (!take(r, ")"))
         return refuse_syntax(r);

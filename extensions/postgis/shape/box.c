@@ -28,7 +28,8 @@ bool geom_find_box(const struct geom *g, struct geom_box *out)
     return !geom_is_empty(g);
 }
 
-int geom_store_box(const struct geom_box *box, bool has_z, struct arena *arena, struct datum *out, struct err *err)
+int geom_store_box(const struct geom_box *box, bool has_z, struct arena *arena, struct datum *out,
+                   struct err *err)
 {
     enum { X = 1, Y = 2, Z = 4, RING_VERTICES = 5, POLYHEDRAL_SURFACE = 13 };
     const double low[] = {box->xy.x_min, box->xy.y_min, box->z_min};

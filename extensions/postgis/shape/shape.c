@@ -12,36 +12,46 @@ enum { SHAPE_KIND_MASK = 7, SHAPE_FLAG_Z = 8, SHAPE_FLAG_M = 16, SHAPE_FLAG_EMPT
 const char *geom_kind_name(uint32_t kind)
 {
     static const char *const names[GEOM_KIND_NAMED_MAX + 1] = {
-        "Geometry", "Point", "LineString", "Polygon", "MultiPoint", "MultiLineString",
-        "MultiPolygon", "GeometryCollection", "CircularString", "CompoundCurve", "CurvePolygon",
-        "MultiCurve", "MultiSurface", "PolyhedralSurface", "Triangle", "Tin"};
+        "Geometry",       "Point",
+        "LineString",     "Polygon",
+        "MultiPoint",     "MultiLineString",
+        "MultiPolygon",   "GeometryCollection",
+        "CircularString", "CompoundCurve",
+        "CurvePolygon",   "MultiCurve",
+        "MultiSurface",   "PolyhedralSurface",
+        "Triangle",       "Tin"};
     return kind <= GEOM_KIND_NAMED_MAX ? names[kind] : "Invalid type";
 }
 
 int geom_check_kind(uint32_t kind, struct err *err)
 {
-    return kind <= GEOM_COLLECTION ? 0
-                                   : err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                                             "geometry type %s is not supported", geom_kind_name(kind));
+    return kind <= GEOM_COLLECTION
+               ? 0
+               : err_set(err, ERR_FEATURE_NOT_SUPPORTED, "geometry type %s is not supported",
+                         geom_kind_name(kind));
 }
 
 int geom_check_depth(uint32_t depth, struct err *err)
 {
-    return depth <= SHAPE_DEPTH_MAX ? 0
-                                    : err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                                              "a shape is nested more than %d levels deep", SHAPE_DEPTH_MAX);
+    return depth <= SHAPE_DEPTH_MAX
+               ? 0
+               : err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                         "a shape is nested more than %d levels deep", SHAPE_DEPTH_MAX);
 }
 
 int32_t geom_clamp_srid(int32_t srid)
 {
     enum { RESERVED_FIRST = 999000, RESERVED_COUNT = 999 };
-    return srid < 0 ? SRID_UNKNOWN : srid > SRID_MAX ? RESERVED_FIRST + srid % RESERVED_COUNT : srid;
+    return srid < 0          ? SRID_UNKNOWN
+           : srid > SRID_MAX ? RESERVED_FIRST + srid % RESERVED_COUNT
+                             : srid;
 }
 
 bool geom_has_same_ends(const struct geom *line)
 {
     const void *first = line->coordinates;
-    return !line->count || memcmp(first, geom_vertex(line, line->count - 1), 2 * sizeof(double)) == 0;
+    return !line->count ||
+           memcmp(first, geom_vertex(line, line->count - 1), 2 * sizeof(double)) == 0;
 }
 
 int geom_make(enum geom_kind kind, const struct geom *like, uint32_t count, struct arena *arena,

@@ -41,7 +41,9 @@ static enum shape shape_of(uint32_t type)
     case TYPE_RECORD:
         return SHAPE_ROW;
     default:
-        return array_element_type(type) ? SHAPE_ARRAY : has_own_json(type) ? SHAPE_JSON : SHAPE_TEXT;
+        return array_element_type(type) ? SHAPE_ARRAY
+               : has_own_json(type)     ? SHAPE_JSON
+                                        : SHAPE_TEXT;
     }
 }
 
@@ -171,7 +173,7 @@ int json_put_lines(const struct type_env *env, uint32_t type, const struct datum
                    struct buf *out, struct err *err)
 {
     return type_is_record(type) ? put_row(env, &d->u.bytes, lines, out, err)
-                               : put_array(env, &d->u.bytes, lines, out, err);
+                                : put_array(env, &d->u.bytes, lines, out, err);
 }
 
 int json_put_value(const struct type_env *env, uint32_t type, const struct datum *d, bool key,
@@ -267,7 +269,8 @@ static int add_text(const struct type_env *env, uint32_t type, const struct datu
     int rc = put_plain(env, type, d, &text, err);
     if (rc == 0 && key) {
         jsonb_build_key(b, text.data, text.len);
-    } else if (rc == 0 && (has_own_json(type) || (shape_of(type) == SHAPE_NUMBER && is_number(&text)))) {
+    } else if (rc == 0 &&
+               (has_own_json(type) || (shape_of(type) == SHAPE_NUMBER && is_number(&text)))) {
         rc = jsonb_build_text(b, text.data, text.len, err);
     } else if (rc == 0) {
         v = jsonb_value_string(text.data, text.len, b->arena);
