@@ -4,14 +4,6 @@
 #include "extensions/postgis/planar/planar_int.h"
 #include "types/type/type_module.h"
 
-/* Defines a function of the first argument's header `h`. */
-#define HEADER_KERNEL(name, result)                                                                \
-    ROW_KERNEL(name)                                                                               \
-    {                                                                                              \
-        struct geom_header h;                                                                      \
-        return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : (result);                 \
-    }
-
 static int give_i16(struct kern_row *r, int value)
 {
     r->out.u.i16 = (int16_t)value;
@@ -44,18 +36,81 @@ static int give_coordinate(struct kern_row *r, const struct geom_header *h, int 
     return geom_argument(r, 0, &g, err) ? (int)err->code : give_f64(r, vertex_get(&g, 0).at[axis]);
 }
 
-HEADER_KERNEL(st_srid, give_i32(r, h.srid))
-HEADER_KERNEL(st_isempty, give_bool(r, h.is_empty))
-HEADER_KERNEL(st_iscollection, give_bool(r, h.kind > GEOM_POLYGON))
-HEADER_KERNEL(st_ndims, give_i16(r, 2 + h.has_z + h.has_m))
-HEADER_KERNEL(st_zmflag, give_i16(r, 2 * h.has_z + h.has_m))
-HEADER_KERNEL(st_memsize, give_i32(r, (int32_t)row_len(r, 0)))
-HEADER_KERNEL(geometrytype, give_kind(r, &h, false))
-HEADER_KERNEL(st_geometrytype, give_kind(r, &h, true))
-HEADER_KERNEL(st_x, give_coordinate(r, &h, 0, err))
-HEADER_KERNEL(st_y, give_coordinate(r, &h, 1, err))
-HEADER_KERNEL(st_z, give_coordinate(r, &h, 2, err))
-HEADER_KERNEL(st_m, give_coordinate(r, &h, 3, err))
+ROW_KERNEL(st_srid)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : give_i32(r, h.srid);
+}
+
+ROW_KERNEL(st_isempty)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : give_bool(r, h.is_empty);
+}
+
+ROW_KERNEL(st_iscollection)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code
+                                                  : give_bool(r, h.kind > GEOM_POLYGON);
+}
+
+ROW_KERNEL(st_ndims)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code
+                                                  : give_i16(r, 2 + h.has_z + h.has_m);
+}
+
+ROW_KERNEL(st_zmflag)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code
+                                                  : give_i16(r, 2 * h.has_z + h.has_m);
+}
+
+ROW_KERNEL(st_memsize)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code
+                                                  : give_i32(r, (int32_t)row_len(r, 0));
+}
+
+ROW_KERNEL(geometrytype)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : give_kind(r, &h, false);
+}
+
+ROW_KERNEL(st_geometrytype)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : give_kind(r, &h, true);
+}
+
+ROW_KERNEL(st_x)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : give_coordinate(r, &h, 0, err);
+}
+
+ROW_KERNEL(st_y)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : give_coordinate(r, &h, 1, err);
+}
+
+ROW_KERNEL(st_z)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : give_coordinate(r, &h, 2, err);
+}
+
+ROW_KERNEL(st_m)
+{
+    struct geom_header h;
+    return geom_peek(&r->arg[0].u.bytes, &h, err) ? (int)err->code : give_coordinate(r, &h, 3, err);
+}
 
 static int32_t count_rings(const struct geom *g)
 {
@@ -132,26 +187,105 @@ static int give_exterior(struct kern_row *r, struct geom *g, struct err *err)
     return give_geom(r, g, err);
 }
 
-SHAPE_KERNEL(st_npoints, give_i32(r, (int32_t)geom_count_vertices(&g)))
-SHAPE_KERNEL(st_nrings, give_i32(r, count_rings(&g)))
-SHAPE_KERNEL(st_numpoints, g.kind == GEOM_LINESTRING ? give_i32(r, (int32_t)g.count) : give_null(r))
-SHAPE_KERNEL(st_numgeometries, give_i32(r, geom_is_empty(&g)       ? 0
-                                           : g.kind > GEOM_POLYGON ? (int32_t)g.count
-                                                                   : 1))
-SHAPE_KERNEL(st_numinteriorrings,
-             g.kind == GEOM_POLYGON ? give_i32(r, (int32_t)g.count - (g.count > 0)) : give_null(r))
-SHAPE_KERNEL(st_dimension, give_i32(r, planar_dimension(&g)))
-SHAPE_KERNEL(st_isclosed, give_bool(r, is_closed(&g)))
-SHAPE_KERNEL(st_ispolygoncw, give_bool(r, is_oriented(&g, true)))
-SHAPE_KERNEL(st_ispolygonccw, give_bool(r, is_oriented(&g, false)))
-SHAPE_KERNEL(st_pointn, give_point(r, &g, r->arg[1].u.i32, err))
-SHAPE_KERNEL(st_startpoint, give_start(r, &g, err))
-SHAPE_KERNEL(st_endpoint, give_point(r, &g, -1, err))
-SHAPE_KERNEL(st_geometryn, give_part(r, &g, r->arg[1].u.i32, err))
-SHAPE_KERNEL(st_exteriorring, give_exterior(r, &g, err))
-SHAPE_KERNEL(st_interiorringn, g.kind == GEOM_POLYGON && r->arg[1].u.i32 > 0
-                                   ? give_member(r, &g, r->arg[1].u.i32, err)
-                                   : give_null(r))
+ROW_KERNEL(st_npoints)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code
+                                        : give_i32(r, (int32_t)geom_count_vertices(&g));
+}
+
+ROW_KERNEL(st_nrings)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_i32(r, count_rings(&g));
+}
+
+ROW_KERNEL(st_numpoints)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    return g.kind == GEOM_LINESTRING ? give_i32(r, (int32_t)g.count) : give_null(r);
+}
+
+ROW_KERNEL(st_numgeometries)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    return give_i32(r, geom_is_empty(&g) ? 0 : g.kind > GEOM_POLYGON ? (int32_t)g.count : 1);
+}
+
+ROW_KERNEL(st_numinteriorrings)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    return g.kind == GEOM_POLYGON ? give_i32(r, (int32_t)g.count - (g.count > 0)) : give_null(r);
+}
+
+ROW_KERNEL(st_dimension)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_i32(r, planar_dimension(&g));
+}
+
+ROW_KERNEL(st_isclosed)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_bool(r, is_closed(&g));
+}
+
+ROW_KERNEL(st_ispolygoncw)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_bool(r, is_oriented(&g, true));
+}
+
+ROW_KERNEL(st_ispolygonccw)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_bool(r, is_oriented(&g, false));
+}
+
+ROW_KERNEL(st_pointn)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_point(r, &g, r->arg[1].u.i32, err);
+}
+
+ROW_KERNEL(st_startpoint)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_start(r, &g, err);
+}
+
+ROW_KERNEL(st_endpoint)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_point(r, &g, -1, err);
+}
+
+ROW_KERNEL(st_geometryn)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_part(r, &g, r->arg[1].u.i32, err);
+}
+
+ROW_KERNEL(st_exteriorring)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_exterior(r, &g, err);
+}
+
+ROW_KERNEL(st_interiorringn)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    return g.kind == GEOM_POLYGON && r->arg[1].u.i32 > 0 ? give_member(r, &g, r->arg[1].u.i32, err)
+                                                         : give_null(r);
+}
 
 /* A shape has only one stored form. */
 ROW_KERNEL(st_orderingequals)
@@ -226,7 +360,26 @@ static int give_dump(struct kern_row *r, const struct geom *g, enum dump_unit un
     return give_array(r, &d.rows, rc);
 }
 
-SHAPE_KERNEL(st_dump, give_dump(r, &g, DUMP_PARTS, err))
-SHAPE_KERNEL(st_dumppoints, give_dump(r, &g, DUMP_POINTS, err))
-SHAPE_KERNEL(st_dumpsegments, give_dump(r, &g, DUMP_SEGMENTS, err))
-SHAPE_KERNEL(st_dumprings, give_dump(r, &g, DUMP_RINGS, err))
+ROW_KERNEL(st_dump)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_dump(r, &g, DUMP_PARTS, err);
+}
+
+ROW_KERNEL(st_dumppoints)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_dump(r, &g, DUMP_POINTS, err);
+}
+
+ROW_KERNEL(st_dumpsegments)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_dump(r, &g, DUMP_SEGMENTS, err);
+}
+
+ROW_KERNEL(st_dumprings)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_dump(r, &g, DUMP_RINGS, err);
+}

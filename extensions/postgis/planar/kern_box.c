@@ -4,20 +4,42 @@
 #include "extensions/postgis/planar/planar_int.h"
 #include "extensions/postgis/shape/box.h"
 
-/* ST_3DMakeBox does not order the corners of a box. */
-#define BOUND_KERNEL(name, choose, low, high)                                                      \
-    ROW_KERNEL(name)                                                                               \
-    {                                                                                              \
-        struct geom_box box = geom_box_load(&r->arg[0].u.bytes);                                   \
-        return give_f64(r, choose(box.low, box.high));                                             \
-    }
+/* ST_3DMakeBox does not order the corners of a box, so these functions compare them. */
+ROW_KERNEL(st_xmin)
+{
+    struct geom_box box = geom_box_load(&r->arg[0].u.bytes);
+    return give_f64(r, fmin(box.xy.x_min, box.xy.x_max));
+}
 
-BOUND_KERNEL(st_xmin, fmin, xy.x_min, xy.x_max)
-BOUND_KERNEL(st_xmax, fmax, xy.x_min, xy.x_max)
-BOUND_KERNEL(st_ymin, fmin, xy.y_min, xy.y_max)
-BOUND_KERNEL(st_ymax, fmax, xy.y_min, xy.y_max)
-BOUND_KERNEL(st_zmin, fmin, z_min, z_max)
-BOUND_KERNEL(st_zmax, fmax, z_min, z_max)
+ROW_KERNEL(st_xmax)
+{
+    struct geom_box box = geom_box_load(&r->arg[0].u.bytes);
+    return give_f64(r, fmax(box.xy.x_min, box.xy.x_max));
+}
+
+ROW_KERNEL(st_ymin)
+{
+    struct geom_box box = geom_box_load(&r->arg[0].u.bytes);
+    return give_f64(r, fmin(box.xy.y_min, box.xy.y_max));
+}
+
+ROW_KERNEL(st_ymax)
+{
+    struct geom_box box = geom_box_load(&r->arg[0].u.bytes);
+    return give_f64(r, fmax(box.xy.y_min, box.xy.y_max));
+}
+
+ROW_KERNEL(st_zmin)
+{
+    struct geom_box box = geom_box_load(&r->arg[0].u.bytes);
+    return give_f64(r, fmin(box.z_min, box.z_max));
+}
+
+ROW_KERNEL(st_zmax)
+{
+    struct geom_box box = geom_box_load(&r->arg[0].u.bytes);
+    return give_f64(r, fmax(box.z_min, box.z_max));
+}
 
 ROW_KERNEL(st_makebox)
 {

@@ -224,8 +224,20 @@ static int give_polygon(struct kern_row *r, struct geom *rings, uint32_t count, 
     return give_geom(r, &polygon, err);
 }
 
-SHAPE_KERNEL(st_makepolygon, give_polygon(r, &g, 1, err))
-SHAPE_KERNEL(st_polygon, (g.srid = geom_clamp_srid(r->arg[1].u.i32), give_polygon(r, &g, 1, err)))
+ROW_KERNEL(st_makepolygon)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_polygon(r, &g, 1, err);
+}
+
+ROW_KERNEL(st_polygon)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    g.srid = geom_clamp_srid(r->arg[1].u.i32);
+    return give_polygon(r, &g, 1, err);
+}
 
 ROW_KERNEL(st_makepolygon_with_holes)
 {

@@ -5,9 +5,6 @@
 #include "types/func/kern.h"
 #include "types/type/type_module.h"
 
-/* Defines a function that applies `change` to its first argument `g`. */
-#define EDIT_KERNEL(name, change) SHAPE_KERNEL(name, ((change), give_geom(r, &g, err)))
-
 static void flip(struct vertex *v, void *context)
 {
     *v = (struct vertex){{v->at[1], v->at[0], v->at[2], v->at[3]}};
@@ -27,12 +24,52 @@ ROW_KERNEL(st_setsrid)
                                &r->out, err);
 }
 
-EDIT_KERNEL(st_reverse, planar_reverse(&g))
-EDIT_KERNEL(st_forcepolygoncw, planar_orient(&g, true))
-EDIT_KERNEL(st_flipcoordinates, planar_each_vertex(&g, flip, NULL))
-EDIT_KERNEL(st_shiftlongitude, planar_each_vertex(&g, shift_longitude, NULL))
+ROW_KERNEL(st_reverse)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    planar_reverse(&g);
+    return give_geom(r, &g, err);
+}
+
+ROW_KERNEL(st_forcepolygoncw)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    planar_orient(&g, true);
+    return give_geom(r, &g, err);
+}
+
+ROW_KERNEL(st_flipcoordinates)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    planar_each_vertex(&g, flip, NULL);
+    return give_geom(r, &g, err);
+}
+
+ROW_KERNEL(st_shiftlongitude)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    planar_each_vertex(&g, shift_longitude, NULL);
+    return give_geom(r, &g, err);
+}
+
 /* PostGIS also reverses the line strings that a collection has. */
-EDIT_KERNEL(st_forcepolygonccw, (planar_orient(&g, true), planar_reverse(&g)))
+ROW_KERNEL(st_forcepolygonccw)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    planar_orient(&g, true);
+    planar_reverse(&g);
+    return give_geom(r, &g, err);
+}
 
 /* ---- dimensions and kinds ---- */
 
@@ -43,10 +80,29 @@ static int give_forced(struct kern_row *r, struct geom *g, bool has_z, bool has_
     return give_geom(r, g, err);
 }
 
-SHAPE_KERNEL(st_force2d, give_forced(r, &g, false, false, err))
-SHAPE_KERNEL(st_force3dz, give_forced(r, &g, true, false, err))
-SHAPE_KERNEL(st_force3dm, give_forced(r, &g, false, true, err))
-SHAPE_KERNEL(st_force4d, give_forced(r, &g, true, true, err))
+ROW_KERNEL(st_force2d)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_forced(r, &g, false, false, err);
+}
+
+ROW_KERNEL(st_force3dz)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_forced(r, &g, true, false, err);
+}
+
+ROW_KERNEL(st_force3dm)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_forced(r, &g, false, true, err);
+}
+
+ROW_KERNEL(st_force4d)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_forced(r, &g, true, true, err);
+}
 
 static int give_multi(struct kern_row *r, struct geom *g, struct err *err)
 {
@@ -57,7 +113,11 @@ static int give_multi(struct kern_row *r, struct geom *g, struct err *err)
     return give_geom(r, &multi, err);
 }
 
-SHAPE_KERNEL(st_multi, give_multi(r, &g, err))
+ROW_KERNEL(st_multi)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_multi(r, &g, err);
+}
 
 ROW_KERNEL(st_forcecollection)
 {
@@ -196,9 +256,15 @@ static void scale(struct vertex *v, void *context)
                        : (v->at[k] - s->origin.at[k]) * s->factor.at[k] + s->origin.at[k];
 }
 
-EDIT_KERNEL(st_scale, planar_each_vertex(&g, scale,
-                                         &(struct scaling){{{r->arg[1].u.f64, r->arg[2].u.f64,
-                                                             row_f64(r, 3, 1), 1}}}))
+ROW_KERNEL(st_scale)
+{
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    planar_each_vertex(
+        &g, scale, &(struct scaling){{{r->arg[1].u.f64, r->arg[2].u.f64, row_f64(r, 3, 1), 1}}});
+    return give_geom(r, &g, err);
+}
 
 ROW_KERNEL(st_scale_by_point)
 {

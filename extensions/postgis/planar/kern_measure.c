@@ -6,11 +6,35 @@
 #include "extensions/postgis/planar/planar_int.h"
 #include "types/func/kern.h"
 
-SHAPE_KERNEL(st_area, give_f64(r, planar_area(&g)))
-SHAPE_KERNEL(st_length, give_f64(r, planar_length(&g, false)))
-SHAPE_KERNEL(st_3dlength, give_f64(r, planar_length(&g, true)))
-SHAPE_KERNEL(st_perimeter, give_f64(r, planar_perimeter(&g, false)))
-SHAPE_KERNEL(st_3dperimeter, give_f64(r, planar_perimeter(&g, true)))
+ROW_KERNEL(st_area)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_f64(r, planar_area(&g));
+}
+
+ROW_KERNEL(st_length)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_f64(r, planar_length(&g, false));
+}
+
+ROW_KERNEL(st_3dlength)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_f64(r, planar_length(&g, true));
+}
+
+ROW_KERNEL(st_perimeter)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_f64(r, planar_perimeter(&g, false));
+}
+
+ROW_KERNEL(st_3dperimeter)
+{
+    struct geom g;
+    return geom_argument(r, 0, &g, err) ? (int)err->code : give_f64(r, planar_perimeter(&g, true));
+}
 
 static int peek_pair(const struct bytes_view *a, const struct bytes_view *b,
                      struct geom_header h[2], struct err *err)
@@ -152,16 +176,37 @@ static int give_ends(struct kern_row *r, unsigned flags, enum geom_kind kind, st
     return give_geom(r, &g, err);
 }
 
-#define GAP_KERNEL(name, give_result, ...)                                                         \
-    ROW_KERNEL(name)                                                                               \
-    {                                                                                              \
-        return give_result(r, __VA_ARGS__, err);                                                   \
-    }
+ROW_KERNEL(st_maxdistance)
+{
+    return give_distance(r, GAP_FARTHEST, err);
+}
 
-GAP_KERNEL(st_maxdistance, give_distance, GAP_FARTHEST)
-GAP_KERNEL(st_3ddistance, give_distance, GAP_3D)
-GAP_KERNEL(st_dfullywithin, give_within, GAP_FARTHEST)
-GAP_KERNEL(st_3ddwithin, give_within, GAP_3D)
-GAP_KERNEL(st_closestpoint, give_ends, 0, GEOM_POINT)
-GAP_KERNEL(st_shortestline, give_ends, 0, GEOM_LINESTRING)
-GAP_KERNEL(st_longestline, give_ends, GAP_FARTHEST, GEOM_LINESTRING)
+ROW_KERNEL(st_3ddistance)
+{
+    return give_distance(r, GAP_3D, err);
+}
+
+ROW_KERNEL(st_dfullywithin)
+{
+    return give_within(r, GAP_FARTHEST, err);
+}
+
+ROW_KERNEL(st_3ddwithin)
+{
+    return give_within(r, GAP_3D, err);
+}
+
+ROW_KERNEL(st_closestpoint)
+{
+    return give_ends(r, 0, GEOM_POINT, err);
+}
+
+ROW_KERNEL(st_shortestline)
+{
+    return give_ends(r, 0, GEOM_LINESTRING, err);
+}
+
+ROW_KERNEL(st_longestline)
+{
+    return give_ends(r, GAP_FARTHEST, GEOM_LINESTRING, err);
+}

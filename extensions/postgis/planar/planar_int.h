@@ -60,14 +60,6 @@ MUST_CHECK static inline int refuse_argument(const char *message, struct err *er
     return err_set(err, ERR_INTERNAL_ERROR, "%s", message);
 }
 
-/* Defines a function that loads its first argument into `g`, and then evaluates `result`. */
-#define SHAPE_KERNEL(name, result)                                                                 \
-    ROW_KERNEL(name)                                                                               \
-    {                                                                                              \
-        struct geom g;                                                                             \
-        return geom_argument(r, 0, &g, err) ? (int)err->code : (result);                           \
-    }
-
 typedef void planar_vertex_fn(struct vertex *v, void *context);
 /* Calls `visit` for each vertex, and stores what it changes. It may yield. */
 void planar_each_vertex(const struct geom *g, planar_vertex_fn *visit, void *context);
@@ -77,7 +69,10 @@ void planar_drop_collapsed(struct geom *g);
 /* Combines at least one shape into the result of a function, and may change them. */
 typedef int planar_combine_fn(struct geom *shapes, uint32_t count, struct arena *arena,
                               struct datum *out, struct err *err);
-planar_combine_fn planar_collect, planar_make_line;
+MUST_CHECK int planar_collect(struct geom *shapes, uint32_t count, struct arena *arena,
+                              struct datum *out, struct err *err);
+MUST_CHECK int planar_make_line(struct geom *shapes, uint32_t count, struct arena *arena,
+                                struct datum *out, struct err *err);
 /* Calls `combine` for the elements of an array that are not NULL. The result is NULL if there are
  * none. */
 MUST_CHECK int planar_combine(struct array *array, planar_combine_fn *combine, struct arena *arena,
