@@ -140,7 +140,8 @@ CALLS += [f"md5({call})" for call in [
     "'BOX3D(1 {bit} 0,1 {bit} {bit})'::box3d::geometry::text", "ST_AsGML(2 + {bit}, {point}, 5, 32)",
     "{polygon}::polygon::geometry::text", "{point}::point::geometry::text"]]
 CALLS += ["ST_AsKML({g}, 5)", "ST_AsKML({g}::geography, {n}, 'k')",
-          "{g} < {g}", "ST_Scale({g}, 0, 0) < ST_Scale({g}, 0, 0)"]
+          "{g} < {g}",
+          "ST_Affine({g}, 0, 0, 0, 0, 1, 1) < ST_Affine({g}, 0, 0, 0, 0, 1, 1)"]
 
 # ---- accessors, constructors, editors and planar measures ----
 

@@ -49,9 +49,10 @@ int32_t geom_clamp_srid(int32_t srid)
 
 bool geom_has_same_ends(const struct geom *line)
 {
-    const void *first = line->coordinates;
-    return !line->count ||
-           memcmp(first, geom_vertex(line, line->count - 1), 2 * sizeof(double)) == 0;
+    if (!line->count)
+        return true;
+    const double *first = line->coordinates, *last = geom_vertex(line, line->count - 1);
+    return load_le64(first) == load_le64(last) && load_le64(first + 1) == load_le64(last + 1);
 }
 
 int geom_make(enum geom_kind kind, const struct geom *like, uint32_t count, struct arena *arena,
