@@ -89,15 +89,20 @@ int reference_system_define(int32_t srid, const struct bytes_view *user_systems,
     return 0;
 }
 
+static struct datum text_of(const char *text)
+{
+    return datum_bytes(text, (uint32_t)strlen(text));
+}
+
 ROW_KERNEL(postgis_builtin_authority)
 {
     const struct system *system = find_system(r->arg[0].u.i32);
-    return system ? give_bytes(r, authority_of(system), 4) : give_null(r);
+    return system ? give(r, text_of(authority_of(system))) : give_null(r);
 }
 
 static struct datum take_text(const char **at)
 {
-    struct datum text = datum_bytes(*at, (uint32_t)strlen(*at));
+    struct datum text = text_of(*at);
     *at += text.u.bytes.len + 1;
     return text;
 }
@@ -116,7 +121,7 @@ ROW_KERNEL(postgis_builtin_systems)
     array_begin(&rows, TYPE_RECORD);
     for (uint32_t i = 0; !rc && i < SYSTEM_COUNT; i++) {
         struct datum values[4] = {{.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = systems[i].srid},
-                                  datum_bytes(authority_of(&systems[i]), 4)};
+                                  text_of(authority_of(&systems[i]))};
         values[2] = take_text(&at);
         values[3] = take_text(&at);
         kern_row_add_record(r, &rows, values);
