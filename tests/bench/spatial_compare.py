@@ -281,6 +281,7 @@ CALLS += shapes(
 # ---- tiles and lines ----
 
 VALUES["lines"] = lambda s: s.geometry("LINESTRING", "MULTILINESTRING")
+# PostGIS drops a line that goes to one point and back from a tile, so a few cases differ.
 VALUES["thin"] = lambda s: s.geometry("POINT", "MULTIPOINT", "LINESTRING", "MULTILINESTRING")
 TILE = "'BOX(-6 -5,6 7)', 48, {n}, {bool}"
 CALLS += shapes("ST_LineSubstring({lines}, {fraction} / 2.0, 0.5 + {fraction} / 2.0)",
@@ -289,7 +290,7 @@ CALLS += shapes("ST_LineSubstring({lines}, {fraction} / 2.0, 0.5 + {fraction} / 
                 "ST_LineFromEncodedPolyline(ST_AsEncodedPolyline(ST_SetSRID({line}, 4326)), {n})",
                 "ST_TileEnvelope({n} + 2, {n} + 1, {n} + 1)",
                 "ST_TileEnvelope(2, {n}, {n}, {g}, {x} / 5.0)",
-                f"ST_AsMVTGeom({{thin}}, {TILE})")
+                f"ST_AsMVTGeom(ST_Force2D({{thin}}), {TILE})")
 CALLS += ["SELECT ST_LineLocatePoint({line}, p) FROM (SELECT {point} p) q WHERE NOT ST_IsEmpty(p)",
           "ST_AsEncodedPolyline(ST_SetSRID({line}, 4326), {n})",
           # Rings may start at another vertex, and clipped ones may differ by a unit of the grid.

@@ -120,7 +120,9 @@ static int clip_shape(struct geom *g, enum geom_kind kind, double low, double hi
             return err->code;
         planar_orient(g, false);
     } else if (!is_inside) {
-        if (geos_compute(&(struct geos_request){GEOS_CLIP, g, .box = square}, arena, g, err))
+        /* GEOS would give the new ends of a line a Z that is NaN. */
+        if ((kind == GEOM_LINESTRING && planar_force(g, false, false, 0, 0, arena, err)) ||
+            geos_compute(&(struct geos_request){GEOS_CLIP, g, .box = square}, arena, g, err))
             return err->code;
         snap(g);
     }
