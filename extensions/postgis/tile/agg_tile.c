@@ -12,11 +12,11 @@
 #include <stdio.h>
 
 #include "base/hash.h"
-#include "types/type/user_type.h"
 #include "extensions/postgis/tile/tile.h"
 #include "types/func/aggregate/agg_int.h"
 #include "types/type/record.h"
 #include "types/type/type_module.h"
+#include "types/type/user_type.h"
 
 AGG_FAMILY(st_asmvt)
 AGG_FINAL(st_asmvt)

@@ -88,11 +88,11 @@ void tile_put_json_value(const struct jsonb *scalar, struct arena *scratch, stru
         tile_put_number(out, VALUE_BOOL, kind == JSON_TRUE);
         return;
     }
-    struct datum d = jsonb_scalar(*scalar);
     if (kind == JSON_STRING) {
-        tile_put_bytes(out, VALUE_STRING, view_data(&d.u.bytes), d.u.bytes.len);
+        tile_put_bytes(out, VALUE_STRING, scalar->at + 1, scalar->len - 1); /* See jsonb.h. */
         return;
     }
+    struct datum d = jsonb_scalar(*scalar);
     struct numeric number;
     int64_t whole;
     numeric_open(&d, scratch, &number);
