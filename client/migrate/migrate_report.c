@@ -4,6 +4,12 @@
 enum severity { BLOCKER, UNSUPPORTED, NOTE, SEVERITY_COUNT };
 static const char *const labels[] = {"blocker", "unsupported", "note"};
 
+/* Whether an extension's configuration table `t` may have rows that a dump would include. */
+#define HAS_OWN_ROWS                                                                               \
+    "CASE WHEN has_table_privilege(t, 'SELECT') THEN query_to_xml(format('SELECT 1 AS one FROM"    \
+    " (SELECT FROM %s %s) r LIMIT 1', t::regclass, filter), false, true, '')::text <> ''"          \
+    " ELSE true END"
+
 /* Each query returns one message for each finding on the source. */
 static const struct {
     enum severity severity;
@@ -54,7 +60,10 @@ static const struct {
     {UNSUPPORTED,
      "SELECT format('The contents of %s, which configures the extension %I, cannot be followed."
      " Copy them with pg_dump --data-only.', t::regclass, extname)"
-     " FROM pg_extension, unnest(extconfig) t"},
+     " FROM pg_extension, unnest(extconfig, extcondition) u (t, filter) WHERE " HAS_OWN_ROWS},
+    {NOTE, "SELECT format('Rows that are added to %s during the import will not be copied.',"
+           " t::regclass) FROM pg_extension, unnest(extconfig, extcondition) u (t, filter)"
+           " WHERE NOT " HAS_OWN_ROWS},
     {UNSUPPORTED, "SELECT format('Subscription %I cannot be moved.', subname) FROM pg_subscription"
                   " JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database()"},
     {NOTE,

@@ -1,6 +1,6 @@
 #!/bin/sh
 # A database with the extension postgis survives pg_dump in both directions between Cairn and
-# PostGIS, and reaches a standby and a restored cluster. The test also covers the missing functions.
+# PostGIS, and reaches a standby, a restored cluster and an import. Missing functions are refused.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/postgres_source.sh"
 . "$(dirname "$0")/../support/standby.sh"
@@ -16,6 +16,7 @@ CREATE EXTENSION postgis SCHEMA gis;
 SET search_path = public, gis;
 INSERT INTO spatial_ref_sys VALUES (990001, NULL, NULL, NULL, '+proj=utm +zone=33 +datum=WGS84 +units=km');
 CREATE TABLE ticks AS SELECT now() AS at;
+ALTER TABLE ticks REPLICA IDENTITY FULL;
 CREATE TABLE place (id int PRIMARY KEY, site geometry(Point, 4326) DEFAULT 'SRID=4326;POINT(15 1)',
     earth geography GENERATED ALWAYS AS (site::geography) STORED, parts geometry[], bounds box2d,
     CHECK (ST_IsValid(site) AND site && ST_MakeEnvelope(-180, -90, 180, 90, 4326)));
@@ -64,6 +65,11 @@ copy() {
 copy cairn_to_cairn "$CAIRN" "$CAIRN"
 copy cairn_to_postgres "$CAIRN" "$SOURCE"
 copy postgres_to_cairn "$SOURCE" "$(node_url 5)"
+
+imports 5 'The contents of gis.spatial_ref_sys' --database imported --dry-run
+sql "$SOURCE" -c 'DELETE FROM gis.spatial_ref_sys WHERE srid = 990001'
+imports 0 'Rows that are added to gis.spatial_ref_sys' --database imported --once
+check 'the imported rows' "$(sql "$SOURCE" -c 'TABLE place ORDER BY 1')" "$(on 1 'TABLE place ORDER BY 1' imported)"
 
 state() { psql -XAtq -v VERBOSITY=sqlstate "$CAIRN" -c "$1" 2>&1; }
 check 'a missing function' 'ERROR:  0A000' "$(state "SELECT gis.ST_Letters('a')")"
