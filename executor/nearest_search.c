@@ -14,6 +14,7 @@ enum { SCAN_WORK = 64, SPAN_WORK = 4, ENTRIES_PER_ROW = 16 };
 struct queued {
     struct heap_node node;
     double gap;
+    bool is_crowded; /* The cell is part of one that had too many entries. */
     union {
         struct grid_cell cell;
         struct {
@@ -28,6 +29,7 @@ struct round {
     struct nearest_search *search;
     struct queued *entries;
     uint32_t count;
+    struct grid_box last;      /* The box of the last entry. */
     double reaches[PROBE_MAX]; /* How far the first entries reach from the box, ascending. */
 };
 
@@ -56,11 +58,12 @@ static double least_gap(const struct heap *heap)
     return heap->count ? ((const struct queued *)heap_min(heap))->gap : HUGE_VAL;
 }
 
-static void add_cell(struct nearest_search *search, const struct grid_cell *cell)
+static void add_cell(struct nearest_search *search, const struct grid_cell *cell, bool is_crowded)
 {
     struct grid_box box = grid_cell_box(search->space, cell);
     struct queued *item = arena_alloc(arena_of(search), sizeof *item);
-    *item = (struct queued){.gap = grid_gap(&box, &search->box), .u.cell = *cell};
+    *item = (struct queued){
+        .gap = grid_gap(&box, &search->box), .is_crowded = is_crowded, .u.cell = *cell};
     enqueue(&search->cells, item);
 }
 
@@ -74,6 +77,7 @@ static bool note_entry(void *ctx, const struct bytes_view *key, const struct byt
         .gap = grid_gap(&box, &search->box),
         .u.entry = {view_copy(arena_of(search), view_data(row), row->len), round->entries}};
     round->entries = item;
+    round->last = box;
     if (round->count < PROBE_MAX) {
         double reach = fmin(item->gap + grid_width(&box), GRID_GAP_MAX);
         uint32_t at = round->count;
@@ -118,7 +122,7 @@ int nearest_search_start(struct nearest_search *search, const struct grid_box *b
     hashmap_init(&search->taken);
     search->box = *box;
     search->entries_max = (double)OPTIMIZATION(inverted_page_rows) + ENTRIES_PER_ROW * wanted;
-    add_cell(search, &root);
+    add_cell(search, &root, false);
     if (read_spans(&probe, spans,
                    grid_cell_spans(search->space, &center, true, arena_of(search), spans), probed,
                    err))
@@ -138,8 +142,10 @@ void nearest_search_done(struct nearest_search *search)
 
 double nearest_search_floor(const struct nearest_search *search)
 {
-    return fmin(least_gap(&search->cells), least_gap(&search->entries)) *
-           search->space->distance_unit;
+    double gap = fmin(least_gap(&search->cells), least_gap(&search->entries));
+    return search->space->least_distance && gap < GRID_GAP_MAX
+               ? search->space->least_distance(&search->shape, gap)
+               : gap;
 }
 
 const struct bytes_view *nearest_search_take(struct nearest_search *search)
@@ -152,6 +158,18 @@ const struct bytes_view *nearest_search_take(struct nearest_search *search)
     return NULL;
 }
 
+static bool split_cell(struct nearest_search *search, const struct queued *item, double width_min,
+                       bool is_crowded)
+{
+    struct grid_box box = grid_cell_box(search->space, &item->u.cell);
+    struct grid_cell parts[GRID_PARTS_MAX];
+    uint32_t count =
+        grid_width(&box) > width_min ? grid_split(search->space, &item->u.cell, parts) : 0;
+    for (uint32_t i = 0; i < count; i++)
+        add_cell(search, &parts[i], is_crowded);
+    return count > 0;
+}
+
 /* Takes the cells of the next round from the queue, and returns their number. */
 static uint32_t choose_cells(struct nearest_search *search, struct queued **chosen)
 {
@@ -159,24 +177,47 @@ static uint32_t choose_cells(struct nearest_search *search, struct queued **chos
     uint32_t count = 0;
     while (count < ROUND_CELLS_MAX && search->cells.count && least_gap(&search->cells) <= reach &&
            !compute_over(1)) {
+        if (((const struct queued *)heap_min(&search->cells))->is_crowded) {
+            if (!count)
+                chosen[count++] = dequeue(&search->cells);
+            break;
+        }
         struct queued *item = dequeue(&search->cells);
-        struct grid_box box = grid_cell_box(search->space, &item->u.cell);
-        struct grid_cell parts[GRID_PARTS_MAX];
-        uint32_t part_count = grid_width(&box) > 2 * search->step
-                                  ? grid_split(search->space, &item->u.cell, parts)
-                                  : 0;
-        for (uint32_t i = 0; i < part_count; i++)
-            add_cell(search, &parts[i]);
-        if (!part_count)
+        if (!split_cell(search, item, 2 * search->step, false))
             chosen[count++] = item;
     }
     return count;
 }
 
-static void shrink_step(struct nearest_search *search, const struct round *round)
+static bool is_in_cell(const struct nearest_search *search, const struct grid_box *box,
+                       const struct queued *item)
 {
-    search->entries_max *= search->step > least_step(search) ? 1.25 : 4;
-    search->step = fmax(fmin(search->step / 4, median_reach(round)), least_step(search));
+    struct grid_box cell = grid_cell_box(search->space, &item->u.cell);
+    bool is_inside = true;
+    for (uint32_t i = 0; i < GRID_AXES_MAX; i++)
+        is_inside &= box->low[i] >= cell.low[i] && box->high[i] <= cell.high[i];
+    return is_inside;
+}
+
+/* The cell in which the scan has stopped is probably the fullest. */
+static void requeue_cells(struct nearest_search *search, const struct round *round,
+                          struct queued **chosen, uint32_t count)
+{
+    bool is_step_wrong = !chosen[0]->is_crowded && chosen[0]->gap < search->step / 4 &&
+                         search->step > least_step(search);
+    bool is_split = false;
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_fullest = !is_step_wrong && !is_split && !chosen[i]->u.cell.is_own_only &&
+                          is_in_cell(search, &round->last, chosen[i]);
+        if (is_fullest && split_cell(search, chosen[i], least_step(search), true))
+            is_split = true;
+        else
+            enqueue(&search->cells, chosen[i]);
+    }
+    if (is_step_wrong)
+        search->step = fmax(fmin(search->step / 4, median_reach(round)), least_step(search));
+    else if (!is_split)
+        search->entries_max *= 4;
     search->empty_rounds = 0;
 }
 
@@ -200,18 +241,18 @@ int nearest_search_read(struct nearest_search *search, struct err *err)
     for (uint32_t i = 0; i < count; i++)
         span_count += grid_cell_spans(search->space, &chosen[i]->u.cell, false, arena_of(search),
                                       spans + span_count);
-    if (compute_check(count, err) || read_spans(&round, spans, span_count, entries_max, err))
+    if (compute_check(count, err) || bug_if(!count, err) ||
+        read_spans(&round, spans, span_count, entries_max, err))
         return err->code;
     if (round.count >= entries_max) {
-        for (uint32_t i = 0; i < count; i++)
-            enqueue(&search->cells, chosen[i]);
-        shrink_step(search, &round);
+        requeue_cells(search, &round, chosen, count);
         return 0;
     }
     for (struct queued *item = round.entries; item; item = item->u.entry.next) {
         enqueue(&search->entries, item);
         compute_tick(1);
     }
-    grow_step(search, &round);
+    if (!chosen[0]->is_crowded)
+        grow_step(search, &round);
     return 0;
 }

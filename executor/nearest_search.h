@@ -4,8 +4,9 @@
  * One queue holds the cells that are still unread, and another the entries that were read. Each is
  * ordered by the gap to the box. A round reads the nearest cells with one scan of all shards, after
  * dividing those that are wider than `step`. The step starts from the spacing of the entries near
- * the box. It grows after a round with few entries. A round with too many is given up and repeated
- * with a smaller step, so a search far from dense data reads only its nearest edge.
+ * the box. It grows after a round with few entries. A round with too many is given up. Near the
+ * box, the step then shrinks. Farther away, the fullest cell is divided and its parts are read one
+ * at a time, so a search far from dense data reads only its nearest edge.
  *
  * Invariant: every row that nearest_search_take has not returned is at least nearest_search_floor
  * away.
@@ -21,6 +22,7 @@
 struct nearest_search {
     struct item_source source; /* The arena of its streams holds the cells and entries. */
     const struct grid_space *space;
+    struct datum shape;
     struct grid_box box;
     struct heap cells, entries;
     struct hashmap taken; /* A row can have several entries. */
@@ -30,7 +32,7 @@ struct nearest_search {
 };
 
 /* Starts a search around a finite result of grid_widen, for about `wanted` rows. The caller sets
- * `source` and `space`, and zeroes the rest. */
+ * `source`, `space` and `shape`, and zeroes the rest. */
 MUST_CHECK int nearest_search_start(struct nearest_search *search, const struct grid_box *box,
                                     uint32_t wanted, struct err *err);
 void nearest_search_done(struct nearest_search *search);

@@ -5,8 +5,9 @@
  * sorted by their start, and a binary tree holds the greatest end of each stretch of them. Finding
  * the next row therefore takes logarithmic time, however the intervals overlap.
  *
- * A join by bounding boxes has a tree of boxes instead (box_tree.h). Its first bound has the shapes.
- * The second has no type, and at most one program, which gives the distance that they may have.
+ * A join by bounding boxes has a tree of boxes instead (box_tree.h). Its first bound has the
+ * shapes. The second has no type, and at most one program, which gives the distance that they may
+ * have.
  *
  * Values are reduced to 64-bit ranks that never contradict their order. The index returns
  * candidates, and the join still tests its whole condition. If a bound cannot be computed for some

@@ -241,7 +241,7 @@ static int start_search(struct nearest_op *n, struct err *err)
         return 0;
     n->phase = BY_INDEX;
     n->search = (struct nearest_search){
-        {&n->streams, x->plan->schemas[n->plan->index_schema], n->plan->key}, space};
+        {&n->streams, x->plan->schemas[n->plan->index_schema], n->plan->key}, space, query};
     return nearest_search_start(&n->search, &box, (uint32_t)n->wanted, err);
 }
 

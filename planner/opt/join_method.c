@@ -27,7 +27,7 @@
 #include "planner/opt/subquery_cache.h"
 #include "types/expr/imply.h"
 
-enum { EXCESS_MAX = 10000, SHAPE_FETCH_US = 2 };
+enum { EXCESS_MAX = 10000, SHAPE_FETCH_US = 5 };
 
 static void set_join_outs(struct planner *p, struct pnode *n, struct pnode *l, struct pnode *r)
 {

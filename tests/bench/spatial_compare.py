@@ -278,6 +278,9 @@ CALLS += shapes(
 
 # ---- operators on bounding boxes ----
 
+CALLS += [f"{{g}} {name} {{g}}" for name in "&& &&& ~ @ ~= << >> &< &> <<| |>> &<| |&> <#>".split()]
+CALLS += ["{geog} && {geog}", "{region} && {place}"]
+
 # ---- tiles and lines ----
 
 VALUES["lines"] = lambda s: s.geometry("LINESTRING", "MULTILINESTRING")

@@ -42,11 +42,12 @@ struct grid_space {
     const char *meeting;
     /* These are false unless the boxes are at most the third argument apart. */
     const char *within;
-    /* These return at least the distance of the boxes, or null, NaN or at least GRID_GAP_MAX. */
+    /* These return at least least_distance, or null, NaN or at least GRID_GAP_MAX. */
     const char *distances;
-    /* The least value of `within` and of `distances` for boxes that are 1 apart. */
-    double within_unit, distance_unit;
-    double tolerance; /* The functions may take boxes for this much nearer than they are. */
+    /* Returns the least distance from `shape` to one whose box is `gap` away. NULL means `gap`. */
+    double (*least_distance)(const struct datum *shape, double gap);
+    double within_unit; /* The least value of `within` for boxes that are 1 apart. */
+    double tolerance;   /* The functions may take boxes for this much nearer than they are. */
 };
 
 /* Returns the box of an empty shape, which meets only those of other empty or infinite shapes. */

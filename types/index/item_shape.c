@@ -1,8 +1,9 @@
 /* item_shape.c: the inverted index keys of points, boxes, circles and polygons.
  *
  * An index has the keys of grid.h, unless it was built before cluster version 14. A value then has
- * one key, which is the smallest quadtree cell that contains its bounding box. Each coordinate is mapped to a position, the first 32 bits of its order-preserving encoding. The
- * key of a cell has one digit per level, which holds one bit of x and one bit of y.
+ * one key, which is the smallest quadtree cell that contains its bounding box. Each coordinate is
+ * mapped to a position, the first 32 bits of its order-preserving encoding. The key of a cell has
+ * one digit per level, which holds one bit of x and one bit of y.
  */
 #include <math.h>
 

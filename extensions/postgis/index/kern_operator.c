@@ -50,28 +50,114 @@ static bool contains(const struct float_box *a, const struct float_box *b)
            a->high[Y] >= b->high[Y];
 }
 
-/* Defines an operator that is false if a shape is empty. */
-#define BOX_OPERATOR(name, condition)                                                              \
-    ROW_KERNEL(name)                                                                               \
-    {                                                                                              \
-        struct float_box boxes[2] = {0};                                                           \
-        const struct float_box *a = &boxes[0], *b = &boxes[1];                                     \
-        if (read_boxes(r, boxes, err))                                                             \
-            return err->code;                                                                      \
-        return give_bool(r, !a->is_empty && !b->is_empty && (condition));                          \
-    }
+enum relation {
+    OVERLAPS,
+    CONTAINS,
+    WITHIN,
+    LEFT,
+    RIGHT,
+    OVERLEFT,
+    OVERRIGHT,
+    BELOW,
+    ABOVE,
+    OVERBELOW,
+    OVERABOVE
+};
 
-BOX_OPERATOR(geometry_overlaps, overlaps_on(a, b, X) && overlaps_on(a, b, Y))
-BOX_OPERATOR(geometry_contains, contains(a, b))
-BOX_OPERATOR(geometry_within, contains(b, a))
-BOX_OPERATOR(geometry_left, a->high[X] < b->low[X])
-BOX_OPERATOR(geometry_right, a->low[X] > b->high[X])
-BOX_OPERATOR(geometry_overleft, a->high[X] <= b->high[X])
-BOX_OPERATOR(geometry_overright, a->low[X] >= b->low[X])
-BOX_OPERATOR(geometry_below, a->high[Y] < b->low[Y])
-BOX_OPERATOR(geometry_above, a->low[Y] > b->high[Y])
-BOX_OPERATOR(geometry_overbelow, a->high[Y] <= b->high[Y])
-BOX_OPERATOR(geometry_overabove, a->low[Y] >= b->low[Y])
+static inline bool holds(enum relation relation, const struct float_box *a,
+                         const struct float_box *b)
+{
+    switch (relation) {
+    case OVERLAPS:
+        return overlaps_on(a, b, X) && overlaps_on(a, b, Y);
+    case CONTAINS:
+        return contains(a, b);
+    case WITHIN:
+        return contains(b, a);
+    case LEFT:
+        return a->high[X] < b->low[X];
+    case RIGHT:
+        return a->low[X] > b->high[X];
+    case OVERLEFT:
+        return a->high[X] <= b->high[X];
+    case OVERRIGHT:
+        return a->low[X] >= b->low[X];
+    case BELOW:
+        return a->high[Y] < b->low[Y];
+    case ABOVE:
+        return a->low[Y] > b->high[Y];
+    case OVERBELOW:
+        return a->high[Y] <= b->high[Y];
+    case OVERABOVE:
+        return a->low[Y] >= b->low[Y];
+    }
+    return false;
+}
+
+/* No relation holds if a shape is empty. */
+static inline int give_relation(struct kern_row *r, enum relation relation, struct err *err)
+{
+    struct float_box boxes[2] = {0};
+    if (read_boxes(r, boxes, err))
+        return err->code;
+    return give_bool(r, !boxes[0].is_empty && !boxes[1].is_empty &&
+                            holds(relation, &boxes[0], &boxes[1]));
+}
+
+ROW_KERNEL(geometry_overlaps)
+{
+    return give_relation(r, OVERLAPS, err);
+}
+
+ROW_KERNEL(geometry_contains)
+{
+    return give_relation(r, CONTAINS, err);
+}
+
+ROW_KERNEL(geometry_within)
+{
+    return give_relation(r, WITHIN, err);
+}
+
+ROW_KERNEL(geometry_left)
+{
+    return give_relation(r, LEFT, err);
+}
+
+ROW_KERNEL(geometry_right)
+{
+    return give_relation(r, RIGHT, err);
+}
+
+ROW_KERNEL(geometry_overleft)
+{
+    return give_relation(r, OVERLEFT, err);
+}
+
+ROW_KERNEL(geometry_overright)
+{
+    return give_relation(r, OVERRIGHT, err);
+}
+
+ROW_KERNEL(geometry_below)
+{
+    return give_relation(r, BELOW, err);
+}
+
+ROW_KERNEL(geometry_above)
+{
+    return give_relation(r, ABOVE, err);
+}
+
+ROW_KERNEL(geometry_overbelow)
+{
+    return give_relation(r, OVERBELOW, err);
+}
+
+ROW_KERNEL(geometry_overabove)
+{
+    return give_relation(r, OVERABOVE, err);
+}
 
 ROW_KERNEL(geometry_same)
 {
@@ -98,9 +184,10 @@ ROW_KERNEL(geometry_distance_box)
     return give_f64(r, a->is_empty || b->is_empty || isnan(sum) ? (double)FLT_MAX : sqrt(sum));
 }
 
+/* As in PostGIS, the holes of a polygon do not count. */
 static void extend_range(const struct geom *g, uint32_t ordinate, double *low, double *high)
 {
-    for (uint32_t i = 0; i < g->count; i++) {
+    for (uint32_t i = 0; i < g->count && (!i || g->kind != GEOM_POLYGON); i++) {
         (void)compute_byte(i);
         if (geom_has_parts(g)) {
             extend_range(&g->parts[i], ordinate, low, high);

@@ -178,18 +178,26 @@ static const struct grid_space plane = {
     .within = " st_dwithin st_3ddwithin st_dfullywithin ",
     .distances = " geometry_distance_centroid geometry_distance_box ",
     .within_unit = 1,
-    .distance_unit = 1,
 };
 
-/* An arc is longer than its chord, and no ellipsoid has a radius of curvature below the units. */
+/* Returns the length of the arc over a chord, on the sphere that `<->` uses or on a smaller one. */
+static double find_least_arc(const struct datum *shape, double chord)
+{
+    const double wgs84_mean_radius = 6371008.77;
+    struct geom_header header;
+    struct err ignored;
+    bool is_wgs84 = !geom_peek(&shape->u.bytes, &header, &ignored) && header.srid == SRID_WGS84;
+    return 2 * asin(fmin(chord / 2, 1)) * (is_wgs84 ? wgs84_mean_radius : SPHERE_RADIUS_MIN);
+}
+
 static const struct grid_space sphere = {
     .axis_count = 3,
     .find_box = find_geography_box,
     .meeting = " st_intersects st_covers st_coveredby geography_overlaps ",
     .within = " st_dwithin ",
     .distances = " geography_distance_knn ",
-    .within_unit = 6.3e6,
-    .distance_unit = 6.3e6,
+    .least_distance = find_least_arc,
+    .within_unit = SPHERE_RADIUS_MIN,
     .tolerance = 1e-9,
 };
 

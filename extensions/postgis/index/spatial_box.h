@@ -10,6 +10,9 @@
 #include "extensions/postgis/shape/shape.h"
 #include "types/index/grid.h"
 
+/* No spheroid of a geography has a smaller radius of curvature, in meters. */
+#define SPHERE_RADIUS_MIN 6.3e6
+
 /* Returns the box of a geography that is not empty. */
 struct grid_box spatial_box_of_shape(const struct geom *g);
 /* Sets *out to the box of a stored geography with its arcs and interiors, unless it is empty. */

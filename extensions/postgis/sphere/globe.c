@@ -4,11 +4,10 @@
 
 #include <stdio.h>
 
+#include "extensions/postgis/index/spatial_box.h"
+
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/type_module.h"
-
-/* Indexes assume that no radius of curvature is less than this many meters. */
-#define SPHERE_RADIUS_MIN 6.3e6
 
 enum { NUMBER_BYTES = 2 * sizeof(double), SPHEROID_TEXT_MAX = 255 };
 

@@ -21,7 +21,8 @@ int nearest_plan(struct planner *p, const struct search *s, struct pnode **out,
                  struct err *err) MUST_CHECK;
 
 /* Implements index_paths.plan_nearest for an inverted index. */
-index_nearest_fn nearest_plan_shapes;
+int nearest_plan_shapes(struct planner *p, const struct nearest_request *request,
+                        const struct cat_index *x, struct pnode **out, struct err *err) MUST_CHECK;
 
 /* The parts of a Vector Scan that struct pnode has no members for. See struct plan_vector_scan. */
 struct pnearest {

@@ -5,7 +5,6 @@
  * tried on the column's most common values and the bounds of its histogram.
  */
 #include "planner/opt/node/estimate.h"
-#include "planner/opt/node/box_terms.h"
 
 #include <math.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 #include "planner/bind/collate.h"
 #include "planner/catalog/database.h"
 #include "planner/opt/node/access_term.h"
+#include "planner/opt/node/box_terms.h"
 #include "planner/opt/node/param_probe.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"

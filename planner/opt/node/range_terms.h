@@ -10,8 +10,8 @@
 struct range_join {
     struct expr *terms[2];
     struct expr *operands[2][2]; /* For each term, its operand from each child. */
-    /* The only term is one on boxes. operands[0] has its shapes, and operands[1] has its distance on
-     * the side that can compute it. */
+    /* The only term is one on boxes. operands[0] has its shapes, and operands[1] has its distance
+     * on the side that can compute it. */
     bool is_by_boxes;
 };
 

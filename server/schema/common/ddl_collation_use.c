@@ -30,15 +30,19 @@ static bool is_sorted_row(struct ddl *d, const struct cat_index *index,
            collation_reach_of_fields(d->view, key->type_oid) == REACH_ALL;
 }
 
+bool ddl_may_stamp_grid(const struct ddl *d, const struct cat_index *index, uint32_t k)
+{
+    return index_may_use_grid(index, k) && d->s->node->store &&
+           store_level(d->s->node->store) >= INDEX_GRID_LEVEL;
+}
+
 void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
 {
     for (uint32_t k = 0; index && k < index->n_keys; k++) {
         struct cat_key_part *key = &index->keys[k];
         char rules[COLLATOR_RULES_MAX];
         bool is_row = is_sorted_row(d, index, key);
-        bool is_on_grid = index_may_use_grid(index, k) && d->s->node->store &&
-                          store_level(d->s->node->store) >= INDEX_GRID_LEVEL;
-        key->sort_version = is_on_grid ? INDEX_STAMP_GRID : 0;
+        key->sort_version = ddl_may_stamp_grid(d, index, k) ? INDEX_STAMP_GRID : 0;
         if (!is_row && !collation_orders_key(key) && !is_sorted_array(d, index, key))
             continue;
         collation_rules(d->view, is_row ? COLLATION_FIELDS : key->collation, rules);

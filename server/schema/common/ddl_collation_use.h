@@ -12,6 +12,8 @@ int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err
 /* Records in each collated key of `index` the version of the database's ICU library (the key's
  * "stamp"). Call it when the index gets a new physical table. */
 void ddl_stamp_keys(struct ddl *d, const struct cat_index *index);
+/* Returns whether ddl_stamp_keys gives key part `k` the stamp INDEX_STAMP_GRID. */
+bool ddl_may_stamp_grid(const struct ddl *d, const struct cat_index *index, uint32_t k);
 /* Copies the recorded ICU versions (stamps) of the keys of `from` to `to`, undoing ddl_stamp_keys.
  * Use it when the new physical tables receive the stored keys of `from` unchanged. */
 void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to);

@@ -141,6 +141,9 @@ static bool is_doubtful(const struct ddl *d, const struct cat_index *x, bool con
         return x->valid && stamp >= KEY_STAMP_EARLIER;
     if (index_choose_rebuilt_form(x) == INDEX_VECTOR) /* It gets new centroids. */
         return true;
+    for (uint32_t k = 0; k < x->n_keys; k++)
+        if (!x->keys[k].sort_version && ddl_may_stamp_grid(d, x, k))
+            return true;
     return !x->valid || x->predicate || index_has_expressions(x) || stamp != KEY_STAMP_CURRENT;
 }
 

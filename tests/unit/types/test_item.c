@@ -9,9 +9,11 @@
 #include "base/hash.h"
 #include "extensions/cube/cube.h"
 #include "extensions/ltree/ltree.h"
+#include "extensions/postgis/shape/shape.h"
 #include "types/index/index_class.h"
 
-extern const struct item_support item_support_cube, item_support_ltree, item_support_trigram;
+extern const struct item_support item_support_cube, item_support_ltree, item_support_trigram,
+    item_support_geometry, item_support_geography;
 
 static const struct pinned {
     const struct item_support *way;
@@ -38,6 +40,13 @@ static const struct pinned {
     {&item_support_cube, TYPE_CUBE, "(1,-2),(1.5,-2)", 3, 0xcc46ad32ec51ab2f},
     {&item_support_ltree, TYPE_LTREE, "top.science", 1, 0x884dac721f339119},
     {&item_support_shape, TYPE_CIRCLE, "<(-10.5,20.5),0.25>", 1, 0x15fb8c90737dbfc2},
+    {&item_support_shape_on_grid, TYPE_CIRCLE, "<(-10.5,20.5),0.25>", 1, 0xe1935e094a0719c9},
+    {&item_support_shape_on_grid, TYPE_BOX, "(-1,-1),(1,1)", 4, 0x2e663e663b08e23b},
+    {&item_support_geometry, TYPE_GEOMETRY, "POINT(13.4 -3e12)", 1, 0x0986dcfb8389c1e7},
+    {&item_support_geometry, TYPE_GEOMETRY, "POINT EMPTY", 1, 0xabaa0b272b6a339c},
+    {&item_support_geography, TYPE_GEOGRAPHY, "POINT(13.4 52.5)", 1, 0x0c2dd975dd795e52},
+    {&item_support_geography, TYPE_GEOGRAPHY, "POLYGON((-170 80,-50 80,70 81,-170 80))", 8,
+     0x1cc2f5ca9c2e0677},
 };
 
 static void test_items_stay(void **state)
