@@ -66,13 +66,13 @@ class Session:
         return sum(int(pathlib.Path(path).read_text().split()[0]) for path in paths) / 1e6
 
     def measure(self, query: str, count: int) -> tuple[float, str]:
-        """Returns the least CPU time of a run in three rounds, and the rows of the last round."""
+        """Returns the least CPU time of a run in any round, and the rows of the last round."""
         rng = random.Random(1)
         script = "".join(f"EXECUTE q({rng.uniform(5, 15):.5f}, {rng.uniform(45, 55):.5f});\n"
                          for _ in range(count))
         self.run(f"DEALLOCATE ALL; PREPARE q(float8, float8) AS {query};")
         times, rows = [], ""
-        for _ in range(3):
+        for _ in range(3 if count > 1 else 1):
             before = self.cpu_ms()
             rows = self.run(script)
             times.append((self.cpu_ms() - before) / count)

@@ -107,7 +107,8 @@ static const struct expr *peel_case(struct planner *p, const struct expr *term, 
     return agrees ? e->args[0] : e;
 }
 
-static struct psearch *search_box(struct finder *f, const struct box_term *term, struct psearch s)
+static struct psearch *search_box(struct finder *f, struct expr *call, const struct box_term *term,
+                                  struct psearch s)
 {
     struct planner *p = f->p;
     if (item_support_of(index_item_class(s.index, s.key))->space != term->space ||
@@ -119,7 +120,7 @@ static struct psearch *search_box(struct finder *f, const struct box_term *term,
     s.oper = "&&";
     s.operand = term->shapes[!side];
     s.distance = term->distance;
-    s.share = box_term_share(p, term);
+    s.share = term_selectivity(p, call);
     f->out->row_cost += COST_TEST_COLUMN;
     return arena_memdup(p->arena, &s, sizeof s);
 }
@@ -135,7 +136,7 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
                         .each = term->op == EXPR_ANY_ARRAY};
     struct box_term box;
     if (box_term_read(term, &box))
-        return search_box(f, &box, s);
+        return search_box(f, term, &box, s);
     for (int side = 0; side < (s.each ? 1 : 2); side++) {
         s.operand = term->args[1 - side];
         s.oper = name_operator(term, side);

@@ -69,20 +69,19 @@ static void add_value(struct planner *p, const struct grid_space *space, uint32_
 }
 
 static struct box_sample take_sample(struct planner *p, const struct grid_space *space,
-                                     const struct expr *shape)
+                                     const struct expr *shape, const struct column_facts *f)
 {
     struct box_sample sample = {0};
-    struct column_facts f;
     const struct expr *bare = expr_bare(shape);
     if (bare->op == EXPR_CONST) {
         sample.boxes = arena_new(p->arena, struct grid_box);
         add_value(p, space, shape->type, &bare->value, &sample);
     }
-    if (!value_facts_of(p, shape, &f))
+    if (!f->rel)
         return sample;
-    const struct stat_column *s = &f.stats;
-    sample.rows = f.rows;
-    if (s->type != shape->type || !statistics_are_visible(p->b->view, f.rel->object, s->attnum))
+    const struct stat_column *s = &f->stats;
+    sample.rows = f->rows;
+    if (s->type != shape->type || !statistics_are_visible(p->b->view, f->rel->object, s->attnum))
         return sample;
     sample.boxes = arena_array(p->arena, struct grid_box, s->n_common + s->n_bounds + 1);
     for (uint32_t i = 0; i < s->n_common + s->n_bounds; i++)
@@ -116,12 +115,12 @@ static double share_near_constant(const struct box_sample *column, const struct 
     return hits >= HITS_MIN ? hits / column->count : fmin(if_even, (hits + 1) / column->count);
 }
 
-double box_term_share(struct planner *p, const struct box_term *term)
+double box_term_share(struct planner *p, const struct box_term *term,
+                      const struct column_facts *facts, const struct datum *given)
 {
-    struct box_sample a = take_sample(p, term->space, term->shapes[0]);
-    struct box_sample b = take_sample(p, term->space, term->shapes[1]);
+    struct box_sample a = take_sample(p, term->space, term->shapes[0], &facts[0]);
+    struct box_sample b = take_sample(p, term->space, term->shapes[1], &facts[1]);
     const struct box_sample *large = a.rows > b.rows ? &a : &b, *small = a.rows > b.rows ? &b : &a;
-    const struct datum *given = term->distance ? known_value(p, term->distance, TYPE_FLOAT8) : NULL;
     double distance = given && !given->null ? fmax(given->u.f64, 0) / term->space->within_unit : 0;
     /* The statistics lack long values. Such shapes are assumed to divide the area among them. */
     if (small->rows && (!small->count || !large->count))

@@ -6,6 +6,8 @@
 #include "planner/opt/node/opt.h"
 #include "types/index/grid.h"
 
+struct column_facts;
+
 /* A condition that is not true if the boxes of its shapes are more than `distance` apart. */
 struct box_term {
     const struct grid_space *space;
@@ -17,7 +19,9 @@ struct box_term {
 bool box_term_read(const struct expr *term, struct box_term *out);
 /* Returns the space of the shapes if `e` is their distance, and otherwise NULL. */
 const struct grid_space *box_term_space_of_distance(const struct expr *e);
-/* Returns the fraction of rows, or of pairs of rows, that pass. */
-double box_term_share(struct planner *p, const struct box_term *term);
+/* Returns the fraction of rows, or of pairs of rows, that pass. `facts` describes each shape, and
+ * has no `rel` unless that is a column. `given` is the distance if it is known, or else NULL. */
+double box_term_share(struct planner *p, const struct box_term *term,
+                      const struct column_facts *facts, const struct datum *given);
 
 #endif

@@ -472,12 +472,22 @@ static double null_share(struct planner *p, const struct expr *e)
     return e->sub ? 1 - nulls : nulls;
 }
 
+static double box_share(struct planner *p, const struct box_term *term)
+{
+    struct column_facts facts[2];
+    for (int i = 0; i < 2; i++)
+        if (!value_facts_of(p, term->shapes[i], &facts[i]))
+            facts[i].rel = NULL;
+    return box_term_share(p, term, facts,
+                          term->distance ? known_value(p, term->distance, TYPE_FLOAT8) : NULL);
+}
+
 static double function_share(struct planner *p, struct expr *e)
 {
     struct comparison c;
     struct box_term box;
     if (box_term_read(e, &box))
-        return box_term_share(p, &box);
+        return box_share(p, &box);
     if (read_comparison(p, e, &c))
         return comparison_share(p, &c);
     double share = probe_share(p, e);
