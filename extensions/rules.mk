@@ -4,7 +4,7 @@ FOLDERS_extensions := $(addprefix extensions/,$(shell grep -v '^[^a-z]' $(EXTENS
 $(B)/lib/libextensions.a: $(EXTENSION_LIST)
 
 BUILTIN_TABLES := $(patsubst %,$(B)/gen/types/builtin/%.def,absent agg cast extension file func \
-	func_in func_out index_class index_method native opclass oper setting type type_module \
+	func_in func_out index_class index_method library native opclass oper setting type type_module \
 	vector_method)
 GEN_HDR_extensions := $(BUILTIN_TABLES)
 $(BUILTIN_TABLES): $(B)/gen/types/builtin/%.def: tools/builtin_table.sh $(EXTENSION_LIST) \

@@ -94,6 +94,7 @@ struct cat_key_part {
     int32_t typmod;
     uint32_t collation;
     uint64_t sort_version; /* collator_key_version of the stored keys (collator.h) */
+    const char *libraries; /* In the first key, the index's stamp (library_version.h), or NULL. */
     uint32_t opclass; /* 0: the type's default one */
     const char *options; /* of the class, "siglen=32"; NULL = none */
     uint32_t oper; /* of an exclusion constraint or a deferrable key, by which rows conflict */

@@ -12,6 +12,7 @@
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/rows/likely_schemas.h"
 #include "types/func/func.h"
+#include "types/func/library_version.h"
 
 static const char *reindex_command(struct check *c, const struct cat_index *x)
 {
@@ -164,6 +165,13 @@ static bool admit_index(struct check *c, const struct cat_index *x)
         check_add_skipped(c, x->name,
                           "the index is invalid: it is being built, or its build has failed and "
                           "it needs a REINDEX");
+        return false;
+    }
+    struct err stale;
+    if (library_stamp_check(x->keys->libraries, x->name, c->d.arena, &stale)) {
+        check_add_finding(c, (struct finding){"index", x->name,
+                                              arena_strdup(c->d.arena, stale.message),
+                                              reindex_command(c, x)});
         return false;
     }
     enum key_stamp stamp = ddl_compare_stamps(c->d.view, x);

@@ -12,6 +12,7 @@
 #include "server/schema/rows/likely_schemas.h"
 #include "storage/kv_stage.h"
 #include "types/type/array.h"
+#include "types/func/library_version.h"
 
 enum { UNIT_AT = 2, DEFINITION_AT = 6, TS_AT = 14, SUBJECTS_AT = 22, SUBJECT_BYTES = 5 };
 
@@ -73,7 +74,9 @@ static void put_subjects(struct check *c, struct buf *plan)
     put_subject(plan, SWEEP_ROWS, 0);
     for (uint32_t i = phys_primary(r) ? 1 : 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        if (!x->valid || ddl_compare_stamps(c->d.view, x) == KEY_STAMP_OTHER)
+        struct err ignored;
+        if (!x->valid || ddl_compare_stamps(c->d.view, x) == KEY_STAMP_OTHER ||
+            library_stamp_check(x->keys->libraries, x->name, c->d.arena, &ignored))
             continue;
         put_subject(plan, SWEEP_ENTRIES, i);
         if (check_index_needs_own_scan(c, x))

@@ -28,6 +28,7 @@
 #include "server/schema/type/ddl_type.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
+#include "server/schema/common/ddl_collation_use.h"
 
 static const struct ddl_value *value_of(const struct ddl_value *values, uint32_t n, int32_t attnum)
 {
@@ -55,11 +56,10 @@ int ddl_take_storages(struct cat_object *table, const struct cat_object *twin, s
     struct cat_relation *to = table->relation;
     const struct cat_relation *from = twin->relation;
     to->storage = from->storage;
+    ddl_keep_stamps(from, table);
     int rc = take_schema(table, from->schema, &to->schema, err);
     for (uint32_t i = 0; i < to->n_indexes && !rc; i++) {
         to->indexes[i].storage = from->indexes[i].storage;
-        for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
-            to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
         if (to->indexes[i].primary)
             to->indexes[i].schema = to->schema;
         else

@@ -68,6 +68,10 @@ static bool is_closed(const struct geom *line)
 
 static int add_boundary(struct outline *o, const struct geom *g, struct err *err)
 {
+    if (g->kind == GEOM_POINT) /* PostGIS keeps an empty point for each point of a collection. */
+        o->points.parts[o->points.count++] = (struct geom){GEOM_POINT, g->has_z, g->has_m, g->srid};
+    if (g->kind == GEOM_MULTIPOINT)
+        return 0;
     if (g->kind == GEOM_LINESTRING)
         return is_closed(g) ? 0 : add_ends(o, g, 1, err);
     if (g->kind == GEOM_MULTILINESTRING)

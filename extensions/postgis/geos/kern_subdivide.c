@@ -4,6 +4,7 @@
 #include "extensions/postgis/geos/operation.h"
 #include "extensions/postgis/planar/measure.h"
 #include "types/type/type_module.h"
+#include "extensions/postgis/planar/edit.h"
 
 /* A piece at the greatest depth is returned as it is. */
 enum { VERTICES_MIN = 5, DEPTH_MAX = 50 };
@@ -65,6 +66,8 @@ static int divide_within(struct division *d, const struct geom *g, struct geom_b
     arena_init(&arena, d->account);
     int rc = geos_compute(&(struct geos_request){GEOS_INTERSECTION, g, &box, d->grid}, &arena,
                           &piece, d->err);
+    if (!rc) /* Cuts leave vertices in the middle of straight edges. */
+        rc = planar_simplify(&piece, 0, true, &arena, d->err);
     if (!rc)
         rc = divide(d, &piece, depth + 1);
     arena_done(&arena);

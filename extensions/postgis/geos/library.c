@@ -244,7 +244,7 @@ static void read_shape(struct reader *r, const GEOSGeometry *from, struct geom *
 
 static void read_result(struct geos_call *c)
 {
-    bool may_have_z = c->a->has_z || (c->b && c->b->has_z);
+    bool may_have_z = !c->drops_z && (c->a->has_z || (c->b && c->b->has_z));
     struct reader r = {
         c, {.has_z = may_have_z && GEOS_CALL(c, HasZ, c->made) == 1, .srid = c->a->srid}};
     read_shape(&r, c->made, NULL);

@@ -36,6 +36,7 @@ struct geos_call {
     uint64_t cost;                  /* The number of vertices, weighted by the kind of work. */
     uint64_t vertex_count;          /* It bounds the depth of GEOS's recursion. */
     bool closes_rings;              /* Open and short rings are completed instead of refused. */
+    bool drops_z; /* The result has two dimensions. */
     bool is_validation;             /* Coordinates may be NaN or infinite. */
 
     const struct geos_library *library;

@@ -217,7 +217,7 @@ static bool answer_empty(const struct geos_request *q, struct geom *out)
     if (op == GEOS_BUFFER)
         *out = (struct geom){GEOM_POLYGON, .srid = q->a->srid};
     else if (op == GEOS_BUILD_AREA || op == GEOS_ORIENTED_ENVELOPE)
-        *out = (struct geom){GEOM_POLYGON, q->a->has_z, .srid = q->a->srid};
+        *out = (struct geom){GEOM_POLYGON, op == GEOS_BUILD_AREA && q->a->has_z, .srid = q->a->srid};
     else if (op == GEOS_CENTROID || op == GEOS_POINT_ON_SURFACE)
         *out = make_empty(GEOM_POINT, q->a);
     else if (op == GEOS_MAKE_VALID || op == GEOS_REPAIR_STRUCTURE)
@@ -293,7 +293,7 @@ int geos_compute(const struct geos_request *q, struct arena *arena, struct geom 
                           b,
                           .cost = estimate_cost(q, count),
                           .vertex_count = count,
-                          .closes_rings = is_repair || op == GEOS_CLIP};
+                          .closes_rings = is_repair || op == GEOS_CLIP, .drops_z = op == GEOS_ORIENTED_ENVELOPE};
     if (check_numbers(q, err) || geos_call_run(&c, arena, err))
         return err->code;
     if (is_repair && q->a->kind > GEOM_POLYGON && c.shape.kind <= GEOM_POLYGON &&
@@ -354,12 +354,11 @@ static void run_circle(struct geos_call *c)
 int geos_find_circle(const struct geom *g, struct arena *arena, struct geom *center, double *radius,
                      struct err *err)
 {
-    struct geos_call c = {"ST_MinimumBoundingCircle", run_circle, .a = g, .closes_rings = true};
+    struct geos_call c = {"ST_MinimumBoundingCircle", run_circle, .a = g, .closes_rings = true, .drops_z = true};
     c.cost = c.vertex_count = geom_count_vertices(g);
     if (geos_call_run(&c, arena, err))
         return err->code;
     *center = c.shape;
-    center->has_z = false;
     *radius = c.number;
     return 0;
 }

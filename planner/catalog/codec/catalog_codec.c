@@ -161,6 +161,7 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
         k->collation = x->keys[i].collation;
         k->sort_version = (uint32_t)x->keys[i].sort_version;
         k->sort_hash = (uint32_t)(x->keys[i].sort_version >> 32);
+        k->libraries = text_out(x->keys[i].libraries);
         k->opclass = x->keys[i].opclass;
         k->options = text_out(x->keys[i].options);
         k->oper = x->keys[i].oper;
@@ -210,6 +211,7 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
             .typmod = x->keys[i]->typmod,
             .collation = x->keys[i]->collation,
             .sort_version = (uint64_t)x->keys[i]->sort_hash << 32 | x->keys[i]->sort_version,
+            .libraries = text_in(arena, x->keys[i]->libraries),
             .opclass = x->keys[i]->opclass,
             .options = text_in(arena, x->keys[i]->options),
             .oper = x->keys[i]->oper,

@@ -86,6 +86,8 @@ static bool may_stage(struct ddl *d, const struct cat_object *table, const struc
     for (uint32_t k = 0; (x->unique || x->constraint_oid) && k < x->n_keys; k++)
         if (x->keys[k].sort_version != saved->keys[k].sort_version)
             return false;
+    if (saved->keys->libraries) /* A staged index would keep the saved stamp. */
+        return false;
     return !x->primary && x->valid && x->form != INDEX_EMPTY && x->form != INDEX_VECTOR &&
            !is_partitioned(table) && is_self_contained(d, table, x) &&
            OPTIMIZATION(restore_staged_indexes);

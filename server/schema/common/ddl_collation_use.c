@@ -11,6 +11,9 @@
 #include "storage/tablet/store.h"
 #include "types/type/collator_nested.h"
 #include "types/type/icu_library.h"
+#include "types/func/library_version.h"
+#include "planner/bind/binder.h"
+#include "planner/catalog/routine.h"
 
 /* Returns true if a key is an array that needs sort keys, because its equality is not that of its
  * bytes. Its stamp then tells it from the arrays of other named collations, which stay bytewise. A
@@ -36,8 +39,51 @@ bool ddl_may_stamp_grid(const struct ddl *d, const struct cat_index *index, uint
            store_level(d->s->node->store) >= INDEX_GRID_LEVEL;
 }
 
-void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
+struct library_search {
+    struct ddl *d;
+    library_set found;
+};
+
+static bool find_libraries(const struct expr *e, void *arg, bool *stop)
 {
+    struct library_search *search = arg;
+    struct routine_call call;
+    search->found |= library_set_of_function(e->func);
+    const struct cat_object *routine = routine_call_of(e, search->d->arena, &call)
+                                           ? catalog_view_object(search->d->view, call.oid)
+                                           : NULL;
+    if (routine && routine->function)
+        search->found |= library_set_of_source(routine->function->source);
+    return true;
+}
+
+/* Nodes of earlier cluster versions would drop the stamp. An expression that cannot be bound yet,
+ * as during a restore, keeps the stamp that it has, which every writer still checks. */
+static void stamp_libraries(struct ddl *d, struct cat_object *table, const struct cat_index *index)
+{
+    enum { LIBRARY_STAMP_LEVEL = 14 };
+    struct library_search search = {d};
+    if (!d->s->node->store || store_level(d->s->node->store) < LIBRARY_STAMP_LEVEL)
+        return;
+    for (uint32_t k = 0; k <= index->n_keys; k++) {
+        const char *text = k < index->n_keys ? index->keys[k].expr : index->predicate;
+        struct binder b;
+        struct expr *e = NULL;
+        struct err ignored;
+        if (!text)
+            continue;
+        bind_init(&b, &d->po, d->arena);
+        if (bind_stored(&b, table, bind_object_rel(&b, table)->number, text, &e, &ignored))
+            return;
+        expr_walk(e, find_libraries, &search);
+    }
+    index->keys->libraries = library_stamp_make(search.found, table->arena);
+}
+
+void ddl_stamp_keys(struct ddl *d, struct cat_object *table, const struct cat_index *index)
+{
+    if (index)
+        stamp_libraries(d, table, index);
     for (uint32_t k = 0; index && k < index->n_keys; k++) {
         struct cat_key_part *key = &index->keys[k];
         char rules[COLLATOR_RULES_MAX];
@@ -67,11 +113,15 @@ enum key_stamp ddl_compare_stamps(const struct catalog_view *view, const struct 
     return worst;
 }
 
-void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to)
+void ddl_keep_stamps(const struct cat_relation *from, struct cat_object *table)
 {
-    for (uint32_t i = 0; i < to->n_indexes; i++)
+    const struct cat_relation *to = table->relation;
+    for (uint32_t i = 0; i < to->n_indexes; i++) {
+        const char *libraries = from->indexes[i].keys->libraries;
+        to->indexes[i].keys->libraries = libraries ? arena_strdup(table->arena, libraries) : NULL;
         for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
             to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
+    }
 }
 
 bool ddl_may_record_library(struct ddl *d, const char *name)

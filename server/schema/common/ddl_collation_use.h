@@ -10,13 +10,14 @@
  * it uses, and its indexes and foreign keys must be able to enforce their equality rules. */
 int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err *err) MUST_CHECK;
 /* Records in each collated key of `index` the version of the database's ICU library (the key's
- * "stamp"). Call it when the index gets a new physical table. */
-void ddl_stamp_keys(struct ddl *d, const struct cat_index *index);
+ * "stamp"), and in the first key those of other libraries (library_version.h). Call it when the
+ * index gets a new physical table. */
+void ddl_stamp_keys(struct ddl *d, struct cat_object *table, const struct cat_index *index);
 /* Returns whether ddl_stamp_keys gives key part `k` the stamp INDEX_STAMP_GRID. */
 bool ddl_may_stamp_grid(const struct ddl *d, const struct cat_index *index, uint32_t k);
-/* Copies the recorded ICU versions (stamps) of the keys of `from` to `to`, undoing ddl_stamp_keys.
+/* Copies the recorded versions (stamps) of the keys of `from` to the table, undoing ddl_stamp_keys.
  * Use it when the new physical tables receive the stored keys of `from` unchanged. */
-void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to);
+void ddl_keep_stamps(const struct cat_relation *from, struct cat_object *table);
 /* Returns whether a new database can record this ICU library. The cluster version must allow that,
  * and no running node may lack the library. */
 bool ddl_may_record_library(struct ddl *d, const char *name);

@@ -31,6 +31,7 @@
 #include "server/schema/rows/index_hash.h"
 #include "server/schema/rows/tablet_fit.h"
 #include "server/session/option.h"
+#include "types/func/library_version.h"
 
 enum {
     LOOK_MS = 50,
@@ -137,8 +138,10 @@ static bool is_for_job(const struct ddl *d, const struct cat_object *table,
 static bool is_doubtful(const struct ddl *d, const struct cat_index *x, bool concurrently)
 {
     enum key_stamp stamp = ddl_compare_stamps(d->view, x);
+    struct err ignored;
     if (concurrently)
-        return x->valid && stamp >= KEY_STAMP_EARLIER;
+        return x->valid && (stamp >= KEY_STAMP_EARLIER ||
+                            library_stamp_check(x->keys->libraries, x->name, d->arena, &ignored));
     if (index_choose_rebuilt_form(x) == INDEX_VECTOR) /* It gets new centroids. */
         return true;
     for (uint32_t k = 0; k < x->n_keys; k++)

@@ -588,7 +588,7 @@ static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_obj
                            .rested_at = env_mono_ns(d->task->env)};
     if (ddl_create_copy_targets(d, new, err))
         return err->code;
-    ddl_keep_stamps(from, new->relation);
+    ddl_keep_stamps(from, new);
     add_copy(&p, from->schema, to->schema);
     for (uint32_t i = phys_primary(from) ? 1 : 0; i < from->n_indexes; i++)
         add_copy(&p, from->indexes[i].schema, to->indexes[i].schema);

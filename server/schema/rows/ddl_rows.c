@@ -42,7 +42,7 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
                           storage_id home, uint16_t n_shards, enum filling how, storage_id *id,
                           struct kv_schema **schema, struct err *err)
 {
-    ddl_stamp_keys(d, index ? index : phys_primary(table->relation));
+    ddl_stamp_keys(d, table, index ? index : phys_primary(table->relation));
     if (table->namespace_oid == d->s->temp.oid)
         return create_temp_storage(d, table, index, home, id, schema, err);
     int rc = kv_storage_id_next(d->task, d->s->node->kv, id, err);

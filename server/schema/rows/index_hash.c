@@ -74,7 +74,7 @@ int index_hash_measure_rows(struct ddl *d, struct cat_object *table, struct cat_
         return 0;
     struct kv_skew *skew =
         kv_skew_create(trial, trial->n_shards, parts_max(index, trial), d->arena);
-    ddl_stamp_keys(d, index);
+    ddl_stamp_keys(d, table, index);
     index_hash_inherit(d->s->node, r, index, trial);
     trial->groups = r->schema->groups;
     index->schema = trial;

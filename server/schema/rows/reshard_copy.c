@@ -172,7 +172,7 @@ static int start(struct reshard_copy *c, struct cat_object *new, struct err *err
     const struct cat_relation *from = c->table->relation, *to = new->relation;
     if (kv_stage_drop(d->task, &c->stage, list_targets(c), err) || ddl_plan_storages(d, new, err))
         return err->code;
-    ddl_keep_stamps(from, new->relation);
+    ddl_keep_stamps(from, new);
     c->copy_count = count_schemas(to);
     c->copies = arena_array(d->arena, struct kv_copy, c->copy_count);
     for (uint32_t i = 0; i < c->copy_count; i++)
