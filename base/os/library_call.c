@@ -3,6 +3,7 @@
 
 #include <dlfcn.h>
 #include <malloc.h>
+#include <setjmp.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -18,23 +19,29 @@ enum {
     GRANT_BYTES = 512 * 1024,
     INLINE_BYTES_MAX = 4 * 1024 * 1024,
     INLINE_STACK_BYTES = 768 * 1024,
-    /* A library cleans up best at its own interrupt checks, so it gets some time to reach one. */
-    GRACE_ALLOCATIONS = 10000,
     POLL_NS = 20 * 1000 * 1000,
-    GRANT_POLL_NS = 20 * 1000,
+    PAUSE_US = 20,
     THREAD_NICENESS = 5,
 };
 
 enum stop_reason { STOP_NONE, STOP_CANCELED, STOP_MEMORY, STOP_TOO_LONG };
 enum placement { ON_CORE_BRIEFLY, ON_CALLER, ON_THREAD };
 
+/* It precedes every block of `operator new`. A block that is in no heap has no link. */
+struct library_block {
+    struct library_block *next, **link;
+};
+
 struct meter {
     struct library_call *call;
     struct task *task; /* The caller, or NULL. */
     enum placement placement;
-    bool is_inside, has_ended;
+    struct library_heap *heap;
+    jmp_buf exit;
+    uint32_t initializer_depth;
+    bool is_abandoned;
     int64_t used_bytes;
-    uint64_t allocations, late_allocations;
+    uint64_t allocations;
     _Atomic int stop; /* An enum stop_reason. The first one stays. */
     /* The core uses the following while the thread waits for it. */
     int64_t granted_bytes;
@@ -72,123 +79,140 @@ static void answer_thread(struct core *core, struct core_msg *message)
     m->is_answered = true;
 }
 
-/* Counts an allocation. Returns false if it is not covered by the account. */
-static bool note_allocation(struct meter *m, size_t bytes)
+static void *find_runtime_function(const char *name)
 {
-    m->used_bytes += (int64_t)bytes;
+    void *address = dlsym(RTLD_DEFAULT, name);
+    if (!address) /* It is in libstdc++, which the caller of `operator new` has loaded. */
+        abort();
+    return address;
+}
+
+void library_call_check(void)
+{
+    struct meter *m = running;
+    if (!m || !m->stop || m->initializer_depth)
+        return;
+    /* The C++ runtime must be left without a trace of exceptions. */
+    if (((int (*)(void))find_runtime_function("_ZSt19uncaught_exceptionsv"))())
+        return;
+    while (((void *(*)(void))find_runtime_function("__cxa_current_exception_type"))())
+        ((void (*)(void))find_runtime_function("__cxa_end_catch"))();
+    m->is_abandoned = true;
+    longjmp(m->exit, 1);
+}
+
+void library_call_charge(size_t bytes)
+{
+    struct meter *m = running;
+    m->used_bytes += (int64_t)(bytes < INT64_MAX / 2 ? bytes : INT64_MAX / 2);
     m->allocations++;
     if (m->placement == ON_CORE_BRIEFLY &&
         (m->allocations > (uint64_t)OPTIMIZATION(library_inline_allocations) ||
          m->used_bytes > INLINE_BYTES_MAX))
         stop_call(m, STOP_TOO_LONG);
-    if (m->used_bytes <= m->granted_bytes + UNCHARGED_BYTES)
-        return true;
-    if (m->stop)
-        return false;
-    if (m->placement == ON_THREAD) {
+    bool is_short = m->used_bytes > m->granted_bytes + UNCHARGED_BYTES && !m->stop;
+    if (is_short && m->placement == ON_THREAD) {
         m->is_answered = false;
         core_post(m->task->core, &m->message, answer_thread);
         while (!m->is_answered)
-            usleep(GRANT_POLL_NS / 1000);
-    } else {
+            usleep(PAUSE_US);
+    } else if (is_short) {
         grant(m);
     }
-    return !m->stop;
+    library_call_check();
 }
 
-bool library_call_charge(size_t bytes)
+void library_heap_done(struct library_heap *heap)
 {
-    struct meter *m = running;
-    m->has_ended |= !note_allocation(m, bytes) || m->stop;
-    return !m->has_ended;
-}
-
-void library_call_enter(void)
-{
-    running->is_inside = true;
-}
-
-void library_call_leave(void)
-{
-    running->is_inside = false;
-}
-
-bool library_call_is_interrupted(void)
-{
-    struct meter *m = running;
-    if (!m || !m->is_inside || !m->stop)
-        return false;
-    m->has_ended = true;
-    return true;
-}
-
-/* ---- the operators of C++ ---- */
-
-static void throw_bad_alloc(void)
-{
-    void (*throw)(void) = (void (*)(void))dlsym(RTLD_DEFAULT, "_ZSt17__throw_bad_allocv");
-    if (throw)
-        throw();
-    abort();
-}
-
-/* An exception from a destructor that runs because of another one would end the process. */
-static bool is_unwinding(void)
-{
-    int (*count)(void) = (int (*)(void))dlsym(RTLD_DEFAULT, "_ZSt19uncaught_exceptionsv");
-    return !count || count() > 0;
-}
-
-static void *allocate(size_t bytes, bool may_fail)
-{
-    struct meter *m = running;
-    if (bytes > (size_t)INT64_MAX / 2)
-        return NULL;
-    if (m) {
-        bool must_end = !note_allocation(m, bytes) || m->has_ended ||
-                        (m->stop && ++m->late_allocations > GRACE_ALLOCATIONS);
-        if (must_end && m->is_inside && (may_fail || !is_unwinding())) {
-            m->used_bytes -= (int64_t)bytes;
-            m->has_ended = true;
-            return NULL;
-        }
+    for (struct library_block *block = heap->first, *next; block; block = next) {
+        next = block->next;
+        free(block);
     }
-    void *block = malloc(bytes ? bytes : 1);
-    if (m && block)
-        m->used_bytes += (int64_t)(malloc_usable_size(block) - bytes);
-    if (m && !block) {
-        stop_call(m, STOP_MEMORY);
-        m->has_ended = true;
-    }
-    return block;
+    heap->first = NULL;
 }
 
-/* The names are those of the Itanium C++ ABI on 64-bit machines. The operators for arrays and with
- * sizes are the same functions. */
-void *library_new(size_t bytes) __asm__("_Znwm");
+/* ---- the runtime of C++ ---- */
+
+/* The names are those of the Itanium C++ ABI on 64-bit machines. */
 void *library_try_new(size_t bytes) __asm__("_ZnwmRKSt9nothrow_t");
-void library_delete(void *block) __asm__("_ZdlPv");
-
-void *library_new(size_t bytes)
-{
-    void *block = allocate(bytes, false);
-    if (!block)
-        throw_bad_alloc();
-    return block;
-}
+int library_begin_initializer(_Atomic char *guard) __asm__("__cxa_guard_acquire");
+void library_end_initializer(_Atomic char *guard) __asm__("__cxa_guard_release");
+void library_abort_initializer(_Atomic char *guard) __asm__("__cxa_guard_abort");
 
 void *library_try_new(size_t bytes)
 {
-    return allocate(bytes, true);
+    struct meter *m = running && !running->initializer_depth ? running : NULL;
+    if (m)
+        library_call_charge(bytes);
+    struct library_block *block = bytes < INT64_MAX / 2 ? malloc(sizeof *block + bytes) : NULL;
+    if (!block && m) {
+        stop_call(m, STOP_MEMORY);
+        library_call_check();
+    }
+    if (!block)
+        return NULL;
+    *block = (struct library_block){0};
+    if (m) {
+        m->used_bytes += (int64_t)(malloc_usable_size(block) - bytes);
+        *block = (struct library_block){m->heap->first, &m->heap->first};
+        if (block->next)
+            block->next->link = &block->next;
+        m->heap->first = block;
+    }
+    return block + 1;
+}
+
+void *library_new(size_t bytes)
+{
+    void *block = library_try_new(bytes);
+    if (!block)
+        ((void (*)(void))find_runtime_function("_ZSt17__throw_bad_allocv"))();
+    return block;
 }
 
 void library_delete(void *block)
 {
-    if (running && block)
-        running->used_bytes -= (int64_t)malloc_usable_size(block);
-    free(block);
+    if (!block)
+        return;
+    struct library_block *header = (struct library_block *)block - 1;
+    if (header->link) {
+        *header->link = header->next;
+        if (header->next)
+            header->next->link = header->link;
+        if (running)
+            running->used_bytes -= (int64_t)malloc_usable_size(header);
+    }
+    free(header);
 }
 
+/* The first byte of a guard says that the variable is initialized. The second is a lock. */
+int library_begin_initializer(_Atomic char *guard)
+{
+    while (atomic_exchange(&guard[1], 1))
+        usleep(PAUSE_US);
+    if (guard[0]) {
+        guard[1] = 0;
+        return 0;
+    }
+    if (running)
+        running->initializer_depth++;
+    return 1;
+}
+
+void library_abort_initializer(_Atomic char *guard)
+{
+    if (running)
+        running->initializer_depth--;
+    guard[1] = 0;
+}
+
+void library_end_initializer(_Atomic char *guard)
+{
+    guard[0] = 1;
+    library_abort_initializer(guard);
+}
+
+/* The operators for arrays and with sizes are the same functions. */
 #define SAME_OPERATOR(name, original) __asm__(".globl " name "\n.set " name ", " original)
 SAME_OPERATOR("_Znam", "_Znwm");
 SAME_OPERATOR("_ZnamRKSt9nothrow_t", "_ZnwmRKSt9nothrow_t");
@@ -200,14 +224,23 @@ SAME_OPERATOR("_ZdaPvRKSt9nothrow_t", "_ZdlPv");
 
 /* ---- running ---- */
 
+static void discard_run(struct meter *m)
+{
+    library_heap_done(m->heap);
+    m->call->discard(m->call->arg);
+}
+
 static int run_metered(void *arg)
 {
     struct meter *m = arg;
     running = m;
-    m->call->run(m->call->arg);
-    if (m->has_ended)
-        m->call->discard(m->call->arg);
+    if (!setjmp(m->exit))
+        m->call->run(m->call->arg);
     running = NULL;
+    if (m->is_abandoned)
+        discard_run(m);
+    else if (!m->call->heap)
+        library_heap_done(m->heap);
     return 0;
 }
 
@@ -252,8 +285,8 @@ static int run_on_thread(struct meter *m, struct err *err)
         task_park_always(task);
     lane_close(task, lane);
     m->err = err;
-    if (rc && !m->has_ended)
-        m->call->discard(m->call->arg);
+    if (rc && !m->is_abandoned)
+        discard_run(m);
     if (!rc && m->rc)
         *err = thread_err;
     return rc ? rc : m->rc;
@@ -263,6 +296,8 @@ static int attempt(struct library_call *call, struct task *task, enum placement 
                    bool *is_too_long, struct err *err)
 {
     struct meter m = {.call = call, .task = task, .placement = placement, .err = err};
+    struct library_heap own = {0};
+    m.heap = call->heap ? call->heap : &own;
     int rc;
     if (placement == ON_THREAD) {
         rc = run_on_thread(&m, err);
@@ -279,8 +314,8 @@ static int attempt(struct library_call *call, struct task *task, enum placement 
     if (call->account)
         mem_release(call->account, (uint64_t)m.granted_bytes);
     call->kept_bytes = m.used_bytes;
-    *is_too_long = m.has_ended && m.stop == STOP_TOO_LONG;
-    if (rc || !m.has_ended || *is_too_long)
+    *is_too_long = m.is_abandoned && m.stop == STOP_TOO_LONG;
+    if (rc || !m.is_abandoned || *is_too_long)
         return rc;
     if (call->account && mem_blame_owner(call->account, err))
         return err->code;

@@ -1,30 +1,37 @@
 /* library_call.h: runs code of a C++ library that cannot yield, and bounds its memory and time.
  *
- * This module replaces the program's `operator new` and `operator delete`. Outside a call they are
- * malloc and free. Inside a call they charge an account, and end the call with std::bad_alloc if
- * the memory is refused or the statement is canceled.
+ * This module replaces the program's `operator new` and `operator delete`. Inside a call, they
+ * charge an account and link each block into the call's heap. If the memory is refused or the
+ * statement is canceled, the call is abandoned with longjmp and its whole heap is freed. An
+ * exception would not do, because libraries leak or crash when an allocation throws one.
  *
- * A cheap call runs on its core. If it turns out to be expensive, it is ended and starts again on a
- * thread. An expensive call gets a thread of its own with a low priority. It therefore never waits
- * for another call, and never occupies a worker that reads or writes files.
+ * A cheap call runs on its core. If it turns out to be expensive, it is abandoned and starts again
+ * on a thread. An expensive call gets a thread of its own with a low priority. It therefore never
+ * waits for another call, and never occupies a worker that reads or writes files.
  *
  * Invariants:
- * 1. Only the core touches the account. A thread asks for memory with a message and waits.
- * 2. Exceptions are thrown only between library_call_enter and library_call_leave, where the
- *    library must catch them. After the first, every allocation there fails, so that no fallback
- *    inside the library can go on.
- * 3. Ending a call affects no other call.
+ * 1. The library holds no resource but memory, and nothing outside a heap points into it. The
+ *    exception is the initializer of a static variable, which is neither tracked nor abandoned.
+ * 2. Only the core touches the account. A thread asks for memory with a message and waits.
+ * 3. Abandoning a call affects no other call.
  */
 #ifndef CAIRN_BASE_OS_LIBRARY_CALL_H
 #define CAIRN_BASE_OS_LIBRARY_CALL_H
 
 #include "base/arena.h"
 
+/* The blocks that calls have allocated and not freed. It starts as zeros, and must not move. */
+struct library_heap {
+    struct library_block *first;
+};
+
 struct library_call {
     /* It may run twice and on another thread, so it must not use an account or an arena. */
     void (*run)(void *arg);
-    /* Frees the result of a run that was ended. */
+    /* Forgets the results of an abandoned run, whose heap is gone. It must not call the library. */
     void (*discard)(void *arg);
+    /* The heap of objects that outlive the call, or NULL to free everything at its end. */
+    struct library_heap *heap;
     void *arg;
     struct mem_account *account; /* May be NULL. */
     uint64_t cost;               /* The size of the input, in units of about a microsecond. */
@@ -38,13 +45,17 @@ struct library_call {
  * account is as before when it returns. */
 MUST_CHECK int library_call_run(struct library_call *call, struct err *err);
 
-/* ---- for `run` and the library's callbacks ---- */
+/* Frees all blocks without running destructors. */
+void library_heap_done(struct library_heap *heap);
 
-void library_call_enter(void);
-void library_call_leave(void);
-/* Charges memory that does not come from `operator new`. Returns false if `run` must return. */
-MUST_CHECK bool library_call_charge(size_t bytes);
-/* Returns true if the library's interrupt callback must now throw an exception. */
-MUST_CHECK bool library_call_is_interrupted(void);
+/* ---- for `run` and the library's callbacks; each may abandon the call ---- */
+
+/* Allocates from the call's heap. */
+void *library_new(size_t bytes) __asm__("_Znwm");
+void library_delete(void *block) __asm__("_ZdlPv");
+/* Charges memory that `run` is about to take from elsewhere. */
+void library_call_charge(size_t bytes);
+/* Abandons the running call if it must stop. It does nothing outside a call. */
+void library_call_check(void);
 
 #endif

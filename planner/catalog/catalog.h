@@ -95,8 +95,8 @@ struct cat_key_part {
     uint32_t collation;
     uint64_t sort_version; /* collator_key_version of the stored keys (collator.h) */
     const char *libraries; /* In the first key, the index's stamp (library_version.h), or NULL. */
-    uint32_t opclass; /* 0: the type's default one */
-    const char *options; /* of the class, "siglen=32"; NULL = none */
+    uint32_t opclass;      /* 0: the type's default one */
+    const char *options;   /* of the class, "siglen=32"; NULL = none */
     uint32_t oper; /* of an exclusion constraint or a deferrable key, by which rows conflict */
     bool desc, nulls_first;
 };
@@ -116,9 +116,9 @@ struct cat_index {
     storage_id storage;
     bool primary, unique, nulls_not_distinct, valid, without_overlaps;
     bool clustered, identifies; /* CLUSTER ON, REPLICA IDENTITY USING INDEX */
-    bool retired;    /* Writers skip this invalid index, which is about to be dropped. */
-    uint8_t form;    /* enum index_form */
-    uint32_t method; /* pg_am; 0: btree */
+    bool retired;               /* Writers skip this invalid index, which is about to be dropped. */
+    uint8_t form;               /* enum index_form */
+    uint32_t method;            /* pg_am; 0: btree */
     uint32_t n_options;
     const char **options; /* "fillfactor=70" */
     uint32_t n_keys;
@@ -167,7 +167,7 @@ struct cat_texts {
 struct cat_relation {
     char kind; /* pg_class.relkind: 'r' 'v' 'S'; system tables 'r' with system = true */
     bool system, unlogged;
-    bool unpopulated;  /* a materialized view WITH NO DATA */
+    bool unpopulated;   /* a materialized view WITH NO DATA */
     bool keys_disabled; /* DISABLE TRIGGER ALL: writing it neither checks foreign keys nor acts */
     bool row_security, force_row_security; /* policy.h */
     bool hidden_rowid; /* no primary key: keyed by a row id no one sees (column id CATALOG_ROWID) */
@@ -241,7 +241,7 @@ struct cat_object {
     uint32_t n_settings;
     struct cat_setting *settings;
     uint32_t n_uses;
-    uint32_t *uses; /* objects and types that it cannot be without (dependency.h) */
+    uint32_t *uses;      /* objects and types that it cannot be without (dependency.h) */
     const char *comment; /* NULL = none */
     uint32_t n_column_comments;
     /* "number=text": of the column with that attnum, from CATALOG_OID_FIRST on of the index or
@@ -257,9 +257,9 @@ struct cat_object {
     struct cat_rule *rule;         /* CLASS_RULE (rule.h) */
     struct cat_policy *policy;     /* CLASS_POLICY (policy.h) */
     uint32_t n_acls;
-    struct acl *acls; /* of the object and its columns (acl.h) */
-    struct arena *arena;           /* owns it all */
-    int32_t refs;                  /* atomic */
+    struct acl *acls;    /* of the object and its columns (acl.h) */
+    struct arena *arena; /* owns it all */
+    int32_t refs;        /* atomic */
 };
 
 /* ---- building and coding objects ---------------------------------------------------------------
@@ -335,7 +335,7 @@ struct catalog_view {
     uint32_t db_oid;
     uint32_t role_oid;
     bool refuses_policies; /* row_security = off: a statement that they would filter fails */
-    bool is_trusted; /* the server's own statement: neither privileges on tables nor policies */
+    bool is_trusted;   /* the server's own statement: neither privileges on tables nor policies */
     uint32_t temp_oid; /* the session's schema (catalog_temp.h), searched first unless listed */
     uint32_t n_search_path;
     const uint32_t *search_path; /* namespace OIDs; pg_catalog is searched first unless listed */

@@ -16,14 +16,6 @@ static struct geos_library *_Atomic loaded;
 
 /* ---- loading ---- */
 
-/* GEOS_interruptRequest sets a flag of the process, which any thread may take for its own. The
- * callback therefore throws GEOS's exception itself, on the thread that must stop. */
-static void check_interrupt(void)
-{
-    if (library_call_is_interrupted())
-        loaded->throw_interrupt();
-}
-
 static const char *find_functions(struct shared_object *object, struct geos_library *library)
 {
     static const struct {
@@ -33,7 +25,7 @@ static const char *find_functions(struct shared_object *object, struct geos_libr
 #define GEOS_FUNCTION(name) {#name, offsetof(struct geos_library, name)},
 #include "extensions/postgis/geos/library.def"
 #undef GEOS_FUNCTION
-        {"_ZN4geos4util9Interrupt9interruptEv", offsetof(struct geos_library, throw_interrupt)}};
+    };
     for (size_t i = 0; i < sizeof functions / sizeof *functions; i++) {
         void *address = shared_object_symbol(object, functions[i].name);
         if (!address)
@@ -56,7 +48,8 @@ static void load(struct task *task, void *arg)
         err_set(err, ERR_IO_ERROR, "library \"%s\" has no function %s", name, missing);
         shared_object_close(object);
     } else {
-        library->GEOS_interruptRegisterCallback(check_interrupt);
+        /* GEOS_interruptRequest is never used, because any thread may take it for its own. */
+        library->GEOS_interruptRegisterCallback(library_call_check);
     }
     if (missing || !atomic_compare_exchange_strong(&loaded, &none, library))
         free(library);
@@ -118,17 +111,17 @@ static bool check_coordinates(struct geos_call *c, const struct geom *g)
 static GEOSCoordSequence *write_vertices(struct geos_call *c, const struct geom *g, uint32_t extra)
 {
     size_t width = geom_dimensions(g) * sizeof(double);
-    if (!check_coordinates(c, g) || !library_call_charge(extra ? g->count * width : 0))
+    if (!check_coordinates(c, g))
         return NULL;
     if (!extra)
         return GEOS_CALL(c, CoordSeq_copyFromBuffer, g->coordinates, g->count, g->has_z, g->has_m);
-    double *copy = mem_alloc(((size_t)g->count + extra) * width);
+    double *copy = library_new(((size_t)g->count + extra) * width);
     char *at = mempcpy(copy, g->coordinates, g->count * width);
     for (uint32_t i = 0; i < extra; i++)
         at = mempcpy(at, g->coordinates, width);
     GEOSCoordSequence *vertices =
         GEOS_CALL(c, CoordSeq_copyFromBuffer, copy, g->count + extra, g->has_z, g->has_m);
-    free(copy);
+    library_delete(copy);
     return vertices;
 }
 
@@ -153,9 +146,7 @@ static GEOSGeometry *write_parts(struct geos_call *c, const struct geom *g)
                                 [GEOM_MULTIPOLYGON] = GEOS_MULTIPOLYGON,
                                 [GEOM_COLLECTION] = GEOS_GEOMETRYCOLLECTION};
     bool is_polygon = g->kind == GEOM_POLYGON, is_whole = true;
-    if (!library_call_charge(g->count * sizeof(void *)))
-        return NULL;
-    GEOSGeometry **parts = (GEOSGeometry **)mem_zalloc(g->count + 1, sizeof(void *)), *whole = NULL;
+    GEOSGeometry **parts = (GEOSGeometry **)library_new(g->count * sizeof(void *)), *whole = NULL;
     uint32_t count = 0;
     for (uint32_t i = 0; is_whole && i < g->count; i++) {
         const struct geom *part = &g->parts[i];
@@ -168,9 +159,7 @@ static GEOSGeometry *write_parts(struct geos_call *c, const struct geom *g)
     if (is_whole)
         whole = is_polygon ? GEOS_CALL(c, Geom_createPolygon, parts[0], parts + 1, count - 1)
                            : GEOS_CALL(c, Geom_createCollection, types[g->kind], parts, count);
-    for (uint32_t i = 0; !is_whole && i < count; i++)
-        GEOS_CALL(c, Geom_destroy, parts[i]);
-    free((void *)parts);
+    library_delete((void *)parts);
     return whole;
 }
 
@@ -248,8 +237,9 @@ static void read_result(struct geos_call *c)
     struct reader r = {
         c, {.has_z = may_have_z && GEOS_CALL(c, HasZ, c->made) == 1, .srid = c->a->srid}};
     read_shape(&r, c->made, NULL);
-    if (c->failure || !library_call_charge(r.bytes))
+    if (c->failure)
         return;
+    library_call_charge(r.bytes);
     c->block = r.block = arena_block(r.bytes + 1);
     r.bytes = 0;
     read_shape(&r, c->made, &c->shape);
@@ -257,23 +247,10 @@ static void read_result(struct geos_call *c)
 
 /* ---- calls ---- */
 
-static void empty_prepared(const struct geos_call *c, struct geos_prepared *prepared)
-{
-    if (prepared->index)
-        GEOS_CALL(c, PreparedGeom_destroy, prepared->index);
-    if (prepared->shape)
-        GEOS_CALL(c, Geom_destroy, prepared->shape);
-    *prepared = (struct geos_prepared){0};
-}
-
 void geos_prepared_done(struct geos_prepared *prepared)
 {
-    if (!prepared->shape)
-        return;
-    struct geos_call c = {.library = loaded};
-    c.context = c.library->GEOS_init_r();
-    empty_prepared(&c, prepared);
-    c.library->GEOS_finish_r(c.context);
+    library_heap_done(&prepared->heap);
+    *prepared = (struct geos_prepared){0};
 }
 
 static bool write_arguments(struct geos_call *c)
@@ -293,11 +270,8 @@ static void run_call(void *arg)
     c->first = c->second = c->made = NULL;
     bool has_arguments = write_arguments(c);
     c->has_refused_input = c->failure == ERR_INTERNAL_ERROR;
-    if (has_arguments) {
-        library_call_enter();
+    if (has_arguments)
         c->run(c);
-        library_call_leave();
-    }
     if (c->first)
         GEOS_CALL(c, Geom_destroy, c->first);
     if (c->second)
@@ -314,8 +288,8 @@ static void discard_call(void *arg)
     arena_block_free(c->block);
     c->block = NULL;
     c->has_refused_input = false;
-    if (c->prepared) /* GEOS builds its indexes lazily, so one may be incomplete. */
-        empty_prepared(c, c->prepared);
+    if (c->prepared)
+        geos_prepared_done(c->prepared);
 }
 
 int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err)
@@ -325,6 +299,7 @@ int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err)
     uint64_t depth = c->vertex_count < STACK_VERTICES_MAX ? c->vertex_count : STACK_VERTICES_MAX;
     struct library_call call = {.run = run_call,
                                 .discard = discard_call,
+                                .heap = c->prepared ? &c->prepared->heap : NULL,
                                 .arg = c,
                                 .account = arena->account,
                                 .cost = c->cost,
@@ -335,7 +310,7 @@ int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err)
     if (c->block)
         arena_take(arena, c->block);
     if (c->failure && c->prepared)
-        empty_prepared(c, c->prepared);
+        geos_prepared_done(c->prepared);
     c->library->GEOS_finish_r(c->context);
     c->kept_bytes = call.kept_bytes;
     c->was_restarted = call.was_restarted;

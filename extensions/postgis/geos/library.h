@@ -15,12 +15,12 @@ struct geos_library {
 #define GEOS_FUNCTION(name) __typeof__(name) *(name);
 #include "extensions/postgis/geos/library.def"
 #undef GEOS_FUNCTION
-    void (*throw_interrupt)(void);
 };
 
 /* A shape that GEOS has indexed. The first call that gets it fills it, and a failed or restarted
  * call empties it. A call that has neither an index nor `a` does nothing. */
 struct geos_prepared {
+    struct library_heap heap;
     GEOSGeometry *shape;
     const GEOSPreparedGeometry *index;
 };
@@ -36,7 +36,7 @@ struct geos_call {
     uint64_t cost;                  /* The number of vertices, weighted by the kind of work. */
     uint64_t vertex_count;          /* It bounds the depth of GEOS's recursion. */
     bool closes_rings;              /* Open and short rings are completed instead of refused. */
-    bool drops_z; /* The result has two dimensions. */
+    bool drops_z;                   /* The result has two dimensions. */
     bool is_validation;             /* Coordinates may be NaN or infinite. */
 
     const struct geos_library *library;

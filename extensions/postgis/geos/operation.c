@@ -126,9 +126,7 @@ static GEOSGeometry *make_buffer(struct geos_call *c, const struct geos_request 
 
 static GEOSGeometry *repair_structure(struct geos_call *c, bool keeps_collapsed)
 {
-    library_call_leave(); /* This function of GEOS catches no exception. */
     GEOSMakeValidParams *options = c->library->GEOSMakeValidParams_create_r(c->context);
-    library_call_enter();
     GEOS_CALL(c, MakeValidParams_setMethod, options, GEOS_MAKE_VALID_STRUCTURE);
     GEOS_CALL(c, MakeValidParams_setKeepCollapsed, options, keeps_collapsed);
     GEOSGeometry *made = GEOS_CALL(c, MakeValidWithParams, c->first, options);
@@ -217,7 +215,8 @@ static bool answer_empty(const struct geos_request *q, struct geom *out)
     if (op == GEOS_BUFFER)
         *out = (struct geom){GEOM_POLYGON, .srid = q->a->srid};
     else if (op == GEOS_BUILD_AREA || op == GEOS_ORIENTED_ENVELOPE)
-        *out = (struct geom){GEOM_POLYGON, op == GEOS_BUILD_AREA && q->a->has_z, .srid = q->a->srid};
+        *out =
+            (struct geom){GEOM_POLYGON, op == GEOS_BUILD_AREA && q->a->has_z, .srid = q->a->srid};
     else if (op == GEOS_CENTROID || op == GEOS_POINT_ON_SURFACE)
         *out = make_empty(GEOM_POINT, q->a);
     else if (op == GEOS_MAKE_VALID || op == GEOS_REPAIR_STRUCTURE)
@@ -244,6 +243,10 @@ static bool answer_clip(const struct geos_request *q, struct geom *out)
 
 static int check_numbers(const struct geos_request *q, struct err *err)
 {
+    enum { QUARTER_SEGMENTS_MAX = 100000000 }; /* GEOS counts a circle's segments in an int. */
+    if (llabs(q->style.quarter_segments) > QUARTER_SEGMENTS_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "%s: quad_segs must not exceed %d",
+                       names[q->operation], QUARTER_SEGMENTS_MAX);
     const double numbers[] = {q->number, q->box.x_min, q->box.y_min, q->box.x_max, q->box.y_max};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         double size = fabs(numbers[i]);
@@ -293,7 +296,8 @@ int geos_compute(const struct geos_request *q, struct arena *arena, struct geom 
                           b,
                           .cost = estimate_cost(q, count),
                           .vertex_count = count,
-                          .closes_rings = is_repair || op == GEOS_CLIP, .drops_z = op == GEOS_ORIENTED_ENVELOPE};
+                          .closes_rings = is_repair || op == GEOS_CLIP,
+                          .drops_z = op == GEOS_ORIENTED_ENVELOPE};
     if (check_numbers(q, err) || geos_call_run(&c, arena, err))
         return err->code;
     if (is_repair && q->a->kind > GEOM_POLYGON && c.shape.kind <= GEOM_POLYGON &&
@@ -354,7 +358,8 @@ static void run_circle(struct geos_call *c)
 int geos_find_circle(const struct geom *g, struct arena *arena, struct geom *center, double *radius,
                      struct err *err)
 {
-    struct geos_call c = {"ST_MinimumBoundingCircle", run_circle, .a = g, .closes_rings = true, .drops_z = true};
+    struct geos_call c = {"ST_MinimumBoundingCircle", run_circle, .a = g, .closes_rings = true,
+                          .drops_z = true};
     c.cost = c.vertex_count = geom_count_vertices(g);
     if (geos_call_run(&c, arena, err))
         return err->code;

@@ -82,8 +82,8 @@ static int create_table_storage(struct ddl *d, struct cat_object *table, uint16_
                                 enum filling how, struct err *err)
 {
     struct cat_relation *r = table->relation;
-    int rc = create_storage(d, table, phys_primary(r), 0, n_shards, how, &r->storage, &r->schema,
-                            err);
+    int rc =
+        create_storage(d, table, phys_primary(r), 0, n_shards, how, &r->storage, &r->schema, err);
     if (rc)
         return rc;
     if (phys_primary(r)) {
@@ -226,7 +226,7 @@ int ddl_run_latest(struct ddl *d, const char *sql,
         return rc;
     d->s->txn.reads_latest = true;
     rc = (d->reads_as_user ? session_run_nested : session_run_trusted)(
-            d->task, d->s, parsed.statements[0].node, sql, each, ctx, &affected, err);
+        d->task, d->s, parsed.statements[0].node, sql, each, ctx, &affected, err);
     d->s->txn.reads_latest = false;
     return rc;
 }

@@ -1,0 +1,85 @@
+#!/bin/sh
+# Calls of GEOS can be canceled, are bounded in memory and never hold a core. An index on their
+# results is refused by a node with another version, and a node without GEOS says so.
+. "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/findings.sh"
+export FIXED_PLANS=1 FIXED_LEADERS=1 STALL_MS=1000 SETTINGS='node_mem_limit = 256MB'
+start_cluster "$1"
+state_of() { sql "$(node_url "${AT:-1}")" -v VERBOSITY=sqlstate -c "$1" 2>&1; }
+library_threads() { cat "/proc/$(node_pid 1)"/task/*/comm 2>/dev/null | grep -c '^library'; }
+has_threads() { [ "$(library_threads)" = "$1" ]; }
+cancel() {
+    q "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE application_name = '$1'"
+}
+
+check 'an idle node has not loaded GEOS' 0 "$(grep -c libgeos "/proc/$(node_pid 1)/maps")"
+q "CREATE EXTENSION postgis;
+   CREATE TABLE place (id int PRIMARY KEY, g geometry) WITH (tablets = 6);
+   INSERT INTO place SELECT i, ST_Buffer(ST_MakePoint(i, 0), 0.75) FROM generate_series(1, 60) i;
+   CREATE INDEX by_center ON place (round(ST_X(ST_Centroid(g))));
+   CREATE FUNCTION is_fine(geometry) RETURNS bool LANGUAGE plpgsql IMMUTABLE
+       AS 'BEGIN RETURN ST_IsValid(\$1); END';
+   CREATE INDEX fine ON place (id) WHERE is_fine(g); CREATE INDEX plain ON place (ST_NPoints(g))"
+check 'fragments on all nodes' '2|1' "$(q "SELECT count(*) FILTER (WHERE ST_Intersects(g, 'POINT(7.5 0)')),
+    ST_NumGeometries(ST_Union(g)) FROM place")"
+check 'points within a rounding error of an edge get the answer of GEOS' 0 "$(q "
+    SELECT count(*) FROM generate_series(1, 200) i, CAST('POLYGON((0 0,0.3 0.7,0 1,0 0))' AS geometry) g,
+        ST_MakePoint(0.3::float8 * i / 201, 0.7::float8 * i / 201) p
+    WHERE ST_Intersects(g, p) <> (ST_Relate(g, p) !~ '^F..F') OR ST_Contains(g, p) <> (ST_Relate(g, p) ~ '^0')")"
+
+# The boxes of all these parallel lines overlap, so GEOS compares every pair, which takes minutes.
+long="SELECT ST_NPoints(ST_Union(ST_MakeLine(ST_MakePoint(i, 0), ST_MakePoint(i + 1e6, 1e6))))
+      FROM generate_series(1, 30000) i"
+wait_healthy
+note_leaders
+PGAPPNAME=first state_of "$long" >"$DIR/first" &
+first=$!
+eventually has_threads 1
+PGAPPNAME=second state_of "$long" >"$DIR/second" &
+second=$!
+eventually has_threads 2
+check 'a write beside them' 1 "$(q "UPDATE place SET g = g WHERE id = 1 RETURNING id")"
+check 'a third call times out' 'ERROR:  57014' "$(PGOPTIONS='-c statement_timeout=2500' state_of "$long")"
+check 'the first is canceled' t "$(cancel first)"
+wait "$first"
+check 'with its error' 'ERROR:  57014' "$(cat "$DIR/first")"
+eventually has_threads 1
+check 'the second still runs' t "$(cancel second)"
+wait "$second"
+check 'until it is canceled too' 'ERROR:  57014' "$(cat "$DIR/second")"
+check 'no election' "$elections_before" "$(count_elections)"
+
+check 'a huge buffer' 'ERROR:  53200' "$(state_of "SELECT ST_Buffer('POINT(0 0)', 1, 100000000)")"
+check 'a huge circle' 'ERROR:  54000' \
+    "$(state_of "SELECT ST_MinimumBoundingCircle('LINESTRING(0 0,1 1)', 2000000000)")"
+check 'a small shape with a large union' 'ERROR:  53200' "$(state_of "SET statement_mem_limit = '8MB';
+    SELECT ST_UnaryUnion(ST_MakeLine(ST_MakePoint(sin(i * 3.1), cos(i * 3.1)))) FROM generate_series(1, 400) i")"
+for call in "ST_Buffer('POINT(0 0)', 'NaN')" "ST_Centroid(ST_MakePoint('Infinity', 0))"; do
+    check "$call" 'ERROR:  22023' "$(state_of "SELECT $call")"
+done
+check 'an empty part' t "$(q "SELECT ST_IsSimple('MULTIPOINT((1 1), EMPTY)')")"
+
+q "INSERT INTO place SELECT i, ST_MakePoint(i, 0) FROM generate_series(100, 5000) i; ANALYZE place"
+# Node 3 first finds a file that is not a library, and then a copy with another version.
+installed=$(awk '/libgeos_c/ { print $NF; exit }' "/proc/$(node_pid 1)/maps")
+mkdir "$DIR/lib"
+echo broken >"$DIR/lib/libgeos_c.so.1"
+stop_node 3
+LD_LIBRARY_PATH=$DIR/lib start_node 3
+eventually sql "$(node_url 3)" -c 'SELECT count(*) FROM place'
+check 'a missing library' 2 \
+    "$(AT=3 q "SELECT ST_Centroid('POINT(1 1)')" | grep -c 'node 3 cannot load\|libgeos-c1v5')"
+LC_ALL=C sed 's/-CAPI-/-TEST-/g' "$installed" >"$DIR/lib/libgeos_c.so.1"
+search='SELECT id FROM place WHERE round(ST_X(ST_Centroid(g))) = 7'
+uses_index() { AT=$1 q "EXPLAIN $search" | grep -c by_center; }
+check 'only a node with the same version reads the index' '1 0 7' \
+    "$(uses_index 1) $(uses_index 3) $(AT=3 q "$search")"
+check 'or writes it' 'ERROR:  55000' "$(AT=3 state_of 'DELETE FROM place WHERE id = 2')"
+AT=3 q 'REINDEX INDEX by_center'
+check 'a call in a function counts too' 1 \
+    "$(AT=3 q 'DELETE FROM place WHERE id = 2' | grep -c 'index "fine" was built with another')"
+AT=3 q 'REINDEX INDEX CONCURRENTLY fine'
+check 'REINDEX moves the indexes to the new version' '2 1 0' \
+    "$(AT=3 q 'DELETE FROM place WHERE id = 2 RETURNING id') $(uses_index 3) $(uses_index 1)"
+check 'a check lists them' 2 "$(q 'SELECT * FROM cairn_check()' | grep -o 'REINDEX INDEX' | wc -l)"
+end_rounds
