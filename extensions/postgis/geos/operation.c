@@ -243,7 +243,8 @@ static bool answer_clip(const struct geos_request *q, struct geom *out)
 
 static int check_numbers(const struct geos_request *q, struct err *err)
 {
-    enum { QUARTER_SEGMENTS_MAX = 100000000 }; /* GEOS counts a circle's segments in an int. */
+    /* Beyond this, GEOS drops vertices that are too close, in a loop that cannot be canceled. */
+    enum { QUARTER_SEGMENTS_MAX = 1000000 };
     if (llabs(q->style.quarter_segments) > QUARTER_SEGMENTS_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "%s: quad_segs must not exceed %d",
                        names[q->operation], QUARTER_SEGMENTS_MAX);

@@ -49,7 +49,8 @@ wait "$second"
 check 'until it is canceled too' 'ERROR:  57014' "$(cat "$DIR/second")"
 check 'no election' "$elections_before" "$(count_elections)"
 
-check 'a huge buffer' 'ERROR:  53200' "$(state_of "SELECT ST_Buffer('POINT(0 0)', 1, 100000000)")"
+check 'a huge buffer' 'ERROR:  53200' \
+    "$(state_of "SELECT ST_Buffer('MULTIPOINT(0 0,3 0,6 0,9 0)', 1, 1000000)")"
 check 'a huge circle' 'ERROR:  54000' \
     "$(state_of "SELECT ST_MinimumBoundingCircle('LINESTRING(0 0,1 1)', 2000000000)")"
 check 'a small shape with a large union' 'ERROR:  53200' "$(state_of "SET statement_mem_limit = '8MB';
