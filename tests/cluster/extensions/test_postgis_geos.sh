@@ -31,7 +31,7 @@ check 'points within a rounding error of an edge get the answer of GEOS' 0 "$(q 
 long="SELECT ST_NPoints(ST_Union(ST_MakeLine(ST_MakePoint(i, 0), ST_MakePoint(i + 1e6, 1e6))))
       FROM generate_series(1, 30000) i"
 wait_healthy
-note_leaders
+elections=$(count_elections)
 PGAPPNAME=first state_of "$long" >"$DIR/first" &
 first=$!
 eventually has_threads 1
@@ -47,7 +47,7 @@ eventually has_threads 1
 check 'the second still runs' t "$(cancel second)"
 wait "$second"
 check 'until it is canceled too' 'ERROR:  57014' "$(cat "$DIR/second")"
-check 'no election' "$elections_before" "$(count_elections)"
+check 'no election' "$elections" "$(count_elections)"
 
 check 'a huge buffer' 'ERROR:  53200' \
     "$(state_of "SELECT ST_Buffer('MULTIPOINT(0 0,3 0,6 0,9 0)', 1, 1000000)")"
