@@ -28,7 +28,7 @@ OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/exp
 PROTOCOLS := reclaim cutover subscription txid journal position release shared archive feed retention clock follower shard_lease sync floor restore txn snapshot stream schema roster recovery reuse lock_order deadlock removal overlap copy serial park keys lease sequence buffer forward fragment value job backfill rewrite stage hold fence validation vector
 PROTOCOLS += relay closed_port handoff reference
 PROTOCOLS += switchover
-PROTOCOLS += tablespace
+PROTOCOLS += tablespace foreign
 PROTOCOLS += standby
 PROTOCOLS += delegate advisory_home
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
