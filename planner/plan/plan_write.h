@@ -232,6 +232,7 @@ struct plan_fire {
     uint8_t command;
     bool instead;
     struct plan_list set; /* as plan_modify's */
+    plan_off foreign;     /* If not 0, the target is a foreign table (plan_foreign_write.h). */
 };
 
 /* Whole plans that run one after the other with this one's parameters (planner/rule_plan.h). No

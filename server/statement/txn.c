@@ -16,6 +16,7 @@
 #include "server/monitor/stat_snapshot.h"
 #include "server/notify/notify.h"
 #include "server/query/constraint/deferred_events.h"
+#include "server/query/portal/foreign_txn.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
 #include "server/sequence/sequence.h"
@@ -90,10 +91,10 @@ static int end_writes(struct task *task, struct session *s, bool prepares, struc
     return 0;
 }
 
-int txn_commit(struct task *task, struct session *s, struct err *err)
+/* Does all that precedes the commit in storage. After a failure, the caller must abort. */
+static int prepare_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
-    hlc_time commit_ts = 0;
     int rc = deferred_events_fire(task, s, true, err);
     if (!rc)
         rc = portal_hold_all(task, s, err);
@@ -114,6 +115,17 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         rc = kv_flush_writes(task, t->kv, err);
     if (!rc && t->notify)
         rc = notify_before_commit(task, s, err);
+    return rc;
+}
+
+int txn_commit(struct task *task, struct session *s, struct err *err)
+{
+    struct session_txn *t = &s->txn;
+    hlc_time commit_ts = 0;
+    bool has_remote_commit = false;
+    int rc = prepare_commit(task, s, err);
+    if (!rc && t->foreign_txns)
+        rc = foreign_txn_commit(task, s, &has_remote_commit, err);
     if (rc) {
         txn_abort(task, s);
         return rc;
@@ -145,11 +157,12 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
     else
         session_txid_end(s, rc ? TXID_ABORTED : TXID_COMMITTED, commit_ts);
     end_transaction(task, s, !rc);
-    return rc;
+    return rc && has_remote_commit ? foreign_txn_report_partial(err) : rc;
 }
 
 static void abort_storage(struct task *task, struct session *s)
 {
+    foreign_txn_abort(task, s);
     s->txn.advisory = NULL;
     advisory_release_unused(task, s);
     if (!s->txn.kv)
@@ -189,6 +202,7 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
         ddl_end(task, s); /* nobody waits for the ROLLBACK */
         return false;
     }
+    foreign_txn_roll_back(task, s);
     s->txn.advisory = sp->advisory;
     advisory_release_unused(task, s);
     s->txn.sequences = sp->sequences;
@@ -295,6 +309,9 @@ static int end_block(struct task *task, struct utility_run *u,
 static int check_detachable(const struct session *s, struct err *err)
 {
     const struct object_locks *locks = s->txn.locks;
+    if (s->txn.foreign_txns)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "cannot PREPARE a transaction that has operated on foreign tables");
     if (s->txn.advisory)
         return session_unsupported(err, "PREPARE of a transaction that holds advisory locks");
     for (uint32_t i = 0; locks && i < locks->n; i++) {

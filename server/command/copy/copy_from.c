@@ -531,6 +531,7 @@ static int go_to_batch(struct copy_in *c, struct err *err)
     bool own = c->table->relation->schema &&
                kv_bulk_may_load(c->s->txn.kv, c->table->relation->schema, &c->portal->read);
     c->savepoint = own ? 0 : kv_savepoint(c->s->txn.kv);
+    c->portal->batch_savepoint = c->savepoint;
     int rc = start_data(c, err);
     copy_reader_forget(&c->reader); /* the place of a batch is where its rows begin */
     c->place = copy_reader_place(&c->reader);

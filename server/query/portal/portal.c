@@ -16,6 +16,7 @@
 #include "server/monitor/counters.h"
 #include "server/query/plan/plan_guard.h"
 #include "server/query/portal/auto_explain.h"
+#include "server/query/portal/foreign_txn.h"
 #include "server/query/portal/portal_access.h"
 #include "server/query/portal/portal_budget.h"
 #include "server/query/portal/portal_confirm.h"
@@ -805,6 +806,7 @@ static bool prepare_retry(struct task *task, struct session *s, uint32_t savepoi
     if (retry == KV_RETRY_TXN) {
         if (!alone)
             return false;
+        foreign_txn_abort(task, s);
         struct kv_txn *kv = s->txn.kv;
         s->txn.kv = NULL;
         s->txn.advisory = NULL; /* let go with it */

@@ -52,6 +52,7 @@ struct portal {
     /* Of a routine's: the read_seq of the statement whose writes it must not see, and the clock of
      * the client's statement. 0: its own. */
     uint32_t read_seq;
+    uint32_t batch_savepoint; /* COPY FROM can roll back to this one to retry a batch, or 0. */
     int64_t statement_us;
     struct portal_snapshot snapshot;
     /* For portal_budget.h. The budget is NULL until the first review. The planner is NULL unless a

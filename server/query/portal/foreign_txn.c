@@ -1,0 +1,212 @@
+/* foreign_txn.c: savepoints, commit and abort of the transactions on foreign servers. */
+#include "server/query/portal/foreign_txn.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "server/query/portal/portal.h"
+#include "server/session/session_forward.h"
+#include "storage/kv_savepoint.h"
+#include "storage/kv_write_many.h"
+
+/* The local sequence numbers of the work since a remote savepoint. */
+struct level {
+    uint32_t first, last, last_write;
+    bool has_writes;
+};
+
+static uint32_t count_levels(const struct foreign_txn *t)
+{
+    return (uint32_t)(t->levels.len / sizeof(struct level));
+}
+
+static struct level *top_level(const struct foreign_txn *t)
+{
+    return (struct level *)t->levels.data + count_levels(t) - 1;
+}
+
+static bool has_writes(const struct foreign_txn *t)
+{
+    for (uint32_t i = 0; i < count_levels(t); i++)
+        if (((const struct level *)t->levels.data)[i].has_writes)
+            return true;
+    return false;
+}
+
+static void leave(struct session *s, struct foreign_txn *t)
+{
+    struct foreign_txn **link = &s->txn.foreign_txns;
+    while (*link != t)
+        link = &(*link)->next;
+    *link = t->next;
+    buf_done(&t->levels);
+    free(t->failure);
+    *t = (struct foreign_txn){.ops = t->ops, .count = t->count};
+}
+
+static void abort_one(struct task *task, struct session *s, struct foreign_txn *t)
+{
+    t->ops->abort(task, t);
+    leave(s, t);
+}
+
+static int keep_failure(struct foreign_txn *t, const struct err *err)
+{
+    t->failure = mem_alloc(sizeof *err);
+    *t->failure = *err;
+    return err->code;
+}
+
+/* Applies F1 and F3. The transaction is left if it fails without any work to lose. */
+static void undo(struct task *task, struct session *s, struct foreign_txn *t)
+{
+    struct foreign_txn_steps steps = {0};
+    struct err err;
+    while (count_levels(t) && kv_is_rolled_back(s->txn.kv, top_level(t)->first)) {
+        steps.roll_back_to = steps.release = count_levels(t);
+        t->levels.len -= sizeof(struct level);
+    }
+    if (!t->failure && steps.release && t->ops->run(task, s, t, &steps, &err))
+        keep_failure(t, &err);
+    if (!t->failure && count_levels(t) && top_level(t)->has_writes &&
+        kv_is_rolled_back(s->txn.kv, top_level(t)->last_write)) {
+        err_set(&err, ERR_SERIALIZATION_FAILURE,
+                "could not undo the writes of a restarted statement to a foreign table");
+        err_hint(&err, "The transaction might succeed if retried.");
+        keep_failure(t, &err);
+    }
+    if (t->failure && !count_levels(t))
+        abort_one(task, s, t);
+}
+
+/* Returns whether the session can roll back to a sequence number above `after` and up to `last`. */
+static bool has_savepoint_in(const struct session *s, uint32_t after, uint32_t last)
+{
+    for (const struct session_savepoint *sp = s->txn.savepoints; sp && sp->seq > after;
+         sp = sp->outer)
+        if (sp->seq <= last)
+            return true;
+    for (const struct portal *p = s->running; p; p = p->caller)
+        if ((p->read.read_seq > after && p->read.read_seq <= last) ||
+            (p->batch_savepoint > after && p->batch_savepoint <= last))
+            return true;
+    return false;
+}
+
+/* Applies F2, and returns the lowest savepoint that is released, or 0. */
+static uint32_t merge_levels(const struct session *s, struct foreign_txn *t)
+{
+    uint32_t released = 0;
+    while (count_levels(t) > 1) {
+        struct level *top = top_level(t), *below = top - 1;
+        if (has_savepoint_in(s, below->last, top->first))
+            break;
+        below->last = top->last;
+        below->last_write = top->has_writes ? top->last_write : below->last_write;
+        below->has_writes |= top->has_writes;
+        released = count_levels(t);
+        t->levels.len -= sizeof *top;
+    }
+    return released;
+}
+
+static int start_level(struct task *task, struct session *s, struct foreign_txn *t, uint32_t seq,
+                       struct err *err)
+{
+    struct foreign_txn_steps steps = {.begins = !t->is_open, .release = merge_levels(s, t)};
+    if (!t->is_open) {
+        t->is_open = true;
+        t->count++;
+        t->next = s->txn.foreign_txns;
+        s->txn.foreign_txns = t;
+    }
+    buf_put(&t->levels, &(struct level){.first = seq, .last = seq}, sizeof(struct level));
+    steps.savepoint = count_levels(t);
+    return t->ops->run(task, s, t, &steps, err) ? keep_failure(t, err) : 0;
+}
+
+int foreign_txn_use(struct task *task, struct session *s, struct foreign_txn *t, bool writes,
+                    struct err *err)
+{
+    if (session_require_origin(s, err))
+        return err->code;
+    uint32_t seq = kv_txn_seq(session_kv(s));
+    if (t->is_open)
+        undo(task, s, t);
+    if (t->failure) {
+        *err = *t->failure;
+        return err->code;
+    }
+    if ((!count_levels(t) || top_level(t)->last != seq) && start_level(task, s, t, seq, err))
+        return err->code;
+    if (writes) {
+        top_level(t)->has_writes = true;
+        top_level(t)->last_write = seq;
+    }
+    return 0;
+}
+
+void foreign_txn_roll_back(struct task *task, struct session *s)
+{
+    for (struct foreign_txn *t = s->txn.foreign_txns, *next; t; t = next) {
+        next = t->next;
+        undo(task, s, t);
+    }
+}
+
+/* Does everything that can fail before the first remote write is committed. */
+static int prepare_commit(struct task *task, struct session *s, struct err *err)
+{
+    foreign_txn_roll_back(task, s);
+    for (struct foreign_txn *t = s->txn.foreign_txns; t; t = t->next) {
+        if (t->failure) {
+            *err = *t->failure;
+            return err->code;
+        }
+    }
+    for (struct foreign_txn *t = s->txn.foreign_txns, *next; t; t = next) {
+        next = t->next;
+        if (has_writes(t))
+            continue;
+        if (t->ops->commit(task, t, err))
+            return err->code;
+        leave(s, t);
+    }
+    if (!s->txn.foreign_txns)
+        return 0;
+    /* A postponed write may still violate a constraint. */
+    if (kv_flush_writes(task, s->txn.kv, err))
+        return err->code;
+    return session_announce_effect(task, s, err);
+}
+
+int foreign_txn_commit(struct task *task, struct session *s, bool *has_committed, struct err *err)
+{
+    if (prepare_commit(task, s, err))
+        return err->code;
+    for (struct foreign_txn *t; (t = s->txn.foreign_txns);) {
+        if (t->ops->commit(task, t, err))
+            return *has_committed ? foreign_txn_report_partial(err) : err->code;
+        *has_committed = true;
+        leave(s, t);
+    }
+    return 0;
+}
+
+int foreign_txn_report_partial(struct err *err)
+{
+    struct err cause = *err;
+    err_clear(err);
+    err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
+            "the transaction was committed on a foreign server, but could not be completed");
+    err_detail(err, "The commit failed afterwards with SQLSTATE %s: %s.", err_sqlstate(cause.code),
+               cause.message);
+    return err_hint(err, "Do not simply retry the transaction, because that would repeat its "
+                         "writes to foreign tables. Check the data on each server first.");
+}
+
+void foreign_txn_abort(struct task *task, struct session *s)
+{
+    while (s->txn.foreign_txns)
+        abort_one(task, s, s->txn.foreign_txns);
+}

@@ -1,0 +1,82 @@
+/* foreign_txn.h: ties the transactions on foreign servers to the local transaction.
+ *
+ * Invariant: a remote write is committed if and only if a local write that was made at the same
+ * moment would be. An internal retry must already undo its local writes, so it never repeats a
+ * remote one. tests/model/foreign_explorer.c checks these rules:
+ *
+ * F1. Remote work is tagged with the local sequence number (storage/kv.h). Work with a new number
+ *     starts a *level*, which is a remote savepoint. Before each use and before the commit, the
+ *     levels whose numbers were rolled back locally are rolled back too.
+ * F2. A level is merged into the previous one unless a savepoint of the user, an exception block or
+ *     a running statement can return to its start. A long transaction therefore has few levels.
+ * F3. If any other rollback splits a level that has writes, the transaction fails with 40001.
+ * F4. Whatever aborts the local transaction aborts the remote ones.
+ * F5. The remote transactions commit just before the local one. Once one of them may have committed
+ *     writes, any failure is reported as statement_completion_unknown (40003), which no code retries.
+ * F6. A forwarded statement returns to its origin before it uses a server. A session that was
+ *     handed off announces the remote commit, so that its origin does not repeat the request.
+ *
+ * These are the places that run something again, with the rules that cover them:
+ *
+ *     portal.c, a statement after a read restart, a table lock or a newer catalog     F1
+ *     portal.c, a query with another plan (portal_budget.h, portal_trial.h)           F1
+ *     portal.c, a whole transaction whose locks were lost with a leader               F4
+ *     explain.c, EXPLAIN ANALYZE; copy_from.c, a batch of COPY                        F1
+ *     insert.c, upsert_batch.c and lock_order.c, a batch of rows                      F1, F3
+ *     utility.c, job_host.c and ddl_rewrite_job.c, a DDL statement or a job's step    F1, F3, F4
+ *     query.c, utility.c and job_host.c, a transaction whose commit has failed        F4, F5
+ *     forward.c and handoff.h, a request whose proxy returned it or was lost          F6
+ *
+ * Storage also repeats requests, and the gateway repeats lost fragments. Neither uses a server.
+ */
+#ifndef CAIRN_SERVER_QUERY_PORTAL_FOREIGN_TXN_H
+#define CAIRN_SERVER_QUERY_PORTAL_FOREIGN_TXN_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+struct foreign_txn;
+struct session;
+struct task;
+
+/* The commands that a wrapper sends, in this order. Savepoints are numbered from 1, and 0 means
+ * that the command is not needed. */
+struct foreign_txn_steps {
+    bool begins;
+    uint32_t roll_back_to, release, savepoint;
+};
+
+struct foreign_txn_ops {
+    int (*run)(struct task *task, struct session *s, struct foreign_txn *t,
+               const struct foreign_txn_steps *steps, struct err *err);
+    /* Fails with 40003 if the outcome is unknown. `abort` follows any failure. */
+    int (*commit)(struct task *task, struct foreign_txn *t, struct err *err);
+    /* Must leave nothing that a later transaction could commit. */
+    void (*abort)(struct task *task, struct foreign_txn *t);
+};
+
+/* A wrapper keeps one for each connection. It zeroes the struct and sets `ops`. */
+struct foreign_txn {
+    const struct foreign_txn_ops *ops;
+    bool is_open;        /* The session's transaction refers to this struct. */
+    uint64_t count;      /* How many transactions have begun. */
+    struct err *failure; /* Why the transaction can only be aborted, or NULL. */
+    struct buf levels;
+    struct foreign_txn *next;
+};
+
+/* Must precede each remote command. It begins the remote transaction if necessary. */
+int foreign_txn_use(struct task *task, struct session *s, struct foreign_txn *t, bool writes,
+                    struct err *err) MUST_CHECK;
+/* Follows a local rollback to a savepoint at once, so that the remote locks are released. A failure
+ * is reported by the next use or by the commit. */
+void foreign_txn_roll_back(struct task *task, struct session *s);
+/* Commits all remote transactions, and sets *has_committed if writes may have been committed. After
+ * a failure, the caller must abort. */
+int foreign_txn_commit(struct task *task, struct session *s, bool *has_committed,
+                       struct err *err) MUST_CHECK;
+/* Turns the error of a local commit that followed committed remote writes into 40003 (F5). */
+int foreign_txn_report_partial(struct err *err);
+void foreign_txn_abort(struct task *task, struct session *s);
+
+#endif
