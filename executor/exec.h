@@ -30,6 +30,7 @@
 
 struct exec;
 struct exec_plan;
+struct foreign_write;
 struct op;
 struct spill_space; /* executor/spill.h */
 struct trigger_host; /* executor/trigger_host.h */
@@ -113,6 +114,9 @@ struct exec_env {
                            uint32_t rows);
     void *foreign_ctx;
     struct trigger_host *triggers; /* NULL where no table with triggers is written */
+    /* It receives foreign_ctx (foreign_write.h). */
+    int (*write_foreign)(struct task *task, void *ctx, struct foreign_write *write,
+                         struct err *err);
 };
 
 /* env is copied; what it points to must outlive the execution. */

@@ -122,6 +122,7 @@ struct pnode {
     /* DML */
     struct query *query;
     uint32_t n_carried;
+    const char *remote_write; /* FIRE: the whole statement for a foreign server, or NULL */
     bool bulk;
     uint8_t fill;        /* enum plan_fill_mode */
     struct query *locks; /* LOCK_ROWS */
