@@ -59,6 +59,10 @@ void print_json_operand(struct printer *p, const void *node);
 void print_publication_item(struct printer *p, const void *node);
 void print_publication_stmt(struct printer *p, const void *node);
 void print_subscription_stmt(struct printer *p, const void *node);
+void print_foreign_stmt(struct printer *p, const void *node);
+void print_import_foreign_stmt(struct printer *p, const void *node);
+/* Prints `before` and "OPTIONS (...)", or nothing if there are no options. */
+void print_foreign_options(struct printer *p, const char *before, const struct ast_list *options);
 void print_event_trigger(struct printer *p, const struct ast_define_stmt *stmt);
 
 print_fn *print_query_fn(enum ast_tag tag);

@@ -338,6 +338,8 @@ print_fn *print_role_fn(enum ast_tag tag)
         [AST_policy_stmt] = print_policy_stmt,
         [AST_publication_item] = print_publication_item,
         [AST_publication_stmt] = print_publication_stmt,
+        [AST_foreign_stmt] = print_foreign_stmt,
+        [AST_import_foreign_stmt] = print_import_foreign_stmt,
         [AST_subscription_stmt] = print_subscription_stmt,
         [AST_tablespace_stmt] = print_tablespace_stmt,
         [AST_move_all_stmt] = print_move_all_stmt,

@@ -113,20 +113,6 @@ static void print_seq_options(struct printer *p, const struct ast_list *options,
     }
 }
 
-static void print_generic_options(struct printer *p, const struct ast_list *options)
-{
-    if (!options)
-        return;
-    print_text(p, " OPTIONS (");
-    for (uint32_t i = 0; i < options->count; i++) {
-        const struct ast_def_elem *o = ast_to(def_elem, options->items[i]);
-        print_text(p, i ? ", " : "");
-        print_name(p, o->name);
-        print_clause(p, " ", o->arg);
-    }
-    print_text(p, ")");
-}
-
 /* ---- columns and constraints ---- */
 
 static void print_column_def(struct printer *p, const void *node)
@@ -139,7 +125,7 @@ static void print_column_def(struct printer *p, const void *node)
                 c->compression && strcmp(c->compression, "default") != 0 ? c->compression : NULL);
     if (c->compression && strcmp(c->compression, "default") == 0)
         print_text(p, " COMPRESSION DEFAULT");
-    print_generic_options(p, c->options);
+    print_foreign_options(p, " ", c->options);
     print_collation(p, c->collation);
     for (uint32_t i = 0; i < ast_count(c->constraints); i++)
         print_clause(p, " ", c->constraints->items[i]);
@@ -395,6 +381,7 @@ static void print_create_stmt(struct printer *p, const void *node)
     const struct ast_create_stmt *s = node;
     print_text(p, "CREATE ");
     print_persistence(p, s->relation);
+    print_text(p, s->server ? "FOREIGN " : "");
     print_text(p, s->if_not_exists ? "TABLE IF NOT EXISTS " : "TABLE ");
     print_child(p, s->relation);
     if (s->of_type) {
@@ -415,6 +402,8 @@ static void print_create_stmt(struct printer *p, const void *node)
         print_text(p, ")");
     }
     print_clause(p, " ", s->partition_by);
+    print_named(p, " SERVER ", s->server);
+    print_foreign_options(p, " ", s->foreign_options);
     print_named(p, " USING ", s->access_method);
     print_with_options(p, s->options);
     print_on_commit(p, s->on_commit);
@@ -693,9 +682,9 @@ static void print_table_cmd(struct printer *p, const struct ast_alter_table_cmd 
         print_clause(p, "DETACH PARTITION ", c->def);
         print_text(p, " FINALIZE");
         break;
-    default: /* AST_AT_FOREIGN_OPTIONS: the options themselves are not kept */
+    default: /* AST_AT_FOREIGN_OPTIONS */
         print_named(p, "ALTER COLUMN ", c->name);
-        print_text(p, c->name ? " OPTIONS (DROP x)" : "OPTIONS (DROP x)");
+        print_foreign_options(p, c->name ? " " : "", c->options);
     }
 }
 

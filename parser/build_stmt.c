@@ -534,10 +534,17 @@ struct ast_alter_table_cmd *build_at_partition(struct parse_state *ps, uint32_t 
     return build_at(ps, start, kind, NULL, &cmd->node);
 }
 
-struct ast_alter_table_cmd *build_at_unsupported(struct parse_state *ps, uint32_t start,
-                                                 const char *name)
+struct ast_foreign_stmt *build_foreign_stmt(struct parse_state *ps, uint32_t start,
+                                            enum ast_object_kind kind, enum ast_def_action action,
+                                            const char *name, struct ast_list *attributes,
+                                            struct ast_list *options)
 {
-    struct ast_alter_table_cmd *n = build_at(ps, start, AST_AT_FOREIGN_OPTIONS, name, NULL);
+    struct ast_foreign_stmt *n = ast_to(foreign_stmt, build_node(ps, AST_foreign_stmt, start));
+    n->kind = kind;
+    n->action = action;
+    n->name = name;
+    n->attributes = attributes;
+    n->options = options;
     return n;
 }
 

@@ -107,8 +107,10 @@ struct ast_alter_table_cmd *build_at_partition(struct parse_state *ps, uint32_t 
                                                enum ast_alter_table_kind kind,
                                                struct ast_range_var *partition,
                                                struct ast_partition_bound *bound, int concurrent);
-struct ast_alter_table_cmd *build_at_unsupported(struct parse_state *ps, uint32_t start,
-                                                 const char *name);
+struct ast_foreign_stmt *build_foreign_stmt(struct parse_state *ps, uint32_t start,
+                                            enum ast_object_kind kind, enum ast_def_action action,
+                                            const char *name, struct ast_list *attributes,
+                                            struct ast_list *options);
 void build_check_identity_option(struct parse_state *ps, const struct ast_node *option);
 struct ast_node *build_rename(struct parse_state *ps, uint32_t start, int kind, int relation_kind,
                               struct ast_range_var *relation, struct ast_node *object,

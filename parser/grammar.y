@@ -30,6 +30,8 @@
 #include "parser/build_json_int.h"
 #include "parser/build_replication_int.h"
 #include "parser/build_xml_int.h"
+#define FOREIGN_STMT(start_token, kind, action, name, attributes, options) \
+    build_foreign_stmt(ps, (start_token).start, AST_OBJ_##kind, AST_DEF_##action, (name).text, attributes, options)
 #define YYNOERRORRECOVERY 1
 #define parse_grammar_ENGINEALWAYSONSTACK 1
 #define YYPARSEFREENEVERNULL 1
@@ -3118,8 +3120,7 @@ alter_table_cmd(A) ::= DROP(S) opt_column col_id(N) opt_drop_behavior(D). {
     A = build_at(ps, S.start, AST_AT_DROP_COLUMN, N.text, NULL); A->behavior = (enum ast_drop_behavior)D.value; }
 alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) opt_set_data TYPE type_name(T) opt_collate_clause(C) alter_using(U). {
     A = build_at_type(ps, S.start, N, T, C, U); }
-alter_table_cmd(A) ::= ALTER(S) opt_column col_id(N) alter_generic_options. {
-    A = build_at_unsupported(ps, S.start, N.text); }
+alter_table_cmd(A) ::= ALTER opt_column col_id(N) alter_generic_options(O). { A = O; A->name = N.text; }
 alter_table_cmd(A) ::= ADD(S) table_constraint(C). { A = build_at(ps, S.start, AST_AT_ADD_CONSTRAINT, NULL, &C->node); }
 alter_table_cmd(A) ::= ALTER(S) CONSTRAINT name(N) constraint_attribute_spec(T). {
     struct ast_constraint *c = build_constraint(ps, N.start, AST_CONSTR_FOREIGN); c->name = N.text;
@@ -3183,7 +3184,7 @@ alter_table_cmd(A) ::= DISABLE(S) ROW LEVEL SECURITY. {
 alter_table_cmd(A) ::= FORCE(S) ROW LEVEL SECURITY. { A = build_at(ps, S.start, AST_AT_FORCE_ROW_SECURITY, NULL, NULL); }
 alter_table_cmd(A) ::= NO(S) FORCE ROW LEVEL SECURITY. {
     A = build_at(ps, S.start, AST_AT_NO_FORCE_ROW_SECURITY, NULL, NULL); }
-alter_table_cmd(A) ::= alter_generic_options(S). { A = build_at_unsupported(ps, S.start, NULL); }
+alter_table_cmd(A) ::= alter_generic_options(O). { A = O; }
 %type alter_column_default {struct ast_node *}
 alter_column_default(A) ::= SET DEFAULT a_expr(B). { A = B; }
 alter_column_default(A) ::= DROP DEFAULT. { A = NULL; }
@@ -3212,13 +3213,94 @@ alter_identity_column_option(A) ::= RESTART(S) opt_with numeric_only(B). { A = b
 alter_identity_column_option(A) ::= SET seq_opt_elem(B). { A = B; build_check_identity_option(ps, B); }
 alter_identity_column_option(A) ::= SET(S) GENERATED generated_when(W). {
     A = build_def(ps, S.start, "generated", build_bool_const(ps, W, W.value)); }
-alter_generic_options(A) ::= OPTIONS(S) LPAREN alter_generic_option_list RPAREN. { A = S; }
-alter_generic_option_list ::= alter_generic_option_elem.
-alter_generic_option_list ::= alter_generic_option_list COMMA alter_generic_option_elem.
-alter_generic_option_elem ::= generic_option_elem.
-alter_generic_option_elem ::= SET generic_option_elem.
-alter_generic_option_elem ::= ADD generic_option_elem.
-alter_generic_option_elem ::= DROP col_label.
+%type alter_generic_options {struct ast_alter_table_cmd *}
+alter_generic_options(A) ::= OPTIONS(S) LPAREN alter_generic_option_list(L) RPAREN. {
+    A = build_at(ps, S.start, AST_AT_FOREIGN_OPTIONS, NULL, NULL); A->options = L; }
+%type alter_generic_option_list {struct ast_list *}
+alter_generic_option_list(A) ::= alter_generic_option_elem(B). { A = LIST1(B); }
+alter_generic_option_list(A) ::= alter_generic_option_list(B) COMMA alter_generic_option_elem(C). { A = ADD(B, C); }
+%type alter_generic_option_elem {struct ast_node *}
+alter_generic_option_elem(A) ::= generic_option_elem(B). { A = B; }
+alter_generic_option_elem(A) ::= SET generic_option_elem(B). { A = B; ast_to(def_elem, A)->action = AST_DEF_SET; }
+alter_generic_option_elem(A) ::= ADD generic_option_elem(B). { A = B; ast_to(def_elem, A)->action = AST_DEF_ADD; }
+alter_generic_option_elem(A) ::= DROP col_label(B). {
+    A = build_def(ps, B.start, B.text, NULL); ast_to(def_elem, A)->action = AST_DEF_DROP; }
+
+/* ==== foreign data ==== */
+
+%type foreign_stmt {struct ast_foreign_stmt *}
+stmt(A) ::= foreign_stmt(B). { A = &B->node; }
+foreign_stmt(A) ::= CREATE(S) FOREIGN DATA WRAPPER name(N) opt_fdw_options(F) create_generic_options(O). {
+    A = FOREIGN_STMT(S, FDW, ADD, N, F, O); }
+foreign_stmt(A) ::= ALTER(S) FOREIGN DATA WRAPPER name(N) opt_fdw_options(F) alter_generic_options(O). {
+    A = FOREIGN_STMT(S, FDW, SET, N, F, O->options); }
+foreign_stmt(A) ::= ALTER(S) FOREIGN DATA WRAPPER name(N) fdw_options(F). { A = FOREIGN_STMT(S, FDW, SET, N, F, NULL); }
+foreign_stmt(A) ::= CREATE(S) SERVER opt_if_not_exists(X) name(N) server_attributes(F) FOREIGN DATA WRAPPER name(W)
+                   create_generic_options(O). {
+    A = FOREIGN_STMT(S, FOREIGN_SERVER, ADD, N, F, O); A->wrapper = W.text; A->missing_ok = X.value; }
+foreign_stmt(A) ::= ALTER(S) SERVER name(N) foreign_server_version(V) alter_generic_options(O). {
+    A = FOREIGN_STMT(S, FOREIGN_SERVER, SET, N, LIST1(V), O->options); }
+foreign_stmt(A) ::= ALTER(S) SERVER name(N) foreign_server_version(V). {
+    A = FOREIGN_STMT(S, FOREIGN_SERVER, SET, N, LIST1(V), NULL); }
+foreign_stmt(A) ::= ALTER(S) SERVER name(N) alter_generic_options(O). {
+    A = FOREIGN_STMT(S, FOREIGN_SERVER, SET, N, NULL, O->options); }
+foreign_stmt(A) ::= CREATE(S) role_word(W) MAPPING opt_if_not_exists(X) FOR(F) auth_ident(U) SERVER name(N) create_generic_options(O). {
+    if (W.value != AST_ROLE_USER) build_syntax_error(ps, &F);
+    A = FOREIGN_STMT(S, USER_MAPPING, ADD, N, NULL, O); A->user = U; A->missing_ok = X.value; }
+foreign_stmt(A) ::= ALTER(S) USER MAPPING FOR auth_ident(U) SERVER name(N) alter_generic_options(O). {
+    A = FOREIGN_STMT(S, USER_MAPPING, SET, N, NULL, O->options); A->user = U; }
+foreign_stmt(A) ::= DROP(S) role_word(W) MAPPING opt_if_exists(X) FOR(F) auth_ident(U) SERVER name(N). {
+    if (W.value != AST_ROLE_USER) build_syntax_error(ps, &F);
+    A = FOREIGN_STMT(S, USER_MAPPING, DROP, N, NULL, NULL); A->user = U; A->missing_ok = X.value; }
+%type auth_ident {struct ast_role_spec *}
+auth_ident(A) ::= role_spec(B). { A = B; }
+auth_ident(A) ::= USER(B). { A = NEW(role_spec, B); A->kind = AST_ROLE_CURRENT_USER; }
+%type fdw_option {struct ast_node *}
+fdw_option(A) ::= HANDLER(S) any_name(N). { A = build_def(ps, S.start, "handler", build_node_list(ps, S.start, N)); }
+fdw_option(A) ::= NO(S) HANDLER. { A = build_def(ps, S.start, "handler", NULL); }
+fdw_option(A) ::= VALIDATOR(S) any_name(N). { A = build_def(ps, S.start, "validator", build_node_list(ps, S.start, N)); }
+fdw_option(A) ::= NO(S) VALIDATOR. { A = build_def(ps, S.start, "validator", NULL); }
+%type fdw_options {struct ast_list *}
+fdw_options(A) ::= fdw_option(B). { A = LIST1(B); }
+fdw_options(A) ::= fdw_options(B) fdw_option(C). { A = ADD(B, C); }
+%type opt_fdw_options {struct ast_list *}
+opt_fdw_options(A) ::= fdw_options(B). { A = B; }
+opt_fdw_options(A) ::= . { A = NULL; }
+%type server_attributes {struct ast_list *}
+server_attributes(A) ::= opt_server_type(B). { A = B; }
+server_attributes(A) ::= opt_server_type(B) foreign_server_version(C). { A = ADD(B, C); }
+%type opt_server_type {struct ast_list *}
+opt_server_type(A) ::= TYPE(S) sconst(B). { A = LIST1(build_def(ps, S.start, "type", STRING(B))); }
+opt_server_type(A) ::= . { A = NULL; }
+%type foreign_server_version {struct ast_node *}
+foreign_server_version(A) ::= VERSION(S) sconst(B). { A = build_def(ps, S.start, "version", STRING(B)); }
+foreign_server_version(A) ::= VERSION(S) NULL. { A = build_def(ps, S.start, "version", NULL); }
+rename_stmt(A) ::= ALTER(S) FOREIGN DATA WRAPPER name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_FDW, 0, NULL, STRING(T), NULL, N.text, 0); }
+rename_stmt(A) ::= ALTER(S) SERVER name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_FOREIGN_SERVER, 0, NULL, STRING(T), NULL, N.text, 0); }
+alter_owner_stmt(A) ::= ALTER(S) FOREIGN DATA WRAPPER name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_FDW, STRING(N), R); }
+alter_owner_stmt(A) ::= ALTER(S) SERVER name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_FOREIGN_SERVER, STRING(N), R); }
+
+create_stmt(A) ::= CREATE(S) FOREIGN TABLE opt_if_not_exists(X) qualified_name(R) LPAREN opt_table_element_list(E) RPAREN
+                  opt_inherit(I) SERVER name(N) create_generic_options(O). {
+    struct ast_create_stmt *n = NEW(create_stmt, S); n->relation = R; n->if_not_exists = X.value; n->elements = E;
+    n->inherits = I; n->server = N.text; n->foreign_options = O; A = &n->node; }
+create_stmt(A) ::= CREATE(S) FOREIGN TABLE opt_if_not_exists(X) qualified_name(R) PARTITION OF qualified_name(P)
+                  opt_typed_table_element_list(E) partition_bound_spec(B) SERVER name(N) create_generic_options(O). {
+    struct ast_create_stmt *n = NEW(create_stmt, S); n->relation = R; n->if_not_exists = X.value; n->elements = E;
+    n->partition_of = P; n->bound = B; n->server = N.text; n->foreign_options = O; A = &n->node; }
+
+stmt(A) ::= IMPORT(S) FOREIGN SCHEMA name(R) import_qualification(Q) FROM SERVER name(N) INTO name(L) create_generic_options(O). {
+    struct ast_import_foreign_stmt *n = NEW(import_foreign_stmt, S); n->remote_schema = R.text; n->server = N.text;
+    n->local_schema = L.text; n->options = O; n->tables = Q ? Q->tables : NULL; n->is_except = Q && Q->is_except; A = &n->node; }
+%type import_qualification {struct ast_import_foreign_stmt *}
+import_qualification(A) ::= LIMIT(S) TO LPAREN relation_expr_list(L) RPAREN. { A = NEW(import_foreign_stmt, S); A->tables = L; }
+import_qualification(A) ::= EXCEPT(S) LPAREN relation_expr_list(L) RPAREN. {
+    A = NEW(import_foreign_stmt, S); A->tables = L; A->is_except = true; }
+import_qualification(A) ::= . { A = NULL; }
 
 /* ---- RENAME ---- */
 
@@ -3540,8 +3622,10 @@ alter_role_stmt(A) ::= ALTER(S) GROUP role_spec(R) DROP(T) USER role_list(L). {
 opt_in_database(A) ::= IN DATABASE name(B). { A = B; }
 opt_in_database(A) ::= . { A = TOKEN_NONE; }
 %type drop_role_stmt {struct ast_node *}
-drop_role_stmt(A) ::= DROP(S) role_word opt_if_exists(X) role_list(L). {
-    struct ast_drop_role_stmt *n = NEW(drop_role_stmt, S); n->roles = L; n->missing_ok = X.value; A = &n->node; }
+drop_role_stmt(A) ::= DROP(S) role_word role_list(L). {
+    struct ast_drop_role_stmt *n = NEW(drop_role_stmt, S); n->roles = L; n->missing_ok = false; A = &n->node; }
+drop_role_stmt(A) ::= DROP(S) role_word IF_LA EXISTS role_list(L). {
+    struct ast_drop_role_stmt *n = NEW(drop_role_stmt, S); n->roles = L; n->missing_ok = true; A = &n->node; }
 %type drop_owned_stmt {struct ast_node *}
 drop_owned_stmt(A) ::= DROP(S) OWNED BY role_list(L) opt_drop_behavior(B). {
     struct ast_drop_owned_stmt *n = NEW(drop_owned_stmt, S); n->roles = L; n->behavior = (enum ast_drop_behavior)B.value;

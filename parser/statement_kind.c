@@ -95,6 +95,12 @@ static const char *find_variant(const struct ast_node *node)
         return ast_to(policy_stmt, node)->is_alter ? "ALTER POLICY" : NULL;
     case AST_define_stmt:
         return ast_to(define_stmt, node)->is_alter ? "ALTER" : NULL;
+    case AST_create_stmt:
+        return ast_to(create_stmt, node)->server ? "CREATE FOREIGN TABLE" : NULL;
+    case AST_foreign_stmt: {
+        enum ast_def_action action = ast_to(foreign_stmt, node)->action;
+        return action == AST_DEF_SET ? "ALTER" : action == AST_DEF_DROP ? "DROP" : NULL;
+    }
     case AST_unsupported_stmt:
         return ast_to(unsupported_stmt, node)->name;
     default:
@@ -111,6 +117,8 @@ static const char *find_object_words(const struct ast_node *node)
         return discarded[ast_to(discard_stmt, node)->kind];
     case AST_move_all_stmt:
         return ast_object_kind_name(ast_to(move_all_stmt, node)->kind);
+    case AST_foreign_stmt:
+        return ast_object_kind_name(ast_to(foreign_stmt, node)->kind);
     case AST_close_stmt:
         return ast_to(close_stmt, node)->name ? NULL : "ALL";
     case AST_deallocate_stmt:

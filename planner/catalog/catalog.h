@@ -59,6 +59,11 @@ enum {
  * it was not handed out: what SELECT last_value FROM the sequence asks. */
 #define OID_SEQUENCE_STATE 0x80000000u
 
+struct cat_texts {
+    uint32_t n;
+    const char **items;
+};
+
 /* The properties of a NOT NULL constraint, which not_null.h explains. */
 struct cat_not_null {
     const char *name, *comment;
@@ -85,6 +90,7 @@ struct cat_column {
     struct cat_not_null null_constraint;
     char storage, compression; /* As in pg_attribute, or 0 for the default. */
     int32_t statistics_target; /* One more than pg_attribute.attstattarget. */
+    struct cat_texts foreign_options;
 };
 
 struct cat_key_part {
@@ -159,14 +165,10 @@ struct cat_sequence {
 
 struct stat_table;
 
-struct cat_texts {
-    uint32_t n;
-    const char **items;
-};
-
 struct cat_relation {
     char kind; /* pg_class.relkind: 'r' 'v' 'S'; system tables 'r' with system = true */
     bool system, unlogged;
+    bool is_foreign;    /* The object has a cat_foreign (foreign.h). */
     bool unpopulated;   /* a materialized view WITH NO DATA */
     bool keys_disabled; /* DISABLE TRIGGER ALL: writing it neither checks foreign keys nor acts */
     bool row_security, force_row_security; /* policy.h */
@@ -228,11 +230,6 @@ struct cat_setting {
     const char *name, *value;
 };
 
-struct cat_type;
-struct cat_function;
-struct cat_trigger;
-struct cat_rule;
-
 struct cat_object {
     uint32_t oid, db_oid, class_oid, namespace_oid, owner;
     const char *name;
@@ -256,6 +253,7 @@ struct cat_object {
     struct cat_trigger *trigger;   /* CLASS_TRIGGER */
     struct cat_rule *rule;         /* CLASS_RULE (rule.h) */
     struct cat_policy *policy;     /* CLASS_POLICY (policy.h) */
+    struct cat_foreign *foreign;   /* foreign.h */
     uint32_t n_acls;
     struct acl *acls;    /* of the object and its columns (acl.h) */
     struct arena *arena; /* owns it all */

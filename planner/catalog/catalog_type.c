@@ -105,7 +105,8 @@ uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, co
 uint32_t catalog_type_ahead(const struct catalog_view *v, const char *name)
 {
     /* Released versions lack these built-in types, so a user's type of that name keeps winning. */
-    if (strcmp(name, "event_trigger") == 0 || strcmp(name, "pg_ddl_command") == 0)
+    if (strcmp(name, "event_trigger") == 0 || strcmp(name, "pg_ddl_command") == 0 ||
+        strcmp(name, "fdw_handler") == 0)
         return catalog_type_named(v, NULL, name);
     const struct type_info *t = type_by_name(name, strlen(name));
     return t ? find_ahead(v, t) : 0;

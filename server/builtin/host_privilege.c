@@ -92,6 +92,8 @@ static int find_named(struct host_answer *a, enum acl_kind kind, const char *nam
         return host_oper_of(a->host, TYPE_REGPROCEDURE, name, a->arena, oid, err);
     case ACL_OF_TYPE:
         return host_type_of(a->host, name, a->arena, oid, err);
+    case ACL_OF_FDW:
+    case ACL_OF_FOREIGN_SERVER:
     case ACL_OF_LANGUAGE:
     case ACL_OF_TABLESPACE:
         return acl_built_in_named(a->view, kind, name, oid, err);
@@ -247,6 +249,8 @@ static void answer_stored(struct host_answer *a)
                  {CLASS_TYPE, ACL_OF_TYPE},
                  {CLASS_NAMESPACE, ACL_OF_SCHEMA},
                  {CLASS_DATABASE, ACL_OF_DATABASE},
+                 {CLASS_FDW, ACL_OF_FDW},
+                 {CLASS_FOREIGN_SERVER, ACL_OF_FOREIGN_SERVER},
                  {CLASS_LANGUAGE, ACL_OF_LANGUAGE},
                  {CLASS_TABLESPACE, ACL_OF_TABLESPACE}};
     uint32_t class_oid = host_identify_class(a), oid = arg_oid(a, 1);
@@ -271,10 +275,8 @@ static int answer_default(struct host_answer *a, struct err *err)
     char letter = arg_text(a, 0)[0];
     uint32_t owner = arg_oid(a, 1);
     struct acl acl = {0};
-    if (letter && strchr("crsdflLnptT", letter))
+    if (letter && strchr("crsdfFlLnpStT", letter))
         acl = acl_default((enum acl_kind)letter, owner, a->arena);
-    else if (letter && strchr("FS", letter)) /* foreign wrappers and servers */
-        acl_add(&acl, &(struct acl_item){owner, owner, ACL_USAGE, 0}, a->arena);
     else
         return err_set(err, ERR_INTERNAL_ERROR, "unrecognized objtype abbreviation: %c", letter);
     answer_acl(a, &acl);
@@ -365,6 +367,8 @@ int host_privilege_call(struct host_answer *a, enum host_func func, bool *handle
                  {"has_schema_privilege", ACL_OF_SCHEMA},
                  {"has_database_privilege", ACL_OF_DATABASE},
                  {"has_function_privilege", ACL_OF_FUNCTION},
+                 {"has_foreign_data_wrapper_privilege", ACL_OF_FDW},
+                 {"has_server_privilege", ACL_OF_FOREIGN_SERVER},
                  {"has_type_privilege", ACL_OF_TYPE},
                  {"has_language_privilege", ACL_OF_LANGUAGE},
                  {"has_largeobject_privilege", ACL_OF_LARGE_OBJECT},

@@ -56,7 +56,7 @@ static int check_rows(struct check *c, struct err *err)
 static int check_table(struct check *c, void *arg, struct err *err)
 {
     if (check_job_resume_table(c, err) || check_all_replicas(c, err) ||
-        (!is_partitioned(c->table) && check_rows(c, err)))
+        (!is_partitioned(c->table) && !c->table->relation->is_foreign && check_rows(c, err)))
         return err->code;
     c->table_count++;
     return 0;

@@ -28,7 +28,7 @@ static bool reaches_size(const struct check *c, const struct cat_object *table, 
 
 bool check_sweep_is_worthwhile(const struct check *c, const struct cat_object *table)
 {
-    return table && !is_partitioned(table) &&
+    return table && !is_partitioned(table) && !table->relation->is_foreign &&
            reaches_size(c, table, OPTIMIZATION(check_sweep_bytes));
 }
 

@@ -19,6 +19,7 @@
 #include "server/schema/ddl_expression.h"
 #include "server/schema/ddl_key_swap.h"
 #include "server/schema/ddl_relabel.h"
+#include "server/schema/foreign/ddl_foreign_table.h"
 #include "server/schema/index/ddl_index.h"
 #include "server/schema/partition/ddl_inherit.h"
 #include "server/schema/partition/ddl_typed.h"
@@ -220,7 +221,8 @@ static int set_one_value(struct ddl *d, const struct cat_object *old, struct cat
 static int put_new_column(struct ddl *d, const struct cat_object *old, struct cat_object *table,
                           struct cat_column *c, struct err *err)
 {
-    bool rows = !c->is_virtual && (!is_partitioned(old) || ddl_defers_storage(d, old));
+    bool rows = !c->is_virtual && !is_foreign_table(old) &&
+                (!is_partitioned(old) || ddl_defers_storage(d, old));
     const char *sql = NULL;
     int rc = rows ? find_row_value(d, c, &sql, err) : 0;
     if (!rc && sql)
@@ -755,6 +757,7 @@ static int drop_column(struct ddl *d, const struct cat_object *old,
     mine->not_null = mine->has_default = false;
     mine->default_expr = mine->generated_expr = NULL;
     mine->is_virtual = false;
+    mine->foreign_options.n = 0;
     mine->name = arena_printf(copy->arena, "........pg.dropped.%d........", attnum);
     if (!rc)
         rc = ddl_alter_storage(d, old, copy, err);
@@ -813,10 +816,12 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     bool storing = cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS ||
                    cmd->kind == AST_AT_CLUSTER_ON || cmd->kind == AST_AT_SET_WITHOUT_CLUSTER ||
                    cmd->kind == AST_AT_REPLICA_IDENTITY;
-    bool table = (storing ? old->relation->kind : cat_relkind(old->relation)) == 'r';
+    bool table = old->relation->kind == 'r' && (storing || !old->relation->view_query);
     switch (cmd->kind) {
     case AST_AT_OWNER:
         return set_owner(d, old, cmd, err);
+    case AST_AT_FOREIGN_OPTIONS:
+        return ddl_foreign_table_alter_options(d, old, cmd, err);
     case AST_AT_SET_STATISTICS:
     case AST_AT_SET_COLUMN_OPTIONS: /* n_distinct: statistics here come from their own sample */
     case AST_AT_RESET_COLUMN_OPTIONS:
@@ -914,7 +919,7 @@ static int run_pass(struct ddl *d, uint32_t oid, const struct ast_alter_table_st
 {
     const struct cat_object *obj = catalog_view_object(d->view, oid);
     int rc = 0;
-    if (pass == PASS_TYPE && cat_relkind(obj->relation) == 'r')
+    if (pass == PASS_TYPE && strchr("rf", cat_relkind(obj->relation)))
         return ddl_alter_types(d, obj, stmt, err);
     for (uint32_t i = 0; i < ast_count(stmt->cmds) && !rc; i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
@@ -962,10 +967,7 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     const struct cat_object *obj;
     if (stmt->kind == AST_OBJ_INDEX)
         return ddl_alter_index(d, stmt, err);
-    const char *kinds = stmt->kind == AST_OBJ_VIEW       ? "v"
-                        : stmt->kind == AST_OBJ_MATVIEW  ? "m"
-                        : stmt->kind == AST_OBJ_SEQUENCE ? "S"
-                                                         : "rvSm";
+    const char *kinds = ddl_kinds_altered_as(stmt->kind);
     if (ddl_batch_lock_foreign_key(d, stmt, err))
         return err->code;
     int rc = ddl_find(d, stmt->relation, kinds, lock_of(stmt), stmt->missing_ok, &obj, err);
@@ -973,7 +975,7 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
         return rc;
     uint32_t oid = obj->oid;
     d->alters_only = stmt->relation->only;
-    if (ddl_move_check_commands(stmt, err))
+    if (ddl_foreign_table_check_alter(obj, stmt, err) || ddl_move_check_commands(stmt, err))
         return err->code;
     rc = d->s->above->check_unused(d->s, obj, "ALTER TABLE", err);
     const struct ast_alter_table_cmd *first = ast_to(alter_table_cmd, stmt->cmds->items[0]);

@@ -40,7 +40,7 @@ static int comment_column(struct ddl *d, const struct ast_comment_stmt *stmt, st
     const struct cat_object *table;
     const struct cat_column *c;
     const char *schema;
-    int rc = find_table(d, stmt, "rvcm", &table, err);
+    int rc = find_table(d, stmt, "rvcmf", &table, err);
     if (!rc)
         rc = ddl_find_column(d, table, ddl_last_name(stmt->object, &schema), &c, err);
     return rc ? rc : comment_part(d, table, (uint32_t)c->attnum, stmt->text, err);
@@ -50,7 +50,7 @@ static int comment_constraint(struct ddl *d, const struct ast_comment_stmt *stmt
 {
     const struct cat_object *table;
     const char *schema, *name = ddl_last_name(stmt->object, &schema);
-    int rc = find_table(d, stmt, "r", &table, err);
+    int rc = find_table(d, stmt, "rf", &table, err);
     const struct cat_column *column = rc ? NULL : not_null_named(table, name);
     if (column) {
         struct cat_not_null commented = column->null_constraint;
@@ -108,7 +108,7 @@ static int comment_row_type(struct ddl *d, const struct cat_object *table, const
                                .schema =
                                    catalog_view_namespace_name(d->view, table->namespace_oid)};
     rv.schema = arena_strdup(d->arena, rv.schema);
-    if (ddl_find(d, &rv, "rvm", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err) ||
+    if (ddl_find(d, &rv, "rvmf", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err) ||
         kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
                        "comment on the row type of a table", err))
         return err->code;
@@ -144,6 +144,9 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
         break;
     case AST_OBJ_MATVIEW:
         rc = comment_relation(d, stmt, "m", &obj, err);
+        break;
+    case AST_OBJ_FOREIGN_TABLE:
+        rc = comment_relation(d, stmt, "f", &obj, err);
         break;
     case AST_OBJ_SEQUENCE:
         rc = comment_relation(d, stmt, "S", &obj, err);

@@ -809,6 +809,9 @@ int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
         case AST_OBJ_MATVIEW:
             rc = plan_relation(d, &p, rv, 'm', stmt->missing_ok, err);
             break;
+        case AST_OBJ_FOREIGN_TABLE:
+            rc = plan_relation(d, &p, rv, 'f', stmt->missing_ok, err);
+            break;
         case AST_OBJ_SEQUENCE:
             rc = plan_relation(d, &p, rv, 'S', stmt->missing_ok, err);
             break;
@@ -868,8 +871,8 @@ static int check_references(struct ddl *d, struct oid_list *tables, bool cascade
                         child->name);
                 }
                 if (ddl_need(d, child, ACL_TRUNCATE, err))
-                return err->code;
-            session_notice(d->s, "NOTICE", ERR_OK, "truncate cascades to table \"%s\"",
+                    return err->code;
+                session_notice(d->s, "NOTICE", ERR_OK, "truncate cascades to table \"%s\"",
                                child->name);
                 add_oid(d, tables, child->oid);
             }

@@ -178,7 +178,8 @@ int ddl_drop_owned_by(struct ddl *d, const struct ast_drop_owned_stmt *stmt, str
 static bool is_reassigned_directly(const struct cat_object *obj)
 {
     const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
-    return obj->class_oid != CLASS_DEFAULT_ACL && !(sequence && sequence->owner_table);
+    return obj->class_oid != CLASS_DEFAULT_ACL && obj->class_oid != CLASS_USER_MAPPING &&
+           !(sequence && sequence->owner_table);
 }
 
 static int lock_owned_relations(struct ddl *d, uint32_t role, struct err *err)

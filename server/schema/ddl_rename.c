@@ -52,10 +52,7 @@ static int rename_relation(struct ddl *d, const struct ast_rename_stmt *stmt, st
         catalog_view_index(d->view, stmt->relation->schema, stmt->relation->name, &at))
         return rename_index(d, stmt, err);
     const struct cat_object *obj;
-    const char *kinds = stmt->kind == AST_OBJ_VIEW       ? "v"
-                        : stmt->kind == AST_OBJ_MATVIEW  ? "m"
-                        : stmt->kind == AST_OBJ_SEQUENCE ? "S"
-                                                         : "rvSm";
+    const char *kinds = ddl_kinds_altered_as(stmt->kind);
     int rc = ddl_find(d, stmt->relation, kinds, KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;
@@ -70,7 +67,7 @@ static int rename_column(struct ddl *d, const struct ast_rename_stmt *stmt, stru
 {
     const struct cat_object *obj;
     const struct cat_column *c;
-    int rc = ddl_find(d, stmt->relation, "rvcm", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
+    int rc = ddl_find(d, stmt->relation, "rvcmf", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;
     c = cat_column_named(obj->relation, stmt->sub_name);
@@ -91,7 +88,7 @@ static int rename_column(struct ddl *d, const struct ast_rename_stmt *stmt, stru
 static int rename_constraint(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
-    int rc = ddl_find(d, stmt->relation, "r", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
+    int rc = ddl_find(d, stmt->relation, "rf", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;
     const struct cat_column *column = not_null_visible(d->view, obj, stmt->sub_name);
@@ -216,6 +213,7 @@ int ddl_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *er
     case AST_OBJ_TABLE:
     case AST_OBJ_VIEW:
     case AST_OBJ_MATVIEW:
+    case AST_OBJ_FOREIGN_TABLE:
     case AST_OBJ_SEQUENCE:
     case AST_OBJ_INDEX:
         return rename_relation(d, stmt, err);
@@ -245,10 +243,12 @@ int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt, stru
     if (ddl_class_of_kind(stmt->kind))
         return move_object(d, stmt, err);
     if (stmt->kind != AST_OBJ_TABLE && stmt->kind != AST_OBJ_VIEW &&
-        stmt->kind != AST_OBJ_MATVIEW && stmt->kind != AST_OBJ_SEQUENCE)
+        stmt->kind != AST_OBJ_MATVIEW && stmt->kind != AST_OBJ_SEQUENCE &&
+        stmt->kind != AST_OBJ_FOREIGN_TABLE)
         return session_unsupported(err, arena_printf(d->arena, "ALTER %s ... SET SCHEMA",
                                                      ast_object_kind_name(stmt->kind)));
-    int rc = ddl_find(d, stmt->relation, "rvSm", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
+    const char *kinds = stmt->kind == AST_OBJ_FOREIGN_TABLE ? "f" : "rvSmf";
+    int rc = ddl_find(d, stmt->relation, kinds, KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (!rc && obj)
         rc = ddl_check_unlinked(d, obj, err);
     if (!rc && obj)

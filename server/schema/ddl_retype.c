@@ -12,6 +12,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/bound_sql.h"
 #include "planner/catalog/deparse/rebind.h"
+#include "planner/catalog/foreign.h"
 #include "server/query/constraint/foreign.h"
 #include "server/query/portal/portal.h"
 #include "server/schema/common/ddl_access.h"
@@ -132,7 +133,8 @@ static int replace_rows(struct ddl *d, const struct cat_object *old, struct cat_
     }
     ddl_note_changed(d, old->oid); /* The audit log must name it even if the rewrite fails. */
     if (ddl_create_storages(d, new, true, err) ||
-        row_converter_copy_table(d, &(struct conversion){old, new, sql}, err))
+        (!is_foreign_table(old) &&
+         row_converter_copy_table(d, &(struct conversion){old, new, sql}, err)))
         return err->code;
     return ddl_drop_storages(d, old, err);
 }
@@ -141,7 +143,7 @@ int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *
                 const struct ddl_value *values, uint32_t n, struct err *err)
 {
     uint32_t oid = old->oid;
-    bool is_deferred = ddl_defer_rewrite(d, old, values, n);
+    bool is_deferred = !is_foreign_table(old) && ddl_defer_rewrite(d, old, values, n);
     int rc = is_deferred ? 0 : replace_rows(d, old, take_new, values, n, err);
     if (rc) {
         cat_object_unref(take_new);
@@ -287,7 +289,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
         rc = ddl_lock_other_ends(d, old, c->attnum, err);
     bool keeps_rows = false;
     to.collation = collation;
-    if (!rc)
+    if (!rc && !is_foreign_table(old))
         rc = ddl_relabel_check(d, old, c, &to, cmd->expr, &keeps_rows, err);
     bool rewrites = !keeps_rows;
     if (!rc && rewrites && (cmd->expr || !foreign_keeps_values(c, type, typmod)))

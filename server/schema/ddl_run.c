@@ -221,7 +221,8 @@ int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *
         const struct cat_object *obj;
         uint32_t n_locks = object_lock_count(d->s);
         const struct ast_range_var *rv = ast_to(range_var, stmt->relations->items[i]);
-        int rc = ddl_find_for(d, rv, "rv", (enum kv_table_lock)stmt->mode, false,
+        const char *kinds = rv->node.end ? "rv" : "rvf"; /* A child can be a foreign table. */
+        int rc = ddl_find_for(d, rv, kinds, (enum kv_table_lock)stmt->mode, false,
                               ddl_needs_of(d, rv), &obj, err);
         if (rc)
             return rc;

@@ -9,6 +9,7 @@
 #include "planner/catalog/codec/acl_codec.h"
 #include "planner/catalog/codec/routine_codec.h"
 #include "planner/catalog/descriptor.pb-c.h"
+#include "planner/catalog/foreign.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat.h"
@@ -30,6 +31,14 @@ static char *text_out(const char *text)
 static const char *text_in(struct arena *arena, const char *text)
 {
     return text && text[0] ? arena_strdup(arena, text) : NULL;
+}
+
+static struct cat_texts texts_in(struct arena *arena, char *const *items, size_t n)
+{
+    struct cat_texts texts = {(uint32_t)n, n ? arena_array(arena, const char *, n) : NULL};
+    for (size_t i = 0; i < n; i++)
+        texts.items[i] = arena_strdup(arena, items[i]);
+    return texts;
 }
 
 static char *char_out(struct arena *arena, char c)
@@ -99,6 +108,8 @@ static void column_out(struct arena *arena, const struct cat_column *c, pb_colum
     out->compression = (uint8_t)c->compression;
     out->statistics_target = c->statistics_target;
     out->domain_oid = c->domain_oid;
+    out->n_foreign_options = c->foreign_options.n;
+    out->foreign_options = (char **)c->foreign_options.items;
     out->inherited = c->inherited;
 }
 
@@ -124,6 +135,7 @@ static void column_in(struct arena *arena, const pb_column *c, struct cat_column
         .compression = (char)c->compression,
         .statistics_target = c->statistics_target,
         .domain_oid = c->domain_oid,
+        .foreign_options = texts_in(arena, c->foreign_options, c->n_foreign_options),
         .inherited = c->inherited,
     };
     if (c->absent.len) {
@@ -394,14 +406,6 @@ static void sequence_in(struct arena *arena, const pb_sequence *s, struct cat_re
     };
 }
 
-static struct cat_texts texts_in(struct arena *arena, char *const *items, size_t n)
-{
-    struct cat_texts texts = {(uint32_t)n, n ? arena_array(arena, const char *, n) : NULL};
-    for (size_t i = 0; i < n; i++)
-        texts.items[i] = arena_strdup(arena, items[i]);
-    return texts;
-}
-
 static int relation_in(struct arena *arena, const pb_relation *r, struct cat_relation **out,
                        struct err *err)
 {
@@ -537,6 +541,42 @@ static void settings_in(const pb_object *pb, struct cat_object *obj)
                                                 arena_strdup(obj->arena, pb->settings[i]->value)};
 }
 
+static Cairn__CatForeign *foreign_out(struct arena *arena, const struct cat_foreign *f)
+{
+    if (!f)
+        return NULL;
+    Cairn__CatForeign *out = arena_new(arena, Cairn__CatForeign);
+    cairn__cat_foreign__init(out);
+    out->n_options = f->options.n;
+    out->options = (char **)f->options.items;
+    out->handler = f->handler;
+    out->validator = f->validator;
+    out->wrapper = f->wrapper;
+    out->type = text_out(f->type);
+    out->version = text_out(f->version);
+    out->server = f->server;
+    return out;
+}
+
+static int foreign_in(const Cairn__CatForeign *f, struct cat_object *obj, struct err *err)
+{
+    if (!f && (obj->class_oid == CLASS_FDW || obj->class_oid == CLASS_FOREIGN_SERVER ||
+               obj->class_oid == CLASS_USER_MAPPING))
+        return err_set(err, ERR_DATA_CORRUPTED, "the stored object \"%s\" cannot be read",
+                       obj->name);
+    if (!f)
+        return 0;
+    obj->foreign = arena_new(obj->arena, struct cat_foreign);
+    *obj->foreign = (struct cat_foreign){.options = texts_in(obj->arena, f->options, f->n_options),
+                                         .handler = f->handler,
+                                         .validator = f->validator,
+                                         .wrapper = f->wrapper,
+                                         .type = text_in(obj->arena, f->type),
+                                         .version = text_in(obj->arena, f->version),
+                                         .server = f->server};
+    return 0;
+}
+
 void cat_object_encode(const struct cat_object *obj, struct buf *out)
 {
     struct arena scratch;
@@ -555,6 +595,7 @@ void cat_object_encode(const struct cat_object *obj, struct buf *out)
     pb.n_uses = obj->n_uses;
     pb.uses = obj->uses;
     settings_out(&scratch, obj, &pb);
+    pb.foreign = foreign_out(&scratch, obj->foreign);
     pb.comment = text_out(obj->comment);
     pb.n_column_comments = obj->n_column_comments;
     pb.column_comments = (char **)obj->column_comments;
@@ -597,14 +638,18 @@ static int object_in(const pb_object *pb, struct cat_object *obj, struct err *er
     obj->column_comments = arena_array(arena, const char *, pb->n_column_comments);
     for (size_t i = 0; i < pb->n_column_comments; i++)
         obj->column_comments[i] = arena_strdup(arena, pb->column_comments[i]);
-    if (routine_body_in(pb, obj, err) || acl_codec_in(pb, obj, err))
+    if (routine_body_in(pb, obj, err) || acl_codec_in(pb, obj, err) ||
+        foreign_in(pb->foreign, obj, err))
         return ERR_DATA_CORRUPTED;
     if (obj->class_oid == CLASS_TYPE)
         return type_in_of(pb->body_case == CAIRN__CAT_OBJECT__BODY_TYPE ? pb->type : NULL, obj,
                           err);
-    if (pb->body_case == CAIRN__CAT_OBJECT__BODY_RELATION)
-        return relation_in(arena, pb->relation, &obj->relation, err);
-    return 0;
+    if (pb->body_case != CAIRN__CAT_OBJECT__BODY_RELATION)
+        return 0;
+    int rc = relation_in(arena, pb->relation, &obj->relation, err);
+    if (!rc)
+        obj->relation->is_foreign = obj->foreign != NULL;
+    return rc;
 }
 
 uint64_t cat_object_sum(const uint8_t *data, size_t len)

@@ -139,7 +139,7 @@ bool partition_index_is_whole(const struct catalog_view *v, const struct cat_obj
     bool whole = index->valid;
     for (uint64_t at = 0; whole && (part = partition_next(v, table, &at));) {
         const struct cat_index *own = partition_match_index(table, index, part);
-        whole = own && partition_index_is_whole(v, part, own);
+        whole = part->relation->is_foreign || (own && partition_index_is_whole(v, part, own));
     }
     return whole;
 }

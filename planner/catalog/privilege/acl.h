@@ -49,6 +49,8 @@ enum acl_kind {
     ACL_OF_TABLE = 'r',
     ACL_OF_SEQUENCE = 's',
     ACL_OF_DATABASE = 'd',
+    ACL_OF_FDW = 'F',
+    ACL_OF_FOREIGN_SERVER = 'S',
     ACL_OF_FUNCTION = 'f',
     ACL_OF_LANGUAGE = 'l',
     ACL_OF_LARGE_OBJECT = 'L',
@@ -91,8 +93,8 @@ bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
  * type is described as its element type. */
 bool acl_subject_find(const struct catalog_view *v, enum acl_kind kind, uint32_t oid,
                       struct acl_subject *out);
-/* Finds the OID of a language or tablespace. Fails with undefined_object (42704) if there
- * is none of that name. */
+/* Finds the OID of a language, tablespace, wrapper or foreign server. Fails with undefined_object
+ * (42704) if there is none of that name. */
 int acl_built_in_named(const struct catalog_view *v, enum acl_kind kind, const char *name,
                        uint32_t *oid, struct err *err) MUST_CHECK;
 void acl_subject_parameter(const struct catalog_view *v, const char *name, struct acl_subject *out);

@@ -7,6 +7,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/database_template.h"
+#include "planner/catalog/object_class.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
@@ -31,6 +32,7 @@ static bool is_closed_table(const char *name)
 {
     static const char *const closed[] = {"pg_authid",
                                          "pg_shadow",
+                                         "_pg_user_mappings",
                                          "pg_aios",
                                          "pg_shmem_allocations_numa",
                                          "pg_config",
@@ -120,6 +122,7 @@ static void describe_relation(const struct catalog_view *v, const struct cat_obj
     out->noun = relkind == 'S'   ? "sequence"
                 : relkind == 'c' ? "type"
                 : relkind == 'v' ? "view"
+                : relkind == 'f' ? "foreign table"
                 : relkind == 'm' ? "materialized view"
                                  : "table";
 }
@@ -146,6 +149,12 @@ bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
     } else if (obj->class_oid == CLASS_TABLESPACE) {
         out->kind = ACL_OF_TABLESPACE;
         out->noun = "tablespace";
+    } else if (obj->class_oid == CLASS_FDW) {
+        out->kind = ACL_OF_FDW;
+        out->noun = "foreign-data wrapper";
+    } else if (obj->class_oid == CLASS_FOREIGN_SERVER) {
+        out->kind = ACL_OF_FOREIGN_SERVER;
+        out->noun = "foreign server";
     } else {
         return false;
     }
@@ -217,6 +226,15 @@ int acl_built_in_named(const struct catalog_view *v, enum acl_kind kind, const c
 {
     static const uint32_t oids[] = {LANGUAGE_INTERNAL, LANGUAGE_C, LANGUAGE_SQL, LANGUAGE_PLPGSQL};
     struct acl_subject subject;
+    if (kind == ACL_OF_FDW || kind == ACL_OF_FOREIGN_SERVER) {
+        uint32_t class_oid = kind == ACL_OF_FDW ? CLASS_FDW : CLASS_FOREIGN_SERVER;
+        const struct cat_object *obj = catalog_view_named(v, class_oid, 0, name);
+        if (!obj)
+            return err_set(err, ERR_UNDEFINED_OBJECT, "%s \"%s\" does not exist",
+                           object_class_find(class_oid)->noun, name);
+        *oid = obj->oid;
+        return 0;
+    }
     if (kind == ACL_OF_TABLESPACE && tablespace_named(v, name)) {
         *oid = tablespace_named(v, name);
         return 0;

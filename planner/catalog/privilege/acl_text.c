@@ -132,6 +132,7 @@ static void put_subject(const struct catalog_view *v, const struct acl_subject *
     const char *schema = obj ? catalog_view_namespace_name(v, obj->namespace_oid) : NULL;
     const char *noun = subject->kind == ACL_OF_TABLE      ? "table"
                        : subject->kind == ACL_OF_FUNCTION ? "routine"
+                       : subject->kind == ACL_OF_FDW      ? "foreign data wrapper"
                                                           : subject->noun;
     for (const char *c = noun; *c; c++)
         buf_printf(out, "%c", toupper((unsigned char)*c));

@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/foreign.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/publication/publication.h"
@@ -29,6 +30,7 @@ struct named {
     const struct cat_object *parent; /* The table or domain that the object is a part of. */
     const struct cat_column *column;
     const char *publication; /* The publication that the object is a member of. */
+    const char *server;      /* The server of a user mapping, whose `name` is that of its role. */
     const char *method;      /* The access method of an operator class or family. */
     uint32_t n_types;        /* The types of a routine's arguments, of operands, or of a cast. */
     const uint32_t *types;
@@ -80,6 +82,12 @@ static void read_stored(struct named *n, const struct cat_object *obj)
     }
     if (publication_is_member(obj) && catalog_view_object(n->view, obj->uses[0]))
         n->publication = catalog_view_object(n->view, obj->uses[0])->name;
+    if (obj->class_oid == CLASS_USER_MAPPING) {
+        const struct cat_object *server = foreign_server_of(n->view, obj);
+        const char *user = foreign_mapping_user(n->view, obj->owner);
+        n->name = user ? user : "";
+        n->server = server ? server->name : "";
+    }
     if (obj->function)
         read_routine(n, obj);
     if (obj->class_oid == CLASS_CAST)
@@ -90,6 +98,7 @@ static void read_stored(struct named *n, const struct cat_object *obj)
     n->noun = kind == 'v'   ? "view"
               : kind == 'm' ? "materialized view"
               : kind == 'c' ? "composite type"
+              : kind == 'f' ? "foreign table"
               : kind == 'S' ? "sequence"
                             : "table";
     if (n->address.column && !(n->column = cat_column_at(obj->relation, n->address.column)))
@@ -292,6 +301,9 @@ static const char *print_name(const struct named *n, bool is_identity)
         return print_type(n, n->address.oid, is_identity);
     if (class_oid == CLASS_LARGE_OBJECT)
         return arena_printf(n->arena, "%u", n->address.oid);
+    if (n->server)
+        return arena_printf(n->arena, "%s%s on server %s", is_identity ? "" : "for ",
+                            is_identity ? quote(n, n->name) : n->name, n->server);
     if (class_oid == CLASS_CAST && n->types)
         return arena_printf(n->arena, is_identity ? "(%s AS %s)" : "from %s to %s",
                             print_type(n, n->types[0], is_identity),
@@ -369,7 +381,8 @@ int object_identify(const struct catalog_view *view, struct object_address addre
                                                       : n.noun};
     if (!n.name)
         return 0;
-    bool is_name_unique = *n.name && !n.parent && !n.n_types && class->oid != CLASS_PROC;
+    bool is_name_unique =
+        *n.name && !n.parent && !n.server && !n.n_types && class->oid != CLASS_PROC;
     out->schema = quote(&n, catalog_view_namespace_name(view, n.schema));
     out->name = is_name_unique ? quote(&n, n.name) : NULL;
     out->identity = print_identity(&n);
@@ -412,6 +425,7 @@ static void list_address(const struct named *n, struct object_names *out)
         add_name(n, &out->names, n->parent ? n->parent->name : NULL);
         add_name(n, &out->names, n->publication ? NULL : n->name);
         add_name(n, &out->args, n->publication);
+        add_name(n, &out->args, n->server);
         add_name(n, &out->names, n->column && !n->parent ? n->column->name : NULL);
     }
     for (uint32_t i = 0; i < n->n_types; i++)
@@ -454,7 +468,8 @@ int object_list_names(const struct catalog_view *view, struct object_address add
         return 0;
     bool has_parents_schema = n.parent && class->oid != CLASS_RULE && !n.publication;
     uint32_t schema = has_parents_schema ? n.parent->namespace_oid : n.schema;
-    bool is_name_unique = !n.parent && !n.column && !n.n_types && class->oid != CLASS_PROC;
+    bool is_name_unique =
+        !n.parent && !n.server && !n.column && !n.n_types && class->oid != CLASS_PROC;
     out->is_temporary = schema && schema == view->temp_oid;
     out->schema = copy_name(&n, catalog_view_namespace_name(view, schema));
     out->name = is_name_unique ? copy_name(&n, n.name) : NULL;

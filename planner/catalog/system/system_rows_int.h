@@ -33,20 +33,20 @@ struct system_rows {
     const struct catalog_view *view;
     const struct system_source *source;
     const struct cat_relation *relation;
-    uint32_t public_oid; /* The OID of the table, whichever layout is read. */
-    uint32_t object;  /* only rows about what has this OID are wanted; 0 = all */
-    uint32_t schema;  /* only rows about objects in this schema are wanted; 0 = all */
-    const char *name; /* only rows about objects of this name are wanted; NULL = all */
-    const char *prefix; /* only names that start with this are wanted; NULL = all */
+    uint32_t public_oid;   /* The OID of the table, whichever layout is read. */
+    uint32_t object;       /* only rows about what has this OID are wanted; 0 = all */
+    uint32_t schema;       /* only rows about objects in this schema are wanted; 0 = all */
+    const char *name;      /* only rows about objects of this name are wanted; NULL = all */
+    const char *prefix;    /* only names that start with this are wanted; NULL = all */
     enum system_link link; /* of `object` */
     const uint32_t *attnums;
     uint32_t n_attnums;
     const int32_t *slots; /* [relation column] place among attnums, -1 = not wanted */
     struct arena *arena;
     uint32_t n, capacity;
-    struct datum **rows; /* [n][n_attnums] */
-    uint32_t cursor;     /* column looked at last: setters come in column order */
-    struct datum *unset; /* [n_attnums] the values that a row starts with */
+    struct datum **rows;  /* [n][n_attnums] */
+    uint32_t cursor;      /* column looked at last: setters come in column order */
+    struct datum *unset;  /* [n_attnums] the values that a row starts with */
     bool has_fixed_names; /* Makers name their columns by string literals. */
     struct known_column *known;
     struct err *err;
@@ -83,6 +83,8 @@ void add_toast_classes(struct system_rows *rows);
 const struct cat_object *find_root_to_dump_first(const struct catalog_view *view,
                                                  const struct cat_object *obj);
 
+/* system_rows_foreign.c */
+system_rows_maker make_pg_foreign_table, make_pg_user_mappings;
 /* system_rows_publication.c */
 void make_pg_publication_tables(struct system_rows *rows);
 /* system_rows_relation.c */

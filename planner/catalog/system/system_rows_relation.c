@@ -217,8 +217,8 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "reltype", cat_object_type(system_layout_in(rows->view->pg_version, obj)));
     system_row_int(rows, "relowner", obj->owner);
     system_row_int(rows, "relam", kind == 'r' || kind == 'm' ? AM_HEAP : 0);
-    system_row_int(rows, "relfilenode", kind == 'v' || kind == 'c' || kind == 'p' ? 0 : obj->oid);
-    add_size(rows, r->schema, 0, (kind == 'r' || kind == 'm') && !r->statistics ? -1 : 0);
+    system_row_int(rows, "relfilenode", strchr("vcpf", kind) ? 0 : obj->oid);
+    add_size(rows, r->schema, 0, strchr("rmf", kind) && !r->statistics ? -1 : 0);
     if (kind == 'p' && rows->source && rows->source->size && system_row_wants(rows, "reltuples"))
         system_row_float(rows, "reltuples", (double)count_partition_rows(rows, obj));
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
@@ -244,9 +244,9 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_bool(rows, "relforcerowsecurity", r->force_row_security);
     system_row_acl(rows, "relacl", ACL_OF_TABLE, obj->oid, 0);
     system_row_char(rows, "relreplident",
-                    r->replica_identity            ? r->replica_identity
-                    : r->kind == 'r' && !r->system ? 'd'
-                                                   : 'n');
+                    r->replica_identity                 ? r->replica_identity
+                    : strchr("rmp", kind) && !r->system ? 'd'
+                                                        : 'n');
     if (kind == 'r' || kind == 'm') {
         system_row_int(rows, "relfrozenxid", FIRST_XID);
         system_row_int(rows, "relminmxid", FIRST_MULTIXACT_ID);
@@ -316,6 +316,8 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
     system_row_int(rows, "attinhcount",
                    c->dropped ? 0 : inherit_count_column(rows->view, obj, c->name));
     system_row_int(rows, "attcollation", c->collation);
+    if (c->foreign_options.n)
+        system_row_texts(rows, "attfdwoptions", c->foreign_options.items, c->foreign_options.n);
     int32_t granted =
         system_layout_public_attnum(system_layout_in(rows->view->pg_version, obj), c->attnum);
     if (granted > 0 && !c->dropped)
@@ -648,8 +650,8 @@ static void add_default_depends(struct system_rows *rows, const struct cat_objec
     for (struct stored_ref ref = stored_text_refs(c->default_expr); stored_text_next(&ref);)
         if (ref.kind == STORED_RELATION_CONSTANT && ref.oid >= CATALOG_OID_FIRST &&
             catalog_view_object(rows->view, ref.oid))
-            add_dependency(rows, &(struct dependency){CLASS_ATTRDEF, oid, 0, CLASS_RELATION,
-                                                      ref.oid, 0, 'n'});
+            add_dependency(
+                rows, &(struct dependency){CLASS_ATTRDEF, oid, 0, CLASS_RELATION, ref.oid, 0, 'n'});
 }
 
 /* A foreign key needs the columns it refers to and the index that keeps them unique: pg_restore
@@ -814,8 +816,8 @@ static void add_type_depends(struct system_rows *rows, const struct cat_object *
 static void add_member_depends(struct system_rows *rows, const struct cat_object *member,
                                const struct cat_object *target)
 {
-    struct dependency d = {
-        member->class_oid, member->oid, 0, target->class_oid, target->oid, 0, 'a'};
+    struct dependency d = {member->class_oid, member->oid, 0,  target->class_oid,
+                           target->oid,       0,           'a'};
     add_dependency(rows, &(struct dependency){d.class_oid, d.oid, 0, CLASS_PUBLICATION,
                                               member->uses[0], 0, 'a'});
     add_dependency(rows, &d);

@@ -62,7 +62,7 @@ void make_pg_tables(struct system_rows *rows)
     uint64_t at = 0;
     const struct cat_object *obj;
     while ((obj = next_relation(rows, &system_at, &at))) {
-        if (!is_table(obj) || cat_relkind(obj->relation) == 'm')
+        if (!is_table(obj) || cat_relkind(obj->relation) != 'r')
             continue;
         system_row_begin(rows);
         system_row_text(rows, "schemaname", schema_of(rows, obj));

@@ -196,7 +196,7 @@ static int check_table(struct check *c, struct err *err)
         return err->code == ERR_INVALID_OBJECT_DEFINITION
                    ? refuse(c, arena_strdup(c->d->arena, err->message), err)
                    : (int)err->code;
-    if (is_partitioned(c->table) || r->unpopulated)
+    if (is_partitioned(c->table) || r->unpopulated || r->is_foreign)
         return 0;
     bool may_move = c->has_other_locale || c->p->has_other_code || c->p->names.count;
     int rc = may_move && is_partition(c->table) ? check_bounds(c, err) : 0;

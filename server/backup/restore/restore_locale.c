@@ -68,7 +68,8 @@ static int verify_table(struct ddl *d, const struct cat_object *table, struct er
     if (!invalid_row_depends_on_icu(d, table) && !likely_schemas_are_needed(d, table, 0))
         return 0;
     int rc = ddl_partition_check_range(d, table, err);
-    if (!rc && !is_partitioned(table) && !table->relation->unpopulated)
+    if (!rc && !is_partitioned(table) && !table->relation->unpopulated &&
+        !table->relation->is_foreign)
         rc = invalid_row_find(d, table, &is_invalid, err);
     if (rc || !is_invalid)
         return rc;

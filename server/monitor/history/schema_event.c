@@ -91,6 +91,8 @@ static const char *noun_of(const struct cat_object *object)
         return "view";
     case 'm':
         return "materialized view";
+    case 'f':
+        return "foreign table";
     case 'S':
         return "sequence";
     case 'c':

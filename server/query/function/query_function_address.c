@@ -81,6 +81,11 @@ static const struct lookup lookups[] = {
     PLAIN("subscription", "pg_subscription", "subname", ERR_UNDEFINED_OBJECT),
     {"table column", "pg_class", 2, QUALIFIED_MAX + 1, ERR_UNDEFINED_COLUMN,
      "SELECT attrelid, attnum::int, true" COLUMN},
+    {"foreign table column", "pg_class", 2, QUALIFIED_MAX + 1, ERR_UNDEFINED_COLUMN,
+     "SELECT attrelid, attnum::int, true" COLUMN},
+    {"user mapping", "pg_user_mapping", 1, 1, ERR_UNDEFINED_OBJECT,
+     "SELECT umid, 0, true FROM pg_catalog.pg_user_mappings WHERE usename" IS "$2 AND srvname" IS
+     "$4"},
     {"default value", "pg_attrdef", 2, QUALIFIED_MAX + 1, ERR_UNDEFINED_COLUMN,
      FIND("pg_attrdef", "true",
           "adrelid" IS "$3::pg_catalog.regclass AND adnum" IS "(SELECT attnum" COLUMN ")")},
@@ -109,7 +114,6 @@ static const struct lookup lookups[] = {
      FIND("pg_publication_rel", "true",
           "prrelid" IS "$1::pg_catalog.regclass AND prpubid" IS PUBLICATION)},
     {"conversion"},
-    {"foreign table column"},
     {"function of access method"},
     {"operator class"},
     {"operator family"},
@@ -117,7 +121,6 @@ static const struct lookup lookups[] = {
     {"text search parser"},
     {"text search template"},
     {"transform"},
-    {"user mapping"},
 };
 
 static int read_list(struct host_answer *a, uint32_t index, struct cat_texts *out, struct err *err)

@@ -29,6 +29,15 @@
 
 /* ---- names and look-ups ---- */
 
+const char *ddl_kinds_altered_as(enum ast_object_kind kind)
+{
+    return kind == AST_OBJ_VIEW            ? "v"
+           : kind == AST_OBJ_MATVIEW       ? "m"
+           : kind == AST_OBJ_SEQUENCE      ? "S"
+           : kind == AST_OBJ_FOREIGN_TABLE ? "f"
+                                           : "rvSmf";
+}
+
 const char *ddl_kind_name(char relkind)
 {
     switch (relkind) {
@@ -40,6 +49,8 @@ const char *ddl_kind_name(char relkind)
         return "materialized view";
     case 'c':
         return "type";
+    case 'f':
+        return "foreign table";
     case 'i':
         return "index";
     default:

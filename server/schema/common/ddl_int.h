@@ -48,17 +48,17 @@ struct ddl {
     uint32_t new_schema;  /* OID, for the elements of a CREATE SCHEMA */
     bool changes_nothing; /* LOCK TABLE */
     bool nowait;
-    uint32_t needs;      /* of each table that the statement lists (ddl_access.h) */
-    bool drops;          /* DROP, which the owner of a schema may do to all in it */
-    bool comments;       /* COMMENT, which blocks no user of the table that an object belongs to */
-    bool reads_as_user;  /* ddl_run_latest runs a user's query, not one of its own */
-    uint32_t acting;     /* session.acting_oid when it began */
-    struct buf changed;  /* OIDs, for the audit log */
-    bool quiet; /* what CASCADE takes along is not told */
+    uint32_t needs;     /* of each table that the statement lists (ddl_access.h) */
+    bool drops;         /* DROP, which the owner of a schema may do to all in it */
+    bool comments;      /* COMMENT, which blocks no user of the table that an object belongs to */
+    bool reads_as_user; /* ddl_run_latest runs a user's query, not one of its own */
+    uint32_t acting;    /* session.acting_oid when it began */
+    struct buf changed; /* OIDs, for the audit log */
+    bool quiet;         /* what CASCADE takes along is not told */
     struct ddl_reshaped *reshaped; /* row types it has changed (ddl_reshape.c) */
-    bool restores_all; /* objects come in any order, before those they use too */
-    bool alters_only;  /* The current ALTER TABLE leaves child tables alone. */
-    bool has_groups;   /* The option tablet_groups has chosen the groups of the altered table. */
+    bool restores_all;             /* objects come in any order, before those they use too */
+    bool alters_only;              /* The current ALTER TABLE leaves child tables alone. */
+    bool has_groups; /* The option tablet_groups has chosen the groups of the altered table. */
     bool names_tablespace; /* A clause or a setting has chosen the new table's tablespace. */
     struct command_result *result;
     struct ddl_deferral *deferral; /* It is NULL except in a rewrite (ddl_deferral.h). */
@@ -83,7 +83,7 @@ struct ddl_node {
     struct sql_node *node;
     struct lock oid_lock;
     uint32_t oid_next, oid_end;
-    uint64_t oid_generation; /* The range is void in any other generation of the cluster. */
+    uint64_t oid_generation;   /* The range is void in any other generation of the cluster. */
     struct task *watch, *keep; /* fibers: the catalog, this node's marks; NULL: alone */
 };
 
@@ -159,6 +159,8 @@ const char *ddl_join_names(struct ddl *d, const struct cat_object *table, const 
 int ddl_position(struct ddl *d, const struct ast_node *node,
                  struct err *err);       /* adds the position; returns err->code */
 const char *ddl_kind_name(char relkind); /* "table" */
+/* Returns the relkinds that ALTER accepts when it names this kind of relation. */
+const char *ddl_kinds_altered_as(enum ast_object_kind kind);
 int ddl_role(struct ddl *d, const struct ast_role_spec *spec, uint32_t *oid,
              struct err *err) MUST_CHECK;
 const char *ddl_text_of(const struct ast_node *arg); /* of an option's value; NULL = none */

@@ -24,6 +24,8 @@ bool ddl_membership_is_possible(const struct ddl *d, const struct cat_object *ob
     case CLASS_CAST:
     case CLASS_COLLATION:
     case CLASS_EVENT_TRIGGER:
+    case CLASS_FDW:
+    case CLASS_FOREIGN_SERVER:
     case CLASS_NAMESPACE:
     case CLASS_PROC:
     case CLASS_TS_CONFIG:

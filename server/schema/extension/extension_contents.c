@@ -25,11 +25,12 @@ static int find_member(struct ddl *d, const struct ast_alter_extension_stmt *stm
                        const struct cat_object **out, struct err *err)
 {
     const enum kv_table_lock mode = KV_SHARE_UPDATE_EXCLUSIVE;
-    const char *relkind = stmt->kind == AST_OBJ_TABLE      ? "r"
-                          : stmt->kind == AST_OBJ_VIEW     ? "v"
-                          : stmt->kind == AST_OBJ_MATVIEW  ? "m"
-                          : stmt->kind == AST_OBJ_SEQUENCE ? "S"
-                                                           : NULL;
+    const char *relkind = stmt->kind == AST_OBJ_TABLE           ? "r"
+                          : stmt->kind == AST_OBJ_VIEW          ? "v"
+                          : stmt->kind == AST_OBJ_MATVIEW       ? "m"
+                          : stmt->kind == AST_OBJ_FOREIGN_TABLE ? "f"
+                          : stmt->kind == AST_OBJ_SEQUENCE      ? "S"
+                                                                : NULL;
     struct ast_range_var rv = {0};
     if (ddl_class_of_kind(stmt->kind))
         return ddl_find_object(d, stmt->kind, stmt->object, mode, false, out, err);

@@ -293,7 +293,7 @@ int ddl_inherit_alter(struct ddl *d, const struct cat_object *table,
                        is_partition(table)     ? "a partition"
                        : is_partitioned(table) ? "partitioned table"
                                                : "typed table");
-    if (ddl_find(d, ast_to(range_var, cmd->def), "r", KV_SHARE_UPDATE_EXCLUSIVE, false, &parent,
+    if (ddl_find(d, ast_to(range_var, cmd->def), "rf", KV_SHARE_UPDATE_EXCLUSIVE, false, &parent,
                  err))
         return err->code;
     return cmd->kind == AST_AT_INHERIT ? ddl_inherit_link(d, parent->oid, oid, false, err)

@@ -252,7 +252,7 @@ int ddl_inherit_create(struct ddl *d, ddl_command *command, const struct ast_cre
     for (uint32_t i = 0; i < n; i++) {
         struct ast_range_var *name = ast_to(range_var, stmt->inherits->items[i]);
         const struct cat_object *parent;
-        if (ddl_find(d, name, "r", KV_SHARE_UPDATE_EXCLUSIVE, false, &parent, err) ||
+        if (ddl_find(d, name, "rf", KV_SHARE_UPDATE_EXCLUSIVE, false, &parent, err) ||
             add_parent(&m, name, own, err))
             return err->code;
         parents[i] = parent->oid;

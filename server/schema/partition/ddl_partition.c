@@ -10,6 +10,7 @@
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/common/ddl_virtual.h"
+#include "server/schema/foreign/ddl_foreign_table.h"
 #include "server/schema/partition/ddl_inherit.h"
 #include "server/schema/partition/ddl_inherit_not_null.h"
 #include "server/schema/partition/ddl_typed.h"
@@ -133,11 +134,13 @@ static int expand_partition_of(struct ddl *d, struct ast_range_var *of,
     if (!is_partitioned(*parent))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "\"%s\" is not partitioned",
                        (*parent)->name);
-    if (ddl_like_all(d, of, true, &elements, err))
+    if (ddl_like_all(d, of, !stmt->server, &elements, err))
         return err->code;
     if (ddl_partition_add_own(d, &elements, stmt->elements, err))
         return err->code;
     stmt->elements = elements;
+    if (stmt->server)
+        return 0;
     if (!stmt->tablespace && tablespace_shown(d->view, *parent))
         stmt->tablespace = tablespace_name(d->view, (*parent)->relation->tablespace);
     if (!ddl_distribution_inherit(d, *parent, stmt))
@@ -447,7 +450,7 @@ static int add_below(struct ddl *d, const struct ast_range_var *rv, enum kv_tabl
     uint32_t n = 0, n_locks;
     if (rv->only || !(is_partitioned(table) || inherit_has_children(d->view, table)))
         return 0;
-    if (ddl_find_for(d, rv, "r", mode, false, ddl_needs_of(d, rv), &table, err))
+    if (ddl_find_for(d, rv, "rf", mode, false, ddl_needs_of(d, rv), &table, err))
         return err->code;
     do {
         n_locks = object_lock_count(d->s);
@@ -504,6 +507,8 @@ static int run(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
     const struct ast_create_stmt *create =
         ast_is(create_stmt, stmt) ? ast_to(create_stmt, stmt) : 0;
     int rc = 0;
+    if (create && create->server)
+        ddl_foreign_table_narrow_likes(d, create);
     if (create && create->inherits)
         return ddl_inherit_create(d, command, create, err);
     if (create && (create->partition_by || create->partition_of))

@@ -5,6 +5,7 @@
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/common/ddl_complete.h"
 #include "server/schema/common/ddl_shared_sequence.h"
+#include "server/schema/foreign/ddl_foreign_table.h"
 #include "server/schema/partition/ddl_inherit.h"
 #include "server/schema/rows/ddl_proof.h"
 
@@ -120,7 +121,7 @@ static int find_violation(struct ddl *d, const struct cat_object *table, const c
     for (uint64_t at = 0; !*found && (below = partition_next(d->view, table, &at));)
         if (task_check(d->task, err) || find_violation(d, below, condition, found, err))
             return err->code;
-    if (is_partitioned(table))
+    if (is_partitioned(table) || is_foreign_table(table))
         return 0;
     struct buf sql = {0};
     buf_put_text(&sql, "SELECT 1 FROM ");
@@ -218,6 +219,7 @@ int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oi
                             *table = catalog_view_object(d->view, oid);
     struct cat_texts bound;
     if (check_place(d, parent, table, err) || check_shape(parent, table, err) ||
+        ddl_foreign_table_check_parent(table, parent, is_new, err) ||
         (!is_new && check_checks(parent, table, err)) ||
         ddl_partition_read_bound(d, parent, table->name, spec, d->arena, &bound, err) ||
         check_default_partition(d, parent, &bound, err))
@@ -293,7 +295,7 @@ int ddl_partition_alter(struct ddl *d, ddl_command *command,
                        "table \"%s\" is not partitioned", parent->name);
     if (cmd->kind != AST_AT_ATTACH_PARTITION)
         return ddl_partition_detach(d, parent, cmd, err);
-    if (ddl_find(d, what->relation, "r", KV_ACCESS_EXCLUSIVE, false, &table, err))
+    if (ddl_find(d, what->relation, "rf", KV_ACCESS_EXCLUSIVE, false, &table, err))
         return err->code;
     return ddl_partition_attach(d, command, parent->oid, table->oid, what->bound, false, err);
 }

@@ -147,7 +147,7 @@ int ddl_partition_detach(struct ddl *d, const struct cat_object *parent,
                  !partition_default(d->view, parent);
     bool is_exclusive = !hides && !finalizes;
     if ((is_exclusive && ddl_lock_object(d, parent->oid, KV_ACCESS_EXCLUSIVE, err)) ||
-        ddl_find(d, what->relation, "r",
+        ddl_find(d, what->relation, "rf",
                  is_exclusive ? KV_ACCESS_EXCLUSIVE : KV_SHARE_UPDATE_EXCLUSIVE, false, &table,
                  err))
         return err->code;

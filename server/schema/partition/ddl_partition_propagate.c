@@ -8,6 +8,7 @@
 
 #include "planner/catalog/deparse/system_def.h"
 #include "server/schema/common/ddl_batch.h"
+#include "server/schema/foreign/ddl_foreign_table.h"
 #include "server/schema/partition/ddl_inherit.h"
 #include "server/schema/partition/ddl_inherit_not_null.h"
 
@@ -265,7 +266,9 @@ static int adopt_constraint(const struct propagation *f, const struct cat_constr
 static int add_new_parts(const struct propagation *f, struct err *err)
 {
     const struct cat_relation *r = f->new->relation;
-    int rc = 0;
+    int rc = f->inherit_is_child
+                 ? 0
+                 : ddl_foreign_table_check_parent(partition_now(f), f->new, false, err);
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
         if (constraint_of(f->old, c->oid) || (f->inherit_is_child && !inherit_passes(c)))
@@ -276,6 +279,7 @@ static int add_new_parts(const struct propagation *f, struct err *err)
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++)
         if (!f->inherit_is_child && !x->constraint_oid && !has_index(f->old, x->oid) &&
+            !is_foreign_table(partition_now(f)) &&
             !partition_match_index(f->new, x, partition_now(f)))
             rc = add_index(f, x, err);
     return rc;

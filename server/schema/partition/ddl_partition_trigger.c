@@ -200,7 +200,7 @@ int ddl_partition_change_triggers(struct ddl *d, ddl_command *command, ddl_parti
                                   struct err *err)
 {
     const struct cat_object *table, *below;
-    if (ddl_find_for(d, rv, "r", KV_SHARE_ROW_EXCLUSIVE, false, ACL_TRIGGER, &table, err))
+    if (ddl_find_for(d, rv, "rf", KV_SHARE_ROW_EXCLUSIVE, false, ACL_TRIGGER, &table, err))
         return err->code;
     struct triggers before = triggers_of(d, table->oid);
     bool alone = rv->only && ast_is(alter_table_stmt, stmt);

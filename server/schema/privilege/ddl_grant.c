@@ -44,6 +44,10 @@ static enum acl_kind kind_of(enum ast_object_kind kind)
         return ACL_OF_PARAMETER;
     case AST_OBJ_TABLESPACE:
         return ACL_OF_TABLESPACE;
+    case AST_OBJ_FDW:
+        return ACL_OF_FDW;
+    case AST_OBJ_FOREIGN_SERVER:
+        return ACL_OF_FOREIGN_SERVER;
     case AST_OBJ_TYPE:
     case AST_OBJ_DOMAIN:
         return ACL_OF_TYPE;
@@ -432,7 +436,7 @@ static int find_function(const struct grant *g, const struct ast_node *name, uin
     return *oid ? 0 : rc;
 }
 
-/* Looks up a language or a tablespace by name. Fails for an untrusted language. */
+/* Looks up an object that has no schema by name. Fails for an untrusted language. */
 static int find_built_in(const struct grant *g, const char *name, uint32_t *oid, struct err *err)
 {
     int rc = acl_built_in_named(g->d->view, g->kind, name, oid, err);

@@ -1,30 +1,44 @@
 /* ddl_owner.c: ALTER ... OWNER TO for all kinds of objects. */
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/foreign.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/publication/ddl_publication_member.h"
+
+static int need_for_role(struct ddl *d, uint32_t role, enum acl_kind kind, uint32_t oid,
+                         uint32_t privilege, struct err *err)
+{
+    struct acl_subject subject;
+    if (!acl_subject_find(d->view, kind, oid, &subject) ||
+        (acl_rights(d->view, role, &subject) & privilege))
+        return 0;
+    acl_refuse(d->view, role, &subject, privilege, err);
+    return session_refuse(d->s, err);
+}
 
 static int check_new_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner,
                            struct err *err)
 {
-    struct acl_subject schema;
     if (d->s->who.is_superuser)
         return 0;
+    if (obj->class_oid == CLASS_FDW)
+        return session_require(d->s, false, err,
+                               "permission denied to change owner of foreign-data wrapper \"%s\"",
+                               obj->name);
     if (ddl_need_member(d, owner, err))
         return err->code;
     if (obj->class_oid == CLASS_PUBLICATION)
         return ddl_publication_check_owner(d, obj, owner, err);
+    if (obj->class_oid == CLASS_FOREIGN_SERVER)
+        return need_for_role(d, owner, ACL_OF_FDW, obj->foreign->wrapper, ACL_USAGE, err);
     if (obj->class_oid == CLASS_DATABASE)
         return ddl_need_create_db(d, "change owner of", err);
     if (obj->class_oid == CLASS_TABLESPACE)
         return 0;
     if (obj->class_oid == CLASS_NAMESPACE)
         return session_need(d->s, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE, err);
-    if (temp_is_own(d->view, obj->oid) ||
-        !acl_subject_find(d->view, ACL_OF_SCHEMA, obj->namespace_oid, &schema) ||
-        (acl_rights(d->view, owner, &schema) & ACL_CREATE))
+    if (temp_is_own(d->view, obj->oid))
         return 0;
-    acl_refuse(d->view, owner, &schema, ACL_CREATE, err);
-    return session_refuse(d->s, err);
+    return need_for_role(d, owner, ACL_OF_SCHEMA, obj->namespace_oid, ACL_CREATE, err);
 }
 
 static int put_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
@@ -54,6 +68,11 @@ int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint
         err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                 "permission denied to change owner of subscription \"%s\"", obj->name);
         return err_hint(err, "The owner of a subscription must be a superuser.");
+    }
+    if (obj->class_oid == CLASS_FDW && !(role && role->role->superuser)) {
+        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                "permission denied to change owner of foreign-data wrapper \"%s\"", obj->name);
+        return err_hint(err, "The owner of a foreign-data wrapper must be a superuser.");
     }
     if (part && part->owner != owner) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot change owner of sequence \"%s\"",

@@ -61,7 +61,7 @@ static uint64_t size_limit(const struct sql_node *node)
 bool ddl_may_reshard(const struct cat_object *obj)
 {
     const struct cat_relation *r = obj->relation;
-    return r && r->kind == 'r' && !r->system && !r->view_query && r->schema;
+    return r && r->kind == 'r' && !r->system && !r->view_query && !r->is_foreign && r->schema;
 }
 
 bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)

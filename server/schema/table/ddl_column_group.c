@@ -187,7 +187,7 @@ int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *s
     uint32_t oid, namespace_oid, n = ast_count(stmt->name);
     const struct cat_object *table;
     struct column_group group = {0};
-    if (ddl_find(d, stmt->relation, "rm", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err))
+    if (ddl_find(d, stmt->relation, "rmf", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err))
         return err->code;
     const char *name = n ? ast_string_at(stmt->name, n - 1) : choose_name(d, table, stmt->columns);
     const char *schema = n ? NULL : catalog_view_namespace_name(d->view, table->namespace_oid);

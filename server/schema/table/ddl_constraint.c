@@ -15,6 +15,7 @@
 #include "server/schema/common/ddl_column_name.h"
 #include "server/schema/common/ddl_deferral.h"
 #include "server/schema/common/ddl_tablespace_use.h"
+#include "server/schema/foreign/ddl_foreign_table.h"
 #include "server/schema/index/ddl_index.h"
 #include "server/schema/rows/ddl_proof.h"
 #include "server/schema/table/ddl_not_null.h"
@@ -635,6 +636,8 @@ int ddl_add_constraint(struct ddl *d, struct cat_object *table, const struct ast
                        struct err *err)
 {
     const struct cat_column *column;
+    if (ddl_foreign_table_check_constraint(d, table, c, err))
+        return err->code;
     switch (c->kind) {
     case AST_CONSTR_NOT_NULL:
         if (ddl_find_column(d, table, ast_string_at(c->keys, 0), &column, err))
@@ -685,7 +688,7 @@ static void put_table(struct ddl *d, const struct cat_object *table, struct buf 
 int ddl_validate_check(struct ddl *d, const struct cat_object *table,
                        const struct cat_constraint *c, struct err *err)
 {
-    if (ddl_defer_scan(d, table))
+    if (is_foreign_table(table) || ddl_defer_scan(d, table))
         return 0;
     struct buf sql = {0};
     buf_put_text(&sql, "SELECT 1 FROM ONLY ");
@@ -710,7 +713,7 @@ int ddl_validate_check(struct ddl *d, const struct cat_object *table,
 int ddl_validate_not_null(struct ddl *d, const struct cat_object *table, const struct cat_column *c,
                           struct err *err)
 {
-    if (ddl_defer_scan(d, table))
+    if (is_foreign_table(table) || ddl_defer_scan(d, table))
         return 0;
     const char *name = ast_print_name(d->arena, c->name);
     /* The constraints of a virtual column prove nothing about its new expression. */

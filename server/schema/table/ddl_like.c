@@ -144,7 +144,7 @@ static int read_elements(struct ddl *d, const struct ast_table_like *like, uint3
     const struct cat_object *from;
     struct parse_result parsed;
     struct buf sql = {0};
-    int rc = ddl_find_for(d, like->relation, "rvcm", KV_ACCESS_SHARE, false, needs, &from, err);
+    int rc = ddl_find_for(d, like->relation, "rvcmf", KV_ACCESS_SHARE, false, needs, &from, err);
     *elements = NULL;
     if (rc || is_spelled_out(like))
         return rc;
@@ -309,8 +309,8 @@ int ddl_like_rest(struct ddl *d, const struct ast_table_like *like, struct cat_o
                   struct err *err)
 {
     const struct cat_object *from;
-    int rc = ddl_find_for(d, like->relation, "rvcm", KV_ACCESS_SHARE, false, ACL_SELECT | ACL_USAGE,
-                          &from, err);
+    int rc = ddl_find_for(d, like->relation, "rvcmf", KV_ACCESS_SHARE, false,
+                          ACL_SELECT | ACL_USAGE, &from, err);
     for (uint32_t i = 0; !rc && includes(like, "indexes") && i < from->relation->n_indexes; i++)
         if (!from->relation->indexes[i].constraint_oid)
             rc = ddl_copy_index(d, from, &from->relation->indexes[i], table, err);

@@ -15,8 +15,7 @@ static void type_bounds(uint32_t type, int64_t *min, int64_t *max)
 }
 
 struct seq_options {
-    bool has_start, has_min, has_max, no_min, no_max, has_restart, restart_at, has_owner,
-        has_type;
+    bool has_start, has_min, has_max, no_min, no_max, has_restart, restart_at, has_owner, has_type;
     int64_t restart;
     const struct ast_list *owner; /* NULL = NONE */
     bool is_for_column;           /* The options belong to a new identity column. */
@@ -208,7 +207,7 @@ static int find_owner(struct ddl *d, const struct ast_list *names, uint32_t *tab
     rv->name = ast_string_at(names, n - 2);
     const struct cat_object *table;
     const struct cat_column *column;
-    int rc = ddl_find(d, rv, "r", KV_ACCESS_SHARE, false, &table, err);
+    int rc = ddl_find(d, rv, "rf", KV_ACCESS_SHARE, false, &table, err);
     if (!rc)
         rc = ddl_find_column(d, table, ast_string_at(names, n - 1), &column, err);
     if (rc)

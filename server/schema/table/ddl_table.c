@@ -12,6 +12,7 @@
 #include "server/schema/common/ddl_membership.h"
 #include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/common/ddl_temp.h"
+#include "server/schema/foreign/ddl_foreign_table.h"
 #include "server/schema/rows/ddl_distribution.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/schema/table/ddl_not_null.h"
@@ -265,7 +266,9 @@ int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_col
     *c = shape;
     c->name = arena_strdup(table->arena, def->name);
     bool said_null = serial;
-    if (serial)
+    if (def->options)
+        rc = ddl_foreign_table_set_options(d, table, c, def->options, err);
+    if (!rc && serial)
         rc = add_serial(d, table, c, err);
     for (uint32_t i = 0; i < ast_count(def->constraints) && !rc; i++) {
         const struct ast_constraint *con = ast_to(constraint, def->constraints->items[i]);
@@ -512,7 +515,8 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
     table->relation->unlogged = stmt->relation->persistence == AST_UNLOGGED;
     struct ast_list *later = NULL;
     d->host.new_table = table;
-    rc = ddl_tablespace_assign(d, table, stmt->tablespace, err);
+    rc = stmt->server ? ddl_foreign_table_begin(d, stmt, table, err)
+                      : ddl_tablespace_assign(d, table, stmt->tablespace, err);
     if (!rc)
         rc = ddl_set_options(d, table, stmt->options, false, err);
     if (!rc)

@@ -6,6 +6,7 @@
 #include "executor/trigger_host.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_lookup.h"
+#include "planner/catalog/foreign.h"
 #include "planner/catalog/index_kind.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/session/run_as_owner.h"
@@ -48,11 +49,20 @@ static int check_on_view(struct ddl *d, const struct ast_create_trigger_stmt *st
                           err);
 }
 
-static int check_kind(const struct cat_object *table, const struct cat_trigger *t, struct err *err)
+static int check_kind(const struct ast_create_trigger_stmt *stmt, const struct cat_object *table,
+                      const struct cat_trigger *t, struct err *err)
 {
     if (table->relation->view_query) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "relation \"%s\" cannot have triggers", table->name);
         return err_detail(err, "This operation is not supported for materialized views.");
+    }
+    if (is_foreign_table(table) &&
+        (t->type & TRIGGER_INSTEAD || stmt->is_constraint || stmt->referencing)) {
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is a foreign table", table->name);
+        if (stmt->referencing)
+            return err_detail(err, "Triggers on foreign tables cannot have transition tables.");
+        return err_detail(err, "Foreign tables cannot have %s triggers.",
+                          stmt->is_constraint ? "constraint" : "INSTEAD OF");
     }
     if (t->type & TRIGGER_INSTEAD) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is a table", table->name);
@@ -175,7 +185,7 @@ static int define(struct ddl *d, const struct ast_create_trigger_stmt *stmt,
         return session_unsupported(err, "CREATE CONSTRAINT TRIGGER ... FROM");
     if (read_events(d, table, stmt->events, obj, err) ||
         (table->relation->kind == 'v' ? check_on_view(d, stmt, table, t, err)
-                                      : check_kind(table, t, err)))
+                                      : check_kind(stmt, table, t, err)))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->referencing); i++)
         if (read_table(ast_to(def_elem, stmt->referencing->items[i]), obj, err))
@@ -205,7 +215,7 @@ int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt
     const struct cat_object *table;
     if (stmt->replace && stmt->is_constraint)
         return session_unsupported(err, "CREATE OR REPLACE CONSTRAINT TRIGGER");
-    if (ddl_find_for(d, stmt->relation, "rv", KV_SHARE_ROW_EXCLUSIVE, false, ACL_TRIGGER, &table,
+    if (ddl_find_for(d, stmt->relation, "rvf", KV_SHARE_ROW_EXCLUSIVE, false, ACL_TRIGGER, &table,
                      err))
         return err->code;
     const struct cat_object *old =
@@ -329,7 +339,7 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     const struct cat_object *table;
     *out = NULL;
     enum kv_table_lock mode = d->comments ? KV_ACCESS_SHARE : KV_SHARE_ROW_EXCLUSIVE;
-    int rc = ddl_find(d, &rv, "rv", mode, missing_ok, &table, err);
+    int rc = ddl_find(d, &rv, "rvf", mode, missing_ok, &table, err);
     if (rc || !table)
         return rc;
     *out = catalog_view_named(d->view, CLASS_TRIGGER, table->oid, own);

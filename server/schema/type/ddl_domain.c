@@ -242,6 +242,8 @@ static int validate_column(struct ddl *d, const struct new_constraint *new_const
                            const struct cat_object *table, const struct cat_column *c,
                            struct err *err)
 {
+    if (table->relation->is_foreign)
+        return 0;
     bool any = false;
     const char *value = ast_print_name(d->arena, stored_name_value);
     struct ast_node *check = NULL;

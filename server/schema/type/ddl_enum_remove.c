@@ -67,7 +67,8 @@ static int note_row(void *ctx, struct batch *batch, struct err *err)
 static int search_rows(struct removal *r, const struct cat_object *table, struct err *err)
 {
     struct ddl *d = r->d;
-    for (uint32_t i = 0; !r->is_used && i < table->relation->n_columns; i++) {
+    for (uint32_t i = 0;
+         !r->is_used && !table->relation->is_foreign && i < table->relation->n_columns; i++) {
         const struct cat_column *c = &table->relation->columns[i];
         if (!catalog_column_holds(c, r->holders, r->holder_count))
             continue;
