@@ -175,9 +175,11 @@ static uint32_t choose_cells(struct nearest_search *search, struct queued **chos
 {
     double reach = least_gap(&search->cells) + search->step;
     uint32_t count = 0;
-    while (count < ROUND_CELLS_MAX && search->cells.count && least_gap(&search->cells) <= reach &&
-           !compute_over(1)) {
-        if (((const struct queued *)heap_min(&search->cells))->is_crowded) {
+    while (count < ROUND_CELLS_MAX && !compute_over(1)) {
+        const struct queued *next = (const struct queued *)heap_min(&search->cells);
+        if (!next || next->gap > reach)
+            break;
+        if (next->is_crowded) {
             if (!count)
                 chosen[count++] = dequeue(&search->cells);
             break;

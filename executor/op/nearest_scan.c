@@ -260,7 +260,7 @@ static struct batch *take_rows(struct nearest_op *n)
     struct batch *b = batch_for(n->op.x, plan->n_cols);
     uint32_t count = 0, most = count_fetch_rows(n);
     do {
-        struct found_row *row = (struct found_row *)heap_min(&n->found);
+        struct found_row *row = (struct found_row *)n->found.nodes[0];
         heap_remove(&n->found, &row->node);
         row->returned_before = n->last_returned;
         rows[count++] = n->last_returned = row;

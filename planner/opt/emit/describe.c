@@ -519,8 +519,8 @@ static const char *name_command(const struct query *q)
 static void describe_vector_scan(struct planner *p, const struct pnode *n, struct buf *title,
                                  struct buf *details)
 {
-    buf_printf(title, "%s Scan using %s on %s",
-               n->index->form == INDEX_VECTOR ? "Vector" : "Nearest", n->index->name,
+    buf_printf(title, "%s using %s on %s",
+               n->index->form == INDEX_VECTOR ? "Vector Scan" : "Nearest Scan", n->index->name,
                n->rel->object->name);
     add_line(p, details, "Order By", &n->nearest->distance, 1, "");
     add_line(p, details, "Cutoff", &n->nearest->cutoff, n->nearest->cutoff != NULL, "");

@@ -7,9 +7,11 @@
 #include <cmocka.h>
 
 #include "base/hash.h"
+#include "base/prng.h"
 #include "extensions/cube/cube.h"
 #include "extensions/ltree/ltree.h"
 #include "extensions/postgis/shape/shape.h"
+#include "types/index/grid.h"
 #include "types/index/index_class.h"
 
 extern const struct item_support item_support_cube, item_support_ltree, item_support_trigram,
@@ -92,11 +94,41 @@ static void test_unknown_parts(void **state)
     arena_done(&arena);
 }
 
+/* Random bytes decode without harm, and the key of a point of any size gives a box around it. */
+static void test_grid_keys(void **state)
+{
+    const struct grid_space *plane = item_support_geometry.space;
+    struct prng prng;
+    struct arena arena;
+    prng_init(&prng, 1);
+    arena_init(&arena, NULL);
+    for (uint32_t round = 0; round < 20000; round++) {
+        uint64_t bits[4] = {prng_next(&prng), prng_next(&prng), prng_next(&prng), prng_next(&prng)};
+        (void)grid_key_box(round % 2 ? plane : item_support_geography.space, (const uint8_t *)bits,
+                           round % sizeof bits);
+        struct grid_box point = {0};
+        memcpy(point.low, bits, 2 * sizeof(double));
+        point.low[1] = (double)(int64_t)bits[1] / (double)(UINT64_C(1) << round % 64);
+        memcpy(point.high, point.low, sizeof point.high);
+        struct datum value = datum_bytes(point.low, 2 * sizeof(double));
+        struct item_list list = {.arena = &arena};
+        struct err err = {0};
+        assert_int_equal(item_support_shape_on_grid.items(TYPE_POINT, &value, &list, &err), 0);
+        assert_int_equal(list.n, 1);
+        struct grid_box box = grid_key_box(plane, view_data(list.items), list.items->len);
+        for (int i = 0; i < 2; i++)
+            assert_false(point.low[i] < box.low[i] || point.low[i] > box.high[i]);
+        arena_reset(&arena);
+    }
+    arena_done(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_items_stay),
         cmocka_unit_test(test_unknown_parts),
+        cmocka_unit_test(test_grid_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
