@@ -21,6 +21,7 @@
 #ifndef CAIRN_EXECUTOR_EXEC_H
 #define CAIRN_EXECUTOR_EXEC_H
 
+#include "executor/foreign_host.h"
 #include "planner/catalog/system_table.h"
 #include "planner/cost/actual.h"
 #include "planner/plan/plan.h"
@@ -112,6 +113,7 @@ struct exec_env {
     /* Counts the searches of a foreign key check in a table or an index. It may be NULL. */
     void (*count_searches)(void *ctx, uint32_t table_oid, uint64_t storage, uint32_t searches,
                            uint32_t rows);
+    foreign_open_fn *open_foreign_scan; /* It is NULL where no foreign table can be read. */
     void *foreign_ctx;
     struct trigger_host *triggers; /* NULL where no table with triggers is written */
     /* It receives foreign_ctx (foreign_write.h). */

@@ -16,6 +16,7 @@
 #include "base/runtime/task.h"
 #include "executor/exec.h"
 #include "executor/rows/vector.h"
+#include "planner/plan/plan_foreign.h"
 #include "planner/plan/plan_op.h"
 #include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"

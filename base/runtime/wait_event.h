@@ -18,6 +18,7 @@ enum wait_event {
     WAIT_EVENT_WRITE_STALL,
     WAIT_EVENT_JOB_DELAY,
     WAIT_EVENT_JOB_FINISH,
+    WAIT_EVENT_FOREIGN_SERVER,
     WAIT_EVENT_NEXT_REQUEST, /* A statement that serves requests has none, so it counts as idle. */
     WAIT_EVENT_SENDER,       /* The session is a replication stream. */
 };

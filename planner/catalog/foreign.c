@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/role.h"
+#include "planner/catalog/routine_native.h"
 
 const struct cat_object *foreign_server_of(const struct catalog_view *v,
                                            const struct cat_object *obj)
@@ -30,6 +31,24 @@ int foreign_check_handler(const struct cat_object *wrapper, struct err *err)
         return 0;
     return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                    "foreign-data wrapper \"%s\" has no handler", wrapper->name);
+}
+
+const char *foreign_handler_symbol(const struct catalog_view *v, const struct cat_object *obj)
+{
+    uint32_t oid = foreign_wrapper_of(v, obj)->foreign->handler;
+    const struct cat_object *handler = oid ? catalog_view_object(v, oid) : NULL;
+    return handler && handler->function->language == LANGUAGE_NATIVE ? handler->function->source
+                                                                     : "";
+}
+
+int foreign_refuse_handler(const struct catalog_view *v, const struct cat_object *obj,
+                           struct err *err)
+{
+    const struct cat_object *wrapper = foreign_wrapper_of(v, obj);
+    if (foreign_check_handler(wrapper, err))
+        return err->code;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                   "the handler of foreign-data wrapper \"%s\" is not supported", wrapper->name);
 }
 
 const struct cat_object *foreign_mapping_exact(const struct catalog_view *v, uint32_t server_oid,

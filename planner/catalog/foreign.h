@@ -44,6 +44,11 @@ int foreign_server_named(const struct catalog_view *v, const char *name,
                          const struct cat_object **out, struct err *err) MUST_CHECK;
 /* Fails with object_not_in_prerequisite_state (55000) if the wrapper has no handler. */
 int foreign_check_handler(const struct cat_object *wrapper, struct err *err) MUST_CHECK;
+/* Returns the symbol of the handler of the wrapper of a server or a foreign table, or "". */
+const char *foreign_handler_symbol(const struct catalog_view *v, const struct cat_object *obj);
+/* Sets the error for a server or a foreign table whose wrapper is not compiled in. */
+int foreign_refuse_handler(const struct catalog_view *v, const struct cat_object *obj,
+                           struct err *err);
 
 /* Returns the mapping of exactly this role, which is 0 for PUBLIC, or NULL if there is none. */
 const struct cat_object *foreign_mapping_exact(const struct catalog_view *v, uint32_t server_oid,

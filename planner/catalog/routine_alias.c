@@ -88,7 +88,7 @@ struct routine_declaration routine_alias_declaration(const struct cat_object *ro
     const struct cat_function *f = routine->function;
     bool is_native = f->language == LANGUAGE_NATIVE;
     const char *symbol = is_native ? f->source : cat_attribute(routine, "symbol");
-    const char *library = is_native ? ROUTINE_NATIVE_LIBRARY : cat_attribute(routine, "library");
+    const char *library = is_native ? routine_native_library(f) : cat_attribute(routine, "library");
     if (library)
         return (struct routine_declaration){LANGUAGE_NATIVE, "c", symbol, library, 1};
     if (symbol)

@@ -1,4 +1,4 @@
-/* routine_native.h: the functions in language C, which are those of the library tablefunc.
+/* routine_native.h: the functions in language C, which extensions register as NATIVE rows.
  *
  * They are compiled into the server, and no file is ever loaded. Users declare them again with
  * their own result types. The source of such a routine is its symbol.
@@ -9,10 +9,14 @@
 #include "planner/catalog/routine.h"
 
 enum { LANGUAGE_NATIVE = 13 };
-#define ROUTINE_NATIVE_LIBRARY "$libdir/tablefunc"
 
 /* Returns the position, from 1, of the NATIVE row that has the function's symbol and accepts its
  * parameters. Returns 0 if there is none. Positions are not stored. */
 uint32_t routine_native_of(const struct cat_function *f);
+/* Returns the library of a function for which routine_native_of is not 0, as in "$libdir/name". */
+const char *routine_native_library(const struct cat_function *f);
+/* Returns the full name of a library of NATIVE rows, which `name` may give without its directory,
+ * or NULL if there is no such library. */
+const char *routine_native_find_library(const char *name);
 
 #endif

@@ -59,8 +59,9 @@ static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, u
         return rc;
     }
     int rc = plan_rel(p, rel, terms, n_terms, order, n_order, &out->node, err);
-    out->rel = rel->object->relation->system ? NULL : rel;
-    out->again = rel->object->relation->system ? rel : NULL;
+    bool is_stored = !rel->object->relation->system && !rel->object->relation->is_foreign;
+    out->rel = is_stored ? rel : NULL;
+    out->again = is_stored ? NULL : rel;
     out->risk = rc ? 0 : price_marks(p, rows_covered(out->node));
     out->leads = !rc && p->limit && out->node->n_order;
     p->known[rel->number].terms = terms;

@@ -119,7 +119,7 @@ static bool has_at_most_one_match(struct left_join_info *o)
         return gives_one_row(o);
     if (o->rel->object->relation->system)
         return fixes_oid(o);
-    if (o->rel->partitioned)
+    if (o->rel->partitioned || o->rel->object->relation->is_foreign)
         return false;
     find_lookups(o->p, o->rel, o->terms, o->n_terms, &o->left, ways);
     return ways[LOOKUP_COVERING].unique || ways[LOOKUP_THROUGH].unique;

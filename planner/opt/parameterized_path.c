@@ -73,6 +73,8 @@ uint32_t count_parameterized_tables(const struct planner *p, const struct rel *r
         return 0;
     if (rel->kind == REL_TABLE && rel->object->relation->system)
         return system_table_has_keys(rel->object->oid);
+    if (rel->kind == REL_TABLE && !rel->partitioned && rel->object->relation->is_foreign)
+        return 1;
     if (rel->kind == REL_SUBQUERY && !(query_traits(p->b, rel->query) & EXPR_HAS_VOLATILE))
         n = count_arms(p, rel->query, 0);
     n += count_partitions(rel);

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
+#include "planner/plan/plan_foreign.h"
 #include "planner/plan/plan_fragment.h"
 #include "planner/plan/plan_route.h"
 #include "planner/plan/plan_subplan.h"
@@ -263,6 +264,14 @@ static bool check_exchange(const struct check *c, uint32_t number)
     return true;
 }
 
+static bool check_foreign_scan(struct check *c, const struct plan_foreign_scan *s)
+{
+    return has_list(c, s->attnums) && s->attnums.n == s->op.n_cols && has_programs(c, s->params) &&
+           has_list(c, s->param_types) && s->param_types.n == s->params.n &&
+           s->query < c->plan->size &&
+           memchr(c->plan->data + s->query, 0, c->plan->size - s->query);
+}
+
 /* What an operator refers to beside its children. left, right: their column counts. Fragments never
  * hold the writing operators, and a root's come from this node's own planner: their inner
  * structures are covered by the range checks here. */
@@ -276,6 +285,8 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
         return has_list(c, s->attnums) && has_program(c, s->filter) && has_program(c, s->object) &&
                has_program(c, s->schema) && has_program(c, s->name) && s->attnums.n == op->n_cols;
     }
+    case PLAN_OP_FOREIGN_SCAN:
+        return check_foreign_scan(c, (const struct plan_foreign_scan *)op);
     case PLAN_OP_VALUES: {
         const struct plan_values *v = (const struct plan_values *)op;
         return has_cells(c, v->cells) && (uint64_t)v->n_rows * op->n_cols == v->cells.n;

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/json_writer.h"
 #include "planner/catalog/deparse/partition.h"
+#include "planner/plan/plan_foreign.h"
 #include "planner/plan/plan_index.h"
 #include "planner/plan/plan_op.h"
 #include "planner/plan/plan_route.h"
@@ -51,8 +52,9 @@ static const char *const type_names[PLAN_OP_COUNT] = {
     [PLAN_OP_KEPT] = "Keep by Key",
     [PLAN_OP_EITHER] = "Index or Table",
     [PLAN_OP_VECTOR_SCAN] = "Vector Scan",
+    [PLAN_OP_FOREIGN_SCAN] = "Foreign Scan",
 };
-_Static_assert(PLAN_OP_COUNT == PLAN_OP_VECTOR_SCAN + 1, "a new operator needs a name");
+_Static_assert(PLAN_OP_COUNT == PLAN_OP_FOREIGN_SCAN + 1, "a new operator needs a name");
 
 struct visit {
     plan_off at;
@@ -238,6 +240,9 @@ static void describe_operator(struct builder *b, struct outline_node *node)
         break;
     case PLAN_OP_KEY_SCAN:
         describe_key_scan(b, op, node);
+        break;
+    case PLAN_OP_FOREIGN_SCAN:
+        node->table_oid = ((const struct plan_foreign_scan *)op)->table_oid;
         break;
     case PLAN_OP_CATALOG_SCAN:
         node->table_oid = ((const struct plan_catalog_scan *)op)->table_oid;

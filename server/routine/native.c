@@ -4,21 +4,26 @@
 #include "base/runtime/compute.h"
 #include "types/type/type_module.h"
 
-#define NATIVE(symbol, inputs, required, function) extern native_fn function;
+#define NATIVE(library, symbol, inputs, required, result, function) extern native_fn function;
 #include "types/builtin/native.def"
 #undef NATIVE
 
 /* The positions are those of routine_native_of. */
 static native_fn *const natives[] = {
     NULL,
-#define NATIVE(symbol, inputs, required, function) function,
+#define NATIVE(library, symbol, inputs, required, result, function) function,
 #include "types/builtin/native.def"
 #undef NATIVE
 };
 
+const struct datum *native_arg(struct native_call *call, uint32_t index)
+{
+    return &call->frame->slots[index].value.datum;
+}
+
 const char *native_text_arg(struct native_call *call, uint32_t index)
 {
-    const struct bytes_view *text = &call->frame->slots[index].value.datum.u.bytes;
+    const struct bytes_view *text = &native_arg(call, index)->u.bytes;
     return arena_strndup(&call->arena, (const char *)view_data(text), text->len);
 }
 
@@ -66,6 +71,12 @@ int native_return(struct native_call *call, const char *const *texts, struct err
     return rc;
 }
 
+int native_return_value(struct native_call *call, const struct datum *value, struct err *err)
+{
+    struct frame *f = call->frame;
+    return slot_put(f, &f->slots[f->routine->pl.result_var], value, err);
+}
+
 int native_check_column(struct native_call *call, const char *function, uint32_t index,
                         const struct routine_column *source, struct err *err)
 {
@@ -89,9 +100,9 @@ int native_run(struct frame *f, struct err *err)
     uint32_t native = routine_native_of(function);
     if (bug_if(!native, err))
         return err->code;
-    if (!result->is_row)
+    if (function->returns_set && !result->is_row)
         return err_set(err, ERR_DATATYPE_MISMATCH, "return type must be a row type");
-    if (!result->keeps_shape)
+    if (function->returns_set && !result->keeps_shape)
         return err_set(
             err, ERR_FEATURE_NOT_SUPPORTED,
             "function returning record called in context that cannot accept type record");

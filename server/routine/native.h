@@ -21,12 +21,16 @@ typedef int native_fn(struct native_call *call, struct err *err);
 
 int native_run(struct frame *f, struct err *err) MUST_CHECK;
 
+const struct datum *native_arg(struct native_call *call, uint32_t index);
 const char *native_text_arg(struct native_call *call, uint32_t index);
 /* Sets *out to the text of a column in `arena`, or to NULL for a null value. */
 int native_read(struct native_call *call, const struct row *row, uint32_t column,
                 struct arena *arena, const char **out, struct err *err) MUST_CHECK;
 /* Adds a row to the result. `texts` has a text or NULL for each of its columns. */
 int native_return(struct native_call *call, const char *const *texts, struct err *err) MUST_CHECK;
+/* Sets the result of a function that does not return a set. */
+int native_return_value(struct native_call *call, const struct datum *value,
+                        struct err *err) MUST_CHECK;
 /* Fails with datatype_mismatch (42804) unless result column `index` has the type of `source`. */
 int native_check_column(struct native_call *call, const char *function, uint32_t index,
                         const struct routine_column *source, struct err *err) MUST_CHECK;

@@ -159,6 +159,7 @@ struct session {
     struct session_sequences *sequences;
     struct builtin_session *builtins;
     struct routine_session *routines;
+    struct foreign_state *foreign_states;
     struct ddl_event *ddl_event;     /* ddl_event.h; set while event triggers watch a statement. */
     struct session_forward *forward; /* session_forward.h; NULL for most statements. */
 };

@@ -7,6 +7,7 @@ static const struct wait_name names[] = {
     {WAIT_EVENT_NONE, "Admission", "Memory", "Waiting for other statements to free memory"},
     {WAIT_EVENT_CLIENT_READ, "Client", "ClientRead", "Waiting to read data from the client"},
     {WAIT_EVENT_CLIENT_WRITE, "Client", "ClientWrite", "Waiting to write data to the client"},
+    {WAIT_EVENT_FOREIGN_SERVER, "Extension", "ForeignServer", "Waiting for a foreign server"},
     {WAIT_EVENT_DATA_FILE_READ, "IO", "DataFileRead", "Waiting for a read from a table file"},
     {WAIT_EVENT_WRITE_STALL, "IO", "WriteStall", "Waiting for storage to accept more writes"},
     {WAIT_EVENT_JOB_FINISH, "IPC", "JobFinish", "Waiting for a job to end"},

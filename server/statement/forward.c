@@ -10,6 +10,7 @@
 #include "planner/catalog/role.h"
 #include "server/backup/backup.h"
 #include "server/catalog/node_catalog.h"
+#include "server/foreign/foreign_wrapper.h"
 #include "server/lock/object_lock.h"
 #include "server/session/audit.h"
 #include "server/statement/forward_int.h"
@@ -183,7 +184,7 @@ static bool is_session_portable(const struct session *s)
 {
     return !s->temp.oid && !s->temp.catalog && !s->advisory && !s->random_seeded &&
            !s->replication.origin.id && !s->settings->s.max_read_staleness &&
-           !s->type_env.client_charset && !(s->who.audited & (AUDIT_READ | AUDIT_WRITE));
+           !foreign_wrapper_pins_session(s) && !s->type_env.client_charset && !(s->who.audited & (AUDIT_READ | AUDIT_WRITE));
 }
 
 /* The constants of a prepared statement keep the meaning that they had when it was prepared. */

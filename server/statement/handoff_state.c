@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "server/builtin/host.h"
+#include "server/foreign/foreign_wrapper.h"
 #include "server/notify/notify.h"
 #include "server/routine/routine.h"
 #include "server/sequence/sequence.h"
@@ -56,7 +57,7 @@ bool handoff_is_pinned(const struct session *s)
             return true;
     }
     return s->temp.oid || s->temp.catalog || s->advisory || notify_is_listening(s) ||
-           s->replication.origin.id || s->replication.slot_changes;
+           s->replication.origin.id || s->replication.slot_changes || foreign_wrapper_pins_session(s);
 }
 
 bool handoff_is_heavy(const struct session *s)

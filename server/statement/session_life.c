@@ -10,6 +10,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/catalog/session_catalog.h"
 #include "server/check/check.h"
+#include "server/foreign/foreign_wrapper.h"
 #include "server/large_object/large_object.h"
 #include "server/monitor/counters.h"
 #include "server/monitor/history/deadlock_report.h"
@@ -260,6 +261,7 @@ void session_destroy(struct task *task, struct session *s)
     advisory_lease_destroy(task, s);
     if (s->replication.slot_changes)
         s->node->replication->release_slots(task, s);
+    foreign_wrapper_end_session(s);
     host_session_done(s);
     routine_session_done(s);
     counters_end_session(s);

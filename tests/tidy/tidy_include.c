@@ -39,6 +39,9 @@ static const struct floor floors[] = {
      {"base/", "types/", "parser/", "raft/", "storage/", "planner/", "executor/", "server/"}},
     /* The first matching name decides. An extension also sees its own folder, but no other one. */
     {"extensions/tablefunc", {"base/", "types/", "server/routine/native.h"}},
+    {"extensions/postgres_fdw",
+     {"base/", "types/", "planner/", "executor/foreign_", "server/foreign/", "server/session/",
+      "server/subscription/pgclient/", "server/routine/native.h", "server/query/portal/foreign_"}},
     {"extensions/vector/index",
      {"base/", "types/", "executor/", "planner/plan/", "planner/catalog/", "storage/kv.h",
       "storage/kv_key_lock.h", "storage/kv_lock_order.h"}},

@@ -17,6 +17,7 @@ struct subsystem {
 static const struct subsystem subsystems[] = {
     {"server/session/", {NULL}},
     {"server/catalog/", {NULL}},
+    {"server/foreign/", {NULL}},
     {"server/lock/", {NULL}},
     {"server/notify/", {"notify.h"}},
     {"server/sequence/", {"sequence.h", "sequence_sweep.h"}},

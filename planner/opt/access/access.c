@@ -17,6 +17,7 @@
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/node/advice.h"
 #include "planner/opt/node/estimate.h"
+#include "planner/opt/node/foreign_scan.h"
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/learned_rows.h"
 
@@ -895,6 +896,8 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
         *out = plan_system_scan(p, rel, terms, n_terms);
         return 0;
     }
+    if (r->is_foreign)
+        return foreign_scan_plan(p, rel, terms, n_terms, out, err);
     struct search s = {.rel = rel,
                        .n_terms = n_terms,
                        .terms = order_terms(p, terms, n_terms),

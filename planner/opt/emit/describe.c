@@ -12,6 +12,7 @@
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/range_join.h"
+#include "planner/opt/node/foreign_scan.h"
 #include "types/type/collator_tag.h"
 #include "types/type/icu_library.h"
 
@@ -526,6 +527,19 @@ static void describe_vector_scan(struct planner *p, const struct pnode *n, struc
     add_line(p, details, "Cutoff", &n->nearest->cutoff, n->nearest->cutoff != NULL, "");
 }
 
+static void describe_foreign_scan(struct planner *p, const struct pnode *n, struct buf *title,
+                                  struct buf *details)
+{
+    struct foreign_text text = {0};
+    buf_printf(title, "Foreign Scan on %s", n->rel->object->name);
+    if (n->rel->alias && strcmp(n->rel->alias, n->rel->object->name) != 0)
+        buf_printf(title, " %s", n->rel->alias);
+    foreign_scan_write(p, n, &text);
+    buf_printf(details, "Remote SQL: %s", buf_text(&text.sql));
+    add_line(p, details, "Remote Parameters", text.params, text.param_count, ", ");
+    buf_done(&text.sql);
+}
+
 void describe_node(struct planner *p, const struct pnode *n, struct buf *title, struct buf *details)
 {
     switch (n->kind) {
@@ -546,6 +560,9 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         break;
     case PLAN_OP_KEY_SCAN:
         describe_key_scan(p, n, title, details);
+        return;
+    case PLAN_OP_FOREIGN_SCAN:
+        describe_foreign_scan(p, n, title, details);
         return;
     case PLAN_OP_CATALOG_SCAN:
         buf_printf(title, "Catalog Scan on %s", n->rel->object->name);

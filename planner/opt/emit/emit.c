@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "planner/bind/bind_access.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/system_table.h"
 #include "planner/cost/cost.h"
@@ -15,9 +16,11 @@
 #include "planner/opt/emit/span_array.h"
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/emit/subquery_group.h"
+#include "planner/opt/node/foreign_scan.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/node/value_needs.h"
+#include "planner/plan/plan_foreign.h"
 #include "planner/plan/plan_subplan.h"
 #include "planner/plan/plan_unread.h"
 #include "types/expr/leaf.h"
@@ -341,6 +344,30 @@ static int emit_values(struct planner *p, struct pnode *n, plan_off *out, struct
         return rc;
     v.cells = plan_put_list(&p->pb, items, total);
     *out = plan_put(&p->pb, &v, sizeof v);
+    return 0;
+}
+
+static int emit_foreign_scan(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
+{
+    struct plan_foreign_scan s = {.table_oid = n->rel->object->oid,
+                                  .role = n->rel->access ? n->rel->access->role : 0};
+    struct foreign_text text = {0};
+    p->uses_session = true;
+    emit_base(p, n, NULL, &s.op);
+    foreign_scan_write(p, n, &text);
+    s.query = plan_put_str(&p->pb, buf_text(&text.sql));
+    buf_done(&text.sql);
+    uint32_t *programs = arena_array(p->arena, uint32_t, text.param_count + 1);
+    uint32_t *types = arena_array(p->arena, uint32_t, text.param_count + 1);
+    for (uint32_t i = 0; i < text.param_count; i++) {
+        types[i] = text.params[i]->type;
+        if (emit_one(p, NULL, text.params[i], &programs[i], err))
+            return err->code;
+    }
+    s.attnums = plan_put_list(&p->pb, n->ids, n->n_ids);
+    s.params = plan_put_list(&p->pb, programs, text.param_count);
+    s.param_types = plan_put_list(&p->pb, types, text.param_count);
+    *out = plan_put(&p->pb, &s, sizeof s);
     return 0;
 }
 
@@ -788,7 +815,7 @@ static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, str
 static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
     plan_off kids[2] = {0, 0};
-    n = row_hints_block_key_filter(p, n);
+    n = foreign_scan_push_limit(p, row_hints_block_key_filter(p, n));
     int rc = emit_children(p, n, kids, err);
     if (rc)
         return rc;
@@ -801,6 +828,8 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
         return emit_key_scan(p, n, kids, out, err);
     case PLAN_OP_CATALOG_SCAN:
         return emit_catalog_scan(p, n, out, err);
+    case PLAN_OP_FOREIGN_SCAN:
+        return emit_foreign_scan(p, n, out, err);
     case PLAN_OP_VALUES:
         return emit_values(p, n, out, err);
     case PLAN_OP_FUNCTION_SCAN:

@@ -18,7 +18,8 @@
 #include "types/type/array.h"
 #include "types/type/collator_order.h"
 
-enum { ROWS_UNKNOWN = 1000, TRIED_VALUES_MAX = 32 };
+/* A foreign table is assumed to be large, because looking up a small one wastes little. */
+enum { ROWS_UNKNOWN = 1000, FOREIGN_ROWS_UNKNOWN = 100000, TRIED_VALUES_MAX = 32 };
 
 /* ---- relations and columns ---- */
 
@@ -32,6 +33,11 @@ const struct known *rel_known(struct planner *p, const struct rel *rel)
     const struct kv_schema *schema = rel->object ? rel->object->relation->schema : NULL;
     if (!schema)
         return k;
+    if (rel->object->relation->is_foreign) {
+        k->stats = rel->object->relation->statistics;
+        k->rows = k->stats ? fmax((double)k->stats->rows, 1) : FOREIGN_ROWS_UNKNOWN;
+        return k;
+    }
     if (p->opt->size_est) {
         uint64_t rows = 0, bytes = 0;
         p->opt->size_est(p->opt->ctx, schema, &rows, &bytes);

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "planner/cost/scales.h"
 #include "planner/opt/node/cost_inputs.h"
+#include "planner/opt/node/foreign_scan.h"
 #include "planner/opt/node/learned_rows.h"
 
 double price_noise(const struct planner *p, uint64_t way)
@@ -133,6 +134,8 @@ void node_price(struct planner *p, struct pnode *n)
     n->startup = cost_sum(&build) + price_large_build(n);
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
     n->cost += price_merged(n) + price_row_keys(n);
+    if (n->kind == PLAN_OP_FOREIGN_SCAN)
+        foreign_scan_price(p, n);
     n->startup += n->cost * share_read_ahead(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {
         double times = n->kind == PLAN_OP_APPLY && i == 1 ? l->rows : 1;

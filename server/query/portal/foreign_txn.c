@@ -168,7 +168,7 @@ static int prepare_commit(struct task *task, struct session *s, struct err *err)
         next = t->next;
         if (has_writes(t))
             continue;
-        if (t->ops->commit(task, t, err))
+        if (t->ops->commit(task, t, false, err))
             return err->code;
         leave(s, t);
     }
@@ -185,7 +185,7 @@ int foreign_txn_commit(struct task *task, struct session *s, bool *has_committed
     if (prepare_commit(task, s, err))
         return err->code;
     for (struct foreign_txn *t; (t = s->txn.foreign_txns);) {
-        if (t->ops->commit(task, t, err))
+        if (t->ops->commit(task, t, true, err))
             return *has_committed ? foreign_txn_report_partial(err) : err->code;
         *has_committed = true;
         leave(s, t);

@@ -49,8 +49,8 @@ struct foreign_txn_steps {
 struct foreign_txn_ops {
     int (*run)(struct task *task, struct session *s, struct foreign_txn *t,
                const struct foreign_txn_steps *steps, struct err *err);
-    /* Fails with 40003 if the outcome is unknown. `abort` follows any failure. */
-    int (*commit)(struct task *task, struct foreign_txn *t, struct err *err);
+    /* Fails with 40003 if the outcome of writes is unknown. `abort` follows any failure. */
+    int (*commit)(struct task *task, struct foreign_txn *t, bool has_writes, struct err *err);
     /* Must leave nothing that a later transaction could commit. */
     void (*abort)(struct task *task, struct foreign_txn *t);
 };

@@ -12,6 +12,7 @@
 #include "executor/exec_timing.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/catalog/node_catalog.h"
+#include "server/foreign/foreign_wrapper.h"
 #include "server/lock/object_lock.h"
 #include "server/monitor/counters.h"
 #include "server/query/plan/plan_guard.h"
@@ -478,6 +479,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .row_id_ctx = s->node,
                            .foreign = s->above->foreign_event,
                            .count_searches = counters_add_searches,
+                           .open_foreign_scan = foreign_wrapper_open_scan,
                            .foreign_ctx = s,
                            .triggers = session_triggers(s)};
     rc = exec_open(p->plan->exec, &env, &p->exec, err);

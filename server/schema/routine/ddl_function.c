@@ -261,8 +261,7 @@ static int read_language(struct ddl *d, const struct ast_create_function_stmt *s
     const struct ast_node *as = find_option(stmt->options, "as");
     const char *library = as ? ast_string_at(ast_to(node_list, as)->items, 0) : "";
     if (has_language(stmt, "c") || has_language(stmt, "internal")) {
-        bool is_native = name[0] == 'c' && (strcmp(library, ROUTINE_NATIVE_LIBRARY) == 0 ||
-                                            strcmp(library, "tablefunc") == 0);
+        bool is_native = name[0] == 'c' && routine_native_find_library(library);
         f->language = is_native ? LANGUAGE_NATIVE : LANGUAGE_SQL;
         f->cost = 1;
         if (!role_is_superuser(d->view, d->s->role_oid))
@@ -308,11 +307,12 @@ static int read_symbol(const struct ast_list *items, struct cat_object *routine,
     struct cat_function *f = routine->function;
     f->source = arena_strdup(routine->arena,
                              ast_count(items) > 1 ? ast_string_at(items, 1) : routine->name);
-    if (routine_native_of(f))
+    const char *library = routine_native_find_library(ast_string_at(items, 0));
+    if (routine_native_of(f) && strcmp(routine_native_library(f), library) == 0)
         return 0;
     err_set(err, ERR_UNDEFINED_FUNCTION, "could not find function \"%s\" in file \"%s\"", f->source,
-            ROUTINE_NATIVE_LIBRARY);
-    return err_hint(err, "The function must return a set and have the original's parameters.");
+            library);
+    return err_hint(err, "The function must have the original's parameters and kind of result.");
 }
 
 /* A function in C becomes a call of a built-in function from SQL, which lacks some types. */

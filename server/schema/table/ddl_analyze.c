@@ -8,6 +8,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/partition.h"
+#include "server/foreign/foreign_sample.h"
 #include "server/monitor/progress.h"
 #include "server/monitor/reset.h"
 #include "server/query/plan/statistics_sample.h"
@@ -62,7 +63,10 @@ static int analyze_table(struct ddl *d, const struct cat_object *table, struct e
         request.must_scan = !is_alone(d);
     }
     progress_set_phase(d->s, PHASE_SAMPLING, table->oid, 0, NULL);
-    int rc = statistics_sample(d->task, d->s, table, &request, &arena, &statistics, err);
+    int rc = table->relation->is_foreign
+                 ? foreign_sample(d->task, d->s, &d->host.host.env, table, ANALYZE_ROWS, &arena,
+                                  &statistics, err)
+                 : statistics_sample(d->task, d->s, table, &request, &arena, &statistics, err);
     if (!rc)
         rc = store_statistics(d, table, &statistics, err);
     cat_object_unref(table);
@@ -188,14 +192,15 @@ static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *
     uint64_t at = 0;
     const struct cat_object *table;
     while (!ast_count(named) && (table = catalog_view_next(d->view, CLASS_RELATION, &at)))
-        if (table->relation->kind == 'r' && table->relation->schema &&
+        if (table->relation->kind == 'r' && table->relation->schema && !table->relation->is_foreign &&
             !temp_is_others(d->view, table->namespace_oid))
             buf_put_le32(oids, table->oid);
     for (uint32_t i = 0; i < ast_count(named); i++) {
         const struct ast_range_var *rv = ast_to(vacuum_relation, named->items[i])->relation;
         uint32_t n_locks = object_lock_count(d->s);
         table = catalog_view_relation(d->view, rv->schema, rv->name);
-        if (table && !table->relation->schema) {
+        if (table && (!table->relation->schema ||
+                      (table->relation->is_foreign && !d->result->build.analyzes))) {
             session_notice(d->s, "WARNING", ERR_WARNING,
                            "skipping \"%s\" --- cannot %s non-tables or special system tables",
                            rv->name, name_work(d));

@@ -188,27 +188,60 @@ static int parse_uri(struct parser *p, char *at, struct err *err)
     return 0;
 }
 
+void conninfo_init(struct conninfo *info)
+{
+    *info = (struct conninfo){.sslmode = -1,
+                              .channel_binding = CHANNEL_BINDING_PREFER,
+                              .connect_timeout = 30,
+                              .keepalives_idle = 30,
+                              .keepalives_interval = 10,
+                              .keepalives_count = 3};
+}
+
+int conninfo_set(struct conninfo *info, const char *name, const char *value, struct arena *arena,
+                 struct err *err)
+{
+    struct parser p = {arena, *info};
+    if (strlen(value) > TEXT_BYTES_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the value of \"%s\" is too long", name);
+    if (set_option(&p, name, value, err))
+        return err->code;
+    *info = p.info;
+    return 0;
+}
+
+int conninfo_finish(struct conninfo *info, struct err *err)
+{
+    bool has_system_roots = info->sslrootcert && strcmp(info->sslrootcert, "system") == 0;
+    if (info->sslmode < 0)
+        info->sslmode = has_system_roots ? SSLMODE_VERIFY_FULL : SSLMODE_PREFER;
+    if (has_system_roots && info->sslmode != SSLMODE_VERIFY_FULL)
+        return err_set(err, ERR_SYNTAX_ERROR,
+                       SYNTAX "sslrootcert=system requires sslmode=verify-full");
+    return 0;
+}
+
+bool conninfo_is_keyword(const char *name)
+{
+    for (size_t i = 0; i < sizeof keywords / sizeof *keywords; i++)
+        if (strcmp(keywords[i].name, name) == 0)
+            return true;
+    return find_word(unsupported, name) >= 0;
+}
+
 int conninfo_parse(const char *text, struct arena *arena, struct conninfo *out, struct err *err)
 {
-    struct parser p = {arena,
-                       {.sslmode = -1,
-                        .channel_binding = CHANNEL_BINDING_PREFER,
-                        .connect_timeout = 30,
-                        .keepalives_idle = 30,
-                        .keepalives_interval = 10,
-                        .keepalives_count = 3}};
+    struct parser p = {arena};
+    conninfo_init(&p.info);
+    p.info.is_replication = true;
     if (strlen(text) > TEXT_BYTES_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the connection string is too long");
     char *copy = arena_strdup(arena, text);
     bool is_uri = strncmp(text, "postgresql://", 13) == 0 || strncmp(text, "postgres://", 11) == 0;
     if (is_uri ? parse_uri(&p, split(copy, "/") + 1, err) : parse_keywords(&p, copy, err))
         return err->code;
-    bool has_system_roots = p.info.sslrootcert && strcmp(p.info.sslrootcert, "system") == 0;
-    if (p.info.sslmode < 0)
-        p.info.sslmode = has_system_roots ? SSLMODE_VERIFY_FULL : SSLMODE_PREFER;
-    if (has_system_roots && p.info.sslmode != SSLMODE_VERIFY_FULL)
-        return err_set(err, ERR_SYNTAX_ERROR,
-                       SYNTAX "sslrootcert=system requires sslmode=verify-full");
+    if (conninfo_finish(&p.info, err))
+        return err->code;
     *out = p.info;
     return 0;
 }

@@ -24,9 +24,20 @@ struct conninfo {
     int sslmode, channel_binding;
     int connect_timeout, keepalives_idle, keepalives_interval, keepalives_count; /* In seconds. */
     int tcp_user_timeout; /* In milliseconds. */
+    bool is_replication;  /* The session is one for logical replication. */
+    bool needs_password;  /* A server that asks for no password is refused with 2F003. */
 };
 
-/* Fails with 42601, or with 0A000 for an option of libpq that is not implemented. */
+/* These three functions read options one by one, for an ordinary session. They fail like
+ * conninfo_parse. */
+void conninfo_init(struct conninfo *info);
+int conninfo_set(struct conninfo *info, const char *name, const char *value, struct arena *arena,
+                 struct err *err) MUST_CHECK;
+int conninfo_finish(struct conninfo *info, struct err *err) MUST_CHECK;
+/* Returns whether libpq has an option of this name. */
+bool conninfo_is_keyword(const char *name);
+
+/* Parses the string of a replication connection. Fails with 42601, or with 0A000 for an option of libpq that is not implemented. */
 int conninfo_parse(const char *text, struct arena *arena, struct conninfo *out,
                    struct err *err) MUST_CHECK;
 

@@ -4,10 +4,14 @@
 #include <stdlib.h>
 
 #include "base/crypto/tls.h"
+#include "base/err_text.h"
 #include "base/mem.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 
 enum { HEADER_BYTES = 5, READ_BYTES = 256 << 10, MESSAGE_BYTES_MAX = 1 << 30 };
+enum { FIELD_BYTES_MAX = 8192 };
+#define CAPITALS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 int pgclient_reject(uint8_t type, struct err *err)
 {
@@ -29,6 +33,12 @@ static void free_input(struct pgclient *c)
     buf_done(&c->input);
     c->input = (struct buf){0};
     c->charged_bytes = c->consumed_bytes = 0;
+}
+
+void pgclient_trim(struct pgclient *c)
+{
+    if (c->input.len == c->consumed_bytes)
+        free_input(c);
 }
 
 void pgclient_close(struct pgclient *c)
@@ -89,34 +99,44 @@ static const char *take_string(struct buf_reader *in)
 
 static int read_error(struct buf_reader *in, struct err *err)
 {
-    const char *state = "", *message = "", *detail = "";
+    static const char letters[ERR_FIELD_COUNT + 1] = "MDHWstcdn"; /* By enum err_field. */
+    const char *state = "", *texts[ERR_FIELD_COUNT] = {0};
     for (uint8_t field; (field = buf_take_u8(in));) {
-        const char *text = take_string(in);
+        const char *text = take_string(in), *known = strchr(letters, field);
         state = field == 'C' ? text : state;
-        message = field == 'M' ? text : message;
-        detail = field == 'D' ? text : detail;
+        if (known)
+            texts[known - letters] = text;
     }
-    int code = strlen(state) == 5 ? err_code_of_sqlstate(state) : 0;
-    /* An error during the login can be in another encoding. */
-    err_set(err, code ? code : ERR_CONNECTION_FAILURE, "%.*s",
-            (int)utf8_valid_prefix(message, strnlen(message, sizeof err->message - 1)), message);
-    return err_detail(err, "%.*s",
-                      (int)utf8_valid_prefix(detail, strnlen(detail, sizeof err->detail - 1)),
-                      detail);
+    bool is_state = strlen(state) == 5 && !state[strspn(state, "0123456789" CAPITALS)];
+    int code = is_state ? sqlstate_code(state) : 0;
+    err_set(err, code ? code : ERR_CONNECTION_FAILURE, "the server sent an error without a message");
+    struct buf valid = {0};
+    for (int i = 0; i < ERR_FIELD_COUNT; i++) {
+        if (!texts[i])
+            continue;
+        /* An error during the login can be in another encoding. */
+        buf_reset(&valid);
+        buf_put(&valid, texts[i], utf8_valid_prefix(texts[i], strnlen(texts[i], FIELD_BYTES_MAX)));
+        err_text_set(err, (enum err_field)i, buf_text(&valid));
+    }
+    buf_done(&valid);
+    return err->code;
 }
 
 int pgclient_read(struct task *task, struct pgclient *c, uint8_t *type, struct buf_reader *body,
                   struct err *err)
 {
     do {
+        *type = 0;
         if (fill(task, c, HEADER_BYTES, err))
             return err->code;
-        *type = c->input.data[c->consumed_bytes];
+        uint8_t letter = c->input.data[c->consumed_bytes];
         size_t len = load_be32(c->input.data + c->consumed_bytes + 1);
         if (len < 4 || len > (c->server_version ? MESSAGE_BYTES_MAX : READ_BYTES))
-            return pgclient_reject(*type, err);
+            return pgclient_reject(letter, err);
         if (fill(task, c, len + 1, err))
             return err->code;
+        *type = letter;
         *body = buf_reader_of(c->input.data + c->consumed_bytes + HEADER_BYTES, len - 4);
         c->consumed_bytes += len + 1;
         task_tick(task, 5);

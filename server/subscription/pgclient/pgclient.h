@@ -1,7 +1,8 @@
-/* pgclient.h: a logical replication connection to PostgreSQL or to another Cairn cluster.
+/* pgclient.h: a connection to PostgreSQL or to another Cairn cluster.
  *
  * It runs simple queries, COPY TO STDOUT and replication streams. All waits can be canceled. An
- * error of the other server keeps its SQLSTATE, and leaves the connection fit only for closing.
+ * error of the other server keeps its SQLSTATE. Only a caller of pgclient_read can continue after
+ * an error, by reading up to ReadyForQuery.
  */
 #ifndef CAIRN_SERVER_SUBSCRIPTION_PGCLIENT_PGCLIENT_H
 #define CAIRN_SERVER_SUBSCRIPTION_PGCLIENT_PGCLIENT_H
@@ -19,6 +20,9 @@ struct pgclient {
     size_t consumed_bytes, charged_bytes;
     int server_version;  /* The major version. */
     mono_ns waits_since; /* When the current read began, or 0. */
+    bool has_used_password;
+    /* What a cancel request needs. */
+    uint32_t host_index, pid, secret;
 };
 
 struct pgclient_rows {
@@ -31,6 +35,11 @@ struct pgclient_rows {
 int pgclient_open(struct task *task, struct pgclient *c, const struct conninfo *info,
                   struct err *err) MUST_CHECK;
 void pgclient_close(struct pgclient *c);
+/* Asks the server, over a second connection, to cancel what `c` runs. */
+int pgclient_cancel(struct task *task, const struct pgclient *c, const struct conninfo *info,
+                    struct err *err) MUST_CHECK;
+/* Frees the input buffer of an idle connection. */
+void pgclient_trim(struct pgclient *c);
 /* Runs a command until it ends or begins to copy. Unless `rows` is NULL, it receives the first
  * `width` columns of the result, in `arena`. */
 int pgclient_query(struct task *task, struct pgclient *c, const char *sql, uint32_t width,
@@ -41,7 +50,8 @@ int pgclient_read_copy(struct task *task, struct pgclient *c, struct buf_reader 
                        struct err *err) MUST_CHECK;
 /* Returns true if a whole message has already arrived. */
 bool pgclient_has_message(const struct pgclient *c);
-/* Reads the next message other than a notice or a parameter. An ErrorResponse fails the call. */
+/* Reads the next message other than a notice or a parameter. An ErrorResponse fails the call, and
+ * is the only failure that leaves *type at 'E'. */
 int pgclient_read(struct task *task, struct pgclient *c, uint8_t *type, struct buf_reader *body,
                   struct err *err) MUST_CHECK;
 /* Queues a message without waiting, also while another fiber reads. The first messages have type

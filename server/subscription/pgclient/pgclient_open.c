@@ -4,12 +4,14 @@
 #include <stdlib.h>
 
 #include "base/crypto/tls_client.h"
+#include "base/sqlstate.h"
 #include "server/security/auth/scram_client.h"
 #include "server/subscription/pgclient/pgclient.h"
 
 enum {
     PROTOCOL_3 = 3 << 16,
     SSL_REQUEST = 80877103,
+    CANCEL_REQUEST = 80877102,
     DEFAULT_PORT = 5432,
     HOST_BYTES = 256,
     MD5_BYTES = 16
@@ -174,6 +176,8 @@ static int authenticate(struct attempt *a, struct err *err)
         return pgclient_reject(type, err);
     if (request != AUTH_SASL && a->info->channel_binding == CHANNEL_BINDING_REQUIRE)
         return fail("channel binding is required, but the server did not ask for SCRAM", err);
+    if (request == AUTH_OK && a->info->needs_password)
+        return err_set(err, sqlstate_code("2F003"), "the server did not ask for a password");
     if (request == AUTH_OK)
         return 0;
     if (request != AUTH_SASL && request != AUTH_MD5 && request != AUTH_CLEARTEXT)
@@ -181,6 +185,7 @@ static int authenticate(struct attempt *a, struct err *err)
                        request);
     if (!password)
         return fail("no password supplied", err);
+    a->client->has_used_password = true;
     int rc = request == AUTH_SASL ? answer_scram(a, body, err)
              : request == AUTH_MD5
                  ? answer_md5(a, buf_take_be32(&body), err)
@@ -195,7 +200,7 @@ static int send_startup(struct attempt *a, struct err *err)
     const struct conninfo *info = a->info;
     const char *const parameters[][2] = {{"user", info->user},
                                          {"database", info->dbname},
-                                         {"replication", "database"},
+                                         {"replication", info->is_replication ? "database" : NULL},
                                          {"client_encoding", "UTF8"},
                                          {"application_name", info->application_name},
                                          {"options", info->options}};
@@ -222,9 +227,14 @@ static int log_in(struct attempt *a, bool is_tls, struct err *err)
                                             info->keepalives_count, info->tcp_user_timeout});
     if ((is_tls && start_tls(a, err)) || send_startup(a, err) || authenticate(a, err))
         return err->code;
-    for (uint8_t type = 0; type != 'Z';)
+    for (uint8_t type = 0; type != 'Z';) {
         if (pgclient_read(a->task, a->client, &type, &body, err))
             return err->code;
+        if (type == 'K') {
+            a->client->pid = buf_take_be32(&body);
+            a->client->secret = buf_take_be32(&body);
+        }
+    }
     return 0;
 }
 
@@ -298,7 +308,29 @@ int pgclient_open(struct task *task, struct pgclient *c, const struct conninfo *
         task_group_init(&group, task->core);
         task_group_spawn(&group, task->cls, "pgclient_open", try_host, &a);
         int rc = task_group_wait(task, &group, err);
+        c->host_index = i;
         if (!rc || i + 1 >= count || task_is_cancelled(task))
             return rc;
     }
+}
+
+int pgclient_cancel(struct task *task, const struct pgclient *c, const struct conninfo *info,
+                    struct err *err)
+{
+    struct pgclient other = {.account = c->account};
+    struct attempt a = {.task = task, .client = &other, .info = info};
+    uint8_t request[12];
+    size_t got;
+    store_be32(request, CANCEL_REQUEST);
+    store_be32(request + 4, c->pid);
+    store_be32(request + 8, c->secret);
+    /* The server closes the connection when it has passed the request on. Waiting for that keeps
+     * the request from hitting a later command. */
+    bool has_failed = choose_host(&a, c->host_index, err) ||
+                      sock_connect(task, a.address, a.port, &other.sock, err) ||
+                      (c->tls && start_tls(&a, err)) ||
+                      pgclient_send(&other, 0, request, sizeof request, err) ||
+                      (sock_read(task, other.sock, request, 1, &got, err) && task_check(task, err));
+    pgclient_close(&other);
+    return has_failed ? err->code : 0;
 }

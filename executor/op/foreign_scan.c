@@ -1,0 +1,151 @@
+/* foreign_scan.c: reads a foreign table through its wrapper (executor/foreign_host.h).
+ *
+ * The scan is opened when the first row is needed, and again after each rewind. A batch ends where
+ * the wrapper would have to wait for the server, so that rows are not held back. */
+#include "base/runtime/compute.h"
+#include "executor/exec_int.h"
+
+enum { BATCH_BYTES_MAX = 1 << 20 };
+
+struct foreign_op {
+    struct op op;
+    const struct plan_foreign_scan *plan;
+    const int32_t *attnums;
+    const struct cat_object *table;
+    struct program *params;
+    struct type_env env;
+    struct foreign_scan *scan; /* It is NULL until the first row is needed. */
+};
+
+static int print_params(struct foreign_op *f, struct arena *arena, struct foreign_value *out,
+                        struct err *err)
+{
+    struct exec *x = f->op.x;
+    struct buf text = {0};
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < f->plan->params.n; i++) {
+        uint32_t type = plan_list_get(&x->plan->plan, f->plan->param_types, i);
+        struct datum value;
+        out[i] = (struct foreign_value){0};
+        rc = program_scalar(x, &f->params[i], arena, &value, err);
+        if (rc || value.null)
+            continue;
+        buf_reset(&text);
+        rc = type_out(&f->env, type, &value, &text, err);
+        out[i] = (struct foreign_value){arena_strdup(arena, buf_text(&text)), (uint32_t)text.len};
+    }
+    buf_done(&text);
+    return rc;
+}
+
+static int open_scan(struct foreign_op *f, struct err *err)
+{
+    const struct exec_env *env = &f->op.x->env;
+    if (!env->open_foreign_scan)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "reading a foreign table in this command is not supported");
+    f->table = catalog_view_object(env->view, f->plan->table_oid);
+    if (bug_if(!f->table, err))
+        return err->code;
+    f->env = foreign_value_env(&env->host->env);
+    struct arena arena;
+    arena_init(&arena, env->account);
+    struct foreign_value *params = arena_array(&arena, struct foreign_value, f->plan->params.n + 1);
+    struct foreign_request request = {.view = env->view,
+                                      .table = f->table,
+                                      .role = f->plan->role,
+                                      .query = plan_str(&f->op.x->plan->plan, f->plan->query),
+                                      .params = params,
+                                      .param_count = f->plan->params.n,
+                                      .account = env->account};
+    for (uint32_t i = 0; i < f->plan->attnums.n; i++)
+        request.column_count += f->attnums[i] != 0;
+    int rc = print_params(f, &arena, params, err);
+    if (!rc)
+        rc = env->open_foreign_scan(env->task, env->foreign_ctx, &request, &f->scan, err);
+    arena_done(&arena);
+    return rc;
+}
+
+/* Appends a row to `b`, and adds the size of its text to *bytes. */
+static int add_row(struct foreign_op *f, const struct foreign_value *text, struct batch *b,
+                   size_t *bytes, struct err *err)
+{
+    const struct plan_col *cols = plan_at(&f->op.x->plan->plan, f->op.plan->cols, struct plan_col);
+    for (uint32_t c = 0; c < f->plan->attnums.n; c++) {
+        struct datum value = datum_null((enum phys_kind)cols[c].kind);
+        if (f->attnums[c] < 0 && text->data) /* The identity of the row is kept as its text. */
+            value = datum_bytes(text->data, text->len);
+        if (f->attnums[c] > 0 &&
+            foreign_value_parse(&f->env, f->table, cat_column_at(f->table->relation, f->attnums[c]),
+                                *text, b->arena, &value, err))
+            return err->code;
+        if (f->attnums[c])
+            *bytes += text++->len;
+        value = datum_copy(&value, b->arena); /* It may point into the wrapper's row. */
+        vec_put_value(&b->cols[c], b->n_rows, cols[c].type_oid, &value, b->arena);
+    }
+    b->n_rows++;
+    return 0;
+}
+
+static int next_foreign(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct foreign_op *f = (struct foreign_op *)op;
+    struct task *task = op->x->env.task;
+    const struct foreign_value *row;
+    if ((!f->scan && open_scan(f, err)) || f->scan->next(task, f->scan, &row, err))
+        return err->code;
+    if (!row)
+        return 0;
+    uint32_t n_cols = op->plan->n_cols, capacity = op_want(op, rows_max);
+    const struct plan_col *cols = plan_at(&op->x->plan->plan, op->plan->cols, struct plan_col);
+    struct batch *b = *out = batch_for(op->x, n_cols);
+    for (uint32_t c = 0; c < n_cols; c++)
+        vec_alloc(&b->cols[c], (enum phys_kind)cols[c].kind, capacity, b->arena);
+    size_t bytes = 0;
+    int rc = 0;
+    while (!rc && row) {
+        rc = add_row(f, row, b, &bytes, err);
+        rc = rc ? rc : compute_check(n_cols, err);
+        if (rc || b->n_rows == capacity || bytes >= BATCH_BYTES_MAX || !f->scan->is_ready(f->scan))
+            break;
+        rc = f->scan->next(task, f->scan, &row, err);
+    }
+    uint32_t count = b->n_rows;
+    b->n_rows = capacity;
+    batch_cut(b, count);
+    op->actual.scanned += count;
+    if (rc)
+        op_fail_later(op, err);
+    return 0;
+}
+
+static void close_foreign(struct op *op)
+{
+    struct foreign_op *f = (struct foreign_op *)op;
+    if (f->scan)
+        f->scan->close(f->scan);
+    f->scan = NULL;
+}
+
+static const struct op_vtable foreign_vtable = {next_foreign, close_foreign, close_foreign};
+
+int op_plan_foreign_scan(struct exec *x, const struct plan_foreign_scan *plan, struct op **out,
+                         struct err *err)
+{
+    if (op_new(x, &plan->op, sizeof(struct foreign_op), &foreign_vtable, out, err))
+        return err->code;
+    struct foreign_op *f = (struct foreign_op *)*out;
+    f->plan = plan;
+    f->attnums = plan_at(&x->plan->plan, plan->attnums.at, int32_t);
+    f->op.pure = false;
+    f->op.stays = true;
+    f->params = op_alloc(x, sizeof *f->params * (plan->params.n + 1));
+    for (uint32_t i = 0; i < plan->params.n; i++) {
+        if (program_open(x, plan_list_get(&x->plan->plan, plan->params, i), &f->params[i], err))
+            return err->code;
+        op_runs(&f->op, &f->params[i]);
+    }
+    return 0;
+}

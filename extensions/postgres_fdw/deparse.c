@@ -1,0 +1,350 @@
+/* deparse.c: writes the query of a foreign scan. */
+#include "extensions/postgres_fdw/deparse.h"
+
+#include <string.h>
+
+#include "planner/catalog/foreign.h"
+#include "types/type/array.h"
+#include "types/type/scalar/text.h"
+
+enum { DEPTH_MAX = 64, FIRST_EXTENSION_OID = 7000 };
+
+/* How an operator or a sort may treat the values of a type. */
+enum kind { UNSAFE, PLAIN, STRING, DOCUMENT };
+
+struct writer {
+    const struct foreign_query *query;
+    struct foreign_text *out;
+    struct buf *sql;
+    uint32_t depth;
+};
+
+/* ---- names ---- */
+
+void fdw_deparse_name(struct buf *out, const char *name)
+{
+    text_quote_ident(name, strlen(name), out);
+}
+
+void fdw_deparse_literal(struct buf *out, const char *text)
+{
+    text_quote_literal(text, strlen(text), out);
+}
+
+void fdw_deparse_table(struct buf *out, const struct catalog_view *view,
+                       const struct cat_object *table)
+{
+    const char *schema = foreign_option(&table->foreign->options, "schema_name");
+    const char *name = foreign_option(&table->foreign->options, "table_name");
+    fdw_deparse_name(out,
+                     schema ? schema : catalog_view_namespace_name(view, table->namespace_oid));
+    buf_put_u8(out, '.');
+    fdw_deparse_name(out, name ? name : table->name);
+}
+
+void fdw_deparse_column(struct buf *out, const struct cat_column *column)
+{
+    const char *name = foreign_option(&column->foreign_options, "column_name");
+    fdw_deparse_name(out, name ? name : column->name);
+}
+
+/* ---- what is safe ---- */
+
+static enum kind kind_of(uint32_t type)
+{
+    uint32_t element = array_element_type(type);
+    switch (element && array_type_of(element) == type ? element : type) {
+    case TYPE_BOOL:
+    case TYPE_INT2:
+    case TYPE_INT4:
+    case TYPE_INT8:
+    case TYPE_FLOAT4:
+    case TYPE_FLOAT8:
+    case TYPE_NUMERIC:
+    case TYPE_OID:
+    case TYPE_DATE:
+    case TYPE_TIME:
+    case TYPE_TIMETZ:
+    case TYPE_TIMESTAMP:
+    case TYPE_TIMESTAMPTZ:
+    case TYPE_INTERVAL:
+    case TYPE_UUID:
+    case TYPE_BYTEA:
+    case TYPE_INET:
+    case TYPE_CIDR:
+        return PLAIN;
+    case TYPE_TEXT:
+    case TYPE_VARCHAR:
+    case TYPE_BPCHAR:
+    case TYPE_NAME:
+        return STRING;
+    case TYPE_JSONB:
+        return DOCUMENT;
+    default:
+        return UNSAFE;
+    }
+}
+
+static bool is_immutable(uint32_t func)
+{
+    const struct func_info *f = func < FIRST_EXTENSION_OID ? func_info(func) : NULL;
+    return f && f->volatility == 'i' && !(f->flags & FUNC_HOST);
+}
+
+static bool ignores_collation(const char *name)
+{
+    static const char *const names[] = {"=",  "<>",  "~~", "!~~", "@>", "<@", "&&",
+                                        "->", "->>", "#>", "#>>", "?",  "?|", "?&"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(name, names[i]) == 0)
+            return true;
+    return false;
+}
+
+static bool is_ordering(const char *name)
+{
+    return (*name == '<' || *name == '>') && (!name[1] || strcmp(name + 1, "=") == 0);
+}
+
+/* ---- expressions ---- */
+
+static bool write_expr(struct writer *w, struct expr *e);
+
+static bool put(struct writer *w, const char *text)
+{
+    buf_put_text(w->sql, text);
+    return true;
+}
+
+static bool write_cast(struct writer *w, uint32_t type)
+{
+    put(w, "::");
+    type_format(type, -1, w->sql);
+    return true;
+}
+
+static bool write_literal(struct writer *w, const struct expr *e)
+{
+    if (e->value.null)
+        return put(w, "NULL");
+    struct buf text = {0};
+    struct err ignored;
+    /* A zero byte is a part of the tag of a collation. */
+    bool is_sent = !type_out(&type_env_default, e->type, &e->value, &text, &ignored) &&
+                   strlen(buf_text(&text)) == text.len;
+    if (is_sent)
+        fdw_deparse_literal(w->sql, buf_text(&text));
+    buf_done(&text);
+    return is_sent;
+}
+
+static bool write_value(struct writer *w, struct expr *e)
+{
+    struct foreign_text *out = w->out;
+    if (e->op == EXPR_CONST && e->type == TYPE_INT4 && !e->value.null && e->value.u.i64 >= 0) {
+        buf_printf(w->sql, "%d", (int)e->value.u.i64);
+        return true;
+    }
+    if (e->op == EXPR_CONST)
+        return write_literal(w, e) && write_cast(w, e->type);
+    if (out->param_count == out->param_capacity) {
+        out->param_capacity = 2 * out->param_capacity + 4;
+        struct expr **params = arena_array(w->query->arena, struct expr *, out->param_capacity);
+        for (uint32_t i = 0; i < out->param_count; i++)
+            params[i] = out->params[i];
+        out->params = params;
+    }
+    out->params[out->param_count++] = e;
+    buf_printf(w->sql, "$%u", out->param_count);
+    return write_cast(w, e->type);
+}
+
+static bool write_column(struct writer *w, const struct expr *e)
+{
+    const struct rel *rel = w->query->rel;
+    int32_t attnum = e->rel == rel->number ? rel->columns[e->index].attnum : 0;
+    if (attnum <= 0 || attnum >= CATALOG_ROWID)
+        return false;
+    fdw_deparse_column(w->sql, cat_column_at(rel->object->relation, attnum));
+    return true;
+}
+
+/* As in PostgreSQL, a text that is compared with a column has no type. The remote column may then
+ * be an enum. */
+static bool write_compared(struct writer *w, const struct expr *other, struct expr *e)
+{
+    bool is_untyped = e->op == EXPR_CONST && e->type == TYPE_TEXT && other->op == EXPR_COLUMN &&
+                      other->type == TYPE_TEXT;
+    return is_untyped ? write_literal(w, e) : write_expr(w, e);
+}
+
+static bool write_list(struct writer *w, struct expr *const *items, uint32_t count,
+                       const char *separator)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (!put(w, i ? separator : "") || !write_expr(w, items[i]))
+            return false;
+    return true;
+}
+
+/* The binder has wrapped every comparison of strings that is not bytewise in a call, which is
+ * never sent. */
+static bool write_operator(struct writer *w, const struct expr *e)
+{
+    const struct oper_info *oper = oper_info(e->oper);
+    if (!oper || oper->func != e->func || !is_immutable(e->func) ||
+        e->n_args != (oper->left ? 2U : 1U) || (e->op == EXPR_FUNC && e->sub))
+        return false;
+    struct expr *left = e->args[0], *right = e->args[e->n_args - 1];
+    bool is_plain = kind_of(left->type) == PLAIN && kind_of(right->type) == PLAIN;
+    bool is_bytewise = !is_plain && e->op == EXPR_FUNC && is_ordering(oper->name) &&
+                       kind_of(left->type) == STRING && kind_of(right->type) == STRING;
+    if (!is_plain && !is_bytewise && !ignores_collation(oper->name))
+        return false;
+    if (oper->left && !(write_expr(w, left) && put(w, " ")))
+        return false;
+    buf_printf(w->sql, "%s ", oper->name);
+    if (e->op == EXPR_ANY_ARRAY)
+        return put(w, e->sub ? "ALL (" : "ANY (") && write_expr(w, right) && put(w, ")");
+    if (is_bytewise)
+        return write_expr(w, right) && put(w, " COLLATE \"C\"");
+    return write_compared(w, left, right);
+}
+
+static bool write_in(struct writer *w, const struct expr *e)
+{
+    if (!is_immutable(e->func) || !write_expr(w, e->args[0]))
+        return false;
+    for (uint32_t i = 1; i < e->n_args; i++)
+        if (!put(w, i > 1    ? ", "
+                    : e->sub ? " NOT IN ("
+                             : " IN (") ||
+            !write_compared(w, e->args[0], e->args[i]))
+            return false;
+    return put(w, ")");
+}
+
+static bool write_conversion(struct writer *w, const struct expr *e)
+{
+    const struct cast_info *cast = e->n_args == 1 ? cast_find(e->args[0]->type, e->type) : NULL;
+    return cast && cast->func == e->func && is_immutable(e->func) && write_expr(w, e->args[0]) &&
+           write_cast(w, e->type);
+}
+
+static bool write_compound(struct writer *w, const struct expr *e)
+{
+    static const char *const tests[] = {" IS TRUE",      " IS NOT TRUE", " IS FALSE",
+                                        " IS NOT FALSE", " IS UNKNOWN",  " IS NOT UNKNOWN"};
+    switch (e->op) {
+    case EXPR_FUNC:
+        return e->oper ? write_operator(w, e) : write_conversion(w, e);
+    case EXPR_ANY_ARRAY:
+        return write_operator(w, e);
+    case EXPR_IN:
+        return write_in(w, e);
+    case EXPR_AND:
+    case EXPR_OR:
+        return write_list(w, e->args, e->n_args, e->op == EXPR_AND ? " AND " : " OR ");
+    case EXPR_NOT:
+        return put(w, "NOT ") && write_expr(w, e->args[0]);
+    case EXPR_IS_NULL:
+        return write_expr(w, e->args[0]) && put(w, e->sub ? " IS NOT NULL" : " IS NULL");
+    case EXPR_BOOL_TEST:
+        return write_expr(w, e->args[0]) && put(w, tests[e->sub]);
+    case EXPR_DISTINCT:
+        return is_immutable(e->func) &&
+               write_list(w, e->args, 2, e->sub ? " IS NOT DISTINCT FROM " : " IS DISTINCT FROM ");
+    case EXPR_COALESCE:
+        return put(w, "COALESCE(") && write_list(w, e->args, e->n_args, ", ") && put(w, ")");
+    case EXPR_RELABEL:
+        return write_expr(w, e->args[0]) && write_cast(w, e->type);
+    default:
+        return false;
+    }
+}
+
+static bool write_expr(struct writer *w, struct expr *e)
+{
+    while (e->op == EXPR_RELABEL && e->args[0]->type == e->type)
+        e = e->args[0];
+    if (kind_of(e->type) == UNSAFE || w->depth == DEPTH_MAX)
+        return false;
+    if (e->op == EXPR_COLUMN)
+        return write_column(w, e);
+    if (w->query->is_value(w->query->ctx, e))
+        return write_value(w, e);
+    w->depth++;
+    bool is_sent = put(w, "(") && write_compound(w, e) && put(w, ")");
+    w->depth--;
+    return is_sent;
+}
+
+bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out)
+{
+    return write_expr(&(struct writer){query, out, &out->sql}, e);
+}
+
+/* ---- queries ---- */
+
+static bool accepts_term(const struct foreign_query *query, struct expr *term)
+{
+    struct foreign_text text = {0};
+    bool is_sent = fdw_deparse_expr(query, term, &text);
+    buf_done(&text.sql);
+    return is_sent;
+}
+
+static bool accepts_sort_key(uint32_t type)
+{
+    return kind_of(type) == PLAIN || kind_of(type) == STRING;
+}
+
+static bool is_small_count(const struct expr *e)
+{
+    return !e || (e->op == EXPR_CONST && !e->value.null && e->value.u.i64 >= 0 &&
+                  e->value.u.i64 <= INT32_MAX);
+}
+
+/* LEAST turns a null into a count that is as good as none, and keeps the sum from overflowing. */
+static void write_limit(struct writer *w, struct expr *limit, struct expr *offset)
+{
+    static const char end[] = ", 1000000000000000000)";
+    if (is_small_count(limit) && is_small_count(offset))
+        buf_printf(w->sql, " LIMIT %lld",
+                   (long long)limit->value.u.i64 + (offset ? offset->value.u.i64 : 0));
+    else if (!offset)
+        (void)(put(w, " LIMIT ") && write_value(w, limit));
+    else
+        (void)(put(w, " LIMIT LEAST(") && write_value(w, limit) && put(w, end) &&
+               put(w, " + LEAST(") && write_value(w, offset) && put(w, end));
+}
+
+static void write_query(const struct foreign_query *q, struct foreign_text *out)
+{
+    struct writer w = {q, out, &out->sql};
+    const struct cat_relation *relation = q->rel->object->relation;
+    put(&w, q->attnum_count ? "SELECT " : "SELECT NULL");
+    for (uint32_t i = 0; i < q->attnum_count; i++) {
+        put(&w, i ? ", " : "");
+        if (q->attnums[i] == REL_KEY)
+            put(&w, "ctid");
+        else
+            fdw_deparse_column(w.sql, cat_column_at(relation, q->attnums[i]));
+    }
+    put(&w, " FROM ");
+    fdw_deparse_table(w.sql, q->view, q->rel->object);
+    put(&w, q->term_count ? " WHERE " : "");
+    write_list(&w, q->terms, q->term_count, " AND ");
+    for (const struct foreign_sort_key *key = q->keys; key < q->keys + q->key_count; key++) {
+        put(&w, key == q->keys ? " ORDER BY " : ", ");
+        fdw_deparse_column(w.sql, cat_column_at(relation, key->attnum));
+        buf_printf(w.sql, "%s %s NULLS %s", kind_of(key->type) == STRING ? " COLLATE \"C\"" : "",
+                   key->is_descending ? "DESC" : "ASC", key->has_nulls_first ? "FIRST" : "LAST");
+    }
+    if (q->limit)
+        write_limit(&w, q->limit, q->offset);
+    if (q->rel->lock)
+        put(&w, q->rel->lock <= KV_LOCK_SHARE ? " FOR SHARE" : " FOR UPDATE");
+}
+
+const struct foreign_planner fdw_planner = {accepts_term, accepts_sort_key, write_query};

@@ -1,0 +1,21 @@
+/* deparse.h: writes SQL for the foreign server.
+ *
+ * A condition is sent only if the server gives the same answer whatever its settings and
+ * collations are. It consists of immutable built-in operators over common types. Any part that
+ * reads no column is computed locally and sent as a parameter.
+ */
+#ifndef CAIRN_EXTENSIONS_POSTGRES_FDW_DEPARSE_H
+#define CAIRN_EXTENSIONS_POSTGRES_FDW_DEPARSE_H
+
+#include "planner/bind/foreign_query.h"
+
+void fdw_deparse_name(struct buf *out, const char *name);
+void fdw_deparse_literal(struct buf *out, const char *text);
+/* These two functions write the remote names, which options can change. */
+void fdw_deparse_table(struct buf *out, const struct catalog_view *view,
+                       const struct cat_object *table);
+void fdw_deparse_column(struct buf *out, const struct cat_column *column);
+/* Appends an expression. Returns false if it cannot be sent, and `out` is then undefined. */
+bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out);
+
+#endif

@@ -1,0 +1,2 @@
+# The foreign server does the work on rows.
+$(B)/obj/extensions/postgres_fdw/%: private LEVEL = $(WARM_OPT)

@@ -1,0 +1,52 @@
+/* foreign_query.h: the planner's interface to a foreign data wrapper.
+ *
+ * The planner asks a wrapper which parts of a scan its server can do, and then for the text of the
+ * query. These functions are pure. They are registered by a WRAPPER row (extensions/README.md).
+ */
+#ifndef CAIRN_PLANNER_BIND_FOREIGN_QUERY_H
+#define CAIRN_PLANNER_BIND_FOREIGN_QUERY_H
+
+#include "planner/bind/query.h"
+
+struct foreign_sort_key {
+    int32_t attnum;
+    uint32_t type;
+    bool is_descending, has_nulls_first;
+};
+
+/* One scan of a foreign table. Every column in an expression belongs to `rel`. */
+struct foreign_query {
+    const struct catalog_view *view;
+    struct arena *arena;
+    const struct rel *rel;
+    /* Returns whether the executor can compute `e` before the scan starts. */
+    bool (*is_value)(const void *ctx, const struct expr *e);
+    const void *ctx;
+
+    /* Only write_query reads the remaining members. */
+    const int32_t *attnums; /* The result's columns. REL_KEY is the identity of a row. */
+    struct expr *const *terms;
+    const struct foreign_sort_key *keys;
+    uint32_t attnum_count, term_count, key_count;
+    /* If `limit` is set, only the first limit + offset rows are needed. Either value may be null at
+     * run time. The offset is applied locally. */
+    struct expr *limit, *offset;
+};
+
+/* A query for the server, and the values that are computed for each run of it. */
+struct foreign_text {
+    struct buf sql;
+    struct expr **params;
+    uint32_t param_count, param_capacity;
+};
+
+struct foreign_planner {
+    /* Returns whether the server evaluates the condition exactly as this one would. */
+    bool (*accepts_term)(const struct foreign_query *query, struct expr *term);
+    /* Returns whether the server can sort values of the type in their default order. */
+    bool (*accepts_sort_key)(uint32_t type);
+    /* Writes a query whose terms and keys were accepted. */
+    void (*write_query)(const struct foreign_query *query, struct foreign_text *out);
+};
+
+#endif
