@@ -4,11 +4,13 @@
 set -eu
 directory=$1
 shift
+install -D -m 644 deploy/package/coordinate-systems.txt "$directory/coordinate-systems"
 if ! command -v dpkg-query >/dev/null; then
     echo "warning: dpkg is missing, so add the licenses of the libraries before you distribute this build" >&2
     exit 0
 fi
 packages=$(awk '$1 == "build" && $2 ~ /^(libstemmer-|liblingua-|libjs-)/ { print $2 }' deploy/packages.txt)
+packages="$packages proj-data"
 for library; do
     packages="$packages $(dpkg-query --search "*/${library##*/}" | cut -d : -f 1)"
 done
