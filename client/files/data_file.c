@@ -37,7 +37,7 @@ static void recognize_text(struct data_file *f)
         f->format = is_json ? "jsonl" : "csv";
 }
 
-static bool has_geojson_name(const char *path)
+bool data_file_has_geojson_name(const char *path)
 {
     size_t len = output_uncompressed_length(path);
     if (len > strlen(".zip") &&
@@ -131,7 +131,7 @@ int data_file_open(struct data_file *f, struct err *err)
 {
     const char *name = basename(f->path);
     f->format = f->options->format ? f->options->format : "";
-    if (*f->format ? strncmp(f->format, "geojson", strlen("geojson")) == 0 : has_geojson_name(name))
+    if (f->prefers_geojson || strncmp(f->format, "geojson", strlen("geojson")) == 0)
         f->format = "geojson";
     if (open_file(f, err)) {
         if (!*f->format && (strcasestr(name, ".jsonl") || strcasestr(name, ".ndjson")))
@@ -288,7 +288,8 @@ int data_file_read(struct data_file *f, const char *member, struct source *s, st
     if (is_format(f, "jsonl")) {
         source_json_open(s);
         if (f->has_features)
-            source_note(s, "The file looks like GeoJSON. --format geojson loads its features.");
+            source_note(s, "The file looks like GeoJSON, but is read as JSON Lines. After CREATE "
+                           "EXTENSION postgis, --format geojson loads its features.");
         return 0;
     }
     if (!s->encoding && legacy_encoding_recognize(f->fd, &s->encoding, err) && !has_ascii_table(s))

@@ -10,6 +10,7 @@ struct data_file {
     const struct import_options *options;
     const char *path, *format;
     bool is_one_of_several;
+    bool prefers_geojson; /* It is read as GeoJSON even if it is also JSON Lines. */
     bool is_empty;        /* It is JSON Lines without a line, and therefore has no columns. */
     bool has_features;    /* It is read as JSON Lines, but looks like GeoJSON. */
     char spool[PATH_MAX]; /* The name of the temporary copy while it has one. */
@@ -20,7 +21,9 @@ struct data_file {
     struct workbook *workbook;
 };
 
-/* The caller sets `options`, `path` and `is_one_of_several`, and closes it also after a failure. */
+bool data_file_has_geojson_name(const char *path);
+/* The caller sets `options`, `path`, `is_one_of_several` and `prefers_geojson`, and closes the file
+ * also after a failure. */
 MUST_CHECK int data_file_open(struct data_file *f, struct err *err);
 /* Appends the zero-terminated names of its tables or sheets. Other files have one empty name. */
 MUST_CHECK int data_file_list(struct data_file *f, struct buf *out, struct err *err);

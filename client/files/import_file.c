@@ -61,14 +61,40 @@ static int name_origin(const struct import *im, const char *member, struct err *
     return err->code;
 }
 
+/* Scripts load files with the name of GeoJSON as JSON Lines. That name therefore selects the format
+ * only if the table can take geometries. */
+static int choose_geojson(struct import *im, struct err *err)
+{
+    static const char sql[] =
+        "SELECT FROM pg_catalog.pg_extension WHERE extname OPERATOR(pg_catalog.=) 'postgis' AND "
+        "(pg_catalog.to_regclass($1) IS NULL OR EXISTS (SELECT FROM pg_catalog.pg_attribute JOIN "
+        "pg_catalog.pg_type t ON t.oid OPERATOR(pg_catalog.=) atttypid WHERE attrelid "
+        "OPERATOR(pg_catalog.=) pg_catalog.to_regclass($1) AND typoutput::pg_catalog.text "
+        "OPERATOR(pg_catalog.~) '(^|[.])geo(metry|graphy)_out$'))";
+    const char *file = basename(im->file.path), *into = im->options->table;
+    char stem[NAME_MAX + 1], simple[64], table[66];
+    PGresult *found;
+    if (im->options->format || !data_file_has_geojson_name(file))
+        return 0;
+    snprintf(stem, sizeof stem, "%.*s", (int)strcspn(file, "."), file);
+    destination_simplify_name(stem, simple);
+    snprintf(table, sizeof table, "\"%s\"", simple);
+    if (statement_run(im->conn, sql, into ? into : table, &found, err))
+        return err->code;
+    im->file.prefers_geojson = PQntuples(found);
+    PQclear(found);
+    return 0;
+}
+
 static int open_file(struct import *im, const char *path, struct err *err)
 {
     if (im->file.path == path)
         return 0;
     if (im->file.path)
         data_file_close(&im->file);
-    im->file = (struct data_file){im->options, path, .is_one_of_several = im->has_several_files};
-    return data_file_open(&im->file, err);
+    im->file =
+        (struct data_file){im->options, path, .is_one_of_several = im->has_several_files, .fd = -1};
+    return choose_geojson(im, err) ? (int)err->code : data_file_open(&im->file, err);
 }
 
 static int name_table(const struct import *im, struct part *p, bool is_only_member, struct err *err)

@@ -26,10 +26,14 @@ feature="{\"type\":\"Feature\",\"id\":7,\"properties\":{\"name\":\"é\"},$point}
 
 # ---- without the extension ----
 echo "$feature" | tee "$DIR/one.geojson" >"$DIR/plain.json"
-says 'CREATE EXTENSION postgis' import "$DIR/one.geojson"
+says 'CREATE EXTENSION postgis' import "$DIR/one.geojson" --format geojson
+says 'is read as JSON Lines' import "$DIR/one.geojson" --into earlier
 says '--format geojson' import "$DIR/plain.json"
 check 'a line of JSON stays a row' 'type text, id bigint, properties jsonb, geometry jsonb' "$(columns plain)"
 ask 'CREATE EXTENSION postgis'
+cp "$DIR/one.geojson" "$DIR/Earlier.geojsonl"
+works import "$DIR/Earlier.geojsonl"
+check 'a table without geometries gets rows of JSON' 2 "$(ask "SELECT count(*) FROM earlier WHERE type = 'Feature'")"
 
 # ---- forms of files ----
 works import "$DIR/one.geojson"
