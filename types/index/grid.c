@@ -424,13 +424,10 @@ int grid_search(const struct grid_space *space, const struct item_condition *c,
     struct grid_box box;
     if (space->find_box(c->type, &c->operand, c->arena, &box, err))
         return err->code;
-    if (has_nan(&box) || !(c->distance >= 0)) {
-        *out = item_search_every(c->arena);
-        return 0;
-    }
+    /* An exclusion constraint needs the keys even of a search that finds all rows. */
+    double distance = c->distance >= 0 ? c->distance / space->within_unit : HUGE_VAL;
     struct grid_filter *filter = arena_new(c->arena, struct grid_filter);
-    *filter = (struct grid_filter){
-        {accepts_key}, space, grid_widen(space, &box, 0), c->distance / space->within_unit};
+    *filter = (struct grid_filter){{accepts_key}, space, grid_widen(space, &box, 0), distance};
     box = grid_widen(space, &box, filter->distance);
     struct area area = find_area(space, &box);
     *out = search_area(space, &area, c->arena);

@@ -33,5 +33,9 @@ agree 'nearest neighbors' 'Nearest Scan' "SELECT format('SELECT p.id, t.* FROM p
 sql "$A" -c 'CREATE INDEX ON indexed USING gist ((g::geography)) WHERE id > 0'
 agree 'an expression index' 'Key Set Scan' "VALUES
     ('SELECT id FROM @@ WHERE id > 0 AND ST_DWithin(g::geography, ''POINT(-180 0)'', 5000)')"
+check 'NaN under an exclusion constraint' 2 "$(sql "$A" -c "
+    CREATE TABLE apart (g geometry, b box, EXCLUDE USING gist (g WITH &&), EXCLUDE USING gist (b WITH &&));
+    INSERT INTO apart VALUES ('POINT(1 1)', '(1,1),(2,2)'), (ST_Point('NaN', 1), '(NaN,5),(6,6)');
+    SELECT count(*) FROM apart" 2>&1)"
 ends 0 'findings: 0, skipped: 0' check
 end_rounds
