@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "types/func/func.h"
+#include "types/type/extension.h"
 
 #define LIBRARY(first, last, name, function) int function(const char **out, struct err *err);
 #include "types/builtin/library.def"
@@ -30,16 +31,12 @@ library_set library_set_of_function(uint32_t func)
     return set;
 }
 
-library_set library_set_of_source(const char *source)
+uint32_t library_next_function(uint32_t after)
 {
-    library_set set = 0;
-    for (uint32_t i = 0; source && libraries[i].name; i++)
-        for (uint32_t oid = libraries[i].first_func; oid <= libraries[i].last_func; oid++) {
-            const struct func_info *f = func_info(oid);
-            if (f && strcasestr(source, f->name))
-                set |= (library_set)1 << i;
-        }
-    return set;
+    for (uint32_t oid = after ? after + 1 : EXTENSION_OID_FIRST; oid < EXTENSION_OID_END; oid++)
+        if (library_set_of_function(oid) && func_info(oid))
+            return oid;
+    return 0;
 }
 
 /* Sets *out even if it fails. */

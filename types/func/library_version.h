@@ -13,8 +13,8 @@
 typedef uint32_t library_set;
 
 library_set library_set_of_function(uint32_t func);
-/* Returns the libraries of all functions whose names occur anywhere in the source of a routine. */
-library_set library_set_of_source(const char *source);
+/* Returns the next function that depends on a library, or 0. Start with 0. */
+uint32_t library_next_function(uint32_t after);
 /* Returns this node's stamp, or NULL for the empty set. It loads the libraries, and may wait. A
  * library that cannot be loaded gets a version that matches no other. */
 const char *library_stamp_make(library_set set, struct arena *arena);

@@ -2,18 +2,22 @@
  * stamps that record which ICU version produced an index's sort keys. */
 #include "server/schema/common/ddl_collation_use.h"
 
+#include <ctype.h>
 #include <string.h>
 
+#include "base/hashmap.h"
+#include "planner/bind/binder.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/routine.h"
 #include "server/catalog/icu/icu_service.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
+#include "types/func/func.h"
+#include "types/func/library_version.h"
 #include "types/type/collator_nested.h"
 #include "types/type/icu_library.h"
-#include "types/func/library_version.h"
-#include "planner/bind/binder.h"
-#include "planner/catalog/routine.h"
 
 /* Returns true if a key is an array that needs sort keys, because its equality is not that of its
  * bytes. Its stamp then tells it from the arrays of other named collations, which stay bytewise. A
@@ -44,6 +48,59 @@ struct library_search {
     library_set found;
 };
 
+static bool is_name_byte(char c)
+{
+    return isalnum((uint8_t)c) || c == '_';
+}
+
+static bool has_word(const char *source, const char *word)
+{
+    for (const char *at = source; at && *at && (at = strcasestr(at, word)); at++)
+        if ((at == source || !is_name_byte(at[-1])) && !is_name_byte(at[strlen(word)]))
+            return true;
+    return false;
+}
+
+/* Returns the libraries of the installed functions that the source names. */
+static library_set find_in_source(const struct catalog_view *view, const char *source,
+                                  bool *is_any_installed)
+{
+    library_set found = 0;
+    for (uint32_t oid = 0; (oid = library_next_function(oid));) {
+        if (!catalog_extension(view, oid))
+            continue;
+        *is_any_installed = true;
+        found |= has_word(source, func_info(oid)->name) ? library_set_of_function(oid) : 0;
+    }
+    return found;
+}
+
+/* A body is bound only when it runs, so each of its words counts as a call of all functions with
+ * that name. */
+static library_set find_in_routine(const struct catalog_view *view, const struct cat_object *first)
+{
+    struct buf pending = {0};
+    struct intmap seen;
+    library_set found = 0;
+    bool is_any_installed = false;
+    intmap_init(&seen);
+    buf_put_le32(&pending, first->oid);
+    for (size_t done = 0; done < pending.len; done += sizeof first->oid) {
+        const struct cat_object *other;
+        const char *source =
+            catalog_view_object(view, load_le32(pending.data + done))->function->source;
+        found |= find_in_source(view, source, &is_any_installed);
+        for (uint64_t at = 0;
+             is_any_installed && (other = catalog_view_next(view, CLASS_PROC, &at));)
+            if (other->function && has_word(source, other->name) &&
+                !intmap_put(&seen, other->oid, &seen))
+                buf_put_le32(&pending, other->oid);
+    }
+    intmap_done(&seen);
+    buf_done(&pending);
+    return found;
+}
+
 static bool find_libraries(const struct expr *e, void *arg, bool *stop)
 {
     struct library_search *search = arg;
@@ -53,7 +110,7 @@ static bool find_libraries(const struct expr *e, void *arg, bool *stop)
                                            ? catalog_view_object(search->d->view, call.oid)
                                            : NULL;
     if (routine && routine->function)
-        search->found |= library_set_of_source(routine->function->source);
+        search->found |= find_in_routine(search->d->view, routine);
     return true;
 }
 

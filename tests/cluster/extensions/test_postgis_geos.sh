@@ -17,8 +17,12 @@ q "CREATE EXTENSION postgis;
    CREATE TABLE place (id int PRIMARY KEY, g geometry) WITH (tablets = 6);
    INSERT INTO place SELECT i, ST_Buffer(ST_MakePoint(i, 0), 0.75) FROM generate_series(1, 60) i;
    CREATE INDEX by_center ON place (round(ST_X(ST_Centroid(g))));
+   CREATE FUNCTION is_valid(g geometry) RETURNS bool IMMUTABLE RETURN ST_IsValid(g);
    CREATE FUNCTION is_fine(geometry) RETURNS bool LANGUAGE plpgsql IMMUTABLE
-       AS 'BEGIN RETURN ST_IsValid(\$1); END';
+       AS 'BEGIN RETURN is_valid(\$1); END';
+   CREATE FUNCTION is_listed(list_contains int) RETURNS bool LANGUAGE sql IMMUTABLE
+       AS 'SELECT list_contains > 0';
+   CREATE INDEX listed ON place (id) WHERE is_listed(id);
    CREATE INDEX fine ON place (id) WHERE is_fine(g); CREATE INDEX plain ON place (ST_NPoints(g))"
 check 'fragments on all nodes' '2|1' "$(q "SELECT count(*) FILTER (WHERE ST_Intersects(g, 'POINT(7.5 0)')),
     ST_NumGeometries(ST_Union(g)) FROM place")"
