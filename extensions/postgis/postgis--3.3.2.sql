@@ -18,28 +18,58 @@ FROM spatial_ref_sys;
 CREATE FUNCTION _postgis_user_systems() RETURNS text
     LANGUAGE sql IMMUTABLE STRICT AS $$SELECT ''::pg_catalog.text$$;
 
+-- Returns an index whose entries may change with a coordinate system, or null. A new SRID affects
+-- only the forms of ST_Transform that take a text, because they return null for an unknown one.
+CREATE FUNCTION _postgis_find_transforming_index(is_new_srid boolean) RETURNS regclass
+    LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
+WITH RECURSIVE caller AS (
+    SELECT oid, proname FROM pg_proc
+    WHERE proname = 'st_transform' AND (NOT is_new_srid OR 'text'::regtype = ANY (proargtypes))
+        AND pronamespace = (SELECT extnamespace FROM pg_extension WHERE extname = 'postgis')
+    UNION
+    SELECT p.oid, p.proname FROM pg_proc p, caller c
+    WHERE NOT is_new_srid AND p.oid >= 16384
+        AND regexp_split_to_array(lower(coalesce(pg_get_function_sqlbody(p.oid), p.prosrc)), E'\\W')
+            @> regexp_split_to_array(lower(c.proname), E'\\W'))
+SELECT min(i.indexrelid)::regclass FROM pg_index i
+    LEFT JOIN pg_constraint k ON k.conindid = i.indexrelid AND k.contype = 'x'
+    JOIN pg_depend d ON d.objid IN (i.indexrelid, k.oid) AND d.refclassid = 'pg_proc'::regclass
+WHERE d.refobjid IN (SELECT oid FROM caller)
+$$;
+
 CREATE FUNCTION _postgis_publish_system() RETURNS trigger
     LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
     before text;
-    after text := '';
+    after text;
+    kept text := '';
+    entry text := '';
+    user_index regclass;
 BEGIN
     PERFORM pg_advisory_xact_lock(TG_RELID::integer, 7500);
     EXECUTE 'SELECT @extschema@._postgis_user_systems()' INTO before;
     IF TG_OP <> 'TRUNCATE' THEN
-        after := regexp_replace(before, format(E'\x1e(%s|%s)\x1f[^\x1e]*', OLD.srid, NEW.srid), '', 'g');
+        kept := regexp_replace(before, format(E'\x1e(%s|%s)\x1f[^\x1e]*', OLD.srid, NEW.srid), '', 'g');
     END IF;
     IF TG_OP IN ('INSERT', 'UPDATE') THEN
         IF (NEW.auth_srid = NEW.srid AND NEW.auth_name = @extschema@._postgis_builtin_authority(NEW.srid)) IS NOT TRUE THEN
-            after := after || format(E'\x1e%s\x1f%s\x1f%s\x1f%s', NEW.srid,
+            entry := format(E'\x1e%s\x1f%s\x1f%s\x1f%s', NEW.srid,
                 translate(NEW.auth_name || ':' || NEW.auth_srid, E'\x1e\x1f', '  '),
                 translate(NEW.srtext, E'\x1e\x1f', '  '), translate(NEW.proj4text, E'\x1e\x1f', '  '));
         END IF;
     END IF;
+    after := kept || entry;
     IF octet_length(after) > 512 * 1024 THEN
         RAISE program_limit_exceeded USING MESSAGE = 'the user-defined rows of spatial_ref_sys exceed 512 kB';
     END IF;
-    IF after <> before THEN
+    IF length(after) <> length(before) OR strpos(before, entry) = 0 THEN
+        user_index := @extschema@._postgis_find_transforming_index(
+            kept = before AND @extschema@._postgis_builtin_authority(NEW.srid) IS NULL);
+        IF user_index IS NOT NULL THEN
+            RAISE object_in_use USING
+                MESSAGE = format('cannot change coordinate systems because index %s calls ST_Transform', user_index),
+                HINT = 'Drop the index, change spatial_ref_sys, and create the index again.';
+        END IF;
         EXECUTE 'CREATE OR REPLACE FUNCTION @extschema@._postgis_user_systems() RETURNS text ' ||
             format('LANGUAGE sql IMMUTABLE STRICT AS %L', format('SELECT %L::pg_catalog.text', after));
     END IF;

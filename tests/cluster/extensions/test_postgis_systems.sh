@@ -25,6 +25,15 @@ check 'an index and a scan' 7000 "$(q 2 "
     CREATE TABLE place AS SELECT i, ST_Point(0, i / 20.0, 4326) g FROM generate_series(1, 1000) i;
     CREATE INDEX ON place (ST_Y(ST_Transform(g, 77)));
     SELECT sum(ST_X(ST_Transform(g, 77))) FROM place")"
+change="UPDATE spatial_ref_sys SET proj4text = '+proj=eqc +y_0=1' WHERE srid = 77"
+for statement in "$change" 'TRUNCATE spatial_ref_sys' "DELETE FROM spatial_ref_sys WHERE srid = 3857; $(row 3857 1)" \
+    "DROP INDEX place_st_y_idx; CREATE FUNCTION inner_y(g geometry) RETURNS float8 IMMUTABLE RETURN ST_Y(ST_Transform(g, 77));
+     CREATE FUNCTION outer_y(g geometry) RETURNS float8 IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.inner_y(g); END';
+     CREATE INDEX ON place (i) WHERE outer_y(g) > 0; $change"; do
+    check "under an index: $statement" 'ERROR:  55006' "$(q 1 "$statement")"
+done
+check 'a new system and an unchanged one under an index' '' \
+    "$(q 1 "BEGIN; $(row 80 1); UPDATE spatial_ref_sys SET srtext = srtext WHERE srid = 77; ROLLBACK")"
 check 'ST_Transform is inlined' 1 \
     "$(q 1 'EXPLAIN SELECT FROM place WHERE ST_X(ST_Transform(g, 3857)) > 0' | grep -c ' (st_x(_st_transform')"
 
@@ -48,4 +57,13 @@ rm -r "$DIR/nodes"
 NODES=1 start_cluster "$1"
 ends 0 'restored as of' restore "$DIR/backup"
 check 'the restored system' '7 4' "$(q 1 "$(east 77); $(row 79 4); $(east 79)" | xargs)"
+
+# The restored index records the version of PROJ's database, although ST_Transform is written in SQL.
+mkdir "$DIR/proj"
+LC_ALL=C sed 's/EPSG.VERSIONv/EPSG.VERSIONw/' /usr/share/proj/proj.db >"$DIR/proj/proj.db"
+stop_node 1
+PROJ_DATA=$DIR/proj start_node 1
+eventually sql "$(node_url 1)" -c 'SELECT count(*) FROM place'
+check 'another version of PROJ' 'ERROR:  55000' "$(q 1 'DELETE FROM place WHERE i = 1')"
+check 'after REINDEX' 1 "$(q 1 'REINDEX TABLE place; DELETE FROM place WHERE i = 1 RETURNING i')"
 end_rounds
