@@ -196,7 +196,7 @@ static void answer_filenode(struct host_answer *a)
     uint32_t oid = arg_oid(a, 0), at;
     const struct cat_object *obj = catalog_view_object(a->view, oid);
     const struct cat_relation *r = obj ? obj->relation : NULL;
-    if (r ? r->sequence || (r->schema && !r->partition_key.n)
+    if (r ? r->sequence || (r->schema && !r->partition_key.n && !r->is_foreign)
           : catalog_view_index_by_oid(a->view, oid, &at) != NULL)
         answer_int(a, oid);
     else

@@ -121,7 +121,7 @@ int placement_view_add_rows(struct view *v, struct err *err)
     for (uint64_t at = 0; !rc && (table = catalog_view_next(&session->view, CLASS_RELATION, &at));
          task_tick(v->task, 100)) {
         const struct cat_relation *r = table->relation;
-        if (!r->schema || r->system || kv_is_temp(r->storage))
+        if (!r->schema || r->system || r->is_foreign || kv_is_temp(r->storage))
             continue;
         system_row_begin(v->rows);
         view_set_int(v, "relation", table->oid);

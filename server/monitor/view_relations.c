@@ -133,7 +133,7 @@ static int gather_sources(struct view *v, struct sources *from, struct err *err)
 static void visit(struct view *v, struct sources *from, const struct cat_object *table,
                   relation_fn *add)
 {
-    if (table && table->relation && table->relation->kind == 'r')
+    if (table && table->relation && table->relation->kind == 'r' && !table->relation->is_foreign)
         for (from->node = UINT32_MAX; view_next_node(v, &from->node);)
             add(v, from, table);
 }

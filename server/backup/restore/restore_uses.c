@@ -149,6 +149,8 @@ static bool may_add(struct search *s, const struct cat_object *saved)
 {
     if (s->need == NEED_EXISTING || !s->p->may_convert || restore_plan_is_table(saved))
         return false;
+    if (saved->foreign) /* A server would lack its user mappings. */
+        return false;
     /* An operator cannot get another name. */
     if (saved->function && saved->function->kind == 'o' && restore_match_find(s->p, saved->oid))
         return false;
