@@ -68,7 +68,9 @@ static struct ast_list *add_type(struct ddl *d, struct ast_list *types, const ch
     struct ast_type_name *type = ast_new(d->arena, type_name);
     type->names = ast_list_add(d->arena, NULL, ast_new_string(d->arena, "pg_catalog"));
     type->names = ast_list_add(d->arena, type->names, ast_new_string(d->arena, name));
-    return ast_list_add(d->arena, types, type);
+    struct ast_func_param *param = ast_new(d->arena, func_param);
+    param->type = type;
+    return ast_list_add(d->arena, types, param);
 }
 
 static int find_function(struct ddl *d, const struct ast_node *name, bool is_handler, uint32_t *oid,

@@ -58,7 +58,7 @@ for server in "$cairn" "$postgres"; do
 done
 on 4 "CREATE TABLE ticks (at timestamptz); INSERT INTO ticks VALUES (now()); CREATE EXTENSION pg_stat_statements"
 on 4 "ALTER DATABASE origin SET log_statement = 'all'"
-at 4 0 'continuous=on' backup schedule "$DIR/archive" --continuous --pace 100 --wait
+at 4 0 'continuous=on' backup schedule "$DIR/archive" --continuous --with-indexes --pace 100 --wait
 at 1 0 'applied up to' standby follow "$DIR/archive" --wait
 
 play "$postgres/origin" tests/cluster/schema/foreign_objects.sql >"$DIR/expected"
