@@ -1,9 +1,11 @@
 /* library_call.c: meters the allocations of C++ code, and moves long calls to threads. */
 #include "base/os/library_call.h"
 
-#include <dlfcn.h>
+#include <link.h>
 #include <malloc.h>
+#include <pthread.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -42,17 +44,25 @@ struct meter {
     bool is_abandoned;
     int64_t used_bytes;
     uint64_t allocations;
-    _Atomic int stop; /* An enum stop_reason. The first one stays. */
+    _Atomic int stop;         /* An enum stop_reason. The first one stays. */
+    _Atomic pthread_t thread; /* Zero until the thread can take a signal. */
     /* The core uses the following while the thread waits for it. */
     int64_t granted_bytes;
     _Atomic bool is_answered;
     struct core_msg message;
+    struct core_timer timer;
     bool is_done;
     int rc;
     struct err *err;
 };
 
 static __thread struct meter *running;
+
+/* These are in libstdc++, which the server gets through ICU and does not link itself. */
+int count_uncaught_exceptions(void) __asm__("_ZSt19uncaught_exceptionsv") __attribute__((weak));
+void *find_caught_exception(void) __asm__("__cxa_current_exception_type") __attribute__((weak));
+void end_catch(void) __asm__("__cxa_end_catch") __attribute__((weak));
+void throw_bad_alloc(void) __asm__("_ZSt17__throw_bad_allocv") __attribute__((weak));
 
 static void stop_call(struct meter *m, enum stop_reason reason)
 {
@@ -79,24 +89,16 @@ static void answer_thread(struct core *core, struct core_msg *message)
     m->is_answered = true;
 }
 
-static void *find_runtime_function(const char *name)
-{
-    void *address = dlsym(RTLD_DEFAULT, name);
-    if (!address) /* It is in libstdc++, which the caller of `operator new` has loaded. */
-        abort();
-    return address;
-}
-
 void library_call_check(void)
 {
     struct meter *m = running;
     if (!m || !m->stop || m->initializer_depth)
         return;
     /* The C++ runtime must be left without a trace of exceptions. */
-    if (((int (*)(void))find_runtime_function("_ZSt19uncaught_exceptionsv"))())
+    if (count_uncaught_exceptions())
         return;
-    while (((void *(*)(void))find_runtime_function("__cxa_current_exception_type"))())
-        ((void (*)(void))find_runtime_function("__cxa_end_catch"))();
+    while (find_caught_exception())
+        end_catch();
     m->is_abandoned = true;
     longjmp(m->exit, 1);
 }
@@ -166,7 +168,7 @@ void *library_new(size_t bytes)
 {
     void *block = library_try_new(bytes);
     if (!block)
-        ((void (*)(void))find_runtime_function("_ZSt17__throw_bad_allocv"))();
+        throw_bad_alloc();
     return block;
 }
 
@@ -222,6 +224,72 @@ SAME_OPERATOR("_ZdaPvm", "_ZdlPv");
 SAME_OPERATOR("_ZdlPvRKSt9nothrow_t", "_ZdlPv");
 SAME_OPERATOR("_ZdaPvRKSt9nothrow_t", "_ZdlPv");
 
+/* ---- loops that neither allocate nor check ---- */
+
+static int find_segment(struct dl_phdr_info *info, size_t size, void *arg)
+{
+    struct library_code *code = arg;
+    for (size_t i = 0; i < info->dlpi_phnum; i++) {
+        const ElfW(Phdr) *segment = &info->dlpi_phdr[i];
+        uintptr_t start = info->dlpi_addr + segment->p_vaddr;
+        if (segment->p_type == PT_LOAD && code->start - start < segment->p_memsz) {
+            *code = (struct library_code){start, segment->p_memsz};
+            return 1;
+        }
+    }
+    return 0;
+}
+
+struct library_code library_code_find(const void *function)
+{
+    struct library_code code = {(uintptr_t)function};
+    dl_iterate_phdr(find_segment, &code);
+    return code;
+}
+
+static int stop_signal(void)
+{
+    return SIGRTMIN + 3;
+}
+
+/* In the library's own code, the thread holds no lock of the allocator or the C library, and the
+ * links of its heap are whole. The handler may then do whatever the library could do. Anywhere
+ * else, it leaves the call to the next signal. */
+static void check_in_library(int number, siginfo_t *info, void *context)
+{
+    const mcontext_t *registers = &((const ucontext_t *)context)->uc_mcontext;
+#if defined(__x86_64__)
+    uintptr_t address = (uintptr_t)registers->gregs[REG_RIP];
+#elif defined(__aarch64__)
+    uintptr_t address = registers->pc;
+#else
+    uintptr_t address = 0; /* Such a machine waits for the next allocation or check. */
+    (void)registers;
+#endif
+    if (running && address - running->call->code.start < running->call->code.size_bytes)
+        library_call_check();
+}
+
+static void accept_stop_signal(struct meter *m)
+{
+    struct sigaction action = {.sa_sigaction = check_in_library,
+                               .sa_flags = SA_SIGINFO | SA_RESTART};
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, stop_signal());
+    sigaction(stop_signal(), &action, NULL);
+    pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+    m->thread = pthread_self();
+}
+
+static void signal_thread(struct core *core, struct core_timer *timer)
+{
+    struct meter *m = container_of(timer, struct meter, timer);
+    if (m->thread) /* It lives until its lane is closed. */
+        pthread_kill(m->thread, stop_signal());
+    core_timer_start(core, timer, env_mono_ns(core->env) + POLL_NS);
+}
+
 /* ---- running ---- */
 
 static void discard_run(struct meter *m)
@@ -261,6 +329,7 @@ static void serve_call(struct task *task, void *arg)
     struct meter *m = arg;
     /* On Linux, this affects only the calling thread. The call also works if it is refused. */
     (void)!setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + THREAD_NICENESS);
+    accept_stop_signal(m);
     run_on_own_stack(m);
     core_post(m->task->core, &m->message, wake_caller);
 }
@@ -281,8 +350,12 @@ static int run_on_thread(struct meter *m, struct err *err)
     }
     if (rc)
         stop_call(m, STOP_CANCELED);
+    core_timer_init(&m->timer, signal_thread);
+    if (!m->is_done)
+        signal_thread(task->core, &m->timer);
     while (!m->is_done)
         task_park_always(task);
+    core_timer_stop(task->core, &m->timer);
     lane_close(task, lane);
     m->err = err;
     if (rc && !m->is_abandoned)

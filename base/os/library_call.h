@@ -3,7 +3,9 @@
  * This module replaces the program's `operator new` and `operator delete`. Inside a call, they
  * charge an account and link each block into the call's heap. If the memory is refused or the
  * statement is canceled, the call is abandoned with longjmp and its whole heap is freed. An
- * exception would not do, because libraries leak or crash when an allocation throws one.
+ * exception would not do, because libraries leak or crash when an allocation throws one. Some loops
+ * run for hours without allocating, so a canceled thread also gets the signal SIGRTMIN + 3, which
+ * abandons the call if it arrives in the library's own code.
  *
  * A cheap call runs on its core. If it turns out to be expensive, it is abandoned and starts again
  * on a thread. An expensive call gets a thread of its own with a low priority. It therefore never
@@ -14,6 +16,7 @@
  *    exception is the initializer of a static variable, which is neither tracked nor abandoned.
  * 2. Only the core touches the account. A thread asks for memory with a message and waits.
  * 3. Abandoning a call affects no other call.
+ * 4. The program exports the replacements (server/rules.mk), so that every library uses them.
  */
 #ifndef CAIRN_BASE_OS_LIBRARY_CALL_H
 #define CAIRN_BASE_OS_LIBRARY_CALL_H
@@ -25,6 +28,11 @@ struct library_heap {
     struct library_block *first;
 };
 
+/* The addresses of a library's instructions. */
+struct library_code {
+    uintptr_t start, size_bytes;
+};
+
 struct library_call {
     /* It may run twice and on another thread, so it must not use an account or an arena. */
     void (*run)(void *arg);
@@ -33,6 +41,7 @@ struct library_call {
     /* The heap of objects that outlive the call, or NULL to free everything at its end. */
     struct library_heap *heap;
     void *arg;
+    struct library_code code;
     struct mem_account *account; /* May be NULL. */
     uint64_t cost;               /* The size of the input, in units of about a microsecond. */
     size_t stack_bytes;          /* What recursion may need in addition to an ordinary stack. */
@@ -44,6 +53,9 @@ struct library_call {
  * out_of_memory (53200), insufficient_resources (53000) or the error of a canceled statement. The
  * account is as before when it returns. */
 MUST_CHECK int library_call_run(struct library_call *call, struct err *err);
+
+/* Returns the code of the loaded library that has this function. It may block the thread. */
+struct library_code library_code_find(const void *function);
 
 /* Frees all blocks without running destructors. */
 void library_heap_done(struct library_heap *heap);

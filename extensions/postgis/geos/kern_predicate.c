@@ -14,6 +14,9 @@ enum {
     RESTARTS_MAX = 3,
     VERTEX_BYTES_MIN = 2 * sizeof(double),
     ROWS_PER_CHECK = 16,
+    /* Even with an index, GEOS may compare a vertex with every edge, and it allocates nothing
+     * meanwhile. This many edges add one to the cost of each vertex. */
+    PREPARED_EDGES_PER_UNIT = 4000,
 };
 
 /* The first three are true only if the first shape covers the second. */
@@ -125,7 +128,9 @@ static int ask_library(const struct test *t, const struct operand *a, const stru
     bool is_ready = entry && entry->prepared.index && entry->restarts < RESTARTS_MAX;
     struct geom first, second;
     struct geos_call c = {t->name, run_test, t, &first, &second, entry ? &entry->prepared : NULL};
-    c.cost = ((uint64_t)b->stored->len + (is_ready ? 0 : a->stored->len)) / VERTEX_BYTES_MIN;
+    uint64_t a_count = a->stored->len / VERTEX_BYTES_MIN,
+             b_count = b->stored->len / VERTEX_BYTES_MIN;
+    c.cost = b_count + (is_ready ? a_count * b_count / PREPARED_EDGES_PER_UNIT : a_count);
     if (entry && entry->restarts && !is_ready)
         c.cost = (uint64_t)OPTIMIZATION(library_thread_cost);
     c.a = entry && entry->prepared.index ? NULL : &first;

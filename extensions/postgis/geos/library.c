@@ -32,7 +32,11 @@ static const char *find_functions(struct shared_object *object, struct geos_libr
             return functions[i].name;
         memcpy((char *)library + functions[i].offset, (const void *)&address, sizeof address);
     }
-    return NULL;
+    /* The algorithms are in a second library, which has geos::util::Interrupt::process(). */
+    const char *inner_name = "_ZN4geos4util9Interrupt7processEv";
+    const void *inner = shared_object_symbol(object, inner_name);
+    library->code = library_code_find(inner);
+    return inner ? NULL : inner_name;
 }
 
 static void load(struct task *task, void *arg)
@@ -301,6 +305,7 @@ int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err)
                                 .discard = discard_call,
                                 .heap = c->prepared ? &c->prepared->heap : NULL,
                                 .arg = c,
+                                .code = c->library->code,
                                 .account = arena->account,
                                 .cost = c->cost,
                                 .stack_bytes = depth * STACK_BYTES_PER_VERTEX};

@@ -15,6 +15,7 @@ struct geos_library {
 #define GEOS_FUNCTION(name) __typeof__(name) *(name);
 #include "extensions/postgis/geos/library.def"
 #undef GEOS_FUNCTION
+    struct library_code code;
 };
 
 /* A shape that GEOS has indexed. The first call that gets it fills it, and a failed or restarted

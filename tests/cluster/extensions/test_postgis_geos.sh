@@ -4,6 +4,7 @@
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
 export FIXED_PLANS=1 FIXED_LEADERS=1 STALL_MS=1000 SETTINGS='node_mem_limit = 256MB'
+use_ram_disk
 start_cluster "$1"
 state_of() { sql "$(node_url "${AT:-1}")" -v VERBOSITY=sqlstate -c "$1" 2>&1; }
 library_threads() { cat "/proc/$(node_pid 1)"/task/*/comm 2>/dev/null | grep -c '^library'; }
@@ -34,16 +35,23 @@ check 'points within a rounding error of an edge get the answer of GEOS' 0 "$(q 
 # The boxes of all these parallel lines overlap, so GEOS compares every pair, which takes minutes.
 long="SELECT ST_NPoints(ST_Union(ST_MakeLine(ST_MakePoint(i, 0), ST_MakePoint(i + 1e6, 1e6))))
       FROM generate_series(1, 30000) i"
+# A ray from each of these points crosses most teeth of the comb, and GEOS counts the crossings in a
+# loop that neither allocates nor checks for an interrupt.
+comb="(SELECT ST_MakePolygon(ST_MakeLine(ST_MakePoint(i % 100003, CASE WHEN i % 100003 IN (0, 100002)
+       THEN -1 ELSE i % 2 * 9 END) ORDER BY i)) FROM generate_series(0, 100003) i)"
+points() { echo "(SELECT ST_Collect(ST_MakePoint(3 + i / 1e6, 1)) FROM generate_series(1, $1) i)"; }
 wait_healthy
 elections=$(count_elections)
 PGAPPNAME=first state_of "$long" >"$DIR/first" &
 first=$!
 eventually has_threads 1
-PGAPPNAME=second state_of "$long" >"$DIR/second" &
+PGAPPNAME=second state_of "SELECT ST_Relate($comb, $(points 20000))" >"$DIR/second" &
 second=$!
 eventually has_threads 2
 check 'a write beside them' 1 "$(q "UPDATE place SET g = g WHERE id = 1 RETURNING id")"
-check 'a third call times out' 'ERROR:  57014' "$(PGOPTIONS='-c statement_timeout=2500' state_of "$long")"
+check 'a prepared shape and a small one time out' 'ERROR:  57014' "$(state_of "SET statement_timeout = 2000;
+    SELECT count(*) FROM generate_series(1, 1000) n
+    WHERE ST_Contains($comb, $(points 'CASE WHEN n < 5 THEN 2 ELSE 600 END'))")"
 check 'the first is canceled' t "$(cancel first)"
 wait "$first"
 check 'with its error' 'ERROR:  57014' "$(cat "$DIR/first")"
