@@ -179,17 +179,17 @@ int agg_step_geos_shapes(const struct agg_call *call, const struct vec *args, co
 {
     for (uint32_t i = 0; i < n; i++) {
         uint32_t row = sel ? sel[i] : i;
-        struct datum shape = vec_datum(&args[0], row);
-        if (shape.null)
+        if (vec_is_null(&args[0], row))
             continue;
+        struct bytes_view shape = vec_datum(&args[0], row).u.bytes;
         struct agg_state_collect *state = one ? one : agg_state(states, at, i);
         bool has_grid = call->n_args > 1 && !vec_is_null(&args[1], row);
         double grid = has_grid ? vec_datum(&args[1], row).u.f64 : -1;
         uint8_t prefix[sizeof grid + sizeof(uint32_t)];
-        store_le32(mempcpy(prefix, &grid, sizeof grid), shape.u.bytes.len);
+        store_le32(mempcpy(prefix, &grid, sizeof grid), shape.len);
         state->n++;
         if (agg_collect_append(call, state, prefix, sizeof prefix, err) ||
-            agg_collect_append(call, state, view_data(&shape.u.bytes), shape.u.bytes.len, err))
+            agg_collect_append(call, state, view_data(&shape), shape.len, err))
             return err->code;
     }
     return 0;
@@ -267,10 +267,10 @@ ROW_KERNEL(geos_of_text)
         count = func_find(own->name, strlen(own->name), &first);
     memcpy(types, own->args, r->n_args * sizeof *types);
     for (uint32_t i = 0; i < r->n_args && types[i] == TYPE_TEXT; i++) {
-        struct datum text = r->arg[i];
+        struct bytes_view text = r->arg[i].u.bytes;
         types[i] = TYPE_GEOMETRY;
-        if (type_in(r->call->env, TYPE_GEOMETRY, -1, (const char *)view_data(&text.u.bytes),
-                    text.u.bytes.len, r->arena, &r->arg[i], err))
+        if (type_in(r->call->env, TYPE_GEOMETRY, -1, (const char *)view_data(&text), text.len,
+                    r->arena, &r->arg[i], err))
             return err->code;
     }
     for (uint32_t i = 0; i < count; i++) {
