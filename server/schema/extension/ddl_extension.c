@@ -6,11 +6,13 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/extension_bundled.h"
 #include "planner/catalog/public_type.h"
+#include "planner/catalog/routine.h"
 #include "server/schema/common/ddl_builtin.h"
 #include "server/schema/extension/extension_int.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "types/func/builtin_version.h"
+#include "types/func/func.h"
 #include "types/type/array.h"
 
 enum { CASCADE_DEPTH_MAX = 32 };
@@ -196,6 +198,26 @@ static int find_path(struct ddl *d, const struct request *r, const char *from,
 
 /* ---- CREATE EXTENSION ---- */
 
+/* Fails if a function of `x` would hide a user's function in the schema. The extensions of cluster
+ * version 13 and earlier were released without this check, and scripts may rely on that. */
+static int check_functions_free(struct ddl *d, const struct extension *x, uint32_t namespace_oid,
+                                struct err *err)
+{
+    if (builtin_version(BUILTIN_EXTENSION, x->number) <= KV_LEVEL_LIVE_DATA)
+        return 0;
+    for (uint32_t oid = x->number; oid <= x->last_oid; oid++) {
+        const struct func_info *f = func_info(oid);
+        const struct cat_object *own;
+        if (!f || !routine_find(d->view, namespace_oid, f->name,
+                                routine_signature(f->args, f->n_args, d->arena), &own))
+            continue;
+        err_set(err, ERR_DUPLICATE_FUNCTION,
+                "function \"%s\" already exists with same argument types", f->name);
+        return err_hint(err, "Rename that function, or create the extension in another schema.");
+    }
+    return 0;
+}
+
 static int create_built_in(struct ddl *d, const struct request *r, const struct extension *x,
                            struct err *err)
 {
@@ -212,7 +234,7 @@ static int create_built_in(struct ddl *d, const struct request *r, const struct 
     const char *taken = find_taken_name(d, x, namespace_oid);
     if (taken)
         return err_set(err, ERR_DUPLICATE_OBJECT, "type \"%s\" already exists", taken);
-    if (ddl_oid(d, &oid, err))
+    if (check_functions_free(d, x, namespace_oid, err) || ddl_oid(d, &oid, err))
         return err->code;
     struct cat_object *obj = make_extension(d, oid, namespace_oid, x->name, x->comment);
     const struct store *store = d->s->node->store;

@@ -40,6 +40,8 @@ describe() {
 }
 load() { sql -o /dev/null "$1" 2>&1; }
 
+check "the extension does not hide a user's function" 'ERROR:  42723' "$(sql "$CAIRN" -v VERBOSITY=sqlstate \
+    -c 'CREATE FUNCTION st_makepoint(float8, float8) RETURNS int RETURN 1; CREATE EXTENSION postgis' 2>&1)"
 check 'the schema in PostGIS' '' "$(load "$SOURCE" <"$DIR/schema.sql")"
 check 'the schema in Cairn' '' "$(load "$CAIRN" <"$DIR/schema.sql")"
 expected=$(describe "$SOURCE")
