@@ -2,6 +2,7 @@
  * written (see plan_fire in planner/plan/plan_write.h). */
 #include <string.h>
 
+#include "executor/op/foreign_writer.h"
 #include "executor/write/trigger.h"
 #include "executor/write/writers.h"
 
@@ -113,6 +114,8 @@ int op_plan_fire(struct exec *x, const struct plan_fire *plan, struct op **out, 
     if (!x->env.txn)
         return err_set(err, ERR_INTERNAL_ERROR, "a plan fragment cannot write rows");
     writers_open(x);
+    if (plan->foreign)
+        return foreign_writer_open(x, plan, out, err);
     if (op_new(x, &plan->op, sizeof(struct fire_op), &fire_vtable, out, err))
         return err->code;
     struct fire_op *f = (struct fire_op *)*out;

@@ -222,6 +222,15 @@ int target_propose(struct target *t, struct batch *rows, struct err *err)
     return check_new(t, rows, PLAN_CHECK_POLICY_INSERT, err);
 }
 
+int target_prepare_foreign(struct target *t, struct batch *rows, bool is_update, bool checks_bound,
+                           struct err *err)
+{
+    uint32_t kinds = 1u << PLAN_CHECK_POLICY | (uint32_t)checks_bound << PLAN_CHECK_PARTITION |
+                     1u << (is_update ? PLAN_CHECK_POLICY_UPDATE : PLAN_CHECK_POLICY_INSERT);
+    int rc = generate_columns(t, rows, err);
+    return rc ? rc : run_checks(t, rows, rows->n_rows, kinds, err);
+}
+
 int target_check_views(struct target *t, struct batch *rows, struct err *err)
 {
     return run_checks(t, rows, rows->n_rows, 1 << PLAN_CHECK_VIEW, err);

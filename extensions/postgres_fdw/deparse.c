@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "extensions/postgres_fdw/write.h"
 #include "planner/catalog/foreign.h"
 #include "types/type/array.h"
 #include "types/type/scalar/text.h"
@@ -138,15 +139,9 @@ static bool write_literal(struct writer *w, const struct expr *e)
     return is_sent;
 }
 
-static bool write_value(struct writer *w, struct expr *e)
+static bool write_param(struct writer *w, struct expr *e)
 {
     struct foreign_text *out = w->out;
-    if (e->op == EXPR_CONST && e->type == TYPE_INT4 && !e->value.null && e->value.u.i64 >= 0) {
-        buf_printf(w->sql, "%d", (int)e->value.u.i64);
-        return true;
-    }
-    if (e->op == EXPR_CONST)
-        return write_literal(w, e) && write_cast(w, e->type);
     if (out->param_count == out->param_capacity) {
         out->param_capacity = 2 * out->param_capacity + 4;
         struct expr **params = arena_array(w->query->arena, struct expr *, out->param_capacity);
@@ -156,7 +151,18 @@ static bool write_value(struct writer *w, struct expr *e)
     }
     out->params[out->param_count++] = e;
     buf_printf(w->sql, "$%u", out->param_count);
-    return write_cast(w, e->type);
+    return true;
+}
+
+static bool write_value(struct writer *w, struct expr *e)
+{
+    if (e->op == EXPR_CONST && e->type == TYPE_INT4 && !e->value.null && e->value.u.i64 >= 0) {
+        buf_printf(w->sql, "%d", (int)e->value.u.i64);
+        return true;
+    }
+    if (e->op == EXPR_CONST)
+        return write_literal(w, e) && write_cast(w, e->type);
+    return write_param(w, e) && write_cast(w, e->type);
 }
 
 static bool write_column(struct writer *w, const struct expr *e)
@@ -284,6 +290,13 @@ bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct 
     return write_expr(&(struct writer){query, out, &out->sql}, e);
 }
 
+bool fdw_deparse_assigned(const struct foreign_query *query, struct expr *e,
+                          struct foreign_text *out)
+{
+    struct writer w = {query, out, &out->sql};
+    return query->is_value(query->ctx, e) ? write_param(&w, e) : write_expr(&w, e);
+}
+
 /* ---- queries ---- */
 
 static bool accepts_term(const struct foreign_query *query, struct expr *term)
@@ -327,7 +340,7 @@ static void write_query(const struct foreign_query *q, struct foreign_text *out)
     for (uint32_t i = 0; i < q->attnum_count; i++) {
         put(&w, i ? ", " : "");
         if (q->attnums[i] == REL_KEY)
-            put(&w, "ctid");
+            put(&w, FDW_ROW_IDENTITY);
         else
             fdw_deparse_column(w.sql, cat_column_at(relation, q->attnums[i]));
     }
@@ -345,6 +358,9 @@ static void write_query(const struct foreign_query *q, struct foreign_text *out)
         write_limit(&w, q->limit, q->offset);
     if (q->rel->lock)
         put(&w, q->rel->lock <= KV_LOCK_SHARE ? " FOR SHARE" : " FOR UPDATE");
+    if (q->rel->lock && q->rel->wait != KV_WAIT)
+        put(&w, q->rel->wait == KV_SKIP_LOCKED ? " SKIP LOCKED" : " NOWAIT");
 }
 
-const struct foreign_planner fdw_planner = {accepts_term, accepts_sort_key, write_query};
+const struct foreign_planner fdw_planner = {accepts_term, accepts_sort_key, write_query,
+                                            fdw_write_change};

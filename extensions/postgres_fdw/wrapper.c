@@ -3,12 +3,16 @@
 
 #include "extensions/postgres_fdw/connection.h"
 #include "extensions/postgres_fdw/option.h"
+#include "extensions/postgres_fdw/write.h"
 #include "planner/catalog/role.h"
 #include "server/routine/native.h"
 #include "server/session/session_forward.h"
 #include "types/type/array.h"
 
 const struct foreign_wrapper fdw_wrapper = {.open_scan = fdw_scan_open,
+                                            .is_updatable = fdw_write_is_allowed,
+                                            .write = fdw_write_rows,
+                                            .truncate = fdw_write_truncate,
                                             .import_schema = fdw_import_schema,
                                             .plan_sample = fdw_scan_plan_sample};
 

@@ -47,6 +47,10 @@ struct foreign_planner {
     bool (*accepts_sort_key)(uint32_t type);
     /* Writes a query whose terms and keys were accepted. */
     void (*write_query)(const struct foreign_query *query, struct foreign_text *out);
+    /* Writes a whole UPDATE with the assignments `set`, or a DELETE if that is NULL. It reads only
+     * the query's terms, and returns false if a part cannot be sent. */
+    bool (*write_change)(const struct foreign_query *query, struct expr *const *set,
+                         struct foreign_text *out);
 };
 
 #endif

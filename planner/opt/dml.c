@@ -3,6 +3,8 @@
 
 #include "planner/bind/bind_returning.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/foreign.h"
+#include "planner/opt/foreign_change.h"
 #include "planner/opt/key_hints.h"
 #include "planner/opt/node/value_needs.h"
 #include "planner/opt/partitioned.h"
@@ -59,6 +61,12 @@ static bool is_view(const struct rel *rel)
     return rel->object->relation->kind == 'v';
 }
 
+/* Returns whether a FIRE operator writes the rows, which are then not locked or rechecked here. */
+static bool is_written_elsewhere(const struct rel *rel)
+{
+    return is_view(rel) || (is_foreign_table(rel->object) && !rel->partitioned);
+}
+
 /* Appends the columns of plan_insert.returns_old. A partition may have them in its own order. */
 static void add_replaced_row(struct planner *p, struct rel *before, struct pnode *n)
 {
@@ -83,7 +91,7 @@ static struct pnode *make_insert(struct planner *p, struct query *q, struct pnod
     node_outs(p, project, row, q->n_targets);
     project->defs = project->outs;
     node_price(p, project);
-    struct pnode *n = node_new(p, is_view(rel) ? PLAN_OP_FIRE : PLAN_OP_INSERT, project, NULL);
+    struct pnode *n = node_new(p, is_written_elsewhere(rel) ? PLAN_OP_FIRE : PLAN_OP_INSERT, project, NULL);
     struct expr **outs = arena_array(p->arena, struct expr *, 2 * rel->n_columns + 1);
     n->n_outs = row_exprs(p, rel, outs, false);
     n->outs = outs;
@@ -136,11 +144,11 @@ static struct pnode *make_modify(struct planner *p, struct query *q, struct pnod
     struct expr **terms;
     uint32_t n_terms;
     recheck_terms(p, q, &terms, &n_terms);
-    if (is_view(rel)) /* no row is locked */
+    if (is_written_elsewhere(rel))
         n_terms = 0;
     for (uint32_t i = 0; i < n_terms; i++)
         expr_walk(terms[i], add_carried, &carried);
-    struct pnode *m = node_new(p, is_view(rel) ? PLAN_OP_FIRE : PLAN_OP_MODIFY,
+    struct pnode *m = node_new(p, is_written_elsewhere(rel) ? PLAN_OP_FIRE : PLAN_OP_MODIFY,
                                carry(p, q, source, &carried), NULL);
     struct expr **outs = arena_array(p->arena, struct expr *, rel->n_columns + carried.n + 1);
     m->n_outs = row_exprs(p, rel, outs, false);
@@ -224,7 +232,7 @@ static int plan_update_with_old(struct planner *p, const struct query *q, struct
     update->where = update->recheck = NULL;
     update->from = NULL;
     update->returned = NULL;
-    if (!is_view(p->b->rels[q->target_rel])) {
+    if (!is_written_elsewhere(p->b->rels[q->target_rel])) {
         recheck_terms(p, q, &terms, &n_terms);
         for (uint32_t i = 0; i < n_terms; i++)
             expr_walk(terms[i], add_carried, &carried);
@@ -352,6 +360,18 @@ static struct pnode *append_columns(struct planner *p, struct pnode *rows,
     return node_project(p, rows, outs, rows->n_outs + beside->n);
 }
 
+static int refuse_foreign_merge(const struct rel *target, struct err *err)
+{
+    const struct cat_object *table = target->object;
+    for (const struct partition_node *node = target->read; node && !is_foreign_table(table);
+         node = node->next)
+        table = node->table;
+    if (!is_foreign_table(table))
+        return 0;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot execute MERGE on relation \"%s\"", table->name);
+    return err_detail(err, "This operation is not supported for foreign tables.");
+}
+
 static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, struct pnode **out,
                       struct err *err)
 {
@@ -359,6 +379,8 @@ static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, s
     uint8_t commands[ACTION_KINDS] = {PLAN_DELETE, PLAN_UPDATE, PLAN_INSERT};
     struct expr *picks[ACTION_KINDS] = {q->merge->deletes, q->merge->updates, q->merge->inserts};
     uint32_t count = 0;
+    if (refuse_foreign_merge(p->b->rels[q->target_rel], err))
+        return err->code;
     for (uint32_t i = 0; i < ACTION_KINDS; i++) {
         commands[count] = commands[i];
         picks[count] = picks[i];
@@ -451,20 +473,20 @@ static int check_written_keys(struct planner *p, const struct query *q, struct e
                    "system column \"ctid\" of a written row is not supported");
 }
 
-int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err *err)
+static int plan_by_rows(struct planner *p, struct query *q, struct pnode **out, struct err *err)
 {
-    if (check_written_keys(p, q, err))
-        return err->code;
-    note_triggers(p, q);
     struct pnode *source;
     struct expr **terms = NULL; /* of an INSERT: COPY's WHERE */
     uint32_t n_terms = 0, cap = 0;
     split_terms(p->arena, q->where, &terms, &n_terms, &cap);
     struct recheck *recheck = NULL;
-    int rc = plan_cte_bodies(p, q, err);
-    if (rc == 0 && q->command != PLAN_INSERT && !is_view(p->b->rels[q->target_rel]))
+    int rc = 0;
+    struct rel *target = p->b->rels[q->target_rel];
+    if (is_foreign_table(target->object) && !target->partitioned)
+        target->lock = KV_LOCK_UPDATE; /* The server locks the rows that it sends. */
+    if (q->command != PLAN_INSERT && !is_written_elsewhere(target))
         rc = recheck_plan(p, q, &recheck, err);
-    p->key_hints = key_hints_for_write(p, p->b->rels[q->target_rel], terms, n_terms);
+    p->key_hints = key_hints_for_write(p, target, terms, n_terms);
     if (rc == 0)
         rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);
     p->key_hints = NULL;
@@ -477,8 +499,21 @@ int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err 
         rc = plan_update_with_old(p, q, source, out, err);
     else if (rc == 0)
         rc = q->merge ? plan_merge(p, q, source, out, err) : plan_writer(p, q, source, out, err);
-    if (rc)
-        return rc;
+    return rc;
+}
+
+int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err *err)
+{
+    struct pnode *whole;
+    if (check_written_keys(p, q, err))
+        return err->code;
+    note_triggers(p, q);
+    if (plan_cte_bodies(p, q, err) || foreign_change_plan(p, q, &whole, err))
+        return err->code;
+    if (whole)
+        *out = finish(p, q, whole);
+    else if (plan_by_rows(p, q, out, err))
+        return err->code;
     p->writes = true;
     plan_ctes_of(p, q, out);
     return 0;

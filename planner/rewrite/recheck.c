@@ -551,6 +551,8 @@ bool rel_locks_column(const struct rel *rel, int32_t attnum)
 static void add_table(struct builder *b, struct rel *rel)
 {
     struct recheck *r = b->recheck;
+    if (rel->object->relation->is_foreign && !rel->partitioned) /* Its server locks the rows. */
+        return;
     r->tables =
         bind_grow(b->p->b, r->tables, r->table_count, &b->table_capacity, sizeof *r->tables);
     r->tables[r->table_count++] = (struct recheck_table){rel};

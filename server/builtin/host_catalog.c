@@ -24,6 +24,7 @@
 #include "server/builtin/host_partition.h"
 #include "server/builtin/host_publication.h"
 #include "server/builtin/host_server.h"
+#include "server/foreign/foreign_wrapper.h"
 #include "types/search/tokenizer.h"
 #include "types/type/array.h"
 
@@ -39,6 +40,10 @@ static int can_write(struct host_answer *a, uint8_t command, int32_t column, boo
     const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
     const struct cat_relation *r = obj ? obj->relation : NULL;
     bool table = r && r->kind == 'r' && !r->view_query, view = r && r->kind == 'v' && !r->system;
+    const struct foreign_wrapper *wrapper = NULL;
+    if (table && r->is_foreign && foreign_wrapper_find(a->view, obj, &wrapper, err))
+        return err->code;
+    table = table && (!wrapper || wrapper->is_updatable(a->view, obj));
     struct view_updatable how = {.why_not = table ? NULL : "", .any_column = table};
     struct planner_options options;
     session_planner_options(a->host->session, &a->host->host.env, NULL, 0, &options);

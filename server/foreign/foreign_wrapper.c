@@ -1,6 +1,7 @@
 /* foreign_wrapper.c: finds a wrapper's code, and keeps its state in sessions. */
 #include "server/foreign/foreign_wrapper.h"
 
+#include "executor/foreign_write.h"
 #include "planner/catalog/foreign.h"
 
 #define WRAPPER(handler, planner, wrapper) extern const struct foreign_wrapper wrapper;
@@ -37,6 +38,21 @@ int foreign_wrapper_open_scan(struct task *task, void *session,
     if (foreign_wrapper_find(request->view, request->table, &wrapper, err))
         return err->code;
     return wrapper->open_scan(task, session, request, out, err);
+}
+
+int foreign_wrapper_write(struct task *task, void *session, struct foreign_write *write,
+                          struct err *err)
+{
+    const struct foreign_wrapper *wrapper = NULL;
+    if (foreign_wrapper_find(write->view, write->table, &wrapper, err))
+        return err->code;
+    if (!wrapper->is_updatable(write->view, write->table))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "foreign table \"%s\" does not allow %s", write->table->name,
+                       write->command == PLAN_INSERT   ? "inserts"
+                       : write->command == PLAN_UPDATE ? "updates"
+                                                       : "deletes");
+    return write->row_count ? wrapper->write(task, session, write, err) : 0;
 }
 
 bool foreign_wrapper_pins_session(const struct session *s)

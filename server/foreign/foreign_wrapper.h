@@ -21,7 +21,22 @@ struct foreign_import {
     struct cat_texts statements; /* The wrapper sets this to CREATE FOREIGN TABLE statements. */
 };
 
+/* The tables of one server in a TRUNCATE. */
+struct foreign_truncate {
+    const struct catalog_view *view;
+    const struct cat_object *server, *const *tables;
+    uint32_t table_count;
+    bool restarts_identity, cascades;
+};
+
+struct foreign_write;
+
 struct foreign_wrapper {
+    bool (*is_updatable)(const struct catalog_view *view, const struct cat_object *table);
+    int (*write)(struct task *task, struct session *s, struct foreign_write *write,
+                 struct err *err);
+    int (*truncate)(struct task *task, struct session *s, const struct foreign_truncate *truncate,
+                    struct err *err);
     int (*open_scan)(struct task *task, struct session *s, const struct foreign_request *request,
                      struct foreign_scan **out, struct err *err);
     int (*import_schema)(struct task *task, struct session *s, struct foreign_import *import,
@@ -45,6 +60,9 @@ struct foreign_state {
 int foreign_wrapper_find(const struct catalog_view *view, const struct cat_object *object,
                          const struct foreign_wrapper **out, struct err *err) MUST_CHECK;
 foreign_open_fn foreign_wrapper_open_scan;
+/* The function for exec_env.write_foreign. Fails with 55000 if the table is not updatable. */
+int foreign_wrapper_write(struct task *task, void *session, struct foreign_write *write,
+                          struct err *err) MUST_CHECK;
 /* Returns whether the session must run its statements on this node. */
 bool foreign_wrapper_pins_session(const struct session *s);
 void foreign_wrapper_end_session(struct session *s);

@@ -15,6 +15,7 @@
 #include "server/schema/common/ddl_class.h"
 #include "server/schema/common/ddl_membership.h"
 #include "server/schema/ddl_view_prune.h"
+#include "server/schema/foreign/ddl_foreign_truncate.h"
 #include "server/schema/index/ddl_index_drop.h"
 #include "server/schema/publication/ddl_capture.h"
 #include "server/schema/routine/ddl_routine.h"
@@ -910,7 +911,7 @@ static int truncate_all(struct ddl *d, const struct oid_list *tables, bool resta
         const struct cat_object *table = catalog_view_object(d->view, tables->oids[i]);
         if (table)
             rc = d->s->above->check_unused(d->s, table, "TRUNCATE", err);
-        if (table && !rc)
+        if (table && !rc && !table->relation->is_foreign)
             rc = truncate_one(d, table, err);
         if (table && !rc && restarts_identity)
             rc = restart_owned(d, tables->oids[i], err);
@@ -928,7 +929,7 @@ int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err
         const struct cat_object *table;
         const struct ast_range_var *rv = ast_to(range_var, stmt->relations->items[i]);
         int rc =
-            ddl_find_for(d, rv, "r", KV_ACCESS_EXCLUSIVE, false, ddl_needs_of(d, rv), &table, err);
+            ddl_find_for(d, rv, "rf", KV_ACCESS_EXCLUSIVE, false, ddl_needs_of(d, rv), &table, err);
         if (rc)
             return rc;
         add_oid(d, &tables, table->oid);
@@ -945,6 +946,8 @@ int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err
         rc = ddl_fire_truncate(d, tables.oids[i], true, err);
     if (!rc)
         rc = truncate_all(d, &tables, stmt->restart_identity, err);
+    if (!rc)
+        rc = ddl_foreign_truncate(d, stmt, tables.oids, tables.n, err);
     if (!rc)
         rc = ddl_capture_truncate(d, stmt, tables.oids, tables.n, err);
     for (uint32_t i = 0; i < tables.n && !rc; i++)

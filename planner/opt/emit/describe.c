@@ -576,6 +576,8 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_FIRE:
     case PLAN_OP_ROUTE:
         buf_printf(title, "%s on %s", name_command(n->query), n->rel->object->name);
+        if (n->remote_write)
+            buf_printf(details, "Remote SQL: %s", n->remote_write);
         return;
     case PLAN_OP_INSERT:
         buf_printf(title, "Insert on %s", n->rel->object->name);

@@ -12,12 +12,14 @@
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/foreign.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/access/index_paths.h"
 #include "planner/opt/emit/emit_capture.h"
+#include "planner/opt/emit/emit_foreign_write.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/emit_trigger.h"
 #include "planner/opt/emit/referrer_pruning.h"
@@ -789,7 +791,10 @@ static int emit_fire(struct planner *p, struct pnode *n, const plan_off *kids, p
         return err->code;
     if (!f.instead)
         f.target = plan_put(&p->pb, &t, sizeof t);
-    if (f.instead && q->set_exprs && emit_set(p, n->child[0], NULL, n->rel, set, &f.set, err))
+    if (f.instead && q->command == PLAN_UPDATE && !n->remote_write &&
+        emit_set(p, n->child[0], NULL, n->rel, set, &f.set, err))
+        return err->code;
+    if (f.instead && is_foreign_table(n->rel->object) && emit_foreign_write(p, n, &f.foreign, err))
         return err->code;
     *out = plan_put(&p->pb, &f, sizeof f);
     return 0;
@@ -825,6 +830,8 @@ struct lock_rels {
 static void emit_lock_table(struct lock_rels *l, const struct rel *rel, uint32_t partition)
 {
     struct planner *p = l->p;
+    if (is_foreign_table(rel->object)) /* Its scan has locked the rows. */
+        return;
     struct plan_lock_rel x = {.mode = rel->lock, .wait = rel->wait, .partition = partition};
     uint32_t *columns = arena_array(p->arena, uint32_t, rel->n_columns + 1),
              *ids = arena_array(p->arena, uint32_t, rel->n_columns + 1),

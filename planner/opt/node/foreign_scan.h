@@ -18,5 +18,8 @@ void foreign_scan_price(struct planner *p, struct pnode *n);
 struct pnode *foreign_scan_push_limit(struct planner *p, struct pnode *n);
 /* Writes the query of a FOREIGN_SCAN node. The caller frees out->sql. */
 void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign_text *out);
+/* Writes an UPDATE or DELETE that reads only its target, or returns false if the server cannot run
+ * it. The caller frees out->sql. */
+bool foreign_scan_write_change(struct planner *p, const struct query *q, struct foreign_text *out);
 
 #endif

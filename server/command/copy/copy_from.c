@@ -528,7 +528,7 @@ static int go_to_batch(struct copy_in *c, struct err *err)
     copy_reader_forget(&c->reader);
     c->failures = 0;
     /* Rows of a table that nobody else sees go there in bulk, which savepoints would end. */
-    bool own = c->table->relation->schema &&
+    bool own = c->table->relation->schema && !c->table->relation->is_foreign &&
                kv_bulk_may_load(c->s->txn.kv, c->table->relation->schema, &c->portal->read);
     c->savepoint = own ? 0 : kv_savepoint(c->s->txn.kv);
     c->portal->batch_savepoint = c->savepoint;
@@ -600,7 +600,7 @@ static int find_table(struct session *s, const struct ast_range_var *rv,
     char kind = cat_relkind(table->relation);
     bool takes_rows =
         kind == 'v' && write_view_has_trigger(&s->view, table, PLAN_INSERT, &s->txn.arena);
-    if ((kind != 'r' && !takes_rows) || table->relation->system)
+    if ((kind != 'r' && kind != 'f' && !takes_rows) || table->relation->system)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot copy to %s \"%s\"",
                        kind == 'v'   ? "view"
                        : kind == 'm' ? "materialized view"

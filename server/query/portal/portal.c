@@ -480,6 +480,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .foreign = s->above->foreign_event,
                            .count_searches = counters_add_searches,
                            .open_foreign_scan = foreign_wrapper_open_scan,
+                           .write_foreign = foreign_wrapper_write,
                            .foreign_ctx = s,
                            .triggers = session_triggers(s)};
     rc = exec_open(p->plan->exec, &env, &p->exec, err);

@@ -1,0 +1,64 @@
+/* foreign_change.c: decides whether a foreign server can run a whole UPDATE or DELETE. */
+#include "planner/opt/foreign_change.h"
+
+#include "base/config/optimization.h"
+#include "planner/bind/bind_returning.h"
+#include "planner/catalog/catalog_lookup.h"
+#include "planner/catalog/foreign.h"
+#include "planner/catalog/routine.h"
+#include "planner/opt/node/foreign_scan.h"
+
+/* Returns whether a row trigger or a generated column needs to see the rows here. */
+static bool needs_rows(struct planner *p, const struct cat_object *table, uint8_t command)
+{
+    uint32_t kind = TRIGGER_ROW | (command == PLAN_UPDATE ? TRIGGER_UPDATE : TRIGGER_DELETE);
+    const struct cat_object **all;
+    for (uint32_t n =
+             catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &all);
+         n-- > 0;)
+        if ((all[n]->trigger->type & kind) == kind)
+            return true;
+    for (uint32_t i = 0; command == PLAN_UPDATE && i < table->relation->n_columns; i++)
+        if (table->relation->columns[i].generated_expr)
+            return true;
+    return false;
+}
+
+/* A view may have a check option, and conditions that must precede those of the statement. */
+static bool is_simple(struct planner *p, const struct query *q, const struct rel *rel)
+{
+    return (q->command == PLAN_UPDATE || q->command == PLAN_DELETE) &&
+           is_foreign_table(rel->object) && !rel->partitioned && !rel->through && q->from &&
+           q->from->is_leaf && !bind_returning_before(q) && !needs_rows(p, rel->object, q->command);
+}
+
+int foreign_change_plan(struct planner *p, struct query *q, struct pnode **out, struct err *err)
+{
+    struct rel *rel = p->b->rels[q->target_rel];
+    struct foreign_text text = {0};
+    *out = NULL;
+    if (!is_simple(p, q, rel) || !OPTIMIZATION(foreign_direct_write))
+        return 0;
+    bool is_sent = foreign_scan_write_change(p, q, &text);
+    const char *sql = arena_strdup(p->arena, buf_text(&text.sql));
+    buf_done(&text.sql);
+    struct pnode *params = NULL;
+    if (!is_sent || plan_from(p, NULL, NULL, 0, NULL, 0, &params, err))
+        return is_sent ? err->code : 0;
+    if (text.param_count) {
+        params = node_new(p, PLAN_OP_PROJECT, params, NULL);
+        node_outs(p, params, text.params, text.param_count);
+        params->defs = params->outs;
+        node_price(p, params);
+    }
+    struct pnode *n = *out = node_new(p, PLAN_OP_FIRE, params, NULL);
+    n->outs = arena_array(p->arena, struct expr *, rel->n_columns);
+    n->n_outs = n->n_order = 0;
+    for (uint32_t i = 0; i < rel->n_columns && rel->columns[i].attnum != REL_KEY; i++)
+        n->outs[n->n_outs++] = rel_column_expr(p->b, rel, i);
+    n->query = q;
+    n->rel = rel;
+    n->remote_write = sql;
+    node_price(p, n);
+    return 0;
+}

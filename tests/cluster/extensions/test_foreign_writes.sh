@@ -1,0 +1,103 @@
+#!/bin/sh
+# Writes through postgres_fdw to PostgreSQL and to the cluster itself, and compares the results with
+# those of PostgreSQL's own postgres_fdw. Then it forces internal retries and failures of commits,
+# and counts the remote rows.
+. "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/postgres_source.sh"
+use_ram_disk
+start_cluster "$1"
+start_postgres 'fsync = off'
+export PGOPTIONS='-c client_min_messages=warning'
+far() { sql "$SOURCE" -c "$1" 2>&1; }
+near() { psql -XAtq -v VERBOSITY=sqlstate "$(node_url "${2:-1}")" -c "$1" 2>&1; }
+holds() { [ "$(far "SELECT $1")" = t ]; }
+
+run_script() { # LOCAL_URL REMOTE_URL USER CHECKS_IDENTITY
+    address=${2##*:}
+    psql -XAt "$1" -v local="$1" -v remote="$2" -v port="${address%/*}" -v dbname="${2##*/}" -v user="$3" \
+        -v checks_identity="$4" <tests/cluster/extensions/foreign_writes.sql 2>&1
+}
+compare() { check "$1" '' "$(run_script "$(node_url 1)" "$2" "$3" 1 | diff "$DIR/expected" -)"; }
+
+# PostgreSQL identifies a remote row by its ctid alone, and so would change both partitions.
+run_script "$SOURCE" "$SOURCE" postgres 0 >"$DIR/expected"
+printf '%s\n' 'Rows with equal ctids' 'INSERT 0 2' 'UPDATE 1' '1|first!' '2|second' 'UPDATE 2' '1|second' \
+    'DELETE 1' '2|first!' 'DELETE 1' '1|parent' >>"$DIR/expected"
+compare 'writes to the cluster itself' "$(node_url 2)" cairn
+compare 'writes to PostgreSQL' "$SOURCE" postgres
+
+# The server draws `attempt` from a sequence, which therefore also counts the undone writes.
+far 'CREATE TABLE far.log (n int, attempt serial)'
+near "CREATE FOREIGN TABLE log (n int) SERVER s OPTIONS (schema_name 'far');
+    CREATE TABLE pair (id int PRIMARY KEY, n int); INSERT INTO pair VALUES (1, 0), (2, 0);
+    CREATE TABLE audited (n int);
+    CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN INSERT INTO log VALUES (NEW.n); RETURN NEW; END \$\$;
+    CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW EXECUTE FUNCTION audit()"
+
+check 'a simple UPDATE is sent whole' 1 "$(near 'EXPLAIN UPDATE log SET n = n + 1 WHERE n = 1' | grep -c 'Remote SQL: UPDATE')"
+check 'FOR UPDATE locks the remote row' 55P03 "$(far 'INSERT INTO far.log VALUES (0)'
+    sql "$(node_url 1)" -c BEGIN -c 'SELECT FROM log FOR UPDATE' \
+        -c "\\! psql -Xq -v VERBOSITY=sqlstate $SOURCE -c 'SELECT FROM far.log FOR UPDATE NOWAIT'" 2>&1 | sed -n 's/^ERROR: *//p')"
+check 'a long transaction keeps few remote savepoints' t "$(sql "$(node_url 1)" -c BEGIN \
+    -c 'INSERT INTO audited SELECT generate_series(1, 50)' \
+    -c "\\! psql -XAt $SOURCE -c \"SELECT count(*) BETWEEN 1 AND 4 FROM pg_locks WHERE locktype = 'transactionid'\"")"
+
+# Statements with triggers are forwarded to the leader after a few runs, but these must not be.
+for node in 1 2 3; do
+    yes 'INSERT INTO audited VALUES (1);' | head -n 10 | sql "$(node_url "$node")"
+done
+check 'each node writes once' 30 "$(far 'SELECT count(*) FROM far.log WHERE n = 1')"
+
+# ---- failures around the remote commit, which a deferred trigger holds up ----
+far "CREATE FUNCTION far.await_gate() RETURNS trigger LANGUAGE plpgsql AS
+    \$\$ BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END \$\$;
+    CREATE CONSTRAINT TRIGGER await_gate AFTER INSERT ON far.log INITIALLY DEFERRED FOR EACH ROW
+    WHEN (NEW.n < 0) EXECUTE FUNCTION far.await_gate()"
+WAITERS="FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
+mkfifo "$DIR/gate"
+sql "$SOURCE" <"$DIR/gate" >/dev/null &
+gate=$!
+exec 3>"$DIR/gate"
+start_commit() {
+    echo 'SELECT pg_advisory_lock(1);' >&3
+    eventually holds "count(*) = 1 FROM pg_locks WHERE locktype = 'advisory' AND granted"
+    PGOPTIONS='-c default_transaction_isolation=serializable' near "$1" >"$DIR/writer" 3>&- &
+    writer=$!
+    eventually holds "count(*) = 1 $WAITERS"
+}
+end_commit() {
+    echo 'SELECT pg_advisory_unlock(1);' >&3
+    wait "$writer"
+    eventually holds "count(*) = 0 FROM pg_locks WHERE locktype = 'advisory'"
+}
+start_commit 'WITH far AS (INSERT INTO log VALUES (-1)) UPDATE pair SET n = (SELECT n + 1 FROM pair WHERE id = 2) WHERE id = 1'
+near 'BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE pair SET n = (SELECT n + 1 FROM pair WHERE id = 1) WHERE id = 2; COMMIT'
+end_commit
+check 'a local conflict after the remote commit' 'ERROR:  40003|1|0' \
+    "$(cat "$DIR/writer")|$(far 'SELECT count(*) FROM far.log WHERE n = -1')|$(near 'SELECT n FROM pair WHERE id = 1')"
+start_commit 'WITH far AS (INSERT INTO log VALUES (-2)) UPDATE pair SET n = 7 WHERE id = 1'
+far "SELECT pg_terminate_backend(pid) $WAITERS" >/dev/null
+end_commit
+check 'a lost answer to the remote commit' 'ERROR:  40003|0' "$(cat "$DIR/writer")|$(near 'SELECT n FROM pair WHERE id = 1')"
+exec 3>&-
+wait "$gate"
+check 'a lost connection fails the commit' 'ERROR:  08006|0' "$(psql -XAtq -v VERBOSITY=sqlstate "$(node_url 1)" -c BEGIN \
+    -c 'INSERT INTO audited VALUES (2)' -c 'SAVEPOINT a' -c 'INSERT INTO log VALUES (2)' \
+    -c "\\! psql -Xq $SOURCE -o /dev/null -c \"SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE state = 'idle in transaction'\"" \
+    -c 'ROLLBACK TO a' -c COMMIT 2>&1)|$(near 'SELECT count(*) FROM audited WHERE n = 2')"
+
+# ---- forced retries, with one kind on each node ----
+node=0
+for retry in statement_retry statement_retry_after_lock transaction_retry; do
+    node=$((node + 1))
+    stop_node "$node"
+    start_node "$node" -c "debug_optimizations=$retry=retry,foreign_direct_write=off"
+    wait_healthy
+    far 'TRUNCATE far.log RESTART IDENTITY'
+    near 'INSERT INTO audited VALUES (1), (2), (3)' "$node"
+    check "$retry: the rows are sent again, but arrive once" '3|6|t' "$(far 'SELECT count(*), sum(n), min(attempt) > 3 FROM far.log')"
+    near 'BEGIN; INSERT INTO audited VALUES (4); UPDATE log SET n = n + 10; DELETE FROM log WHERE n = 11; COMMIT' "$node"
+    near 'WITH far AS (UPDATE log SET n = n + 100) INSERT INTO audited VALUES (5)' "$node"
+    check "$retry: later statements" '5,112,113,114' "$(far "SELECT string_agg(n::text, ',' ORDER BY n) FROM far.log")"
+done
+end_rounds
