@@ -29,8 +29,9 @@ void bind_access_named(struct binder *b, struct rel *rel)
                                           : b->view->role_oid;
     /* A superuser needs no privilege record (struct rel_access) for a table. For a view, the record
      * is needed regardless of the user, because the view's owner must have the same privileges on
-     * the underlying relations. */
-    if (rel->object->relation->kind != 'v' && role_is_superuser(b->view, role))
+     * the underlying relations. A foreign table in a view needs the role for its user mapping. */
+    bool may_need_mapping = b->as_role && (rel->object->relation->is_foreign || rel->partitioned);
+    if (rel->object->relation->kind != 'v' && !may_need_mapping && role_is_superuser(b->view, role))
         return;
     struct rel_access *access = make_access(b, rel, role);
     access->commands = ACL_SELECT;

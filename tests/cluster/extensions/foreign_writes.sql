@@ -126,6 +126,20 @@ UPDATE typed SET d = '04/05/2021' WHERE d = '02/03/2020';
 SET DateStyle = ISO; RESET IntervalStyle; RESET extra_float_digits; SET TimeZone = UTC;
 SELECT * FROM typed;
 
+\echo A view uses the mapping of its owner
+CREATE ROLE foreign_writer;
+CREATE VIEW lent AS SELECT * FROM computed;
+GRANT USAGE ON SCHEMA near TO foreign_writer;
+GRANT ALL ON lent TO foreign_writer;
+SET ROLE foreign_writer;
+INSERT INTO lent (a) VALUES (3);
+UPDATE lent SET note = 'lent' WHERE a = 3;
+SELECT * FROM lent WHERE a = 3;
+DELETE FROM computed;
+RESET ROLE;
+DROP OWNED BY foreign_writer;
+DROP ROLE foreign_writer;
+
 \echo Local triggers
 CREATE TRIGGER a BEFORE INSERT OR UPDATE OR DELETE ON changed FOR EACH ROW EXECUTE FUNCTION tell();
 CREATE TRIGGER b AFTER INSERT OR UPDATE OR DELETE ON changed FOR EACH ROW EXECUTE FUNCTION tell();
