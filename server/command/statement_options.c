@@ -317,8 +317,6 @@ static int check_table_part(struct option_check *c, const struct ast_node *node)
     case AST_index_elem:
         return check_storage_parameters(c, ast_to(index_elem, node)->opclass_options);
     case AST_column_def:
-        if (ast_to(column_def, node)->options)
-            add_keyword(c, "OPTIONS");
         if (ast_to(column_def, node)->storage &&
             check_column_storage(c, ast_to(column_def, node)->storage, "STORAGE"))
             return c->err->code;

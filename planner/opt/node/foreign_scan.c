@@ -76,6 +76,7 @@ int foreign_scan_plan(struct planner *p, struct rel *rel, struct expr **terms, u
         else
             local[n_local++] = terms[i];
     }
+    p->writes |= rel->lock != 0;
     choose_columns(p, n);
     n->rows = fmax(rel_known(p, rel)->rows * terms_selectivity(p, n->terms, n->n_terms), 1);
     node_price(p, n);

@@ -231,6 +231,8 @@ static int read_result(struct ddl *d, const struct ast_type_name *returns,
     f->returns_set = returns && returns->setof;
     f->rows = f->returns_set ? ROUTINE_ROWS : 0;
     cat_uses_add(routine, f->result);
+    if (f->language == LANGUAGE_NATIVE && f->result == TYPE_FDW_HANDLER)
+        return 0;
     return check_usable(d, f, f->result, true, err) ? err->code
                                                     : check_deducible(d, f, f->result, err);
 }
@@ -330,7 +332,7 @@ static int check_alias_types(struct ddl *d, const struct ast_create_function_stm
             continue;
         if (read_type(d, name, &type, err))
             return err->code;
-        if (check_usable(d, &in_sql, type, true, err))
+        if (type != TYPE_FDW_HANDLER && check_usable(d, &in_sql, type, true, err))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "functions in C that use type %s are not supported",
                            ddl_type_name(d, type));

@@ -26,6 +26,8 @@ printf '%s\n' 'Rows with equal ctids' 'INSERT 0 2' 'UPDATE 1' '1|first!' '2|seco
 compare 'writes to the cluster itself' "$(node_url 2)" cairn
 compare 'writes to PostgreSQL' "$SOURCE" postgres
 
+[ "$failed" -eq 0 ] || end_rounds
+
 # The server draws `attempt` from a sequence, which therefore also counts the undone writes.
 far 'CREATE TABLE far.log (n int, attempt serial)'
 near "CREATE FOREIGN TABLE log (n int) SERVER s OPTIONS (schema_name 'far');
