@@ -15,9 +15,9 @@ static const struct {
 
 struct ast_range_var *statement_catalog_target(const struct ast_node *node)
 {
-    static const char *const catalogs[] = {"pg_attribute", "pg_constraint", "pg_database",
-                                           "pg_depend",    "pg_enum",       "pg_index",
-                                           "pg_trigger"};
+    static const char *const catalogs[] = {"pg_attribute", "pg_class",  "pg_constraint",
+                                           "pg_database",  "pg_depend", "pg_enum",
+                                           "pg_index",     "pg_trigger"};
     struct ast_range_var *target = NULL;
     if (ast_is(update_stmt, node) && !ast_to(update_stmt, node)->returning)
         target = ast_to(update_stmt, node)->relation;

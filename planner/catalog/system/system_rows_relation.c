@@ -37,8 +37,9 @@
 #include "types/func/func.h"
 #include "types/stored/stored_text.h"
 #include "types/type/type.h"
+#include "planner/catalog/system/system_rows_size.h"
 
-enum { AM_HEAP = 2, AM_BTREE = 403, VIEW_OID_FIRST = 12000, PAGE_BYTES = 8192 };
+enum { AM_HEAP = 2, AM_BTREE = 403, VIEW_OID_FIRST = 12000 };
 
 /* ---- over all relations, the system's first ---- */
 
@@ -91,34 +92,6 @@ static void visit_relations(struct system_rows *rows, bool with_system, relation
 
 /* ---- pg_class ---- */
 
-static uint64_t count_partition_rows(struct system_rows *rows, const struct cat_object *table)
-{
-    const struct cat_object *partition;
-    uint64_t total = 0;
-    for (uint64_t at = 0; (partition = partition_next(rows->view, table, &at));) {
-        uint64_t n = 0, bytes;
-        if (is_partitioned(partition))
-            n = count_partition_rows(rows, partition);
-        else
-            rows->source->size(rows->source->ctx, partition->relation->schema, &n, &bytes);
-        total += n;
-    }
-    return total;
-}
-
-/* An estimate of zero is reported as `pages_min` pages and `rows_if_empty` rows. */
-static void add_size(struct system_rows *rows, const struct kv_schema *schema, uint64_t pages_min,
-                     double rows_if_empty)
-{
-    uint64_t n = 0, bytes = 0;
-    if (schema && rows->source && rows->source->size &&
-        (system_row_wants(rows, "relpages") || system_row_wants(rows, "reltuples")))
-        rows->source->size(rows->source->ctx, schema, &n, &bytes);
-    system_row_int(rows, "relpages",
-                   (int64_t)(bytes ? (bytes + PAGE_BYTES - 1) / PAGE_BYTES : pages_min));
-    system_row_float(rows, "reltuples", n ? (double)n : rows_if_empty);
-}
-
 static char persistence_of(const struct system_rows *rows, const struct cat_object *obj)
 {
     return temp_is_schema(rows->view, obj->namespace_oid) ? 't'
@@ -150,7 +123,8 @@ static void add_class_index(struct system_rows *rows, const struct cat_object *t
     system_row_int(rows, "relfilenode", is_partitioned(table) ? 0 : x->oid);
     system_row_bool(rows, "relhassubclass",
                     system_row_wants(rows, "relhassubclass") && has_index_below(rows, table, x));
-    add_size(rows, x->schema, !is_partitioned(table), 0); /* PostgreSQL counts a metapage. */
+    system_rows_add_size(rows, x->schema, !is_partitioned(table),
+                         0); /* PostgreSQL counts a metapage. */
     system_row_char(rows, "relpersistence", persistence_of(rows, table));
     system_row_char(rows, "relkind", is_partitioned(table) ? 'I' : 'i');
     system_row_int(rows, "relnatts", x->n_keys + x->n_include);
@@ -218,9 +192,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "relowner", obj->owner);
     system_row_int(rows, "relam", kind == 'r' || kind == 'm' ? AM_HEAP : 0);
     system_row_int(rows, "relfilenode", strchr("vcpf", kind) ? 0 : obj->oid);
-    add_size(rows, r->schema, 0, strchr("rmf", kind) && !r->statistics ? -1 : 0);
-    if (kind == 'p' && rows->source && rows->source->size && system_row_wants(rows, "reltuples"))
-        system_row_float(rows, "reltuples", (double)count_partition_rows(rows, obj));
+    system_rows_add_relation_size(rows, obj, kind);
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
     system_row_bool(rows, "relisshared", is_shared(obj->oid));
     system_row_int(rows, "reltablespace", tablespace_shown(rows->view, obj));

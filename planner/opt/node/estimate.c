@@ -17,6 +17,7 @@
 #include "types/expr/imply.h"
 #include "types/type/array.h"
 #include "types/type/collator_order.h"
+#include "planner/catalog/declared_size.h"
 
 /* A foreign table is assumed to be large, because looking up a small one wastes little. */
 enum { ROWS_UNKNOWN = 1000, FOREIGN_ROWS_UNKNOWN = 100000, TRIED_VALUES_MAX = 32 };
@@ -41,6 +42,7 @@ const struct known *rel_known(struct planner *p, const struct rel *rel)
     if (p->opt->size_est) {
         uint64_t rows = 0, bytes = 0;
         p->opt->size_est(p->opt->ctx, schema, &rows, &bytes);
+        declared_size_apply(rel->object, &rows, &bytes);
         k->rows = rows ? (double)rows : 1;
         k->bytes = (double)bytes;
     }

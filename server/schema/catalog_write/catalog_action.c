@@ -2,6 +2,7 @@
  * where one exists, and otherwise changes the object itself. */
 #include "server/schema/catalog_write/catalog_action.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,8 @@
 #include "planner/catalog/deparse/partition.h"
 #include "server/schema/type/ddl_type.h"
 #include "storage/kv_cluster_version.h"
+#include "planner/catalog/declared_size.h"
+#include "planner/catalog/relkind.h"
 
 static uint32_t read_key(const struct catalog_row *row, uint32_t index)
 {
@@ -284,6 +287,29 @@ static int set_length(const struct catalog_row *row, struct err *err)
         err);
 }
 
+/* ---- pg_class ---- */
+
+static int set_size(const struct catalog_row *row, struct err *err)
+{
+    struct ddl *d = row->d;
+    double value = strtod(row->value, NULL);
+    if (!isfinite(value))
+        return refuse(row, "The size of a table must be finite.", err);
+    if (kv_level_known(d->task, d->s->node->kv, CLUSTER_VERSION_14, "set the size of a table", err))
+        return err->code;
+    const struct cat_object *table = lock_object(row, KV_SHARE_UPDATE_EXCLUSIVE, err);
+    if (!table)
+        return err->code;
+    char kind = cat_relkind(table->relation);
+    if ((kind != 'r' && kind != 'm') || is_partitioned(table))
+        return refuse(row, "Only the size of a table that stores rows can be set.", err);
+    struct cat_object *copy = cat_object_copy(table);
+    if (bug_if(!copy, err))
+        return err->code;
+    declared_size_set(copy, row->action->column, value);
+    return ddl_put(d, table, copy, err);
+}
+
 /* ---- pg_trigger and pg_database ---- */
 
 static int set_trigger_state(const struct catalog_row *row, struct err *err)
@@ -314,6 +340,8 @@ static const struct catalog_action actions[] = {
     {"pg_attribute", AST_update_stmt, "attidentity", {"attrelid", "attname"}, set_identity},
     {"pg_attribute", AST_update_stmt, "attnotnull", {"attrelid", "attname"}, set_not_null},
     {"pg_attribute", AST_update_stmt, "atttypmod", {"attrelid", "attname"}, set_length},
+    {"pg_class", AST_update_stmt, "relpages", {"oid"}, set_size},
+    {"pg_class", AST_update_stmt, "reltuples", {"oid"}, set_size},
     {"pg_constraint", AST_update_stmt, "condeferrable", {"conrelid", "conname"}, set_timing},
     {"pg_constraint", AST_update_stmt, "condeferred", {"conrelid", "conname"}, set_timing},
     {"pg_constraint", AST_update_stmt, "convalidated", {"conrelid", "conname"}, set_validated},

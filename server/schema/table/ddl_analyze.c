@@ -19,6 +19,7 @@
 #include "server/session/option.h"
 #include "storage/kv_replica.h"
 #include "storage/tablet/store.h"
+#include "planner/catalog/declared_size.h"
 
 enum { ANALYZE_ROWS = 30000 };
 
@@ -42,6 +43,7 @@ static int store_statistics(struct ddl *d, const struct cat_object *sampled,
     stat_encode(statistics, &encoded);
     copy->relation->statistics = stat_decode(encoded.data, encoded.len, copy->arena);
     buf_done(&encoded);
+    declared_size_clear(copy);
     return ddl_put(d, table, copy, err);
 }
 

@@ -23,7 +23,7 @@ END
 check 'a label that is no longer used' '{new}' "$(q "CREATE TABLE job AS SELECT 'old'::state s;
     UPDATE job SET s = 'new'; $remove; SELECT enum_range(s) FROM job")"
 check 'another role' 'ERROR:  42501' "$(q "SET ROLE plain; $remove")"
-for write in 'UPDATE pg_class SET relpages = 1' 'DELETE FROM pg_index' "$remove RETURNING 1" \
+for write in 'UPDATE pg_class SET relchecks = 1' 'DELETE FROM pg_index' "$remove RETURNING 1" \
     'UPDATE pg_enum SET (enumlabel, oid) = (1, 2)' 'UPDATE pg_attribute SET attnotnull = false'; do
     check "$write" 'ERROR:  0A000' "$(q "$write")"
 done
