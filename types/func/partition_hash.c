@@ -6,6 +6,8 @@
 #include "base/runtime/compute.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
+#include "types/func/hash.h"
+#include "types/type/array.h"
 
 #define SEED UINT64_C(0x7a5b22367996dcfd)
 
@@ -63,7 +65,7 @@ static uint64_t hash_word(uint32_t word)
     return hash_run(bytes, sizeof bytes);
 }
 
-bool partition_hash_supports(uint32_t type)
+bool partition_hash_is_plain(uint32_t type)
 {
     static const uint32_t known[] = {TYPE_BOOL,      TYPE_INT2,        TYPE_INT4, TYPE_INT8,
                                      TYPE_OID,       TYPE_DATE,        TYPE_TIME, TYPE_UUID,
@@ -75,10 +77,25 @@ bool partition_hash_supports(uint32_t type)
     return false;
 }
 
+bool partition_hash_supports(uint32_t type)
+{
+    uint32_t scalar = array_element_type(type) ? array_element_type(type) : type;
+    if (type == TYPE_OIDVECTOR || type == TYPE_INT2VECTOR)
+        return false;
+    return partition_hash_is_plain(scalar) || scalar == TYPE_NUMERIC || scalar == TYPE_FLOAT4 ||
+           scalar == TYPE_FLOAT8 || scalar == TYPE_INTERVAL || scalar == TYPE_TIMETZ ||
+           scalar == TYPE_CHAR;
+}
+
 /* Returns the hash of one non-NULL value. Equal integers have the same hash regardless of their
  * width. */
-static uint64_t hash_value(uint32_t type, const struct datum *d)
+static uint64_t hash_value(uint32_t type, const struct datum *d, struct arena *arena)
 {
+    uint64_t hash = 0;
+    if (!partition_hash_is_plain(type)) {
+        (void)pg_hash_value(type, d, SEED, arena, &hash); /* It knows every supported type. */
+        return hash;
+    }
     if (d->kind == PHYS_BYTES) {
         const uint8_t *data = view_data(&d->u.bytes);
         uint32_t len = d->u.bytes.len;
@@ -96,12 +113,13 @@ static uint64_t hash_value(uint32_t type, const struct datum *d)
     return hash_word((uint32_t)value ^ (value < 0 ? ~high : high));
 }
 
-uint64_t partition_hash_add(uint64_t hash, uint32_t type, const struct datum *value)
+uint64_t partition_hash_add(uint64_t hash, uint32_t type, const struct datum *value,
+                            struct arena *arena)
 {
     if (value->null)
         return hash;
-    return hash ^
-           (hash_value(type, value) + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) + (hash >> 7));
+    return hash ^ (hash_value(type, value, arena) + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) +
+                   (hash >> 7));
 }
 
 static int answer_row(const struct func_call *call, uint32_t row, bool *within, struct err *err)
@@ -120,7 +138,7 @@ static int answer_row(const struct func_call *call, uint32_t row, bool *within, 
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "hash partitioning by type %s is not supported",
                            type_name(call->arg_types[k], call->arena));
-        hash = partition_hash_add(hash, call->arg_types[k], &d);
+        hash = partition_hash_add(hash, call->arg_types[k], &d, call->arena);
     }
     *within = hash % (uint64_t)modulus.u.i32 == (uint64_t)remainder.u.i32;
     return 0;

@@ -458,7 +458,7 @@ static bool search_hash(struct level *l, const struct partition_index *index)
         const struct expr *value = find_hashed(l, part);
         if (!value || value->op != EXPR_CONST || !partition_hash_supports(value->type))
             return false;
-        hash = partition_hash_add(hash, value->type, &value->value);
+        hash = partition_hash_add(hash, value->type, &value->value, l->p->arena);
     }
     add_candidate(l, partition_index_find_hash(index, hash));
     return true;

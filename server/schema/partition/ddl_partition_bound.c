@@ -12,6 +12,7 @@
 #include "server/schema/partition/ddl_partition.h"
 #include "types/func/partition_hash.h"
 #include "types/type/collator_nested.h"
+#include "storage/kv_cluster_version.h"
 
 enum { AM_BTREE = 403 };
 
@@ -55,7 +56,13 @@ static int check_part(struct ddl *d, const struct cat_object *table, enum partit
     if (kind == PARTITION_HASH && !partition_hash_supports(e->type))
         return session_unsupported(err, arena_printf(d->arena, "hash partitioning by type %s",
                                                      type_name(e->type, d->arena)));
-    return 0;
+    if (kind != PARTITION_HASH || partition_hash_is_plain(e->type))
+        return 0;
+    if (collation_is_nondeterministic(d->view, e->collation))
+        return session_unsupported(
+            err, "hash partitioning by an array with a nondeterministic collation");
+    return kv_level_known(d->task, d->s->node->kv, CLUSTER_VERSION_14,
+                          "partition by the hash of this type", err);
 }
 
 /* Returns whether `names` is an operator class that behaves like the default one for `type`, such
