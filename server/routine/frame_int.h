@@ -143,7 +143,8 @@ struct frame {
     bool is_in_formula;
     bool may_commit;
     /* A counted reference to the caller's settings, or NULL if the routine has no SET clause. */
-    struct session_settings *settings_outside;
+    /* They are the session's `settings` and `settings_session` before the SET clauses. */
+    struct session_settings *settings_outside, *session_outside;
     bool acts_as_owner; /* True while a SECURITY DEFINER routine runs as its owner. */
     uint32_t acting_outside;
     /* The current statement, or NULL during entry and exit, which `phase` then describes. */

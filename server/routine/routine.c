@@ -247,27 +247,59 @@ static bool needs_default_version(const struct routine *r, const struct session_
            outside->env.pg_version != PG_15;
 }
 
-/* Applies the routine's SET clauses as SET LOCAL does. If `from` is not NULL, the same settings are
- * instead restored to the values that they have in `from`. */
-static int set_named(struct session *s, const struct routine *r,
-                     const struct session_settings *from, struct err *err)
+static bool sets_role(const struct cat_function *function)
 {
+    for (uint32_t i = 0; i < function->n_settings; i++)
+        if (strncmp(function->settings[i], "role=", strlen("role=")) == 0)
+            return true;
+    return false;
+}
+
+/* Gives a setting the value that it had before the call, or the one that a SET without LOCAL has
+ * given it since. */
+static int restore_setting(const struct frame *f, const char *name, struct err *err)
+{
+    struct session *s = f->s;
+    if (strcmp(name, "role") == 0) {
+        bool is_kept = s->settings_session->role_oid != f->session_outside->role_oid;
+        session_settings_set_role(
+            s, (is_kept ? s->settings_session : f->settings_outside)->role_oid, false, true);
+        return 0;
+    }
+    struct buf before = {0}, now = {0}, outside = {0};
+    (void)session_settings_show(f->session_outside, name, &before, NULL);
+    (void)session_settings_show(s->settings_session, name, &now, NULL);
+    (void)session_settings_show(f->settings_outside, name, &outside, NULL);
+    bool is_kept = strcmp(buf_text(&before), buf_text(&now)) != 0;
+    int rc = session_setting_set(s, name, buf_text(is_kept ? &now : &outside), true, err);
+    buf_done(&before);
+    buf_done(&now);
+    buf_done(&outside);
+    return rc;
+}
+
+/* Applies the routine's SET clauses as SET LOCAL does, or with `restores` ends their effect. */
+static int set_named(const struct frame *f, bool restores, struct err *err)
+{
+    struct session *s = f->s;
+    const struct routine *r = f->routine;
     const struct cat_function *function = r->object->function;
     int rc = 0;
-    if (needs_default_version(r, from ? from : s->settings))
-        rc = session_setting_set(s, "postgresql_version", from ? "18" : "15", true, err);
+    if (needs_default_version(r, f->settings_outside))
+        rc = session_setting_set(s, "postgresql_version", restores ? "18" : "15", true, err);
     for (uint32_t i = 0; i < function->n_settings && !rc; i++) {
         const char *setting = function->settings[i];
         size_t len = strcspn(setting, "=");
-        struct buf name = {0}, old = {0};
+        const char *value = setting + len + (setting[len] != 0);
+        struct buf name = {0};
         buf_printf(&name, "%.*s", (int)len, setting);
-        if (from)
-            (void)session_settings_show(from, buf_text(&name), &old, NULL);
-        rc = session_setting_set(s, buf_text(&name),
-                                 from ? buf_text(&old) : setting + len + (setting[len] != 0), true,
-                                 err);
+        if (restores)
+            rc = restore_setting(f, buf_text(&name), err);
+        else if (strcmp(buf_text(&name), "role") == 0)
+            rc = session_role_set(s, value, false, true, err);
+        else
+            rc = session_setting_set(s, buf_text(&name), value, true, err);
         buf_done(&name);
-        buf_done(&old);
     }
     return rc;
 }
@@ -287,12 +319,13 @@ static int enter_settings(struct frame *f, struct err *err)
     if (!function || !(function->n_settings || needs_default_version(r, s->settings)))
         return 0;
     f->settings_outside = session_settings_ref(s->settings);
+    f->session_outside = session_settings_ref(s->settings_session);
     if (s->settings == r->settings_outside) {
         put_settings(s, r->settings_inside);
         return 0;
     }
-    int rc = set_named(s, r, NULL, err);
-    if (rc)
+    int rc = set_named(f, false, err);
+    if (rc || sets_role(function)) /* The right to take a role is checked in every call. */
         return rc;
     session_settings_unref(r->settings_outside);
     session_settings_unref(r->settings_inside);
@@ -314,8 +347,11 @@ static void leave_settings(struct frame *f)
         return;
     bool untouched =
         s->settings == r->settings_inside && f->settings_outside == r->settings_outside;
-    if (untouched || set_named(s, r, f->settings_outside, NULL))
+    if (untouched || set_named(f, true, NULL))
         put_settings(s, f->settings_outside);
+    if (sets_role(r->object->function))
+        session_role_follow(s);
+    session_settings_unref(f->session_outside);
     session_settings_unref(f->settings_outside);
     f->settings_outside = NULL;
 }

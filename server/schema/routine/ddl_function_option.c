@@ -9,6 +9,7 @@
 #include "planner/catalog/stored_tree.h"
 #include "server/schema/common/ddl_builtin.h"
 #include "server/schema/routine/ddl_routine.h"
+#include "storage/kv_cluster_version.h"
 
 /* Sets the routine's SET clause for the setting `name`, or removes it if `value` is NULL. */
 static void put_setting(struct cat_object *routine, const char *name, const char *value)
@@ -30,6 +31,15 @@ static void put_setting(struct cat_object *routine, const char *name, const char
     f->n_settings = n;
 }
 
+/* Whether the caller may take the role is checked when the routine is called. */
+static int check_role(struct ddl *d, const char *name, struct err *err)
+{
+    if (strcmp(name, "none") != 0 && !catalog_view_named(d->view, CLASS_ROLE, 0, name))
+        session_notice(d->s, "NOTICE", ERR_UNDEFINED_OBJECT, "role \"%s\" does not exist", name);
+    return kv_level_known(d->task, d->s->node->kv, CLUSTER_VERSION_14, "set the role of a routine",
+                          err);
+}
+
 static int read_setting(struct ddl *d, const struct ast_variable_set_stmt *set,
                         struct cat_object *routine, struct err *err)
 {
@@ -41,15 +51,17 @@ static int read_setting(struct ddl *d, const struct ast_variable_set_stmt *set,
         routine->function->n_settings = 0;
         return 0;
     }
-    if (set->kind == AST_SET_MULTI || strcasecmp(name, "role") == 0 ||
-        strcasecmp(name, "session_authorization") == 0)
+    if (set->kind == AST_SET_MULTI || strcasecmp(name, "session_authorization") == 0)
         return session_unsupported(err, arena_printf(d->arena, "SET %s on a routine", name));
     bool sets = set->kind == AST_SET_VALUE || set->kind == AST_SET_CURRENT;
     int rc = set->kind == AST_SET_VALUE ? s->above->setting_text(s, set, &value, err) : 0;
     if (set->kind == AST_SET_CURRENT && !setting_value(s, name, &value, NULL))
         rc =
             err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"", name);
-    if (!rc && sets)
+    if (!rc && strcasecmp(name, "role") == 0) {
+        name = "role";
+        rc = sets ? check_role(d, buf_text(&value), err) : 0;
+    } else if (!rc && sets)
         rc = session_settings_with(s->settings, s->settings_start, name, buf_text(&value),
                                    session_zones(s), &tried, err);
     if (!rc) {
