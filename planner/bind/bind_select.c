@@ -488,7 +488,7 @@ static int bind_simple(struct binder *b, struct scope *s, const struct ast_selec
                        struct query *q, struct err *err)
 {
     if (stmt->into)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "SELECT INTO is not supported here");
+        return err_set(err, ERR_SYNTAX_ERROR, "SELECT ... INTO is not allowed here");
     s->window_defs = stmt->windows;
     int rc = bind_from(b, s, stmt->from, &q->from, err);
     s->clause = CLAUSE_SELECT;

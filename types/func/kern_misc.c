@@ -42,7 +42,7 @@ static void put_size_numeric(struct buf *out, struct numeric *v, struct arena *a
     size_t unit = 0, last = sizeof units / sizeof *units - 1;
     struct err never;
     for (; unit <= last; unit++) {
-        struct numeric limit = numeric_of_i128(unit ? 20479 : 10239, 0, arena), size = *v;
+        struct numeric limit = numeric_of_i128(unit ? 20478 : 10239, 0, arena), size = *v;
         size.neg = false;
         numeric_trunc(&size, 0, arena, &size);
         if (unit == last || numeric_cmp_n(&size, &limit) <= 0)
@@ -110,14 +110,16 @@ static int read_size(const char *text, size_t len, struct arena *arena, int64_t 
     while (end > p && strchr(" \t\n\r\f\v", end[-1]))
         end--;
     size_t unit = 0, n = sizeof units / sizeof *units, word = (size_t)(end - p);
-    while (word && unit < n &&
+    bool is_bytes = !word || (word == 1 && (*p == 'B' || *p == 'b'));
+    while (!is_bytes && unit < n &&
            (strlen(units[unit]) != word || strncasecmp(units[unit], p, word) != 0))
         unit++;
     if (unit == n) {
         err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid size: \"%.*s\"", err_shown(len), text);
         err_detail(err, "Invalid size unit: \"%.*s\".", err_shown(word), p);
-        return err_hint(err, "Valid units are \"bytes\", \"kB\", \"MB\", \"GB\", \"TB\", and "
-                             "\"PB\".");
+        return err_hint(err,
+                        "Valid units are \"bytes\", \"B\", \"kB\", \"MB\", \"GB\", \"TB\", and "
+                        "\"PB\".");
     }
     numeric_open(&d, arena, &v);
     factor = numeric_of_i128((int128)1 << 10 * unit, 0, arena);

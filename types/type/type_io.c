@@ -432,6 +432,24 @@ static int time_text_in(const struct type_env *env, uint32_t oid, int32_t typmod
     }
 }
 
+/* Checks the form "grantee=privileges/grantor". It does not look up the roles. */
+static int check_aclitem(const char *text, size_t len, struct err *err)
+{
+    static const char letters[] = "arwdDxtXUCTcsAm";
+    size_t at = 0;
+    for (bool is_quoted = false; at < len && (is_quoted || text[at] != '='); at++)
+        is_quoted ^= text[at] == '"';
+    if (at == len)
+        return err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "missing \"=\" sign");
+    for (at++; at < len && text[at] != '/'; at++)
+        if (!strchr(letters, text[at]) && !strchr("* ", text[at]))
+            return err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
+                           "invalid mode character: must be one of \"%s\"", letters);
+    if (len - at == 1 || (len - at == 3 && memcmp(text + at, "/\"\"", 3) == 0))
+        return err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "a name must follow the \"/\" sign");
+    return 0;
+}
+
 static int string_in(uint32_t oid, int32_t typmod, const char *text, size_t len,
                      struct arena *arena, struct datum *out, struct err *err)
 {
@@ -535,9 +553,12 @@ int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char
     case TYPE_UNKNOWN:
     case TYPE_CSTRING:
     case TYPE_REFCURSOR:
-    case TYPE_ACLITEM:
     case TYPE_JSON:
     case TYPE_JSONB:
+        return string_in(oid, typmod, text, len, arena, out, err);
+    case TYPE_ACLITEM:
+        if (env && input_rules_refuse_junk(env) && check_aclitem(text, len, err))
+            return err->code;
         return string_in(oid, typmod, text, len, arena, out, err);
     case TYPE_BYTEA:
         return bytea_in(text, len, arena, out, err);

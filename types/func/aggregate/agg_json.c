@@ -36,7 +36,8 @@ static int put_item(const struct agg_call *call, const struct datum *values, str
 {
     if (call->n_args == 1)
         return json_put_value(call->env, call->arg_types[0], &values[0], false, text, err);
-    if (values[0].null && builtin_is_after_15(call->agg->oid) && call->result_type == TYPE_JSON)
+    if (values[0].null && call->result_type == TYPE_JSON &&
+        (builtin_is_after_15(call->agg->oid) || call->env->pg_version >= PG_18))
         return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "null value not allowed for object key");
     if (values[0].null)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "field name must not be null");

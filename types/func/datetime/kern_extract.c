@@ -789,16 +789,17 @@ static enum field trunc_field_of(const struct bytes_view *unit)
     return f >= F_ISOYEAR && f <= F_JULIAN ? F_NONE : f;
 }
 
-static int trunc_point(const struct bytes_view *unit, int64_t us, const struct tz *zone,
-                       bool instant, int64_t *out, struct err *err)
+static int trunc_point(const struct type_env *env, const struct bytes_view *unit, int64_t us,
+                       const struct tz *zone, bool instant, int64_t *out, struct err *err)
 {
     enum field f = trunc_field_of(unit);
     struct datetime t;
     int64_t local = us;
     *out = us;
-    if (!datetime_finite(us))
+    bool is_valid = f != F_NONE && f <= F_MILLENNIUM;
+    if (!datetime_finite(us) && (is_valid || env->pg_version != PG_18))
         return 0;
-    if (f == F_NONE || f > F_MILLENNIUM)
+    if (!is_valid)
         return bad_unit(unit, f,
                         instant ? "timestamp with time zone" : "timestamp without time zone", err);
     if (instant)
@@ -825,8 +826,8 @@ static int trunc_rows(struct func_call *call, bool instant, struct err *err)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         int64_t us = 0;
-        int rc = trunc_point(arg_bytes(call, 0, row), arg_i64(call, 1, row), call->env->zone,
-                             instant, &us, err);
+        int rc = trunc_point(call->env, arg_bytes(call, 0, row), arg_i64(call, 1, row),
+                             call->env->zone, instant, &us, err);
         if (rc)
             return fail_row(call, i, rc);
         out_i64(call, row, us);
@@ -953,8 +954,8 @@ KERNEL(timestamptz_trunc_zone)
         if (z.fixed && !z.zone)
             z.zone = tz_fixed(z.seconds, call->arena);
         if (rc == 0)
-            rc =
-                trunc_point(arg_bytes(call, 0, row), arg_i64(call, 1, row), z.zone, true, &us, err);
+            rc = trunc_point(call->env, arg_bytes(call, 0, row), arg_i64(call, 1, row), z.zone,
+                             true, &us, err);
         if (rc)
             return fail_row(call, i, rc);
         out_i64(call, row, us);

@@ -134,6 +134,9 @@ static int put_list(struct func_call *call, uint32_t row, bool object, struct bu
     for (uint32_t k = 0; rc == 0 && k < call->n_args; k++) {
         struct datum d = vec_datum(&call->args[k], row);
         bool key = object && k % 2 == 0;
+        if (key && d.null && call->env->pg_version == PG_18)
+            return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED,
+                           "null value not allowed for object key");
         if (key && d.null) {
             err_set(err, ERR_INVALID_PARAMETER_VALUE, "argument %u cannot be null", k + 1);
             return err_hint(err, "Object keys should be text.");

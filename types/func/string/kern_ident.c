@@ -144,7 +144,8 @@ static int unescape(const uint8_t *p, const uint8_t *end, struct buf *out, struc
                                  "\\UXXXXXXXX.");
         }
         if (c == 0 || c > 0x10ffff)
-            return err_set(err, ERR_SYNTAX_ERROR, "invalid Unicode escape value");
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid Unicode code point: %04X",
+                           (unsigned)c);
         bool low = c >= 0xdc00 && c < 0xe000;
         if (low != (first != 0))
             return bad_pair(err);
