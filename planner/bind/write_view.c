@@ -320,6 +320,14 @@ static int make_target(struct binder *b, const struct rel *below, const struct c
     return 0;
 }
 
+static int refuse_computed(const struct write_view *v, uint32_t at, struct err *err)
+{
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot %s column \"%s\" of view \"%s\"", v->verb,
+            v->named->columns[at].name, v->named->object->name);
+    return err_detail(
+        err, "View columns that are not columns of their base relation are not updatable.");
+}
+
 /* Creates the target for the view v->named, which is updatable. */
 static int open_target(struct binder *b, struct write_view *v, struct rel **target, struct err *err)
 {
@@ -335,8 +343,13 @@ static int open_target(struct binder *b, struct write_view *v, struct rel **targ
     const struct cat_object *table = copy_table(b, table_below(b, v->named)->object);
     take_defaults(b, v->named, table->relation);
     v->columns = arena_array(b->arena, const struct cat_column *, v->named->n_visible + 1);
-    for (uint32_t i = 0; i < v->named->n_visible; i++)
+    for (uint32_t i = 0; i < v->named->n_visible; i++) {
         v->columns[i] = cat_column_at(table->relation, trace_column(b, v->named, i, true));
+        /* Released versions ignore the default of a computed column. */
+        if (!v->columns[i] && v->verb[0] == 'i' && b->view->pg_version >= PG_18 &&
+            v->named->object->relation->columns[i].has_default)
+            return refuse_computed(v, i, err);
+    }
     if (make_target(b, table_below(b, v->named), table, v, target, err))
         return err->code;
     (*target)->through = v;
@@ -403,14 +416,6 @@ int write_view_open_merge(struct binder *b, const struct ast_range_var *name,
             return err->code;
     }
     return open_target(b, v, target, err);
-}
-
-static int refuse_computed(const struct write_view *v, uint32_t at, struct err *err)
-{
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot %s column \"%s\" of view \"%s\"", v->verb,
-            v->named->columns[at].name, v->named->object->name);
-    return err_detail(
-        err, "View columns that are not columns of their base relation are not updatable.");
 }
 
 const struct cat_column *write_view_column(const struct write_view *v, const char *name,

@@ -333,16 +333,36 @@ static int defer(struct session *s, const struct trigger_call *call, struct err 
     return deferred_events_add(s, &e->event, &trigger_kind, err);
 }
 
+static bool uses_table(const struct portal *p, const struct cat_object *table)
+{
+    for (uint32_t i = 0; p->plan && i < p->plan->n_depends; i++)
+        if (p->plan->depends[i] == table->oid && p->plan->locks[i])
+            return true;
+    return false;
+}
+
+static bool is_in_active_query(const struct session *s, const struct cat_object *table)
+{
+    for (const struct portal *p = s->running; p; p = p->caller)
+        if (uses_table(p, table))
+            return true;
+    /* Released versions let a table change under an open cursor. */
+    for (size_t i = 0; s->view.pg_version >= PG_18 && i < s->portals.entry_count; i++) {
+        const struct portal *p = s->portals.entries[i].value;
+        if (p && p->is_cursor && !p->hold && p->state != PORTAL_FAILED && uses_table(p, table))
+            return true;
+    }
+    return false;
+}
+
 int routine_check_unused(struct session *s, const struct cat_object *table, const char *what,
                          struct err *err)
 {
-    for (const struct portal *p = s->running; p; p = p->caller)
-        for (uint32_t i = 0; i < p->plan->n_depends; i++)
-            if (p->plan->depends[i] == table->oid && p->plan->locks[i])
-                return err_set(
-                    err, ERR_OBJECT_IN_USE,
-                    "cannot %s \"%s\" because it is being used by active queries in this session",
-                    what, table->name);
+    if (is_in_active_query(s, table))
+        return err_set(
+            err, ERR_OBJECT_IN_USE,
+            "cannot %s \"%s\" because it is being used by active queries in this session", what,
+            table->name);
     for (const struct deferred_event *next = deferred_events_first(s); next; next = next->next) {
         if (next->kind != &trigger_kind)
             continue;

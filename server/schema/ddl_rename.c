@@ -294,6 +294,10 @@ int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct
             d->view, stmt->kind == AST_OBJ_SCHEMA ? CLASS_NAMESPACE : CLASS_DATABASE, 0, name);
     if (rc || (obj && obj->owner == owner && !d->s->who.is_superuser))
         return rc;
+    if (obj && obj->type && obj->type->kind == 'm' && d->view->pg_version >= PG_18) {
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot alter multirange type %s", obj->name);
+        return err_hint(err, "Alter the range type, which alters the multirange type as well.");
+    }
     if (class)
         rc = ddl_find_object(d, stmt->kind, stmt->object, KV_SHARE_UPDATE_EXCLUSIVE, false, &obj,
                              err);

@@ -6,6 +6,7 @@
 #include "server/schema/common/ddl_temp.h"
 #include "server/schema/ddl_temp_vector.h"
 #include "storage/kv_temp.h"
+#include "server/query/portal/portal.h"
 
 int ddl_temp_run(struct task *task, struct session *s,
                  int (*work)(struct ddl *d, const void *arg, struct err *err), const void *arg,
@@ -91,6 +92,16 @@ static int drop_tables(struct ddl *d, const void *arg, struct err *err)
     return rc;
 }
 
+/* The cursors that end with the transaction must not keep its tables from being dropped. */
+static void close_cursors(struct task *task, struct session *s)
+{
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        struct portal *p = s->portals.entries[i].value;
+        if (p && p->is_cursor && !p->hold && !p->pinned)
+            portal_drop(task, s, p);
+    }
+}
+
 int ddl_temp_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_temp *t = &s->temp;
@@ -99,6 +110,8 @@ int ddl_temp_commit(struct task *task, struct session *s, struct err *err)
         drops |= t->on_commit[i].drops;
         t->empties |= !t->on_commit[i].drops && may_have_rows(s, &t->on_commit[i]);
     }
+    if (drops)
+        close_cursors(task, s);
     if (drops &&
         (session_view_refresh(task, s, err) || ddl_temp_run(task, s, drop_tables, NULL, err)))
         return err->code;

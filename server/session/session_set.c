@@ -92,6 +92,13 @@ static int set_mode(struct session *s, const char *name, const char *text, struc
     return rc;
 }
 
+static int reset_mode(const struct session *s, const char *name, struct err *err)
+{
+    if (s->settings->env.pg_version < PG_18)
+        return 0;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "parameter \"%s\" cannot be reset", name);
+}
+
 static int check_tablespace(struct session *s, const char *name, struct err *err)
 {
     if (!name || !*name || tablespace_named(&s->view, name))
@@ -107,7 +114,7 @@ int setting_set(struct session *s, const char *name, const char *text, bool loca
                                         "transaction_deferrable"};
     for (size_t i = 0; i < sizeof modes / sizeof *modes; i++)
         if (strcasecmp(name, modes[i]) == 0)
-            return text ? set_mode(s, modes[i], text, err) : 0;
+            return text ? set_mode(s, modes[i], text, err) : reset_mode(s, modes[i], err);
     if (strcasecmp(name, "role") == 0)
         return session_role_set(s, text, false, local, err);
     if (strcasecmp(name, "session_authorization") == 0)

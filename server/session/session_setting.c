@@ -32,10 +32,12 @@ static uint64_t hash_for_plans(const struct session_settings *s)
 {
     uint64_t h = hash_bytes(s->s.TimeZone, strlen(s->s.TimeZone), 1);
     h = hash_bytes(s->s.DateStyle, strlen(s->s.DateStyle), h);
-    const int64_t numbers[] = {s->s.IntervalStyle, s->s.bytea_output, s->s.extra_float_digits,
-                               s->s.standard_conforming_strings, s->s.unnest_subqueries,
-                               s->s.cost_model, s->s.plan_seed, s->explain_min_ms >= 0,
-                               s->env.abbrev_set, s->env.missing_formats, s->env.pg_version};
+    const int64_t numbers[] = {s->s.IntervalStyle,      s->s.bytea_output,
+                               s->s.extra_float_digits, s->s.standard_conforming_strings,
+                               s->s.unnest_subqueries,  s->s.cost_model,
+                               s->s.plan_seed,          s->explain_min_ms >= 0,
+                               s->env.abbrev_set,       s->env.missing_formats,
+                               s->env.pg_version};
     return hash_bytes(numbers, sizeof numbers, h);
 }
 
@@ -297,6 +299,19 @@ static void put_custom(struct session_settings *s, const char *name, const char 
     s->custom[i] = (struct session_custom){copy_text(name), copy_text(value)};
 }
 
+/* Returns whether a name consists of simple identifiers that are separated by dots. */
+static bool is_dotted_name(const char *name)
+{
+    bool is_first = true;
+    for (const unsigned char *c = (const unsigned char *)name; *c; c++) {
+        bool is_letter = *c >= 0x80 || *c == '_' || ((*c | ' ') >= 'a' && (*c | ' ') <= 'z');
+        if (!is_letter && (is_first || !strchr("0123456789$.", *c)))
+            return false;
+        is_first = *c == '.';
+    }
+    return !is_first;
+}
+
 static int set_custom(const struct session_settings *from, const char *name, const char *value,
                       struct session_settings **out, struct err *err)
 {
@@ -305,6 +320,12 @@ static int set_custom(const struct session_settings *from, const char *name, con
     if (!strchr(name, '.'))
         return err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"",
                        name);
+    if (from->env.pg_version >= PG_18 && !is_dotted_name(name) && !find_custom(from, name)) {
+        err_set(err, ERR_INVALID_NAME, "invalid configuration parameter name \"%s\"", name);
+        return err_detail(
+            err,
+            "Custom parameter names must be two or more simple identifiers separated by dots.");
+    }
     if (strlen(name) > 127 || (value && strlen(value) > SETTING_LONG_BYTES_MAX))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "parameter \"%.*s...\" is too long",
                        (int)utf8_cut(name, strlen(name), 63), name);

@@ -144,20 +144,27 @@ static const char *pinned_name(const struct ast_list *columns, int32_t attnum)
     return NULL;
 }
 
+static bool is_taken(const struct unmark_args *a, const struct ast_list *pinned, const char *name)
+{
+    for (uint32_t i = 0; i < ast_count(pinned); i++)
+        if (strcmp(stored_name_alias(ast_string_at(pinned, i)).name, name) == 0)
+            return true;
+    return has_name(a->plain, name);
+}
+
 /* Generates an alias for a column that was added after the view was created. The alias differs from
  * every name in the query, so that no reference can resolve to the new column. */
 static const char *new_name(struct unmark_args *a, const struct ast_list *pinned,
                             const struct cat_column *c)
 {
-    int32_t number = c->attnum;
+    /* A NATURAL join also matches names that the query does not mention. */
+    if (!a->natural && !is_taken(a, pinned, c->name))
+        return c->name;
+    int32_t number = a->natural ? c->attnum : 1;
     const char *name;
-    bool taken;
-    do {
+    do
         name = arena_printf(a->arena, "%s_%d", c->name, number++);
-        taken = has_name(a->plain, name);
-        for (uint32_t i = 0; i < ast_count(pinned) && !taken; i++)
-            taken = strcmp(stored_name_alias(ast_string_at(pinned, i)).name, name) == 0;
-    } while (taken);
+    while (is_taken(a, pinned, name));
     a->plain = ast_list_add(a->arena, a->plain, ast_new_string(a->arena, name));
     return name;
 }

@@ -168,6 +168,9 @@ bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
 static bool find_type(const struct catalog_view *v, uint32_t oid, struct acl_subject *out)
 {
     const struct cat_object *obj = catalog_type_object(v, oid);
+    /* Released versions give a multirange type privileges of its own. */
+    if (obj && obj->type && obj->type->kind == 'm' && v->pg_version >= PG_18)
+        obj = catalog_view_object(v, obj->parent_oid);
     if (obj && (obj->type || obj->relation->kind == 'c'))
         return acl_subject_of(v, obj, out);
     if (obj) {

@@ -9,6 +9,7 @@
 #include "server/schema/common/ddl_version_check.h"
 #include "server/schema/common/ddl_virtual.h"
 #include "storage/kv_cluster_version.h"
+#include "server/session/session_role.h"
 
 /* Returns the first cluster version that can store objects of the same kind as `obj`. */
 static uint32_t find_first_version(const struct cat_object *obj)
@@ -35,6 +36,9 @@ static int use_object(struct ddl *d, const struct cat_object *user, const struct
     const struct cat_object *extension = catalog_extension(d->view, use->oid);
     uint32_t oid = extension ? extension->oid : use->oid;
     int rc = type_is_user(use->named) ? check_level(d, user, KV_LEVEL_OBJECTS, err) : 0;
+    /* Released versions check USAGE only for the types of columns and parameters. */
+    if (!rc && d->view->pg_version >= PG_18 && !use->is_constant && type_is_user(use->named))
+        rc = session_need(d->s, ACL_OF_TYPE, use->named, ACL_USAGE, err);
     if (!rc)
         rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
     const struct cat_constraint *key;

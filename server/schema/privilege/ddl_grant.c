@@ -410,6 +410,10 @@ static int find_type(const struct grant *g, const struct ast_node *name, uint32_
         err_set(err, ERR_INVALID_GRANT_OPERATION, "cannot set privileges of array types");
         return err_hint(err, "Set the privileges of the element type instead.");
     }
+    if (obj && obj->type && obj->type->kind == 'm' && d->view->pg_version >= PG_18) {
+        err_set(err, ERR_INVALID_GRANT_OPERATION, "cannot set privileges of multirange types");
+        return err_hint(err, "Set the privileges of the range type instead.");
+    }
     if (g->stmt->kind == AST_OBJ_DOMAIN && !catalog_domain(d->view, *oid))
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a domain",
                        ast_string_at(type.names, ast_count(type.names) - 1));

@@ -98,8 +98,13 @@ static int link_back(struct ddl *d, uint32_t oid, const char *kind, struct err *
     const struct cat_object *oper = catalog_view_object(d->view, oid);
     uint32_t other_oid = operator_hint_find(d->view, oper, kind, d->arena);
     const struct cat_object *other = catalog_view_object(d->view, other_oid);
-    if (!other || !other->function || other->owner != oper->owner ||
-        operator_hint_find(d->view, other, kind, d->arena))
+    uint32_t partner =
+        other && other->function ? operator_hint_find(d->view, other, kind, d->arena) : 0;
+    if (partner && partner != oid && d->view->pg_version >= PG_18)
+        return err_set(err, ERR_INVALID_FUNCTION_DEFINITION,
+                       "%s operator %s is already the %s of another operator", kind, other->name,
+                       kind);
+    if (!other || !other->function || other->owner != oper->owner || partner)
         return 0;
     if (ddl_lock_object(d, other_oid, KV_SHARE_UPDATE_EXCLUSIVE, err))
         return err->code;
@@ -135,7 +140,12 @@ int ddl_operator_set_hints(struct ddl *d, uint32_t oid, const struct ast_list *a
             operator_hint_set(d->view, copy, e->name, schema, name);
         else
             cat_set_attribute(copy, e->name, "true");
-        if (operator_hint_find(d->view, copy, "negator", d->arena) == oid)
+        bool negates_itself = operator_hint_find(d->view, copy, "negator", d->arena) == oid;
+        if (negates_itself && d->view->pg_version >= PG_18) {
+            cat_object_unref(copy);
+            return refuse(err, "operator cannot be its own negator");
+        }
+        if (negates_itself)
             operator_hint_set(d->view, copy, "negator", NULL, NULL);
         if (ddl_put(d, old, copy, err) || (is_link && link_back(d, oid, e->name, err)))
             return err->code;

@@ -184,6 +184,9 @@ static int adopt_index(struct ddl *d, struct cat_object *table, const struct ast
     if (at == r->n_indexes)
         return err_set(err, ERR_UNDEFINED_OBJECT, "index \"%s\" does not exist", c->index_name);
     struct cat_index x = r->indexes[at];
+    if (primary && x.nulls_not_distinct && d->view->pg_version >= PG_18)
+        return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                       "primary keys cannot use NULLS NOT DISTINCT indexes");
     int rc = check_adoptable(r, &x, primary, err);
     if (rc)
         return rc;

@@ -122,6 +122,12 @@ static int add_default(struct ddl *d, struct cat_object *table, struct cat_colum
         return ddl_position(d, expr, err);
     }
     int rc = bind_default(&d->po, expr, c, d->arena, &bound, &tree, err);
+    if (rc == ERR_STRING_DATA_RIGHT_TRUNCATION && !catalog_view_object(d->view, table->oid)) {
+        /* As in PostgreSQL, a default that is too long fails only when a row needs it. */
+        struct cat_column unlimited = *c;
+        unlimited.typmod = -1;
+        rc = bind_default(&d->po, expr, &unlimited, d->arena, &bound, &tree, err);
+    }
     if (rc || ddl_is_null(tree))
         return rc;
     c->has_default = true;
