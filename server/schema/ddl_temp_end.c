@@ -1,12 +1,12 @@
 /* ddl_temp_end.c: drops or empties temporary objects before their session ends, for DISCARD TEMP
  * and ON COMMIT. */
 #include "server/catalog/session_catalog.h"
+#include "server/query/portal/portal.h"
 #include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/common/ddl_temp.h"
 #include "server/schema/ddl_temp_vector.h"
 #include "storage/kv_temp.h"
-#include "server/query/portal/portal.h"
 
 int ddl_temp_run(struct task *task, struct session *s,
                  int (*work)(struct ddl *d, const void *arg, struct err *err), const void *arg,

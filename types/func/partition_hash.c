@@ -5,9 +5,9 @@
 
 #include "base/runtime/compute.h"
 #include "types/func/func.h"
-#include "types/type/type.h"
 #include "types/func/hash.h"
 #include "types/type/array.h"
+#include "types/type/type.h"
 
 #define SEED UINT64_C(0x7a5b22367996dcfd)
 

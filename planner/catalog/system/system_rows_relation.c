@@ -32,12 +32,12 @@
 #include "planner/catalog/system/object_address.h"
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
+#include "planner/catalog/system/system_rows_size.h"
 #include "planner/catalog/system_layout.h"
 #include "planner/catalog/tablespace.h"
 #include "types/func/func.h"
 #include "types/stored/stored_text.h"
 #include "types/type/type.h"
-#include "planner/catalog/system/system_rows_size.h"
 
 enum { AM_HEAP = 2, AM_BTREE = 403, VIEW_OID_FIRST = 12000 };
 

@@ -11,13 +11,13 @@
 
 #include "planner/bind/collate.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/declared_size.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/box_terms.h"
 #include "planner/opt/node/param_probe.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"
 #include "types/type/collator_order.h"
-#include "planner/catalog/declared_size.h"
 
 /* A foreign table is assumed to be large, because looking up a small one wastes little. */
 enum { ROWS_UNKNOWN = 1000, FOREIGN_ROWS_UNKNOWN = 100000, TRIED_VALUES_MAX = 32 };

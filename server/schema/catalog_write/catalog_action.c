@@ -9,11 +9,11 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/catalog/declared_size.h"
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/relkind.h"
 #include "server/schema/type/ddl_type.h"
 #include "storage/kv_cluster_version.h"
-#include "planner/catalog/declared_size.h"
-#include "planner/catalog/relkind.h"
 
 static uint32_t read_key(const struct catalog_row *row, uint32_t index)
 {

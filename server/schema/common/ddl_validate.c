@@ -8,8 +8,8 @@
 #include "server/schema/common/ddl_realign.h"
 #include "server/schema/common/ddl_version_check.h"
 #include "server/schema/common/ddl_virtual.h"
-#include "storage/kv_cluster_version.h"
 #include "server/session/session_role.h"
+#include "storage/kv_cluster_version.h"
 
 /* Returns the first cluster version that can store objects of the same kind as `obj`. */
 static uint32_t find_first_version(const struct cat_object *obj)

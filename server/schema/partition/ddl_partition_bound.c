@@ -10,9 +10,9 @@
 #include "planner/catalog/index_kind.h"
 #include "server/schema/common/ddl_column_name.h"
 #include "server/schema/partition/ddl_partition.h"
+#include "storage/kv_cluster_version.h"
 #include "types/func/partition_hash.h"
 #include "types/type/collator_nested.h"
-#include "storage/kv_cluster_version.h"
 
 enum { AM_BTREE = 403 };
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/declared_size.h"
 #include "planner/catalog/deparse/partition.h"
 #include "server/foreign/foreign_sample.h"
 #include "server/monitor/progress.h"
@@ -19,7 +20,6 @@
 #include "server/session/option.h"
 #include "storage/kv_replica.h"
 #include "storage/tablet/store.h"
-#include "planner/catalog/declared_size.h"
 
 enum { ANALYZE_ROWS = 30000 };
 
