@@ -7,7 +7,7 @@
 /* An estimate of zero is reported as `pages_min` pages and `rows_if_empty` rows. */
 void system_rows_add_size(struct system_rows *rows, const struct kv_schema *schema,
                           uint64_t pages_min, double rows_if_empty);
-/* Adds the declared or else the measured size of a relation other than an index. `kind` is its relkind. */
+/* Adds the declared or else the measured size of a relation whose relkind is `kind`. */
 void system_rows_add_relation_size(struct system_rows *rows, const struct cat_object *obj,
                                    char kind);
 
