@@ -4,9 +4,9 @@
  * cat_object.uses.
  *
  * A foreign table is a table (cat_relation.kind 'r') whose cat_relkind is 'f', so that columns,
- * constraints, triggers, inheritance and partitions work as for any table. It stores no rows and has
- * no indexes. Like a partitioned table, it has an empty physical table, which carries its locks.
- * Code that reads or writes rows must therefore test is_foreign_table.
+ * constraints, triggers, inheritance and partitions work as for any table. It stores no rows and
+ * has no indexes. Like a partitioned table, it has an empty physical table, which carries its
+ * locks. Code that reads or writes rows must therefore test is_foreign_table.
  *
  * The owner of a user mapping is the mapped role, or 0 for PUBLIC. All mappings have the same name,
  * and their signature holds the OIDs of the server and the role.

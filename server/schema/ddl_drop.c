@@ -699,7 +699,8 @@ static int find_relation(struct ddl *d, const struct ast_range_var *rv, char kin
         return 0;
     }
     if (!obj)
-        return err_set(err, ERR_UNDEFINED_TABLE, "%s \"%s\" does not exist", word, rv->name);
+        return err_set(err, kind == 'f' ? ERR_UNDEFINED_OBJECT : ERR_UNDEFINED_TABLE,
+                       "%s \"%s\" does not exist", word, rv->name);
     if (obj->relation->system || obj->namespace_oid == OID_PG_CATALOG)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                        "permission denied: \"%s\" is a system catalog", obj->name);

@@ -84,7 +84,8 @@ const struct cat_object *find_root_to_dump_first(const struct catalog_view *view
                                                  const struct cat_object *obj);
 
 /* system_rows_foreign.c */
-system_rows_maker make_pg_foreign_table, make_pg_user_mappings;
+void make_pg_foreign_table(struct system_rows *rows);
+void make_pg_user_mappings(struct system_rows *rows);
 /* system_rows_publication.c */
 void make_pg_publication_tables(struct system_rows *rows);
 /* system_rows_relation.c */

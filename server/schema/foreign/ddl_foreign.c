@@ -7,6 +7,7 @@
 #include "server/schema/common/ddl_membership.h"
 #include "server/schema/foreign/ddl_foreign_table.h"
 #include "server/schema/foreign/foreign_option.h"
+#include "server/session/ddl_event.h"
 #include "types/type/type.h"
 
 const struct ddl_class ddl_class_foreign = {0};
@@ -180,7 +181,7 @@ static int define_server(struct ddl *d, const struct ast_foreign_stmt *stmt, str
 
 /* ---- user mappings ---- */
 
-/* The owner of a server manages all of its mappings. A user of the server manages only their own. */
+/* The owner of a server manages all of its mappings. Another role manages only its own. */
 static int check_mapping_access(struct ddl *d, const struct cat_object *server, uint32_t role,
                                 struct err *err)
 {
@@ -221,6 +222,14 @@ static int create_mapping(struct ddl *d, const struct ast_foreign_stmt *stmt,
     return finish_object(d, stmt, NULL, mapping, err);
 }
 
+/* Nothing depends on a user mapping. */
+static int drop_mapping(struct ddl *d, const struct cat_object *mapping, struct err *err)
+{
+    uint32_t *oid = arena_memdup(d->arena, &mapping->oid, sizeof *oid);
+    ddl_event_note_named(ddl_event_of(d->s, d->result), oid, 1);
+    return ddl_put(d, mapping, NULL, err);
+}
+
 static int define_mapping(struct ddl *d, const struct ast_foreign_stmt *stmt, struct err *err)
 {
     const struct cat_object *server = NULL, *old;
@@ -235,7 +244,7 @@ static int define_mapping(struct ddl *d, const struct ast_foreign_stmt *stmt, st
     for (uint32_t locked = 0; (old = foreign_mapping_exact(d->view, server->oid, role));) {
         if (old->oid == locked)
             return stmt->action == AST_DEF_DROP
-                       ? ddl_drop_all(d, &locked, 1, false, err)
+                       ? drop_mapping(d, old, err)
                        : finish_object(d, stmt, old, cat_object_copy(old), err);
         locked = old->oid;
         if (check_mapping_access(d, server, role, err) ||

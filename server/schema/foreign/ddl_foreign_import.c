@@ -22,8 +22,8 @@ static int create_table(struct ddl *d, const struct ast_import_foreign_stmt *stm
     int rc = ddl_run_command(d, &create->node, err);
     d->text = text;
     if (rc)
-        err_text_add_context(err, arena_printf(d->arena, "importing foreign table \"%s\"",
-                                               create->relation->name));
+        err_text_add_context(
+            err, arena_printf(d->arena, "importing foreign table \"%s\"", create->relation->name));
     return rc;
 }
 

@@ -48,8 +48,14 @@ int ddl_foreign_table_set_options(struct ddl *d, struct cat_object *table,
                                   struct cat_column *column, const struct ast_list *changes,
                                   struct err *err)
 {
-    if (!is_foreign_table(table))
-        return refuse_action(table, column ? "ALTER COLUMN ... OPTIONS" : "OPTIONS", err);
+    if (!is_foreign_table(table) && d->view->pg_version >= PG_18)
+        return refuse_action(table, "ALTER COLUMN ... OPTIONS", err);
+    if (!is_foreign_table(table)) { /* Released versions accept the options of any column. */
+        session_notice(d->s, "WARNING", ERR_WARNING,
+                       "OPTIONS has no effect here, because \"%s\" is not a foreign table",
+                       table->name);
+        return 0;
+    }
     struct cat_texts *options = column ? &column->foreign_options : &table->foreign->options;
     if (foreign_option_apply(changes, options, table->arena, err))
         return err->code;
@@ -60,16 +66,19 @@ int ddl_foreign_table_set_options(struct ddl *d, struct cat_object *table,
 int ddl_foreign_table_alter_options(struct ddl *d, const struct cat_object *old,
                                     const struct ast_alter_table_cmd *cmd, struct err *err)
 {
-    const struct cat_column *column = NULL;
     if (!is_foreign_table(old))
         return refuse_action(old, cmd->name ? "ALTER COLUMN ... OPTIONS" : "OPTIONS", err);
     if (cmd->name && ddl_column_name_is_system(old->relation, cmd->name))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot alter system column \"%s\"",
                        cmd->name);
     struct cat_object *copy = cat_object_copy(old);
-    int rc = cmd->name ? ddl_find_column(d, copy, cmd->name, &column, err) : 0;
-    if (!rc)
-        rc = ddl_foreign_table_set_options(d, copy, (struct cat_column *)column, cmd->options, err);
+    const struct cat_column *column =
+        cmd->name ? cat_column_named(copy->relation, cmd->name) : NULL;
+    int rc = cmd->name && !column
+                 ? err_set(err, ERR_UNDEFINED_COLUMN,
+                           "column \"%s\" of relation \"%s\" does not exist", cmd->name, old->name)
+                 : ddl_foreign_table_set_options(d, copy, (struct cat_column *)column, cmd->options,
+                                                 err);
     return ddl_put_unless(rc, d, old, copy, err);
 }
 

@@ -15,7 +15,7 @@ void ddl_foreign_table_narrow_likes(struct ddl *d, const struct ast_create_stmt 
 int ddl_foreign_table_begin(struct ddl *d, const struct ast_create_stmt *stmt,
                             struct cat_object *table, struct err *err) MUST_CHECK;
 /* Applies an OPTIONS clause to `table`, which is being built, or to its column if that is not NULL.
- * Fails with wrong_object_type (42809) unless it is a foreign table. */
+ * Other tables get wrong_object_type (42809), or a warning under PostgreSQL version 15. */
 int ddl_foreign_table_set_options(struct ddl *d, struct cat_object *table,
                                   struct cat_column *column, const struct ast_list *changes,
                                   struct err *err) MUST_CHECK;

@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "server/session/session_role.h"
 #include "types/func/func.h"
+#include "types/stored/stored_name.h"
 
 /* Returns the position of the option, or options->n if it is not set. */
 static uint32_t find_option(const struct cat_texts *options, const char *name)
@@ -88,9 +90,9 @@ int foreign_option_validate(struct ddl *d, const struct cat_object *wrapper, uin
     const struct cat_object *stored = catalog_view_object(d->view, oid);
     if (bug_if(!stored && !func_info(oid), err))
         return err->code;
-    const char *names[] = {
-        catalog_view_namespace_name(d->view, stored ? stored->namespace_oid : OID_PG_CATALOG),
-        stored ? stored->name : func_info(oid)->name};
+    /* As in PostgreSQL, the user needs no access to the schema of the function. */
+    const char *names[] = {stored ? stored_name_of_object(d->arena, oid) : "pg_catalog",
+                           stored ? stored->name : func_info(oid)->name};
     struct ast_func_call *call = ast_new(d->arena, func_call);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         call->name = ast_list_add(d->arena, call->name, ast_new_string(d->arena, names[i]));
@@ -102,5 +104,5 @@ int foreign_option_validate(struct ddl *d, const struct cat_object *wrapper, uin
     target->val = &call->node;
     select->targets = ast_list_add(d->arena, NULL, target);
     uint64_t count;
-    return session_run_nested(d->task, d->s, &select->node, "", NULL, NULL, &count, err);
+    return session_run_trusted(d->task, d->s, &select->node, "", NULL, NULL, &count, err);
 }

@@ -73,14 +73,13 @@ CREATE FOREIGN TABLE far.t (a int OPTIONS (name 'x') NOT NULL, b text DEFAULT 'b
     twice int GENERATED ALWAYS AS (a * 2) STORED) SERVER open OPTIONS (name 'y');
 CREATE FOREIGN TABLE refused (a int PRIMARY KEY) SERVER open;
 CREATE FOREIGN TABLE refused (a int, UNIQUE (a)) SERVER open;
-CREATE TABLE refused (a int OPTIONS (a 'b'));
 CREATE TABLE refused (a int REFERENCES far.t (a));
 CREATE INDEX ON far.t (a);
 CREATE PUBLICATION refused FOR TABLE far.t;
 CREATE POLICY refused ON far.t USING (true);
 CREATE CONSTRAINT TRIGGER refused AFTER INSERT ON far.t FOR EACH ROW EXECUTE FUNCTION noop();
 CREATE TRIGGER watch BEFORE INSERT ON far.t FOR EACH ROW EXECUTE FUNCTION noop();
-ALTER FOREIGN TABLE far.t ADD d serial, ADD e text OPTIONS (p 'q') DEFAULT random(), ADD f int OPTIONS (gone '1');
+ALTER FOREIGN TABLE far.t ADD d serial, ADD e text OPTIONS (p 'q') DEFAULT random(), ADD f int;
 ALTER FOREIGN TABLE far.t ALTER e DROP DEFAULT, ALTER c SET NOT NULL, ADD CHECK (a > 0), DROP f;
 ALTER FOREIGN TABLE far.t ALTER e TYPE date, ALTER e OPTIONS (SET p 'r', z '1'), OPTIONS (DROP name, other '1');
 ALTER FOREIGN TABLE far.t ALTER e TYPE int USING 1;

@@ -11,6 +11,7 @@ start_cluster "$1"
 require_postgres_15
 SUPERUSER=cairn start_postgres 'fsync = off'
 start_site 4
+on 1 'ALTER SYSTEM SET privileges = enforce'
 cairn=$(node_url 4) standby=$(node_url 1)
 cairn=${cairn%/*} standby=${standby%/*} postgres=${SOURCE%/*}
 
@@ -57,6 +58,7 @@ for server in "$cairn" "$postgres"; do
     sql "$server/postgres" -c 'CREATE DATABASE origin' -c 'CREATE DATABASE loaded' || exit 1
 done
 on 4 "CREATE TABLE ticks (at timestamptz); INSERT INTO ticks VALUES (now()); CREATE EXTENSION pg_stat_statements"
+on 4 'ALTER SYSTEM SET privileges = enforce'
 on 4 "ALTER DATABASE origin SET log_statement = 'all'"
 at 4 0 'continuous=on' backup schedule "$DIR/archive" --continuous --with-indexes --pace 100 --wait
 at 1 0 'applied up to' standby follow "$DIR/archive" --wait
@@ -69,7 +71,7 @@ check 'the log has the statements without their passwords' '1 0' \
     "$(grep -ac -m 1 'CREATE USER MAPPING FOR PUBLIC' "$(node_store 4).log") $(grep -ac hidden- "$(node_store 4).log")"
 check 'so do the statistics' 't|f' \
     "$(on 4 "SELECT bool_or(query ~ 'MAPPING'), bool_or(query ~ 'hidden[-]') FROM pg_stat_statements")"
-check 'the check finds nothing' '' "$(on 4 'SELECT * FROM cairn_check()' origin | without_progress)"
+check 'the check finds nothing' true "$(on 4 "SELECT cairn_check()::jsonb ->> 'ok'" origin | without_progress)"
 
 dump "$postgres/origin" >"$DIR/postgres.sql"
 dump "$cairn/origin" >"$DIR/cairn.sql"
@@ -88,12 +90,13 @@ lists_alike 'the standby' "$standby/origin"
 # The other cluster has a role of its own first, so that the mapped roles get other OIDs.
 at 4 0 'as of' backup create "$DIR/backup"
 start_site 5
+on 5 'ALTER SYSTEM SET privileges = enforce'
 on 5 'CREATE ROLE first; CREATE ROLE reader'
 at 5 0 'restored as of' restore "$DIR/backup" --database origin --as restored
 restored=$(node_url 5)
 lists_alike 'a backup' "${restored%/*}/restored"
 check 'a restored mapping can be changed' '' "$(on 5 'ALTER USER MAPPING FOR reader SERVER s OPTIONS (DROP password)' restored)"
 on 4 'DROP FOREIGN TABLE checked' origin
-at 4 0 'restored as of' restore "$DIR/backup" --database origin --table public.checked
+at 4 0 'restored public.checked' restore "$DIR/backup" --database origin --table public.checked
 lists_alike 'a restored table' "$cairn/origin"
 end_rounds
