@@ -11,8 +11,8 @@
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/rows/likely_schemas.h"
 #include "storage/kv_stage.h"
-#include "types/type/array.h"
 #include "types/func/library_version.h"
+#include "types/type/array.h"
 
 enum { UNIT_AT = 2, DEFINITION_AT = 6, TS_AT = 14, SUBJECTS_AT = 22, SUBJECT_BYTES = 5 };
 

@@ -16,6 +16,7 @@
 #include "server/query/constraint/foreign.h"
 #include "server/query/portal/portal.h"
 #include "server/schema/common/ddl_access.h"
+#include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/common/ddl_deferral.h"
 #include "server/schema/common/ddl_partition_validate.h"
 #include "server/schema/ddl_relabel.h"
@@ -29,7 +30,6 @@
 #include "server/schema/type/ddl_type.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
-#include "server/schema/common/ddl_collation_use.h"
 
 static const struct ddl_value *value_of(const struct ddl_value *values, uint32_t n, int32_t attnum)
 {

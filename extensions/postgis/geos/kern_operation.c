@@ -26,25 +26,78 @@ static int give_result(struct kern_row *r, struct geos_request q, struct err *er
     return operate(r, q, &made, err) ? (int)err->code : give_geom(r, &made, err);
 }
 
-#define OPERATION(name, operation, number_)                                                        \
-    ROW_KERNEL(name)                                                                               \
-    {                                                                                              \
-        return give_result(r, (struct geos_request){operation, .number = (number_)}, err);         \
-    }
+ROW_KERNEL(st_intersection)
+{
+    return give_result(
+        r, (struct geos_request){GEOS_INTERSECTION, .number = optional_number(r, 2, -1)}, err);
+}
 
-OPERATION(st_intersection, GEOS_INTERSECTION, optional_number(r, 2, -1))
-OPERATION(st_union, GEOS_UNION, optional_number(r, 2, -1))
-OPERATION(st_difference, GEOS_DIFFERENCE, optional_number(r, 2, -1))
-OPERATION(st_symdifference, GEOS_SYMMETRIC_DIFFERENCE, optional_number(r, 2, -1))
-OPERATION(st_snap, GEOS_SNAP, r->arg[2].u.f64)
-OPERATION(st_unaryunion, GEOS_UNARY_UNION, optional_number(r, 1, -1))
-OPERATION(st_reduceprecision, GEOS_REDUCE_PRECISION, r->arg[1].u.f64)
-OPERATION(st_simplifypreservetopology, GEOS_SIMPLIFY, r->arg[1].u.f64)
-OPERATION(st_centroid, GEOS_CENTROID, 0)
-OPERATION(st_pointonsurface, GEOS_POINT_ON_SURFACE, 0)
-OPERATION(st_convexhull, GEOS_CONVEX_HULL, 0)
-OPERATION(st_orientedenvelope, GEOS_ORIENTED_ENVELOPE, 0)
-OPERATION(st_linemerge, GEOS_LINE_MERGE, r->n_args > 1 && r->arg[1].u.b)
+ROW_KERNEL(st_union)
+{
+    return give_result(r, (struct geos_request){GEOS_UNION, .number = optional_number(r, 2, -1)},
+                       err);
+}
+
+ROW_KERNEL(st_difference)
+{
+    return give_result(
+        r, (struct geos_request){GEOS_DIFFERENCE, .number = optional_number(r, 2, -1)}, err);
+}
+
+ROW_KERNEL(st_symdifference)
+{
+    return give_result(
+        r, (struct geos_request){GEOS_SYMMETRIC_DIFFERENCE, .number = optional_number(r, 2, -1)},
+        err);
+}
+
+ROW_KERNEL(st_snap)
+{
+    return give_result(r, (struct geos_request){GEOS_SNAP, .number = r->arg[2].u.f64}, err);
+}
+
+ROW_KERNEL(st_unaryunion)
+{
+    return give_result(
+        r, (struct geos_request){GEOS_UNARY_UNION, .number = optional_number(r, 1, -1)}, err);
+}
+
+ROW_KERNEL(st_reduceprecision)
+{
+    return give_result(r, (struct geos_request){GEOS_REDUCE_PRECISION, .number = r->arg[1].u.f64},
+                       err);
+}
+
+ROW_KERNEL(st_simplifypreservetopology)
+{
+    return give_result(r, (struct geos_request){GEOS_SIMPLIFY, .number = r->arg[1].u.f64}, err);
+}
+
+ROW_KERNEL(st_centroid)
+{
+    return give_result(r, (struct geos_request){GEOS_CENTROID}, err);
+}
+
+ROW_KERNEL(st_pointonsurface)
+{
+    return give_result(r, (struct geos_request){GEOS_POINT_ON_SURFACE}, err);
+}
+
+ROW_KERNEL(st_convexhull)
+{
+    return give_result(r, (struct geos_request){GEOS_CONVEX_HULL}, err);
+}
+
+ROW_KERNEL(st_orientedenvelope)
+{
+    return give_result(r, (struct geos_request){GEOS_ORIENTED_ENVELOPE}, err);
+}
+
+ROW_KERNEL(st_linemerge)
+{
+    return give_result(
+        r, (struct geos_request){GEOS_LINE_MERGE, .number = r->n_args > 1 && r->arg[1].u.b}, err);
+}
 
 ROW_KERNEL(postgis_geos_version)
 {

@@ -209,23 +209,60 @@ static int test_rows(struct func_call *call, enum relation relation, enum varian
     return rc;
 }
 
-#define PREDICATE(name, relation, variant)                                                         \
-    KERNEL(name)                                                                                   \
-    {                                                                                              \
-        return test_rows(call, relation, variant, err);                                            \
-    }
+KERNEL(st_intersects)
+{
+    return test_rows(call, RELATION_INTERSECTS, AS_IT_IS, err);
+}
 
-PREDICATE(st_intersects, RELATION_INTERSECTS, AS_IT_IS)
-PREDICATE(st_disjoint, RELATION_INTERSECTS, NEGATED)
-PREDICATE(st_contains, RELATION_CONTAINS, AS_IT_IS)
-PREDICATE(st_within, RELATION_CONTAINS, SWAPPED)
-PREDICATE(st_containsproperly, RELATION_CONTAINS_PROPERLY, AS_IT_IS)
-PREDICATE(st_covers, RELATION_COVERS, AS_IT_IS)
-PREDICATE(st_coveredby, RELATION_COVERS, SWAPPED)
-PREDICATE(st_equals, RELATION_EQUALS, AS_IT_IS)
-PREDICATE(st_touches, RELATION_TOUCHES, AS_IT_IS)
-PREDICATE(st_crosses, RELATION_CROSSES, AS_IT_IS)
-PREDICATE(st_overlaps, RELATION_OVERLAPS, AS_IT_IS)
+KERNEL(st_disjoint)
+{
+    return test_rows(call, RELATION_INTERSECTS, NEGATED, err);
+}
+
+KERNEL(st_contains)
+{
+    return test_rows(call, RELATION_CONTAINS, AS_IT_IS, err);
+}
+
+KERNEL(st_within)
+{
+    return test_rows(call, RELATION_CONTAINS, SWAPPED, err);
+}
+
+KERNEL(st_containsproperly)
+{
+    return test_rows(call, RELATION_CONTAINS_PROPERLY, AS_IT_IS, err);
+}
+
+KERNEL(st_covers)
+{
+    return test_rows(call, RELATION_COVERS, AS_IT_IS, err);
+}
+
+KERNEL(st_coveredby)
+{
+    return test_rows(call, RELATION_COVERS, SWAPPED, err);
+}
+
+KERNEL(st_equals)
+{
+    return test_rows(call, RELATION_EQUALS, AS_IT_IS, err);
+}
+
+KERNEL(st_touches)
+{
+    return test_rows(call, RELATION_TOUCHES, AS_IT_IS, err);
+}
+
+KERNEL(st_crosses)
+{
+    return test_rows(call, RELATION_CROSSES, AS_IT_IS, err);
+}
+
+KERNEL(st_overlaps)
+{
+    return test_rows(call, RELATION_OVERLAPS, AS_IT_IS, err);
+}
 
 /* ---- the intersection matrix ---- */
 

@@ -2,9 +2,9 @@
 #include <math.h>
 
 #include "extensions/postgis/geos/operation.h"
+#include "extensions/postgis/planar/edit.h"
 #include "extensions/postgis/planar/measure.h"
 #include "types/type/type_module.h"
-#include "extensions/postgis/planar/edit.h"
 
 /* A piece at the greatest depth is returned as it is. */
 enum { VERTICES_MIN = 5, DEPTH_MAX = 50 };

@@ -2,8 +2,9 @@
  *
  * Every function may wait for a worker thread, and charges GEOS's memory to the arena's account.
  * It fails with the error of a canceled statement, with out_of_memory (53200), with
- * object_not_in_prerequisite_state (55000) if the node lacks GEOS, and with internal_error (XX000) if GEOS refuses a
- * shape. A number beyond 1e100 fails with invalid_parameter_value (22023). A result has the SRID of `a` and no M, and has Z if an argument has it.
+ * object_not_in_prerequisite_state (55000) if the node lacks GEOS, and with internal_error (XX000)
+ * if GEOS refuses a shape. A number beyond 1e100 fails with invalid_parameter_value (22023). A
+ * result has the SRID of `a` and no M, and has Z if an argument has it.
  */
 #ifndef CAIRN_EXTENSIONS_POSTGIS_GEOS_OPERATION_H
 #define CAIRN_EXTENSIONS_POSTGIS_GEOS_OPERATION_H
