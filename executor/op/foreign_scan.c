@@ -17,6 +17,11 @@ struct foreign_op {
     struct foreign_scan *scan; /* It is NULL until the first row is needed. */
 };
 
+static bool is_remote(int32_t attnum)
+{
+    return attnum && attnum != CATALOG_ROWID;
+}
+
 static int print_params(struct foreign_op *f, struct arena *arena, struct foreign_value *out,
                         struct err *err)
 {
@@ -59,7 +64,7 @@ static int open_scan(struct foreign_op *f, struct err *err)
                                       .param_count = f->plan->params.n,
                                       .account = env->account};
     for (uint32_t i = 0; i < f->plan->attnums.n; i++)
-        request.column_count += f->attnums[i] != 0;
+        request.column_count += is_remote(f->attnums[i]);
     int rc = print_params(f, &arena, params, err);
     if (!rc)
         rc = env->open_foreign_scan(env->task, env->foreign_ctx, &request, &f->scan, err);
@@ -76,11 +81,13 @@ static int add_row(struct foreign_op *f, const struct foreign_value *text, struc
         struct datum value = datum_null((enum phys_kind)cols[c].kind);
         if (f->attnums[c] < 0 && text->data) /* The identity of the row is kept as its text. */
             value = datum_bytes(text->data, text->len);
-        if (f->attnums[c] > 0 &&
+        if (f->attnums[c] == CATALOG_ROWID) /* It only tells a row from the nulls of an outer join. */
+            value = datum_i64(0);
+        else if (f->attnums[c] > 0 &&
             foreign_value_parse(&f->env, f->table, cat_column_at(f->table->relation, f->attnums[c]),
                                 *text, b->arena, &value, err))
             return err->code;
-        if (f->attnums[c])
+        if (is_remote(f->attnums[c]))
             *bytes += text++->len;
         value = datum_copy(&value, b->arena); /* It may point into the wrapper's row. */
         vec_put_value(&b->cols[c], b->n_rows, cols[c].type_oid, &value, b->arena);

@@ -90,6 +90,8 @@ void fdw_connection_close(struct fdw_connection *c)
     c->deferred_count = 0;
     c->is_busy = c->is_reused = false;
     c->generation++;
+    if (!cache)
+        return;
     cache->state.is_pinning = false;
     for (const struct fdw_connection *other = cache->first; other; other = other->next)
         cache->state.is_pinning |= other->client.sock != NULL;

@@ -145,6 +145,9 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "WHERE CURRENT OF on a view is not implemented");
         return bind_error(b, &of->node, err);
     }
+    if (rel->object->relation->is_foreign)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "WHERE CURRENT OF is not supported for this table type");
     struct expr *keys[KEYS_MAX], *cursor = name_cursor(b, of->cursor);
     uint32_t n = list_keys(b, rel, false, keys);
     struct expr **terms = arena_array(b->arena, struct expr *, n);

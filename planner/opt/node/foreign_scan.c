@@ -51,8 +51,8 @@ static void choose_columns(struct planner *p, struct pnode *n)
         if (!is_used && (n->n_outs || i + 1 < rel->n_columns))
             continue;
         const struct rel_column *c = &rel->columns[i];
-        bool is_remote = c->attnum == REL_KEY || (c->attnum > 0 && c->attnum < CATALOG_ROWID);
-        n->ids[n->n_ids++] = is_used && is_remote ? (uint32_t)c->attnum : 0;
+        bool has_value = c->attnum == REL_KEY || c->attnum > 0;
+        n->ids[n->n_ids++] = is_used && has_value ? (uint32_t)c->attnum : 0;
         n->outs[n->n_outs++] = expr_column(p->arena, rel->number, i, c->type, c->typmod);
     }
 }
@@ -111,7 +111,7 @@ static bool push_sort(struct planner *p, const struct pnode *sort, struct pnode 
     scan->n_sort = sort->n_sort;
     for (struct expr_order *key = scan->sort; key < scan->sort + scan->n_sort; key++) {
         int32_t at = trace_column(sort->child[0], key->expr);
-        if (at < 0 || (int32_t)scan->ids[at] <= 0 || key->oper ||
+        if (at < 0 || !scan->ids[at] || scan->ids[at] >= CATALOG_ROWID || key->oper ||
             !find_planner(p, scan->rel)->accepts_sort_key(key->expr->type))
             return false;
         key->expr = scan->outs[at];
@@ -162,7 +162,7 @@ void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign
     struct foreign_sort_key *keys = arena_array(p->arena, struct foreign_sort_key, n->n_sort + 1);
     int32_t *attnums = arena_array(p->arena, int32_t, n->n_ids + 1);
     for (uint32_t i = 0; i < n->n_ids; i++)
-        if (n->ids[i])
+        if (n->ids[i] && n->ids[i] != CATALOG_ROWID)
             attnums[query.attnum_count++] = (int32_t)n->ids[i];
     for (const struct expr_order *key = n->sort; query.key_count < n->n_sort; key++)
         keys[query.key_count++] = (struct foreign_sort_key){

@@ -1,0 +1,140 @@
+-- Reads through postgres_fdw. test_foreign_reads.sh compares the output with PostgreSQL's.
+\set VERBOSITY sqlstate
+SET client_min_messages = error;
+CREATE EXTENSION postgres_fdw;
+CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port :'port', dbname :'dbname', fetch_size '7');
+CREATE USER MAPPING FOR CURRENT_USER SERVER s OPTIONS (user :'user');
+CREATE SCHEMA near;
+SET search_path = near, public;
+
+\echo Options
+ALTER SERVER s OPTIONS (nonsense '1');
+ALTER SERVER s OPTIONS (password '1');
+ALTER SERVER s OPTIONS (SET fetch_size '0');
+ALTER SERVER s OPTIONS (updatable 'perhaps');
+ALTER SERVER s OPTIONS (fdw_tuple_cost '-1');
+ALTER SERVER s OPTIONS (analyze_sampling 'some');
+ALTER USER MAPPING FOR CURRENT_USER SERVER s OPTIONS (host 'x');
+
+\echo Import
+IMPORT FOREIGN SCHEMA missing FROM SERVER s INTO near;
+IMPORT FOREIGN SCHEMA far FROM SERVER s INTO near OPTIONS (nonsense 'true');
+IMPORT FOREIGN SCHEMA far EXCEPT ("O'd ""d") FROM SERVER s INTO near;
+IMPORT FOREIGN SCHEMA far LIMIT TO ("O'd ""d") FROM SERVER s INTO near OPTIONS (import_default 'true', import_not_null 'false');
+SELECT relname, attname, format_type(atttypid, atttypmod), attnotnull, atthasdef, attgenerated, attfdwoptions, ftoptions
+    FROM pg_foreign_table JOIN pg_class c ON c.oid = ftrelid JOIN pg_attribute ON attrelid = ftrelid AND attnum > 0
+    ORDER BY relname COLLATE "C", attnum;
+SELECT * FROM "O'd ""d";
+
+\echo Conditions
+SET datestyle = 'SQL, DMY';
+SET intervalstyle = sql_standard;
+SET timezone = 'Asia/Tokyo';
+SET extra_float_digits = 0;
+SELECT * FROM t WHERE id IN (1, 2, 10) ORDER BY id;
+SELECT count(*), sum(id) FROM t;
+SELECT count(*) FROM t;
+SELECT count(*) FILTER (WHERE t IS NOT NULL), min(tableoid::regclass::text) FROM t;
+SELECT id FROM t WHERE name = E'it''s \\ 3' OR name LIKE '% 29_' AND id % 5 = 0 ORDER BY 1;
+SELECT count(*) FROM t WHERE name > 'it''s \ 5' AND code <> 'c1' AND NOT flag;
+SELECT count(*) FROM t WHERE upper(name) LIKE 'IT%' AND id::bigint * 2 < 50 AND -id < -3;
+SELECT count(*) FROM t WHERE at < '02/01/2020 12:00' OR span = '-1 2:00:00' OR at > now();
+SELECT count(*) FROM t WHERE ratio = 1::float8 / 3 OR amount BETWEEN 1.5 AND 3;
+SELECT count(*) FROM t WHERE doc ->> 'k' = '1' AND tags @> '{a}' AND id <> ALL ('{1,4}');
+SELECT count(*) FROM t WHERE flag IS NOT TRUE AND coalesce(amount, 0) IS DISTINCT FROM 0 AND id NOT IN (1, 3);
+SELECT count(*) FROM t WHERE code IN ('c1', 'c2') AND code = ANY ('{c2}') AND name COLLATE "C" <= 'j';
+SELECT id FROM t WHERE id = (SELECT max(id) - 1 FROM t);
+RESET ALL;
+SET search_path = near, public;
+PREPARE p(int, text, bigint, bigint) AS SELECT id FROM t WHERE id > $1 OR name = $2 ORDER BY id LIMIT $3 OFFSET $4;
+SET plan_cache_mode = force_generic_plan;
+EXECUTE p(297, NULL, NULL, 1);
+EXECUTE p(5, 'x', 2, NULL);
+EXECUTE p(298, 'x', 9223372036854775807, 1);
+EXECUTE p(1, 'x', -1, 0);
+
+\echo Limits
+SELECT id, amount FROM t ORDER BY amount DESC, id LIMIT 2 OFFSET 29;
+SELECT n FROM (SELECT name AS n, id FROM t OFFSET 0) x ORDER BY n DESC NULLS LAST LIMIT 2;
+SELECT id FROM t WHERE md5(name) < '1' ORDER BY id LIMIT 2;
+SELECT count(*) FROM (SELECT FROM t ORDER BY code FETCH FIRST 1 ROW WITH TIES) x;
+
+\echo Joins
+CREATE TABLE few (id int PRIMARY KEY);
+INSERT INTO few VALUES (2), (3), (1000);
+ANALYZE few;
+SELECT few.id, name FROM few LEFT JOIN t USING (id) ORDER BY 1;
+SELECT id, (SELECT name FROM t WHERE t.id = few.id), EXISTS (SELECT FROM t WHERE t.id > few.id) FROM few ORDER BY 1;
+SELECT few.id, x.id FROM few, LATERAL (SELECT id FROM t WHERE t.id > few.id ORDER BY id LIMIT 2) x ORDER BY 1, 2;
+SELECT id FROM few WHERE NOT EXISTS (SELECT FROM t WHERE t.id = few.id);
+SELECT count(*), count(b) FROM t a LEFT JOIN t b ON a.id = b.id + 100;
+ANALYZE t;
+SELECT null_frac::numeric(3, 2), n_distinct FROM pg_stats WHERE schemaname = 'near' AND tablename = 't' AND attname = 'flag';
+COPY (SELECT id FROM t WHERE id < 3 ORDER BY 1) TO STDOUT;
+CREATE MATERIALIZED VIEW kept AS SELECT id FROM t WHERE id < 4;
+REFRESH MATERIALIZED VIEW kept;
+SELECT sum(id) FROM kept;
+
+\echo Partitions
+CREATE TABLE parts (name text, id int) PARTITION BY RANGE (id);
+CREATE TABLE high PARTITION OF parts FOR VALUES FROM (1000) TO (2000);
+CREATE FOREIGN TABLE low (id int, name text) SERVER s OPTIONS (schema_name 'far', table_name 't');
+ALTER TABLE parts ATTACH PARTITION low FOR VALUES FROM (0) TO (1000);
+INSERT INTO high VALUES ('local', 1000);
+SELECT tableoid::regclass, * FROM parts WHERE id >= 299 ORDER BY id;
+SELECT * FROM parts ORDER BY id DESC LIMIT 2;
+SELECT min(id), max(id), count(*) FROM parts;
+SELECT * FROM few JOIN parts USING (id) ORDER BY 1;
+SELECT id, (SELECT name FROM parts WHERE parts.id = few.id) FROM few ORDER BY 1;
+
+\echo Errors and cursors
+CREATE DOMAIN small AS int CHECK (VALUE < 5);
+CREATE FOREIGN TABLE wrong (id small, name int, absent int) SERVER s OPTIONS (schema_name 'far', table_name 't');
+SELECT max(id) FROM wrong;
+SELECT name FROM wrong;
+SELECT absent FROM wrong;
+BEGIN;
+DECLARE c CURSOR FOR SELECT id FROM t WHERE id > 280;
+DECLARE h CURSOR WITH HOLD FOR SELECT id FROM t WHERE id > 280;
+MOVE 1 IN c;
+SAVEPOINT a;
+SELECT count(*) FROM t WHERE 1 / (id - 100) = 1;
+ROLLBACK TO a;
+MOVE ALL IN c;
+SELECT server_name, postgres_fdw_disconnect('s') FROM postgres_fdw_get_connections();
+COMMIT;
+MOVE ALL IN h;
+SELECT postgres_fdw_disconnect('missing');
+SELECT postgres_fdw_disconnect_all(), postgres_fdw_disconnect('s');
+ALTER SERVER s OPTIONS (keep_connections 'off');
+SELECT count(*) FROM t;
+SELECT count(*) FROM postgres_fdw_get_connections();
+ALTER SERVER s OPTIONS (DROP keep_connections);
+
+\echo Rights
+CREATE ROLE reader;
+GRANT USAGE ON SCHEMA near TO reader;
+GRANT USAGE ON FOREIGN SERVER s TO reader;
+CREATE VIEW owners AS SELECT count(*) FROM t;
+CREATE VIEW invokers WITH (security_invoker) AS SELECT count(*) FROM t;
+GRANT SELECT ON t, owners, invokers TO reader;
+SET ROLE reader;
+SELECT * FROM owners;
+SELECT * FROM invokers;
+SELECT * FROM low;
+CREATE USER MAPPING FOR reader SERVER s OPTIONS (user :'user');
+SELECT * FROM invokers;
+ALTER USER MAPPING FOR reader SERVER s OPTIONS (password 'unused');
+SELECT * FROM invokers;
+ALTER USER MAPPING FOR reader SERVER s OPTIONS (password_required 'false');
+ALTER USER MAPPING FOR reader SERVER s OPTIONS (sslkey 'node.key');
+RESET ROLE;
+ALTER USER MAPPING FOR reader SERVER s OPTIONS (password_required 'false');
+SET ROLE reader;
+SELECT * FROM invokers;
+RESET ROLE;
+
+SET client_min_messages = error;
+DROP SCHEMA near CASCADE;
+DROP EXTENSION postgres_fdw CASCADE;
+DROP ROLE reader;
