@@ -210,7 +210,7 @@ static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *
         }
         /* Who may give the name to another table is waited for. */
         int rc = table && d->nowait ? 0
-                                    : ddl_find_for(d, rv, "rm", KV_ACCESS_SHARE, false,
+                                    : ddl_find_for(d, rv, "rmf", KV_ACCESS_SHARE, false,
                                                    DDL_NEEDS_NOTHING, &table, err);
         if (rc || check_columns(d, table, ast_to(vacuum_relation, named->items[i])->columns, err))
             return err->code;
