@@ -81,11 +81,13 @@ static int add_row(struct foreign_op *f, const struct foreign_value *text, struc
         struct datum value = datum_null((enum phys_kind)cols[c].kind);
         if (f->attnums[c] < 0 && text->data) /* The identity of the row is kept as its text. */
             value = datum_bytes(text->data, text->len);
-        if (f->attnums[c] == CATALOG_ROWID) /* It only tells a row from the nulls of an outer join. */
+        if (f->attnums[c] ==
+            CATALOG_ROWID) /* It only tells a row from the nulls of an outer join. */
             value = datum_i64(0);
         else if (f->attnums[c] > 0 &&
-            foreign_value_parse(&f->env, f->table, cat_column_at(f->table->relation, f->attnums[c]),
-                                *text, b->arena, &value, err))
+                 foreign_value_parse(&f->env, f->table,
+                                     cat_column_at(f->table->relation, f->attnums[c]), *text,
+                                     b->arena, &value, err))
             return err->code;
         if (is_remote(f->attnums[c]))
             *bytes += text++->len;

@@ -93,8 +93,7 @@ static double score_without_subqueries(const struct unit *u)
 
 static bool may_be_looked_up(const struct unit *u)
 {
-    return u->rel || u->tree ||
-           (u->again && u->again->kind == REL_TABLE && !u->again->partitioned);
+    return u->rel || u->tree || (u->again && u->again->kind == REL_TABLE && !u->again->partitioned);
 }
 
 /* Returns a lower bound on the score of any join of `l` and `r`. A table that may be read by

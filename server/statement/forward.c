@@ -184,7 +184,8 @@ static bool is_session_portable(const struct session *s)
 {
     return !s->temp.oid && !s->temp.catalog && !s->advisory && !s->random_seeded &&
            !s->replication.origin.id && !s->settings->s.max_read_staleness &&
-           !foreign_wrapper_pins_session(s) && !s->type_env.client_charset && !(s->who.audited & (AUDIT_READ | AUDIT_WRITE));
+           !foreign_wrapper_pins_session(s) && !s->type_env.client_charset &&
+           !(s->who.audited & (AUDIT_READ | AUDIT_WRITE));
 }
 
 /* The constants of a prepared statement keep the meaning that they had when it was prepared. */

@@ -57,7 +57,8 @@ bool handoff_is_pinned(const struct session *s)
             return true;
     }
     return s->temp.oid || s->temp.catalog || s->advisory || notify_is_listening(s) ||
-           s->replication.origin.id || s->replication.slot_changes || foreign_wrapper_pins_session(s);
+           s->replication.origin.id || s->replication.slot_changes ||
+           foreign_wrapper_pins_session(s);
 }
 
 bool handoff_is_heavy(const struct session *s)

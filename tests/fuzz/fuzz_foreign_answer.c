@@ -76,7 +76,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 }
 
 #define PUT(out, type, body)                                                                       \
-    (buf_put_u8(out, type), buf_put_be32(out, sizeof(body) + 3), buf_put(out, body, sizeof(body) - 1))
+    (buf_put_u8(out, type), buf_put_be32(out, sizeof(body) + 3),                                   \
+     buf_put(out, body, sizeof(body) - 1))
 
 void fuzz_draw(struct prng *prng, struct buf *out)
 {

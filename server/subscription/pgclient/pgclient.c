@@ -109,7 +109,8 @@ static int read_error(struct buf_reader *in, struct err *err)
     }
     bool is_state = strlen(state) == 5 && !state[strspn(state, "0123456789" CAPITALS)];
     int code = is_state ? sqlstate_code(state) : 0;
-    err_set(err, code ? code : ERR_CONNECTION_FAILURE, "the server sent an error without a message");
+    err_set(err, code ? code : ERR_CONNECTION_FAILURE,
+            "the server sent an error without a message");
     struct buf valid = {0};
     for (int i = 0; i < ERR_FIELD_COUNT; i++) {
         if (!texts[i])
