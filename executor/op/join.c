@@ -151,8 +151,8 @@ static bool may_abandon(struct op *op, uint32_t depth)
     struct op *first = op->vt->in_place ? op->vt->in_place(op) : op->child[0];
     bool may_run_subquery = op->stays && plan_head(&op->x->plan->plan)->subplans.n;
     return depth < DEPTH_MAX && !may_run_subquery && !op->in_turn && !op->keeps_first &&
-           op->plan->kind != PLAN_OP_CTE_SCAN && op->plan->kind != PLAN_OP_FOREIGN_SCAN && may_abandon(first, depth + 1) &&
-           may_abandon(op->child[1], depth + 1);
+           op->plan->kind != PLAN_OP_CTE_SCAN && op->plan->kind != PLAN_OP_FOREIGN_SCAN &&
+           may_abandon(first, depth + 1) && may_abandon(op->child[1], depth + 1);
 }
 
 /* PostgreSQL does not read the right side if the left side is empty. Returns the right side's error

@@ -69,7 +69,7 @@ int fdw_connection_begin(struct task *task, struct fdw_connection *c, const char
 /* Sends a statement ahead of the next request, unless a rollback comes first. */
 void fdw_connection_defer(struct fdw_connection *c, const char *sql);
 /* Cancels a running request, and then runs `sql`, which is a form of ROLLBACK. It works in a
- * canceled task too. If it fails or takes over timeout_s, it closes the socket and returns false. */
+ * canceled task too. After a failure or timeout_s, it closes the socket and returns false. */
 bool fdw_connection_roll_back(struct task *task, struct fdw_connection *c, const char *sql,
                               uint32_t timeout_s);
 /* Must follow the end of each remote transaction. It frees buffers, and closes a connection that is

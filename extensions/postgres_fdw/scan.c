@@ -158,6 +158,7 @@ int fdw_scan_plan_sample(struct task *task, struct session *s, const struct cat_
 {
     const struct cat_relation *r = table->relation;
     struct fdw_connection *c = NULL;
+    *row_count = 0;
     buf_put_text(query, "SELECT count(*) FROM ");
     fdw_deparse_table(query, &s->view, table);
     struct fdw_statement count = {buf_text(query), .on_row = read_count, .ctx = row_count,

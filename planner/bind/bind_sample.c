@@ -22,7 +22,7 @@ static int check_form(struct binder *b, const struct ast_range_table_sample *sam
     const struct ast_range_var *rv = ast_to(range_var, sample->relation);
     const struct cat_object *table = catalog_view_relation(b->view, rv->schema, rv->name);
     const char *method = ast_string_at(sample->method, ast_count(sample->method) - 1);
-    if (is_cte || (table && table->relation->kind != 'r'))
+    if (is_cte || (table && (table->relation->kind != 'r' || table->relation->is_foreign)))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "TABLESAMPLE clause can only be applied to tables and materialized views");
     if (strcmp(method, "system") != 0 && strcmp(method, "bernoulli") != 0 &&

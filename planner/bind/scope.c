@@ -257,7 +257,8 @@ static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, str
         is_stored = false;
     }
     if (i == rel->n_columns || is_stored || rel->object->relation->kind != 'r' ||
-        rel->object->relation->is_foreign || (is_written && (owner->clause == CLAUSE_RETURNING || q->command == PLAN_INSERT)))
+        rel->object->relation->is_foreign ||
+        (is_written && (owner->clause == CLAUSE_RETURNING || q->command == PLAN_INSERT)))
         return report_system_column(b, "ctid", at, err);
     enum { BYTEACAT = 2011 };
     struct datum first = datum_bytes(TID_FIRST, sizeof TID_FIRST - 1);

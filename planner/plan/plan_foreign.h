@@ -9,8 +9,8 @@ struct plan_foreign_scan {
     uint32_t table_oid;
     uint32_t role; /* The role whose user mapping applies, or 0 for the current user. */
     plan_off query;
-    /* The attnum of each output column. The query returns those that are not 0, in this order, and
-     * the others are null. */
+    /* The attnum of each output column. The query returns them in this order, except for 0, which
+     * is a null, and CATALOG_ROWID, which is a constant. */
     struct plan_list attnums;
     struct plan_list params, param_types; /* The programs of the query's parameters. */
 };

@@ -59,7 +59,10 @@ struct foreign_state {
  * (55000) if it has no handler. */
 int foreign_wrapper_find(const struct catalog_view *view, const struct cat_object *object,
                          const struct foreign_wrapper **out, struct err *err) MUST_CHECK;
-foreign_open_fn foreign_wrapper_open_scan;
+/* This is the callback exec_env.open_foreign_scan. */
+int foreign_wrapper_open_scan(struct task *task, void *session,
+                              const struct foreign_request *request, struct foreign_scan **out,
+                              struct err *err) MUST_CHECK;
 /* The function for exec_env.write_foreign. Fails with 55000 if the table is not updatable. */
 int foreign_wrapper_write(struct task *task, void *session, struct foreign_write *write,
                           struct err *err) MUST_CHECK;

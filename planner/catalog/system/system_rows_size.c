@@ -3,6 +3,7 @@
 
 #include "planner/catalog/declared_size.h"
 #include "planner/catalog/deparse/partition.h"
+#include "planner/stat/stat.h"
 
 enum { PAGE_BYTES = 8192 };
 
@@ -41,6 +42,8 @@ void system_rows_add_relation_size(struct system_rows *rows, const struct cat_ob
     system_rows_add_size(rows, r->schema, 0, is_unknown ? -1 : 0);
     if (kind == 'p' && rows->source && rows->source->size && system_row_wants(rows, "reltuples"))
         system_row_float(rows, "reltuples", (double)count_partition_rows(rows, obj));
+    if (r->is_foreign && r->statistics)
+        system_row_float(rows, "reltuples", (double)r->statistics->rows);
     double tuples = declared_size_get(obj, "reltuples"), pages = declared_size_get(obj, "relpages");
     if (tuples >= 0)
         system_row_float(rows, "reltuples", tuples);

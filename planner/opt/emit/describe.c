@@ -527,6 +527,14 @@ static void describe_vector_scan(struct planner *p, const struct pnode *n, struc
     add_line(p, details, "Cutoff", &n->nearest->cutoff, n->nearest->cutoff != NULL, "");
 }
 
+/* A line break in a constant would start another line of the details. */
+static void add_remote_sql(struct buf *details, const char *sql)
+{
+    buf_put_text(details, "Remote SQL: ");
+    for (; *sql; sql++)
+        buf_put(details, *sql == '\n' ? "\\n" : sql, *sql == '\n' ? 2 : 1);
+}
+
 static void describe_foreign_scan(struct planner *p, const struct pnode *n, struct buf *title,
                                   struct buf *details)
 {
@@ -535,7 +543,7 @@ static void describe_foreign_scan(struct planner *p, const struct pnode *n, stru
     if (n->rel->alias && strcmp(n->rel->alias, n->rel->object->name) != 0)
         buf_printf(title, " %s", n->rel->alias);
     foreign_scan_write(p, n, &text);
-    buf_printf(details, "Remote SQL: %s", buf_text(&text.sql));
+    add_remote_sql(details, buf_text(&text.sql));
     add_line(p, details, "Remote Parameters", text.params, text.param_count, ", ");
     buf_done(&text.sql);
 }
@@ -577,7 +585,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_ROUTE:
         buf_printf(title, "%s on %s", name_command(n->query), n->rel->object->name);
         if (n->remote_write)
-            buf_printf(details, "Remote SQL: %s", n->remote_write);
+            add_remote_sql(details, n->remote_write);
         return;
     case PLAN_OP_INSERT:
         buf_printf(title, "Insert on %s", n->rel->object->name);

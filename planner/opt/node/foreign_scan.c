@@ -84,15 +84,6 @@ int foreign_scan_plan(struct planner *p, struct rel *rel, struct expr **terms, u
     return 0;
 }
 
-/* The server's indexes are unknown, so a small part of the cost of reading the whole table counts
- * against every query. */
-void foreign_scan_price(struct planner *p, struct pnode *n)
-{
-    const double query_us = 1000, row_us = 3, table_row_us = 0.003;
-    n->startup = query_us;
-    n->cost = query_us + n->rows * row_us + rel_known(p, n->rel)->rows * table_row_us;
-}
-
 /* ---- LIMIT ---- */
 
 /* Returns the column of the scan at the bottom of `n` that `e` reads unchanged, or -1. */

@@ -12,7 +12,6 @@
 /* Fails with object_not_in_prerequisite_state (55000) if the table's wrapper has no handler. */
 int foreign_scan_plan(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                       struct pnode **out, struct err *err) MUST_CHECK;
-void foreign_scan_price(struct planner *p, struct pnode *n);
 /* If `n` is a LIMIT that takes the first rows of a foreign scan, perhaps after a sort, returns a
  * copy whose scan asks the server for only those rows. Otherwise returns `n`. */
 struct pnode *foreign_scan_push_limit(struct planner *p, struct pnode *n);

@@ -9,7 +9,6 @@
 #include "base/hash.h"
 #include "planner/cost/scales.h"
 #include "planner/opt/node/cost_inputs.h"
-#include "planner/opt/node/foreign_scan.h"
 #include "planner/opt/node/learned_rows.h"
 
 double price_noise(const struct planner *p, uint64_t way)
@@ -116,6 +115,15 @@ static double share_read_ahead(const struct planner *p, const struct pnode *n)
     return fmin(n->work.tablets * (p->opt->remote ? REMOTE_ROWS : 1) / fmax(n->fetched, 1), 1);
 }
 
+/* A foreign server's indexes are unknown, so a small part of the cost of reading the whole table
+ * counts against every query. */
+static void price_foreign_scan(struct planner *p, struct pnode *n)
+{
+    const double query_us = 1000, row_us = 3, table_row_us = 0.003;
+    n->startup = query_us;
+    n->cost = query_us + n->rows * row_us + rel_known(p, n->rel)->rows * table_row_us;
+}
+
 void node_price(struct planner *p, struct pnode *n)
 {
     const struct pnode *l = n->child[0], *r = n->child[1];
@@ -135,7 +143,7 @@ void node_price(struct planner *p, struct pnode *n)
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
     n->cost += price_merged(n) + price_row_keys(n);
     if (n->kind == PLAN_OP_FOREIGN_SCAN)
-        foreign_scan_price(p, n);
+        price_foreign_scan(p, n);
     n->startup += n->cost * share_read_ahead(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {
         double times = n->kind == PLAN_OP_APPLY && i == 1 ? l->rows : 1;

@@ -194,8 +194,8 @@ static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *
     uint64_t at = 0;
     const struct cat_object *table;
     while (!ast_count(named) && (table = catalog_view_next(d->view, CLASS_RELATION, &at)))
-        if (table->relation->kind == 'r' && table->relation->schema && !table->relation->is_foreign &&
-            !temp_is_others(d->view, table->namespace_oid))
+        if (table->relation->kind == 'r' && table->relation->schema &&
+            !table->relation->is_foreign && !temp_is_others(d->view, table->namespace_oid))
             buf_put_le32(oids, table->oid);
     for (uint32_t i = 0; i < ast_count(named); i++) {
         const struct ast_range_var *rv = ast_to(vacuum_relation, named->items[i])->relation;

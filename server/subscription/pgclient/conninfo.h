@@ -37,7 +37,8 @@ int conninfo_finish(struct conninfo *info, struct err *err) MUST_CHECK;
 /* Returns whether libpq has an option of this name. */
 bool conninfo_is_keyword(const char *name);
 
-/* Parses the string of a replication connection. Fails with 42601, or with 0A000 for an option of libpq that is not implemented. */
+/* Parses the string of a replication connection. Fails with 42601, or with 0A000 for an
+ * option of libpq that is not implemented. */
 int conninfo_parse(const char *text, struct arena *arena, struct conninfo *out,
                    struct err *err) MUST_CHECK;
 
