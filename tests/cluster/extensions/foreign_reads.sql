@@ -13,7 +13,6 @@ ALTER SERVER s OPTIONS (password '1');
 ALTER SERVER s OPTIONS (SET fetch_size '0');
 ALTER SERVER s OPTIONS (updatable 'perhaps');
 ALTER SERVER s OPTIONS (fdw_tuple_cost '-1');
-ALTER SERVER s OPTIONS (analyze_sampling 'some');
 ALTER USER MAPPING FOR CURRENT_USER SERVER s OPTIONS (host 'x');
 
 \echo Import
