@@ -15,7 +15,7 @@ const struct cat_object *foreign_wrapper_of(const struct catalog_view *v,
                                             const struct cat_object *obj)
 {
     const struct cat_object *server = obj->foreign->server ? foreign_server_of(v, obj) : obj;
-    return server ? catalog_view_object(v, server->foreign->wrapper) : NULL;
+    return catalog_view_object(v, server->foreign->wrapper);
 }
 
 int foreign_server_named(const struct catalog_view *v, const char *name,

@@ -27,21 +27,17 @@ int ddl_foreign_use(struct ddl *d, enum ast_object_kind kind, const char *name,
     }
 }
 
-/* Returns a copy of `old` to change, or a new object if `old` is NULL. */
-static int begin_object(struct ddl *d, const struct cat_object *old, uint32_t class_oid,
-                        const char *name, struct cat_object **out, struct err *err)
+/* Returns a copy of `old` to change, or a new object if `old` is NULL. finish_object gives it an
+ * OID. */
+static struct cat_object *begin_object(struct ddl *d, const struct cat_object *old,
+                                       uint32_t class_oid, const char *name)
 {
-    uint32_t oid;
-    if (old) {
-        *out = cat_object_copy(old);
-        return 0;
-    }
-    if (ddl_oid(d, &oid, err))
-        return err->code;
-    *out = cat_object_create(class_oid, oid, d->view->db_oid, name);
-    (*out)->owner = d->s->role_oid;
-    (*out)->foreign = arena_new((*out)->arena, struct cat_foreign);
-    return 0;
+    if (old)
+        return cat_object_copy(old);
+    struct cat_object *obj = cat_object_create(class_oid, 0, d->view->db_oid, name);
+    obj->owner = d->s->role_oid;
+    obj->foreign = arena_new(obj->arena, struct cat_foreign);
+    return obj;
 }
 
 /* As in PostgreSQL, ALTER calls the validator only if it has an OPTIONS clause. */
@@ -54,6 +50,8 @@ static int finish_object(struct ddl *d, const struct ast_foreign_stmt *stmt,
     int rc = foreign_option_apply(stmt->options, &f->options, take_new->arena, err);
     if (!rc && (!old || stmt->options))
         rc = foreign_option_validate(d, wrapper, take_new->class_oid, &f->options, err);
+    if (!rc && !old)
+        rc = ddl_oid(d, &take_new->oid, err);
     take_new->n_uses = 0;
     cat_uses_add(take_new, f->handler);
     cat_uses_add(take_new, f->validator);
@@ -134,14 +132,14 @@ static int define_wrapper(struct ddl *d, const struct ast_foreign_stmt *stmt, st
     bool is_new = stmt->action == AST_DEF_ADD;
     const char *verb = is_new ? "create" : "alter";
     const struct cat_object *old = NULL;
-    struct cat_object *wrapper = NULL;
     if (session_require(d->s, d->s->who.is_superuser, err,
                         "permission denied to %s foreign-data wrapper \"%s\"", verb, stmt->name))
         return err_hint(err, "Must be superuser to %s a foreign-data wrapper.", verb);
     int rc = is_new ? ddl_check_name_free(d, CLASS_FDW, 0, stmt->name, err)
                     : find_altered(d, stmt, &old, err);
-    if (rc || begin_object(d, old, CLASS_FDW, stmt->name, &wrapper, err))
-        return err->code;
+    if (rc)
+        return rc;
+    struct cat_object *wrapper = begin_object(d, old, CLASS_FDW, stmt->name);
     if (!read_functions(d, stmt, wrapper->foreign, err))
         return finish_object(d, stmt, old, wrapper, err);
     cat_object_unref(wrapper);
@@ -153,23 +151,21 @@ static int define_wrapper(struct ddl *d, const struct ast_foreign_stmt *stmt, st
 static int define_server(struct ddl *d, const struct ast_foreign_stmt *stmt, struct err *err)
 {
     const struct cat_object *old = catalog_view_named(d->view, CLASS_FOREIGN_SERVER, 0, stmt->name);
-    const struct cat_object *wrapper = NULL;
-    struct cat_object *server = NULL;
+    const struct cat_object *wrapper;
     if (old && stmt->missing_ok) {
         session_notice(d->s, "NOTICE", ERR_DUPLICATE_OBJECT,
                        "server \"%s\" already exists, skipping", stmt->name);
         return ddl_membership_check_reuse(d, old, err);
     }
-    if (stmt->action == AST_DEF_SET
+    if (stmt->action != AST_DEF_ADD
             ? find_altered(d, stmt, &old, err)
             : ddl_check_name_free(d, CLASS_FOREIGN_SERVER, 0, stmt->name, err) ||
                   ddl_foreign_use(d, AST_OBJ_FDW, stmt->wrapper, &wrapper, err) ||
                   session_need(d->s, ACL_OF_FDW, wrapper->oid, ACL_USAGE, err))
         return err->code;
-    if (begin_object(d, old, CLASS_FOREIGN_SERVER, stmt->name, &server, err))
-        return err->code;
+    struct cat_object *server = begin_object(d, old, CLASS_FOREIGN_SERVER, stmt->name);
     struct cat_foreign *f = server->foreign;
-    if (wrapper)
+    if (stmt->action == AST_DEF_ADD)
         f->wrapper = wrapper->oid;
     for (uint32_t i = 0; i < ast_count(stmt->attributes); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, stmt->attributes->items[i]);
@@ -203,7 +199,6 @@ static int excuse_missing(struct ddl *d, const struct ast_foreign_stmt *stmt, st
 static int create_mapping(struct ddl *d, const struct ast_foreign_stmt *stmt,
                           const struct cat_object *server, uint32_t role, struct err *err)
 {
-    struct cat_object *mapping = NULL;
     if (foreign_mapping_exact(d->view, server->oid, role)) {
         const char *text =
             arena_printf(d->arena, "user mapping for \"%s\" already exists for server \"%s\"",
@@ -213,9 +208,9 @@ static int create_mapping(struct ddl *d, const struct ast_foreign_stmt *stmt,
         session_notice(d->s, "NOTICE", ERR_DUPLICATE_OBJECT, "%s, skipping", text);
         return 0;
     }
-    if ((role && ddl_use_role(d, role, err)) ||
-        begin_object(d, NULL, CLASS_USER_MAPPING, FOREIGN_MAPPING_NAME, &mapping, err))
+    if (ddl_use_role(d, role, err))
         return err->code;
+    struct cat_object *mapping = begin_object(d, NULL, CLASS_USER_MAPPING, FOREIGN_MAPPING_NAME);
     mapping->owner = role;
     mapping->foreign->server = server->oid;
     foreign_mapping_sign(mapping);
@@ -232,7 +227,7 @@ static int drop_mapping(struct ddl *d, const struct cat_object *mapping, struct 
 
 static int define_mapping(struct ddl *d, const struct ast_foreign_stmt *stmt, struct err *err)
 {
-    const struct cat_object *server = NULL, *old;
+    const struct cat_object *server, *old;
     uint32_t role = 0;
     if ((stmt->user->kind != AST_ROLE_PUBLIC && ddl_role(d, stmt->user, &role, err)) ||
         ddl_foreign_use(d, AST_OBJ_FOREIGN_SERVER, stmt->name, &server, err))
