@@ -176,11 +176,11 @@ static const char *expand_name(struct fdw_connection *c, const char *name)
             buf_printf(&out, "%u", s->pid);
         else if (*name == 'c')
             buf_printf(&out, "%llx.%x", (unsigned long long)s->connected_us / 1000000, s->pid);
-        else
-            buf_put_text(&out, *name == 'a'   ? s->settings->s.application_name
-                               : *name == 'd' ? s->database
-                               : *name == 'u' ? s->session_role
-                                              : "");
+        else if (strchr("adu", *name))
+            buf_printf(&out, "%s",
+                       *name == 'a'   ? s->settings->s.application_name
+                       : *name == 'd' ? s->database
+                                      : s->session_role);
     }
     name = arena_strdup(&c->arena, buf_text(&out));
     buf_done(&out);
