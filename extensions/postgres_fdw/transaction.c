@@ -33,8 +33,8 @@ static int run_steps(struct task *task, struct session *s, struct foreign_txn *t
     snprintf(savepoint, sizeof savepoint, "SAVEPOINT s%u", steps->savepoint);
     if (steps->begins && begin(task, s, c, err))
         return err->code;
-    if (!c->client.sock ||
-        (steps->roll_back_to && !fdw_connection_roll_back(task, c, roll_back, ROLLBACK_TO_TIMEOUT_S)))
+    if (!c->client.sock || (steps->roll_back_to &&
+                            !fdw_connection_roll_back(task, c, roll_back, ROLLBACK_TO_TIMEOUT_S)))
         return report_lost(c, err);
     struct fdw_statement statements[] = {{.sql = release}, {.sql = savepoint}};
     return fdw_connection_run(task, c, statements + !steps->release,

@@ -62,9 +62,9 @@ struct session_txn {
     uint32_t validation_depth;
     /* The snapshot that a command without a portal shares with its STABLE routines, or NULL. */
     const struct kv_read *command_read;
-    const struct job_link *jobs; /* The jobs that end with the transaction (job/job.h). */
+    const struct job_link *jobs;      /* The jobs that end with the transaction (job/job.h). */
     struct foreign_txn *foreign_txns; /* See query/portal/foreign_txn.h. */
-    struct arena arena;          /* lives as long as the transaction */
+    struct arena arena;               /* lives as long as the transaction */
 };
 
 #endif
