@@ -126,19 +126,20 @@ static int queue_output(struct foreign_writer *w, const struct batch *rows, cons
     return batch_queue_push(w->op.x, &w->out, &view, "RETURNING", err);
 }
 
-static int report_rows(const struct answer *a, const struct batch *all_old,
-                       const struct batch *all_new, struct err *err)
+static int report_rows(const struct answer *a, const struct batch *all_old, const struct batch *all,
+                       struct err *err)
 {
     struct foreign_writer *w = a->w;
     uint32_t count = a->rows->n_rows;
+    bool has_new = w->plan->command != PLAN_DELETE;
     struct batch *old = all_old ? pick_rows(w->op.x, all_old, a->indexes, count) : NULL;
-    struct batch *rows = pick_rows(w->op.x, all_new ? all_new : all_old, a->indexes, count);
+    struct batch *rows = pick_rows(w->op.x, all, a->indexes, count);
     apply_answer(a, rows);
-    int rc = all_new ? target_check_views(&w->target, rows, err) : 0;
+    int rc = has_new ? target_check_views(&w->target, rows, err) : 0;
     if (!rc && w->plan->role.returns)
         rc = queue_output(w, rows, old, err);
     if (!rc)
-        rc = after_queue_add_rows(&w->target, old, all_new ? rows : NULL, err);
+        rc = after_queue_add_rows(&w->target, old, has_new ? rows : NULL, err);
     batch_destroy(rows);
     batch_destroy(old);
     return rc;
@@ -191,11 +192,11 @@ static int encode_row(struct foreign_writer *w, const struct batch *old,
     return compute_check(1, err);
 }
 
-/* Both batches are dense. `old` is NULL for an INSERT, and `new_rows` for a DELETE. */
-static int send_rows(struct foreign_writer *w, const struct batch *old,
-                     const struct batch *new_rows, struct err *err)
+/* Both batches are dense. `old` is NULL for an INSERT, and is `rows` for a DELETE. */
+static int send_rows(struct foreign_writer *w, const struct batch *old, const struct batch *rows,
+                     struct err *err)
 {
-    const struct batch *rows = new_rows ? new_rows : old;
+    const struct batch *new_rows = w->plan->command == PLAN_DELETE ? NULL : rows;
     struct answer answer = {w, rows->n_rows};
     struct foreign_write request = w->request;
     request.row_count = rows->n_rows;
@@ -210,7 +211,7 @@ static int send_rows(struct foreign_writer *w, const struct batch *old,
     request.ctx = &answer;
     int rc = send_request(w, &request, err);
     if (!rc && answer.rows)
-        rc = report_rows(&answer, old, new_rows, err);
+        rc = report_rows(&answer, old, rows, err);
     batch_destroy(answer.rows);
     return rc;
 }
@@ -239,11 +240,12 @@ static int fire_and_send(struct foreign_writer *w, struct batch **old, struct ba
         return err->code;
     keep_live(w->op.x, new_rows, live);
     keep_live(w->op.x, old, live);
-    if (!(*new_rows ? *new_rows : *old)->n_rows)
+    const struct batch *rows = *new_rows ? *new_rows : *old;
+    if (!rows || !rows->n_rows)
         return 0;
     if (*new_rows && target_prepare_foreign(t, *new_rows, *old != NULL, w->plan->role.leaves, err))
         return err->code;
-    return send_rows(w, *old, *new_rows, err);
+    return send_rows(w, *old, rows, err);
 }
 
 static int write_rows(struct foreign_writer *w, struct batch *take_rows, struct err *err)

@@ -60,8 +60,8 @@ int target_complete(struct target *t, struct batch *rows, struct err *err);
 /* Its two steps. A view's CHECK OPTION is not asked of a row that ON CONFLICT keeps out. */
 int target_propose(struct target *t, struct batch *rows, struct err *err);
 int target_check_views(struct target *t, struct batch *rows, struct err *err);
-/* Computes the generated columns of rows for a foreign table, and checks the policies of its parent.
- * The partition's bound is checked only on request. */
+/* Computes the generated columns of rows for a foreign table, and checks the policies of its
+ * parent. The partition's bound is checked only on request. */
 int target_prepare_foreign(struct target *t, struct batch *rows, bool is_update, bool checks_bound,
                            struct err *err);
 /* Works like target_complete for ON CONFLICT DO UPDATE, whose rows cannot leave their partition. */

@@ -33,9 +33,14 @@ static int run_steps(struct task *task, struct session *s, struct foreign_txn *t
     snprintf(savepoint, sizeof savepoint, "SAVEPOINT s%u", steps->savepoint);
     if (steps->begins && begin(task, s, c, err))
         return err->code;
-    if (!c->client.sock || (steps->roll_back_to &&
-                            !fdw_connection_roll_back(task, c, roll_back, ROLLBACK_TO_TIMEOUT_S)))
+    if (!c->client.sock)
         return report_lost(c, err);
+    /* A rollback must also work after the statement's time limit has passed. */
+    if (steps->roll_back_to)
+        return fdw_connection_roll_back(task, c, roll_back, ROLLBACK_TO_TIMEOUT_S) &&
+                       fdw_connection_roll_back(task, c, release, ROLLBACK_TO_TIMEOUT_S)
+                   ? 0
+                   : report_lost(c, err);
     struct fdw_statement statements[] = {{.sql = release}, {.sql = savepoint}};
     return fdw_connection_run(task, c, statements + !steps->release,
                               (steps->release != 0) + (steps->savepoint != 0), err);

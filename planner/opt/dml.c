@@ -91,7 +91,8 @@ static struct pnode *make_insert(struct planner *p, struct query *q, struct pnod
     node_outs(p, project, row, q->n_targets);
     project->defs = project->outs;
     node_price(p, project);
-    struct pnode *n = node_new(p, is_written_elsewhere(rel) ? PLAN_OP_FIRE : PLAN_OP_INSERT, project, NULL);
+    struct pnode *n =
+        node_new(p, is_written_elsewhere(rel) ? PLAN_OP_FIRE : PLAN_OP_INSERT, project, NULL);
     struct expr **outs = arena_array(p->arena, struct expr *, 2 * rel->n_columns + 1);
     n->n_outs = row_exprs(p, rel, outs, false);
     n->outs = outs;
@@ -504,12 +505,12 @@ static int plan_by_rows(struct planner *p, struct query *q, struct pnode **out, 
 
 int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err *err)
 {
-    struct pnode *whole;
     if (check_written_keys(p, q, err))
         return err->code;
     note_triggers(p, q);
-    if (plan_cte_bodies(p, q, err) || foreign_change_plan(p, q, &whole, err))
+    if (plan_cte_bodies(p, q, err))
         return err->code;
+    struct pnode *whole = foreign_change_plan(p, q);
     if (whole)
         *out = finish(p, q, whole);
     else if (plan_by_rows(p, q, out, err))

@@ -32,26 +32,30 @@ static bool is_simple(struct planner *p, const struct query *q, const struct rel
            q->from->is_leaf && !bind_returning_before(q) && !needs_rows(p, rel->object, q->command);
 }
 
-int foreign_change_plan(struct planner *p, struct query *q, struct pnode **out, struct err *err)
+struct pnode *foreign_change_plan(struct planner *p, struct query *q)
 {
     struct rel *rel = p->b->rels[q->target_rel];
     struct foreign_text text = {0};
-    *out = NULL;
     if (!is_simple(p, q, rel) || !OPTIMIZATION(foreign_direct_write))
-        return 0;
-    bool is_sent = foreign_scan_write_change(p, q, &text);
+        return NULL;
+    struct expr **terms = NULL;
+    uint32_t n_terms = 0, capacity = 0;
+    split_terms(p->arena, q->where, &terms, &n_terms, &capacity);
+    bool is_sent = foreign_scan_write_change(p, q, terms, n_terms, &text);
     const char *sql = arena_strdup(p->arena, buf_text(&text.sql));
     buf_done(&text.sql);
-    struct pnode *params = NULL;
-    if (!is_sent || plan_from(p, NULL, NULL, 0, NULL, 0, &params, err))
-        return is_sent ? err->code : 0;
+    if (!is_sent)
+        return NULL;
+    struct pnode *params = node_new(p, PLAN_OP_VALUES, NULL, NULL);
+    params->rows = params->n_rows = 1;
+    node_price(p, params);
     if (text.param_count) {
         params = node_new(p, PLAN_OP_PROJECT, params, NULL);
         node_outs(p, params, text.params, text.param_count);
         params->defs = params->outs;
         node_price(p, params);
     }
-    struct pnode *n = *out = node_new(p, PLAN_OP_FIRE, params, NULL);
+    struct pnode *n = node_new(p, PLAN_OP_FIRE, params, NULL);
     n->outs = arena_array(p->arena, struct expr *, rel->n_columns);
     n->n_outs = n->n_order = 0;
     for (uint32_t i = 0; i < rel->n_columns && rel->columns[i].attnum != REL_KEY; i++)
@@ -60,5 +64,5 @@ int foreign_change_plan(struct planner *p, struct query *q, struct pnode **out, 
     n->rel = rel;
     n->remote_write = sql;
     node_price(p, n);
-    return 0;
+    return n;
 }

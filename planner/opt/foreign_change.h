@@ -4,8 +4,7 @@
 
 #include "planner/opt/node/opt.h"
 
-/* Sets *out to a FIRE node with `remote_write`, or to NULL if `q` must be run row by row. */
-int foreign_change_plan(struct planner *p, struct query *q, struct pnode **out,
-                        struct err *err) MUST_CHECK;
+/* Returns a FIRE node with `remote_write`, or NULL if `q` must be run row by row. */
+struct pnode *foreign_change_plan(struct planner *p, struct query *q);
 
 #endif

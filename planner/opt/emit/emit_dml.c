@@ -794,7 +794,8 @@ static int emit_fire(struct planner *p, struct pnode *n, const plan_off *kids, p
     if (f.instead && q->command == PLAN_UPDATE && !n->remote_write &&
         emit_set(p, n->child[0], NULL, n->rel, set, &f.set, err))
         return err->code;
-    if (f.instead && is_foreign_table(n->rel->object) && emit_foreign_write(p, n, &f.foreign, err))
+    if (f.instead && is_foreign_table(n->rel->object) &&
+        emit_foreign_write(p, n, emit_columns_set(p, n->rel->object, set), &f.foreign, err))
         return err->code;
     *out = plan_put(&p->pb, &f, sizeof f);
     return 0;

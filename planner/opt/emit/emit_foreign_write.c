@@ -5,7 +5,6 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/routine.h"
-#include "planner/opt/emit/emit_trigger.h"
 #include "planner/plan/plan_foreign_write.h"
 #include "types/stored/stored_text.h"
 
@@ -61,12 +60,11 @@ static bool is_regenerated(const struct rel *rel, uint32_t position, struct expr
     return false;
 }
 
-static struct plan_list emit_assigned(struct planner *p, const struct pnode *n)
+static struct plan_list emit_assigned(struct planner *p, const struct pnode *n,
+                                      struct expr *const *set)
 {
     const struct rel *rel = n->rel;
     uint8_t command = n->query->command;
-    struct expr *const *set =
-        command == PLAN_UPDATE ? emit_columns_set(p, rel->object, n->query->set_exprs) : NULL;
     uint32_t *positions = arena_array(p->arena, uint32_t, rel->n_visible + 1), count = 0;
     for (uint32_t i = 0; i < rel->n_visible; i++)
         if (command == PLAN_INSERT || (set && (set[i] || is_regenerated(rel, i, set))))
@@ -77,7 +75,8 @@ static struct plan_list emit_assigned(struct planner *p, const struct pnode *n)
     return plan_put_list(&p->pb, positions, count);
 }
 
-int emit_foreign_write(struct planner *p, const struct pnode *n, plan_off *out, struct err *err)
+int emit_foreign_write(struct planner *p, const struct pnode *n, struct expr *const *set,
+                       plan_off *out, struct err *err)
 {
     const struct rel *rel = n->rel;
     if (n->query->command == PLAN_INSERT && n->n_outs > rel->n_visible + 1)
@@ -89,7 +88,7 @@ int emit_foreign_write(struct planner *p, const struct pnode *n, plan_off *out, 
     if (n->remote_write)
         write.statement = plan_put_str(&p->pb, n->remote_write);
     else
-        write.assigned = emit_assigned(p, n);
+        write.assigned = emit_assigned(p, n, n->query->command == PLAN_UPDATE ? set : NULL);
     p->uses_session = true;
     *out = plan_put(&p->pb, &write, sizeof write);
     return 0;

@@ -4,8 +4,9 @@
 
 #include "planner/opt/node/opt.h"
 
-/* Emits the struct plan_foreign_write of `n`, whose target has been emitted. */
-int emit_foreign_write(struct planner *p, const struct pnode *n, plan_off *out,
-                       struct err *err) MUST_CHECK;
+/* Emits the struct plan_foreign_write of `n`, whose target has been emitted. `set` is the
+ * result of emit_columns_set. */
+int emit_foreign_write(struct planner *p, const struct pnode *n, struct expr *const *set,
+                       plan_off *out, struct err *err) MUST_CHECK;
 
 #endif

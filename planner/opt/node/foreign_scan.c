@@ -167,13 +167,12 @@ void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign
     find_planner(p, n->rel)->write_query(&query, out);
 }
 
-bool foreign_scan_write_change(struct planner *p, const struct query *q, struct foreign_text *out)
+bool foreign_scan_write_change(struct planner *p, const struct query *q, struct expr **terms,
+                               uint32_t n_terms, struct foreign_text *out)
 {
     struct foreign_query query = begin_query(p, p->b->rels[q->target_rel]);
     const struct foreign_planner *wrapper = find_planner(p, query.rel);
-    struct expr **terms = NULL;
-    uint32_t capacity = 0;
-    split_terms(p->arena, q->where, &terms, &query.term_count, &capacity);
+    query.term_count = n_terms;
     query.terms = terms;
     return wrapper &&
            wrapper->write_change(&query, q->command == PLAN_UPDATE ? q->set_exprs : NULL, out);

@@ -19,6 +19,7 @@ struct pnode *foreign_scan_push_limit(struct planner *p, struct pnode *n);
 void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign_text *out);
 /* Writes an UPDATE or DELETE that reads only its target, or returns false if the server cannot run
  * it. The caller frees out->sql. */
-bool foreign_scan_write_change(struct planner *p, const struct query *q, struct foreign_text *out);
+bool foreign_scan_write_change(struct planner *p, const struct query *q, struct expr **terms,
+                               uint32_t n_terms, struct foreign_text *out);
 
 #endif

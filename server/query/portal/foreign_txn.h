@@ -12,7 +12,7 @@
  * F3. If any other rollback splits a level that has writes, the transaction fails with 40001.
  * F4. Whatever aborts the local transaction aborts the remote ones.
  * F5. The remote transactions commit just before the local one. Once one of them may have committed
- *     writes, any failure is reported as statement_completion_unknown (40003), which no code retries.
+ *     writes, any failure is reported as statement_completion_unknown (40003), which is final.
  * F6. A forwarded statement returns to its origin before it uses a server. A session that was
  *     handed off announces the remote commit, so that its origin does not repeat the request.
  *
@@ -40,7 +40,7 @@ struct session;
 struct task;
 
 /* The commands that a wrapper sends, in this order. Savepoints are numbered from 1, and 0 means
- * that the command is not needed. */
+ * that the command is not needed. A rollback comes with a release and with nothing else. */
 struct foreign_txn_steps {
     bool begins;
     uint32_t roll_back_to, release, savepoint;

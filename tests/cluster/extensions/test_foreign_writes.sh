@@ -26,8 +26,6 @@ printf '%s\n' 'Rows with equal ctids' 'INSERT 0 2' 'UPDATE 1' '1|first!' '2|seco
 compare 'writes to the cluster itself' "$(node_url 2)" cairn
 compare 'writes to PostgreSQL' "$SOURCE" postgres
 
-[ "$failed" -eq 0 ] || end_rounds
-
 # The server draws `attempt` from a sequence, which therefore also counts the undone writes.
 far 'CREATE TABLE far.log (n int, attempt serial)'
 near "CREATE FOREIGN TABLE log (n int) SERVER s OPTIONS (schema_name 'far');
@@ -40,6 +38,9 @@ check 'a simple UPDATE is sent whole' 1 "$(near 'EXPLAIN UPDATE log SET n = n + 
 check 'FOR UPDATE locks the remote row' 55P03 "$(far 'INSERT INTO far.log VALUES (0)'
     sql "$(node_url 1)" -c BEGIN -c 'SELECT FROM log FOR UPDATE' \
         -c "\\! psql -Xq -v VERBOSITY=sqlstate $SOURCE -c 'SELECT FROM far.log FOR UPDATE NOWAIT'" 2>&1 | sed -n 's/^ERROR: *//p')"
+check 'RETURNING has the old row' '0|9' "$(near 'UPDATE log SET n = 9 RETURNING old.n, new.n')"
+check 'a row leaves a foreign partition' 'near.whole_here|1|0' "$(near "INSERT INTO near.whole VALUES (2, 'v'); UPDATE near.whole SET k = 1;
+    SELECT tableoid::regclass, k, (SELECT count(*) FROM near.part) FROM near.whole")"
 check 'a long transaction keeps few remote savepoints' t "$(sql "$(node_url 1)" -c BEGIN \
     -c 'INSERT INTO audited SELECT generate_series(1, 50)' \
     -c "\\! psql -XAt $SOURCE -c \"SELECT count(*) BETWEEN 1 AND 4 FROM pg_locks WHERE locktype = 'transactionid'\"")"
