@@ -367,7 +367,7 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, st
         return err->code;
     if (table_oid == PG_DB_ROLE_SETTING)
         dump_warning_add_settings(ctx, rows);
-    if (table_oid == PG_AUTH_MEMBERS || table_oid == PG_DB_ROLE_SETTING)
+    if (table_oid == PG_AUTH_MEMBERS || table_oid == PG_DB_ROLE_SETTING || table_oid == CLASS_FDW)
         return 0;
     if (session_require_origin(ctx, err))
         return err->code;
