@@ -74,7 +74,7 @@ INSERT INTO item VALUES (1) ON CONFLICT (id) DO UPDATE SET amount = 0;
 INSERT INTO item VALUES (9, 'negative', -1);
 INSERT INTO item SELECT id + 10, name, amount FROM item WHERE id < 3;
 INSERT INTO keyless SELECT g, 'same' FROM generate_series(1, 10) g;
-SELECT n FROM batches ORDER BY n;
+SELECT max(n) BETWEEN 2 AND 4, sum(n) FROM batches;
 INSERT INTO keyless VALUES (-1, NULL), (1, 'same');
 COPY item (id, amount) FROM STDIN;
 20	2

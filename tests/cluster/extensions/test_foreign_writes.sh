@@ -79,7 +79,7 @@ end_commit
 check 'a local conflict after the remote commit' 'ERROR:  40003|1|0' \
     "$(cat "$DIR/writer")|$(far 'SELECT count(*) FROM far.log WHERE n = -1')|$(near 'SELECT n FROM pair WHERE id = 1')"
 start_commit 'WITH far AS (INSERT INTO log VALUES (-2)) UPDATE pair SET n = 7 WHERE id = 1'
-far "SELECT pg_terminate_backend(pid) $WAITERS" >/dev/null
+far "SELECT pg_terminate_backend(pid, 60000) $WAITERS" >/dev/null
 end_commit
 check 'a lost answer to the remote commit' 'ERROR:  40003|0' "$(cat "$DIR/writer")|$(near 'SELECT n FROM pair WHERE id = 1')"
 exec 3>&-
