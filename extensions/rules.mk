@@ -5,7 +5,7 @@ $(B)/lib/libextensions.a: $(EXTENSION_LIST)
 
 BUILTIN_TABLES := $(patsubst %,$(B)/gen/types/builtin/%.def,absent agg cast extension file func \
 	func_in func_out index_class index_method library native opclass oper setting type type_module \
-	vector_method wrapper)
+	vector_method worker wrapper)
 GEN_HDR_extensions := $(BUILTIN_TABLES)
 $(BUILTIN_TABLES): $(B)/gen/types/builtin/%.def: tools/builtin_table.sh $(EXTENSION_LIST) \
 		$(wildcard types/func/*.def) types/func/aggregate/agg.def types/type/scalar/type.def \

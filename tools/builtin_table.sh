@@ -26,7 +26,7 @@ check_rows() {
         function fail(what) { print FILENAME ":" FNR ": " what | "cat >&2"; failed = 1 }
         FNR == 1 { first = 1; last = 0 }
         /^(\/\*| \*|$)/ { next }
-        $1 ~ /^(PG_(BOOL|TEXT|INT|REAL|ENUM)|NATIVE|WRAPPER|LIBRARY|VECTOR_METHOD)$/ { next }
+        $1 ~ /^(PG_(BOOL|TEXT|INT|REAL|ENUM)|NATIVE|WRAPPER|WORKER|LIBRARY|VECTOR_METHOD)$/ { next }
         $1 !~ /^(EXTENSION|TYPE|TYPE_MODULE|FUNC|FUNC_IN|FUNC_OUT|AGG|OWN_AGG|OPER|CAST)$/ &&
             $1 !~ /^(ABSENT|OPCLASS|STRATEGY|INDEX_METHOD|INDEX_CLASS)$/ {
             fail("this is not a row of any table")
@@ -82,6 +82,7 @@ file) embed_files "$@" ;;
 library) rows LIBRARY ;;
 native) rows NATIVE ;;
 wrapper) rows WRAPPER ;;
+worker) rows WORKER ;;
 vector_method) rows VECTOR_METHOD ;;
 setting)
     rows 'PG_[A-Z]+' server/session/pg_setting.def |

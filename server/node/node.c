@@ -16,6 +16,7 @@
 #include "server/backup/backup.h"
 #include "server/builtin/host.h"
 #include "server/catalog/catalog_store.h"
+#include "server/catalog/leader_worker.h"
 #include "server/catalog/node_catalog.h"
 #include "server/config/config.h"
 #include "server/http/http.h"
@@ -48,6 +49,7 @@
 #include "server/statement/statement.h"
 #include "server/status/backup_status.h"
 #include "server/status/group_tables.h"
+#include "server/status/replication_status.h"
 #include "server/status/trouble.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_readers.h"
@@ -734,7 +736,8 @@ static void stop_all(struct task *task, struct node *node)
     atomic_store(&node->sql.stopping, true);
     if (node->grower)
         task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    apply_launcher_cancel(node->subscriptions);
+    if (node->workers)
+        leader_workers_cancel(node->workers);
     vector_watch_cancel(node->vector_watch);
     slot_watch_cancel(&node->sql);
     backup_scheduler_stop(task, node->backups);
@@ -764,7 +767,10 @@ static void stop_all(struct task *task, struct node *node)
     stop_watches(task, node);
     if (node->grower)
         task_join(task, node->grower);
-    apply_launcher_destroy(task, node->subscriptions);
+    if (node->workers) {
+        leader_workers_destroy(task, node->workers);
+        replication_status_close(task, &node->sql);
+    }
     vector_watch_destroy(task, node->vector_watch);
     slot_watch_close(task, &node->sql);
     if (node->ddl_ready)
@@ -831,7 +837,8 @@ static void serve(struct task *task, struct node *node)
     bool troubles[TROUBLE_KINDS] = {false};
     struct idle_watch idle = {0};
     backup_scheduler_tick(task, node->backups);
-    node->subscriptions = apply_launcher_create(&node->sql);
+    replication_status_open(&node->sql);
+    node->workers = leader_workers_create(&node->sql, &apply_worker_kind);
     node->vector_watch = vector_watch_create(&node->sql);
     node->is_growing = true;
     node->grower = task_spawn_joinable(task_core(task), TASK_TXN, "grow_tables", run_grower, node);
@@ -856,7 +863,8 @@ static void serve(struct task *task, struct node *node)
         learning_tick(task, &node->sql);
         job_node_tick(task, &node->sql);
         slot_watch_tick(task, &node->sql);
-        apply_launcher_tick(task, node->subscriptions);
+        leader_workers_tick(task, node->workers);
+        replication_status_tick(task, &node->sql);
         vector_watch_tick(task, node->vector_watch);
         reference_watch_tick(task, &node->sql);
         if (node->vector_cache)

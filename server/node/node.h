@@ -97,7 +97,7 @@ struct node {
     struct memory_watch *memory_watch;
     struct icu_watch *icu_watch;
     struct vector_watch *vector_watch;
-    struct apply_launcher *subscriptions;
+    struct leader_workers *workers;
     struct task *grower; /* maintenance.h; on the main fiber's core */
     bool is_growing;     /* it has not ended yet */
     struct task *task; /* main fiber, while it sleeps */

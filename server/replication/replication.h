@@ -32,14 +32,7 @@ void slot_watch_put_metrics(const struct sql_node *node, struct buf *out);
 
 /* ---- the workers of subscriptions ---- */
 
-/* apply_launcher.c: keeps a worker for each subscription while the node leads the system group. On
- * every node, it also keeps replication_status.h up to date. All calls are made on core 0. */
-
-struct apply_launcher *apply_launcher_create(struct sql_node *node);
-/* Starts and cancels workers. Call it every second. */
-void apply_launcher_tick(struct task *task, struct apply_launcher *launcher);
-/* These two cancel all workers, and wait for them. `launcher` may be NULL. */
-void apply_launcher_cancel(struct apply_launcher *launcher);
-void apply_launcher_destroy(struct task *task, struct apply_launcher *launcher);
+/* apply_worker.c: the worker of each subscription, for server/catalog/leader_worker.h. */
+extern const struct leader_worker_kind apply_worker_kind;
 
 #endif

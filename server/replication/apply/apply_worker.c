@@ -4,7 +4,9 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "server/catalog/leader_worker.h"
 #include "server/replication/apply/apply_int.h"
+#include "server/replication/replication.h"
 
 enum { TICK_MS = 500, STOP_MS = 20, RETRY_MS = 250, PING_MS = 10000, SILENCE_MS_MAX = 60000 };
 /* A publisher can accept a stream and fail only when it decodes a change. */
@@ -309,3 +311,12 @@ void apply_worker_run(struct task *task, struct sql_node *node,
     arena_done(&w->arena);
     free(w);
 }
+
+static const struct cat_object *next_subscription(const struct sql_node *node,
+                                                  struct catalog *catalog, uint64_t *at)
+{
+    return catalog_next_of(catalog, CLASS_SUBSCRIPTION, at);
+}
+
+const struct leader_worker_kind apply_worker_kind = {"subscription", next_subscription,
+                                                     apply_worker_run};
