@@ -2,6 +2,7 @@
 #include "planner/catalog/routine_native.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "types/type/array.h"
 
@@ -11,7 +12,7 @@ enum { INPUTS_MAX = 7 };
 
 static const struct {
     const char *library, *symbol;
-    const char *inputs; /* Each letter is a parameter, as letter_of gives it. */
+    const char *inputs; /* Each letter_of is a parameter. A capital one may be null. */
     size_t required;
     uint32_t result; /* It is 0 for a set of rows. */
 } natives[] = {
@@ -26,6 +27,7 @@ static char letter_of(uint32_t type)
 {
     return type == TYPE_TEXT || type == TYPE_VARCHAR ? 't'
            : type == TYPE_INT4                       ? 'i'
+           : type == TYPE_INT8                       ? 'l'
            : type == TYPE_BOOL                       ? 'b'
            : type == TYPE_OID                        ? 'o'
            : type == array_type_of(TYPE_TEXT)        ? 'a'
@@ -47,10 +49,16 @@ uint32_t routine_native_of(const struct cat_function *f)
         return 0;
     for (uint32_t i = 1; i < sizeof natives / sizeof *natives; i++)
         if (strcmp(f->source, natives[i].symbol) == 0 && count >= natives[i].required &&
-            strncmp(inputs, natives[i].inputs, count) == 0 &&
+            strncasecmp(inputs, natives[i].inputs, count) == 0 &&
             (f->returns_set ? !natives[i].result : natives[i].result == f->result))
             return i;
     return 0;
+}
+
+bool routine_native_takes_null(const struct cat_function *f, uint32_t param)
+{
+    char letter = natives[routine_native_of(f)].inputs[param];
+    return letter >= 'A' && letter <= 'Z';
 }
 
 const char *routine_native_library(const struct cat_function *f)

@@ -107,7 +107,8 @@ int native_run(struct frame *f, struct err *err)
             err, ERR_FEATURE_NOT_SUPPORTED,
             "function returning record called in context that cannot accept type record");
     for (uint32_t i = 0; i < function->n_params; i++)
-        if (cat_param_is_input(&function->params[i]) && f->slots[call.n_args++].value.datum.null)
+        if (cat_param_is_input(&function->params[i]) && f->slots[call.n_args++].value.datum.null &&
+            !routine_native_takes_null(function, i))
             return 0;
     arena_init(&call.arena, &f->s->routines->account);
     int rc = natives[native](&call, err);

@@ -19,7 +19,7 @@ static int get_result(struct frame *f, bool of_outputs, struct datum *out, struc
     const struct routine *r = f->routine;
     struct value value;
     if (r->call.result == TYPE_VOID) {
-        *out = r->in_sql ? datum_null(PHYS_BYTES) : datum_bytes("", 0);
+        *out = r->in_sql && !r->is_native ? datum_null(PHYS_BYTES) : datum_bytes("", 0);
         return 0;
     }
     if (!of_outputs || !r->call.n_columns || r->call.result != TYPE_RECORD) {

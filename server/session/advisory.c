@@ -379,7 +379,8 @@ void advisory_release_unused(struct task *task, struct session *s)
 void advisory_release_all(struct task *task, struct session *s)
 {
     for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
-        lock->counts[0] = lock->counts[1] = 0;
+        if (lock->key.space != ADVISORY_SPACE_OWN || s->terminate)
+            lock->counts[0] = lock->counts[1] = 0;
     advisory_release_unused(task, s);
 }
 

@@ -34,6 +34,9 @@ static inline int64_t advisory_space(uint32_t db_oid, bool is_pair)
 {
     return (-2 * (int64_t)db_oid) - is_pair;
 }
+/* The space of locks that the server takes for a session. SQL can neither name nor release them,
+ * and advisory_release_all keeps them until session.terminate is set. */
+enum { ADVISORY_SPACE_OWN = -1 };
 /* Appends the first storage key of a database's locks, and the first one after them. */
 void advisory_put_span(uint32_t db_oid, struct buf *start, struct buf *end);
 

@@ -10,7 +10,8 @@
 static const struct pg_group auto_explain = {
     "Customized Options", "logged plans have a fixed severity and level of detail"};
 /* Only the rows of extensions name this category, and a build need not have any of them. */
-__attribute__((unused)) static const struct pg_group extension = {"Customized Options"};
+__attribute__((unused)) static const struct pg_group extension = {
+    "Customized Options", "the built-in extension does not need it"};
 static const struct pg_group vector = {
     "Customized Options", "a vector search always continues until it has filled its LIMIT"};
 static const struct pg_group autovacuum = {"Autovacuum",

@@ -23,6 +23,7 @@ struct pg_setting {
     const struct pg_group *group;
     const char *boot;
     const char *effect; /* The description of a setting that an extension reads, or NULL. */
+    bool is_time_zone;
     uint8_t unlisted_in; /* A bit for each enum pg_version that lacks the setting. */
 };
 

@@ -400,6 +400,9 @@ static int change(const struct session_settings *from, const struct session_sett
     name = resolve_alias(name);
     int which = setting_find(name);
     const struct pg_setting *known = which < 0 ? pg_setting_find(name) : NULL;
+    if (known && known->is_time_zone && value &&
+        spell_zone(value, zones, &(const struct tz *){NULL}, (char[SETTING_TEXT_MAX]){0}, err))
+        return err->code;
     if (known)
         return set_without_effect(from, start, known, value, allowed, out, err);
     if (which < 0) {

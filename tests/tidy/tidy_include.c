@@ -39,6 +39,10 @@ static const struct floor floors[] = {
      {"base/", "types/", "parser/", "raft/", "storage/", "planner/", "executor/", "server/"}},
     /* The first matching name decides. An extension also sees its own folder, but no other one. */
     {"extensions/tablefunc", {"base/", "types/", "server/routine/native.h"}},
+    {"extensions/pg_cron",
+     {"base/", "types/", "planner/catalog/", "server/catalog/", "server/session/",
+      "server/routine/native.h", "server/security/login.h", "server/statement/statement.h",
+      "storage/tablet/place.h"}},
     {"extensions/postgres_fdw",
      {"base/", "types/", "planner/", "executor/foreign_", "server/foreign/", "server/session/",
       "server/subscription/pgclient/", "server/routine/native.h", "server/query/portal/foreign_"}},

@@ -1,0 +1,2 @@
+# The jobs' statements do the work on rows.
+$(B)/obj/extensions/pg_cron/%: private LEVEL = $(WARM_OPT)
