@@ -362,5 +362,30 @@ static void write_query(const struct foreign_query *q, struct foreign_text *out)
         put(&w, q->rel->wait == KV_SKIP_LOCKED ? " SKIP LOCKED" : " NOWAIT");
 }
 
+static bool write_change(const struct foreign_query *query, struct expr *const *set,
+                         struct foreign_text *out)
+{
+    const struct rel *rel = query->rel;
+    const char *separator = " SET ";
+    buf_put_text(&out->sql, set ? "UPDATE " : "DELETE FROM ");
+    fdw_deparse_table(&out->sql, query->view, rel->object);
+    for (uint32_t i = 0; set && i < rel->n_visible; i++) {
+        if (!set[i])
+            continue;
+        buf_put_text(&out->sql, separator);
+        separator = ", ";
+        fdw_deparse_column(&out->sql, cat_column_at(rel->object->relation, rel->columns[i].attnum));
+        buf_put_text(&out->sql, " = ");
+        if (!fdw_deparse_assigned(query, set[i], out))
+            return false;
+    }
+    for (uint32_t i = 0; i < query->term_count; i++) {
+        buf_put_text(&out->sql, i ? " AND " : " WHERE ");
+        if (!fdw_deparse_expr(query, query->terms[i], out))
+            return false;
+    }
+    return true;
+}
+
 const struct foreign_planner fdw_planner = {accepts_term, accepts_sort_key, write_query,
-                                            fdw_write_change};
+                                            write_change};

@@ -21,30 +21,6 @@ static void put_head(struct buf *sql, const struct catalog_view *view,
     fdw_deparse_table(sql, view, table);
 }
 
-bool fdw_write_change(const struct foreign_query *query, struct expr *const *set,
-                      struct foreign_text *out)
-{
-    const struct rel *rel = query->rel;
-    const char *separator = " SET ";
-    put_head(&out->sql, query->view, rel->object, set ? PLAN_UPDATE : PLAN_DELETE);
-    for (uint32_t i = 0; set && i < rel->n_visible; i++) {
-        if (!set[i])
-            continue;
-        buf_put_text(&out->sql, separator);
-        separator = ", ";
-        fdw_deparse_column(&out->sql, cat_column_at(rel->object->relation, rel->columns[i].attnum));
-        buf_put_text(&out->sql, " = ");
-        if (!fdw_deparse_assigned(query, set[i], out))
-            return false;
-    }
-    for (uint32_t i = 0; i < query->term_count; i++) {
-        buf_put_text(&out->sql, i ? " AND " : " WHERE ");
-        if (!fdw_deparse_expr(query, query->terms[i], out))
-            return false;
-    }
-    return true;
-}
-
 static void put_value(struct buf *sql, const struct cat_column *column, uint32_t *param_count)
 {
     if (column->generated_expr)

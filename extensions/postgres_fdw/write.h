@@ -7,15 +7,12 @@
 #ifndef CAIRN_EXTENSIONS_POSTGRES_FDW_WRITE_H
 #define CAIRN_EXTENSIONS_POSTGRES_FDW_WRITE_H
 
-#include "planner/bind/foreign_query.h"
 #include "server/foreign/foreign_wrapper.h"
 
 /* The expression that a scan selects for REL_KEY. */
 #define FDW_ROW_IDENTITY "pg_catalog.concat(tableoid, ' ', ctid)"
 
-/* These functions are the members of struct foreign_planner and struct foreign_wrapper. */
-bool fdw_write_change(const struct foreign_query *query, struct expr *const *set,
-                      struct foreign_text *out);
+/* These functions are the members of struct foreign_wrapper. */
 bool fdw_write_is_allowed(const struct catalog_view *view, const struct cat_object *table);
 int fdw_write_rows(struct task *task, struct session *s, struct foreign_write *write,
                    struct err *err) MUST_CHECK;
