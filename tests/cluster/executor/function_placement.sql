@@ -37,7 +37,9 @@ INSERT INTO literal (type, value) VALUES
     ('vector', '[0.123456789,2]'), ('halfvec', '[0.123456789,2]'), ('sparsevec', '{1:0.123456789}/2'),
     ('cube', '(0.123456789,1),(2,3)'), ('earth', '(6378168,0,0)'), ('query_int', '1&!2'), ('lo', '1'),
     ('ean13', '9780393040029'), ('isbn', '039304002X'), ('isbn13', '039304002X!'), ('ismn', 'M345246805'),
-    ('ismn13', 'M345246805'), ('issn', '1436-4522'), ('issn13', '1436-4522'), ('upc', '220356483481');
+    ('ismn13', 'M345246805'), ('issn', '1436-4522'), ('issn13', '1436-4522'), ('upc', '220356483481'),
+    ('geometry', 'SRID=4326;POINT(0.123456789 1)'), ('geometry', 'SRID=4326;POLYGON((0 0,2 0,2 2.123456789,0 0))'),
+    ('geography', 'POINT(0.123456789 1)'), ('box2d', 'BOX(0.123456789 1,2 3)'), ('box3d', 'BOX3D(0.123456789 1 0,2 3 0)');
 
 -- These types stand in for polymorphic arguments, in this order.
 CREATE TABLE element AS SELECT * FROM unnest('{interval, timestamptz, mood, mixed, styled, regclass, float8, bytea, point, aclitem}'::regtype[])

@@ -38,7 +38,9 @@ run_calls remote $(($(leader_of sample) % 3 + 1)) 0 'Gather.*Network.*Project'
 
 check 'results in a worker' '' "$(diff -a "$DIR/gateway" "$DIR/worker")"
 check 'results on another node' '' "$(diff -a "$DIR/gateway" "$DIR/remote")"
-check 'internal errors' '' "$(grep -a 'ERROR:  XX' "$DIR/gateway")"
+# Like PostGIS, the spatial functions report invalid arguments with XX000.
+SPATIAL='(^SELECT (st_|postgis_|geom|geog|box[23]d)|/\* (geometry|geography)|::(geometry|geography)).*XX000'
+check 'internal errors' '' "$(grep -a 'ERROR:  XX' "$DIR/gateway" | grep -avE "$SPATIAL")"
 succeeded=$(grep -avc ERROR: "$DIR/gateway")
 [ "$succeeded" -ge 5000 ]
 round_is "$succeeded of $(wc -l <"$DIR/calls") calls return a value" $?
