@@ -6,6 +6,7 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/foreign.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/partitioned.h"
 #include "planner/opt/trigger_effects.h"
@@ -650,6 +651,20 @@ static struct pnode *update_or_move_each(struct writing *w, const struct query *
 
 /* ---- the whole statement ---- */
 
+/* A remote scan sees the statement's earlier writes, and would meet a changed or moved row again. A
+ * sort makes sure that all rows have been read before the first is written. */
+static struct pnode *read_foreign_rows_first(const struct writing *w, struct pnode *rows)
+{
+    const struct partition_node *node = w->rel->read;
+    while (node && !is_foreign_table(node->table))
+        node = node->next;
+    if (!node)
+        return rows;
+    rows = arena_memdup(w->p->arena, rows, sizeof *rows);
+    rows->n_order = 0;
+    return node_sort(w->p, rows, &(struct expr_order){.expr = w->oid}, 1, NULL, NULL);
+}
+
 static struct pnode *modify_rows(struct writing *w, struct query *q, struct pnode *source)
 {
     struct planner *p = w->p;
@@ -664,7 +679,7 @@ static struct pnode *modify_rows(struct writing *w, struct query *q, struct pnod
         add_columns_of(&input, q->set_exprs[i]);
     for (uint32_t i = 0; i < q->n_returning; i++)
         add_column(&input, q->returning[i].expr);
-    source = node_project(p, source, input.items, input.n);
+    source = read_foreign_rows_first(w, node_project(p, source, input.items, input.n));
     struct columns key = {.p = p};
     bool sets_key = false, returns_others = false;
     if (q->set_exprs)

@@ -41,6 +41,11 @@ check 'FOR UPDATE locks the remote row' 55P03 "$(far 'INSERT INTO far.log VALUES
 check 'RETURNING has the old row' '0|9' "$(near 'UPDATE log SET n = 9 RETURNING old.n, new.n')"
 check 'a row leaves a foreign partition' 'near.whole_here|1|0' "$(near "INSERT INTO near.whole VALUES (2, 'v'); UPDATE near.whole SET k = 1;
     SELECT tableoid::regclass, k, (SELECT count(*) FROM near.part) FROM near.whole")"
+far 'CREATE TABLE far.step (k int)'
+near "CREATE TABLE steps (k int) PARTITION BY LIST (k); CREATE TABLE step_1 PARTITION OF steps FOR VALUES IN (1);
+    CREATE FOREIGN TABLE step PARTITION OF steps FOR VALUES IN (2, 3) SERVER s OPTIONS (schema_name 'far')"
+check 'a row that enters a foreign partition is updated once' 2 \
+    "$(near 'INSERT INTO steps VALUES (1); UPDATE steps SET k = k + 1; SELECT k FROM steps')"
 check 'a long transaction keeps few remote savepoints' t "$(sql "$(node_url 1)" -c BEGIN \
     -c 'INSERT INTO audited SELECT generate_series(1, 50)' \
     -c "\\! psql -XAt $SOURCE -c \"SELECT count(*) BETWEEN 1 AND 4 FROM pg_locks WHERE locktype = 'transactionid'\"")"
