@@ -211,7 +211,7 @@ int fdw_connection_get(struct task *task, struct session *s, const struct catalo
                        struct err *err)
 {
     const struct cat_object *mapping = NULL;
-    role = role ? role : s->role_oid;
+    role = role ? role : view->role_oid;
     if (session_require_origin(s, err) || foreign_mapping_find(view, server, role, &mapping, err))
         return err->code;
     struct fdw_connection *c = find_or_add(s, mapping->oid);

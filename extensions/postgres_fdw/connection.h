@@ -48,7 +48,7 @@ struct fdw_statement {
     uint64_t row_count; /* The number at the end of the tag. */
 };
 
-/* Returns the open connection of `role`, or of the current user if that is 0, to a server. Fails
+/* Returns the open connection of `role`, or of the view's role if that is 0, to a server. Fails
  * with 42704 without a user mapping, 2F003 if a password is required, and 08001 if the server
  * cannot be reached. The caller then calls fdw_transaction_use. */
 int fdw_connection_get(struct task *task, struct session *s, const struct catalog_view *view,

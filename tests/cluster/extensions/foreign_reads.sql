@@ -117,7 +117,10 @@ GRANT USAGE ON FOREIGN SERVER s TO reader;
 CREATE VIEW owners AS SELECT count(*) FROM t;
 CREATE VIEW invokers WITH (security_invoker) AS SELECT count(*) FROM t;
 GRANT SELECT ON t, owners, invokers TO reader;
+CREATE FUNCTION open_as_owner() RETURNS refcursor LANGUAGE plpgsql SECURITY DEFINER AS
+$$ DECLARE c refcursor := 'opened'; BEGIN OPEN c FOR SELECT count(*) FROM t; RETURN c; END $$;
 SET ROLE reader;
+BEGIN; SELECT open_as_owner(); FETCH opened; COMMIT;
 SELECT * FROM owners;
 SELECT * FROM invokers;
 SELECT * FROM low;
