@@ -82,6 +82,7 @@ static int fetch(struct task *task, struct scan *s, const struct fdw_statement *
     if (fdw_transaction_use(task, c->session, c, false, err) ||
         fdw_connection_run(task, c, statements + !declare, declare ? 2 : 1, err))
         return err->code;
+    foreign_txn_keep_cursor(c->session, &c->txn);
     s->is_open = true;
     s->generation = c->generation;
     if (s->fetched_count < s->fetch_size)

@@ -12,6 +12,7 @@
 /* The local sequence numbers of the work since a remote savepoint. */
 struct level {
     uint32_t first, last, last_write;
+    uint64_t use_count;
     bool has_writes;
 };
 
@@ -104,6 +105,7 @@ static uint32_t merge_levels(const struct session *s, struct foreign_txn *t)
         below->last = top->last;
         below->last_write = top->has_writes ? top->last_write : below->last_write;
         below->has_writes |= top->has_writes;
+        below->use_count += top->use_count;
         released = count_levels(t);
         t->levels.len -= sizeof *top;
     }
@@ -139,11 +141,24 @@ int foreign_txn_use(struct task *task, struct session *s, struct foreign_txn *t,
     }
     if ((!count_levels(t) || top_level(t)->last != seq) && start_level(task, s, t, seq, err))
         return err->code;
+    top_level(t)->use_count++;
     if (writes) {
         top_level(t)->has_writes = true;
         top_level(t)->last_write = seq;
     }
     return 0;
+}
+
+void foreign_txn_keep_cursor(const struct session *s, struct foreign_txn *t)
+{
+    struct level *top = top_level(t);
+    if (!s->running || !s->txn.savepoints || top->use_count > 1)
+        return;
+    uint32_t seq = s->running->read.read_seq;
+    if (count_levels(t) > 1 && top[-1].last > seq)
+        seq = top[-1].last;
+    if (seq < s->txn.savepoints->seq && !kv_is_rolled_back(s->txn.kv, seq))
+        top->first = top->last = seq;
 }
 
 void foreign_txn_roll_back(struct task *task, struct session *s)

@@ -68,6 +68,10 @@ struct foreign_txn {
 /* Must precede each remote command. It begins the remote transaction if necessary. */
 int foreign_txn_use(struct task *task, struct session *s, struct foreign_txn *t, bool writes,
                     struct err *err) MUST_CHECK;
+/* Follows a successful read. If a cursor that is older than the newest savepoint has read, and its
+ * level holds nothing else, the level gets the cursor's number. A rollback to that savepoint then
+ * keeps the remote cursor, as it keeps the local one. */
+void foreign_txn_keep_cursor(const struct session *s, struct foreign_txn *t);
 /* Follows a local rollback to a savepoint at once, so that the remote locks are released. A failure
  * is reported by the next use or by the commit. */
 void foreign_txn_roll_back(struct task *task, struct session *s);
