@@ -278,6 +278,23 @@ static int write_rows(struct foreign_writer *w, struct batch *take_rows, struct 
     return rc;
 }
 
+/* Returns how many rows, starting at `first`, go into one request. A request is copied several
+ * times, so its size is limited. Encoded vectors are not counted, because storage bounds them. */
+static uint32_t count_request_rows(const struct batch *rows, uint32_t first)
+{
+    enum { REQUEST_BYTES_MAX = 1 << 20 };
+    uint32_t end = first;
+    for (size_t bytes = 0; end < batch_count(rows) && bytes < REQUEST_BYTES_MAX; end++) {
+        for (const struct vec *v = rows->cols; v < rows->cols + rows->n_cols; v++) {
+            if (v->kind != PHYS_BYTES || v->form == VEC_ENCODED)
+                continue;
+            struct datum value = vec_datum(v, batch_row(rows, end));
+            bytes += value.null ? 0 : value.u.bytes.len;
+        }
+    }
+    return end - first;
+}
+
 /* Writes some more rows, or sets w->is_done. */
 static int write_next_rows(struct foreign_writer *w, struct err *err)
 {
@@ -297,11 +314,10 @@ static int write_next_rows(struct foreign_writer *w, struct err *err)
             return err->code;
     }
     w->is_done = !w->current;
-    uint32_t left = w->current ? batch_count(w->current) - w->at : 0;
-    if (!left)
+    if (!w->current || w->at == batch_count(w->current))
         return 0;
     uint32_t first = w->at;
-    w->at += is_single ? 1 : left;
+    w->at += is_single ? 1 : count_request_rows(w->current, first);
     return write_rows(w, batch_slice(w->op.x, w->current, first, w->at - first), err);
 }
 

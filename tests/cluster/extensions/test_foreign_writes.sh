@@ -49,6 +49,10 @@ check 'a row that enters a foreign partition is updated once' 2 \
 check 'a long transaction keeps few remote savepoints' t "$(sql "$(node_url 1)" -c BEGIN \
     -c 'INSERT INTO audited SELECT generate_series(1, 50)' \
     -c "\\! psql -XAt $SOURCE -c \"SELECT count(*) BETWEEN 1 AND 4 FROM pg_locks WHERE locktype = 'transactionid'\"")"
+far 'CREATE TABLE far.wide (body text)'
+check 'wide rows are sent in several requests' '|150' "$(near "SET statement_mem_limit = '32MB';
+    CREATE FOREIGN TABLE wide (body text) SERVER s OPTIONS (schema_name 'far');
+    INSERT INTO wide SELECT repeat('x', 100000 + i) FROM generate_series(1, 150) i")|$(far 'SELECT count(*) FROM far.wide')"
 
 # Statements with triggers are forwarded to the leader after a few runs, but these must not be.
 for node in 1 2 3; do
