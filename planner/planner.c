@@ -84,6 +84,9 @@ static int plan_here(void *arg)
     if (rc)
         return rc;
     p.statement_traits = query_traits(b, q);
+    p.writes = q->command != PLAN_SELECT;
+    for (uint32_t i = 0; i < q->n_ctes; i++)
+        p.writes |= q->ctes[i]->query->command != PLAN_SELECT;
     prune(&p, q);
     while (p.shared_ctes) {
         if (reduce_shared_cte(&p, q, err))

@@ -2,6 +2,7 @@
 #include "planner/opt/parameterized_path.h"
 
 #include "base/config/optimization.h"
+#include "planner/catalog/foreign.h"
 #include "planner/catalog/system_table.h"
 #include "planner/opt/node/speculation.h"
 #include "planner/opt/partitioned.h"
@@ -66,6 +67,26 @@ static uint32_t count_arms(const struct planner *p, const struct query *q, uint3
     return q->from ? count_joined(p, q->from, &room) : NEVER;
 }
 
+static bool has_foreign_table(const struct rel *rel)
+{
+    const struct partition_node *part = rel->read;
+    while (part && !is_foreign_table(part->table))
+        part = part->next;
+    return part || (rel->kind == REL_TABLE && is_foreign_table(rel->object));
+}
+
+/* Each remote query sees the writes that precede it. A foreign table must therefore be read only
+ * once if the statement, a function, a cursor's reader or a routine's loop may write. */
+static bool may_meet_remote_writes(const struct planner *p)
+{
+    bool may_write = p->writes || (p->statement_traits & EXPR_SEES_WRITES) || p->opt->for_cursor ||
+                     p->opt->variables;
+    for (uint32_t i = 0; may_write && i < p->b->n_rels; i++)
+        if (p->b->rels[i] && has_foreign_table(p->b->rels[i]))
+            return true;
+    return false;
+}
+
 uint32_t count_parameterized_tables(const struct planner *p, const struct rel *rel)
 {
     uint32_t n = 0;
@@ -74,11 +95,11 @@ uint32_t count_parameterized_tables(const struct planner *p, const struct rel *r
     if (rel->kind == REL_TABLE && rel->object->relation->system)
         return system_table_has_keys(rel->object->oid);
     if (rel->kind == REL_TABLE && !rel->partitioned && rel->object->relation->is_foreign)
-        return 1;
+        return !may_meet_remote_writes(p);
     if (rel->kind == REL_SUBQUERY && !(query_traits(p->b, rel->query) & EXPR_HAS_VOLATILE))
         n = count_arms(p, rel->query, 0);
     n += count_partitions(rel);
-    return n <= TABLES_MAX ? n : 0;
+    return n && n <= TABLES_MAX && !may_meet_remote_writes(p) ? n : 0;
 }
 
 /* Copies `q` and, recursively, the arms of its set operation. These are the parts that condition
@@ -123,7 +144,8 @@ static bool may_repeat(const struct planner *p, const struct join_node *j)
 uint32_t count_parameterized_join(const struct planner *p, const struct join_node *tree)
 {
     uint32_t room = JOINED_MAX, n = count_joined(p, tree, &room);
-    return OPTIMIZATION(parameterized_join) && n <= TABLES_MAX && may_repeat(p, tree) ? n : 0;
+    bool is_possible = n <= TABLES_MAX && may_repeat(p, tree) && !may_meet_remote_writes(p);
+    return OPTIMIZATION(parameterized_join) && is_possible ? n : 0;
 }
 
 struct saved_relations {

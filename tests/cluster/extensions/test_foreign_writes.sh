@@ -46,6 +46,10 @@ near "CREATE TABLE steps (k int) PARTITION BY LIST (k); CREATE TABLE step_1 PART
     CREATE FOREIGN TABLE step PARTITION OF steps FOR VALUES IN (2, 3) SERVER s OPTIONS (schema_name 'far')"
 check 'a row that enters a foreign partition is updated once' 2 \
     "$(near 'INSERT INTO steps VALUES (1); UPDATE steps SET k = k + 1; SELECT k FROM steps')"
+near 'CREATE TABLE few (k int); INSERT INTO few VALUES (3), (3); ANALYZE few'
+check 'a join does not meet the rows that its statement inserts' '2,3,3' \
+    "$(near "INSERT INTO step SELECT k FROM few WHERE NOT EXISTS (SELECT FROM step WHERE k = few.k);
+        SELECT string_agg(k::text, ',' ORDER BY k) FROM step")"
 check 'a long transaction keeps few remote savepoints' t "$(sql "$(node_url 1)" -c BEGIN \
     -c 'INSERT INTO audited SELECT generate_series(1, 50)' \
     -c "\\! psql -XAt $SOURCE -c \"SELECT count(*) BETWEEN 1 AND 4 FROM pg_locks WHERE locktype = 'transactionid'\"")"
