@@ -18,7 +18,6 @@ const char *index_class_name(const struct cat_index *x, uint32_t k);
 uint32_t index_item_class(const struct cat_index *x, uint32_t k);
 /* The sort_version of a built-in geometric key whose entries are on the even grid (grid.h). */
 enum { INDEX_STAMP_GRID = 1 };
-enum { INDEX_GRID_LEVEL = 14 }; /* The cluster version that added those entries. */
 /* Returns the argument of item_support_of for the stored entries of key part `k`. */
 uint32_t index_stored_class(const struct cat_index *x, uint32_t k);
 /* Returns whether key part `k` gets INDEX_STAMP_GRID when it is built under cluster version 14. */

@@ -118,7 +118,6 @@ static bool find_libraries(const struct expr *e, void *arg, bool *stop)
  * as during a restore, keeps the stamp that it has, which every writer still checks. */
 static void stamp_libraries(struct ddl *d, struct cat_object *table, const struct cat_index *index)
 {
-    enum { LIBRARY_STAMP_LEVEL = 14 };
     struct library_search search = {d};
     if (!d->s->node->store || store_level(d->s->node->store) < LIBRARY_STAMP_LEVEL)
         return;
