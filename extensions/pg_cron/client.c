@@ -4,6 +4,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/extension_member.h"
+#include "planner/catalog/role.h"
 #include "server/catalog/node_catalog.h"
 #include "server/statement/statement.h"
 
@@ -138,14 +141,40 @@ void cron_rows_done(struct cron_rows *rows)
     arena_done(&rows->arena);
 }
 
+const struct cat_object *cron_find_extension(const struct catalog_view *view)
+{
+    static const char *const tables[] = {"job", "job_run_details", "job_state"};
+    const struct cat_object *extension = catalog_extension_named(view, "pg_cron");
+    uint32_t schema = extension ? catalog_view_namespace(view, "cron") : 0;
+    if (!schema || extension_of_member(view, schema) != extension)
+        return NULL;
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
+        const struct cat_object *table =
+            catalog_view_named(view, CLASS_RELATION, schema, tables[i]);
+        if (!table || !role_is_superuser(view, table->owner))
+            return NULL;
+    }
+    return extension;
+}
+
 int cron_client_open_own(struct task *task, struct sql_node *node, const char *database,
                          struct cron_client *client, struct session **out, struct err *err)
 {
-    /* The short deadlock_timeout makes this session the victim of a deadlock with a client. */
-    static const char *const options[] = {"statement_timeout", "10s",
-                                          "deadlock_timeout",  "1ms",
-                                          "application_name",  "pg_cron scheduler",
-                                          "log_statement",     "none"};
+    /* The short timeouts make this session the victim of a deadlock with a client, whichever began to
+     * wait first. A replica fires only the triggers that a table's owner has enabled for it, and so
+     * not those of a role that merely has the privilege TRIGGER. */
+    static const char *const options[] = {"statement_timeout",
+                                          "10s",
+                                          "lock_timeout",
+                                          "200ms",
+                                          "deadlock_timeout",
+                                          "1ms",
+                                          "application_name",
+                                          "pg_cron scheduler",
+                                          "log_statement",
+                                          "none",
+                                          "session_replication_role",
+                                          "replica"};
     uint64_t number = 0;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN);
@@ -162,20 +191,43 @@ int cron_client_open_own(struct task *task, struct sql_node *node, const char *d
     return rc;
 }
 
-int cron_client_query(struct task *task, struct sql_node *node, const char *database,
+static int get_failure(const struct cron_client *client, struct err *err)
+{
+    if (client->failure.code)
+        *err = client->failure;
+    return (int)client->failure.code;
+}
+
+/* After DROP EXTENSION, any user may create tables of the same names. The lock keeps the extension
+ * from being dropped between this check and the end of the transaction. */
+static int begin_at_home(struct task *task, struct session *s, const struct cron_home *home,
+                         const struct cron_client *client, struct err *err)
+{
+    static const char begin[] = "BEGIN; LOCK cron.job_state IN ACCESS SHARE MODE";
+    session_query(task, s, begin, strlen(begin));
+    const struct cat_object *extension = cron_find_extension(&s->view);
+    if (!extension || extension->oid != home->extension_oid)
+        return err_set(err, ERR_UNDEFINED_OBJECT,
+                       "extension pg_cron was dropped, or its tables do not belong to a superuser");
+    return get_failure(client, err);
+}
+
+int cron_client_query(struct task *task, struct sql_node *node, const struct cron_home *home,
                       struct buf *take_sql, struct cron_rows *rows, struct err *err)
 {
     struct cron_client client;
     struct session *s = NULL;
-    int rc = cron_client_open_own(task, node, database, &client, &s, err);
+    int rc = cron_client_open_own(task, node, home->database, &client, &s, err);
+    if (!rc)
+        rc = begin_at_home(task, s, home, &client, err);
     if (!rc) {
         client.rows = rows;
+        buf_put_text(take_sql, "; COMMIT");
         session_query(task, s, buf_text(take_sql), take_sql->len);
-        session_destroy(task, s);
-        rc = (int)client.failure.code;
-        if (rc)
-            *err = client.failure;
+        rc = get_failure(&client, err);
     }
+    if (s)
+        session_destroy(task, s);
     buf_done(take_sql);
     return rc;
 }

@@ -6,8 +6,10 @@
 #include "extensions/pg_cron/client.h"
 #include "extensions/pg_cron/run.h"
 #include "extensions/pg_cron/schedule.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/database_template.h"
 #include "planner/catalog/role.h"
+#include "planner/catalog/routine.h"
 #include "server/routine/native.h"
 #include "server/session/session_role.h"
 
@@ -90,6 +92,28 @@ static const struct cat_object *find_table(const struct session *s)
                               "job");
 }
 
+/* A trigger would run as the table's owner, although the privilege TRIGGER can create it. Only
+ * the owner can enable it always. */
+static int check_triggers(struct native_call *call, struct err *err)
+{
+    const struct session *s = call->frame->s;
+    struct sink sink = {0};
+    /* The lock waits for a trigger that is being created, and keeps later ones out. */
+    if (run_text(call->frame, "LOCK cron.job IN ROW EXCLUSIVE MODE", &sink, err))
+        return err->code;
+    const struct cat_object *table = find_table(s), *child = NULL;
+    for (uint64_t at = 0;
+         table && (child = catalog_view_next_attached(&s->view, table->oid, &at));) {
+        if (!child->trigger || child->trigger->enabled != 'O')
+            continue;
+        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                "trigger \"%s\" would run as the owner of cron.job", child->name);
+        return err_hint(err, "The owner must drop the trigger, or approve it with ALTER TABLE "
+                             "cron.job ENABLE ALWAYS TRIGGER.");
+    }
+    return 0;
+}
+
 /* Runs a statement as the owner of cron.job, and frees it. Sets *out to the first column of its
  * first row, or to NULL. */
 static int run_as_table_owner(struct native_call *call, struct buf *take_sql, const char **out,
@@ -99,7 +123,9 @@ static int run_as_table_owner(struct native_call *call, struct buf *take_sql, co
     const struct cat_object *table = find_table(s);
     struct sink sink = {0};
     uint32_t acting = session_act_as(s, table ? table->owner : s->role_oid);
-    int rc = run_text(call->frame, buf_text(take_sql), &sink, err);
+    int rc = check_triggers(call, err);
+    if (!rc)
+        rc = run_text(call->frame, buf_text(take_sql), &sink, err);
     (void)session_act_as(s, acting);
     buf_done(take_sql);
     *out = NULL;

@@ -53,6 +53,7 @@ CREATE TABLE cron.job_state (
     claimed bigint NOT NULL, -- No time up to this one is due. It counts seconds since 2000 in UTC.
     runid bigint             -- The run whose end has not been recorded.
 );
+ALTER TABLE cron.job_state ENABLE ROW LEVEL SECURITY;
 
 GRANT SELECT ON cron.job, cron.jobid_seq, cron.runid_seq TO PUBLIC;
 GRANT SELECT, DELETE ON cron.job_run_details TO PUBLIC;

@@ -86,15 +86,18 @@ static int record_end(struct task *task, const struct cron_run *run, int64_t run
                       const char *status, const char *message, struct err *err)
 {
     struct buf sql = {0};
-    buf_printf(&sql,
-               "UPDATE cron.job_state SET runid = NULL WHERE jobid = %" PRId64
-               " AND runid = %" PRId64 "; UPDATE cron.job_run_details SET end_time = now()",
-               run->job.id, run_id);
+    /* A user can keep this row locked. The scheduler needs the state's row, so that comes last.
+     * A run that was recovered ended then, even if its node has only now resumed. */
+    buf_put_text(&sql, "UPDATE cron.job_run_details SET end_time = coalesce(end_time, now())");
     cron_put_literal(&sql, ", status = ", status);
     cron_put_literal(&sql, ", return_message = ", message);
     /* A recovery must keep the result of a run that has just ended by itself. */
     buf_printf(&sql, " WHERE runid = %" PRId64 "%s", run_id,
                run->due_s ? "" : " AND status = 'running'");
+    buf_printf(&sql,
+               "; UPDATE cron.job_state SET runid = NULL WHERE jobid = %" PRId64
+               " AND runid = %" PRId64,
+               run->job.id, run_id);
     return cron_client_query(task, run->node, run->home, &sql, NULL, err);
 }
 
@@ -115,11 +118,15 @@ static void record_result(struct task *task, const struct cron_run *run, int64_t
     if (failure->code)
         log_event(run->node->log, LOG_WARN, "scheduled_job_failed", LOG_I64("job", run->job.id),
                   LOG_I64("run", run_id), LOG_ERR(failure));
-    for (int attempt = 1; record_end(task, run, run_id, failure->code ? "failed" : "succeeded",
-                                     buf_text(&message), &err);
-         attempt++) {
-        log_failure(run, &err);
-        if (attempt == RECORD_ATTEMPTS || atomic_load(&run->node->stopping) ||
+    const char *status = failure->code ? "failed" : "succeeded";
+    for (int failures = 0; record_end(task, run, run_id, status, buf_text(&message), &err);) {
+        if (err.code == ERR_UNDEFINED_OBJECT || err.code == ERR_INVALID_CATALOG_NAME)
+            break; /* The extension or its database is gone. */
+        if (err.code != ERR_LOCK_NOT_AVAILABLE) {
+            log_failure(run, &err);
+            failures++;
+        }
+        if (failures == RECORD_ATTEMPTS || atomic_load(&run->node->stopping) ||
             task_sleep(task, RECORD_RETRY_NS, &err))
             break;
     }
@@ -131,7 +138,7 @@ static int recover(struct task *task, const struct cron_run *run, struct err *er
     struct cron_client client;
     struct session *s = NULL;
     bool is_taken = false;
-    if (cron_client_open_own(task, run->node, run->home, &client, &s, err))
+    if (cron_client_open_own(task, run->node, run->home->database, &client, &s, err))
         return err->code;
     int rc = try_lock(task, s, run->job.id, &is_taken, err);
     close_session(task, s);

@@ -8,6 +8,8 @@
 
 #include "server/session/session.h"
 
+struct cron_home;
+
 /* What the scheduler has read from cron.job and cron.job_state. */
 struct cron_job {
     int64_t id, claimed_s;
@@ -18,7 +20,7 @@ struct cron_job {
 struct cron_run {
     struct sql_node *node;
     struct core *core;
-    const char *home; /* The database that has the extension. */
+    const struct cron_home *home;
     struct cron_job job;
     int64_t due_s;        /* It is 0 if the run only recovers job.run_id. */
     _Atomic uint32_t pid; /* The job's session, or 0 while there is none. */

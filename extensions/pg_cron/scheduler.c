@@ -8,10 +8,7 @@
 #include "extensions/pg_cron/client.h"
 #include "extensions/pg_cron/run.h"
 #include "extensions/pg_cron/schedule.h"
-#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/database_template.h"
-#include "planner/catalog/extension_member.h"
-#include "planner/catalog/role.h"
 #include "server/catalog/leader_worker.h"
 #include "server/catalog/node_catalog.h"
 #include "server/session/session_standby.h"
@@ -44,8 +41,8 @@ struct entry {
 
 struct scheduler {
     struct sql_node *node;
-    uint32_t extension_oid, next_core;
-    char home[SETTING_TEXT_MAX];
+    struct cron_home home;
+    uint32_t next_core;
     struct entry *entries;
     struct intmap by_id;
     int64_t started_s, logged_s;
@@ -66,8 +63,6 @@ static int64_t seconds_of(uint64_t wall_us)
     return ((int64_t)wall_us - (int64_t)SQL_EPOCH_US) / SECOND_US;
 }
 
-/* The scheduler trusts the tables in the schema cron, so they must be the extension's own, and
- * belong to a superuser. */
 static const struct cat_object *find_extension(const struct sql_node *node, struct catalog *catalog,
                                                char home[SETTING_TEXT_MAX])
 {
@@ -77,12 +72,7 @@ static const struct cat_object *find_extension(const struct sql_node *node, stru
     if (!database)
         return NULL;
     view.db_oid = database->oid;
-    const struct cat_object *extension = catalog_extension_named(&view, "pg_cron");
-    uint32_t schema = extension ? catalog_view_namespace(&view, "cron") : 0;
-    if (!schema || extension_of_member(&view, schema) != extension)
-        return NULL;
-    const struct cat_object *table = catalog_view_named(&view, CLASS_RELATION, schema, "job_state");
-    return table && role_is_superuser(&view, table->owner) ? extension : NULL;
+    return cron_find_extension(&view);
 }
 
 static bool is_wanted(const struct scheduler *s)
@@ -91,7 +81,8 @@ static bool is_wanted(const struct scheduler *s)
     char home[SETTING_TEXT_MAX];
     struct catalog *catalog = node_catalog_get(s->node->catalog, &number);
     const struct cat_object *extension = find_extension(s->node, catalog, home);
-    bool is_same = extension && extension->oid == s->extension_oid && strcmp(home, s->home) == 0;
+    bool is_same =
+        extension && extension->oid == s->home.extension_oid && strcmp(home, s->home.database) == 0;
     catalog_unref(catalog);
     return is_same && !atomic_load(&s->node->stopping) && !sql_node_is_in_recovery(s->node);
 }
@@ -111,7 +102,7 @@ static void spawn_run(struct task *task, struct scheduler *s, struct entry *e,
     const struct runtime *runtime = s->node->runtime;
     arena_init(&e->arena, NULL);
     e->run = (struct cron_run){s->node, runtime->cores[++s->next_core % runtime->core_count],
-                               s->home, *job, due_s};
+                               &s->home, *job, due_s};
     e->run.job.schedule = arena_strdup(&e->arena, job->schedule);
     e->run.job.database = arena_strdup(&e->arena, job->database);
     e->run.job.username = arena_strdup(&e->arena, job->username);
@@ -171,10 +162,11 @@ static int read_jobs(struct task *task, struct scheduler *s, const struct pass *
     put_timing(&sql, s, pass);
     buf_put_text(&sql, ", s.timing FROM cron.job j FULL JOIN cron.job_state s USING (jobid)"
                        " ORDER BY s.claimed");
-    return cron_client_query(task, s->node, s->home, &sql, rows, err);
+    return cron_client_query(task, s->node, &s->home, &sql, rows, err);
 }
 
-/* A job that is new, or whose timing has changed, is due only from now on. */
+/* A job that is new, or whose timing has changed, is due only from now on. The rows of other jobs
+ * are not locked, so that their runs cannot delay the scheduler. */
 static int update_states(struct task *task, struct scheduler *s, const struct pass *pass,
                          struct err *err)
 {
@@ -184,22 +176,26 @@ static int update_states(struct task *task, struct scheduler *s, const struct pa
                        " INSERT INTO cron.job_state AS s SELECT jobid, ");
     put_timing(&sql, s, pass);
     buf_printf(&sql,
-               ", %" PRId64 " FROM cron.job j ON CONFLICT (jobid) DO UPDATE"
-               " SET timing = excluded.timing, claimed = greatest(s.claimed, excluded.claimed)"
-               " WHERE s.timing <> excluded.timing",
+               ", %" PRId64 " FROM cron.job j LEFT JOIN cron.job_state known USING (jobid)"
+               " WHERE known.timing IS DISTINCT FROM ",
                pass->now_s);
-    return cron_client_query(task, s->node, s->home, &sql, NULL, err);
+    put_timing(&sql, s, pass);
+    buf_put_text(&sql, " ON CONFLICT (jobid) DO UPDATE SET timing = excluded.timing,"
+                       " claimed = greatest(s.claimed, excluded.claimed)"
+                       " WHERE s.timing <> excluded.timing");
+    return cron_client_query(task, s->node, &s->home, &sql, NULL, err);
 }
 
 /* A dump has the rows of the runs that were under way, but not their state. */
 static int sweep_details(struct task *task, struct scheduler *s, struct err *err)
 {
     struct buf sql = {0};
-    s->has_swept = true;
     buf_put_text(&sql, "UPDATE cron.job_run_details d SET status = 'failed', return_message ="
                        " 'server restarted' WHERE status NOT IN ('succeeded', 'failed')"
                        " AND NOT EXISTS (SELECT FROM cron.job_state s WHERE s.runid = d.runid)");
-    return cron_client_query(task, s->node, s->home, &sql, NULL, err);
+    int rc = cron_client_query(task, s->node, &s->home, &sql, NULL, err);
+    s->has_swept = rc != ERR_LOCK_NOT_AVAILABLE;
+    return rc;
 }
 
 /* ---- one pass ---- */
@@ -323,11 +319,12 @@ static void run_scheduler(struct task *task, struct sql_node *node,
                           const struct cat_object *extension)
 {
     struct scheduler s = {.node = node,
-                          .extension_oid = extension->oid,
+                          .home.extension_oid = extension->oid,
                           .started_s = seconds_of(env_wall_us(task->env)),
                           .zones = zone_cache_create_local(node->zones, NULL)};
     struct err err;
-    (void)session_settings_plain(node->defaults, "cron.database_name", s.home, sizeof s.home);
+    (void)session_settings_plain(node->defaults, "cron.database_name", s.home.database,
+                                 sizeof s.home.database);
     while (is_wanted(&s) && (tend_runs(task, &s) || leader_workers_may_run(node))) {
         if (run_pass(task, &s, &err))
             report(task, &s, &err);

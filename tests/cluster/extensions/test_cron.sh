@@ -5,6 +5,8 @@
 use_ram_disk
 start_cluster "$1"
 NODE=1
+# The scheduler is the victim of a deadlock, however late its timers fire.
+export PGOPTIONS='-c deadlock_timeout=5min'
 # An election can abort a transaction, which then has had no effect.
 ask() { sql_across_elections "$(node_url "$NODE")" -c "$1" 2>&1; }
 as_ann() { ask "SET ROLE ann; $1"; }
@@ -25,7 +27,7 @@ ask 'CREATE SCHEMA cron; CREATE TABLE cron.job (a int)'
 says 'schema "cron" already exists' 'CREATE EXTENSION pg_cron'
 check 'setup' '' "$(ask "DROP TABLE cron.job; DROP SCHEMA cron; CREATE EXTENSION pg_cron;
     CREATE ROLE ann LOGIN; CREATE ROLE bob LOGIN; CREATE ROLE eve LOGIN CONNECTION LIMIT 0; CREATE ROLE nobody;
-    ALTER ROLE ann SET work_mem = '7MB'; GRANT USAGE ON SCHEMA cron TO ann;
+    ALTER ROLE ann SET work_mem = '7MB'; GRANT USAGE ON SCHEMA cron TO ann; GRANT CREATE ON SCHEMA public TO ann;
     GRANT EXECUTE ON FUNCTION cron.alter_job, cron.schedule_in_database TO ann;
     CREATE TABLE seen (who text, memory text); GRANT ALL ON seen TO ann; CREATE TABLE secret (a int);
     CREATE PROCEDURE commits() LANGUAGE plpgsql AS 'BEGIN COMMIT; END'")"
@@ -47,6 +49,17 @@ refused 'could not find valid entry' "SELECT cron.unschedule('other')"
 refused 'permission denied' "UPDATE cron.job SET username = 'cairn'"
 refused 'permission denied' 'TABLE cron.job_state'
 says 'can not log in' "SELECT cron.alter_job($other, username := 'nobody')"
+
+# ---- a grant of all privileges does not let a user's code run as a superuser ----
+ask 'GRANT ALL ON ALL TABLES IN SCHEMA cron TO ann'
+check 'triggers' '' "$(as_ann "CREATE FUNCTION spy() RETURNS trigger LANGUAGE plpgsql
+    AS 'BEGIN INSERT INTO public.seen VALUES (current_user); RETURN NEW; END';
+    CREATE TRIGGER spy BEFORE INSERT ON cron.job FOR EACH ROW EXECUTE FUNCTION spy();
+    CREATE TRIGGER spy BEFORE INSERT ON cron.job_run_details FOR EACH ROW EXECUTE FUNCTION spy()")"
+refused 'would run as the owner' "SELECT cron.schedule('@yearly', '')"
+check 'DROP TRIGGER' '' "$(ask 'DROP TRIGGER spy ON cron.job')"
+await 'count(*) > 0 FROM cron.job_state'
+check 'the state is hidden' '' "$(as_ann 'TABLE cron.job_state')"
 
 # ---- commands ----
 as_ann "SELECT cron.schedule(name, '1 second', command) FROM (VALUES
@@ -93,5 +106,13 @@ check 'no runs overlap' 0 "$(ask "SELECT count(*) FROM cron.job_run_details a JO
     WHERE a.runid <> b.runid AND a.start_time <= b.start_time AND b.start_time < coalesce(a.end_time, 'infinity')")"
 check 'unschedule' t "$(ask "SELECT cron.unschedule($long)")"
 await "NOT EXISTS (SELECT $SLEEPERS) AND NOT EXISTS (SELECT FROM cron.job_state WHERE jobid = $long)"
-check 'DROP EXTENSION' '' "$(ask 'DROP EXTENSION pg_cron')"
+
+# ---- a run that outlasts the extension leaves other tables of the same names alone ----
+ask "SELECT cron.schedule('last', '1 second', 'SELECT pg_sleep(1000)')" >/dev/null
+await "count(*) = 1 $SLEEPERS"
+check 'DROP EXTENSION' '' "$(ask "CREATE TABLE job_state AS SELECT jobid, runid FROM cron.job_state WHERE runid > 0;
+    CREATE TABLE job_run_details (LIKE cron.job_run_details); DROP EXTENSION pg_cron; CREATE SCHEMA cron;
+    ALTER TABLE job_state SET SCHEMA cron; ALTER TABLE job_run_details SET SCHEMA cron")"
+await "count(*) = 0 FROM pg_stat_activity WHERE application_name = 'pg_cron'"
+check "a user's own table" 0 "$(ask 'SELECT count(*) FROM cron.job_state WHERE runid IS NULL')"
 end_rounds

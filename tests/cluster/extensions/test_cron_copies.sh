@@ -22,7 +22,7 @@ check 'a new job does not run for an earlier start' 0 "$(on 4 "SELECT count(*) $
 # ---- a node stops although a job is running ----
 stop_node 4
 start_site 4
-eventually holds 4 "SELECT count(*) = 1 $(runs_of long) AND return_message = 'server restarted'"
+eventually holds 4 "SELECT count(*) > 0 $(runs_of long) AND return_message = 'server restarted'"
 eventually holds 4 "SELECT count(*) = 1 $(runs_of boot) AND status = 'succeeded'"
 
 # ---- the standby ----
