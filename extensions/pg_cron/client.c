@@ -160,9 +160,9 @@ const struct cat_object *cron_find_extension(const struct catalog_view *view)
 int cron_client_open_own(struct task *task, struct sql_node *node, const char *database,
                          struct cron_client *client, struct session **out, struct err *err)
 {
-    /* The short timeouts make this session the victim of a deadlock with a client, whichever began to
-     * wait first. A replica fires only the triggers that a table's owner has enabled for it, and so
-     * not those of a role that merely has the privilege TRIGGER. */
+    /* The short timeouts make this session the victim of a deadlock with a client, whichever began
+     * to wait first. A replica fires only the triggers that a table's owner has enabled for it, and
+     * so not those of a role that merely has the privilege TRIGGER. */
     static const char *const options[] = {"statement_timeout",
                                           "10s",
                                           "lock_timeout",
