@@ -56,6 +56,8 @@ install_with_apt() {
     done
     [ -n "$missing" ] || { echo "deps: all dependencies are installed"; return; }
     as_root apt-get update -q
+    # The tests start their own directory. The package would otherwise serve one on all interfaces.
+    case $missing in *' slapd,'*) echo 'slapd slapd/no_configuration boolean true' | as_root debconf-set-selections ;; esac
     # shellcheck disable=SC2046
     as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
         $(for entry in $missing; do available_name "$entry"; done)
