@@ -7,6 +7,7 @@
 #include "base/mem_budget.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
+#include "planner/catalog/foreign.h"
 #include "server/backup/backup.h"
 #include "server/query/portal/portal_access.h"
 #include "server/query/portal/portal_follower.h"
@@ -626,6 +627,38 @@ static int execute_utility(struct task *task, struct session *s, struct portal *
     return rc;
 }
 
+static bool may_read_foreign_table(const struct session *s, const struct cached_plan *plan)
+{
+    uint64_t at = 0;
+    if (!catalog_view_next(&s->view, CLASS_FOREIGN_SERVER, &at))
+        return false;
+    for (uint32_t i = 0; i < plan->n_depends; i++)
+        if (is_foreign_table(catalog_view_object(&s->view, plan->depends[i])))
+            return true;
+    return plan->needs_values; /* Such a plan lacks partitions. */
+}
+
+static void choose_cursor_plan(struct prepared *pr, bool for_cursor)
+{
+    pr->for_cursor = for_cursor;
+    cached_plan_unref(pr->plan);
+    pr->plan = NULL;
+}
+
+/* The client may write between two fetches, and a later lookup in a foreign table would see that.
+ * Such a query therefore gets the plan of a cursor, which reads the table once. */
+static int run_part(struct task *task, struct session *s, struct portal *p,
+                    struct row_target *target, struct err *err)
+{
+    if (p->state != PORTAL_NEW || p->stores || !p->name || !p->prepared ||
+        p->prepared->for_cursor || !may_read_foreign_table(s, p->plan))
+        return portal_run_retrying(task, s, p, target, false, err);
+    choose_cursor_plan(p->prepared, true);
+    int rc = portal_run_retrying(task, s, p, target, false, err);
+    choose_cursor_plan(p->prepared, false);
+    return rc;
+}
+
 static int execute_plan(struct task *task, struct session *s, struct portal *p, uint64_t rows_max,
                         bool last, struct err *err)
 {
@@ -648,7 +681,7 @@ static int execute_plan(struct task *task, struct session *s, struct portal *p, 
     if (p->state == PORTAL_NEW && !(p->plan->flags & PLAN_READ_ONLY))
         p->stores = true;
     target.rows_max = rows_max;
-    int rc = portal_run_retrying(task, s, p, &target, false, err);
+    int rc = run_part(task, s, p, &target, err);
     if (rc) {
         p->state = PORTAL_FAILED;
         return rc;
