@@ -19,6 +19,7 @@
 #include "executor/write/trigger.h"
 #include "executor/write/writers.h"
 #include "planner/plan/plan_foreign_write.h"
+#include "types/change/change_names.h"
 
 struct foreign_writer {
     struct op op;
@@ -158,6 +159,23 @@ static int send_request(struct foreign_writer *w, struct foreign_write *request,
     return rc;
 }
 
+/* The server has another search path, so the name in a value such as a regclass is qualified. */
+static int put_text(const struct type_env *env, uint32_t type, const struct datum *value,
+                    struct buf *out, struct err *err)
+{
+    if (!change_names_are_needed(type))
+        return type_out(env, type, value, out, err);
+    struct buf names = {0};
+    struct change_column column = {.type = type};
+    struct datum copy = *value;
+    int rc = change_names_add(env, type, value, &names, err);
+    struct change_row row = {
+        .values = &copy, .names = names.data, .names_len = (uint32_t)names.len};
+    rc = rc ? rc : change_put_value(env, &row, &column, false, out, err);
+    buf_done(&names);
+    return rc;
+}
+
 static int print_value(const struct foreign_writer *w, uint32_t type, const struct datum *value,
                        struct arena *arena, struct foreign_value *out, struct err *err)
 {
@@ -165,7 +183,7 @@ static int print_value(const struct foreign_writer *w, uint32_t type, const stru
     if (value->null)
         return 0;
     struct buf text = {0};
-    int rc = type_out(&w->env, type, value, &text, err);
+    int rc = put_text(&w->env, type, value, &text, err);
     if (!rc)
         *out = (struct foreign_value){arena_strndup(arena, buf_text(&text), text.len),
                                       (uint32_t)text.len};

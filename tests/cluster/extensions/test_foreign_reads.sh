@@ -82,5 +82,14 @@ wait $!
 check 'a cancel request reaches the server' '300 ERROR:  57014 300' "$(cat "$DIR/canceled")"
 check 'a timeout' 'ERROR:  57014' "$(near -c 'SET statement_timeout = 200' -c 'SELECT * FROM slow')"
 eventually holds "count(*) = 0 $OURS"
+stop_node 2
+start_node 2 -c debug_optimizations=foreign_conditions=off,foreign_limit=off
+eventually sql "$(node_url 2)" -c 'SELECT count(*) FROM few'
+check 'the switches keep conditions and limits here' 'SELECT id FROM far.t' \
+    "$(sql "$(node_url 2)" -c 'EXPLAIN SELECT id FROM t WHERE id > 5 LIMIT 3' | sed -n 's/.*Remote SQL: //p')"
+far 'DROP VIEW far.slow, far.wide, far.me'
+sql "$(node_url 2)" -c 'CREATE DATABASE unsent'
+check 'and change no result' '' \
+    "$(run_script "$(node_url 2 | sed 's#[^/]*$#unsent#')" "$SOURCE" postgres | diff "$DIR/expected" -)"
 check 'a dead server' 'ERROR:  08001' "$(near -c "ALTER SERVER s OPTIONS (SET port '$(free_port 2)')" -c "$COUNT")"
 end_rounds

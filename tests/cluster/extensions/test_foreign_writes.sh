@@ -50,6 +50,32 @@ near 'CREATE TABLE few (k int); INSERT INTO few VALUES (3), (3); ANALYZE few'
 check 'a join does not meet the rows that its statement inserts' '2,3,3' \
     "$(near "INSERT INTO step SELECT k FROM few WHERE NOT EXISTS (SELECT FROM step WHERE k = few.k);
         SELECT string_agg(k::text, ',' ORDER BY k) FROM step")"
+# psql cannot fetch a portal in parts, so these are the messages of the protocol.
+message() { # TYPE BODY
+    printf "%s\\0\\0\\0%b%b" "$1" "\\0$(printf %o $(($(printf %b "$2" | wc -c) + 4)))" "$2"
+}
+fetch_around() { # QUERY WRITE
+    address=$(node_url 1 | sed 's#.*@##; s#/.*##; s#:#/#')
+    {
+        message '' '\0\03\0\0user\0cairn\0\0'
+        message Q 'BEGIN\0'
+        message P "\\0$1\\0\\0\\0"
+        message B 'p\0\0\0\0\0\0\0\0'
+        message E 'p\0\0\0\0\01'
+        message S ''
+        message Q "$2\\0"
+        message E 'p\0\0\0\0\0'
+        message S ''
+        message X ''
+    } | bash -c "exec 3<>/dev/tcp/$address; cat >&3; cat <&3" | grep -ao 'k=[0-9]*\|INSERT 0 1' | xargs
+}
+near 'CREATE TABLE sought (k int); INSERT INTO sought VALUES (2), (7); ANALYZE sought'
+check 'a portal does not meet the rows inserted between its fetches' 'k=2 INSERT 0 1' \
+    "$(fetch_around "SELECT 'k=' || k FROM sought JOIN step USING (k)" 'INSERT INTO step VALUES (7)')"
+far 'CREATE TABLE far.named (r regclass, list regclass[])'
+check 'the name in a regclass is qualified' '|far.step|{far.step,NULL}' "$(near "SET search_path = far, public;
+    CREATE FOREIGN TABLE public.named (r regclass, list regclass[]) SERVER s OPTIONS (schema_name 'far');
+    CREATE TABLE far.step (); INSERT INTO named VALUES ('step', '{step,NULL}')")|$(far 'SELECT * FROM far.named')"
 check 'a long transaction keeps few remote savepoints' t "$(sql "$(node_url 1)" -c BEGIN \
     -c 'INSERT INTO audited SELECT generate_series(1, 50)' \
     -c "\\! psql -XAt $SOURCE -c \"SELECT count(*) BETWEEN 1 AND 4 FROM pg_locks WHERE locktype = 'transactionid'\"")"
