@@ -23,7 +23,11 @@ enum {
     INLINE_STACK_BYTES = 768 * 1024,
     POLL_NS = 20 * 1000 * 1000,
     PAUSE_US = 20,
+    /* Two steps of niceness take a third off a thread's weight, down to the limit of 19. With these
+     * values, the threads of a core together weigh about as much as the core. */
     THREAD_NICENESS = 5,
+    NICENESS_STEP = 2,
+    THREADS_PER_CORE_MAX = 16,
 };
 
 enum stop_reason { STOP_NONE, STOP_CANCELED, STOP_MEMORY, STOP_TOO_LONG };
@@ -51,12 +55,14 @@ struct meter {
     _Atomic bool is_answered;
     struct core_msg message;
     struct core_timer timer;
+    int niceness;
     bool is_done;
     int rc;
     struct err *err;
 };
 
 static __thread struct meter *running;
+static __thread int thread_count; /* The threads that work for this core. */
 
 /* These are in libstdc++, which the server gets through ICU and does not link itself. */
 int count_uncaught_exceptions(void) __asm__("_ZSt19uncaught_exceptionsv") __attribute__((weak));
@@ -328,7 +334,7 @@ static void serve_call(struct task *task, void *arg)
 {
     struct meter *m = arg;
     /* On Linux, this affects only the calling thread. The call also works if it is refused. */
-    (void)!setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + THREAD_NICENESS);
+    (void)!setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + m->niceness);
     accept_stop_signal(m);
     run_on_own_stack(m);
     core_post(m->task->core, &m->message, wake_caller);
@@ -365,6 +371,17 @@ static int run_on_thread(struct meter *m, struct err *err)
     return rc ? rc : m->rc;
 }
 
+static int run_when_admitted(struct meter *m, struct err *err)
+{
+    while (thread_count >= THREADS_PER_CORE_MAX)
+        if (task_sleep(m->task, POLL_NS, err))
+            return err->code;
+    m->niceness = THREAD_NICENESS + NICENESS_STEP * thread_count++;
+    int rc = run_on_thread(m, err);
+    thread_count--;
+    return rc;
+}
+
 static int attempt(struct library_call *call, struct task *task, enum placement placement,
                    bool *is_too_long, struct err *err)
 {
@@ -373,7 +390,7 @@ static int attempt(struct library_call *call, struct task *task, enum placement 
     m.heap = call->heap ? call->heap : &own;
     int rc;
     if (placement == ON_THREAD) {
-        rc = run_on_thread(&m, err);
+        rc = run_when_admitted(&m, err);
     } else {
         bool computes = compute_hold(task);
         if (call->stack_bytes > INLINE_STACK_BYTES - STACK_RESERVE)

@@ -8,8 +8,8 @@
  * abandons the call if it arrives in the library's own code.
  *
  * A cheap call runs on its core. If it turns out to be expensive, it is abandoned and starts again
- * on a thread. An expensive call gets a thread of its own with a low priority. It therefore never
- * waits for another call, and never occupies a worker that reads or writes files.
+ * on a thread. An expensive call gets a thread of its own, so it never occupies a worker that reads
+ * or writes files. Each further thread of a core has a lower priority, and beyond 16 a call waits.
  *
  * Invariants:
  * 1. The library holds no resource but memory, and nothing outside a heap points into it. The
