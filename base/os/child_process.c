@@ -12,14 +12,17 @@
 
 /* Returns 0 or an errno value. The child gets its own process group, so that Ctrl-C reaches only
  * the parent, which then ends the child in order. */
-static int spawn(const char *path, const char *const *argv, int output_fd, pid_t *pid)
+static int spawn(const char *path, const char *const *argv, int input_fd, int output_fd, pid_t *pid)
 {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     sigset_t none;
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    if (input_fd >= 0)
+        posix_spawn_file_actions_adddup2(&actions, input_fd, STDIN_FILENO);
+    else
+        posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
 #if __GLIBC_PREREQ(2, 34)
     posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
@@ -34,19 +37,21 @@ static int spawn(const char *path, const char *const *argv, int output_fd, pid_t
     return failure;
 }
 
-static int start(const char *path, const char *const *argv, struct child_process *out,
+static int start(const char *path, const char *const *argv, int input_fd, struct child_process *out,
                  struct err *err)
 {
     int fds[2];
     if (pipe2(fds, O_CLOEXEC) != 0)
         return err_set(err, ERR_SYSTEM_ERROR, "could not start %s: %s", argv[0], strerror(errno));
-    int failure = fcntl(fds[0], F_SETFL, O_NONBLOCK) ? errno : spawn(path, argv, fds[1], &out->pid);
+    int failure =
+        fcntl(fds[0], F_SETFL, O_NONBLOCK) ? errno : spawn(path, argv, input_fd, fds[1], &out->pid);
     close(fds[1]);
     if (failure) {
         close(fds[0]);
         return err_set(err, ERR_SYSTEM_ERROR, "could not start %s: %s", path, strerror(failure));
     }
     out->output_fd = fds[0];
+    out->lifeline_fd = -1;
     return 0;
 }
 
@@ -57,12 +62,28 @@ int child_process_start(const char *const *argv, struct child_process *out, stru
     if (!slash)
         return err_set(err, ERR_SYSTEM_ERROR, "could not start %s: %s", argv[0], strerror(errno));
     snprintf(slash + 1, NAME_MAX, "%s", argv[0]);
-    return start(path, argv, out, err);
+    return start(path, argv, -1, out, err);
 }
 
 int child_process_start_shell(const char *line, struct child_process *out, struct err *err)
 {
-    return start("/bin/sh", (const char *[]){"sh", "-c", line, NULL}, out, err);
+    /* A watcher reads a pipe to which nothing is written. The pipe closes when this process ends,
+     * even by SIGKILL, and the watcher then kills the command's process group. */
+    static const char script[] = "exec 3<&0 </dev/null\n"
+                                 "{ read -r _ <&3; kill -s KILL 0; } >/dev/null &\n"
+                                 "/bin/sh -c \"$1\" 3<&-\n"
+                                 "status=$?; kill -s KILL $!; wait; exit $status";
+    int fds[2];
+    if (pipe2(fds, O_CLOEXEC) != 0)
+        return err_set(err, ERR_SYSTEM_ERROR, "could not start sh: %s", strerror(errno));
+    int rc =
+        start("/bin/sh", (const char *[]){"sh", "-c", script, "sh", line, NULL}, fds[0], out, err);
+    close(fds[0]);
+    if (rc)
+        close(fds[1]);
+    else
+        out->lifeline_fd = fds[1];
+    return rc;
 }
 
 bool child_process_poll(struct child_process *child, struct buf *output, int *status)
@@ -77,6 +98,8 @@ bool child_process_poll(struct child_process *child, struct buf *output, int *st
     if (!ended)
         return false;
     close(child->output_fd);
+    if (child->lifeline_fd >= 0)
+        close(child->lifeline_fd);
     *status = WIFEXITED(state) ? WEXITSTATUS(state) : -WTERMSIG(state);
     return true;
 }

@@ -7,13 +7,15 @@
 
 struct child_process {
     int pid, output_fd;
+    int lifeline_fd; /* Closing it kills a command. It is -1 for a program. */
 };
 
 /* Starts the program argv[0] from the directory of the running program, with the same environment.
  * Its standard input and standard error are /dev/null. The call blocks while it loads. */
 int child_process_start(const char *const *argv, struct child_process *out,
                         struct err *err) MUST_CHECK;
-/* Acts as child_process_start, but runs a command line with /bin/sh. */
+/* Acts as child_process_start, but runs a command line with /bin/sh. The command is killed if this
+ * process ends first. If a signal ends it, its status is 128 plus the number of the signal. */
 int child_process_start_shell(const char *line, struct child_process *out,
                               struct err *err) MUST_CHECK;
 /* Appends the child's new output without waiting. If the child has ended, releases it, sets *status

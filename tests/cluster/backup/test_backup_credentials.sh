@@ -49,6 +49,11 @@ curl -s -H "Authorization: \$(cat '$DIR/token')" $ENDPOINT/_container | sed 's/{
 END
 printf '[profile command]\ncredential_process = sh "%s"\n' "$DIR/keys.sh" >"$DIR/config"
 AWS_PROFILE='command' AWS_CONTAINER_CREDENTIALS_FULL_URI='' at 4 0 'every byte' backup verify s3://vault/manual
+printf '[profile hung]\ncredential_process = flock "%s" sh -c "echo >%s; exec sleep 900"\n' "$DIR/held" "$DIR/began" >>"$DIR/config"
+AWS_PROFILE=hung "$BUILD/cairnctl" backup ls s3://vault/manual --url "$(node_http 4)" &
+eventually test -s "$DIR/began"
+kill -KILL $!
+check 'a hung command ends with its parent' 0 "$(flock -w 120 "$DIR/held" true; echo $?)"
 
 # ---- the archive and the standby outlive their credentials and their tokens ----
 at 4 0 'continuous=on' backup schedule s3://vault/archive --endpoint "$ENDPOINT" --continuous --with-indexes --pace 100 --wait
