@@ -63,6 +63,9 @@ BEGIN
         RAISE program_limit_exceeded USING MESSAGE = 'the user-defined rows of spatial_ref_sys exceed 512 kB';
     END IF;
     IF length(after) <> length(before) OR strpos(before, entry) = 0 THEN
+        -- This comes first, because it waits for the transactions that are creating such an index.
+        EXECUTE 'CREATE OR REPLACE FUNCTION @extschema@._postgis_user_systems() RETURNS text ' ||
+            format('LANGUAGE sql IMMUTABLE STRICT AS %L', format('SELECT %L::pg_catalog.text', after));
         user_index := @extschema@._postgis_find_transforming_index(
             kept = before AND @extschema@._postgis_builtin_authority(NEW.srid) IS NULL);
         IF user_index IS NOT NULL THEN
@@ -70,8 +73,6 @@ BEGIN
                 MESSAGE = format('cannot change coordinate systems because index %s calls ST_Transform', user_index),
                 HINT = 'Drop the index, change spatial_ref_sys, and create the index again.';
         END IF;
-        EXECUTE 'CREATE OR REPLACE FUNCTION @extschema@._postgis_user_systems() RETURNS text ' ||
-            format('LANGUAGE sql IMMUTABLE STRICT AS %L', format('SELECT %L::pg_catalog.text', after));
     END IF;
     RETURN NULL;
 END $$;

@@ -46,6 +46,7 @@ bool ddl_may_stamp_grid(const struct ddl *d, const struct cat_index *index, uint
 struct library_search {
     struct ddl *d;
     library_set found;
+    struct buf *routines; /* If it is not NULL, it gets the OIDs of the routines that may run. */
 };
 
 static bool is_name_byte(char c)
@@ -77,11 +78,11 @@ static library_set find_in_source(const struct catalog_view *view, const char *s
 
 /* A body is bound only when it runs, so each of its words counts as a call of all functions with
  * that name. */
-static library_set find_in_routine(const struct catalog_view *view, const struct cat_object *first)
+static void find_in_routine(struct library_search *search, const struct cat_object *first)
 {
+    const struct catalog_view *view = search->d->view;
     struct buf pending = {0};
     struct intmap seen;
-    library_set found = 0;
     bool is_any_installed = false;
     intmap_init(&seen);
     buf_put_le32(&pending, first->oid);
@@ -89,16 +90,17 @@ static library_set find_in_routine(const struct catalog_view *view, const struct
         const struct cat_object *other;
         const char *source =
             catalog_view_object(view, load_le32(pending.data + done))->function->source;
-        found |= find_in_source(view, source, &is_any_installed);
+        search->found |= find_in_source(view, source, &is_any_installed);
         for (uint64_t at = 0;
              is_any_installed && (other = catalog_view_next(view, CLASS_PROC, &at));)
             if (other->function && has_word(source, other->name) &&
                 !intmap_put(&seen, other->oid, &seen))
                 buf_put_le32(&pending, other->oid);
     }
+    if (search->routines)
+        buf_put(search->routines, pending.data, pending.len);
     intmap_done(&seen);
     buf_done(&pending);
-    return found;
 }
 
 static bool find_libraries(const struct expr *e, void *arg, bool *stop)
@@ -110,17 +112,14 @@ static bool find_libraries(const struct expr *e, void *arg, bool *stop)
                                            ? catalog_view_object(search->d->view, call.oid)
                                            : NULL;
     if (routine && routine->function)
-        search->found |= find_in_routine(search->d->view, routine);
+        find_in_routine(search, routine);
     return true;
 }
 
-/* Nodes of earlier cluster versions would drop the stamp. An expression that cannot be bound yet,
- * as during a restore, keeps the stamp that it has, which every writer still checks. */
-static void stamp_libraries(struct ddl *d, struct cat_object *table, const struct cat_index *index)
+/* Returns false if an expression cannot be bound yet, as during a restore. */
+static bool search_index(struct library_search *search, const struct cat_object *table,
+                         const struct cat_index *index)
 {
-    struct library_search search = {d};
-    if (!d->s->node->store || store_level(d->s->node->store) < LIBRARY_STAMP_LEVEL)
-        return;
     for (uint32_t k = 0; k <= index->n_keys; k++) {
         const char *text = k < index->n_keys ? index->keys[k].expr : index->predicate;
         struct binder b;
@@ -128,12 +127,37 @@ static void stamp_libraries(struct ddl *d, struct cat_object *table, const struc
         struct err ignored;
         if (!text)
             continue;
-        bind_init(&b, &d->po, d->arena);
+        bind_init(&b, &search->d->po, search->d->arena);
+        if (search->routines) /* Inlining would hide them. */
+            b.inline_call = NULL;
         if (bind_stored(&b, table, bind_object_rel(&b, table)->number, text, &e, &ignored))
-            return;
-        expr_walk(e, find_libraries, &search);
+            return false;
+        expr_walk(e, find_libraries, search);
     }
-    index->keys->libraries = library_stamp_make(search.found, table->arena);
+    return true;
+}
+
+/* Nodes of earlier cluster versions would drop the stamp. An index that cannot be searched keeps
+ * the stamp that it has, which every writer still checks. */
+static void stamp_libraries(struct ddl *d, struct cat_object *table, const struct cat_index *index)
+{
+    struct library_search search = {d};
+    if (d->s->node->store && store_level(d->s->node->store) >= LIBRARY_STAMP_LEVEL &&
+        search_index(&search, table, index))
+        index->keys->libraries = library_stamp_make(search.found, table->arena);
+}
+
+int ddl_lock_index_routines(struct ddl *d, const struct cat_object *table,
+                            const struct cat_index *index, struct err *err)
+{
+    struct buf routines = {0};
+    struct library_search search = {d, .routines = &routines};
+    int rc = 0;
+    (void)search_index(&search, table, index);
+    for (size_t at = 0; !rc && search.found && at < routines.len; at += sizeof(uint32_t))
+        rc = ddl_lock_object(d, load_le32(routines.data + at), KV_ROW_EXCLUSIVE, err);
+    buf_done(&routines);
+    return rc;
 }
 
 void ddl_stamp_keys(struct ddl *d, struct cat_object *table, const struct cat_index *index)

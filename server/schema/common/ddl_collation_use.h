@@ -13,6 +13,10 @@ int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err
  * "stamp"), and in the first key those of other libraries (library_version.h). Call it when the
  * index gets a new physical table. */
 void ddl_stamp_keys(struct ddl *d, struct cat_object *table, const struct cat_index *index);
+/* If a new index calls a library, locks its routines, so that those of extensions are not replaced
+ * before other transactions can see the index. */
+int ddl_lock_index_routines(struct ddl *d, const struct cat_object *table,
+                            const struct cat_index *index, struct err *err) MUST_CHECK;
 /* Returns whether ddl_stamp_keys gives key part `k` the stamp INDEX_STAMP_GRID. */
 bool ddl_may_stamp_grid(const struct ddl *d, const struct cat_index *index, uint32_t k);
 /* Copies the recorded versions (stamps) of the keys of `from` to the table, undoing ddl_stamp_keys.

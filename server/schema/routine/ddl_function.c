@@ -462,7 +462,10 @@ static int find_replaced(struct ddl *d, const struct cat_object *new, bool repla
         if ((*old)->oid == locked)
             return check_replaces(d, *old, new, err);
         locked = (*old)->oid;
-        if (ddl_lock_object(d, locked, KV_SHARE_UPDATE_EXCLUSIVE, err))
+        /* The stronger mode waits for the holders of ddl_lock_index_routines. */
+        bool is_member = extension_membership_find(d->view, locked) != NULL;
+        if (ddl_lock_object(d, locked,
+                            is_member ? KV_SHARE_ROW_EXCLUSIVE : KV_SHARE_UPDATE_EXCLUSIVE, err))
             return err->code;
     }
 }

@@ -42,6 +42,8 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
                           storage_id home, uint16_t n_shards, enum filling how, storage_id *id,
                           struct kv_schema **schema, struct err *err)
 {
+    if (index && ddl_lock_index_routines(d, table, index, err))
+        return err->code;
     ddl_stamp_keys(d, table, index ? index : phys_primary(table->relation));
     if (table->namespace_oid == d->s->temp.oid)
         return create_temp_storage(d, table, index, home, id, schema, err);

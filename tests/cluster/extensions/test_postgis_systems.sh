@@ -26,14 +26,35 @@ check 'an index and a scan' 7000 "$(q 2 "
     CREATE INDEX ON place (ST_Y(ST_Transform(g, 77)));
     SELECT sum(ST_X(ST_Transform(g, 77))) FROM place")"
 change="UPDATE spatial_ref_sys SET proj4text = '+proj=eqc +y_0=1' WHERE srid = 77"
-for statement in "$change" 'TRUNCATE spatial_ref_sys' "DELETE FROM spatial_ref_sys WHERE srid = 3857; $(row 3857 1)" \
+for statement in "$change" "DELETE FROM spatial_ref_sys WHERE srid = 3857; $(row 3857 1)" \
     "DROP INDEX place_st_y_idx; CREATE FUNCTION inner_y(g geometry) RETURNS float8 IMMUTABLE RETURN ST_Y(ST_Transform(g, 77));
      CREATE FUNCTION outer_y(g geometry) RETURNS float8 IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.inner_y(g); END';
      CREATE INDEX ON place (i) WHERE outer_y(g) > 0; $change"; do
     check "under an index: $statement" 'ERROR:  55006' "$(q 1 "$statement")"
 done
+check 'TRUNCATE cannot remove a system' 'ERROR:  0A000' "$(q 1 'TRUNCATE spatial_ref_sys')"
 check 'a new system and an unchanged one under an index' '' \
     "$(q 1 "BEGIN; $(row 80 1); UPDATE spatial_ref_sys SET srtext = srtext WHERE srid = 77; ROLLBACK")"
+# Runs the second statement on another node, and commits the first when the second waits for it.
+overlap() {
+    rm -f "$DIR/commit"
+    { echo "BEGIN; $1; SELECT 'is open';"; eventually test -e "$DIR/commit"; echo COMMIT; } | sql "$(node_url 1)" >"$DIR/first" 2>&1 &
+    first=$!
+    eventually finds 1 "state = 'idle in transaction' AND query LIKE '%is open%'"
+    q 2 "BEGIN ISOLATION LEVEL REPEATABLE READ; $2; COMMIT" &
+    eventually waits_or_ended $!
+    touch "$DIR/commit"
+    wait "$first" $!
+}
+finds() { [ "$(q "$1" "SELECT count(*) FROM pg_stat_activity WHERE $2")" != 0 ]; }
+waits_or_ended() { finds 2 "wait_event_type = 'Lock'" || ! kill -0 "$1" 2>/dev/null; }
+index='CREATE INDEX ON place (ST_Y(ST_Transform(g, 77)))'
+q 1 'DROP INDEX place_st_y_idx'
+check 'a change waits for a new index' 'ERROR:  55006' "$(overlap "$index" "$change")"
+q 1 "DROP INDEX place_st_y_idx; UPDATE spatial_ref_sys SET proj4text = '+proj=eqc +y_0=-1e7' WHERE srid = 77"
+check 'a new index waits for a change' 1 \
+    "$(overlap "UPDATE spatial_ref_sys SET proj4text = '+proj=eqc +x_0=7' WHERE srid = 77" "$index"
+        q 3 'ANALYZE place; SELECT i FROM place WHERE ST_Y(ST_Transform(g, 77)) BETWEEN 5000 AND 6000')"
 check 'ST_Transform is inlined' 1 \
     "$(q 1 'EXPLAIN SELECT FROM place WHERE ST_X(ST_Transform(g, 3857)) > 0' | grep -c ' (st_x(_st_transform')"
 
