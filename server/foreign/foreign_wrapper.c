@@ -1,6 +1,8 @@
 /* foreign_wrapper.c: finds a wrapper's code, and keeps its state in sessions. */
 #include "server/foreign/foreign_wrapper.h"
 
+#include <assert.h>
+
 #include "executor/foreign_write.h"
 #include "planner/catalog/foreign.h"
 
@@ -37,6 +39,7 @@ int foreign_wrapper_open_scan(struct task *task, void *session,
     const struct foreign_wrapper *wrapper = NULL;
     if (foreign_wrapper_find(request->view, request->table, &wrapper, err))
         return err->code;
+    assert(wrapper);
     return wrapper->open_scan(task, session, request, out, err);
 }
 
@@ -46,6 +49,7 @@ int foreign_wrapper_write(struct task *task, void *session, struct foreign_write
     const struct foreign_wrapper *wrapper = NULL;
     if (foreign_wrapper_find(write->view, write->table, &wrapper, err))
         return err->code;
+    assert(wrapper);
     if (!wrapper->is_updatable(write->view, write->table))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "foreign table \"%s\" does not allow %s", write->table->name,
