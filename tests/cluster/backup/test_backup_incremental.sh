@@ -48,8 +48,8 @@ RULES='host all clerk all reject
 host all visitor all ldap ldapserver=127.0.0.1 ldapprefix=cn= map=corp
 host all all all trust
 local all all trust'
-for setting in "statement_timeout = '77min'" "lock_timeout = '77s'" "login_rules = '$RULES'" "backup_schedule = 'to=$DIR/scheduled pace=100'" \
-    "login_maps = 'corp group:guests visitor'" "revoked_certificates = '12345'"; do
+for setting in "statement_timeout = '77min'" "lock_timeout = '77s'" "login_maps = 'corp group:guests visitor'" \
+    "login_rules = '$RULES'" "backup_schedule = 'to=$DIR/scheduled pace=100'" "revoked_certificates = '12345'"; do
     check "$setting" '' "$(q "ALTER SYSTEM SET $setting")"
 done
 ends 0 'whole as of' backup create "$BAK"

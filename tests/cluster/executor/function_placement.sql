@@ -1,6 +1,7 @@
 -- Creates a table with one column for each sample value, and lists calls of all built-in functions,
 -- operators and casts over these columns. test_function_placement.sh runs the calls.
-SELECT format('CREATE EXTENSION IF NOT EXISTS %I', name) FROM pg_available_extensions WHERE installed_version IS NULL \gexec
+SELECT format('CREATE EXTENSION IF NOT EXISTS %I', name) FROM pg_available_extensions
+WHERE installed_version IS NULL AND name <> 'pg_cron' \gexec
 CREATE TYPE mood AS ENUM ('sad', 'glad');
 CREATE TYPE mixed AS (m mood, ms mood[], r regclass, rs regclass[], f float8, i interval, b bytea, t timestamptz);
 CREATE TYPE styled AS (r regclass, f float8, i interval, b bytea, t timestamptz);
@@ -39,13 +40,15 @@ INSERT INTO literal (type, value) VALUES
     ('ean13', '9780393040029'), ('isbn', '039304002X'), ('isbn13', '039304002X!'), ('ismn', 'M345246805'),
     ('ismn13', 'M345246805'), ('issn', '1436-4522'), ('issn13', '1436-4522'), ('upc', '220356483481'),
     ('geometry', 'SRID=4326;POINT(0.123456789 1)'), ('geometry', 'SRID=4326;POLYGON((0 0,2 0,2 2.123456789,0 0))'),
-    ('geography', 'POINT(0.123456789 1)'), ('box2d', 'BOX(0.123456789 1,2 3)'), ('box3d', 'BOX3D(0.123456789 1 0,2 3 0)');
+    ('geography', 'POINT(0.123456789 1)'), ('box2d', 'BOX(0.123456789 1,2 3)'), ('box3d', 'BOX3D(0.123456789 1 0,2 3 0)'),
+    ('spheroid', 'SPHEROID["WGS 84",6378137,298.257223563]');
 
 -- These types stand in for polymorphic arguments, in this order.
 CREATE TABLE element AS SELECT * FROM unnest('{interval, timestamptz, mood, mixed, styled, regclass, float8, bytea, point, aclitem}'::regtype[])
     WITH ORDINALITY AS e (type, rank);
 INSERT INTO literal (type, value)
-SELECT t.typarray, ARRAY[value, value]::text FROM literal l JOIN pg_type t ON t.oid = l.type
+SELECT t.typarray, replace(ARRAY[value, value]::text, '","', format('"%s"', t.typdelim))
+FROM literal l JOIN pg_type t ON t.oid = l.type
 WHERE l.type IN (SELECT type FROM element) OR t.typarray IN (SELECT unnest(proargtypes) FROM pg_proc) ORDER BY n;
 
 SELECT format('CREATE TABLE sample (id int PRIMARY KEY, %s) WITH (tablets = %s)',
