@@ -2,13 +2,14 @@
 # One database or one table comes back in a running cluster, and pg_dump finds no difference.
 # shellcheck source=tests/cluster/support/common.sh
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/dump.sh"
 use_ram_disk
 start_cluster "$1"
 BAK=$DIR/backup
 url() { node_url 1 | sed "s|/cairn\$|/$1|"; }
 ask() { sql -v VERBOSITY=sqlstate "$(url "$1")" -c "$2" 2>&1; }
 # The order of the rows depends on the OIDs in their keys.
-dump() { pg_dump "$(url "$1")" 2>&1 | grep -v 'restrict ' | sort; }
+dump() { pg_dump "$(url "$1")" 2>&1 | canonical_dump; }
 is_whole() {
     check "$1" '' "$(dump "$2" | diff "$DIR/before" -)"
     ends 0 'findings: 0, skipped: 0' check --database "$2"

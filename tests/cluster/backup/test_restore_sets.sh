@@ -2,6 +2,7 @@
 # Restored tables and schemas refer to each other first and by name otherwise, and bring their types.
 # shellcheck source=tests/cluster/support/common.sh
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/dump.sh"
 use_ram_disk
 NODES=1 start_cluster "$1"
 url() { node_url 1 | sed 's|/cairn$|/shop|'; }
@@ -10,7 +11,7 @@ change() { check "$1" '' "$(q "$1")"; }
 restores() { text=$1 && shift && ends 0 "$text" restore "$DIR/backup" --database shop "$@"; }
 fails() { code=$1 text=$2 && shift 2 && ends "$code" "$text" restore "$DIR/backup" --database shop "$@"; }
 said() { check "the output has: $1" 1 "$(grep -cF "$1" "$DIR/said" || cat "$DIR/said")"; }
-dump() { pg_dump -n "$1" "$(url)" 2>&1 | grep -v 'restrict ' | sort; }
+dump() { pg_dump -n "$1" "$(url)" 2>&1 | canonical_dump; }
 parent_of() { q "SELECT confrelid::regclass, convalidated FROM pg_constraint WHERE conrelid = '$1'::regclass AND contype = 'f'"; }
 
 sql "$(node_url 1)" -f tests/cluster/backup/backups/shop.sql -f tests/cluster/backup/backups/sets.sql >/dev/null || exit 1

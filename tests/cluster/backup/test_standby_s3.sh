@@ -2,6 +2,7 @@
 # A standby follows an archive on a real S3 server, and gets everything that the primary has. A
 # corrupt or missing file stops it with an error that names the file, between two transactions.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/dump.sh"
 use_ram_disk
 . "$(dirname "$0")/../support/sites.sh"
 : "${OPTIMIZATIONS:=backup_round_ms=200}"
@@ -89,10 +90,10 @@ for harm in corrupt missing; do
 done
 
 site east
-dump_site | grep -v '^SELECT pg_catalog.setval' >"$ROOT/wanted"
+dump_site | canonical_dump >"$ROOT/wanted"
 site west
 ends 0 'in doubt' standby promote
-check 'the dump' '' "$(dump_site | grep -v '^SELECT pg_catalog.setval' | diff "$ROOT/wanted" -)"
+check 'the dump' '' "$(dump_site | canonical_dump | dump_difference "$ROOT/wanted" -)"
 check 'the sequence continues' t "$(query "SELECT nextval('debit_id_seq') > 100")"
 ends 0 '' check
 site east

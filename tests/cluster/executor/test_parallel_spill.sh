@@ -105,7 +105,7 @@ check "dense keys need little memory" '' \
     "$(spilled_operators "SELECT count(*) FROM t x LEFT JOIN t y ON y.k = x.a")"
 correlated() { echo "SELECT count(*) FROM t x WHERE $1 AND b < (SELECT sum(y.k) FROM t y WHERE y.a = x.k)"; }
 check "an index serves few runs of a subquery" 1 "$(ask "EXPLAIN $(correlated 'a < 9')" | grep -c '^ *SubPlan')"
-check "a parallel join replaces many runs" 0 "$(ask "EXPLAIN $(correlated 'a < 1700')" | grep -c SubPlan)"
+check_absent "a parallel join replaces many runs" SubPlan ask "EXPLAIN $(correlated 'a < 1700')"
 check "a LEFT JOIN hashes groups instead of rows" 2 "$(ask "EXPLAIN
     SELECT x.b, count(y.a) FROM skewed x LEFT JOIN t y ON y.b = x.b GROUP BY 1" | grep -c Aggregate)"
 check "no temporary file is left" '' "$(find "$DIR" -path '*/temp/*' -type f)"

@@ -41,8 +41,8 @@ for part in node-3/status.json:'"node":3' node-2/metrics.txt:cairn_ready node-1/
     indexes.jsonl:public.partial server.log:event=ready; do
     check "the bundle has ${part%%:*}" yes "$(bundled all "${part%%:*}" | grep -q "${part#*:}" && echo yes || cat "$DIR/said")"
 done
-check 'no query of the bundle failed' '' "$(bundled all README.txt | grep ERROR)"
-check 'the bundle has no user data' '' "$(bundled all | grep hidden)"
+check_absent 'no query of the bundle failed' ERROR bundled all README.txt
+check_absent 'the bundle has no user data' hidden bundled all
 ends 5 'File exists' debug bundle "$DIR/all.tar.gz"
 ends 5 'could not read' debug bundle "$DIR/other.tar.gz" --log "$DIR/absent"
 

@@ -24,7 +24,7 @@ eventually reports 'subscription_lag_seconds{subscription="copy.astray"} [1-9].*
 eventually reports 'subscription_errors_total{subscription="copy.astray"} [1-9].*'
 warns 'subscription "feed" in database "copy" is failing with SQLSTATE 23505'
 warns 'subscription "astray" in database "copy" is failing'
-check 'the status quotes no row' 0 "$(status status --json | grep -c secret)"
+check 'the status quotes no row' false "$(status status --json | jq 'tostring | contains("secret")')"
 sub "DELETE FROM t WHERE id = 'secret'; ALTER SUBSCRIPTION astray DISABLE; ALTER SUBSCRIPTION astray SET (slot_name = NONE)"
 eventually reports 'trouble{kind="replication"} 0'
 

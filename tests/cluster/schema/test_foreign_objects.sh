@@ -76,12 +76,12 @@ check 'the check finds nothing' true "$(on 4 "SELECT cairn_check()::jsonb ->> 'o
 dump "$postgres/origin" >"$DIR/postgres.sql"
 dump "$cairn/origin" >"$DIR/cairn.sql"
 # The indexes of partitions are dumped in another order.
-check 'the dumps are equal' "$(sort "$DIR/postgres.sql")" "$(sort "$DIR/cairn.sql")"
+check 'the dumps are equal' "$(canonical_dump <"$DIR/postgres.sql")" "$(canonical_dump <"$DIR/cairn.sql")"
 sql "$cairn/loaded" -f "$DIR/postgres.sql" >/dev/null 2>"$DIR/said"
 check 'the dump of PostgreSQL loads' '0 ' "$? $(grep ERROR "$DIR/said")"
 sql "$postgres/loaded" -f "$DIR/cairn.sql" >/dev/null 2>"$DIR/said"
 check 'the dump of Cairn loads' '0 ' "$? $(grep ERROR "$DIR/said")"
-check 'the loaded dumps are equal' "$(dump "$postgres/loaded" | sort)" "$(dump "$cairn/loaded" | sort)"
+check 'the loaded dumps are equal' "$(dump "$postgres/loaded" | canonical_dump)" "$(dump "$cairn/loaded" | canonical_dump)"
 
 on 4 'CREATE DATABASE twin TEMPLATE origin'
 lists_alike 'a template' "$cairn/twin"

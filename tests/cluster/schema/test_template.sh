@@ -3,11 +3,12 @@
 # independent of it. The dumps use several sessions that share a snapshot. A prepared transaction
 # survives a restart of all nodes.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/dump.sh"
 start_cluster "$1"
 url() { node_url "${2:-1}" | sed "s#/[^/]*\$#/$1#"; }
 q() { sql "$(url "$1" "${AT:-1}")" -c "$2" 2>&1; }
 dump() { # DATABASE
-    pg_dump -F d -j 2 -f "$DIR/$1.dump" "$(url "$1")" && pg_restore -f - "$DIR/$1.dump" | grep -v '^\\\|^--' | sort | cksum
+    pg_dump -F d -j 2 -f "$DIR/$1.dump" "$(url "$1")" && pg_restore -f - "$DIR/$1.dump" | canonical_dump | cksum
 }
 
 q cairn 'CREATE DATABASE origin'

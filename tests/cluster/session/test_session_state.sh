@@ -34,7 +34,7 @@ say 4 "CREATE TEMP TABLE t AS SELECT 2 AS a; LISTEN c;"
 check "each has its own" "1 2" "$(say 3 'TABLE t;') $(say 4 'TABLE t;')"
 check "a third has none" "" "$(on 1 -c "SELECT to_regclass('t')")"
 check "ANALYZE passes them over" "" "$(on 3 -c ANALYZE)"
-check "no dump has them" 0 "$(pg_dump "$(node_url 3)" | grep -c pg_temp)"
+check_absent "no dump has them" pg_temp pg_dump "$(node_url 3)"
 
 # Senders on all nodes update the same row, so their notifications must arrive in that order.
 for _ in $(seq 20); do

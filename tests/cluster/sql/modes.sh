@@ -5,7 +5,7 @@
 # One node is the default, because the eager mode writes a log entry for every few rows.
 # NODES=3 runs the same tests on a cluster, which takes about three times as long.
 . "$(dirname "$0")/../support/common.sh"
-export OPTIMIZATIONS="$2" CORES=2 TABLETS="${TABLETS:-3}" NODES="${NODES:-1}"
+export OPTIMIZATIONS="$2" OWN_DATABASE=1 CORES=2 TABLETS="${TABLETS:-3}" NODES="${NODES:-1}"
 use_ram_disk
 FIXED_LEADERS=1 start_cluster "$1"
 sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce" || exit 1

@@ -3,15 +3,15 @@
 # computes for 100 ms without yielding.
 #
 # With EVERY=N, only every Nth file runs, and each file that mentions parallel execution. With
-# SQL_FOLDER=SUBSYSTEM, only the files of that folder run.
+# SQL_FOLDER=SUBSYSTEM, only the files of that folder run. PART=I/N runs the Ith of N equal parts.
 . "$(dirname "$0")/../support/common.sh"
-export FIXED_LEADERS=1
+export FIXED_LEADERS=1 OWN_DATABASE=1
 STALL_MS=${STALL_MS:-100}
 start_cluster "$1"
 "$1/cairnsql" -q -c "ALTER SYSTEM SET privileges = enforce" "$(node_url 1)" || exit 1
 files=$({
     pg_files | awk -v every="${EVERY:-1}" 'NR % every == 0'
     pg_files | xargs grep -ilE 'parallel|worker| cores'
-} | by_file_name)
+} | by_file_name | awk -v part="${PART:-1/1}" 'BEGIN { split(part, p, "/") } NR % p[2] == p[1] - 1')
 # shellcheck disable=SC2086
 slt_everywhere "$1" $files

@@ -16,6 +16,7 @@
 #                              outcomes in $BOOK
 #   check_load [ALLOWED]       verifies the recorded outcomes through each node
 #   check NAME WANTED GOT      counts a comparison as passed or failed
+#   check_absent NAME PATTERN COMMAND...   checks that the command succeeds and prints no such line
 #   round_is WHAT STATUS       counts a round; `end_rounds` prints the totals and exits
 #   skip REASON                ends a script that cannot run, or cannot go on, on this machine
 #   note_leaders, may_retry WHAT   allow a retry only if a node has logged a change of leader
@@ -304,6 +305,15 @@ check() { # NAME WANTED GOT
         printf '%s:\n    got      %s\n    expected %s\n' "$1" "$3" "$2"
     fi
 }
+check_absent() { # NAME EXTENDED_PATTERN COMMAND...
+    absent_name=$1 absent_pattern=$2
+    shift 2
+    if "$@" >"$DIR/absent" 2>&1; then
+        check "$absent_name" '' "$(grep -aE -e "$absent_pattern" "$DIR/absent")"
+    else
+        check "$absent_name" 'exit status 0' "exit status $?: $(tail -n 3 "$DIR/absent")"
+    fi
+}
 ends() { # STATUS TEXT ARGUMENT...: checks that cairnctl exits with STATUS and prints TEXT
     want=$1 text=$2
     shift 2
@@ -341,8 +351,18 @@ pg_files() { printf '%s\n' tests/sql/pg/${SQL_FOLDER:-*}/*.slt | by_file_name; }
 isolation_files() { printf '%s\n' tests/sql/isolation/${SQL_FOLDER:-*}/*.iso | by_file_name; }
 by_file_name() { LC_ALL=C sort -u -t / -k 5 -k 4; }
 
+# Replaces the database cairn by an empty one, and drops the roles that a test has left.
+renew_database() {
+    sql "$(node_url 1 | sed 's|/cairn$|/postgres|')" <<'SQL'
+DROP DATABASE cairn WITH (FORCE);
+SELECT format('DROP ROLE %I', rolname) FROM pg_roles WHERE oid >= 16384 AND rolname <> current_user \gexec
+CREATE DATABASE cairn;
+SQL
+}
+
 # slt_everywhere BUILD_DIR FILE... runs SQL test files and sends consecutive statements to different
 # nodes. It runs them with one and with three tablets per table, or with the counts in TABLETS.
+# Each file has its own sessions, and with OWN_DATABASE=1 an empty database.
 slt_everywhere() {
     slt=$1/tests/sql/slt
     shift
@@ -353,11 +373,15 @@ slt_everywhere() {
     *) sessions=$URLS,$URLS,$URLS ;;
     esac
     for tablets in ${TABLETS:-1 3}; do
-        "$slt" --tablets "$tablets" ${OPTIMIZATIONS:+--mode "$OPTIMIZATIONS"} --url "$sessions" "$@" >"$DIR/out" 2>&1
-        cat "$DIR/out"
-        line=$(tail -n 1 "$DIR/out")
-        total_ok=$((total_ok + ${line%% passed*}))
-        total_bad=$((total_bad + $(echo "$line" | sed 's/.*passed, \([0-9]*\) failed.*/\1/')))
+        for slt_file; do
+            [ -z "${OWN_DATABASE:-}" ] || renew_database || total_bad=$((total_bad + 1))
+            "$slt" --tablets "$tablets" ${OPTIMIZATIONS:+--mode "$OPTIMIZATIONS"} --url "$sessions" "$slt_file" \
+                >"$DIR/out" 2>&1 || cat "$DIR/out"
+            counts=$(sed -n '$s/^\([0-9]*\) passed, \([0-9]*\) failed$/\1 \2/p' "$DIR/out")
+            : "${counts:=0 1}"
+            total_ok=$((total_ok + ${counts% *}))
+            total_bad=$((total_bad + ${counts#* }))
+        done
     done
     echo "$total_ok passed, $total_bad failed"
     [ "$total_bad" -eq 0 ]

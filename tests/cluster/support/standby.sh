@@ -7,6 +7,8 @@
 #   at N STATUS TEXT ARG...    checks that cairnctl exits with STATUS and prints TEXT
 #   dump_of N                  prints the roles, settings, objects and rows of all databases
 #   await_applied N M          waits until standby N has the commits of its primary M
+. tests/cluster/support/dump.sh
+
 start_site() {
     site=$1
     shift
@@ -27,17 +29,15 @@ at() {
     "$BUILD/cairnctl" "$@" --url "$(node_http "$site")" >"$DIR/said" 2>&1
     check "cairnctl $*" "$want $text" "$? $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
 }
-# The order of a scan varies, and an archive may have a sequence's ceiling instead of its value.
 dump_of() {
-    pg_dumpall -l cairn --exclude-database=template1 --exclude-database=postgres -d "$(node_url "$1")" 2>&1 | grep -v '^\\\(un\)\?restrict ' |
-        grep -v 'pg_catalog.setval' | sort
+    pg_dumpall -l cairn --exclude-database=template1 --exclude-database=postgres -d "$(node_url "$1")" 2>&1 | canonical_dump
     on "$1" "SELECT oid, relname FROM pg_class WHERE oid >= 16384 ORDER BY 1"
 }
-# same_dumps NAME N M checks that two clusters have the same contents.
+# same_dumps NAME N M checks that standby M has the contents of its primary N.
 same_dumps() {
     dump_of "$2" >"$DIR/dump.a"
     dump_of "$3" >"$DIR/dump.b"
-    check "$1" "1 " "$(grep -c 'cluster dump complete' "$DIR/dump.a") $(diff "$DIR/dump.a" "$DIR/dump.b" | head -n 20)"
+    check "$1" '' "$(dump_difference "$DIR/dump.a" "$DIR/dump.b" | head -n 20)"
 }
 has_applied() {
     on "$1" 'SELECT * FROM cairn_stat_standby'

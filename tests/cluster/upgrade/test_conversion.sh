@@ -3,6 +3,7 @@
 # must stay the same. STORES names archives in stores/, or is "all" for every released format. KILLS
 # lists the file operations before which the node dies (kill_at.c).
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/dump.sh"
 use_ram_disk
 [ -n "$DIR" ] || DIR=$(mktemp -d)
 [ "${STORES:=format5}" != all ] || STORES='e4ac450 format2 level7 format3 format4 format5 format6 format7 format8'
@@ -15,7 +16,7 @@ await_node() { eventually sql "$URLS" -c 'SELECT 1'; }
 in_databases() { for name in $databases; do "$@" "${URLS%/*}/$name" || return; done; }
 dump() {
     in_databases pg_dump >"$DIR/dump" || round_is "pg_dump of $store" 1
-    grep -v '^\\.*restrict ' "$DIR/dump" | sort >"$1"
+    canonical_dump <"$DIR/dump" >"$1"
 }
 convert() { in_databases sql -c 'VACUUM FULL'; }
 # Prints the files of version 1. The version of an encrypted file is hidden, so it is known by its name.

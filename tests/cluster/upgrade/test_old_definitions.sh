@@ -45,7 +45,7 @@ check 'the newer forms' 'f f f f' "$(has_older_forms)"
 check 'a later cast' '' "$(q "CREATE FUNCTION face(mood) RETURNS text RETURN '?'; CREATE CAST (mood AS text) WITH FUNCTION face")"
 is_unchanged 'after finalizing'
 check 'findings' '' "$(findings)"
-check 'printing' 0 "$(pg_dump -s "$url" | grep -c "$(printf '[\001\002]')")"
+check_absent 'printing' "$(printf '[\001\002]')" pg_dump -s "$url"
 check 'copying' '' "$(q 'CREATE DATABASE copied TEMPLATE cairn')"
 database=copied
 is_unchanged 'in a copy of the database'
