@@ -7,13 +7,12 @@ trap 'rm -rf "$OUT"' EXIT
 # A Node.js that is not the distribution's does not search these folders.
 export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
 
-pyflakes3 plans failovers.py region_targets.py regions.py scaling.py shares.py spatial_compare.py vectors.py vector_classes.py regress
-mypy --config-file plans/mypy.ini --cache-dir=/dev/null plans/*.py failovers.py region_targets.py regions.py scaling.py shares.py spatial_compare.py vectors.py vector_classes.py
-mypy --config-file plans/mypy.ini --cache-dir=/dev/null regress/*.py
-pyflakes3 partial_faults
-mypy --config-file plans/mypy.ini --cache-dir=/dev/null partial_faults/*.py
-pyflakes3 memory
-mypy --config-file plans/mypy.ini --cache-dir=/dev/null memory/*.py
+pyflakes3 .
+# The programs in this folder import those in plans/. Each other folder stands alone.
+mypy --config-file plans/mypy.ini --cache-dir="$OUT/.mypy" plans/*.py ./*.py
+for folder in $(find . -mindepth 2 -name '*.py' ! -path './plans/*' -printf '%h\n' | sort -u); do
+    mypy --config-file plans/mypy.ini --cache-dir="$OUT/.mypy" "$folder"/*.py
+done
 
 tsc --allowJs --checkJs --strict --skipLibCheck --typeRoots "$OUT" --target es2018 --module es2022 \
     --lib es2022,webworker --outDir "$OUT" node.d.ts analytics.mjs

@@ -12,11 +12,12 @@ B=${1:?usage: tests/sim/bugs.sh BUILD_DIR [named]}/tests/sim
 found=0
 missed=0
 
-# hunt WHAT COMMAND... runs a command that exits with 0 if it detected the bug.
+# hunt WHAT COMMAND... runs a command that exits with 0 if it detected the bug. An unknown name of a
+# bug is a miss.
 hunt() {
     what=$1
     shift
-    if out=$("$@" 2>&1); then
+    if out=$("$@" 2>&1) && ! echo "$out" | grep -q '^0 of 0 '; then
         found=$((found + 1))
         echo "found   $what: $(echo "$out" | grep -m 1 seed | sed 's/^[^ ]* *//; s/  */ /g')"
     else
@@ -28,8 +29,19 @@ hunt() {
 raft() { hunt "raft: $1" "$B/raft_sim" --bug "$1" --hunt "$2"; }
 txn() { hunt "transactions: $1" "$B/kv_sim" --seeds "1..$2" --bug "$1"; }
 # Injects a bug of storage/txn/entry/txn_fault.h that the cluster simulator's SQL clients must
-# detect.
-cluster() { hunt "cluster: $1" sh -c "! '$B/cluster_sim' --seeds 1..$3 --fault $2 ${4:-}"; }
+# detect. A seed counts only if a checker or an assertion reports it, and it passes without the bug.
+cluster() { hunt "cluster: $1" detect_in_cluster "$2" "$3" "${4:-}"; }
+# shellcheck disable=SC2086 # The options are several words.
+detect_in_cluster() { # FAULT_BITS SEED_COUNT OPTIONS
+    for seed in $(seq "$2"); do
+        said=$("$B/cluster_sim" --seeds "$seed..$seed" --fault "$1" $3 2>&1) && continue
+        echo "$said"
+        echo "$said" | grep -v 'the process died' | grep -qE "^seed $seed: |Assertion .* failed" &&
+            "$B/cluster_sim" --seeds "$seed..$seed" ${3%--store-bug*}
+        return
+    done
+    return 1
+}
 
 raft ack_before_sync 100
 raft vote_not_persisted 100
