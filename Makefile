@@ -150,20 +150,32 @@ $(B)/tests/sql/access: $(B)/obj/tests/sql/access.o
 # The dry run refuses an unknown subsystem before the build.
 test test-long:
 	@$(if $(SUBSYSTEM),DRY_RUN=1 tests/run.sh --subsystem '$(SUBSYSTEM)' $(B) >/dev/null)
-	@deploy/deps.sh build test browser
+	@deploy/deps.sh build test browser $(if $(SUBSYSTEM)$(filter test-long,$@),test-extra)
 	@tools/build.sh WERROR=1 test-programs
 	@tests/run.sh $(if $(SUBSYSTEM),--subsystem '$(SUBSYSTEM)',$(if $(filter test,$@),--short,--long)) $(B)
 test-programs: all $(UNIT_BIN) $(TEST_PROGRAMS)
-# Upgrades a cluster under load from the previous release, which is built from the history.
-# PREVIOUS_BUILD can name a directory that already has that release's cairnd and cairnctl.
-PREVIOUS_RELEASE := 11c9618368d8f42f07d125018f0e28a865a6e9a2
+.PHONY: lint test-fresh
+lint:
+	@deploy/deps.sh build test
+	@tools/build.sh WERROR=1 all $(B)/tests/tidy/tidy
+	@tests/run.sh --lint $(B)
+test-fresh:
+	@deploy/deps.sh build test
+	@tools/build.sh WERROR=1 test-programs
+	@tests/run.sh --fresh $(B)
+# Upgrades a cluster under load from the last two releases and the first, which are built from the history.
+# PREVIOUS_BUILD can name a directory that already has the previous release's cairnd and cairnctl.
+PREVIOUS_RELEASE := 449c3d884356fb96fb8053a861ddf43568f786c3
 PREVIOUS_BUILD ?= build/releases/$(PREVIOUS_RELEASE)
+OLDER_BUILD ?= build/releases/11c9618368d8f42f07d125018f0e28a865a6e9a2
+FIRST_BUILD ?= build/releases/e4ac450b189528e111fed1acc9c4e1ca0a8b456f
 .PHONY: upgrade-test previous-release source-flags
 upgrade-test:
 	@deploy/deps.sh build test
 	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 all previous-release \
-		$(B)/tests/cluster/load $(B)/tests/cluster/lists
-	@PREVIOUS_BUILD='$(PREVIOUS_BUILD)' tests/run.sh --upgrade $(B)
+		$(OLDER_BUILD)/cairnd $(FIRST_BUILD)/cairnd $(B)/tests/cluster/load $(B)/tests/cluster/lists
+	@PREVIOUS_BUILD='$(PREVIOUS_BUILD)' OLDER_BUILD='$(OLDER_BUILD)' FIRST_BUILD='$(FIRST_BUILD)' \
+		tests/run.sh --upgrade $(B)
 previous-release: $(PREVIOUS_BUILD)/cairnd
 build/releases/%/cairnd:
 	@echo "  BUILD $@"
@@ -171,7 +183,7 @@ build/releases/%/cairnd:
 source-flags:
 	@echo $(SOURCE_FLAGS) -I/usr/include/postgresql $(CFLAGS)
 check:
-	@$(MAKE) --no-print-directory WERROR=1 all unit
+	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 all unit
 	@tests/run.sh $(B) unit/
 demo:
 	@deploy/demo.sh $(B)
@@ -197,7 +209,7 @@ sanitize-programs: $(addprefix $(B)/,cairnd cairnctl cairnsql tests/sql/slt test
 # Prints the line coverage of each top-level folder. PATTERN selects tests by name.
 .PHONY: coverage
 coverage:
-	@deploy/deps.sh build test browser
+	@deploy/deps.sh build test test-extra browser
 	@$(MAKE) --no-print-directory -j"$$(nproc)" VARIANT=coverage B=$(B)/coverage test-programs
 	@tests/coverage.sh $(B)/coverage '$(PATTERN)'
 # A compilation database for clangd and other editor tools. It has the options that all sources share.
@@ -223,6 +235,8 @@ help:
 	@echo 'make package-test    install, use and upgrade the packages in containers with systemd'
 	@echo 'make test            build and run one test of every feature; JOBS=1 runs one test at a time'
 	@echo 'make test SUBSYSTEM=backup   run all tests of one subsystem; tests/README.md lists the names'
+	@echo 'make lint            check the files that changed since the release, or since SINCE=COMMIT'
+	@echo 'make test-fresh      run the simulators, generators and fuzzers with new seeds'
 	@echo 'make test-long       run the static analyzer, the linters and all other tests'
 	@echo 'make upgrade-test    upgrade a cluster under load from the previous release, or from PREVIOUS_BUILD=DIR'
 	@echo 'make test-programs   build all tests, for use with tests/run.sh build PATTERN...'

@@ -1,7 +1,7 @@
 # Containers, packages, installation. `make deps` installs what building and testing need.
 .PHONY: deps image image-test
 deps:
-	@deploy/deps.sh build test browser
+	@deploy/deps.sh build test test-extra browser
 image:
 	@deploy/image.sh
 image-test:
@@ -11,7 +11,7 @@ image-test:
 # Tests the Helm chart on a real Kubernetes, with the programs in PROGRAMS. See tests/kubernetes/README.md.
 .PHONY: kubernetes-test
 kubernetes-test: $(addprefix $(or $(PROGRAMS),$(B))/,cairnd cairnctl cairnsql)
-	@deploy/deps.sh test image rootfs kubernetes
+	@deploy/deps.sh test test-extra image rootfs kubernetes
 	@mkdir -p $(B) && rm -f $(B)/image.tar
 	@IMAGE=localhost/cairn:test deploy/image.sh --programs $(<D) --save $(B)/image.tar
 	@tests/kubernetes/kubernetes_test.sh $(B)/image.tar

@@ -4,13 +4,17 @@
 #   tests/run.sh [LIST] BUILD_DIR [PATTERN...]
 #
 # With patterns, only the tests whose name contains one of them run. LIST is --short (make test),
-# --long (make test-long, which consists of --static and --slow), --upgrade (make upgrade-test),
-# --sanitizers (make sanitize), --coverage (make coverage) or --subsystem NAME (make test
-# SUBSYSTEM=NAME). Without it, the tests come from both the short and the long list.
+# --long (make test-long, which consists of --static and --slow), --lint (make lint), --share (a part
+# of --slow), --fresh (make test-fresh), --upgrade (make upgrade-test), --sanitizers (make sanitize),
+# --coverage (make coverage) or --subsystem NAME (make test SUBSYSTEM=NAME). Without it, the tests come
+# from both the short and the long list.
 #
 #   JOBS           the number of processors to keep busy (all, but at most 8); see the kinds below
 #   CI=true        makes each skip a failure
-#   TEST_TIMEOUT   the seconds after which a test fails (900); a background test gets four times that
+#   TEST_TIMEOUT   the seconds after which a test fails; a background test gets four times that. The
+#                  default is five times the recorded duration but at least 300, or 900 without a record.
+#   STOP_EARLY=1   starts no test after a failure
+#   RECORD=1       writes the durations of the tests that pass to DURATIONS (tests/durations.txt)
 #   DRY_RUN=1      prints the selected tests and runs nothing
 #   TEST_LISTS     a file to read instead of tests/suite.sh, for the test of this script
 #
@@ -21,11 +25,13 @@
 # A test prints "SKIPPED: reason" for each part that it could not run, and "RETRIED: reason" for each
 # retry after a failure. The summary repeats and counts these lines, and cmocka's skipped cases.
 set -u
-USAGE='usage: tests/run.sh [--short | --long | --static | --slow | --upgrade | --sanitizers | --coverage |
-                     --subsystem NAME] BUILD_DIR [PATTERN...]'
+USAGE='usage: tests/run.sh [--short | --long | --static | --slow | --lint | --share | --fresh | --upgrade |
+                     --sanitizers | --coverage | --subsystem NAME] BUILD_DIR [PATTERN...]'
 LISTS='short long'
 case ${1:-} in
---short | --long | --static | --slow | --upgrade | --sanitizers | --coverage) LISTS=${1#--} && shift ;;
+--short | --long | --static | --slow | --lint | --share | --fresh | --upgrade | --sanitizers | --coverage)
+    LISTS=${1#--} && shift
+    ;;
 --subsystem) LISTS=subsystem SUBSYSTEM=${2:?$USAGE} && shift 2 ;;
 -*) echo "$USAGE" >&2 && exit 2 ;;
 esac
@@ -33,7 +39,7 @@ esac
 B=${1:?$USAGE}
 shift
 [ $# -gt 0 ] || set -- ''
-: "${TEST_TIMEOUT:=900}" "${JOBS:=$(nproc | awk '{ print ($1 > 8 ? 8 : $1) }')}"
+: "${DURATIONS:=tests/durations.txt}" "${JOBS:=$(nproc | awk '{ print ($1 > 8 ? 8 : $1) }')}"
 case $JOBS in
 *[!0-9]* | 0*) echo "tests/run.sh: JOBS must be a positive number, not '$JOBS'" >&2 && exit 2 ;;
 esac
@@ -54,7 +60,7 @@ trap 'rm -rf "$TMP"' EXIT
 #   background   The result does not depend on real time. The test runs at the lowest priority, in
 #                the processor time that the other tests leave.
 #
-# Tests of one kind start in the order of the list.
+# Of each kind, the tests without a recorded duration start first, and then the longest.
 suite() { suite_title=$1; }
 shared() { enqueue shared "$@"; }
 sensitive() { enqueue sensitive "$@"; }
@@ -62,16 +68,19 @@ alone() { enqueue alone "$@"; }
 background() { enqueue background "$@"; }
 
 # filtered FILTER LIST keeps the tests of a list for which `FILTER NAME` succeeds. The filter may give a
-# test another kind by setting the variable queue. Calls can be nested.
+# test another kind by setting the variable queue. Calls can be nested, and the inner filter runs first.
 filters=
 filtered() {
-    filters="$filters $1"
+    filters="$1 $filters"
     "$2"
-    filters=${filters% *}
+    filters=${filters#* }
 }
 
-# Appends the test's number to its queue, and writes the file $TMP/NUMBER.test with the suite, the
-# name and the words of the command, one on each line.
+# recorded_duration NAME prints the test's elapsed and CPU seconds, or nothing.
+recorded_duration() { awk -v name="$1" '$1 == name { print $2, $3 }' "$DURATIONS"; }
+
+# Appends the test's number and duration to its queue, and writes the file $TMP/NUMBER.test with
+# the suite, the name and the words of the command, one on each line.
 selected=0
 enqueue() {
     queue=$1
@@ -82,16 +91,19 @@ enqueue() {
     echo "$1" | grep -Ff "$TMP/patterns" >>"$TMP/names" || return 0
     selected=$((selected + 1))
     printf '%s\n' "$suite_title" "$@" >"$TMP/$selected.test"
-    echo "$selected" >>"$TMP/$queue"
+    duration=$(recorded_duration "$1")
+    echo "$selected ${duration:-unknown}" >>"$TMP/$queue"
     [ -z "${DRY_RUN:-}" ] || printf '%-10s  %-52s  %s\n' "$queue" "$1" "$suite_title"
 }
 
 printf '%s\n' "$@" >"$TMP/patterns"
-touch "$TMP/shared" "$TMP/sensitive" "$TMP/alone" "$TMP/background"
+touch "$TMP/shared" "$TMP/sensitive" "$TMP/alone" "$TMP/background" "$TMP/left_out" "$TMP/measured"
 # shellcheck source=tests/suite.sh
 . "${TEST_LISTS:-tests/suite.sh}"
 # shellcheck source=tests/sanitizer_suite.sh
 . tests/sanitizer_suite.sh
+# shellcheck source=tests/share_suite.sh
+. tests/share_suite.sh
 for list in $LISTS; do
     "list_$list"
 done
@@ -141,7 +153,8 @@ run_test() {
     status=$?
     children=
     times >>"$files.times"
-    cost="$(($(date +%s) - began)) s, CPU $(cpu_seconds "$files.times") s"
+    elapsed=$(($(date +%s) - began)) cpu=$(cpu_seconds "$files.times")
+    cost="$elapsed s, CPU $cpu s"
     count "$status" "$files.out"
     {
         sed -n 's/^\[  SKIPPED \] \([a-z]\)/SKIPPED: \1/p' "$files.out" | sort -u
@@ -153,7 +166,11 @@ run_test() {
         echo "skip  $name ($ok, $cost)"
     elif [ "$bad" -eq 0 ]; then
         echo "ok    $name ($ok, $cost)"
+        # The elapsed time of a background test only shows how busy the other tests were.
+        [ "$queue" != background ] || elapsed=$cpu
+        echo "$name $elapsed $cpu" >>"$TMP/measured"
     else
+        [ -z "${STOP_EARLY:-}" ] || touch "$TMP/stopped"
         echo "FAIL  $name (exit status $status, $cost)"
         grep -a -m 5 '^FAILED: ' "$files.out"
         tail -c 6000 "$files.out" | awk '{ print "      " $0 }'
@@ -181,16 +198,25 @@ forward_signals() {
     trap stop_children INT TERM HUP
 }
 
+# time_limit NUMBER prints the seconds that a test of the current queue may take.
+time_limit() {
+    awk -v number="$1" -v limit="${TEST_TIMEOUT:-0}" -v queue="$queue" '$1 == number {
+        if (!limit)
+            limit = $2 == "unknown" ? 900 : $2 < 60 ? 300 : 5 * $2
+        print queue == "background" ? 4 * limit : limit
+    }' "$TMP/$queue"
+}
+
 # worker QUEUE COMMAND_PREFIX... runs each test of the queue that no other worker has taken.
 worker() {
     children=
     forward_signals
     queue=$1
     shift
-    # shellcheck disable=SC2013
-    for number in $(cat "$TMP/$queue"); do
+    for number in $(sed 's/unknown/inf/' "$TMP/$queue" | sort -s -k 2,2gr | cut -d ' ' -f 1); do
+        [ ! -e "$TMP/stopped" ] || break
         if mkdir "$TMP/$number.taken" 2>/dev/null; then
-            run_test "$number" "$@"
+            run_test "$number" "$@" timeout -k 60 "$(time_limit "$number")"
         fi
     done
 }
@@ -211,29 +237,42 @@ forward_signals
 lowest='' niceness=0
 [ "$(wc -l <"$TMP/background")" -eq "$selected" ] || lowest=tests/when_idle.sh
 [ ! -s "$TMP/sensitive" ] || niceness=5
-start_workers "$JOBS" background $lowest timeout -k 60 $((4 * TEST_TIMEOUT))
-start_shared() { start_workers "$1" shared nice -n "$niceness" timeout -k 60 "$TEST_TIMEOUT"; }
+start_workers "$JOBS" background $lowest
+start_shared() { start_workers "$1" shared nice -n "$niceness"; }
 start_shared $((JOBS > 1 ? JOBS : 0))
 first_workers=$started
-start_workers "$JOBS" sensitive timeout -k 60 "$TEST_TIMEOUT"
+start_workers "$JOBS" sensitive
 # shellcheck disable=SC2086
 wait $started
 start_shared $((JOBS == 1 ? 1 : niceness ? JOBS / 2 : 2 * JOBS))
 # shellcheck disable=SC2086
 wait $first_workers $started
-start_workers 1 alone timeout -k 60 "$TEST_TIMEOUT"
+start_workers 1 alone
 wait
 
 # ---- The summary ----
+
+if [ -n "${RECORD:-}" ]; then
+    awk '!seen[$1]++' "$TMP/measured" "$DURATIONS" | LC_ALL=C sort -o "$DURATIONS"
+fi
 
 cat "$TMP"/*.notes >"$TMP/notes"
 # A test without a result, for example because its worker was killed, counts as failed.
 for number in $(seq "$selected"); do
     { read -r suite_title && read -r name; } <"$TMP/$number.test"
+    if [ -e "$TMP/stopped" ] && [ ! -e "$TMP/$number.taken" ]; then
+        echo "$name" >>"$TMP/left_out"
+        continue
+    fi
     ok=0 bad=1
     [ ! -s "$TMP/$number.result" ] || read -r ok bad <"$TMP/$number.result"
     printf '%s\t%s\t%s\t%s\n' "$suite_title" "$name" "$ok" "$bad"
-done | awk -F '\t' -v notes="$TMP/notes" '
+done >"$TMP/results"
+if [ -s "$TMP/left_out" ]; then
+    echo "$(wc -l <"$TMP/left_out") tests were left out."
+    xargs <"$TMP/left_out" | fold -s -w 150 | sed 's/^/    /'
+fi
+awk -F '\t' -v notes="$TMP/notes" '
     !($1 in ok) { titles[++count] = $1 }
     { ok[$1] += $3; bad[$1] += $4; passed += $3; failed += $4 }
     $4 > 0 { failures = failures "failed: " $2 "\n" }
@@ -248,4 +287,4 @@ done | awk -F '\t' -v notes="$TMP/notes" '
         printf "%s%d skipped, %d retried\n", failures, skipped, retried
         printf "%d passed, %d failed\n", passed, failed
         exit (failed > 0)
-    }'
+    }' "$TMP/results"

@@ -68,17 +68,24 @@ check_folder tests/unit/server 'test_*.c'
 
 is_in_subsystem() { matches "$1" "$subsystem_patterns"; }
 
+# subsystems_of NAME prints the subsystems that the name stands for, or nothing.
+subsystems_of() {
+    awk -v name="$1" '$1 == name { if ($2 == "=") { $1 = $2 = ""; print } else print name; exit }' tests/subsystems.txt
+}
+patterns_of() {
+    echo "cluster/$1/* unit/$1/* unit/server/$1/*"
+    sed -n "s/^$1 //p" tests/subsystems.txt
+}
+
 # shellcheck disable=SC2153 # run.sh sets SUBSYSTEM.
 list_subsystem() {
-    subsystems=$(awk -v name="$SUBSYSTEM" '$1 == name && $2 == "=" { $1 = $2 = ""; print }' tests/subsystems.txt)
-    [ -n "$subsystems" ] || subsystems=$(echo "$SUBSYSTEMS" | grep -xF -e "$SUBSYSTEM") ||
-        refuse "tests/run.sh: there is no subsystem '$SUBSYSTEM'"
+    subsystems=$(subsystems_of "$SUBSYSTEM")
+    [ -n "$subsystems" ] || refuse "tests/run.sh: there is no subsystem '$SUBSYSTEM'"
 
     suite "$SQL_SUITE"
     subsystem_patterns=
     for subsystem in $subsystems; do
-        subsystem_patterns="$subsystem_patterns cluster/$subsystem/* unit/$subsystem/* unit/server/$subsystem/*
-            $(sed -n "s/^$subsystem //p" tests/subsystems.txt)"
+        subsystem_patterns="$subsystem_patterns $(patterns_of "$subsystem")"
         # The subsystem that has one of these scripts runs it on every folder.
         if [ -d "tests/sql/pg/$subsystem" ] && [ "$subsystem" != sql ]; then
             script shared "postgres:$subsystem" TABLETS=3 SQL_FOLDER="$subsystem"
@@ -130,7 +137,9 @@ list_features() {
 
 list_sql_files() {
     suite "$SQL_SUITE"
-    script shared postgres TABLETS=3
+    script shared postgres TABLETS=3 PART=1/3
+    script shared postgres:part_2 TABLETS=3 PART=2/3
+    script shared postgres:part_3 TABLETS=3 PART=3/3
     script shared walls TABLETS=3
     script shared drivers
     script shared index_plans
@@ -281,6 +290,7 @@ list_slow() {
     suite 'SQL files, repeated in optimization modes'
     sensitive modes/eager tests/cluster/sql/modes.sh "$B" eager
     sensitive modes/off_retry tests/cluster/sql/modes.sh "$B" off,retry
+    sensitive modes/off_three_nodes env NODES=3 tests/cluster/sql/modes.sh "$B" off
 
     suite 'cluster scripts'
     script shared generated:more_seeds SEEDS=2..6 FIXED_LEADERS=1
@@ -292,6 +302,48 @@ list_slow() {
     filtered keep_long list_features
 }
 
+# ---- make lint ----
+
+list_lint() {
+    suite 'static analysis (changed files)'
+    background tidy/tree "$B/tests/tidy/tidy" .
+    background tidy/words tests/tidy/words.sh
+    background tidy/lint:changed tests/tidy/lint.sh "$B" --changed
+    background tidy/analyser:changed tests/tidy/analyse.sh "$B" --changed
+
+    tests/changed.sh >"$TMP/changed" || exit 2
+    if grep -q '^tests/bench/' "$TMP/changed"; then
+        background bench/check tests/bench/check.sh
+    fi
+    if grep -qE '^(client|tests)/console/|\.mjs$' "$TMP/changed"; then
+        background console/check tests/console/check.sh
+    fi
+}
+
+# ---- make test-fresh ----
+
+# fresh_seeds A..B prints as many seeds, starting at FRESH_SEED.
+fresh_seeds() { echo "$FRESH_SEED..$((FRESH_SEED + ${1#*..} - ${1%..*}))"; }
+
+# The simulations and the generators run with seeds that nobody has selected.
+list_fresh() {
+    : "${FRESH_SEED:=$(shuf -i 10000-100000000 -n 1)}"
+    echo "To repeat this run, set FRESH_SEED=$FRESH_SEED." >&2
+    simulation() {
+        [ "$3" = --seeds ] || return 0
+        name=fresh/$1 simulator=$B/tests/sim/$2_sim seeds=$(fresh_seeds "$4")
+        shift 4
+        background "$name" "$simulator" --seeds "$seeds" "$@"
+    }
+    list_simulations
+
+    suite 'generators'
+    for generator in generated generated_alter changes conflicts; do
+        script shared "$generator:fresh" SEEDS="$(fresh_seeds 1..4)" FIXED_LEADERS=1
+    done
+    shared fresh/fuzz env SEED="$FRESH_SEED" tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
+}
+
 # ---- make upgrade-test ----
 
 list_upgrade() {
@@ -299,6 +351,10 @@ list_upgrade() {
     alone cluster/upgrade/upgrade.sh tests/cluster/upgrade/upgrade.sh "$B" "${PREVIOUS_BUILD:?}"
     alone cluster/upgrade/upgrade_replication.sh \
         tests/cluster/upgrade/upgrade_replication.sh "$B" "$PREVIOUS_BUILD"
+
+    suite 'upgrade from older releases'
+    alone cluster/upgrade/upgrade.sh:older tests/cluster/upgrade/upgrade.sh "$B" "${OLDER_BUILD:?}"
+    alone cluster/upgrade/upgrade_first.sh tests/cluster/upgrade/upgrade_first.sh "$B" "${FIRST_BUILD:?}"
 }
 
 # ---- make coverage ----

@@ -8,11 +8,6 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    # Together, these jobs run the same tests as .ci/run.
-    strategy:
-      fail-fast: false
-      matrix:
-        targets: [demo test, test-long, sanitize, upgrade-test]
     timeout-minutes: 90
     # The recorded answers of the tests depend on Debian 12's ICU and time zone data.
     # Some cluster tests create network and mount namespaces.
@@ -23,5 +18,5 @@ jobs:
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # The previous release is built from the history.
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && make ${{ matrix.targets }} </dev/null
+          fetch-depth: 0 # The changed files are those since the previous release.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && .ci/run

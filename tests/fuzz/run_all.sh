@@ -1,5 +1,6 @@
 #!/bin/sh
 # run_all.sh RUNS FUZZER... runs each fuzzer on RUNS inputs, and ends with "N passed, N failed".
+# SEED is the seed of the first input.
 runs=$1
 shift
 passed=0
@@ -9,7 +10,7 @@ for f; do
     # fuzz_sql mutates the statements of the parser's test cases.
     [ "${f##*/}" = fuzz_sql ] && cases=tests/golden/parser/*.txt
     # shellcheck disable=SC2086
-    if "$f" --runs "$runs" $cases; then
+    if "$f" --seed "${SEED:-1}" --runs "$runs" $cases; then
         passed=$((passed + 1))
     else
         failed=$((failed + 1))

@@ -12,7 +12,7 @@ export HOME=$WORK KUBECONFIG=$WORK/none
 
 for program in helm kubectl kubectl-convert; do
     command -v $program >/dev/null && continue
-    echo "SKIPPED: $program is missing (deploy/deps.sh test uses micromamba)."
+    echo "SKIPPED: $program is missing (deploy/deps.sh test-extra uses micromamba)."
     finish
 done
 

@@ -1,15 +1,16 @@
 #!/bin/sh
 # analyse.sh runs gcc's static analyzer on the server and client sources, but not on the tests.
 #
-#   tests/tidy/analyse.sh BUILD_DIR [--write | FILE...]
+#   tests/tidy/analyse.sh BUILD_DIR [--write | --changed | FILE...]
 #
 # analysed.txt is the baseline of known warnings, as file, check and count. Most concern pointers
 # that the callers guarantee to be valid. In base/simd, the analyzer mistakes the logarithm of a
 # vector's lane count for its precision. Any additional warning is a failure, and so is a file
-# that does not compile. --write regenerates the baseline. The script ends with
+# that does not compile. --write regenerates the baseline. --changed selects the files of
+# tests/changed.sh, and for a header the source file of the same name. The script ends with
 # "N passed, N failed".
 set -u
-B=${1:?usage: tests/tidy/analyse.sh BUILD_DIR [--write | FILE...]}
+B=${1:?usage: tests/tidy/analyse.sh BUILD_DIR [--write | --changed | FILE...]}
 shift
 KNOWN=tests/tidy/analysed.txt
 OUT=$(mktemp -d)
@@ -19,14 +20,17 @@ export B OUT
 . tests/tidy/cache.sh
 open_cache "$(gcc --version; cat "$0")"
 
+find base types parser raft storage planner executor server extensions client -name '*.c' | LC_ALL=C sort >"$OUT/sources"
 case ${1:---write} in
---write) find base types parser raft storage planner executor server extensions client -name '*.c' | LC_ALL=C sort ;;
+--write) cat "$OUT/sources" ;;
+--changed) tests/changed.sh | sed 's/\.h$/.c/' | grep -xFf - "$OUT/sources" ;;
 *) printf '%s\n' "$@" ;;
 esac >"$OUT/files"
 : >"$OUT/broken"
+: >"$OUT/none.said"
 # Analyze each file separately, within gcc's own limits so that no file takes minutes. The analyzer
 # spends a quarter of its time in the C library's allocator, and half as much in jemalloc.
-xargs -P "$(nproc)" -n 1 sh -c '
+xargs -r -P "$(nproc)" -n 1 sh -c '
     . tests/tidy/cache.sh
     said=$OUT/$(echo "$0" | tr / +).said entry=$(cache_entry "$0")
     if [ -e "$entry" ]; then

@@ -1,12 +1,12 @@
 #!/bin/sh
 # lint.sh: the linters over new files, tests too: clang-tidy (.clang-tidy) and clang-format for C, shellcheck for scripts.
 #
-#   tests/tidy/lint.sh BUILD_DIR [FILE...]
+#   tests/tidy/lint.sh BUILD_DIR [--changed | FILE...]
 #
 # older.txt has the paths of the files that predate the linters, which are exempt. When such a file
 # moves or is deleted, its line must follow. The script ends with "N passed, N failed".
 set -u
-B=${1:?usage: tests/tidy/lint.sh BUILD_DIR [FILE...]}
+B=${1:?usage: tests/tidy/lint.sh BUILD_DIR [--changed | FILE...]}
 shift
 OLDER=tests/tidy/older.txt
 OUT=$(mktemp -d)
@@ -20,12 +20,12 @@ list() {
         \( -name '*.c' -o -name '*.h' -o -name '*.sh' \) ! -path 'tests/tidy/bad/*' | LC_ALL=C sort
 }
 
-if [ $# -gt 0 ]; then
+if [ "${1:---changed}" != --changed ]; then
     printf '%s\n' "$@" >"$OUT/files"
 else
     list >"$OUT/tree"
     grep -vxFf "$OUT/tree" "$OLDER" >"$OUT/gone"
-    grep -vxFf "$OLDER" "$OUT/tree" >"$OUT/files"
+    if [ $# -eq 0 ]; then list; else tests/changed.sh; fi | grep -xFf "$OUT/tree" | grep -vxFf "$OLDER" >"$OUT/files"
 fi
 
 # The linters take long to start, so they get several files at a time. If they find something, they

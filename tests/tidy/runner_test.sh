@@ -3,7 +3,7 @@
 # reservation of tests/cluster/support/common.sh. It ends with "N passed, N failed".
 . "$(dirname "$0")/../cluster/support/common.sh"
 DIR=$(mktemp -d)
-unset CI
+unset CI RECORD STOP_EARLY
 export DIR JOBS=2 TEST_LISTS="$DIR/lists" TEST_TIMEOUT=120
 
 # The two tests named "meet" each wait for the other, so they pass only if they run at once.
@@ -56,6 +56,39 @@ check 'a skipped test is not ok' 2 "$(grep -c '^skip  noted/' "$DIR/out")"
 check 'a skip fails in CI' '1|1 passed, 2 failed' "$(CI=true summary build noted/ | sed 's/|.*|/|/')"
 check 'a timeout' '1|suite first 0 passed, 1 failed|failed: endless|0 passed, 1 failed' \
     "$(TEST_TIMEOUT=1 summary build endless)"
+
+export DURATIONS="$DIR/durations"
+printf '%s\n' 'bad/counted 1 1' 'bad/crash 9 1' 'good/long 500 0' >"$DURATIONS"
+check 'the longest test starts first, and its failure stops the run' \
+    '1|suite second 1 passed, 1 failed|failed: bad/crash|1 passed, 1 failed' "$(JOBS=1 STOP_EARLY=1 summary build bad/)"
+check 'the rest is named' '2 tests were left out. bad/counted bad/missing' "$(grep -A 1 'left out' "$DIR/out" | xargs)"
+RECORD=1 summary build good/long good/counted bad/ >/dev/null
+check 'only tests that pass are recorded' 'bad/counted bad/crash good/counted good/long' \
+    "$(awk '$2 < 500 { print $1 }' "$DURATIONS" | xargs)"
+unset DURATIONS
+
+# share DAY chooses 8 of 30 equal tests, of which 3 have changed.
+share() { seq 30 | awk '{ print $1, "alone 10 1", ($1 <= 3 ? 1 : 3) }' | tests/share.sh 80 "$1" | sort -n; }
+check 'a share has the changed tests, and fills its time' '1 2 3 8' "$(share 1 | head -n 3 | xargs) $(share 1 | wc -l)"
+check 'a share is repeatable' "$(share 1)" "$(share 1)"
+check 'the shares reach every test' 30 "$(for day in $(seq 30); do share "$day"; done | sort -u | wc -l)"
+check 'CI stops at a step without a result' 'echo later: left out after a failure|2 passed, 1 failed|1' "$({
+    STOP_EARLY=1 sh -c '. .ci/steps.sh; test_step echo 2 passed, 0 failed; test_step true; build_step echo later; end_steps'
+    echo $?
+} | tail -n 4 | sed 2d | paste -sd '|' -)"
+
+check 'a missing simulator detects no bug' '0 passed' "$(tests/sim/bugs.sh "$DIR/none" | sed -n '$s/,.*//p')"
+check 'a failed command proves no absence' 1 "$(failed=0 && check_absent name text false >/dev/null && echo "$failed")"
+. tests/cluster/support/dump.sh
+made_up_dump() { # FIRST_COLUMN SECOND_COLUMN SEQUENCE_VALUE
+    printf '%s\n' '-- PostgreSQL database dump' '-- Name: a' "$1" '-- Name: b' "$2" '-- Name: s' \
+        "SELECT pg_catalog.setval('s', $3, true);" '-- PostgreSQL database dump complete' | canonical_dump
+}
+made_up_dump x y 5 >"$DIR/dump"
+differences() { dump_difference "$DIR/dump" - | wc -l; }
+check 'a sequence that is ahead, one that is behind, and exchanged columns' '0 1 4' \
+    "$(made_up_dump x y 32 | differences) $(made_up_dump x y 4 | differences) $(made_up_dump y x 5 | differences)"
+check 'two failed dumps differ' 2 "$({ true | canonical_dump && true | canonical_dump; } | sort -u | wc -l)"
 
 rm -f "$DIR/pid"
 tests/run.sh build endless >"$DIR/out" 2>&1 &
