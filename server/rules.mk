@@ -1,8 +1,5 @@
 # The server program. Its small allocations do not fail: base/mem.h.
 RESERVE_LD := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free
-# base/os/library_call.c replaces these for all libraries. A linker would export only those that it
-# sees a library use, and GEOS is loaded later.
-RESERVE_LD += $(foreach s,_Zn* _Zd* __cxa_guard_*,'-Wl,--export-dynamic-symbol=$(s)')
 # SASLprep, for passwords.
 LIBS_SYS += -lidn
 $(B)/obj/server/main.o: | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))

@@ -18,6 +18,7 @@
 #include "base/mem_budget.h"
 #include "base/os/cpu_clock.h"
 #include "base/os/env_uv_int.h"
+#include "base/os/helper_int.h"
 #include "base/os/process_clock.h"
 #include "base/runtime/stack_int.h"
 
@@ -432,6 +433,7 @@ static void *run_core(void *arg)
         core_woke(core);
     }
     uv_watch_remove(of(core->env), uc);
+    helper_pool_close();
     /* Sockets that were closed finish; the loop itself stays until the other cores ended too. */
     uv_close((uv_handle_t *)&uc->timer, NULL);
     uv_run(&uc->loop, UV_RUN_NOWAIT);

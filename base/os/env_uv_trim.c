@@ -28,6 +28,7 @@ struct trim {
     /* What was allocated but not resident at the last purge, and the large blocks since then. */
     _Atomic uint64_t unfilled_bytes, unchecked_bytes;
     _Atomic uint64_t begun_purges, ended_purges;
+    _Atomic uint64_t children_bytes;
     bool (*_Atomic is_exempt)(struct task *task);
 };
 
@@ -79,7 +80,8 @@ static void purge(struct trim *trim)
 static void measure(uint64_t more_bytes, uint64_t slack_bytes)
 {
     struct trim *trim = get_trim();
-    uint64_t near = mem_budget_threshold(MEM_PRESSURE_SHRINK) / 10 * 9;
+    uint64_t children = trim->children_bytes;
+    uint64_t near = subtract(mem_budget_threshold(MEM_PRESSURE_SHRINK) / 10 * 9, children);
     uint64_t resident = read_resident_bytes();
     if (resident < trim->lowest_bytes)
         trim->lowest_bytes = resident;
@@ -93,7 +95,7 @@ static void measure(uint64_t more_bytes, uint64_t slack_bytes)
         trim->unfilled_bytes = subtract(live, resident);
     }
     uint64_t filled = trim->lowest_bytes + trim->unfilled_bytes;
-    mem_budget_set_resident(filled > resident ? filled : resident);
+    mem_budget_set_resident((filled > resident ? filled : resident) + children);
 }
 
 static void measure_exactly(uint64_t more_bytes)
@@ -113,6 +115,13 @@ void mem_trim_open(uint64_t limit_bytes)
     /* A container is charged for all of a huge page, even after most of it was returned. */
     if (limit_bytes < HUGE_PAGES_LIMIT_MIN)
         prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+}
+
+void mem_trim_count_children(int64_t change_bytes)
+{
+    get_trim()->children_bytes += (uint64_t)change_bytes;
+    if (get_trim()->statm_fd)
+        measure(0, mem_budget_limit() / PURGES_PER_LIMIT);
 }
 
 void mem_trim_set_exemption(bool (*is_exempt)(struct task *task))

@@ -31,6 +31,8 @@ int64_t mem_trim_before(size_t bytes);
  * allocate. */
 struct task;
 void mem_trim_set_exemption(bool (*is_exempt)(struct task *task));
+/* Notes a change in the memory of child processes, which share the limit of the node. */
+void mem_trim_count_children(int64_t change_bytes);
 
 struct mem_usage {
     uint64_t resident_bytes;

@@ -266,9 +266,11 @@ static int call_procedure(struct invocation *run, struct procedure_call *call,
     int rc = routine_get(run->task, s, &e->args[0]->value.u.bytes, &run->routine, err);
     if (rc)
         return rc;
+    bool computes = compute_open(run->task);
     for (uint32_t i = 1; i < e->n_args && !rc; i++)
         if (cat_param_is_input(&run->routine->object->function->params[i - 1]))
             rc = expr_eval_tree(run->task, &env, e->args[i], run->arena, &args[i - 1], err);
+    compute_close(run->task, computes);
     run->args = args;
     if (!rc)
         rc = invoke(run, &call->result, err);

@@ -3,6 +3,7 @@
 
 #include "base/runtime/env.h"
 #include "base/utf8.h"
+#include "types/func/isolated_batch.h"
 #include "types/func/kern.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
@@ -40,7 +41,7 @@ KERNEL(rows)
     struct buf text = compute_buf();
     arena_init(&arena, call->arena->account);
     struct kern_row r = {.call = call, .arena = &arena, .text = &text};
-    int rc = 0;
+    int rc = 0, earlier_code = err->code;
     for (uint32_t i = 0; !rc && i < call->n; i++) {
         uint32_t row = call_row(call, i);
         for (uint32_t k = 0; k < call->n_args; k++)
@@ -58,7 +59,11 @@ KERNEL(rows)
     }
     buf_done(&text);
     arena_done(&arena);
-    return rc;
+    if (rc != ISOLATED_BATCH_REQUIRED)
+        return rc;
+
+    err->code = earlier_code; /* The error of another instruction must survive a success. */
+    return isolated_batch_run_rest(call, call->failed, err);
 }
 
 int kern_row_call(struct kern_row *r, uint32_t func, const struct datum *args, struct datum *out,

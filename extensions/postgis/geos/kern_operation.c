@@ -3,6 +3,7 @@
 
 #include "extensions/postgis/geos/operation.h"
 #include "types/func/aggregate/agg_int.h"
+#include "types/func/isolated_batch.h"
 #include "types/type/type_module.h"
 
 static double optional_number(const struct kern_row *r, uint32_t arg, double otherwise)
@@ -97,12 +98,6 @@ ROW_KERNEL(st_linemerge)
 {
     return give_result(
         r, (struct geos_request){GEOS_LINE_MERGE, .number = r->n_args > 1 && r->arg[1].u.b}, err);
-}
-
-ROW_KERNEL(postgis_geos_version)
-{
-    const char *version = "";
-    return geos_version(&version, err) ? (int)err->code : give_bytes(r, version, strlen(version));
 }
 
 ROW_KERNEL(st_buffer)
@@ -259,15 +254,16 @@ int agg_merge_geos_shapes(const struct agg_call *call, void *state, const uint8_
     return agg_merge_collect(call, state, data, len, err);
 }
 
-static int combine_state(const struct agg_call *call, const struct agg_state_collect *state,
-                         struct arena *scratch, struct geom *out, struct err *err)
+/* Runs in a helper. The arguments are the bytes of a state and the number of its shapes. */
+static int combine_state(struct kern_row *r, struct err *err)
 {
-    struct buf_reader in = buf_reader_of(state->data, state->len);
-    struct geom *shapes = form_zeros(scratch, state->n * sizeof *shapes, err);
+    struct buf_reader in = buf_reader_of(row_data(r, 0), row_len(r, 0));
+    uint32_t count = (uint32_t)r->arg[1].u.i64;
+    struct geom *shapes = form_zeros(r->arena, count * sizeof *shapes, err), made = {0};
     double grid = -1;
     if (!shapes)
         return err->code;
-    for (uint32_t i = 0; i < state->n; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         uint64_t bits = buf_take_le64(&in);
         uint32_t len = buf_take_le32(&in);
         const uint8_t *data = buf_take(&in, len);
@@ -277,36 +273,33 @@ static int combine_state(const struct agg_call *call, const struct agg_state_col
         memcpy(&size, &bits, sizeof size);
         grid = size > grid && size > 0 ? size : grid;
         struct bytes_view stored = view_of(data, len);
-        if (geom_load(&stored, scratch, &shapes[i], err))
+        if (geom_load(&stored, r->arena, &shapes[i], err))
             return err->code;
     }
-    if (strcmp(func_info(call->agg->oid)->name, "st_polygonize") == 0)
-        return geos_polygonize(shapes, state->n, scratch, out, err);
-    return geos_unite(shapes, state->n, grid, scratch, out, err);
+
+    int rc = strcmp(r->call->info->name, "st_polygonize") == 0
+                 ? geos_polygonize(shapes, count, r->arena, &made, err)
+                 : geos_unite(shapes, count, grid, r->arena, &made, err);
+    return rc ? rc : give_geom(r, &made, err);
 }
 
 int agg_final_geos_shapes(const struct agg_call *call, uint8_t *const *states, uint32_t at,
                           uint32_t n, struct vec *out, struct arena *arena, struct err *err)
 {
-    struct arena scratch;
+    struct isolated_batch batch = {func_info(call->agg->oid), combine_state, out, arena};
+    uint32_t failed;
     int rc = 0;
-    arena_init(&scratch, arena->account);
     vec_alloc(out, PHYS_BYTES, n, arena);
     for (uint32_t i = 0; !rc && i < n; i++) {
         const struct agg_state_collect *state = agg_state(states, at, i);
-        struct geom made = {0};
-        struct datum stored;
         if (!state->n) {
             vec_set_null(out, i, arena);
             continue;
         }
-        rc = combine_state(call, state, &scratch, &made, err);
-        if (!rc && !(rc = geom_store(&made, arena, &stored, err)))
-            ((struct bytes_view *)out->data)[i] = stored.u.bytes;
-        arena_reset(&scratch);
+        struct datum args[] = {datum_bytes(state->data, state->len), datum_i64(state->n)};
+        rc = isolated_batch_add(&batch, i, i, args, 2, err);
     }
-    arena_done(&scratch);
-    return rc;
+    return isolated_batch_finish(&batch, rc, &failed, err);
 }
 
 /* ---- overloads on text ---- */

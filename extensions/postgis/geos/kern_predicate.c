@@ -1,46 +1,41 @@
 /* kern_predicate.c: the relations between two shapes.
  *
  * A predicate tries the bounds first, then locate.h for a point and a polygon, and then GEOS.
+ * The rows that need GEOS go to a helper process together.
  */
 #include <ctype.h>
 #include <stdio.h>
 
 #include "base/config/optimization.h"
+#include "extensions/postgis/geos/library.h"
+#include "extensions/postgis/geos/relation.h"
 #include "extensions/postgis/geos/shape_cache.h"
+#include "types/func/isolated_batch.h"
 #include "types/func/kern.h"
 
-enum {
-    /* A prepared shape whose calls were too long for the core this often stays on threads. */
-    RESTARTS_MAX = 3,
-    VERTEX_BYTES_MIN = 2 * sizeof(double),
-    ROWS_PER_CHECK = 16,
-    /* Even with an index, GEOS may compare a vertex with every edge, and it allocates nothing
-     * meanwhile. This many edges add one to the cost of each vertex. */
-    PREPARED_EDGES_PER_UNIT = 4000,
-};
-
-/* The first three are true only if the first shape covers the second. */
-enum relation {
-    RELATION_CONTAINS,
-    RELATION_CONTAINS_PROPERLY,
-    RELATION_COVERS,
-    RELATION_INTERSECTS,
-    RELATION_TOUCHES,
-    RELATION_CROSSES,
-    RELATION_OVERLAPS,
-    RELATION_EQUALS,
-};
+enum { ROWS_PER_CHECK = 16 };
 
 struct operand {
     const struct bytes_view *stored;
     struct geom_header header;
 };
 
+/* A row that was left to GEOS. */
+struct question {
+    const struct bytes_view *a, *b;
+    uint64_t prepared_id;
+    uint32_t position;
+};
+
 struct test {
     enum relation relation;
-    const char *name;
+    struct func_call *call;
     struct shape_cache *cache;
-    struct arena *scratch;
+    uint32_t position;          /* That of the current row. */
+    struct question *questions; /* The fields from here on are set by the first question. */
+    uint32_t question_count;
+    struct vec answers; /* An enum relation_answer for each question. */
+    struct isolated_batch *batch;
 };
 
 static bool covers_bounds(const struct geom_bounds *a, const struct geom_bounds *b)
@@ -78,81 +73,86 @@ static enum location locate(const struct test *t, const struct operand *area,
                         point->header.bounds.y_min);
 }
 
-static char call_prepared(struct geos_call *c, enum relation relation)
+static void begin_requests(struct test *t)
 {
-    const GEOSPreparedGeometry *a = c->prepared->index;
-    if (relation == RELATION_CONTAINS)
-        return GEOS_CALL(c, PreparedContains, a, c->second);
-    if (relation == RELATION_CONTAINS_PROPERLY)
-        return GEOS_CALL(c, PreparedContainsProperly, a, c->second);
-    if (relation == RELATION_COVERS)
-        return GEOS_CALL(c, PreparedCovers, a, c->second);
-    return GEOS_CALL(c, PreparedIntersects, a, c->second);
+    *t->batch = (struct isolated_batch){t->call->info, relation_test, &t->answers, t->call->arena};
 }
 
-static char call_plain(struct geos_call *c, enum relation relation)
+static int send_question(struct test *t, uint32_t index, bool has_first, struct err *err)
 {
-    switch (relation) {
-    case RELATION_CONTAINS:
-        return GEOS_CALL(c, Contains, c->first, c->second);
-    case RELATION_CONTAINS_PROPERLY:
-        return GEOS_CALL(c, RelatePattern, c->first, c->second, "T**FF*FF*");
-    case RELATION_COVERS:
-        return GEOS_CALL(c, Covers, c->first, c->second);
-    case RELATION_INTERSECTS:
-        return GEOS_CALL(c, Intersects, c->first, c->second);
-    case RELATION_TOUCHES:
-        return GEOS_CALL(c, Touches, c->first, c->second);
-    case RELATION_CROSSES:
-        return GEOS_CALL(c, Crosses, c->first, c->second);
-    case RELATION_OVERLAPS:
-        return GEOS_CALL(c, Overlaps, c->first, c->second);
-    case RELATION_EQUALS:
-        break;
+    const struct question *q = &t->questions[index];
+    struct datum args[] = {{PHYS_BYTES, .null = !has_first, .u.bytes = *q->a},
+                           {PHYS_BYTES, .u.bytes = *q->b},
+                           datum_i64(t->relation),
+                           datum_i64((int64_t)q->prepared_id)};
+    return isolated_batch_add(t->batch, q->position, index, args, sizeof args / sizeof *args, err);
+}
+
+static int ask_library(struct test *t, const struct operand *a, const struct operand *b,
+                       struct err *err)
+{
+    if (!t->questions) {
+        struct arena *arena = t->call->arena;
+        t->questions = arena_array(arena, struct question, t->call->n - t->position);
+        t->batch = arena_new(arena, struct isolated_batch);
+        vec_alloc(&t->answers, PHYS_INT32, t->call->n - t->position, arena);
+        begin_requests(t);
     }
-    return GEOS_CALL(c, Equals, c->first, c->second);
-}
 
-static void run_test(struct geos_call *c)
-{
-    const struct test *t = c->arg;
-    c->answer = (c->prepared ? call_prepared(c, t->relation) : call_plain(c, t->relation)) == 1;
-}
-
-static int ask_library(const struct test *t, const struct operand *a, const struct operand *b,
-                       bool *out, struct err *err)
-{
     bool may_prepare = t->relation <= RELATION_INTERSECTS && a->header.kind != GEOM_COLLECTION &&
                        b->header.kind != GEOM_COLLECTION;
     struct cached_shape *entry = may_prepare ? shape_cache_find(t->cache, a->stored) : NULL;
-    bool is_ready = entry && entry->prepared.index && entry->restarts < RESTARTS_MAX;
-    struct geom first, second;
-    struct geos_call c = {t->name, run_test, t, &first, &second, entry ? &entry->prepared : NULL};
-    uint64_t a_count = a->stored->len / VERTEX_BYTES_MIN,
-             b_count = b->stored->len / VERTEX_BYTES_MIN;
-    c.cost = b_count + (is_ready ? a_count * b_count / PREPARED_EDGES_PER_UNIT : a_count);
-    if (entry && entry->restarts && !is_ready)
-        c.cost = (uint64_t)OPTIMIZATION(library_thread_cost);
-    c.a = entry && entry->prepared.index ? NULL : &first;
-    int rc = geom_load(b->stored, t->scratch, &second, err);
-    if (!rc && c.a)
-        rc = geom_load(a->stored, t->scratch, &first, err);
-    if (!rc)
-        rc = geos_call_run(&c, t->scratch, err);
-    arena_reset(t->scratch);
-    if (rc)
-        return rc;
-    if (entry) {
-        entry->restarts += c.was_restarted;
-        shape_cache_charge(t->cache, c.kept_bytes);
-        if (!entry->prepared.index) /* A restart has discarded it, and had no shape to prepare. */
-            return ask_library(t, a, b, out, err);
-    }
-    *out = c.answer;
-    return 0;
+    bool was_sent = entry && entry->prepared_id;
+    if (entry && !was_sent)
+        shape_cache_prepare(t->cache, entry);
+
+    t->questions[t->question_count] =
+        (struct question){a->stored, b->stored, entry ? entry->prepared_id : 0, t->position};
+    return send_question(t, t->question_count++, !was_sent, err);
 }
 
-static int test_pair(const struct test *t, struct operand *a, struct operand *b, bool *out,
+/* Returns whether the question exists and precedes the failed row, if `rc` says there is one. */
+static bool is_answered(const struct test *t, uint32_t index, int rc)
+{
+    return index < t->question_count && (!rc || t->questions[index].position < t->call->failed);
+}
+
+/* Asks again where a helper has lacked a prepared shape, and now includes that shape. */
+static int repeat_questions(struct test *t, int rc, struct err *err)
+{
+    const int32_t *answers = t->answers.data;
+    uint64_t last_id = 0;
+    begin_requests(t);
+    for (uint32_t i = 0; is_answered(t, i, rc); i++) {
+        if (answers[i] != RELATION_LACKS_SHAPE)
+            continue;
+        bool is_known = t->batch->pending_count && t->questions[i].prepared_id == last_id;
+        last_id = t->questions[i].prepared_id;
+        if (send_question(t, i, !is_known, err))
+            rc = fail_row(t->call, t->questions[i].position, err->code);
+    }
+    return isolated_batch_finish(t->batch, rc, &t->call->failed, err);
+}
+
+/* Fills in the rows that were left to GEOS. Returns the first error, which may be `rc`. */
+static int collect_answers(struct test *t, bool is_negated, int rc, struct err *err)
+{
+    rc = isolated_batch_finish(t->batch, rc, &t->call->failed, err);
+    rc = repeat_questions(t, rc, err);
+
+    const int32_t *answers = t->answers.data;
+    for (uint32_t i = 0; is_answered(t, i, rc); i++) {
+        uint32_t position = t->questions[i].position;
+        if (bug_if(answers[i] == RELATION_LACKS_SHAPE, err))
+            return fail_row(t->call, position, err->code);
+        ((uint8_t *)t->call->out->data)[call_row(t->call, position)] =
+            (answers[i] == RELATION_HOLDS) != is_negated;
+    }
+    return rc;
+}
+
+/* Sets *out, unless it leaves the row to GEOS. */
+static int test_pair(struct test *t, struct operand *a, struct operand *b, bool *out,
                      struct err *err)
 {
     enum relation relation = t->relation;
@@ -181,7 +181,7 @@ static int test_pair(const struct test *t, struct operand *a, struct operand *b,
         if (place != LOCATION_UNKNOWN)
             return 0;
     }
-    return ask_library(t, a, b, out, err);
+    return ask_library(t, a, b, err);
 }
 
 enum variant { AS_IT_IS, SWAPPED, NEGATED };
@@ -189,15 +189,14 @@ enum variant { AS_IT_IS, SWAPPED, NEGATED };
 static int test_rows(struct func_call *call, enum relation relation, enum variant variant,
                      struct err *err)
 {
-    struct arena scratch;
-    arena_init(&scratch, call->arena->account);
-    struct test t = {relation, call->info->name, shape_cache_begin_batch(call), &scratch};
+    struct test t = {relation, call, shape_cache_begin_batch(call)};
     int rc = 0;
     for (uint32_t i = 0; !rc && i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct operand a = {arg_bytes(call, variant == SWAPPED, row)};
         struct operand b = {arg_bytes(call, variant != SWAPPED, row)};
         bool holds = false;
+        t.position = i;
         rc = test_pair(&t, &a, &b, &holds, err);
         ((uint8_t *)call->out->data)[row] = holds != (variant == NEGATED);
         if (!rc && i % ROWS_PER_CHECK == 0)
@@ -205,8 +204,7 @@ static int test_rows(struct func_call *call, enum relation relation, enum varian
         if (rc)
             call->failed = i;
     }
-    arena_done(&scratch);
-    return rc;
+    return t.questions ? collect_answers(&t, variant == NEGATED, rc, err) : rc;
 }
 
 KERNEL(st_intersects)
@@ -275,7 +273,6 @@ static int relate(struct kern_row *r, struct geos_call *c, struct err *err)
     c->name = "ST_Relate";
     c->a = &a;
     c->b = &b;
-    c->cost = geom_count_vertices(&a) + geom_count_vertices(&b);
     int rc = geos_call_run(c, r->arena, err);
     c->a = c->b = NULL;
     return rc;

@@ -30,7 +30,6 @@ static int validate(struct geos_call *c, struct arena *arena, struct err *err)
 {
     c->name = "ST_IsValid";
     c->is_validation = true;
-    c->cost = geom_count_vertices(c->a) / 2;
     int rc = geos_call_run(c, arena, err);
     if (rc != ERR_INTERNAL_ERROR || !c->has_refused_input)
         return rc;
@@ -87,9 +86,8 @@ static int test_shape(struct kern_row *r, bool is_ring_test, struct err *err)
     struct geom g;
     if (geom_argument(r, 0, &g, err))
         return err->code;
-    struct geos_call c = {r->call->info->name, is_ring_test ? run_ring : run_simple, .a = &g,
-                          .cost = geom_count_vertices(&g)};
-    if (!c.cost)
+    struct geos_call c = {r->call->info->name, is_ring_test ? run_ring : run_simple, .a = &g};
+    if (geom_is_empty(&g))
         return give_bool(r, !is_ring_test);
     if (is_ring_test && g.kind != GEOM_LINESTRING)
         return err_set(err, ERR_INTERNAL_ERROR,

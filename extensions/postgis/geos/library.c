@@ -7,12 +7,16 @@
 
 #include "base/mem.h"
 #include "base/os/shared_object.h"
-#include "base/runtime/env.h"
-#include "base/runtime/log.h"
+#include "extensions/postgis/geos/operation.h"
+#include "types/func/isolated_batch.h"
 
-enum { RING_VERTICES_MIN = 4, STACK_BYTES_PER_VERTEX = 512, STACK_VERTICES_MAX = 1 << 22 };
+enum { RING_VERTICES_MIN = 4, FUNC_GEOS_VERSION = 7811 };
 
-static struct geos_library *_Atomic loaded;
+static struct {
+    struct isolated_version version;
+    struct geos_library library;
+    GEOSContextHandle_t context; /* It is NULL until the library is loaded. */
+} geos = {{"GEOS", FUNC_GEOS_VERSION}};
 
 /* ---- loading ---- */
 
@@ -32,55 +36,51 @@ static const char *find_functions(struct shared_object *object, struct geos_libr
             return functions[i].name;
         memcpy((char *)library + functions[i].offset, (const void *)&address, sizeof address);
     }
-    /* The algorithms are in a second library, which has geos::util::Interrupt::process(). */
-    const char *inner_name = "_ZN4geos4util9Interrupt7processEv";
-    const void *inner = shared_object_symbol(object, inner_name);
-    library->code = library_code_find(inner);
-    return inner ? NULL : inner_name;
+    return NULL;
 }
 
-static void load(struct task *task, void *arg)
+static int open_library(struct err *err)
 {
-    struct err *err = arg;
     struct shared_object *object;
     const char *name = "libgeos_c.so.1";
     if (shared_object_open(&name, 1, false, &object, err))
-        return;
-    struct geos_library *library = mem_zalloc(1, sizeof *library), *none = NULL;
-    const char *missing = find_functions(object, library);
-    if (missing) {
-        err_set(err, ERR_IO_ERROR, "library \"%s\" has no function %s", name, missing);
-        shared_object_close(object);
-    } else {
-        /* GEOS_interruptRequest is never used, because any thread may take it for its own. */
-        library->GEOS_interruptRegisterCallback(library_call_check);
-    }
-    if (missing || !atomic_compare_exchange_strong(&loaded, &none, library))
-        free(library);
-}
+        return err->code;
 
-static int load_for_caller(struct err *err)
-{
-    struct task *task = task_running();
-    struct err cause = {0};
-    if (task && task->computes)
-        job_run(task, load, &cause);
-    else
-        load(task, &cause);
-    if (loaded)
+    const char *missing = find_functions(object, &geos.library);
+    if (!missing)
         return 0;
-    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u cannot load the GEOS library",
-            task ? task->env->log->node_id : 0);
-    err_detail(err, "The dynamic linker reported: %s.", cause.message);
-    return err_hint(err, "Install GEOS 3.11 or later on that node. On Debian and Ubuntu, the "
-                         "package is libgeos-c1v5. The node needs no restart.");
+    shared_object_close(object);
+    return err_set(err, ERR_IO_ERROR, "library \"%s\" has no function %s", name, missing);
 }
 
-int geos_library_get(const struct geos_library **out, struct err *err)
+static int load(struct err *err)
 {
-    int rc = loaded ? 0 : load_for_caller(err);
-    *out = loaded;
-    return rc;
+    struct err cause;
+    if (geos.context)
+        return 0;
+    if (isolated_batch_require(err))
+        return err->code;
+    if (open_library(&cause)) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u cannot load the GEOS library",
+                isolated_batch_node_id());
+        err_detail(err, "The dynamic linker reported: %s.", cause.message);
+        return err_hint(err, "Install GEOS 3.11 or later on that node. On Debian and Ubuntu, the "
+                             "package is libgeos-c1v5. The node needs no restart.");
+    }
+
+    geos.context = geos.library.GEOS_init_r();
+    isolated_batch_note_version(&geos.version, geos.library.GEOSversion());
+    return 0;
+}
+
+int geos_version(const char **out, struct err *err)
+{
+    return isolated_batch_get_version(&geos.version, out, err);
+}
+
+ROW_KERNEL(postgis_geos_version)
+{
+    return load(err) ? (int)err->code : give_bytes(r, geos.version.text, strlen(geos.version.text));
 }
 
 /* ---- to GEOS ---- */
@@ -119,13 +119,13 @@ static GEOSCoordSequence *write_vertices(struct geos_call *c, const struct geom 
         return NULL;
     if (!extra)
         return GEOS_CALL(c, CoordSeq_copyFromBuffer, g->coordinates, g->count, g->has_z, g->has_m);
-    double *copy = library_new(((size_t)g->count + extra) * width);
+    double *copy = mem_alloc(((size_t)g->count + extra) * width);
     char *at = mempcpy(copy, g->coordinates, g->count * width);
     for (uint32_t i = 0; i < extra; i++)
         at = mempcpy(at, g->coordinates, width);
     GEOSCoordSequence *vertices =
         GEOS_CALL(c, CoordSeq_copyFromBuffer, copy, g->count + extra, g->has_z, g->has_m);
-    library_delete(copy);
+    free(copy);
     return vertices;
 }
 
@@ -150,7 +150,7 @@ static GEOSGeometry *write_parts(struct geos_call *c, const struct geom *g)
                                 [GEOM_MULTIPOLYGON] = GEOS_MULTIPOLYGON,
                                 [GEOM_COLLECTION] = GEOS_GEOMETRYCOLLECTION};
     bool is_polygon = g->kind == GEOM_POLYGON, is_whole = true;
-    GEOSGeometry **parts = (GEOSGeometry **)library_new(g->count * sizeof(void *)), *whole = NULL;
+    GEOSGeometry **parts = (GEOSGeometry **)mem_zalloc(g->count + 1, sizeof(void *)), *whole = NULL;
     uint32_t count = 0;
     for (uint32_t i = 0; is_whole && i < g->count; i++) {
         const struct geom *part = &g->parts[i];
@@ -163,7 +163,9 @@ static GEOSGeometry *write_parts(struct geos_call *c, const struct geom *g)
     if (is_whole)
         whole = is_polygon ? GEOS_CALL(c, Geom_createPolygon, parts[0], parts + 1, count - 1)
                            : GEOS_CALL(c, Geom_createCollection, types[g->kind], parts, count);
-    library_delete((void *)parts);
+    for (uint32_t i = 0; !is_whole && i < count; i++)
+        GEOS_CALL(c, Geom_destroy, parts[i]);
+    free((void *)parts);
     return whole;
 }
 
@@ -235,7 +237,7 @@ static void read_shape(struct reader *r, const GEOSGeometry *from, struct geom *
         *out = g;
 }
 
-static void read_result(struct geos_call *c)
+static void read_result(struct geos_call *c, struct arena *arena)
 {
     bool may_have_z = !c->drops_z && (c->a->has_z || (c->b && c->b->has_z));
     struct reader r = {
@@ -243,8 +245,7 @@ static void read_result(struct geos_call *c)
     read_shape(&r, c->made, NULL);
     if (c->failure)
         return;
-    library_call_charge(r.bytes);
-    c->block = r.block = arena_block(r.bytes + 1);
+    r.block = arena_alloc(arena, r.bytes);
     r.bytes = 0;
     read_shape(&r, c->made, &c->shape);
 }
@@ -253,7 +254,10 @@ static void read_result(struct geos_call *c)
 
 void geos_prepared_done(struct geos_prepared *prepared)
 {
-    library_heap_done(&prepared->heap);
+    if (prepared->index)
+        geos.library.GEOSPreparedGeom_destroy_r(geos.context, prepared->index);
+    if (prepared->shape)
+        geos.library.GEOSGeom_destroy_r(geos.context, prepared->shape);
     *prepared = (struct geos_prepared){0};
 }
 
@@ -267,59 +271,28 @@ static bool write_arguments(struct geos_call *c)
     return !c->b || (c->second = write_shape(c, c->b));
 }
 
-static void run_call(void *arg)
+int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err)
 {
-    struct geos_call *c = arg;
-    c->failure = ERR_OK;
-    c->first = c->second = c->made = NULL;
+    if (load(err))
+        return err->code;
+    c->library = &geos.library;
+    c->context = geos.context;
+    GEOS_CALL(c, Context_setErrorMessageHandler, note_error, c);
+
     bool has_arguments = write_arguments(c);
     c->has_refused_input = c->failure == ERR_INTERNAL_ERROR;
     if (has_arguments)
         c->run(c);
+
     if (c->first)
         GEOS_CALL(c, Geom_destroy, c->first);
     if (c->second)
         GEOS_CALL(c, Geom_destroy, c->second);
     if (c->made && !c->failure)
-        read_result(c);
+        read_result(c, arena);
     if (c->made)
         GEOS_CALL(c, Geom_destroy, c->made);
-}
-
-static void discard_call(void *arg)
-{
-    struct geos_call *c = arg;
-    arena_block_free(c->block);
-    c->block = NULL;
-    c->has_refused_input = false;
-    if (c->prepared)
-        geos_prepared_done(c->prepared);
-}
-
-int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err)
-{
-    if (geos_library_get(&c->library, err))
-        return err->code;
-    uint64_t depth = c->vertex_count < STACK_VERTICES_MAX ? c->vertex_count : STACK_VERTICES_MAX;
-    struct library_call call = {.run = run_call,
-                                .discard = discard_call,
-                                .heap = c->prepared ? &c->prepared->heap : NULL,
-                                .arg = c,
-                                .code = c->library->code,
-                                .account = arena->account,
-                                .cost = c->cost,
-                                .stack_bytes = depth * STACK_BYTES_PER_VERTEX};
-    c->context = c->library->GEOS_init_r();
-    GEOS_CALL(c, Context_setErrorMessageHandler, note_error, c);
-    int rc = library_call_run(&call, err);
-    if (c->block)
-        arena_take(arena, c->block);
     if (c->failure && c->prepared)
         geos_prepared_done(c->prepared);
-    c->library->GEOS_finish_r(c->context);
-    c->kept_bytes = call.kept_bytes;
-    c->was_restarted = call.was_restarted;
-    if (!rc && c->failure)
-        rc = err_set(err, c->failure, "%s: %s", c->name, c->text);
-    return rc ? rc : compute_check(1, err);
+    return c->failure ? err_set(err, c->failure, "%s: %s", c->name, c->text) : 0;
 }

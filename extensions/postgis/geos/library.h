@@ -1,11 +1,13 @@
-/* library.h: loads GEOS, runs calls of it, and converts shapes to and from its objects. */
+/* library.h: loads GEOS, runs calls of it, and converts shapes to and from its objects.
+ *
+ * Only a helper process loads GEOS (types/func/isolated_batch.h).
+ */
 #ifndef CAIRN_EXTENSIONS_POSTGIS_GEOS_LIBRARY_H
 #define CAIRN_EXTENSIONS_POSTGIS_GEOS_LIBRARY_H
 
 #define GEOS_USE_ONLY_R_API
 #include <geos_c.h>
 
-#include "base/os/library_call.h"
 #include "extensions/postgis/shape/shape.h"
 
 /* GEOS can crash if its arithmetic overflows, so it never sees a larger number. */
@@ -15,27 +17,22 @@ struct geos_library {
 #define GEOS_FUNCTION(name) __typeof__(name) *(name);
 #include "extensions/postgis/geos/library.def"
 #undef GEOS_FUNCTION
-    struct library_code code;
 };
 
-/* A shape that GEOS has indexed. The first call that gets it fills it, and a failed or restarted
- * call empties it. A call that has neither an index nor `a` does nothing. */
+/* A shape that GEOS has indexed. The first call that gets it fills it, and a failed call empties
+ * it. */
 struct geos_prepared {
-    struct library_heap heap;
     GEOSGeometry *shape;
     const GEOSPreparedGeometry *index;
 };
 
-/* One call. `run` gets the converted shapes, calls GEOS and sets the results. It follows the rules
- * of library_call.h. */
+/* One call. `run` gets the converted shapes, calls GEOS and sets the results. */
 struct geos_call {
     const char *name; /* The prefix of GEOS's error messages. */
     void (*run)(struct geos_call *c);
     const void *arg;
     const struct geom *a, *b;       /* Either may be NULL. */
     struct geos_prepared *prepared; /* If it is set, it replaces `a`, or is made from it. */
-    uint64_t cost;                  /* The number of vertices, weighted by the kind of work. */
-    uint64_t vertex_count;          /* It bounds the depth of GEOS's recursion. */
     bool closes_rings;              /* Open and short rings are completed instead of refused. */
     bool drops_z;                   /* The result has two dimensions. */
     bool is_validation;             /* Coordinates may be NaN or infinite. */
@@ -49,19 +46,14 @@ struct geos_call {
     double number;
     bool answer;
     char text[256];
-    int64_t kept_bytes;
-    bool was_restarted;
     bool has_refused_input; /* GEOS could not represent an argument. `text` says why. */
 
     enum err_code failure;
-    void *block; /* The memory of `shape`, until the arena takes it. */
 };
 
 /* Calls a function of the reentrant interface. */
 #define GEOS_CALL(c, name, ...) ((c)->library->GEOS##name##_r((c)->context, __VA_ARGS__))
 
-/* Loads the library at the first call. Fails with object_not_in_prerequisite_state (55000). */
-MUST_CHECK int geos_library_get(const struct geos_library **out, struct err *err);
 /* Runs the call, and fails as operation.h describes. */
 MUST_CHECK int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err);
 void geos_prepared_done(struct geos_prepared *prepared);

@@ -7,7 +7,7 @@
 
 #include "extensions/postgis/geos/library.h"
 
-enum { QUARTER_SEGMENTS_DEFAULT = 8, MITRE_LIMIT_DEFAULT = 5, LINEAR_VERTICES_PER_UNIT = 16 };
+enum { QUARTER_SEGMENTS_DEFAULT = 8, MITRE_LIMIT_DEFAULT = 5 };
 
 static const char *const names[] = {
     [GEOS_INTERSECTION] = "ST_Intersection",
@@ -32,15 +32,6 @@ static const char *const names[] = {
     [GEOS_POLYGONIZE] = "ST_Polygonize",
     [GEOS_BUILD_AREA] = "ST_BuildArea",
 };
-
-int geos_version(const char **out, struct err *err)
-{
-    const struct geos_library *library;
-    if (geos_library_get(&library, err))
-        return err->code;
-    *out = library->GEOSversion();
-    return 0;
-}
 
 /* ---- the options of a buffer ---- */
 
@@ -243,7 +234,7 @@ static bool answer_clip(const struct geos_request *q, struct geom *out)
 
 static int check_numbers(const struct geos_request *q, struct err *err)
 {
-    /* Beyond this, GEOS drops vertices that are too close, in a loop that cannot be canceled. */
+    /* Beyond this, GEOS drops vertices that are too close, which takes very long. */
     enum { QUARTER_SEGMENTS_MAX = 1000000 };
     if (llabs(q->style.quarter_segments) > QUARTER_SEGMENTS_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "%s: quad_segs must not exceed %d",
@@ -256,16 +247,6 @@ static int check_numbers(const struct geos_request *q, struct err *err)
                            names[q->operation], numbers[i]);
     }
     return 0;
-}
-
-static uint64_t estimate_cost(const struct geos_request *q, uint64_t vertex_count)
-{
-    enum geos_operation op = q->operation;
-    if (op == GEOS_CENTROID || op == GEOS_POINT_ON_SURFACE || op == GEOS_CLIP)
-        return vertex_count / LINEAR_VERTICES_PER_UNIT;
-    if (op == GEOS_BUFFER || op == GEOS_OFFSET_CURVE)
-        return vertex_count * (2 + (uint64_t)llabs(q->style.quarter_segments) / 2);
-    return vertex_count;
 }
 
 /* A repaired collection stays a collection. */
@@ -289,14 +270,11 @@ int geos_compute(const struct geos_request *q, struct arena *arena, struct geom 
     if (answer_empty(q, out) || (op == GEOS_CLIP && answer_clip(q, out)))
         return 0;
     bool is_repair = op == GEOS_MAKE_VALID || op == GEOS_REPAIR_STRUCTURE;
-    uint64_t count = geom_count_vertices(q->a) + (b ? geom_count_vertices(b) : 0);
     struct geos_call c = {names[op],
                           run_operation,
                           q,
                           q->a,
                           b,
-                          .cost = estimate_cost(q, count),
-                          .vertex_count = count,
                           .closes_rings = is_repair || op == GEOS_CLIP,
                           .drops_z = op == GEOS_ORIENTED_ENVELOPE};
     if (check_numbers(q, err) || geos_call_run(&c, arena, err))
@@ -361,7 +339,6 @@ int geos_find_circle(const struct geom *g, struct arena *arena, struct geom *cen
 {
     struct geos_call c = {"ST_MinimumBoundingCircle", run_circle, .a = g, .closes_rings = true,
                           .drops_z = true};
-    c.cost = c.vertex_count = geom_count_vertices(g);
     if (geos_call_run(&c, arena, err))
         return err->code;
     *center = c.shape;

@@ -1,10 +1,11 @@
 /* operation.h: the planar operations of GEOS on shapes in memory.
  *
- * Every function may wait for a worker thread, and charges GEOS's memory to the arena's account.
- * It fails with the error of a canceled statement, with out_of_memory (53200), with
- * object_not_in_prerequisite_state (55000) if the node lacks GEOS, and with internal_error (XX000)
- * if GEOS refuses a shape. A number beyond 1e100 fails with invalid_parameter_value (22023). A
- * result has the SRID of `a` and no M, and has Z if an argument has it.
+ * These functions are for row kernels, which must return their error codes unchanged. GEOS runs
+ * only in a helper process, so the first call moves the kernel there (types/func/isolated_batch.h).
+ * A function fails with object_not_in_prerequisite_state (55000) if the node lacks GEOS, and with
+ * internal_error (XX000) if GEOS refuses a shape. A number beyond 1e100 fails with
+ * invalid_parameter_value (22023). A result has the SRID of `a` and no M, and has Z if an argument
+ * has it.
  */
 #ifndef CAIRN_EXTENSIONS_POSTGIS_GEOS_OPERATION_H
 #define CAIRN_EXTENSIONS_POSTGIS_GEOS_OPERATION_H

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "extensions/postgis/geos/relation.h"
 
 enum {
     HASHED_BYTES = 64,
@@ -17,9 +18,6 @@ enum {
 static void empty_cache(struct func_state *state)
 {
     struct shape_cache *cache = container_of(state, struct shape_cache, state);
-    for (uint32_t i = 0; i < cache->bucket_count; i++)
-        for (struct cached_shape *entry = cache->buckets[i]; entry; entry = entry->next)
-            geos_prepared_done(&entry->prepared);
     struct mem_account *account = cache->arena.account;
     if (account)
         mem_release(account, cache->library_bytes);
@@ -41,13 +39,15 @@ struct shape_cache *shape_cache_begin_batch(struct func_call *call)
     return cache;
 }
 
-void shape_cache_charge(struct shape_cache *cache, int64_t bytes)
+void shape_cache_prepare(struct shape_cache *cache, struct cached_shape *entry)
 {
-    if (bytes <= 0)
-        return;
-    cache->library_bytes += (uint64_t)bytes;
+    static _Atomic uint64_t last_id; /* All nodes of a simulation share their helpers. */
+    entry->prepared_id = ++last_id;
+
+    uint64_t bytes = relation_prepared_bytes(entry->copy.len);
+    cache->library_bytes += bytes;
     if (cache->arena.account)
-        mem_charge_always(cache->arena.account, (uint64_t)bytes);
+        mem_charge_always(cache->arena.account, bytes);
 }
 
 static void link_entry(struct shape_cache *cache, struct cached_shape *entry)

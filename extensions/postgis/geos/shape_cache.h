@@ -8,7 +8,6 @@
 #ifndef CAIRN_EXTENSIONS_POSTGIS_GEOS_SHAPE_CACHE_H
 #define CAIRN_EXTENSIONS_POSTGIS_GEOS_SHAPE_CACHE_H
 
-#include "extensions/postgis/geos/library.h"
 #include "extensions/postgis/geos/locate.h"
 
 struct cached_shape {
@@ -17,10 +16,10 @@ struct cached_shape {
     struct bytes_view copy; /* It is empty until the shape has been seen often enough. */
     const uint8_t *address; /* Where equal bytes were in the batch with the number `batch`. */
     uint64_t batch;
-    uint32_t uses, restarts;
+    uint32_t uses;
     bool has_tried_edges;
     struct edge_index *edges;
-    struct geos_prepared prepared;
+    uint64_t prepared_id; /* Its name in the helpers (relation.h), or 0 before it was sent. */
 };
 
 struct shape_cache {
@@ -37,7 +36,7 @@ struct shape_cache *shape_cache_begin_batch(struct func_call *call);
 /* Returns the shape's entry, which is valid until the next search, or NULL if the shape is not
  * worth an index yet. `stored` must stay unchanged during the batch. It may yield. */
 struct cached_shape *shape_cache_find(struct shape_cache *cache, const struct bytes_view *stored);
-/* Charges memory that GEOS has kept for a prepared shape. */
-void shape_cache_charge(struct shape_cache *cache, int64_t bytes);
+/* Sets entry->prepared_id, and charges the memory that a helper will need for the shape. */
+void shape_cache_prepare(struct shape_cache *cache, struct cached_shape *entry);
 
 #endif

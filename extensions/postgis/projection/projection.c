@@ -1,24 +1,18 @@
-/* projection.c: ST_Transform. Consecutive rows with the same systems share one job. */
+/* projection.c: ST_Transform. Consecutive rows with the same systems share their definitions. */
 #include "extensions/postgis/projection/projection.h"
 
 #include <math.h>
 
 #include "base/config/optimization.h"
-#include "extensions/postgis/projection/proj_library.h"
 #include "extensions/postgis/projection/reference_system.h"
+#include "extensions/postgis/projection/transformation.h"
+#include "types/func/isolated_batch.h"
 #include "types/func/kern.h"
 #include "types/type/type_module.h"
 
-enum { DEFINITION_BYTES_MAX = 8192, RUN_BYTES_MAX = 1 << 20 };
+enum { DEFINITION_BYTES_MAX = 8192 };
 
-struct conversion {
-    const char *from, *to;
-    struct geom *shapes;
-    uint32_t count, done_count;
-    struct err *err;
-    const struct proj_library *library;
-    struct proj_transformation *transformation;
-};
+enum shortcut { NO_SHORTCUT, SAME_SYSTEM, TO_MERCATOR, FROM_MERCATOR };
 
 /* ---- Web Mercator ---- */
 
@@ -57,83 +51,41 @@ static void convert_mercator(struct geom *g, bool is_forward)
     }
 }
 
-static void convert_directly(struct conversion *c)
+static enum shortcut find_shortcut(const char *from, const char *to)
 {
-    bool is_forward = strcmp(c->from, "EPSG:4326") == 0 && strcmp(c->to, "EPSG:3857") == 0;
-    bool is_inverse = strcmp(c->from, "EPSG:3857") == 0 && strcmp(c->to, "EPSG:4326") == 0;
+    if (!OPTIMIZATION(direct_mercator))
+        return NO_SHORTCUT;
+    if (strcmp(from, "EPSG:4326") == 0 && strcmp(to, "EPSG:3857") == 0)
+        return TO_MERCATOR;
+    if (strcmp(from, "EPSG:3857") == 0 && strcmp(to, "EPSG:4326") == 0)
+        return FROM_MERCATOR;
+    return NO_SHORTCUT;
+}
+
+/* Returns false, and leaves the shape unchanged, if it needs PROJ. */
+static bool convert_directly(enum shortcut shortcut, struct geom *g)
+{
+    if (shortcut == NO_SHORTCUT || shortcut == SAME_SYSTEM)
+        return shortcut == SAME_SYSTEM;
+    bool is_forward = shortcut == TO_MERCATOR;
     double x_max = is_forward ? 180 : MERCATOR_RADIUS * M_PI, y_max = is_forward ? 89.9 : 1e8;
-    while ((is_forward || is_inverse) && c->done_count < c->count &&
-           is_within(&c->shapes[c->done_count], x_max, y_max))
-        convert_mercator(&c->shapes[c->done_count++], is_forward);
+    if (!is_within(g, x_max, y_max))
+        return false;
+    convert_mercator(g, is_forward);
+    return true;
 }
 
-/* ---- PROJ ---- */
-
-static int convert_vertex(const struct conversion *c, double *v, bool has_z)
-{
-    PJ *operation = c->transformation->operation;
-    c->library->proj_errno_reset(operation);
-    PJ_COORD result = c->library->proj_trans(operation, PJ_FWD,
-                                             (PJ_COORD){{v[0], v[1], has_z ? v[2] : 0, HUGE_VAL}});
-    int code = c->library->proj_errno(operation);
-    if (code)
-        return err_set(c->err, ERR_INTERNAL_ERROR, "transform: %s (%d)",
-                       c->library->proj_context_errno_string(c->transformation->context, code),
-                       code);
-    memcpy(v, result.v, (2 + has_z) * sizeof *v);
-    return compute_check(10, c->err);
-}
-
-static int convert_shape(const struct conversion *c, struct geom *g)
-{
-    int rc = 0;
-    for (uint32_t i = 0; !rc && i < g->count; i++)
-        rc = geom_has_parts(g) ? convert_shape(c, &g->parts[i])
-                               : convert_vertex(c, geom_vertex(g, i), g->has_z);
-    return rc;
-}
-
-static int convert_in_job(void *arg)
-{
-    struct conversion *c = arg;
-    int rc = 0;
-    c->transformation = proj_library_take(c->from, c->to, c->err);
-    if (!c->transformation)
-        return c->err->code;
-    while (c->done_count < c->count && !(rc = convert_shape(c, &c->shapes[c->done_count])))
-        c->done_count++;
-    proj_library_release(c->transformation);
-    return rc;
-}
-
-static int convert(struct conversion *c)
-{
-    if (OPTIMIZATION(direct_mercator))
-        convert_directly(c);
-    if (c->done_count == c->count)
-        return 0;
-    c->library = proj_library_get(c->err);
-    return c->library ? proj_library_run(convert_in_job, c, c->err) : (int)c->err->code;
-}
+/* ---- any systems ---- */
 
 int projection_apply(const char *from, const char *to, struct geom *g, struct err *err)
 {
-    return convert(&(struct conversion){from, to, g, 1, .err = err});
+    return convert_directly(find_shortcut(from, to), g) ? 0
+                                                        : transformation_apply(from, to, g, err);
 }
 
 int projection_version(const char **out, struct err *err)
 {
-    const struct proj_library *library = proj_library_get(err);
-    if (!library)
-        return err->code;
-    *out = library->full_version;
-    return 0;
-}
-
-ROW_KERNEL(postgis_proj_version)
-{
-    const struct proj_library *library = proj_library_get(err);
-    return library ? give_bytes(r, library->version, strlen(library->version)) : (int)err->code;
+    return transformation_version(out, err);
 }
 
 /* ---- the kernel ---- */
@@ -195,24 +147,6 @@ static int define_system(const struct request *r, struct system_name name, struc
     return 0;
 }
 
-static int convert_as_requested(const struct request *r, struct conversion *c, struct arena *arena)
-{
-    if (!r->to.text && r->to.srid <= SRID_UNKNOWN)
-        return err_set(c->err, ERR_INTERNAL_ERROR, "ST_Transform: %d is an invalid target SRID",
-                       r->to.srid);
-    if (!r->from.text && r->from.srid == SRID_UNKNOWN)
-        return err_set(c->err, ERR_INTERNAL_ERROR,
-                       "ST_Transform: Input geometry has unknown (0) SRID");
-    if (!r->from.text && is_same_system(r->from, r->to)) {
-        c->done_count = c->count;
-        return 0;
-    }
-    if (define_system(r, r->from, arena, &c->from, c->err) ||
-        define_system(r, r->to, arena, &c->to, c->err))
-        return c->err->code;
-    return convert(c);
-}
-
 /* PostGIS returns NULL if one system is a text and the SRID of the other is unknown. */
 static bool gives_null(const struct request *r, struct arena *arena)
 {
@@ -222,52 +156,107 @@ static bool gives_null(const struct request *r, struct arena *arena)
            define_system(r, r->from.text ? r->to : r->from, arena, &definition, &unknown);
 }
 
-/* Transforms rows from position *at on, and advances *at beyond those that are done. */
-static int transform_run(struct func_call *call, uint32_t *at, struct arena *arena, struct err *err)
+/* What the kernel does with the rows that have the same request. */
+struct conversion {
+    struct request request;
+    bool is_planned, is_null;
+    enum shortcut shortcut;
+    struct datum systems; /* The target's SRID and the two definitions, each with a zero byte. */
+    struct arena plan_arena, row_arena;
+    struct isolated_batch batch;
+};
+
+static int plan_conversion(struct conversion *c, const struct request *r, struct err *err)
 {
-    struct request first = {0}, next = {0};
-    struct err later;
-    uint32_t count = 1;
-    if (read_request(call, call_row(call, *at), &first, err))
+    struct arena *arena = &c->plan_arena;
+    arena_reset(arena);
+    c->request = *r;
+    c->is_planned = true;
+    c->is_null = gives_null(r, arena);
+    if (c->is_null)
+        return 0;
+
+    if (!r->to.text && r->to.srid <= SRID_UNKNOWN)
+        return err_set(err, ERR_INTERNAL_ERROR, "ST_Transform: %d is an invalid target SRID",
+                       r->to.srid);
+    if (!r->from.text && r->from.srid == SRID_UNKNOWN)
+        return err_set(err, ERR_INTERNAL_ERROR,
+                       "ST_Transform: Input geometry has unknown (0) SRID");
+    c->shortcut = SAME_SYSTEM;
+    if (!r->from.text && is_same_system(r->from, r->to))
+        return 0;
+
+    const char *from = "", *to = "";
+    if (define_system(r, r->from, arena, &from, err) || define_system(r, r->to, arena, &to, err))
         return err->code;
-    if (gives_null(&first, arena)) {
-        out_null(call, call_row(call, (*at)++));
+    size_t len = sizeof(int32_t) + strlen(from) + 1 + strlen(to) + 1;
+    char *systems = arena_alloc(arena, len);
+    store_le32(systems, (uint32_t)r->to.srid);
+    stpcpy(stpcpy(systems + sizeof(int32_t), from) + 1, to);
+    c->systems = datum_bytes(systems, (uint32_t)len);
+    c->shortcut = find_shortcut(from, to);
+    return 0;
+}
+
+/* Runs in a helper. The arguments are a shape and conversion.systems. */
+static int transform_with_library(struct kern_row *r, struct err *err)
+{
+    const char *from = (const char *)row_data(r, 1) + sizeof(int32_t);
+    struct geom g;
+    if (geom_argument(r, 0, &g, err) ||
+        transformation_apply(from, from + strlen(from) + 1, &g, err))
+        return err->code;
+    g.srid = (int32_t)load_le32(row_data(r, 1));
+    return give_geom(r, &g, err);
+}
+
+static int transform_row(struct func_call *call, uint32_t position, struct conversion *c,
+                         struct err *err)
+{
+    uint32_t row = call_row(call, position);
+    struct request r = {0};
+    if (read_request(call, row, &r, err))
+        return err->code;
+    bool is_planned = c->is_planned && is_same_system(c->request.from, r.from) &&
+                      is_same_system(c->request.to, r.to) &&
+                      is_same_text(c->request.user_systems, r.user_systems);
+    if (!is_planned && (compute_check(1, err) || plan_conversion(c, &r, err)))
+        return err->code;
+    if (c->is_null) {
+        out_null(call, row);
         return 0;
     }
-    for (size_t bytes = 0; *at + count < call->n; count++) {
-        uint32_t row = call_row(call, *at + count);
-        bytes += arg_bytes(call, 0, row)->len;
-        if (bytes > RUN_BYTES_MAX || read_request(call, row, &next, &later) ||
-            !is_same_system(first.from, next.from) || !is_same_system(first.to, next.to) ||
-            !is_same_text(first.user_systems, next.user_systems))
-            break;
-    }
-    struct conversion c = {
-        .shapes = arena_array(arena, struct geom, count), .count = count, .err = err};
-    for (uint32_t i = 0; i < count; i++)
-        if (geom_load(arg_bytes(call, 0, call_row(call, *at + i)), arena, &c.shapes[i], err))
-            return err->code;
-    int rc = convert_as_requested(&first, &c, arena);
-    for (uint32_t i = 0; i < c.done_count; i++, ++*at) {
-        struct datum stored;
-        c.shapes[i].srid = first.to.srid;
-        if (geom_store(&c.shapes[i], call->arena, &stored, err))
-            return err->code;
-        out_view(call, call_row(call, *at), stored.u.bytes);
-    }
-    return rc;
+
+    struct geom g = {0};
+    struct datum stored = {PHYS_BYTES, .u.bytes = *arg_bytes(call, 0, row)};
+    if (c->shortcut != NO_SHORTCUT && geom_load(&stored.u.bytes, &c->row_arena, &g, err))
+        return err->code;
+    if (!convert_directly(c->shortcut, &g))
+        return isolated_batch_add(&c->batch, position, row, (struct datum[]){stored, c->systems}, 2,
+                                  err);
+
+    g.srid = r.to.srid;
+    if (geom_store(&g, call->arena, &stored, err))
+        return err->code;
+    out_view(call, row, stored.u.bytes);
+    return 0;
 }
 
 KERNEL(st_transform)
 {
-    struct arena arena;
+    struct conversion c = {.batch = {call->info, transform_with_library, call->out, call->arena}};
+    arena_init(&c.plan_arena, call->arena->account);
+    arena_init(&c.row_arena, call->arena->account);
+
     int rc = 0;
-    uint32_t at = 0;
-    arena_init(&arena, call->arena->account);
-    while (!rc && at < call->n) {
-        rc = compute_check(1, err) ? (int)err->code : transform_run(call, &at, &arena, err);
-        arena_reset(&arena);
+    for (uint32_t i = 0; !rc && i < call->n; i++) {
+        if (transform_row(call, i, &c, err))
+            rc = fail_row(call, i, err->code);
+        if (c.row_arena.total_bytes)
+            arena_reset(&c.row_arena);
     }
-    arena_done(&arena);
-    return rc ? fail_row(call, at, rc) : 0;
+
+    arena_done(&c.plan_arena);
+    arena_done(&c.row_arena);
+    return isolated_batch_finish(&c.batch, rc, &call->failed, err);
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/runtime/compute.h"
 #include "planner/bind/bind_statistics.h"
 #include "server/session/run_as_owner.h"
 #include "types/expr/expr.h"
@@ -37,6 +38,7 @@ static int evaluate(struct evaluation *e, struct stat_sample *sample, struct err
     struct arena result;
     arena_init(&result, &d->s->account);
     int rc = 0;
+    bool computes = compute_open(d->task);
     do {
         struct datum value;
         for (uint32_t c = 0; c < e->column_count; c++)
@@ -55,6 +57,7 @@ static int evaluate(struct evaluation *e, struct stat_sample *sample, struct err
         rc = task_check(d->task, err);
     } while (!rc && sample->n < e->columns->n &&
              e->scratch.total_bytes < d->s->node->memory.limit_bytes / MEMORY_DIVISOR);
+    compute_close(d->task, computes);
     expr_exec_destroy(x);
     arena_done(&result);
     return rc;
