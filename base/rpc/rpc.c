@@ -37,6 +37,7 @@ struct rpc *rpc_create(struct runtime *runtime, const struct rpc_config *config)
         list_init(&rc->conns);
         list_init(&rc->strangers);
         list_init(&rc->local);
+        list_init(&rc->detached);
         cond_init(&rc->ended);
         rpc_watch_init(rc);
         uint64_t seed;
@@ -144,6 +145,11 @@ static void stop_core(struct task *task, void *arg)
         rpc->listener = NULL;
     }
     break_conns(rc, "the node is shutting down");
+    list_each(struct rpc_service, service, &rc->detached, link)
+    {
+        task_cancel(service->task, ERR_QUERY_CANCELED,
+                    "canceling request because the node is shutting down");
+    }
     if (rc->local_fiber)
         task_cancel(rc->local_fiber, ERR_QUERY_CANCELED,
                     "canceling request because the node is shutting down");

@@ -99,6 +99,9 @@ struct rpc_in {
 struct rpc_out {
     struct buf msg;
     struct buf payload;
+    /* Once the handler has set this, a broken connection does not cancel it. Its deadline and
+     * rpc_stop still do. The handler needs another way to learn that its caller has gone. */
+    bool outlives_connection;
 };
 
 /* The answer to rpc_call; views into one buffer. */

@@ -119,6 +119,16 @@ static void leave_strangers(struct rpc_conn *conn)
     conn->rc->stranger_count--;
 }
 
+static void disconnect_service(struct rpc_service *s)
+{
+    s->is_detached = s->out.outlives_connection;
+    if (s->is_detached)
+        list_push_back(&s->conn->rc->detached, &s->link);
+    else
+        task_cancel(s->task, ERR_QUERY_CANCELED,
+                    "canceling request because its caller disconnected");
+}
+
 void rpc_conn_break(struct rpc_conn *conn, const char *why)
 {
     if (conn->state == RPC_BROKEN)
@@ -161,8 +171,7 @@ void rpc_conn_break(struct rpc_conn *conn, const char *why)
     for (size_t i = 0; i < conn->services.entry_count; i++) {
         struct rpc_service *s = conn->services.entries[i].value;
         if (s && s->task)
-            task_cancel(s->task, ERR_QUERY_CANCELED,
-                        "canceling request because its caller disconnected");
+            disconnect_service(s);
     }
     if (conn->in_handler)
         task_cancel(conn->fiber, ERR_QUERY_CANCELED,
@@ -339,7 +348,6 @@ static void run_service(struct task *task, void *arg)
     struct rpc_core *rc = conn->rc;
     const struct rpc_method *m = &rc->rpc->methods[s->frame->header.method];
     struct rpc_in in;
-    struct rpc_out out = {0};
     struct err err;
     err.code = 0;
     rpc_replay_delay(task, rc);
@@ -348,15 +356,17 @@ static void run_service(struct task *task, void *arg)
         task_deadline_set(task, in.deadline, ERR_QUERY_CANCELED, /* it may overtake the caller's */
                           "canceling statement due to statement timeout");
     metric_add(task->core->metrics, METRIC_rpc_requests_served, 1);
-    int rc_code = m->fn(task, m->ctx, &in, &out, &err);
+    int rc_code = m->fn(task, m->ctx, &in, &s->out, &err);
     if (rc_code && !err.code)
         err_set(&err, (enum err_code)rc_code, "call \"%s\" failed", m->name);
     rpc_replay_delay(task, rc);
     s->task = NULL;
     intmap_remove(&conn->services, s->frame->header.corr);
-    send_answer(task, s, &out, rc_code ? &err : NULL);
-    buf_done(&out.msg);
-    buf_done(&out.payload);
+    if (s->is_detached)
+        list_remove(&s->link);
+    send_answer(task, s, &s->out, rc_code ? &err : NULL);
+    buf_done(&s->out.msg);
+    buf_done(&s->out.payload);
     free(s->frame);
     free(s);
     rpc_conn_unref(conn);

@@ -176,6 +176,9 @@ struct rpc_service {
     struct rpc_conn *conn;
     struct rpc_frame *frame;
     struct task *task;
+    struct rpc_out out;
+    bool is_detached; /* Its connection has broken, and it is in rpc_core.detached. */
+    struct list_node link;
 };
 
 struct rpc_method {
@@ -203,6 +206,7 @@ struct rpc_core {
     struct buf wanted; /* The message of this turn's RPC_PATH_ASK. */
     mono_ns asked_at, newest_search_at;
     bool stopping;
+    struct list detached; /* The services that have outlived their connections. */
 };
 
 struct rpc {

@@ -14,7 +14,37 @@
 #include "storage/txn/route/kv_clock.h"
 #include "storage/txn/route/txn_route.h"
 
-enum { LEASE_WAIT_MS = 1000 };
+enum { LEASE_WAIT_MS = 1000, DUPLICATE_WAIT_MS = 1000 };
+
+/* Waits for a limited time if the original of a duplicate is still being served. The gateway would
+ * otherwise send the request again and again for as long as the original waits for a lock. Returns
+ * false if the transaction has ended meanwhile, so that the duplicate must not be executed. */
+static bool await_original(struct task *task, struct txn_group *g, const struct txn_call *call)
+{
+    struct lock_txn *txn = call->request ? lock_table_txn(&g->locks, &call->txn) : NULL;
+    if (!txn || txn->running != call->request)
+        return true;
+
+    struct txn_sleeper sleeper = {task};
+    struct lock_watch watch = {.is_brief = true, .owner = &sleeper};
+    mono_ns until = env_mono_ns(g->kv->env) + DUPLICATE_WAIT_MS * TXN_MS;
+    lock_watch_add(&watch, txn);
+    while (!watch.ended && txn->running == call->request && task_park(task, until) == PARK_WOKEN)
+        continue;
+
+    if (!watch.ended)
+        lock_watch_remove(&watch);
+    return !watch.ended;
+}
+
+/* The transaction's other watchers find that it has not ended, and go back to sleep. */
+static void wake_duplicates(struct txn_group *g, struct lock_txn *txn)
+{
+    list_each(struct lock_watch, watch, &txn->watchers, link)
+    {
+        g->locks.watch_woken(watch);
+    }
+}
 
 /* Returns true if the request is a duplicate. In that case `result` holds the saved response of the
  * original, or the status TXN_BUSY if that is not available. */
@@ -52,6 +82,7 @@ static void save_response(struct task *task, struct txn_group *g, const struct t
         return;
     }
     txn->running = 0;
+    wake_duplicates(g, txn);
     assert(call->request >= txn->request); /* Requests complete in the order of their numbers. */
     if (result->status != TXN_OK && result->status != TXN_FAILED) {
         buf_done(&reply);
@@ -65,20 +96,6 @@ static void save_response(struct task *task, struct txn_group *g, const struct t
     }
     buf_reset(&txn->reply);
     txn_result_encode(result, err, &txn->reply);
-}
-
-/* Turns the cancellation of a remote request's fiber into a statement retry. The fiber is canceled
- * when its connection breaks, which does not mean that the statement was canceled. The sending node
- * sees this error only if it is alive and resends the request. That node then does not know which
- * rows were processed, so the statement must start over. */
-static int retry_if_disconnected(const struct task *task, const struct txn_call *call,
-                                 struct txn_result *result, int code, struct err *err)
-{
-    if (!call->request || !task_is_cancelled(task))
-        return code;
-    result->retry = KV_RETRY_STATEMENT;
-    return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "could not serialize access: the session's node stopped responding");
 }
 
 /* If the request failed on an unreadable file, tries to transfer leadership to another replica and
@@ -166,7 +183,11 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
      * duplicates must therefore come afterwards. */
     if (call->clock && (code = txn_merge_clock(task, g, call->txn.gateway, call->clock, err))) {
         *result = (struct txn_result){.status = TXN_FAILED, .body = result->body};
-        return retry_if_disconnected(task, call, result, code, err);
+        return code;
+    }
+    if (!await_original(task, g, call)) {
+        result->status = TXN_BUSY;
+        return 0;
     }
     if (answer_duplicate(g, call, result, &code, err))
         return code;
@@ -175,8 +196,6 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
         return redirect_if_unreadable(task, g, result,
                                       txn_first_scan_serve(task, g, call, result, err));
     code = redirect_if_unreadable(task, g, result, txn_eval(task, g, call, result, err));
-    if (code)
-        code = retry_if_disconnected(task, call, result, code, err);
     save_response(task, g, call, result, err);
     return code;
 }
@@ -263,6 +282,12 @@ static int serve_call(struct task *task, void *ctx, const struct rpc_in *in, str
     err_clear(&failed);
     task->cls = TASK_TXN; /* Some requests arrive on the connections of other classes. */
     int code = txn_call_decode(in->msg, in->msg_len, env_mono_ns(kv->env), &arena, &call, err);
+    /* A numbered request cannot be executed twice, so a broken connection must either keep it from
+     * starting or let it finish. The gateway then fetches the response with a duplicate (L6). */
+    if (!code && call.request && out) {
+        out->outlives_connection = true;
+        code = task_check(task, err);
+    }
     /* A gateway repeats a bulk request only if the response is lost (L6), so no copy is early. */
     if (!code && !(in->is_early_copy && call.op == TXN_OP_BULK)) {
         if (in->payload_len) {
