@@ -245,8 +245,12 @@ static int serve_on_own_core(struct task *task, struct txn_group *g, const struc
                              struct txn_result *result, struct err *err)
 {
     raft_term term = g->term;
+    bool was_leading = g->leading;
     int code = needs_stable_leader(g, call) ? serve_unlogged(task, g, call, result, err)
                                             : txn_serve(task, g, call, result, err);
+    /* The clock tells the gateway that the request has spent its time at a leader. */
+    if (was_leading && !result->clock && !txn_group_is_leading(g, term))
+        result->clock = hlc_last(g->kv->hlc);
     if (code != ERR_SERIALIZATION_FAILURE || result->retry != KV_RETRY_TXN ||
         txn_group_is_leading(g, term))
         return code;

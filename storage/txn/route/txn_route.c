@@ -228,7 +228,8 @@ static bool discard_if_stale(struct kv *kv, const struct txn_call *call, struct 
         return false;
     if (err && result->status == TXN_FAILED)
         err_clear(err);
-    *result = (struct txn_result){.status = TXN_ELSEWHERE, .body = result->body};
+    *result =
+        (struct txn_result){.status = TXN_ELSEWHERE, .clock = result->clock, .body = result->body};
     return true;
 }
 
@@ -341,6 +342,7 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
             result->status = TXN_BUSY;
         result->hint = 0;
         result->clock = 0; /* only who leads tells it */
+        bool was_alive = to && store_node_alive(kv->store, to);
         int code = may_send ? send_to(task, kv, to, call, left, result, &maybe, err) : 0;
         if (repeatable && may_send && discard_if_stale(kv, call, result, err))
             code = 0;
@@ -358,11 +360,13 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         code = task_check(task, err);
         if (code)
             return code;
-        if (may_wait(call->op) && ((may_send && result->status == TXN_BUSY) || result->clock ||
-                                   (maybe && store_node_alive(kv->store, to))))
+        /* The time for an election begins when a leader falls silent, not when the wait began. */
+        bool has_reached = maybe && (was_alive || store_node_alive(kv->store, to));
+        if (may_wait(call->op) &&
+            ((may_send && result->status == TXN_BUSY) || result->clock || has_reached))
             heard = running_ns(kv);
         /* A write stall may last for any time. */
-        if ((result->status == TXN_BUSY || (maybe && store_node_alive(kv->store, to))) &&
+        if ((result->status == TXN_BUSY || has_reached) &&
             store_stall_pressure(kv->store, call->group)) {
             heard = running_ns(kv);
             if (call->op == TXN_OP_COMMIT || call->op == TXN_OP_PREPARE || call->op == TXN_OP_PARK)
