@@ -217,6 +217,8 @@ int store_roster_propose(struct task *task, struct store *store, const struct st
 /* Does this node believe `node` is up (an answer within the support interval and the patience for
  * it)? Itself: true. */
 bool store_node_alive(const struct store *store, uint32_t node);
+/* Returns whether `node` has just sent a ping, but has answered none since this node started. */
+bool store_node_is_appearing(const struct store *store, uint32_t node);
 /* How much longer than usual `node` may be silent, because it or this node is starved of CPU or
  * this node has just paused. It is 0 for a node that is lost or refuses connections. No lease
  * depends on it. */

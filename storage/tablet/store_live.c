@@ -517,6 +517,16 @@ bool store_node_alive(const struct store *store, uint32_t node)
     return until > now_us || until + store_patience_us(store, node) > now_us;
 }
 
+bool store_node_is_appearing(const struct store *store, uint32_t node)
+{
+    if (node == 0 || node > store->n_nodes)
+        return false;
+
+    const struct store_peer *peer = &store->peers[node];
+    bool has_answered = atomic_load(&peer->alive_until_us) != 0;
+    return !has_answered && atomic_load(&peer->promised_us) > store_now_us(store);
+}
+
 uint32_t store_node_epoch(const struct store *store, uint32_t node)
 {
     if (node == store->node)

@@ -14,6 +14,11 @@ uint64_t store_round_trip_us_max(const struct store *store)
     return 0;
 }
 
+bool store_node_is_appearing(const struct store *store, uint32_t node)
+{
+    return false;
+}
+
 bool store_has_regions(const struct store *store)
 {
     return false;

@@ -48,13 +48,19 @@ static uint64_t choose_deadline(const struct kv *kv, uint64_t patience_ns)
            PATIENCE_ROUND_TRIPS * store_round_trip_us_max(kv->store) * 1000;
 }
 
+static bool seems_alive(const struct kv *kv, node_id node)
+{
+    /* A pong that arrives between the two tests must not make both false. */
+    return store_node_is_appearing(kv->store, node) || store_node_alive(kv->store, node);
+}
+
 /* Sends a request that ends with `tail` for as long as the node seems alive. */
 static bool ask(struct task *task, const struct reclaim *r, node_id node, const struct buf *tail,
                 struct rpc_reply *reply)
 {
     struct kv *kv = r->g->kv;
     bool is_stranger = !store_node_alive(kv->store, node) && !store_node_epoch(kv->store, node);
-    uint64_t deadline_ns = choose_deadline(kv, is_stranger ? STRANGER_PATIENCE_NS : PATIENCE_NS);
+    uint64_t deadline_ns = choose_deadline(kv, PATIENCE_NS);
     struct buf request = {0};
     struct err ignored; /* The node is fenced, whatever the cause is. */
     bool is_answered = false;
@@ -62,14 +68,15 @@ static bool ask(struct task *task, const struct reclaim *r, node_id node, const 
     buf_put_varint(&request, r->term);
     buf_put(&request, tail->data, tail->len);
     for (uint64_t now; is_running(r) && (now = env_mono_ns(kv->env)) < deadline_ns &&
-                       (is_stranger || store_node_alive(kv->store, node));
+                       (is_stranger || seems_alive(kv, node));
          is_stranger = false) {
+        uint64_t until_ns = is_stranger ? choose_deadline(kv, STRANGER_PATIENCE_NS) : deadline_ns;
         struct rpc_call call = {.to = node,
                                 .method = TXN_METHOD_RECLAIM,
                                 .cls = RPC_STATEMENT,
                                 .msg = request.data,
                                 .msg_len = request.len,
-                                .timeout_ns = deadline_ns - now};
+                                .timeout_ns = until_ns - now};
         is_answered = !rpc_call(task, kv->rpc, &call, reply, &ignored);
         if (is_answered || task_sleep(task, RETRY_NS, &ignored))
             break;

@@ -82,7 +82,9 @@ static bool is_silent_long(struct kv *kv, struct lock_txn *txn, uint64_t now)
         txn->heard_ns = now;
     if (has_lease(kv, txn, now))
         return false;
-    return (!txn->kept && epoch == txn->id.boot_epoch) || epoch > txn->id.boot_epoch ||
+    bool has_fallen_silent =
+        epoch == txn->id.boot_epoch && !store_node_is_appearing(kv->store, txn->id.gateway);
+    return (!txn->kept && has_fallen_silent) || epoch > txn->id.boot_epoch ||
            now - txn->heard_ns >= SILENT_NS;
 }
 

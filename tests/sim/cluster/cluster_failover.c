@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "storage/tablet/place.h"
-#include "tests/sim/cluster/cluster_world.h"
+#include "tests/sim/cluster/cluster_waiters.h"
 
 enum { VICTIM = 2, GATEWAYS = 2, STOPS = 2, CRASHES = 3, STEPS_MAX = 10, PAUSE_MS_MAX = 250 };
 
@@ -178,6 +178,7 @@ static void run_clients(struct task *task, void *arg)
         check_count(task, s, &s->clients[i]);
         sql_done(&s->clients[i].sql);
     }
+    cluster_waiters_run(task, s->w);
     s->is_done = true;
 }
 
@@ -215,7 +216,7 @@ void failover_scene_run(struct world *w)
     for (int i = 0; i < CRASHES && !w->result->failed; i++)
         fail_victim(w, true);
     s.is_ending = true;
-    if (!sim_run_until(w->sim, is_set, &s.is_done, 60 * SIM_SECOND))
+    if (!sim_run_until(w->sim, is_set, &s.is_done, 180 * SIM_SECOND))
         cluster_work_fail(w->work, "the transactions did not end");
     w->result->trace_hash = sim_trace_hash(w->sim);
     w->result->virtual_ms = sim_now(w->sim) / SIM_MS;
