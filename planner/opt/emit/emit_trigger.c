@@ -34,6 +34,24 @@ static bool sets_any(struct planner *p, const struct cat_object *table, const st
     return any;
 }
 
+/* Returns whether `t` is a tsvector_update_trigger and `set` assigns none of its text columns. A
+ * trigger with invalid arguments still fires, to report them. */
+static bool keeps_search_vector(const struct cat_relation *r, const struct cat_trigger *t,
+                                struct expr *const *set)
+{
+    enum { FIRST_TEXT_ARG = 2, BEFORE_ROW = TRIGGER_BEFORE | TRIGGER_ROW };
+    bool is_search = t->function == TRIGGER_TSVECTOR || t->function == TRIGGER_TSVECTOR_COLUMN;
+    if (!is_search || t->n_args <= FIRST_TEXT_ARG || (t->type & BEFORE_ROW) != BEFORE_ROW)
+        return false;
+
+    for (uint32_t i = FIRST_TEXT_ARG; i < t->n_args; i++) {
+        const struct cat_column *column = cat_column_named(r, t->args[i]);
+        if (!column || column->generated_expr || set[row_position(r, column->attnum)])
+            return false;
+    }
+    return true;
+}
+
 /* Returns a placeholder node that outputs all columns of the table `rel`. */
 static struct pnode *row_node(struct planner *p, const struct rel *rel)
 {
@@ -81,7 +99,8 @@ static int emit_chosen(struct planner *p, const struct cat_object *table, uint8_
         uint32_t events = command == PLAN_INSERT   ? TRIGGER_INSERT
                           : command == PLAN_DELETE ? TRIGGER_DELETE
                                                    : 0;
-        if (command != PLAN_DELETE && set && sets_any(p, table, t, set))
+        if (command != PLAN_DELETE && set && sets_any(p, table, t, set) &&
+            !keeps_search_vector(table->relation, t, set))
             events |= TRIGGER_UPDATE;
         if (!(t->type & TRIGGER_BEFORE))
             events |= after_events;
