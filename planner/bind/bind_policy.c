@@ -412,12 +412,8 @@ static void guard_merge(struct policy_state *g, const struct ast_merge_stmt *stm
             *number = row_mask_value(
                 g->b, bind_checks(g, action == AST_MERGE_UPDATE ? "w" : "d", "target"), *number);
     }
-    /* On a partitioned table the check must also cover inserts, because a row that moves to another
-     * partition is inserted there. */
     if (merge->updates)
-        add_check(g, reads ? "wr" : "w",
-                  g->rel->object->relation->partition_key.n ? PLAN_CHECK_POLICY
-                                                            : PLAN_CHECK_POLICY_UPDATE);
+        add_check(g, reads ? "wr" : "w", PLAN_CHECK_POLICY_UPDATE);
     if (merge->inserts)
         add_check(g, reads && q->n_returning ? "ar" : "a", PLAN_CHECK_POLICY_INSERT);
 }

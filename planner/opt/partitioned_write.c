@@ -26,6 +26,7 @@ struct writing {
     struct err *err;
     int rc; /* The first error, or 0. Nodes that are built after an error are discarded. */
     bool reads_nothing; /* The WHERE clause is a constant that no row passes. */
+    bool is_moving;     /* The INSERT that is being planned takes rows from other partitions. */
 };
 
 static void add_column(struct columns *c, struct expr *e)
@@ -232,8 +233,13 @@ static struct write_view *translate_checks(struct translation *t, const struct w
     struct write_view *own = arena_new(arena, struct write_view);
     struct view_check **last = &own->checks;
     for (const struct view_check *c = through->checks; c; c = c->next) {
+        /* A row that moves is checked against the policies for UPDATE only. */
+        if (t->w->is_moving && c->policy_kind == PLAN_CHECK_POLICY_INSERT)
+            continue;
+        bool checks_move = t->w->is_moving && c->policy_kind == PLAN_CHECK_POLICY_UPDATE;
         *last = arena_new(arena, struct view_check);
-        **last = (struct view_check){NULL, c->view, translate(t, c->condition), c->policy_kind};
+        **last = (struct view_check){NULL, c->view, translate(t, c->condition),
+                                     checks_move ? PLAN_CHECK_POLICY : c->policy_kind};
         last = &(*last)->next;
     }
     return own;
@@ -533,8 +539,12 @@ static struct pnode *move_rows(struct writing *w, const struct query *q, struct 
     set_returned(p, removal, &moved);
     insertion->command = PLAN_INSERT;
     insertion->set_exprs = NULL;
-    return insert_rows(w, insertion, make_route(w, removal, rows, w->rel->read), row,
-                       (struct prune_input){0});
+    struct pnode *removed = make_route(w, removal, rows, w->rel->read);
+
+    w->is_moving = true;
+    struct pnode *inserted = insert_rows(w, insertion, removed, row, (struct prune_input){0});
+    w->is_moving = false;
+    return inserted;
 }
 
 /* Plans an UPDATE whose SET clause alone decides which rows move. */
