@@ -27,6 +27,9 @@ struct rule_state {
     const char *action_text; /* The stored form of `action`, or NULL. */
     /* For each generated column of the target, its value in NEW. NULL for other columns. */
     struct expr **generated;
+    const struct cat_object *relation;
+    uint8_t command;
+    struct query *reader; /* The part of the action that is joined with `rows`. */
     struct rel *rows;
     uint32_t capacity; /* The allocated size of the target list of rows->query. */
 };
@@ -76,6 +79,8 @@ static bool mentions(const struct rule_state *a, const char *row, const char *co
 
 static void make_names(struct rule_state *a, const struct cat_object *relation, uint8_t command)
 {
+    a->relation = relation;
+    a->command = command;
     for (int i = OLD; i <= NEW; i++) {
         if (command == (i == OLD ? PLAN_INSERT : PLAN_DELETE))
             continue;
@@ -254,17 +259,59 @@ static int bind_select(struct rule_state *a, struct query **out, struct err *err
     return 0;
 }
 
-static int bind_action(struct rule_state *a, const struct rule_passed *passed, struct query **out,
-                       struct err *err)
+/* Returns the SELECT that is the action or supplies its rows, or NULL if there is no plain one. */
+static const struct ast_select_stmt *find_select(const struct ast_node *action)
+{
+    const struct ast_node *query =
+        ast_is(insert_stmt, action) ? ast_to(insert_stmt, action)->query : action;
+    const struct ast_select_stmt *select =
+        ast_is(select_stmt, query) ? ast_to(select_stmt, query) : NULL;
+    return select && select->targets && !select->locking ? select : NULL;
+}
+
+static int bind_action_with(struct rule_state *a, const struct rule_passed *passed,
+                            const struct ast_select_stmt *select, struct query **out,
+                            struct err *err)
 {
     struct binder *b = a->b;
-    b->rules = arena_new(b->arena, struct rule_context);
-    *b->rules = (struct rule_context){passed, {a->names[OLD], a->names[NEW]}};
+    struct rule_context *context = b->rules = arena_new(b->arena, struct rule_context);
+    *context = (struct rule_context){passed, {a->names[OLD], a->names[NEW]}, select};
     b->casts = a->action_text ? stored_casts_of(a->action_text) : NULL;
     int rc = ast_is(select_stmt, a->action) ? bind_select(a, out, err)
                                             : bind_statement(b, NULL, a->action, out, err);
     b->casts = NULL; /* The condition has its own list. */
+    if (!rc)
+        a->reader = context->reader ? context->reader : *out;
     return rc;
+}
+
+/* Returns whether the action binds with OLD and NEW in the FROM clause of its SELECT. The attempt
+ * leaves the binder and the action unchanged. */
+static bool can_join_in_select(const struct rule_state *a)
+{
+    struct binder b;
+    struct rule_state trial = {.b = &b, .action_text = a->action_text};
+    struct query *unused = NULL;
+    struct err err;
+    bind_init(&b, a->b->opt, a->b->arena);
+    b.view_depth = a->b->view_depth;
+    b.as_role = a->b->as_role;
+    trial.action = ast_copy(b.arena, a->action);
+    make_names(&trial, a->relation, a->command);
+
+    int rc = bind_action_with(&trial, NULL, find_select(trial.action), &unused, &err);
+    return rc != ERR_GROUPING_ERROR && rc != ERR_UNDEFINED_TABLE &&
+           rc != ERR_INVALID_COLUMN_REFERENCE;
+}
+
+/* The statement's rows are joined inside the action's SELECT, so that aggregates, DISTINCT and
+ * LIMIT cover all of them. Cairn also accepts OLD and NEW where PostgreSQL does not, such as
+ * ungrouped beside an aggregate. Such a SELECT runs for each row. */
+static int bind_action(struct rule_state *a, const struct rule_passed *passed, struct query **out,
+                       struct err *err)
+{
+    const struct ast_select_stmt *select = find_select(a->action);
+    return bind_action_with(a, passed, select && can_join_in_select(a) ? select : NULL, out, err);
 }
 
 static int parse_one(struct binder *b, const char *sql, struct ast_node **out, struct err *err)
@@ -409,7 +456,7 @@ static int apply_action(struct rule_state *a, const struct rule_passed *passed, 
         return bind_notify(b, ast_to(notify_stmt, a->action), out, err);
     make_rows(a);
     if (bind_action(a, passed, out, err) ||
-        (a->condition && bind_condition(a, *out, &condition, err)))
+        (a->condition && bind_condition(a, a->reader, &condition, err)))
         return err->code;
     struct query *action = *out;
     if (condition && action->command != PLAN_INSERT && action->command != PLAN_SELECT &&
@@ -422,12 +469,12 @@ static int apply_action(struct rule_state *a, const struct rule_passed *passed, 
         action->recheck = both(b, action->recheck ? action->recheck : action->where, again);
     }
     if (condition)
-        action->where = both(b, action->where, condition);
-    define_old_and_new(a, action);
+        a->reader->where = both(b, a->reader->where, condition);
+    define_old_and_new(a, a->reader);
     if (pass_returning(a, action, err))
         return err->code;
     drop_unused_target(a);
-    join_rows(a, action);
+    join_rows(a, a->reader);
     pass_ctes(b, a->q, action);
     return 0;
 }

@@ -6,6 +6,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/rule_context.h"
 #include "planner/bind/sort_by.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/relkind.h"
@@ -490,6 +491,8 @@ static int bind_simple(struct binder *b, struct scope *s, const struct ast_selec
     if (stmt->into)
         return err_set(err, ERR_SYNTAX_ERROR, "SELECT ... INTO is not allowed here");
     s->window_defs = stmt->windows;
+    if (rule_offer_to_select(b, s, stmt, err))
+        return err->code;
     int rc = bind_from(b, s, stmt->from, &q->from, err);
     s->clause = CLAUSE_SELECT;
     if (rc == 0)

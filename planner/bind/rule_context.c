@@ -22,11 +22,21 @@ uint32_t rules_in_force(struct binder *b, const struct cat_object *relation, uin
 
 int rule_offer_names(struct binder *b, struct scope *s, struct err *err)
 {
-    for (int i = 0; b->rules && i < 2; i++) {
+    for (int i = 0; b->rules && !b->rules->select && i < 2; i++) {
         struct rel *rel = b->rules->names[i];
         b->rules->names[i] = NULL;
         if (rel && scope_add_rel(b, s, rel, false, err))
             return err->code;
     }
     return 0;
+}
+
+int rule_offer_to_select(struct binder *b, struct scope *s, const struct ast_select_stmt *select,
+                         struct err *err)
+{
+    if (!b->rules || b->rules->select != select)
+        return 0;
+    b->rules->select = NULL;
+    b->rules->reader = s->query;
+    return rule_offer_names(b, s, err);
 }
