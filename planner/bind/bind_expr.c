@@ -508,7 +508,12 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
         arg = expr_const_null(b->arena, type, -1);
     if (arg->type != type && arg->type != TYPE_UNKNOWN)
         arg->position = (int32_t)c->node.at + 1;
-    rc = coerce_to(b, arg, type, typmod, COERCE_EXPLICIT, out, err);
+    /* The cast that XMLSERIALIZE implies must not truncate. */
+    enum { FUNC_XMLSERIALIZE = 12747, FUNC_XMLSERIALIZE_INDENT = 12751 };
+    bool is_implied = arg->op == EXPR_FUNC && c->node.at == c->arg->at && typmod >= 0 &&
+                      (arg->func == FUNC_XMLSERIALIZE || arg->func == FUNC_XMLSERIALIZE_INDENT);
+    rc =
+        coerce_to(b, arg, type, typmod, is_implied ? COERCE_ASSIGNMENT : COERCE_EXPLICIT, out, err);
     if (rc == 0 && *out == arg && base == type &&
         ((arg->typmod >= 0 && typmod < 0) || bind_domain_of(b, arg))) {
         *out = expr_new(b->arena, EXPR_RELABEL, type, typmod, 1);

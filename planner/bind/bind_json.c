@@ -33,6 +33,18 @@ struct json_record {
     uint32_t row_type; /* The composite type of the rows of a set, used instead of `members`. */
 };
 
+static void put_type(const struct binder *b, uint32_t type, int32_t typmod, struct buf *sql)
+{
+    const struct cat_object *extension = catalog_extension(b->view, type);
+    const char *schema =
+        extension ? catalog_view_namespace_name(b->view, extension->namespace_oid) : NULL;
+    if (schema) {
+        text_quote_ident(schema, strlen(schema), sql);
+        buf_put_u8(sql, '.');
+    }
+    type_format(type, typmod, sql);
+}
+
 /* Appends SQL that converts `text` to the type as the type's input function would. A string that is
  * too long raises an error, whereas an explicit cast would truncate it. */
 static void put_value(const struct binder *b, const char *text, uint32_t type, int32_t typmod,
@@ -44,24 +56,24 @@ static void put_value(const struct binder *b, const char *text, uint32_t type, i
     else
         buf_printf(sql, "(%s)", text);
     buf_put_text(sql, "::");
-    const struct cat_object *extension = catalog_extension(b->view, type);
-    const char *schema =
-        extension ? catalog_view_namespace_name(b->view, extension->namespace_oid) : NULL;
-    if (schema) {
-        text_quote_ident(schema, strlen(schema), sql);
-        buf_put_u8(sql, '.');
-    }
-    type_format(type, typmod, sql);
+    put_type(b, type, typmod, sql);
 }
 
-/* Appends SQL that converts a JSON array with one or two dimensions to an SQL array. */
+/* Appends SQL that converts a JSON array to an SQL array. Only one with more than two dimensions
+ * passes through jsonb, which normalizes the text of numbers and objects. */
 static void put_array(const struct binder *b, const char *prefix, const char *value, uint32_t type,
                       int32_t typmod, struct buf *sql)
 {
     uint32_t item = array_element_type(type);
     const char *text = item == TYPE_JSON || item == TYPE_JSONB ? "" : "_text";
     buf_printf(sql,
-               "CASE WHEN pg_catalog.%s_typeof(%s -> 0) = 'array' THEN ARRAY(SELECT ARRAY(SELECT ",
+               "CASE WHEN pg_catalog.%s_typeof(%s -> 0 -> 0) = 'array' "
+               "THEN JSON_QUERY(%s::pg_catalog.jsonb, '$' RETURNING ",
+               prefix, value, value);
+    put_type(b, type, typmod, sql);
+    buf_put_text(sql, " ERROR ON ERROR)");
+
+    buf_printf(sql, " WHEN pg_catalog.%s_typeof(%s -> 0) = 'array' THEN ARRAY(SELECT ARRAY(SELECT ",
                prefix, value);
     put_value(b, "j", item, typmod, sql);
     buf_printf(
