@@ -363,6 +363,36 @@ static int assign_element(struct frame *f, struct slot *slot, const struct pl_st
 
 /* ---- targets ---- */
 
+/* Assigns to a variable of a domain over a composite type, or to a part of it. The variable keeps
+ * its value if the new row violates the domain. */
+static int assign_domain_row(struct frame *f, struct slot *slot, const struct pl_step *step,
+                             const struct value *value, struct err *err)
+{
+    struct value whole = *value;
+    if (step && (slot_get(f, slot, &whole, err) || update(f, &whole, step, value, err)))
+        return err->code;
+    if (convert(f, &whole, slot->value.type, -1, slot->domain, err))
+        return err->code;
+    return slot_assign(f, slot, &whole, err);
+}
+
+static int assign_query_row(struct frame *f, struct slot *slot, const struct row *row,
+                            struct err *err)
+{
+    if (!slot->domain)
+        return slot_assign_row(f, slot, row, err);
+
+    struct value whole = {.type = slot->value.type, .typmod = -1};
+    struct datum *fields = NULL;
+    if (convert_row(f, row, slot->shape, &fields, err) ||
+        row_to_record(f, &(struct row){slot->shape->n, slot->shape->columns, fields}, &whole.datum,
+                      err) ||
+        cast_scalar(f, &whole, slot->domain, -1, err))
+        return err->code;
+    return slot_assign_row(f, slot, &(struct row){slot->shape->n, slot->shape->columns, fields},
+                           err);
+}
+
 int target_assign(struct frame *f, const struct pl_target *target, const struct value *value,
                   struct err *err)
 {
@@ -373,6 +403,8 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
         return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED,
                        "null value cannot be assigned to variable \"%s\" declared NOT NULL",
                        var->name);
+    if (slot->is_row && slot->domain)
+        return assign_domain_row(f, slot, step, value, err);
     if (step && step->field && slot->is_row) {
         if (!f->typed_key && slot->value.datum.null)
             stale_row_type_refresh(f, slot);
@@ -429,7 +461,7 @@ int targets_assign(struct frame *f, const struct pl_target *targets, const struc
         check_counts(f, targets, row, err))
         return err->code;
     if (!targets->next && !targets->steps && f->slots[targets->var].is_row)
-        return slot_assign_row(f, &f->slots[targets->var], row, err);
+        return assign_query_row(f, &f->slots[targets->var], row, err);
     int rc = 0;
     for (uint32_t i = 0; targets && !rc; targets = targets->next, i++) {
         struct value value = {datum_null(PHYS_BYTES), TYPE_TEXT, -1};
@@ -452,7 +484,7 @@ struct slot **targets_in_place(struct frame *f, const struct pl_target *targets,
 {
     struct slot **slots = arena_array(arena, struct slot *, row->n + 1);
     struct slot *first = &f->slots[targets->var];
-    if (!f->typed_key)
+    if (!f->typed_key || (first->is_row && first->domain))
         return NULL;
     if (first->is_row && !targets->next && !targets->steps) {
         if (first->keeps_shape ? first->shape->n != row->n : first->shape != row->shape)

@@ -82,7 +82,9 @@ static int initialize_variable(struct frame *f, uint32_t number, struct err *err
     if (var->cursor && f->s->view.pg_version < PG_18)
         return put_text(f, number, var->name, err);
     if (!var->initial)
-        return slot->domain ? slot_assign(f, slot, &slot->value, err) : 0;
+        return slot->domain
+                   ? target_assign(f, &(struct pl_target){.var = number}, &slot->value, err)
+                   : 0;
     return store_word(f, var->initial)
                ? 0
                : store_slowly(f, &(struct pl_target){.var = number}, var->initial, err);

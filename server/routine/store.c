@@ -27,7 +27,7 @@ static struct slot *find_slot(struct frame *f, const struct pl_target *target, s
     store->row = NULL;
     if (step && step->field) {
         int32_t field = slot->is_row && f->typed_key ? shape_field(slot->shape, step->field) : -1;
-        if (field < 0)
+        if (field < 0 || slot->domain)
             return NULL;
         store->row = slot;
         slot = &slot->fields[field];
@@ -196,7 +196,7 @@ static int assign_value(struct frame *f, const struct pl_target *target, const s
 {
     struct slot *slot = &f->slots[target->var];
     if (value->type != TYPE_RECORD || value->datum.null || target->steps || !slot->is_row ||
-        !site->formula || site->expr->op != EXPR_PARAM)
+        slot->domain || !site->formula || site->expr->op != EXPR_PARAM)
         return target_assign(f, target, value, err);
     const struct site_param *source = &site->params[site->expr->index];
     struct row row;
