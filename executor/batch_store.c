@@ -194,6 +194,23 @@ int batch_store_add(struct task *task, struct batch_store *store, struct batch *
     return rc;
 }
 
+bool batch_store_spill_if_room(struct task *task, struct batch_store *store)
+{
+    struct spill_space *space = store->space;
+    uint64_t free_bytes = 0, total_bytes = 0;
+    struct err err;
+    if (!space ||
+        fs_free_space(task, spill_space_whole(space)->dir, &free_bytes, &total_bytes, &err))
+        return false;
+
+    int64_t limit_kb = space->whole ? atomic_load(&space->limit_kb) : -1;
+    uint64_t used_bytes = atomic_load(&space->used_bytes) + store->memory_bytes;
+    bool has_room = used_bytes < free_bytes / LIMIT_SHARE &&
+                    (limit_kb < 0 || used_bytes < (uint64_t)limit_kb * 1024 / LIMIT_SHARE);
+    store->spills |= has_room;
+    return has_room;
+}
+
 /* ---- reading ---- */
 
 size_t batch_store_shared_count(const struct batch_store *store)

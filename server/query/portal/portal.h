@@ -75,7 +75,7 @@ struct portal {
     struct exec *before;  /* exec_env.before; exec is NULL then */
     /* Stored rows: DML with RETURNING under a row limit, scrollable and held cursors. */
     bool stores;
-    bool stores_first;          /* a cursor without SCROLL: only while they are few */
+    bool stores_first;          /* a cursor without SCROLL: only while there is room */
     struct batch_store *stored; /* NULL until there is a row */
     struct batch_reader stored_reader;
     uint64_t stored_rows;

@@ -119,20 +119,29 @@ static int skip_ahead(struct task *task, struct session *s, struct portal *p, ui
     return portal_run(task, s, p, target, err);
 }
 
-/* A cursor without SCROLL can go back while it has given few rows. If row `upto` is beyond those,
- * it gives what it has kept (of `count`), and keeps none from then on. */
+/* A cursor without SCROLL rarely moves backward, so its rows must not exhaust the temporary space.
+ * If there is no room for the next `count` rows, it delivers those that it has stored, reduces
+ * `count`, and stores none from then on. */
 static int outgrow_store(struct task *task, struct session *s, struct portal *p, int64_t *count,
                          struct row_target *target, struct err *err)
 {
-    enum { KEPT_BYTES_MAX = 1 << 20, STEP_ROWS = 64 };
+    enum { CHECK_BYTES = 1 << 20, FIRST_STEP_ROWS = 64 };
     uint64_t upto = *count == INT64_MAX ? UINT64_MAX : p->position + (uint64_t)*count;
-    while (p->exec && p->stored_rows < upto && batch_store_bytes(p->stored) < KEPT_BYTES_MAX) {
-        uint64_t next = p->stored_rows + STEP_ROWS;
+    bool has_room = true;
+    while (has_room && p->exec && p->stored_rows < upto) {
+        uint64_t checks = batch_store_bytes(p->stored) / CHECK_BYTES;
+        uint64_t next = p->stored_rows + (checks ? p->stored_rows / checks + 1 : FIRST_STEP_ROWS);
         if (portal_store_until(task, p, next < upto ? next : upto, err))
             return err->code;
+
+        /* In PostgreSQL, a cursor that locks rows cannot move backward. */
+        if (batch_store_bytes(p->stored) / CHECK_BYTES > checks)
+            has_room =
+                p->plan->flags & PLAN_READ_ONLY && batch_store_spill_if_room(task, p->stored);
     }
-    if (!p->exec || p->stored_rows >= upto)
+    if (!p->exec || has_room)
         return 0;
+
     target->rows = p->stored_rows - p->position;
     int rc = portal_deliver_stored(task, s, p, target, p->position, target->rows, err);
     *count -= *count == INT64_MAX ? 0 : (int64_t)target->rows;
@@ -177,7 +186,7 @@ static int move(struct task *task, struct session *s, struct portal *p, uint8_t 
         return skip_ahead(task, s, p, dir, count, target, err);
     if (!p->stores) {
         uint64_t kept = target->rows;
-        if (p->state == PORTAL_DONE)
+        if (p->state == PORTAL_DONE || !count)
             return 0;
         target->rows_max = count == INT64_MAX ? 0 : (uint64_t)count;
         int rc = portal_run(task, s, p, target, err);
