@@ -453,6 +453,17 @@ static int check_names(struct binder *b, const struct call_args *call, const str
     return 0;
 }
 
+/* Returns whether a built-in function reads tables at the snapshot of the calling statement. */
+static bool reads_at_snapshot(const struct func_info *func)
+{
+    static const char *const names[] = {"lo_get",       "lo_open",    "query_to_xml",
+                                        "table_to_xml", "ts_rewrite", "ts_stat"};
+    for (size_t i = 0; func->flags & FUNC_WAITS && i < sizeof names / sizeof *names; i++)
+        if (strcmp(func->name, names[i]) == 0)
+            return true;
+    return false;
+}
+
 /* These functions trust their arguments, so SQL cannot name them. */
 enum { FUNC_BINDER_ONLY_FIRST = 12780, FUNC_BINDER_ONLY_LAST = 12799 };
 
@@ -656,6 +667,7 @@ static int resolve_call(struct binder *b, const struct ast_list *name, struct ca
     enum { FUNC_TXID_CURRENT_SNAPSHOT = 2944, FUNC_PG_CURRENT_SNAPSHOT = 5061 };
     if ((*func)->oid == FUNC_TXID_CURRENT_SNAPSHOT || (*func)->oid == FUNC_PG_CURRENT_SNAPSHOT)
         b->shows_snapshot = b->calls_stable = true; /* The snapshot must hold for all tables. */
+    b->calls_stable |= reads_at_snapshot(*func);
     if (!bind_stored_func(*func))
         bind_version_use_func(b, *func);
     if (!bind_stored_func(*func) && extension_has((*func)->oid))

@@ -560,7 +560,7 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_PG_GET_OBJECT_ADDRESS:
         return s->above->query_call(&a, func, err);
     case HOST_LO_CREAT ... HOST_LO_PUT:
-        return s->above->large_call(task, s, func, args, arena, out, err);
+        return s->above->large_call(task, s, h->read, func, args, arena, out, err);
     case HOST_JOB_RESULT ... HOST_JOB_END:
         rc = session_announce_effect(task_running(), s, err);
         return rc ? rc : job_sql_call(task, s, func, args, arena, out, err);

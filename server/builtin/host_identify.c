@@ -30,8 +30,8 @@ static int identify(struct host_answer *a, struct object_identity *id, struct er
     if (address.class_oid != CLASS_LARGE_OBJECT)
         return 0;
     struct session *s = a->host->session;
-    int rc =
-        s->above->large_call(s->task, s, HOST_PG_IDENTIFY_OBJECT, &a->args[1], a->arena, NULL, err);
+    int rc = s->above->large_call(s->task, s, NULL, HOST_PG_IDENTIFY_OBJECT, &a->args[1], a->arena,
+                                  NULL, err);
     if (rc == ERR_UNDEFINED_OBJECT)
         *id = (struct object_identity){.type = id->type};
     return rc == ERR_UNDEFINED_OBJECT ? 0 : rc;

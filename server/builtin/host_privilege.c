@@ -120,8 +120,8 @@ static int read_subject(struct host_answer *a, const struct func_info *f, uint32
     if (kind == ACL_OF_LARGE_OBJECT) {
         struct session *s = a->host->session;
         struct datum owner = datum_i64(0);
-        int rc = s->above->large_call(s->task, s, HOST_HAS_LARGEOBJECT_PRIVILEGE, &a->args[at],
-                                      a->arena, &owner, err);
+        int rc = s->above->large_call(s->task, s, NULL, HOST_HAS_LARGEOBJECT_PRIVILEGE,
+                                      &a->args[at], a->arena, &owner, err);
         acl_subject_large(&s->view, oid, (uint32_t)owner.u.i64, subject);
         *is_there = !rc;
         return rc == ERR_UNDEFINED_OBJECT ? 0 : rc;

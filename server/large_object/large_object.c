@@ -7,6 +7,7 @@
 #include "base/runtime/stack.h"
 #include "planner/catalog/privilege/acl.h"
 #include "server/large_object/large_store.h"
+#include "server/query/portal/portal.h"
 #include "server/schema/common/ddl.h"
 #include "server/session/audit.h"
 #include "server/session/session_role.h"
@@ -19,6 +20,8 @@ struct large_descriptor {
     uint32_t owner; /* The object's owner when access was last checked. */
     bool writes;
     int64_t at;
+    struct kv_read snapshot; /* What the descriptor reads, unless it is open for writing. */
+    uint64_t txn_number;     /* The attempt of the transaction that the snapshot belongs to. */
 };
 
 struct large_descriptors {
@@ -34,6 +37,8 @@ struct call {
     struct arena *arena;
     struct datum *out;
     struct err *err;
+    const struct kv_read *caller; /* The snapshot of the calling statement, or NULL. */
+    struct kv_read snapshot;
 };
 
 static int64_t int_arg(const struct call *c, uint32_t i)
@@ -164,6 +169,19 @@ static int write_bytes(struct call *c, int64_t at, const struct bytes_view *byte
     return large_store_write(&c->object, at, bytes, c->err);
 }
 
+/* Makes all reads of this call use one snapshot. That is the snapshot of the calling query, which
+ * has found the OID, with the transaction's own writes up to now. A statement that writes or locks
+ * can meet newer rows than its snapshot has, so its calls take a new one. */
+static void fix_snapshot(struct call *c)
+{
+    enum { SHARES = PLAN_CALLS_STABLE | PLAN_READ_ONLY };
+    const struct portal *query = c->object.s->running;
+    if (query && query->host.read == c->caller && (query->plan->flags & SHARES) == SHARES)
+        c->snapshot = query->read;
+    c->snapshot.read_seq = 0;
+    c->object.snapshot = &c->snapshot;
+}
+
 /* ---- by descriptor ---- */
 
 static uint32_t find_free(struct session *s)
@@ -199,20 +217,29 @@ static int open_object(struct call *c)
     if (!(mode & (MODE_READ | MODE_WRITE)))
         return err_set(c->err, ERR_INVALID_PARAMETER_VALUE,
                        "invalid flags for opening a large object: %d", mode);
+    if (!(mode & MODE_WRITE))
+        fix_snapshot(c);
     /* Do not lock the object yet. Drivers open objects for reading and writing regardless of what
      * they intend, so only an actual change takes the lock. */
     if (use_object_of(&c->object, false, mode & MODE_WRITE ? WRITES : READS, &owner, c->err))
         return c->err->code;
+    /* Reading the size locks the table of pages against a rewrite, which would void the snapshot. */
+    if (c->object.snapshot && large_store_size(&c->object, &(int64_t){0}, c->err))
+        return c->err->code;
+
     uint32_t i = find_free(s);
-    s->txn.large->items[i] = (struct large_descriptor){c->object.oid, owner, mode & MODE_WRITE, 0};
+    s->txn.large->items[i] =
+        (struct large_descriptor){c->object.oid,     owner,
+                                  mode & MODE_WRITE, 0,
+                                  c->snapshot,       kv_txn_id_of(session_kv(s)).number};
     return answer(c, i);
 }
 
 /* Checks after a read that the object still exists and is still accessible. Otherwise a deleted
- * object would look short, and a reused OID would expose another role's object. */
+ * object would look short, and a reused OID would expose another role's object. A snapshot rules out both. */
 static int check_still_there(struct call *c, struct large_descriptor *d)
 {
-    return use_object_of(&c->object, false, d->writes ? WRITES : READS, &d->owner, c->err);
+    return d->writes ? use_object_of(&c->object, false, WRITES, &d->owner, c->err) : 0;
 }
 
 static int seek(struct call *c, struct large_descriptor *d)
@@ -254,11 +281,13 @@ static int call_descriptor(struct call *c)
 {
     struct session *s = c->object.s;
     uint32_t i = (uint32_t)c->args[0].u.i32;
-    if (!s->txn.large || i >= s->txn.large->n || !s->txn.large->items[i].oid)
+    if (!s->txn.large || i >= s->txn.large->n || !s->txn.large->items[i].oid ||
+        s->txn.large->items[i].txn_number != kv_txn_id_of(session_kv(s)).number)
         return err_set(c->err, ERR_UNDEFINED_OBJECT, "invalid large-object descriptor: %d",
                        c->args[0].u.i32);
     struct large_descriptor *d = &s->txn.large->items[i];
     c->object.oid = d->oid;
+    c->object.snapshot = d->writes ? NULL : &d->snapshot;
     s->txn.large_moves++;
     switch (c->func) {
     case HOST_LO_CLOSE:
@@ -312,12 +341,12 @@ static int get_bytes(struct call *c)
     int64_t at = is_part ? int_arg(c, 1) : 0, len = is_part ? int_arg(c, 2) : TYPE_BYTES_MAX;
     if (len < 0)
         return err_set(c->err, ERR_INVALID_PARAMETER_VALUE, "requested length cannot be negative");
+
+    fix_snapshot(c);
     if (use_object_of(&c->object, false, READS, &owner, c->err) ||
-        check_place(at, "seek target", c->err) || read_bytes(c, at, len))
+        check_place(at, "seek target", c->err))
         return c->err->code;
-    /* Check again, because each internal statement has its own snapshot and the object may have
-     * been replaced in between. */
-    return use_object_of(&c->object, false, READS, &owner, c->err);
+    return read_bytes(c, at, len);
 }
 
 static int run_call(void *arg)
@@ -391,11 +420,11 @@ static void audit_call(const struct call *c, int rc)
     }
 }
 
-int large_object_call(struct task *task, struct session *s, enum host_func func,
-                      const struct datum *args, struct arena *arena, struct datum *out,
-                      struct err *err)
+int large_object_call(struct task *task, struct session *s, const struct kv_read *caller,
+                      enum host_func func, const struct datum *args, struct arena *arena,
+                      struct datum *out, struct err *err)
 {
-    struct call c = {{task, s, 0}, func, args, arena, out, err};
+    struct call c = {{task, s, 0}, func, args, arena, out, err, caller};
     int rc = stack_call_roomy(STACK_SEGMENT_BYTES / 2, run_call, &c, err);
     if (s->who.audited & (AUDIT_READ | AUDIT_WRITE))
         audit_call(&c, rc);

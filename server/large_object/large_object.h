@@ -2,7 +2,8 @@
  *
  * A descriptor holds an object's OID and a position, and is closed when its transaction ends. Only
  * the owner can access an object until privileges are granted on it
- * (schema/privilege/ddl_large_object.h).
+ * (schema/privilege/ddl_large_object.h). A read-only descriptor keeps the snapshot with which it
+ * was opened.
  */
 #ifndef CAIRN_SERVER_LARGE_OBJECT_LARGE_OBJECT_H
 #define CAIRN_SERVER_LARGE_OBJECT_LARGE_OBJECT_H
@@ -11,10 +12,11 @@
 
 /* Runs one of the functions from HOST_LO_CREAT to HOST_LO_PUT. No argument may be null. A bytea
  * result is allocated in the arena. HOST_PG_IDENTIFY_OBJECT only checks that the object
- * args[0] exists, without a result, privileges or an audit record. */
-int large_object_call(struct task *task, struct session *s, enum host_func func,
-                      const struct datum *args, struct arena *arena, struct datum *out,
-                      struct err *err) MUST_CHECK;
+ * args[0] exists, without a result, privileges or an audit record. `caller` is the snapshot of
+ * the calling statement, or NULL. */
+int large_object_call(struct task *task, struct session *s, const struct kv_read *caller,
+                      enum host_func func, const struct datum *args, struct arena *arena,
+                      struct datum *out, struct err *err) MUST_CHECK;
 /* Runs ALTER LARGE OBJECT ... OWNER TO. The caller must check that the session may act as `owner`.
  */
 int large_object_set_owner(struct task *task, struct session *s, uint32_t oid, uint32_t owner,

@@ -6,7 +6,7 @@
 
 #include "server/catalog/node_catalog.h"
 #include "server/large_object/large_object.h"
-#include "server/query/portal/portal.h"
+#include "server/query/portal/nested.h"
 #include "storage/kv_cluster_version.h"
 #include "types/type/array.h"
 
@@ -53,8 +53,8 @@ static int run_query(const struct large_object *o, struct object_query a, struct
 {
     a.types[0] = TYPE_OID;
     a.values[0] = datum_i64(o->oid);
-    return statement_run_text(o->task, o->s, a.sql, a.types, a.values, a.n_values,
-                              a.take ? take_rows : NULL, &a, err);
+    return nested_run_text(o->task, o->s, a.sql, a.types, a.values, a.n_values, o->snapshot,
+                           (struct nested_rows){a.take ? take_rows : NULL, &a}, err);
 }
 
 /* ---- objects ---- */

@@ -24,6 +24,7 @@ struct large_object {
     struct task *task;
     struct session *s;
     uint32_t oid;
+    struct kv_read *snapshot; /* See nested_run_text. It must be NULL for a change. */
 };
 
 /* Creates an empty object that the current role owns. If o->oid is 0, an unused OID is chosen and

@@ -41,9 +41,9 @@ struct session_above {
     int (*advise_index)(struct task *task, struct sql_node *node, struct index_question *question,
                         struct err *err);
     /* The callbacks for large objects (see large_object/large_object.h). */
-    int (*large_call)(struct task *task, struct session *s, enum host_func func,
-                      const struct datum *args, struct arena *arena, struct datum *out,
-                      struct err *err);
+    int (*large_call)(struct task *task, struct session *s, const struct kv_read *caller,
+                      enum host_func func, const struct datum *args, struct arena *arena,
+                      struct datum *out, struct err *err);
     int (*large_set_owner)(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
                            struct err *err);
     int (*large_owned)(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,

@@ -5,7 +5,7 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
 #include "parser/parser.h"
-#include "server/query/portal/portal.h"
+#include "server/query/portal/nested.h"
 
 struct text_query {
     struct host_answer *a;
@@ -71,9 +71,10 @@ static int parse_and_run(void *arg)
     struct ast_node *node = parsed.count == 1 ? parsed.statements->node : NULL;
     if (!ast_is(select_stmt, node) || ast_walk(node, q->a->arena, find_write, NULL))
         return session_unsupported(q->err, "a query argument other than one read-only SELECT");
-    return q->shape ? describe(q, parsed.statements)
-                    : session_run_nested(task_running(), q->a->host->session, node, q->sql,
-                                         take_batch, q, NULL, q->err);
+    return q->shape
+               ? describe(q, parsed.statements)
+               : nested_run_stable(task_running(), q->a->host->session, node, q->sql,
+                                   q->a->host->read, (struct nested_rows){take_batch, q}, q->err);
 }
 
 static int run_apart(struct text_query *q)
