@@ -2,8 +2,10 @@
  * ones put in their places, defaults filled in, loose ones of a VARIADIC function gathered into an
  * array (PostgreSQL: FuncnameGetCandidates, func_get_detail). */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "parser/parser.h"
 #include "parser/sql_json.h"
 #include "planner/bind/bind_access.h"
@@ -786,6 +788,35 @@ static bool has_exact(const struct binder *b, const struct stored_func *all,
     return false;
 }
 
+/* Returns whether a user-defined operator fits the arguments better than `compiled`. */
+static bool fits_better(struct binder *b, const struct stored_func *all,
+                        const struct oper_info *compiled, const uint32_t *types, uint32_t n)
+{
+    if (!compiled || variables_are_older(b->opt->variables, b->view_depth))
+        return false;
+    uint32_t sides[] = {compiled->left, compiled->right};
+    const uint32_t *wanted = sides + 2 - n;
+    uint32_t first = types[0] == TYPE_UNKNOWN ? types[n - 1] : types[0];
+    uint32_t last = types[n - 1] == TYPE_UNKNOWN ? first : types[n - 1];
+    if (first == TYPE_UNKNOWN || (wanted[0] == first && wanted[n - 1] == last))
+        return false;
+
+    struct choice *choice = mem_alloc(sizeof *choice);
+    choice->items[0] = (struct candidate){.oper = compiled, .types = wanted};
+    for (choice->n = 1; all && choice->n < CANDIDATES_MAX; all = all->next) {
+        const uint32_t *bases = all->info.args;
+        /* An operator on a domain is chosen only by an exact match. */
+        if (all->info.kind == 'o' && all->info.n_args == n &&
+            takes(b, all, n, bases[0], bases[n - 1]))
+            choice->items[choice->n++] = (struct candidate){.func = &all->info, .types = bases};
+    }
+    resolve_select(b, choice, types, n);
+
+    bool is_better = choice->n == 1 && choice->items[0].func;
+    free(choice);
+    return is_better;
+}
+
 /* As for functions (choose_as_stored); and the server's own statements compare keys, some of them
  * as another role, and read bound text again (rebind.h). */
 static bool means_compiled(const struct binder *b, const struct ast_list *name,
@@ -796,7 +827,7 @@ static bool means_compiled(const struct binder *b, const struct ast_list *name,
     return ast_count(name) == 1 && (b->view_depth || (b->view->is_trusted && is_own));
 }
 
-/* A user's is chosen if it takes exactly these types, if none that is compiled in fits, or if it
+/* A user's is chosen if it takes exactly these types, if none that is compiled in fits as well, or if it
  * hides the one that does: then *oper is that one and `args` what it takes. Else *out is the call
  * of one that is compiled in. */
 static int choose_operator(struct binder *b, const struct ast_list *name, struct expr *left,
@@ -814,6 +845,7 @@ static int choose_operator(struct binder *b, const struct ast_list *name, struct
     both[0] = left;
     both[1] = right;
     *args = (struct call_args){.items = both + !left, .n = left ? 2 : 1};
+    uint32_t types[] = {args->items[0]->type, right->type};
     bool is_users = has_exact(b, all, args) && !means_compiled(b, name, at);
     int rc = is_users ? 0 : resolve_compiled_oper(b, name, left, right, at, out, err);
     if (!rc && !is_users && !means_compiled(b, name, at) &&
@@ -821,6 +853,9 @@ static int choose_operator(struct binder *b, const struct ast_list *name, struct
         memcpy(args->items, (*out)->args, args->n * sizeof(struct expr *));
         is_users = true;
     }
+    bool is_written = ast_is(a_expr, at) && ast_to(a_expr, at)->kind == AST_EXPR_OP;
+    if (!rc && !is_users && is_written && !means_compiled(b, name, at) && !b->view->is_trusted)
+        is_users = fits_better(b, all, oper_info((*out)->oper), types, args->n);
     if (rc ? rc != ERR_UNDEFINED_FUNCTION : !is_users)
         return rc;
     const struct func_info *func;
