@@ -198,6 +198,8 @@ static int bind_range_var(struct binder *b, struct scope *s, const struct ast_ra
     struct cte *cte = rv->schema ? NULL : find_cte(s, rv->name);
     int rc;
     if (cte) {
+        if (bind_with_reader(b, &cte, err))
+            return err->code;
         rc = bind_cte_rel(b, s, cte, rv, &rel, err);
     } else {
         rc = bind_table_rel(b, rv, &rel, err);

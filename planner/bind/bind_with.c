@@ -148,6 +148,52 @@ static int bind_writer(struct binder *b, struct scope *s, struct cte *cte,
     return 0;
 }
 
+static void add_to_query(struct binder *b, struct query *q, struct cte *cte)
+{
+    struct cte **all = arena_array(b->arena, struct cte *, q->n_ctes + 1);
+    if (q->n_ctes)
+        memcpy(all, q->ctes, q->n_ctes * sizeof *all);
+    all[q->n_ctes++] = cte;
+    q->ctes = all;
+}
+
+/* The text of a WITH query, and the names that were visible where it was defined. */
+struct cte_source {
+    const struct ast_node *query;
+    struct scope scope;
+};
+
+static void keep_source(struct binder *b, const struct scope *s, struct cte *cte,
+                        const struct ast_common_table_expr *def)
+{
+    const struct query *q = cte->query;
+    if (def->materialize != AST_CTE_NOT_MATERIALIZED || b->records_refs)
+        return;
+    bool has_effects =
+        q->in_with || q->locks || q->reads_volatile || query_traits(b, q) & EXPR_HAS_VOLATILE;
+    if (has_effects || cte_varies(cte))
+        return;
+
+    cte->source = arena_new(b->arena, struct cte_source);
+    *cte->source = (struct cte_source){def->query, *s};
+}
+
+int bind_with_reader(struct binder *b, struct cte **cte, struct err *err)
+{
+    struct cte_source *source = (*cte)->source;
+    if (!source || !(*cte)->n_refs)
+        return 0;
+
+    struct cte *copy = arena_memdup(b->arena, *cte, sizeof *copy);
+    copy->slot = b->n_ctes++;
+    copy->n_refs = 0;
+    if (bind_query(b, &source->scope, source->query, false, &copy->query, err))
+        return err->code;
+    add_to_query(b, source->scope.query, copy);
+    *cte = copy;
+    return 0;
+}
+
 int bind_with(struct binder *b, struct scope *s, const struct ast_with_clause *with,
               struct err *err)
 {
@@ -181,14 +227,10 @@ int bind_with(struct binder *b, struct scope *s, const struct ast_with_clause *w
                 rc = name_columns(b, cte, cte->query, def, err);
             if (rc)
                 return rc;
+            keep_source(b, s, cte, def);
             push_cte(b, s, cte);
         }
-        struct query *q = s->query;
-        struct cte **all = arena_array(b->arena, struct cte *, q->n_ctes + 1);
-        if (q->n_ctes)
-            memcpy(all, q->ctes, q->n_ctes * sizeof *all);
-        all[q->n_ctes++] = cte;
-        q->ctes = all;
+        add_to_query(b, s->query, cte);
     }
     return rc;
 }

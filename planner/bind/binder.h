@@ -382,6 +382,8 @@ int recursion_check(struct binder *b, const struct ast_common_table_expr *def, s
 struct ast_node *recursion_start(struct binder *b, const struct ast_select_stmt *stmt);
 
 /* bind_with.c */
+/* Replaces *cte by a new copy if it is NOT MATERIALIZED and already has a reader. */
+int bind_with_reader(struct binder *b, struct cte **cte, struct err *err) MUST_CHECK;
 int bind_with(struct binder *b, struct scope *s, const struct ast_with_clause *with,
               struct err *err);
 /* bind_dml.c */
