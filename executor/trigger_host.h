@@ -26,6 +26,8 @@ struct trigger_call {
     /* The transition tables, as arrays of rows. They are null if no trigger of the statement uses
      * them. */
     struct datum old_table, new_table;
+    /* The further rows of large transition tables, or NULL. Each record is an array of rows. */
+    const struct record_log *old_rest, *new_rest;
 };
 
 struct after_queue;

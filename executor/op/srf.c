@@ -42,7 +42,9 @@ struct generator {
     uint32_t func;
     bool running;
     bool from_kernel; /* all its rows are in `pages` and `array` */
-    struct srf_pages *pages;
+    struct srf_pages *pages; /* The rows that precede those in `array`, or NULL. */
+    struct array page;       /* The page that is being read, if has_page is set. */
+    bool has_page;
     int64_t i, stop, step;
     bool done_after; /* the next addition would overflow */
     struct numeric n, n_stop, n_step;
@@ -205,13 +207,37 @@ static bool has_filled(const struct generator *g, const struct batch *b)
     return g->pages && b->arena->total_bytes >= BATCH_BYTES;
 }
 
-static int next_from_kernel(struct generator *g, struct arena *arena, struct datum *out, bool *more,
-                            struct err *err)
+static bool take_row(const struct generator *g, struct array *rows, struct arena *arena,
+                     struct datum *out)
 {
-    if (g->pages && srf_pages_next(g->pages, arena, out, more, err))
-        return err->code;
-    *more = *more || func_rows_next(&g->array, arena, out);
+    struct datum element;
+    if (g->from_kernel)
+        return func_rows_next(rows, arena, out);
+    if (!array_next(rows, &element))
+        return false;
+    *out = compute_copy_datum(&element, arena);
+    return true;
+}
+
+static int next_from_pages(struct generator *g, struct arena *arena, struct datum *out, bool *more,
+                           struct err *err)
+{
+    do {
+        *more = g->has_page && take_row(g, &g->page, arena, out);
+        if (!*more && srf_pages_next(g->pages, &g->page, &g->has_page, err))
+            return err->code;
+    } while (!*more && g->has_page);
+
+    *more = *more || take_row(g, &g->array, arena, out);
     return 0;
+}
+
+/* Returns whether a call may deliver pages. A user-defined function does so as the argument of
+ * unnest. */
+static bool may_deliver_pages(uint32_t func, const struct program *args)
+{
+    return func == SRF_UNNEST ? args->traits & EXPR_WAITS
+                              : func_rows_is(func) && func_info(func)->flags & FUNC_WAITS;
 }
 
 /* A null argument gives no rows, except to a kernel that is not strict. */
@@ -219,11 +245,9 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
                            const struct datum *args, uint32_t n, struct err *err)
 {
     json_rows_close(&g->json);
-    srf_pages_destroy(g->pages);
-    g->pages = NULL;
     arena_reset(&g->arena);
     g->func = func;
-    g->running = g->done_after = false;
+    g->running = g->done_after = g->has_page = false;
     for (uint32_t k = 0; k < n; k++)
         if (args[k].null && !func_rows_takes_nulls(func))
             return 0;
@@ -244,7 +268,8 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
     default:
         g->from_kernel = func_rows_is(func);
         if (g->from_kernel) {
-            int rc = srf_pages_call(x, func, args, n, &g->arena, &g->pages, &g->array, err);
+            int rc = func_rows_open(&g->array, func, x->expr_env.env, x->env.host, args, n,
+                                    &g->arena, err);
             g->running = rc == 0;
             return rc;
         }
@@ -332,8 +357,8 @@ static int next_value(struct exec *x, struct generator *g, struct arena *arena, 
         break;
     }
     default:
-        if (g->from_kernel)
-            return next_from_kernel(g, arena, out, more, err);
+        if (g->from_kernel || g->pages)
+            return next_from_pages(g, arena, out, more, err);
         if (regex_rows_is(g->func))
             return regex_rows_next(&g->regex, arena, out, more, err);
         return json_rows_is(g->func) ? json_rows_next(&g->json, arena, out, more, err)
@@ -358,8 +383,10 @@ static int start_function(struct function_op *f, struct err *err)
 {
     struct datum args[8] = {{0}};
     struct arena scratch;
+    struct srf_receiver receiver;
     int rc = 0;
     arena_init(&scratch, NULL);
+    srf_pages_begin(&receiver, f->op.x, may_deliver_pages(f->plan->func_oid, f->args));
     for (uint32_t k = 0; rc == 0 && k < f->plan->args.n && k < 8; k++)
         rc = program_scalar(f->op.x, &f->args[k], &scratch, &args[k], err);
     if (rc == 0)
@@ -367,7 +394,7 @@ static int start_function(struct function_op *f, struct err *err)
     arena_done(&scratch);
     f->started = true;
     f->ordinal = 0;
-    return rc;
+    return srf_pages_end(&receiver, rc, &f->generator.pages, err);
 }
 
 uint32_t function_scan_traits(const struct op *op)
@@ -516,21 +543,22 @@ static int open_row(struct project_set_op *p, struct err *err)
     for (uint32_t c = 0; c < p->n; c++) {
         if (!p->args[c])
             continue;
+        uint32_t func = plan_list_get(&x->plan->plan, p->plan->srf, c);
         struct datum values[8] = {{0}};
-        for (uint32_t k = 0; k < p->n_args[c] && k < 8; k++) {
+        struct srf_receiver receiver;
+        int rc = 0;
+        srf_pages_begin(&receiver, x, may_deliver_pages(func, p->args[c]));
+        for (uint32_t k = 0; !rc && k < p->n_args[c] && k < 8; k++) {
             struct vec v;
             uint32_t n_ok;
-            int rc =
-                expr_eval(x->env.task, p->args[c][k].exec, &one, 1, &v, &p->row_arena, &n_ok, err);
-            if (rc)
-                return rc;
-            values[k] = vec_datum(&v, 0);
+            rc = expr_eval(x->env.task, p->args[c][k].exec, &one, 1, &v, &p->row_arena, &n_ok, err);
+            if (!rc)
+                values[k] = vec_datum(&v, 0);
         }
-        int rc =
-            start_generator(x, &p->generators[c], plan_list_get(&x->plan->plan, p->plan->srf, c),
-                            values, p->n_args[c], err);
-        if (rc)
-            return rc;
+        if (!rc)
+            rc = start_generator(x, &p->generators[c], func, values, p->n_args[c], err);
+        if (srf_pages_end(&receiver, rc, &p->generators[c].pages, err))
+            return err->code;
     }
     p->row_open = true;
     return 0;

@@ -4,58 +4,66 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "executor/batch_queue.h"
-#include "types/func/func_rows.h"
 
 struct srf_pages {
-    struct host_pages receiver;
     struct exec *x;
     struct batch_queue queue;
     struct batch *current;
-    struct array rows; /* Those of `current`. */
 };
 
-static int add_page(struct host_pages *receiver, const struct datum *page, struct err *err)
+static int add_page(struct host_pages *base, const struct datum *page, struct err *err)
 {
-    struct srf_pages *pages = container_of(receiver, struct srf_pages, receiver);
-    struct batch *b = batch_for(pages->x, 1);
+    struct srf_receiver *receiver = container_of(base, struct srf_receiver, base);
+    struct batch *b = batch_for(receiver->x, 1);
     vec_const(b->cols, page, 1, b->arena);
     b->n_rows = 1;
-    int rc = batch_queue_push(pages->x, &pages->queue, b, "Function Scan", err);
+
+    int rc = batch_queue_push(receiver->x, &receiver->queue, b, "Function Scan", err);
     batch_destroy(b);
+    if (rc)
+        receiver->failure = rc;
     return rc;
 }
 
-int srf_pages_call(struct exec *x, uint32_t func, const struct datum *args, uint32_t count,
-                   struct arena *arena, struct srf_pages **pages, struct array *rest,
-                   struct err *err)
+void srf_pages_begin(struct srf_receiver *receiver, struct exec *x, bool may_wait)
 {
-    struct expr_host *host = x->env.host;
-    struct srf_pages received = {.receiver = {add_page}, .x = x};
-    /* Other functions may run on several cores, which share the host. */
-    bool may_page = host && (func_info(func)->flags & FUNC_WAITS);
-    if (may_page)
-        host->pages = &received.receiver;
-    int rc = func_rows_open(rest, func, x->expr_env.env, host, args, count, arena, err);
-    if (may_page)
-        host->pages = NULL;
-    *pages = batch_queue_is_empty(&received.queue)
-                 ? NULL
-                 : memcpy(mem_alloc(sizeof received), &received, sizeof received);
-    return rc;
+    *receiver = (struct srf_receiver){.base = {add_page}};
+    if (!may_wait || !x->env.host)
+        return;
+
+    receiver->x = x;
+    receiver->outer = x->env.host->pages;
+    x->env.host->pages = &receiver->base;
 }
 
-int srf_pages_next(struct srf_pages *pages, struct arena *arena, struct datum *out, bool *has_row,
-                   struct err *err)
+int srf_pages_end(struct srf_receiver *receiver, int rc, struct srf_pages **pages, struct err *err)
 {
-    while (!(*has_row = pages->current && func_rows_next(&pages->rows, arena, out))) {
-        batch_destroy(pages->current);
-        int rc = batch_queue_pop(pages->x, &pages->queue, &pages->current, err);
-        if (rc || !pages->current)
-            return rc;
-        if (bug_if(!array_open(pages->current->cols->data, &pages->rows), err))
-            return err->code;
+    if (receiver->x)
+        receiver->x->env.host->pages = receiver->outer;
+
+    srf_pages_destroy(*pages);
+    *pages = NULL;
+    if (!batch_queue_is_empty(&receiver->queue)) {
+        *pages = mem_alloc(sizeof **pages);
+        **pages = (struct srf_pages){.x = receiver->x, .queue = receiver->queue};
     }
+
+    /* The function may have caught the error. */
+    if (!rc && receiver->failure)
+        return err_set(err, receiver->failure, "could not store the result of a function");
+    return rc;
+}
+
+int srf_pages_next(struct srf_pages *pages, struct array *rows, bool *has_page, struct err *err)
+{
+    *has_page = pages && !batch_queue_is_empty(&pages->queue);
+    if (!*has_page)
+        return 0;
+
+    batch_destroy(pages->current);
+    if (batch_queue_pop(pages->x, &pages->queue, &pages->current, err) ||
+        bug_if(!array_open(pages->current->cols->data, rows), err))
+        return err->code;
     return 0;
 }
 

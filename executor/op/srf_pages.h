@@ -5,18 +5,30 @@
 #ifndef CAIRN_EXECUTOR_OP_SRF_PAGES_H
 #define CAIRN_EXECUTOR_OP_SRF_PAGES_H
 
-#include "executor/exec_int.h"
+#include "executor/batch_queue.h"
 #include "types/type/array.h"
 
 struct srf_pages;
 
-/* Acts as func_rows_open. *pages gets the rows that precede `rest`, or NULL if there are none. The
- * caller destroys them also after an error. */
-int srf_pages_call(struct exec *x, uint32_t func, const struct datum *args, uint32_t count,
-                   struct arena *arena, struct srf_pages **pages, struct array *rest,
-                   struct err *err) MUST_CHECK;
-/* Acts as func_rows_next. */
-int srf_pages_next(struct srf_pages *pages, struct arena *arena, struct datum *out, bool *has_row,
+/* Receives the pages that are delivered between srf_pages_begin and srf_pages_end. */
+struct srf_receiver {
+    struct host_pages base;
+    struct exec *x;           /* NULL if no pages are expected. */
+    struct host_pages *outer; /* The receiver of a call whose argument contains this call. */
+    struct batch_queue queue;
+    int failure; /* The error with which a page was lost, or 0. */
+};
+
+/* Starts to receive pages if `may_wait` is set. Calls that never wait may run on several cores,
+ * which share the host. */
+void srf_pages_begin(struct srf_receiver *receiver, struct exec *x, bool may_wait);
+/* Stops receiving, and returns `rc` or the error with which a page was lost. Replaces *pages, which
+ * becomes NULL if there are none. The caller destroys them also after an error. */
+int srf_pages_end(struct srf_receiver *receiver, int rc, struct srf_pages **pages,
+                  struct err *err) MUST_CHECK;
+/* Opens `rows` on the next page, which stays valid until the next call. Clears *has_page if there
+ * is none, or if `pages` is NULL. */
+int srf_pages_next(struct srf_pages *pages, struct array *rows, bool *has_page,
                    struct err *err) MUST_CHECK;
 /* Frees the pages, which may be NULL, and removes their file. */
 void srf_pages_destroy(struct srf_pages *pages);

@@ -129,8 +129,57 @@ static void close_sources(struct after_queue *queue)
 
 /* ---- transition tables ---- */
 
+/* Collects a transition table. The first page stays in memory, and the others go to `rest`. */
+struct table_builder {
+    struct after_queue *queue;
+    struct datum *first; /* Null until the first page is complete. */
+    struct record_log *rest;
+    struct array_builder rows;
+};
+
+static void begin_table(struct table_builder *table)
+{
+    const struct exec_env *env = &table->queue->owner->env;
+    *table->first = datum_null(PHYS_BYTES);
+    record_log_done(env->task, table->rest); /* An earlier attempt may have built the table. */
+    *table->rest = (struct record_log){.account = env->account, .space = env->spill};
+    array_begin(&table->rows, TYPE_RECORD);
+}
+
+static bool is_page_full(const struct table_builder *table)
+{
+    enum { LIMIT_SHARE = 64 }; /* Each statement of the trigger copies the first page. */
+    const struct mem_account *account = table->rest->account;
+    uint64_t bytes = table->rows.bytes.len;
+    if (!table->first->null)
+        return bytes >= (uint64_t)OPTIMIZATION(spill_buffer_bytes);
+    return bytes >= (uint64_t)OPTIMIZATION(batch_store_memory_bytes) ||
+           (account && account->limit_bytes && bytes >= account->limit_bytes / LIMIT_SHARE);
+}
+
+static int end_page(struct table_builder *table, struct err *err)
+{
+    if (table->first->null) {
+        *table->first = array_end(&table->rows, &table->queue->arena);
+        array_begin(&table->rows, TYPE_RECORD);
+        return 0;
+    }
+    if (!table->rows.n)
+        return 0;
+
+    struct arena arena;
+    arena_init(&arena, table->rest->account);
+    struct datum page = array_end(&table->rows, &arena);
+    array_begin(&table->rows, TYPE_RECORD);
+
+    uint64_t offset = record_log_begin(table->rest);
+    buf_put(&table->rest->tail, view_data(&page.u.bytes), page.u.bytes.len);
+    arena_done(&arena);
+    return record_log_end(table->queue->owner->env.task, table->rest, offset, err);
+}
+
 static int add_record(struct target *t, uint32_t width, const struct datum *values,
-                      struct buf *bytes, struct array_builder *rows, struct err *err)
+                      struct buf *bytes, struct table_builder *table, struct err *err)
 {
     buf_reset(bytes);
     record_begin(bytes, width);
@@ -141,8 +190,11 @@ static int add_record(struct target *t, uint32_t width, const struct datum *valu
     if (record_end(bytes, err))
         return err->code;
     struct datum record = datum_bytes(bytes->data, (uint32_t)bytes->len);
-    array_add(rows, &record);
-    return type_check_size(rows->bytes.len, err) ? err->code : compute_check(5, err);
+    array_add(&table->rows, &record);
+    if (type_check_size(table->rows.bytes.len, err) ||
+        (is_page_full(table) && end_page(table, err)))
+        return err->code;
+    return compute_check(5, err);
 }
 
 /* Builds the transition tables for one table and operation (`group`) from the queued events, and
@@ -151,11 +203,12 @@ static int close_group(struct after_queue *queue, struct after_group *group,
                        const struct after_source *source, struct err *err)
 {
     struct exec *x = queue->owner;
-    struct array_builder old_rows, new_rows;
+    struct table_builder old_rows = {queue, &group->old_table, &group->old_rest};
+    struct table_builder new_rows = {queue, &group->new_table, &group->new_rest};
     struct buf chunk = {0}, bytes = {0};
     int rc = 0;
-    array_begin(&old_rows, TYPE_RECORD);
-    array_begin(&new_rows, TYPE_RECORD);
+    begin_table(&old_rows);
+    begin_table(&new_rows);
     for (uint64_t offset = group->rows_from; !rc && offset < group->rows_to; offset += chunk.len) {
         rc = record_log_read(x->env.task, &queue->log, offset, group->rows_to, &chunk, err);
         for (size_t at = 0; !rc && at < chunk.len;) {
@@ -170,8 +223,10 @@ static int close_group(struct after_queue *queue, struct after_group *group,
                     add_record(source->target, source->width, call.new_row, &bytes, &new_rows, err);
         }
     }
-    group->old_table = array_end(&old_rows, &queue->arena);
-    group->new_table = array_end(&new_rows, &queue->arena);
+    if (!rc)
+        rc = end_page(&old_rows, err) ? err->code : end_page(&new_rows, err);
+    array_abandon(&old_rows.rows);
+    array_abandon(&new_rows.rows);
     group->is_closed = true;
     buf_done(&bytes);
     buf_done(&chunk);
@@ -448,6 +503,10 @@ static int fire_event(const struct firing *firing, const struct event *event, st
         call.is_of_action = source->number >= firing->root_count;
         call.old_table = has_tables ? event->group->old_table : datum_null(PHYS_BYTES);
         call.new_table = has_tables ? event->group->new_table : datum_null(PHYS_BYTES);
+        if (has_tables && record_log_size(&event->group->old_rest))
+            call.old_rest = &event->group->old_rest;
+        if (has_tables && record_log_size(&event->group->new_rest))
+            call.new_rest = &event->group->new_rest;
         queue->epoch += trigger != NULL;
         if (trigger ? trigger_fire(source->target, trigger, &call, err)
                     : fire_key(queue, event, i, &call, err))

@@ -109,6 +109,10 @@ void after_queue_detach(struct exec *x)
     for (size_t i = 0; i < queue->moves_by_key.entry_count; i++)
         key_moves_destroy(queue->moves_by_key.entries[i].value);
     intmap_done(&queue->moves_by_key);
+    for (uint32_t i = 0; i < queue->group_count; i++) {
+        record_log_done(x->env.task, &queue->groups[i]->old_rest);
+        record_log_done(x->env.task, &queue->groups[i]->new_rest);
+    }
     record_log_done(x->env.task, &queue->log);
     intmap_done(&queue->source_by_target);
     intmap_done(&queue->open_groups);

@@ -87,6 +87,7 @@ struct after_group {
      * them. */
     bool is_closed;
     struct datum old_table, new_table;
+    struct record_log old_rest, new_rest; /* See struct trigger_call. */
 };
 
 /* Rows that have left their partition and have not been inserted into the new one yet. */

@@ -860,9 +860,12 @@ int bind_from_item(struct binder *b, struct scope *s, const struct ast_node *ite
     switch ((enum ast_tag)item->tag) {
     case AST_range_var:
         rows = bind_transition_table(b, ast_to(range_var, item));
-        if (rows && !find_cte(s, ast_to(range_var, item)->name))
-            return bind_function(b, s, rows, out, err);
-        return bind_range_var(b, s, ast_to(range_var, item), out, err);
+        if (!rows || find_cte(s, ast_to(range_var, item)->name))
+            return bind_range_var(b, s, ast_to(range_var, item), out, err);
+        if (bind_function(b, s, rows, out, err))
+            return err->code;
+        bind_transition_pages(b, bind_rel(b, (*out)->rel));
+        return 0;
     case AST_xml_table: {
         struct ast_node *query;
         return xml_table_query(b, ast_to(xml_table, item), &query, err)

@@ -19,6 +19,8 @@ int bind_name(struct binder *b, struct scope *s, const struct ast_column_ref *re
  * routine. */
 int bind_star(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
               struct target **targets, uint32_t *n, uint32_t *cap, struct err *err) MUST_CHECK;
+/* Makes `rel`, the bound result of bind_transition_table, read all pages of a large table. */
+void bind_transition_pages(struct binder *b, const struct rel *rel);
 /* If `rv` names a trigger's transition table, returns the function call to read in its place.
  * Otherwise returns NULL. */
 const struct ast_range_function *bind_transition_table(struct binder *b,

@@ -155,3 +155,21 @@ const struct ast_range_function *bind_transition_table(struct binder *b,
     }
     return NULL;
 }
+
+void bind_transition_pages(struct binder *b, const struct rel *rel)
+{
+    const struct planner_variables *all = variables_of(b);
+    struct expr **rows = &bind_rel(b, rel->query->from->rel)->args[0];
+    uint32_t param = (*rows)->index;
+    for (int i = 0; i < 2; i++) {
+        if (!all->tables[i].has_pages || all->tables[i].param != param)
+            continue;
+        struct expr *number = expr_new(b->arena, EXPR_PARAM, TYPE_INT8, -1, 0);
+        number->index = param + 1;
+
+        struct datum no_routine = datum_bytes("", 0);
+        struct expr *args[] = {expr_const(b->arena, TYPE_BYTEA, -1, &no_routine), *rows, number};
+        uint32_t caller = routine_caller(&(struct cat_function){.volatility = 's'});
+        *rows = expr_call(b->arena, caller, (*rows)->type, args, 3);
+    }
+}

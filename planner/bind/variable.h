@@ -32,6 +32,7 @@ struct planner_variables {
     struct {
         const char *name; /* The table's name, or NULL if the trigger has no such table. */
         uint32_t param;   /* The parameter that holds the table's rows as an array. */
+        bool has_pages;   /* The next parameter identifies further rows. */
     } tables[2];          /* The transition tables of a trigger. */
     /* These decide the meaning of a name that is both a variable and a column. If neither is set,
      * such a name fails with ambiguous_column (42702). */

@@ -16,7 +16,8 @@
  *
  * Numbers and counts are varints. Names are length-prefixed and NUL-terminated. This encoding
  * exists only in plans and is never stored. A set-returning routine returns its set as one array,
- * which unnest expands.
+ * which unnest expands. The first rows of a large set precede it as pages (struct host_pages).
+ * A call whose first argument is empty delivers the pages of a large transition table.
  */
 #ifndef CAIRN_PLANNER_CATALOG_ROUTINE_H
 #define CAIRN_PLANNER_CATALOG_ROUTINE_H

@@ -7,6 +7,7 @@
 #include "planner/catalog/deparse/routine_def.h"
 #include "server/routine/embedded_sql.h"
 #include "server/routine/extra_checks.h"
+#include "server/routine/transition_table.h"
 #include "server/sequence/sequence.h"
 #include "server/session/session_role.h"
 #include "types/type/array.h"
@@ -23,6 +24,7 @@ struct invocation {
     uint32_t read_seq;
     bool may_commit;
     struct arena *arena; /* The arena in which the result is allocated. */
+    struct host_pages *pages; /* Takes the first rows of a large set, unless NULL. */
 };
 
 static int pass_arguments(struct frame *f, const struct datum *arg, struct err *err)
@@ -50,6 +52,7 @@ static int invoke(const struct invocation *call, struct datum *out, struct err *
     if (frame_open(call->task, call->s, r, &f, err))
         return err->code;
     f->read_seq = r->read_only ? call->read_seq : 0;
+    f->pages = call->pages;
     f->may_commit =
         call->may_commit && (!function || (!function->security_definer && !function->n_settings));
     int rc = pass_arguments(f, call->args, err);
@@ -152,6 +155,10 @@ int routine_call_kernel(struct func_call *call, struct err *err)
     struct invocation run = {.task = call->task, .s = s, .arena = call->arena};
     run.read_seq = host->read ? host->read->read_seq : caller ? caller->read_seq : 0;
     struct datum which = vec_datum(&call->args[0], 0);
+    if (!which.u.bytes.len)
+        return transition_table_deliver(caller, call, err);
+
+    run.pages = call->host->pages;
     bool computes = compute_hold(call->task);
     int rc = routine_get(call->task, s, &which.u.bytes, &run.routine, err);
     if (!rc) {

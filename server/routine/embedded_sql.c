@@ -8,6 +8,7 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/stored_tree.h"
+#include "server/routine/transition_table.h"
 #include "server/session/session_forward.h"
 #include "server/session/session_role.h"
 
@@ -128,18 +129,6 @@ static int find_variable(struct ast_node *node, void *arg)
     return 0;
 }
 
-void site_add_tables(const struct frame *f, struct prepared *pr,
-                     struct planner_variables *variables)
-{
-    for (int i = 0; i < 2; i++) {
-        if (!f->tables[i].name)
-            continue;
-        variables->tables[i].name = arena_strdup(&pr->arena, f->tables[i].name);
-        variables->tables[i].param = pr->n_types;
-        pr->types[pr->n_types++] = f->tables[i].type;
-    }
-}
-
 /* Returns true if a statement can refer to variables. A utility command can only if it contains a
  * query or a call. */
 static bool takes_variables(const struct ast_node *node)
@@ -166,7 +155,7 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
         return 0;
     if (ast_walk(pr->node, &f->scratch, count_names, &variable_search))
         return err->code;
-    uint32_t most = variable_search.capacity + variable_search.highest + 3;
+    uint32_t most = variable_search.capacity + variable_search.highest + 1 + TRANSITION_PARAMS_MAX;
     variables->items = arena_array(&pr->arena, struct planner_variable, most);
     uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
     variables->routine_owner = f->routine->object ? f->routine->object->owner : 0;
@@ -184,7 +173,7 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
         site->values[pr->n_types] = null_of(TYPE_TEXT);
     }
     ast_walk(pr->node, &f->scratch, find_variable, &variable_search);
-    site_add_tables(f, pr, variables);
+    transition_table_declare(f, pr, variables);
     /* Copy the field descriptions, because a cursor may outlive this call of the routine and be
      * planned again. */
     for (struct planner_variable *v = variables->items; v < variables->items + variables->n; v++) {
@@ -289,6 +278,8 @@ static bool site_is_valid(const struct frame *f, const struct site *site)
 {
     if (!site->prepared || site->key != f->key)
         return false;
+    if (f->routine->is_trigger && !transition_table_is_declared(f, site->prepared->variables))
+        return false;
     for (const struct site_param *p = site->params; p < site->params + site->prepared->n_types; p++)
         if (p->slot && (p->slot->value.type != p->type || p->slot->shape != p->shape ||
                         p->slot->fields != p->fields))
@@ -329,8 +320,7 @@ int site_get(struct frame *f, const struct pl_sql *sql, struct site **out, struc
             return err->code;
     site->epoch = in_place ? f->epoch : 0;
     const struct planner_variables *variables = site->prepared->variables;
-    for (int i = 0; f->routine->is_trigger && variables && i < 2; i++)
-        if (variables->tables[i].name)
-            site->values[variables->tables[i].param] = f->tables[i].rows;
+    if (f->routine->is_trigger && variables)
+        transition_table_pass(f, variables, site->values);
     return 0;
 }

@@ -76,10 +76,6 @@ static inline bool site_is_ready(const struct frame *f, const struct site *site)
  * changed their meaning. */
 int site_get(struct frame *f, const struct pl_sql *sql, struct site **out,
              struct err *err) MUST_CHECK;
-/* Adds the frame's transition tables as the next parameters of `pr`. The caller must have reserved
- * room for them. */
-void site_add_tables(const struct frame *f, struct prepared *pr,
-                     struct planner_variables *variables);
 void site_drop(struct site *site);
 /* Evaluates a routine's prepared expression `site`, as `evaluate` in run_query.c does. The site
  * must pass site_is_ready or have just been returned by site_get. */

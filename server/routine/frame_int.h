@@ -92,6 +92,7 @@ struct routine_session {
     struct hashmap by_call; /* Maps an encoded call to its struct routine. */
     struct frame *innermost;
     uint64_t portal_count; /* The counter for generated cursor names. */
+    int64_t table_count;   /* The counter for transition_table.number. */
 };
 
 /* How control continues after a statement. */
@@ -108,6 +109,8 @@ struct transition_table {
     const char *name; /* NULL if the trigger does not declare this transition table. */
     uint32_t type;    /* The array type of the table's row type. */
     struct datum rows;
+    const struct record_log *rest; /* The pages that follow `rows`, or NULL. */
+    int64_t number;                /* Identifies `rest` in the session. */
 };
 
 struct frame {
@@ -164,6 +167,7 @@ struct frame {
     struct buf record; /* A buffer in which records are assembled. */
     struct array_builder set;
     size_t set_charged;
+    struct host_pages *pages; /* Takes the rows of `set` whenever it is full, unless NULL. */
 };
 
 #endif

@@ -2,11 +2,13 @@
  * either.
  *
  * A value is converted to the result type by assigning it to a slot of that type. A set is
- * collected in an array, which is charged to the statement's memory.
+ * collected in an array, which is charged to the statement's memory. Whenever the array is
+ * full, the calling operator takes it as a page (executor/op/srf_pages.h).
  */
 #include <assert.h>
 #include <stdio.h>
 
+#include "base/config/optimization.h"
 #include "server/routine/routine_int.h"
 
 static struct slot *result_slot(struct frame *f)
@@ -41,6 +43,20 @@ static int get_result(struct frame *f, bool of_outputs, struct datum *out, struc
     return row_to_record(f, &(struct row){r->n_outputs, r->call.columns, values}, out, err);
 }
 
+static int deliver_page(struct frame *f, struct err *err)
+{
+    struct arena arena;
+    arena_init(&arena, &f->s->routines->account);
+    struct datum page = array_end(&f->set, &arena);
+    array_begin(&f->set, catalog_type_base(&f->s->view, f->routine->call.result, NULL));
+    mem_release(&f->s->routines->account, f->set_charged);
+    f->set_charged = 0;
+
+    int rc = f->pages->add(f->pages, &page, err);
+    arena_done(&arena);
+    return rc;
+}
+
 static int add_to_set(struct frame *f, bool of_outputs, struct err *err)
 {
     struct datum value;
@@ -56,7 +72,12 @@ static int add_to_set(struct frame *f, bool of_outputs, struct err *err)
     if (f->set.n == ARRAY_ELEMENTS_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a function can return at most %d rows",
                        ARRAY_ELEMENTS_MAX - 1);
-    return type_check_size(f->set.bytes.len, err);
+    if (type_check_size(f->set.bytes.len, err))
+        return err->code;
+
+    enum { PAGE_BYTES_MIN = 256 };
+    bool is_full = f->set.bytes.len >= PAGE_BYTES_MIN + (size_t)OPTIMIZATION(spill_buffer_bytes);
+    return is_full && f->pages ? deliver_page(f, err) : 0;
 }
 
 int frame_result(struct frame *f, struct arena *arena, struct datum *out, struct err *err)

@@ -411,6 +411,7 @@ int frame_open(struct task *task, struct session *s, struct routine *r, struct f
     f->flow = FLOW_NEXT;
     f->row_count = 0;
     f->returned = NULL;
+    f->pages = NULL;
     if (r->call.returns_set)
         array_begin(&f->set, catalog_type_base(&s->view, r->call.result, NULL));
     rc = enter_settings(f, err);

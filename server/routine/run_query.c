@@ -8,6 +8,7 @@
 #include "server/command/command.h"
 #include "server/routine/embedded_sql.h"
 #include "server/routine/extra_checks.h"
+#include "server/routine/transition_table.h"
 #include "server/session/reserved_name.h"
 
 /* ---- rows ---- */
@@ -461,8 +462,8 @@ static int read_dynamic(struct frame *f, const struct pl_query *query, struct dy
     uint32_t n = 0;
     for (const struct pl_item *item = query->params; item; item = item->next)
         n++;
-    d->types = arena_array(&d->arena, uint32_t, n + 2);
-    d->values = arena_array(&d->arena, struct datum, n + 2);
+    d->types = arena_array(&d->arena, uint32_t, n + TRANSITION_PARAMS_MAX);
+    d->values = arena_array(&d->arena, struct datum, n + TRANSITION_PARAMS_MAX);
     for (const struct pl_item *item = query->params; item; item = item->next) {
         struct value value;
         if (evaluate(f, item->value, &value, err))
@@ -484,7 +485,7 @@ static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
     pr->whole = arena_strndup(&pr->arena, d->text + from->start, pr->whole_len);
     pr->settled = true;
     pr->plannable = statement_is_plannable(from->node);
-    prepared_set_types(pr, d->types, d->n + 2);
+    prepared_set_types(pr, d->types, d->n + TRANSITION_PARAMS_MAX);
     pr->n_types = d->n;
     /* An index may depend on how an immutable function's statements are bound. */
     const struct cat_object *routine = f->routine->object;
@@ -494,10 +495,8 @@ static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
         struct planner_variables *variables = arena_new(&pr->arena, struct planner_variables);
         variables->routine_owner = keeps_meaning ? routine->owner : 0;
         variables->is_of_older_routine = frame_is_older(f);
-        site_add_tables(f, pr, variables);
-        for (int k = 0; k < 2; k++)
-            if (variables->tables[k].name)
-                d->values[variables->tables[k].param] = f->tables[k].rows;
+        transition_table_declare(f, pr, variables);
+        transition_table_pass(f, variables, d->values);
         pr->variables = variables;
         pr->composed = true;
     }

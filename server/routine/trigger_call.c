@@ -210,9 +210,11 @@ static int set_variables(struct frame *f, const struct cat_object *trigger,
                  type & TRIGGER_INSTEAD ? 0 : table->oid);
     uint32_t rows_type = array_type_of(cat_object_type(table));
     f->tables[0] =
-        (struct transition_table){trigger->trigger->old_table, rows_type, call->old_table};
+        (struct transition_table){trigger->trigger->old_table, rows_type, call->old_table,
+                                  call->old_rest, ++f->s->routines->table_count};
     f->tables[1] =
-        (struct transition_table){trigger->trigger->new_table, rows_type, call->new_table};
+        (struct transition_table){trigger->trigger->new_table, rows_type, call->new_table,
+                                  call->new_rest, ++f->s->routines->table_count};
     int rc = 0;
     for (uint32_t i = 0; i < PL_TG_COUNT && !rc; i++) {
         if (!pl->vars[pl->first_trigger_var + i].mentioned)

@@ -12,6 +12,7 @@
 #include "planner/bind/collate.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/declared_size.h"
+#include "planner/catalog/routine.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/box_terms.h"
 #include "planner/opt/node/param_probe.h"
@@ -220,6 +221,10 @@ double function_rows(uint32_t func, struct expr *const *args, double otherwise)
         return JSON_ROWS;
     if (func != FUNC_UNNEST)
         return otherwise;
+    /* A large transition table has at least the rows of its first page. */
+    if (args[0]->op == EXPR_FUNC && routine_is_caller(args[0]->func) &&
+        !args[0]->args[0]->value.u.bytes.len)
+        args = args[0]->args + 1;
     return args[0]->op == EXPR_CONST || args[0]->op == EXPR_ARRAY
                ? fmax(count_items(args[0]), 1)
                : param_probe_size_of(args[0], otherwise);

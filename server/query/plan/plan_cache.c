@@ -603,6 +603,8 @@ static void put_variables(const struct planner_variables *all, struct buf *key)
     const uint32_t parts[] = {all->n,
                               all->tables[0].param,
                               all->tables[1].param,
+                              all->tables[0].has_pages,
+                              all->tables[1].has_pages,
                               all->prefer_variable,
                               all->prefer_column,
                               all->routine_owner,
