@@ -19,5 +19,10 @@ bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
  * sequence number `read_seq` began. That read would find the index empty, so its query plan must
  * not use the index. */
 bool kv_bulk_built_index_since(const struct kv_txn *txn, uint32_t read_seq);
+/* Freezes a physical table, so that older snapshots see the rows with which it is committed
+ * (transactions.md, S18). Until the cluster's upgrade is finalized, they fail as after a rewrite.
+ * Does nothing unless the transaction has created the physical table. */
+MUST_CHECK int kv_bulk_freeze(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                              struct err *err);
 
 #endif

@@ -128,5 +128,9 @@ extern const struct job_ops index_job_ops;
 extern const struct job_ops rewrite_job_ops;
 extern const struct job_ops reshard_job_ops;
 extern const struct job_ops move_job_ops;
+/* Lets older snapshots see the rows with which the transaction commits `table`, if it has given the
+ * table new storage (transactions.md, S18). */
+MUST_CHECK int ddl_freeze_table(struct task *task, struct session *s,
+                                const struct cat_object *table, struct err *err);
 
 #endif

@@ -11,6 +11,8 @@
 #include "server/schema/rows/index_hash.h"
 #include "server/session/session_role.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_bulk.h"
+#include "storage/kv_key_lock.h"
 #include "storage/kv_reshard.h"
 #include "storage/kv_temp.h"
 #include "types/stored/stored_name.h"
@@ -131,6 +133,22 @@ int ddl_create_copy_targets(struct ddl *d, struct cat_object *table, struct err 
 int ddl_plan_storages(struct ddl *d, struct cat_object *table, struct err *err)
 {
     return create_storages(d, table, FILLED_BY_JOB, err);
+}
+
+int ddl_freeze_table(struct task *task, struct session *s, const struct cat_object *table,
+                     struct err *err)
+{
+    const struct cat_relation *r = table->relation;
+    struct kv_txn *txn = session_kv(s);
+    if (!r->schema || kv_may_have_other_writers(txn, r->schema))
+        return 0;
+
+    /* The cached directory of a vector index is valid only from the index's creation on. */
+    int rc = kv_bulk_freeze(task, txn, r->schema, err);
+    for (uint32_t i = phys_primary(r) ? 1 : 0; i < r->n_indexes && !rc; i++)
+        if (r->indexes[i].schema && r->indexes[i].form != INDEX_VECTOR)
+            rc = kv_bulk_freeze(task, txn, r->indexes[i].schema, err);
+    return rc;
 }
 
 int ddl_drop_storages(struct ddl *d, const struct cat_object *table, struct err *err)

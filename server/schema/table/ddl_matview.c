@@ -90,6 +90,9 @@ int ddl_create_matview(struct ddl *d, const struct ast_create_table_as *stmt, st
     rc = ddl_put_unless(take_query(d, obj, stmt->query, err), d, table, obj, err);
     if (rc || stmt->into->no_data)
         return rc;
+    /* PostgreSQL 18 fills a new view by refreshing it. */
+    if (d->view->pg_version >= PG_18 && ddl_freeze_table(d->task, d->s, table, err))
+        return err->code;
     rc = fill(d, table->oid, &n_rows, err);
     if (!rc)
         (void)snprintf(d->result->tag, sizeof d->result->tag, "SELECT %llu",
@@ -171,8 +174,8 @@ static int compute(struct ddl *d, const struct cat_object *obj, bool concurrentl
     return run_as_owner_end(d->s, &loan, rc, err);
 }
 
-/* A plain refresh fills new physical tables and blocks readers. With CONCURRENTLY, it deletes and
- * inserts only the rows that differ, and readers continue. */
+/* A plain refresh fills new physical tables and blocks readers. Every snapshot sees the new rows.
+ * With CONCURRENTLY, it deletes and inserts only the rows that differ, and readers continue. */
 int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
@@ -190,6 +193,8 @@ int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt, stru
     struct cat_object *empty = cat_object_copy(obj);
     empty->relation->unpopulated = stmt->no_data;
     rc = ddl_create_storages(d, empty, false, err);
+    if (!rc)
+        rc = ddl_freeze_table(d->task, d->s, empty, err);
     if (!rc)
         rc = ddl_drop_storages(d, obj, err);
     rc = ddl_put_unless(rc, d, obj, empty, err);

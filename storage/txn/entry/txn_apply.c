@@ -242,7 +242,7 @@ static void note_young(struct applying *a, const struct txn_item *item, hlc_time
         group_state_del(a->apply, key, key_len);
     if (item->op == LOCK_OP_DROP || item->mode == TXN_MADE_UNNOTED)
         return;
-    assert(ts && (item->mode == TXN_MADE || item->mode == TXN_MADE_REWRITTEN));
+    assert(ts && item->mode >= TXN_MADE && item->mode <= TXN_MADE_FROZEN);
     store_le64(value, ts);
     value[8] = item->mode;
     group_state_put(a->apply, key, key_len, value, sizeof value);

@@ -21,7 +21,7 @@
  *              shard (varint) key data (sized) x n.            Answer: u8 result x n
  *     LOCK     storage, version, mode, wait, n_rows; shard key x n.
  *              Answer: u8 result x n, with row bytes or the new key (sized) behind CHANGED, MOVED
- *     CHANGE   lock op (u8), rewritten (u8), storage (varint), schema bytes: a storage appears,
+ *     CHANGE   lock op, lock_creation (u8), storage (varint), schema bytes: a storage appears,
  *              changes or goes with the commit
  *     COMMIT, PREPARE   flags generation epoch (u32) n_groups (u16) groups, with TXN_GATES the
  *              number (u64) of its table locks, with TXN_CHANGE_SET that. Answer: a txn_answer

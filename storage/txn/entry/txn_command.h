@@ -138,8 +138,9 @@ enum txn_finish_what {
 /* The mode of a CREATE's item. */
 enum txn_made {
     TXN_MADE_UNNOTED = KV_LOCK_UPDATE, /* as programs of level 1 write it: leaves no 'Y' */
-    TXN_MADE,
+    TXN_MADE,           /* This value and the next ones have the order of enum lock_creation. */
     TXN_MADE_REWRITTEN, /* its rows were in another storage before */
+    TXN_MADE_FROZEN,    /* Older snapshots read it as of its creation (FROZEN_TABLE_LEVEL). */
 };
 
 struct txn_item {

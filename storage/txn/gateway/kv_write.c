@@ -7,6 +7,7 @@
 #include "base/mem_budget.h"
 #include "base/mem_tag.h"
 #include "base/runtime/scan_memory.h"
+#include "storage/kv_bulk.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_row.h"
@@ -607,11 +608,11 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
 
 /* ---- storage changes ------------------------------------------------------------------------ */
 
-static void encode_change(uint8_t op, bool rewritten, const struct kv_schema *schema,
+static void encode_change(uint8_t op, enum lock_creation creation, const struct kv_schema *schema,
                           struct buf *body)
 {
     buf_put_u8(body, op);
-    buf_put_u8(body, rewritten);
+    buf_put_u8(body, (uint8_t)creation);
     buf_put_varint(body, schema->id);
     kv_schema_encode(schema, body);
 }
@@ -645,15 +646,16 @@ static void reserve_tablets(struct kv_txn *txn, uint8_t op, const struct kv_sche
     mem_budget_track(BUDGET_TABLETS, &txn->new_tablet_bytes, total);
 }
 
-static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op, bool rewritten,
-                          const struct kv_schema *schema, struct err *err)
+static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op,
+                          enum lock_creation creation, const struct kv_schema *schema,
+                          struct err *err)
 {
     struct buf body = {0};
     uint32_t groups[TXN_GROUP_ID_MAX];
     int code = check_writable(txn, err);
     txn->retry = KV_RETRY_NONE;
     reserve_tablets(txn, op, schema);
-    encode_change(op, rewritten, schema, &body);
+    encode_change(op, creation, schema, &body);
     if (!code)
         code = kv_change_buffer_submit(task, txn, groups, enlist_groups(txn, schema, groups),
                                        op == LOCK_OP_CREATE, &body, err);
@@ -673,7 +675,9 @@ int kv_storages_change(struct task *task, struct kv_txn *txn, uint8_t op, bool i
         for (uint32_t n = enlist_groups(txn, schema, groups); n--;) {
             struct kv_operation change = {.group = groups[n], .op = TXN_OP_CHANGE};
             /* A snapshot that is too old for an index can still do without it. */
-            encode_change(op, is_rewritten && schema->home == schema->id, schema, &change.body);
+            bool had_rows = is_rewritten && schema->home == schema->id;
+            encode_change(op, had_rows ? LOCK_CREATES_REWRITTEN : LOCK_CREATES_EMPTY, schema,
+                          &change.body);
             buf_put(&list, &change, sizeof change);
         }
         struct kv_operation *changes = (void *)list.data;
@@ -716,7 +720,20 @@ int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *s
 int kv_storage_announce(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                         bool rewritten, struct err *err)
 {
-    return change_storage(task, txn, LOCK_OP_CREATE, rewritten, schema, err);
+    enum lock_creation creation = rewritten ? LOCK_CREATES_REWRITTEN : LOCK_CREATES_EMPTY;
+    return change_storage(task, txn, LOCK_OP_CREATE, creation, schema, err);
+}
+
+int kv_bulk_freeze(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                   struct err *err)
+{
+    if (!kv_txn_private(txn, schema->id))
+        return 0;
+
+    /* The leader merges this change into the creation. */
+    bool may_freeze = store_level(txn->kv->store) >= FROZEN_TABLE_LEVEL;
+    enum lock_creation creation = may_freeze ? LOCK_CREATES_FROZEN : LOCK_CREATES_REWRITTEN;
+    return change_storage(task, txn, LOCK_OP_ALTER, creation, schema, err);
 }
 
 struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema *schema)
@@ -766,7 +783,7 @@ int kv_storage_alter(struct task *task, struct kv_txn *txn, const struct kv_sche
     int code = check_nodes_know(txn, schema, err);
     if (!code)
         code = kv_table_lock_acquire(task, txn, schema, lock, KV_WAIT, err);
-    return code ? code : change_storage(task, txn, LOCK_OP_ALTER, false, schema, err);
+    return code ? code : change_storage(task, txn, LOCK_OP_ALTER, LOCK_CREATES_EMPTY, schema, err);
 }
 
 int kv_storage_drop(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
@@ -778,7 +795,7 @@ int kv_storage_drop(struct task *task, struct kv_txn *txn, const struct kv_schem
     }
     txn->drops = true;
     int code = kv_table_lock_acquire(task, txn, schema, KV_ACCESS_EXCLUSIVE, KV_WAIT, err);
-    return code ? code : change_storage(task, txn, LOCK_OP_DROP, false, schema, err);
+    return code ? code : change_storage(task, txn, LOCK_OP_DROP, LOCK_CREATES_EMPTY, schema, err);
 }
 
 int kv_storage_drop_unused(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
@@ -787,7 +804,7 @@ int kv_storage_drop_unused(struct task *task, struct kv_txn *txn, const struct k
     assert(schema->id != schema->home && !kv_is_temp(schema->id));
     txn->drops = true;
     int code = kv_table_lock_acquire(task, txn, schema, KV_SHARE_UPDATE_EXCLUSIVE, KV_WAIT, err);
-    return code ? code : change_storage(task, txn, LOCK_OP_DROP, false, schema, err);
+    return code ? code : change_storage(task, txn, LOCK_OP_DROP, LOCK_CREATES_EMPTY, schema, err);
 }
 
 bool kv_storage_is_private(const struct kv_txn *txn, const struct kv_schema *schema)

@@ -26,7 +26,7 @@ static void put_holder(const struct lock_holder *holder, struct buf *out)
     for (const struct lock_value *v = has_values(holder) ? row->value : NULL; v; v = v->older) {
         buf_put_varint(out, v->op);
         buf_put_varint(out, v->seq);
-        buf_put_varint(out, v->rewritten);
+        buf_put_varint(out, v->creation);
         buf_put_sized(out, v->data, v->len);
     }
     buf_put_varint(out, LOCK_OP_NONE);
@@ -90,15 +90,15 @@ static void take_values(struct lock_table *table, struct lock_txn *txn, struct l
     struct lock_value *newest = NULL, **link = &newest;
     for (uint64_t op; (op = buf_take_varint(in));) {
         uint32_t seq = (uint32_t)buf_take_varint(in);
-        bool is_rewritten = buf_take_varint(in);
+        uint64_t creation = buf_take_varint(in);
         size_t len;
         const uint8_t *data = buf_take_sized(in, &len);
-        in->bad |= !may_write || op > LOCK_OP_DROP;
+        in->bad |= !may_write || op > LOCK_OP_DROP || creation > LOCK_CREATES_FROZEN;
         if (in->bad)
             break;
         row->value = NULL;
         lock_value_put(table, txn, row, seq, (enum lock_op)op, data, (uint32_t)len);
-        row->value->rewritten = is_rewritten;
+        row->value->creation = (uint8_t)creation;
         *link = row->value;
         link = &row->value->older;
         row->value = newest;

@@ -5,7 +5,7 @@
  *               holder x n
  *     use    := storage, version, seq, mode
  *     holder := storage, shard, key (sized), mode, seq, spilled, again, write_mark,
- *               (mode, until) x n, 0, (op, seq, rewritten, data (sized)) x n, 0
+ *               (mode, until) x n, 0, (op, seq, creation, data (sized)) x n, 0
  *
  * The weaker modes and the values of a row are listed from the newest to the oldest.
  */

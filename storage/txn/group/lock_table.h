@@ -55,11 +55,14 @@ enum { LOCK_CHANGE = KV_ACCESS_EXCLUSIVE + 1 };
 
 enum lock_phase { LOCK_ACTIVE, LOCK_PUBLISHED, LOCK_PREPARED };
 
+/* What a new physical table is to older snapshots (S18). The numbers are sent. */
+enum lock_creation { LOCK_CREATES_EMPTY, LOCK_CREATES_REWRITTEN, LOCK_CREATES_FROZEN };
+
 struct lock_value {
     struct lock_value *older;
     uint32_t seq;
-    uint8_t op;     /* enum lock_op */
-    bool rewritten; /* CREATE: its rows were elsewhere before */
+    uint8_t op;       /* enum lock_op */
+    uint8_t creation; /* enum lock_creation */
     uint32_t len;
     const uint8_t *data; /* PUT: row; DELETE: the key it moved to (len 0: none); else a schema. The
                             transaction's arena */

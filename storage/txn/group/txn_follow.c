@@ -273,7 +273,8 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
         if (!row || item.op == LOCK_OP_NONE)
             continue;
         lock_value_put(&g->locks, txn, row, 0, item.op, item.data, item.data_len);
-        row->value->rewritten = item.op == LOCK_OP_CREATE && item.mode == TXN_MADE_REWRITTEN;
+        if (item.op == LOCK_OP_CREATE && item.mode >= TXN_MADE)
+            row->value->creation = (uint8_t)(item.mode - TXN_MADE);
     }
     /* Readers at or above the timestamp of the transaction's first Prepare entry must wait for its
      * outcome (transactions.md, C7). */

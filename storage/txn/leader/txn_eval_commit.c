@@ -83,7 +83,7 @@ static uint8_t how_made(const struct committing *c, uint64_t storage,
     if (!made || kv_table_locks_check_version(c->g->kv, &err) ||
         txn_copy_is_filling(c->g->group, storage))
         return TXN_MADE_UNNOTED;
-    return value->rewritten ? TXN_MADE_REWRITTEN : TXN_MADE;
+    return (uint8_t)(TXN_MADE + value->creation);
 }
 
 static bool needs_gate(uint8_t op)

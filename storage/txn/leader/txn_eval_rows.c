@@ -958,12 +958,12 @@ int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_cal
     struct serving s = {.task = task, .g = g, .call = call, .result = result};
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint8_t op = buf_take_u8(&in);
-    bool rewritten = buf_take_u8(&in);
+    uint8_t creation = buf_take_u8(&in);
     s.storage = buf_take_varint(&in);
     s.txn = txn_find_or_add(g, call, result, err);
     if (!s.txn)
         return ERR_SERIALIZATION_FAILURE;
-    if (in.bad)
+    if (in.bad || creation > LOCK_CREATES_FROZEN)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "storage change is malformed");
     /* A late copy of the request must not lock the table that its transaction has created. */
     if (op == LOCK_OP_CREATE && is_created(g, s.storage))
@@ -991,8 +991,8 @@ int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_cal
         row->writer == s.txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void) : NULL;
     if (own && own->op == LOCK_OP_CREATE && op == LOCK_OP_ALTER)
         op = LOCK_OP_CREATE;
-    rewritten |= own && own->rewritten;
+    creation = own && own->creation > creation ? own->creation : creation;
     lock_value_put(&g->locks, s.txn, row, call->seq, op, in.at, (uint32_t)buf_reader_left(&in));
-    row->value->rewritten = rewritten;
+    row->value->creation = creation;
     return op == LOCK_OP_DROP ? 0 : txn_memory_check(g, &call->txn, err);
 }

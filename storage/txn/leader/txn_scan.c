@@ -291,6 +291,15 @@ static bool has_locks(const struct txn_group *g, const struct kv_read *read,
     return txn_has_locks(g, &read->txn, hold->lock_epoch, hold->incarnation);
 }
 
+/* Returns the timestamp at which a snapshot reads a physical table. For a frozen table, that is
+ * never before its creation (S18). */
+static hlc_time choose_read_ts(const struct txn_group *g, hlc_time read_ts, storage_id storage)
+{
+    uint8_t made = 0;
+    hlc_time young = read_ts < g->young ? txn_state_young(g->group, storage, &made) : 0;
+    return made == TXN_MADE_FROZEN && young > read_ts ? young : read_ts;
+}
+
 /* Was the storage there when the snapshot was taken (transactions.md, S18)? Its first rows may
  * lie below every reading. *lsm NULL: to the snapshot, there are none. */
 static int check_age(const struct txn_group *g, const struct kv_read *read,
@@ -532,19 +541,23 @@ static int open_on_own_core(struct task *task, struct txn_group *g, const struct
     if (txn_serial_misses_spilled(g, read, spec->schema->id, spec->shard))
         return txn_fail_restart(result, err);
     limit = include_hidden(g, read, raise_limit(g, read, limit));
-    code = check_age(g, read, spec->schema, limit, &lsm, result, err);
+
+    struct kv_read effective = *read;
+    effective.read_ts = choose_read_ts(g, read->read_ts, spec->schema->id);
+    limit = limit > effective.read_ts ? limit : effective.read_ts;
+    code = check_age(g, &effective, spec->schema, limit, &lsm, result, err);
     if (code)
         return code;
     assert(limit >= read->read_ts && !is_too_old(g, read, spec->schema->id)); /* R4, R5 */
     struct txn_scan *scan = create_scan(spec);
-    pin_rows(scan, g, read, lsm);
+    pin_rows(scan, g, &effective, lsm);
     if (!txn_group_is_leading(g, term) || !txn_is_serving(g, result)) {
         if (result->status == TXN_OK)
             txn_result_elsewhere(g, result);
         txn_scan_close(scan);
         return 0;
     }
-    code = open_lsm(task, scan, read, limit, err);
+    code = open_lsm(task, scan, &effective, limit, err);
     if (code)
         txn_scan_close(scan);
     else
