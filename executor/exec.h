@@ -48,17 +48,18 @@ const struct plan *exec_plan_bytes(const struct exec_plan *p);
 const struct kv_schema *const *exec_plan_schemas(const struct exec_plan *p, uint32_t *n);
 
 /* What a foreign key leaves to the session: rows that point at a removed or changed key when the
- * key has an action, and violations of a deferrable key. */
+ * key has an action, and the violations and new references of a deferrable key. */
 struct exec_foreign {
     uint32_t constraint_oid, child_oid;
     bool reverse; /* seen from the referenced table */
-    char action;  /* 'c', 'n', 'd'; 0 = a violation */
+    char action;  /* 'c', 'n', 'd'; 0 = a violation or a new reference */
     uint32_t n;
     const uint32_t *types;       /* of the values, in the constraint's order */
     const struct datum *key;     /* the referenced key: removed, changed or missing */
     const struct datum *new_key; /* NULL: the row was deleted, or a violation */
     /* An action may have several consecutive keys. The session may leave an ON UPDATE action with
-     * several keys unsettled, and is then asked for one key at a time. */
+     * several keys unsettled, and is then asked for one key at a time. Several new references
+     * are an offer to check them early, and `settled` then has an element for each. */
     uint32_t key_count;
     bool is_immediate; /* The violation may not be deferred. */
     /* The violation is void if the referenced key exists again (reverse), or if no row references

@@ -2,12 +2,14 @@
 #include "executor/record_log.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/config/optimization.h"
 #include "base/runtime/env.h"
 #include "executor/spill.h"
 
 enum { READ_BYTES = 64 * 1024, PATH_BYTES = 560 };
+enum { VALUE_KIND = 0x0f, VALUE_SCALED = 0x40, VALUE_NULL = 0x80 };
 
 static void format_path(const struct record_log *log, char path[PATH_BYTES])
 {
@@ -126,4 +128,38 @@ void record_log_done(struct task *task, struct record_log *log)
     }
     mem_release(log->account, log->charged_bytes);
     buf_done(&log->tail);
+}
+
+void record_log_put_value(struct record_log *log, const struct datum *value)
+{
+    struct buf *out = &log->tail;
+    bool is_scaled = value->dec_scale >= 0;
+    buf_put_u8(out, value->kind | (value->null ? VALUE_NULL : 0) | (is_scaled ? VALUE_SCALED : 0));
+    if (is_scaled)
+        buf_put_varint(out, (uint64_t)value->dec_scale);
+
+    if (!value->null && value->kind == PHYS_BYTES)
+        buf_put_sized(out, view_data(&value->u.bytes), value->u.bytes.len);
+    else if (!value->null)
+        buf_put(out, &value->u, phys_width[value->kind]);
+}
+
+struct datum record_log_take_value(struct buf_reader *reader)
+{
+    uint8_t flags = buf_take_u8(reader);
+    struct datum value = {
+        .kind = flags & VALUE_KIND, .null = (flags & VALUE_NULL) != 0, .dec_scale = -1};
+    if (flags & VALUE_SCALED)
+        value.dec_scale = (int16_t)buf_take_varint(reader);
+    if (value.null)
+        return value;
+
+    size_t length = phys_width[value.kind];
+    if (value.kind == PHYS_BYTES) {
+        const uint8_t *bytes = buf_take_sized(reader, &length);
+        value.u.bytes = view_of(bytes, (uint32_t)length);
+    } else {
+        memcpy(&value.u, buf_take(reader, length), length);
+    }
+    return value;
 }

@@ -12,6 +12,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/column.h"
 
 struct file;
 struct spill_space;
@@ -46,5 +47,11 @@ MUST_CHECK int record_log_read(struct task *task, const struct record_log *log, 
 /* Drops all records from `offset` on. */
 void record_log_truncate(struct record_log *log, uint64_t offset);
 void record_log_done(struct task *task, struct record_log *log);
+
+/* Appends a value to the record that has been started. It is stored as its kind and flags (1), an
+ * optional scale (varint), and its raw or sized bytes. */
+void record_log_put_value(struct record_log *log, const struct datum *value);
+/* Decodes a value of a record. Long values point into the reader's bytes. */
+struct datum record_log_take_value(struct buf_reader *reader);
 
 #endif

@@ -71,10 +71,10 @@ struct trigger_host {
      * foreign keys are neither checked nor acted on. */
     bool is_replica;
     bool is_rows_only; /* The statement that is starting fires no statement triggers. */
-    /* Counts the UPDATE, DELETE and ON CONFLICT DO UPDATE statements that have started, indexed by
-     * table OID modulo the array size. If a table's counter is unchanged, the functions and
-     * triggers that a statement called cannot have modified the rows that it read from that table.
-     */
+    /* Counts the UPDATE, DELETE and ON CONFLICT DO UPDATE statements that the transaction has
+     * started, indexed by table OID modulo the array size. If a table's counter is unchanged, the
+     * functions and triggers that a statement called cannot have modified the rows that it read
+     * from that table. */
     uint32_t writes[TRIGGER_WRITE_COUNTS];
 };
 

@@ -17,6 +17,21 @@ static const struct cat_object *copy_with_only_index(const struct cat_object *ta
     return copy;
 }
 
+/* Returns a copy of `table` without storage, whose only constraint is an immediate `key`. */
+static const struct cat_object *copy_with_only_key(const struct cat_object *table,
+                                                   const struct cat_constraint *key,
+                                                   struct arena *arena)
+{
+    struct cat_object *copy = arena_memdup(arena, table, sizeof *table);
+    struct cat_relation *r = copy->relation = arena_memdup(arena, table->relation, sizeof *r);
+    r->schema = NULL;
+    r->distribution_column = 0;
+    r->constraints = arena_memdup(arena, key, sizeof *key);
+    r->constraints->deferrable = false;
+    r->n_constraints = 1;
+    return copy;
+}
+
 int plan_fill(const struct fill_request *wish, const struct planner_options *options,
               struct arena *arena, struct plan *out, struct err *err)
 {
@@ -29,6 +44,8 @@ int plan_fill(const struct fill_request *wish, const struct planner_options *opt
     struct planner p = {.b = &b, .opt = &own, .arena = arena, .writes = true};
     struct rel *rel = bind_object_rel(
         &b, wish->index ? copy_with_only_index(wish->table, wish->index, arena) : wish->table);
+    if (wish->foreign_key)
+        rel->object = copy_with_only_key(wish->table, wish->foreign_key, arena);
     struct pnode *source = node_new(&p, PLAN_OP_SOURCE, NULL, NULL);
     struct pnode *fill = node_new(&p, PLAN_OP_FILL, source, NULL);
     source->n_outs = row_width(wish->table->relation) + wish->has_row_ids;
@@ -41,10 +58,11 @@ int plan_fill(const struct fill_request *wish, const struct planner_options *opt
         source->outs[0] = expr_const_null(arena, TYPE_BYTEA, -1);
     }
     fill->rel = rel;
-    fill->fill = wish->only_checks ? PLAN_FILL_NOTHING
-                 : wish->shared    ? PLAN_FILL_SHARED
-                 : wish->index     ? PLAN_FILL_INDEX
-                                   : PLAN_FILL_ALL;
+    fill->fill = wish->only_checks   ? PLAN_FILL_NOTHING
+                 : wish->foreign_key ? PLAN_FILL_REFERENCES
+                 : wish->shared      ? PLAN_FILL_SHARED
+                 : wish->index       ? PLAN_FILL_INDEX
+                                     : PLAN_FILL_ALL;
     int rc = emit_plan(&p, &(struct query){.command = PLAN_INSERT}, fill, out, err);
     out->refusal = b.refusal;
     return rc;

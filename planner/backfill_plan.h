@@ -14,6 +14,8 @@ struct fill_request {
     bool shared;
     /* Only check the index's constraint. The input then consists of keys instead of rows. */
     bool only_checks;
+    /* If not NULL, the plan only describes the check of this foreign key of the table. */
+    const struct cat_constraint *foreign_key;
 };
 
 /* Builds the backfill plan in `out`. The child of its root is a PLAN_OP_SOURCE that supplies all

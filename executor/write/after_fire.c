@@ -67,23 +67,8 @@ static struct event parse_event(const struct after_queue *queue, const struct bu
 static struct datum *take_values(struct buf_reader *reader, const struct after_source *source,
                                  struct datum *row)
 {
-    for (uint32_t i = 0; i < source->column_count; i++) {
-        uint8_t flags = buf_take_u8(reader);
-        struct datum *value = &row[source->columns[i]];
-        *value = (struct datum){
-            .kind = flags & VALUE_KIND, .null = (flags & VALUE_NULL) != 0, .dec_scale = -1};
-        if (flags & VALUE_SCALED)
-            value->dec_scale = (int16_t)buf_take_varint(reader);
-        if (value->null)
-            continue;
-        size_t length = phys_width[value->kind];
-        if (value->kind == PHYS_BYTES) {
-            const uint8_t *bytes = buf_take_sized(reader, &length);
-            value->u.bytes = view_of(bytes, (uint32_t)length);
-        } else {
-            memcpy(&value->u, buf_take(reader, length), length);
-        }
-    }
+    for (uint32_t i = 0; i < source->column_count; i++)
+        row[source->columns[i]] = record_log_take_value(reader);
     return row;
 }
 

@@ -290,20 +290,12 @@ bool after_queue_claim_before(struct target *t, uint32_t event)
 
 /* ---- events ---- */
 
-static void put_values(struct buf *out, const struct after_source *source, const struct batch *rows,
-                       uint32_t row)
+static void put_values(struct record_log *log, const struct after_source *source,
+                       const struct batch *rows, uint32_t row)
 {
     for (uint32_t i = 0; rows && i < source->column_count; i++) {
         struct datum value = vec_datum(&rows->cols[source->columns[i]], row);
-        bool is_scaled = value.dec_scale >= 0;
-        buf_put_u8(out,
-                   value.kind | (value.null ? VALUE_NULL : 0) | (is_scaled ? VALUE_SCALED : 0));
-        if (is_scaled)
-            buf_put_varint(out, (uint64_t)value.dec_scale);
-        if (!value.null && value.kind == PHYS_BYTES)
-            buf_put_sized(out, view_data(&value.u.bytes), value.u.bytes.len);
-        else if (!value.null)
-            buf_put(out, &value.u, phys_width[value.kind]);
+        record_log_put_value(log, &value);
     }
 }
 
@@ -379,8 +371,8 @@ static int append_event(const struct new_event *event, struct err *err)
     buf_put_u8(&log->tail, (uint8_t)event->type);
     buf_put_varint(&log->tail, event->group ? event->group->number : 0);
     buf_put(&log->tail, event->states, event->source->step_count);
-    put_values(&log->tail, event->source, event->old, event->row);
-    put_values(&log->tail, event->source, event->new_rows, event->row);
+    put_values(log, event->source, event->old, event->row);
+    put_values(log, event->source, event->new_rows, event->row);
     if (event->old && event->new_rows)
         add_moves(event, offset);
     x->after.queue->has_new_rows |= event->new_rows != NULL;

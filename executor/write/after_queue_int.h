@@ -3,7 +3,6 @@
  * An event is one record of the queue's log:
  *
  *     source (varint)  type (1)  group (varint)  state of each step (1)  old values  new values
- *     value := kind, VALUE_NULL and VALUE_SCALED (1)  [scale (varint)]  [raw bytes | sized bytes]
  *
  * The type is TRIGGER_INSERT, TRIGGER_UPDATE or TRIGGER_DELETE, with TRIGGER_ROW for a row. The
  * group is 0 or the number of an after_group. Records never outlive their statement.
@@ -17,8 +16,6 @@
 #include "executor/write/foreign.h"
 #include "executor/write/key_moves.h"
 #include "planner/catalog/routine.h"
-
-enum { VALUE_KIND = 0x0f, VALUE_SCALED = 0x40, VALUE_NULL = 0x80 };
 
 enum after_step_state {
     AFTER_STEP_DONE,

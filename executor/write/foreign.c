@@ -588,17 +588,23 @@ static bool has_null(const struct datum *values, uint32_t count)
     return false;
 }
 
+/* Only the session knows when the check of a new reference under a deferrable key is due. */
+static bool is_left_to_session(const struct plan_foreign_key *f)
+{
+    return f->deferrable && !f->reverse && !f->has_period;
+}
+
 int foreign_check(struct foreign_key *key, const struct datum *values, struct err *err)
 {
     struct target *t = key->target;
     const struct plan_foreign_key *f = key->plan;
-    if (has_null(values, f->columns.n))
+    if (has_null(values, f->columns.n) && !is_left_to_session(f))
         return report_foreign(t, f, values, err);
     /* Under NO ACTION another row may have taken the key, or the check may be deferred. The
      * referencing row is therefore not locked before the session has been asked. */
     bool is_no_action = f->reverse && !f->restricts && (!f->action || f->action == 'd');
     bool seen, found, settled = false;
-    if (f->has_period)
+    if (f->has_period || is_left_to_session(f))
         return ask_session(key,
                            (struct exec_foreign){.key_count = 1, .is_immediate = !f->deferrable},
                            values, NULL, &settled, err);
@@ -751,6 +757,13 @@ static uint32_t make_probes(struct foreign_key *key, const struct datum *values,
 int foreign_check_batch(struct foreign_key *key, const struct datum *values, uint32_t count,
                         bool *passes, struct arena *arena, struct err *err)
 {
+    /* The session would take a single key for a call of foreign_check. */
+    if (key->plan->has_period || (is_left_to_session(key->plan) && count == 1))
+        return 0;
+    if (is_left_to_session(key->plan))
+        return ask_session(key, (struct exec_foreign){.key_count = count}, values, NULL, passes,
+                           err);
+
     struct probe *probes = arena_array(arena, struct probe, count);
     uint32_t probe_count = make_probes(key, values, count, probes, arena), distinct = 0;
     qsort(probes, probe_count, sizeof *probes, compare_probes);
@@ -821,7 +834,8 @@ static void list_parents(struct foreign_batch *batch, struct buf *lists, struct 
 bool foreign_may_lock_parents(const struct exec *x, const struct exec_plan *plan,
                               const struct plan_foreign_key *f)
 {
-    return !f->reverse && !f->has_period && OPTIMIZATION(foreign_key_lock_request) &&
+    return !f->reverse && !f->has_period && !f->deferrable &&
+           OPTIMIZATION(foreign_key_lock_request) &&
            kv_may_lock_keys(x->env.txn, plan->schemas[f->schema]);
 }
 

@@ -2,8 +2,9 @@
  *
  * A key is an array of values in the order of plan_foreign_key.columns. On the referencing side a
  * check looks for the referenced row and locks it FOR KEY SHARE. On the referenced side (`reverse`)
- * it looks for a row that still references a removed key. The session runs the actions and keeps
- * the violations of deferred constraints (exec_env.foreign).
+ * it looks for a row that still references a removed key. The session runs the actions, checks
+ * the new references of deferrable keys when they are due (foreign_due.h), and keeps the removed
+ * keys that violate a deferred constraint (exec_env.foreign).
  */
 #ifndef CAIRN_EXECUTOR_WRITE_FOREIGN_H
 #define CAIRN_EXECUTOR_WRITE_FOREIGN_H

@@ -94,6 +94,8 @@ enum plan_fill_mode {
     PLAN_FILL_NOTHING,
     /* Only exec_convert runs this plan. Its target also has checks and generated columns. */
     PLAN_FILL_CONVERTED,
+    /* Only foreign_due_lock runs this plan. Its target has one foreign key and no indexes. */
+    PLAN_FILL_REFERENCES,
 };
 
 /* Writes the full rows that the child outputs into physical tables that do not have them yet.

@@ -73,7 +73,7 @@ struct plan_foreign_key {
     bool reverse;
     bool match_full;
     bool has_period; /* The session checks this temporal key. */
-    bool deferrable;
+    bool deferrable; /* Unless `reverse` is set, the session checks it, and no storage is named. */
     bool restricts;  /* reverse: no other row may stand in for the one whose key goes */
     bool follows_move; /* reverse: a row that moves to another partition counts as updated */
     char action;     /* reverse: 'c' CASCADE, 'n' SET NULL, 'd' SET DEFAULT; 0 = none */

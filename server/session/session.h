@@ -162,6 +162,7 @@ struct session {
     struct foreign_state *foreign_states;
     struct ddl_event *ddl_event;     /* ddl_event.h; set while event triggers watch a statement. */
     struct session_forward *forward; /* session_forward.h; NULL for most statements. */
+    struct deferred_references *references; /* server/query; it ends with the transaction. */
 };
 
 /* ---- activity ---- */

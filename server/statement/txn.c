@@ -16,6 +16,7 @@
 #include "server/monitor/stat_snapshot.h"
 #include "server/notify/notify.h"
 #include "server/query/constraint/deferred_events.h"
+#include "server/query/constraint/deferred_references.h"
 #include "server/query/portal/foreign_txn.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
@@ -72,6 +73,8 @@ static void end_transaction(struct task *task, struct session *s, bool committed
         session_settings_unref(t->settings_session);
     }
     s->view_state.stamp += t->tables_only; /* plans may use indexes again */
+    memset(s->triggers.writes, 0, sizeof s->triggers.writes);
+    deferred_references_end(task, s);
     struct arena arena = t->arena;
     arena_reset(&arena);
     *t = (struct session_txn){.arena = arena};

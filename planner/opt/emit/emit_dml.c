@@ -157,6 +157,25 @@ static void emit_searched(struct planner *p, const struct cat_relation *r,
         emit_table_key(p, r, f);
 }
 
+/* Adds the searched storages to the plan, and locks their table. The table that a deferrable key
+ * references is locked only when the check is due. */
+static void emit_other_table(struct planner *p, const struct cat_object *other,
+                             const struct cat_index *x, const struct cat_index *locator,
+                             struct plan_foreign_key *f)
+{
+    bool is_left_to_session = f->deferrable && !f->reverse;
+    bind_use(p->b, other->oid, is_left_to_session ? 0 : KV_ROW_SHARE);
+    if (is_left_to_session)
+        return;
+
+    if (locator) {
+        struct plan_foreign_key through = *f;
+        emit_searched(p, other->relation, locator, &through);
+        f->locator = plan_put(&p->pb, &through, sizeof through);
+    }
+    emit_searched(p, other->relation, x, f);
+}
+
 /* here: columns of the table written; there: of the table searched. */
 static int emit_foreign_key(struct planner *p, const struct cat_object *self,
                             const struct cat_object *other, const struct cat_constraint *c,
@@ -215,13 +234,7 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     f.other_types = plan_put_list(&p->pb, types, n);
     f.other_typmods = plan_put_list(&p->pb, typmods, n);
     f.collations = plan_put_list(&p->pb, collations, n);
-    if (locator) {
-        struct plan_foreign_key through = f;
-        emit_searched(p, o, locator, &through);
-        f.locator = plan_put(&p->pb, &through, sizeof through);
-    }
-    emit_searched(p, o, x, &f);
-    bind_use(p->b, other->oid, KV_ROW_SHARE);
+    emit_other_table(p, other, x, locator, &f);
     p->uses_session |= (f.reverse && f.action) || f.has_period;
     *out = f;
     return 0;
@@ -406,7 +419,7 @@ static int emit_foreign_keys(struct planner *p, const struct rel *rel, uint8_t c
         if (!other || (command == PLAN_UPDATE && !sets_any(r, set, c->columns, c->n_columns)))
             continue;
         if (emit_foreign_key(p, rel->object, other, c, false, 0, &f, err) ||
-            (is_partitioned(other) && !c->has_period &&
+            (is_partitioned(other) && !c->has_period && !c->deferrable &&
              emit_key_partitions(p, rel, other, c, &f, err)))
             return err->code;
         add_key(p, &keys, &f);
@@ -925,6 +938,8 @@ static int emit_fill(struct planner *p, struct pnode *n, const plan_off *kids, p
         rc = emit_generated(p, n->rel, row, &t.generated, err);
     if (rc == 0 && n->fill == PLAN_FILL_CONVERTED)
         rc = emit_checks(p, n->rel, row, false, &t.checks, err);
+    if (rc == 0 && n->fill == PLAN_FILL_REFERENCES)
+        rc = emit_foreign_keys(p, n->rel, PLAN_INSERT, NULL, &t.foreign_keys, err);
     if (rc)
         return rc;
     f.target = plan_put(&p->pb, &t, sizeof t);

@@ -25,6 +25,8 @@ struct deferred_events {
     /* Counts the events removed from or put back into the queue. Either change invalidates a saved
      * position. */
     uint64_t changes;
+    /* From this event on, all have the same kind and none has fired. It may be NULL. */
+    const struct deferred_event *run;
 };
 
 uint32_t deferred_events_choose_role(struct session *s, uint32_t writer)
@@ -64,6 +66,8 @@ int deferred_events_add(struct session *s, struct deferred_event *event,
                                      .origin = record_origin(s),
                                      .number = queue->count++,
                                      .queued_seq = kv_txn_seq(session_kv(s))};
+    if (!queue->run || queue->run->kind != kind)
+        queue->run = event;
     *queue->end = event;
     queue->end = &event->next;
     return mem_check(s->txn.arena.account, err);
@@ -72,6 +76,13 @@ int deferred_events_add(struct session *s, struct deferred_event *event,
 bool deferred_events_is_void(struct session *s, uint32_t seq)
 {
     return kv_is_rolled_back(s->txn.kv, seq);
+}
+
+bool deferred_events_may_extend(struct session *s, const struct deferred_event *event)
+{
+    const struct deferred_event *run = s->txn.deferred ? s->txn.deferred->run : NULL;
+    return run && event->number >= run->number && event->origin == record_origin(s) &&
+           !deferred_events_is_void(s, event->queued_seq);
 }
 
 static void requeue_last_fired(struct deferred_events *queue)
@@ -117,6 +128,7 @@ static uint32_t take_events(struct session *s, struct deferred_event **link, boo
     }
     if (!*link)
         queue->end = link;
+    queue->run = NULL;
     queue->changes++;
     return count;
 }

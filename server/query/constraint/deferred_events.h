@@ -47,6 +47,9 @@ uint32_t deferred_events_choose_role(struct session *s, uint32_t writer);
 /* Appends an event. Fails with out_of_memory (53200) if the session has exceeded its limit. */
 MUST_CHECK int deferred_events_add(struct session *s, struct deferred_event *event,
                                    const struct deferred_kind *kind, struct err *err);
+/* Returns whether work may be added to `event` instead of a new event. It may if the event is still
+ * pending, has the session's present origin, and is followed only by events that fire with it. */
+bool deferred_events_may_extend(struct session *s, const struct deferred_event *event);
 /* Returns the first event that has not fired, or NULL. */
 struct deferred_event *deferred_events_first(struct session *s);
 /* Fires all queued events if `at_commit` is true. Otherwise it fires only those whose constraint is

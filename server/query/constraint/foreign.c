@@ -6,6 +6,7 @@
  * key only: at the end it is one if a row points at the key and no row has it, however things came
  * about, so nothing need be undone when a savepoint is rolled back. Rows under a deferred unique
  * key or exclusion constraint wait in the same list, by their storage and their key in it.
+ * New references of a deferrable key are not looked up until they are due (reference_check.h).
  */
 #include "server/query/constraint/foreign.h"
 
@@ -19,8 +20,10 @@
 #include "planner/catalog/routine.h"
 #include "server/query/constraint/cascade_order.h"
 #include "server/query/constraint/deferred_events.h"
+#include "server/query/constraint/deferred_references.h"
 #include "server/query/constraint/deferred_rows.h"
 #include "server/query/constraint/foreign_period.h"
+#include "server/query/constraint/reference_check.h"
 #include "server/query/portal/portal.h"
 #include "server/query/portal/portal_access.h"
 #include "server/session/session_role.h"
@@ -68,6 +71,14 @@ static bool find_key(struct session *s, uint32_t child_oid, uint32_t constraint_
     return false;
 }
 
+const struct cat_constraint *foreign_find(struct session *s, uint32_t child_oid,
+                                          uint32_t constraint_oid)
+{
+    struct key k;
+    bool is_enforced = find_key(s, child_oid, constraint_oid, &k) && !k.constraint->not_enforced;
+    return is_enforced ? k.constraint : NULL;
+}
+
 bool foreign_keeps_values(const struct cat_column *from, uint32_t type, int32_t typmod)
 {
     if (from->type_oid == type)
@@ -91,9 +102,9 @@ const char *foreign_cast(uint32_t type, uint32_t parent)
     return parent == TYPE_BPCHAR ? "::pg_catalog.bpchar" : "";
 }
 
-/* "a" = $1 AND "b" = $2; types: of the parameters. */
+/* "a" = $1 AND "b" = $2; types: of the parameters. The nulls in `values`, if given, match nulls. */
 static void put_match(const struct key *k, const struct cat_object *table, const int32_t *columns,
-                      const uint32_t *types, struct buf *sql)
+                      const uint32_t *types, const struct datum *values, struct buf *sql)
 {
     const struct cat_constraint *c = k->constraint;
     buf_put_text(sql, " WHERE ");
@@ -102,8 +113,11 @@ static void put_match(const struct key *k, const struct cat_object *table, const
         uint32_t parent = cat_column_at(k->parent->relation, c->ref_columns[i])->type_oid;
         buf_put_text(sql, i ? " AND " : "");
         system_def_name(sql, column->name);
-        buf_printf(sql, "%s = $%u%s", foreign_cast(column->type_oid, parent), i + 1,
-                   foreign_cast(types[i], parent));
+        if (values && values[i].null)
+            buf_put_text(sql, " IS NULL");
+        else
+            buf_printf(sql, "%s = $%u%s", foreign_cast(column->type_oid, parent), i + 1,
+                       foreign_cast(types[i], parent));
     }
 }
 
@@ -165,7 +179,7 @@ static void put_action(struct session *s, const struct key *k, const struct exec
     else if (e->key_count > 1)
         put_match_any(k, sql);
     else
-        put_match(k, k->child, c->columns, e->types, sql);
+        put_match(k, k->child, c->columns, e->types, NULL, sql);
 }
 
 /* ---- actions ---- */
@@ -253,7 +267,7 @@ static int any_row(struct task *task, struct session *s, const struct key *k, bo
     buf_put_text(&sql, is_partitioned(table) ? "SELECT 1 FROM " : "SELECT 1 FROM ONLY ");
     put_table(s, table, &sql);
     buf_put_text(&sql, " AS x");
-    put_match(k, table, columns, w->types, &sql);
+    put_match(k, table, columns, w->types, of_parent ? NULL : w->key, &sql);
     buf_put_text(&sql, rest);
     int rc =
         statement_run_text(task, s, buf_text(&sql), w->types, w->key, w->n, count_rows, &n, err);
@@ -284,8 +298,12 @@ static int report(struct session *s, const struct key *k, const struct foreign_w
     const struct cat_constraint *c = k->constraint;
     const char *child = k->child->name, *parent = k->parent->name;
     struct buf text = {0};
-    put_key(s, w->reverse ? k->parent : k->child, w->reverse ? c->ref_columns : c->columns, w,
-            &text);
+    bool has_null = false;
+    for (uint32_t i = 0; i < w->n; i++)
+        has_null |= w->key[i].null;
+    if (!has_null)
+        put_key(s, w->reverse ? k->parent : k->child, w->reverse ? c->ref_columns : c->columns, w,
+                &text);
     if (w->reverse) {
         err_set(err, ERR_FOREIGN_KEY_VIOLATION,
                 "update or delete on table \"%s\" violates foreign key constraint \"%s\" on table "
@@ -296,7 +314,10 @@ static int report(struct session *s, const struct key *k, const struct foreign_w
         err_set(err, ERR_FOREIGN_KEY_VIOLATION,
                 "insert or update on table \"%s\" violates foreign key constraint \"%s\"", child,
                 c->name);
-        err_detail(err, "%s is not present in table \"%s\".", buf_text(&text), parent);
+        if (has_null)
+            err_detail(err, "MATCH FULL does not allow mixing of null and nonnull key values.");
+        else
+            err_detail(err, "%s is not present in table \"%s\".", buf_text(&text), parent);
     }
     buf_done(&text);
     portal_cut_detail_of(s, w->reverse ? k->parent : k->child, err);
@@ -462,10 +483,108 @@ int foreign_check_rewrite(struct task *task, struct session *s, const struct cat
             rc = settle_held(task, s, w, &k, err);
     }
     s->txn.reads_latest = false;
+    for (uint32_t i = 0; i < table->relation->n_constraints && !rc; i++) {
+        const struct cat_constraint *c = &table->relation->constraints[i];
+        if (c->kind == 'f' && !c->validated && has_column(c, attnum))
+            rc = deferred_references_check(task, s, c->oid, err);
+    }
     if (rc != ERR_FOREIGN_KEY_VIOLATION)
         return rc;
     return err_set(err, ERR_OBJECT_IN_USE,
                    "cannot ALTER TABLE \"%s\" because it has pending trigger events", table->name);
+}
+
+/* ---- new references of deferrable keys ---- */
+
+/* Finds the key of a reference. Returns false if no check is needed, because the key is gone, or
+ * because a rewrite to an unrelated type has checked the rows (foreign_check_rewrite). */
+static bool find_due_key(struct session *s, const struct reference *reference, struct key *k)
+{
+    if (!find_key(s, reference->child_oid, reference->constraint_oid, k))
+        return false;
+    for (uint32_t i = 0; i < reference->column_count; i++) {
+        uint32_t type = cat_column_at(k->child->relation, k->constraint->columns[i])->type_oid;
+        if (type != reference->types[i] &&
+            type_info(type)->category != type_info(reference->types[i])->category)
+            return false;
+    }
+    return true;
+}
+
+static struct foreign_wait describe_reference(const struct reference *reference)
+{
+    return (struct foreign_wait){
+        .n = reference->column_count, .types = reference->types, .key = reference->values};
+}
+
+int foreign_settle_reference(struct task *task, struct session *s,
+                             const struct reference *reference, struct err *err)
+{
+    struct key k;
+    if (!find_due_key(s, reference, &k))
+        return 0;
+
+    struct foreign_wait w = describe_reference(reference);
+    bool reads_latest = s->txn.reads_latest;
+    s->txn.reads_latest = true;
+    int rc = settle_held(task, s, &w, &k, err);
+    s->txn.reads_latest = reads_latest;
+    return rc;
+}
+
+static bool is_child_search_cheap(struct session *s, const struct key *k)
+{
+    const struct cat_relation *r = k->child->relation;
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        if (x->valid && !x->predicate && has_column(k->constraint, x->keys[0].attnum))
+            return true;
+    }
+
+    uint64_t rows, bytes;
+    kv_size_est(s->node->kv, r->schema, &rows, &bytes);
+    return rows <= BATCH_ROWS;
+}
+
+int foreign_is_reference_gone(struct task *task, struct session *s,
+                              const struct reference *reference, bool *is_gone, struct err *err)
+{
+    struct key k;
+    bool may_have_changed = s->triggers.writes[reference->child_oid % TRIGGER_WRITE_COUNTS] != 0;
+    *is_gone = !find_due_key(s, reference, &k);
+    if (*is_gone || !may_have_changed || !is_child_search_cheap(s, &k))
+        return 0;
+
+    struct foreign_wait w = describe_reference(reference);
+    bool exists;
+    int rc = any_row(task, s, &k, false, &w, " LIMIT 1", &exists, err);
+    *is_gone = !exists;
+    return rc;
+}
+
+/* Queues or checks one new reference. Of several, it settles only those that pass at once. */
+static int take_references(struct task *task, struct session *s, const struct exec_foreign *e,
+                           bool is_deferred, bool *settled, struct err *err)
+{
+    struct reference first = {e->child_oid, e->constraint_oid, e->n, e->types, e->key};
+    if (e->key_count == 1)
+        return is_deferred ? deferred_references_add(task, s, &first, err)
+                           : reference_check_all(task, s, &first, 1, err);
+    if (is_deferred)
+        return 0;
+
+    struct arena arena;
+    arena_init(&arena, &s->account);
+    struct reference *all = arena_array(&arena, struct reference, e->key_count);
+    for (size_t i = 0; i < e->key_count; i++) {
+        all[i] = first;
+        all[i].values = e->key + i * e->n;
+    }
+    int rc = reference_check_try(task, s, all, e->key_count, err);
+    for (size_t i = 0; i < e->key_count; i++)
+        settled[i] = all[i].is_confirmed;
+    arena_done(&arena);
+    return rc;
 }
 
 /* ---- what the executor tells ---- */
@@ -504,6 +623,9 @@ static int judge_violation(struct task *task, struct session *s, const struct ex
     *settled = false;
     if (!find_key(s, e->child_oid, e->constraint_oid, &k))
         return 0;
+    bool is_plain_key = k.constraint->kind == 'f' && !k.constraint->has_period;
+    if (is_plain_key && !e->reverse && !e->is_immediate)
+        return take_references(task, s, e, waits(s, k.constraint), settled, err);
     if (!e->is_immediate && waits(s, k.constraint)) {
         *settled = true;
         return remember(s, k.constraint, e, err);

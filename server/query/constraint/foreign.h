@@ -4,9 +4,22 @@
 
 #include "server/query/portal/portal.h"
 
+struct reference;
+
 /* exec_env.foreign; ctx is the session. */
 int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
                   struct err *err) MUST_CHECK;
+/* Returns a foreign key, or NULL if it has been dropped or is no longer enforced. */
+const struct cat_constraint *foreign_find(struct session *s, uint32_t child_oid,
+                                          uint32_t constraint_oid);
+/* Checks one reference with queries. Fails with foreign_key_violation (23503) if the referenced row
+ * is missing and a row still has the reference. */
+MUST_CHECK int foreign_settle_reference(struct task *task, struct session *s,
+                                        const struct reference *reference, struct err *err);
+/* Sets *is_gone if a cheap search shows that no row has the reference any more. */
+MUST_CHECK int foreign_is_reference_gone(struct task *task, struct session *s,
+                                         const struct reference *reference, bool *is_gone,
+                                         struct err *err);
 /* trigger_host.hide_detail */
 void foreign_hide_detail(void *session, uint32_t table_oid, struct err *err);
 /* A child's value is compared in its parent's type: the cast to write behind it where = would take

@@ -1,0 +1,214 @@
+/* reference_check.c: plans and runs the checks of references that are due. */
+#include "server/query/constraint/reference_check.h"
+
+#include "base/hashmap.h"
+#include "planner/backfill_plan.h"
+#include "server/builtin/host.h"
+#include "server/lock/object_lock.h"
+#include "server/monitor/counters.h"
+#include "server/query/constraint/foreign.h"
+#include "server/query/plan/plan_cache.h"
+#include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_retry.h"
+
+/* One attempt to lock the rows of some references. */
+struct locking {
+    struct task *task;
+    struct session *s;
+    struct arena arena;
+    struct session_host host;
+    struct kv_read read;
+    struct fill_request request; /* The check that is being planned. */
+    struct foreign_due *lists;   /* Each list holds a reference to its plan. */
+    uint32_t list_count;
+};
+
+/* ---- plans ---- */
+
+static int make_plan(void *arg, struct cached_plan **out, struct err *err)
+{
+    struct locking *l = arg;
+    struct planner_options options;
+    struct plan plan;
+    struct arena arena;
+    arena_init(&arena, &l->s->account);
+    session_planner_options(l->s, &l->host.host.env, NULL, 0, &options);
+
+    int rc = plan_fill(&l->request, &options, &arena, &plan, err);
+    if (!rc)
+        rc = plan_load(l->s, &plan, out, err);
+    arena_done(&arena);
+    return rc;
+}
+
+/* Returns false if the transaction has since dropped the constraint or retyped its columns. */
+static bool describe_check(struct locking *l, const struct reference *reference)
+{
+    const struct cat_object *table = catalog_view_object(&l->s->view, reference->child_oid);
+    const struct cat_constraint *key =
+        foreign_find(l->s, reference->child_oid, reference->constraint_oid);
+    l->request = (struct fill_request){.table = table, .foreign_key = key};
+
+    for (uint32_t i = 0; key && i < key->n_columns; i++)
+        if (cat_column_at(table->relation, key->columns[i])->type_oid != reference->types[i])
+            return false;
+    return key != NULL;
+}
+
+/* Gets the plan for a reference, and locks its tables. Sets *out to NULL if no plan fits. The
+ * caller releases *out, even after an error. */
+static int get_plan(struct locking *l, const struct reference *reference, struct cached_plan **out,
+                    struct err *err)
+{
+    struct buf name = {0};
+    buf_put_text(&name, "REFERENCES ");
+    buf_put_le32(&name, reference->constraint_oid);
+
+    int rc = 0;
+    for (bool is_stale = true; !rc && is_stale;) {
+        cached_plan_unref(*out);
+        *out = NULL;
+        rc = session_view_refresh(l->task, l->s, err);
+        if (rc || !describe_check(l, reference))
+            break;
+        rc = plan_cache_get(l->task, l->s, &name, make_plan, l, out, err);
+        if (!rc)
+            rc = object_use(l->task, l->s, (*out)->depends, (*out)->locks, (*out)->n_depends, false,
+                            &is_stale, err);
+    }
+    buf_done(&name);
+    return rc;
+}
+
+/* Under READ COMMITTED, a check does not use the statement's snapshot. */
+static int begin_statement(struct locking *l, const struct cached_plan *plan, struct err *err)
+{
+    struct kv_txn *txn = session_kv(l->s);
+    uint32_t count;
+    const struct kv_schema *const *schemas = exec_plan_schemas(plan->exec, &count);
+    if (kv_may_defer_snapshot(txn, schemas, count, KV_SNAPSHOT_UNUSED))
+        return kv_stmt_begin_provisional(l->task, txn, schemas, count, plan->schema_locks, &l->read,
+                                         err);
+    return kv_stmt_begin(l->task, txn, schemas, count, plan->snapshot_modes, &l->read, err);
+}
+
+/* ---- locking ---- */
+
+/* Adds the list for the constraint of the first reference. `members` is an array of pointers. */
+static int add_list(struct locking *l, const struct buf *members, struct err *err)
+{
+    struct reference **references = arena_memdup(&l->arena, members->data, members->len);
+    uint32_t count = (uint32_t)(members->len / sizeof(struct reference *));
+    struct cached_plan *plan = NULL;
+    int rc = get_plan(l, references[0], &plan, err);
+    if (!rc && plan) {
+        l->lists[l->list_count++] =
+            (struct foreign_due){exec_plan_ref(plan->exec), references, count};
+        rc = begin_statement(l, plan, err);
+    }
+    cached_plan_unref(plan);
+    return rc;
+}
+
+static int make_lists(struct locking *l, struct reference *references, uint32_t count,
+                      struct err *err)
+{
+    /* References that share their array of types also have the same constraint. */
+    struct intmap groups;
+    intmap_init(&groups);
+    for (struct reference *next = references; next < references + count; next++) {
+        struct buf *members = intmap_get(&groups, (uintptr_t)next->types);
+        if (!members) {
+            members = arena_new(&l->arena, struct buf);
+            intmap_put(&groups, (uintptr_t)next->types, members);
+        }
+        buf_put(members, (const void *)&next, sizeof(struct reference *));
+    }
+
+    int rc = 0;
+    l->lists = arena_array(&l->arena, struct foreign_due, groups.count);
+    for (size_t i = 0; i < groups.entry_count; i++) {
+        rc = rc ? rc : add_list(l, groups.entries[i].value, err);
+        buf_done(groups.entries[i].value);
+    }
+    intmap_done(&groups);
+    return rc;
+}
+
+static int lock_rows(struct task *task, struct session *s, struct reference *references,
+                     uint32_t count, bool may_wait, struct err *err)
+{
+    struct locking l = {.task = task, .s = s};
+    arena_init(&l.arena, &s->account);
+    session_host_init(&l.host, s, &s->view, session_clock(s));
+    l.host.read = &l.read;
+    struct exec_env env = {.task = task,
+                           .kv = s->node->kv,
+                           .txn = session_kv(s),
+                           .read = &l.read,
+                           .host = &l.host.host,
+                           .view = &s->view,
+                           .account = &s->account,
+                           .count_searches = counters_add_searches,
+                           .foreign_ctx = s};
+
+    kv_txn_restore_retry(env.txn, KV_RETRY_NONE);
+    int rc = make_lists(&l, references, count, err);
+    if (!rc && l.list_count)
+        rc = foreign_due_lock(&env, l.lists, l.list_count, may_wait, &l.arena, err);
+    for (uint32_t i = 0; i < l.list_count; i++)
+        exec_plan_unref(l.lists[i].plan);
+    arena_done(&l.arena);
+
+    /* If storage asks for a retry, the references stay unconfirmed. The queries of
+     * foreign_settle_reference then wait for the table lock, or get a new plan or snapshot. */
+    enum kv_retry retry = kv_txn_retry(env.txn);
+    if (!rc || retry == KV_RETRY_NONE || retry == KV_RETRY_TXN)
+        return rc;
+    kv_txn_restore_retry(env.txn, KV_RETRY_NONE);
+    err_clear(err);
+    return 0;
+}
+
+int reference_check_try(struct task *task, struct session *s, struct reference *references,
+                        uint32_t count, struct err *err)
+{
+    return lock_rows(task, s, references, count, false, err);
+}
+
+/* ---- checking in order ---- */
+
+static int check_alone(struct task *task, struct session *s, struct reference *reference,
+                       struct err *err)
+{
+    bool is_gone;
+    if (foreign_is_reference_gone(task, s, reference, &is_gone, err))
+        return err->code;
+    if (is_gone)
+        return 0;
+
+    if (lock_rows(task, s, reference, 1, true, err))
+        return err->code;
+    return reference->is_confirmed ? 0 : foreign_settle_reference(task, s, reference, err);
+}
+
+int reference_check_all(struct task *task, struct session *s, struct reference *references,
+                        uint32_t count, struct err *err)
+{
+    task_tick(task, count);
+    if (task_check(task, err) || reference_check_try(task, s, references, count, err))
+        return err->code;
+
+    uint32_t left = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!references[i].is_confirmed)
+            references[left++] = references[i];
+    if (left <= 1)
+        return left ? check_alone(task, s, references, err) : 0;
+
+    /* Halving finds the first locked row with few requests, and locks no later row before it. */
+    uint32_t half = left / 2;
+    if (reference_check_all(task, s, references, half, err))
+        return err->code;
+    return reference_check_all(task, s, references + half, left - half, err);
+}
