@@ -396,8 +396,6 @@ static void describe_transaction(struct ddl *d, struct rewrite *r)
     r->copy.keeps_snapshots = true;
     r->elapsed_us = (int64_t)(d->s->statement_us - SQL_EPOCH_US) - txn->start_us;
     r->has_locks = object_lock_count(d->s) || r->change_count || txn->advisory;
-    for (uint32_t i = 0; i < object_lock_count(d->s); i++)
-        r->has_blocking_locks |= txn->locks->held[i].mode >= KV_SHARE;
 }
 
 /* The workers commit the rows, so d's transaction gets no lock before the switch. */

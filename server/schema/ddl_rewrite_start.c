@@ -102,6 +102,39 @@ static bool is_touched(const struct ddl *d, uint32_t oid)
            catalog_view_object(d->view, oid) != catalog_find(d->view->catalog, oid);
 }
 
+/* Returns whether an INSERT can wait for another transaction's INSERT. Keys that come from a
+ * sequence do not collide. */
+static bool may_inserts_collide(const struct cat_relation *r)
+{
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        bool has_sequence = false;
+        for (uint32_t k = 0; x->unique && k < x->n_keys; k++)
+            has_sequence |= x->keys[k].attnum && cat_column_at(r, x->keys[k].attnum)->sequence_oid;
+        if ((x->unique || x->constraint_oid) && !has_sequence)
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether other sessions' queries and writes may wait for a lock, or for the row locks that
+ * the transaction has taken under it. */
+static bool may_block_others(const struct ddl *d, const struct object_hold *hold)
+{
+    const struct cat_object *committed = catalog_find(d->view->catalog, hold->oid);
+    if (!committed)
+        return false;
+    if (hold->mode >= KV_SHARE)
+        return true;
+
+    const struct cat_relation *r = committed->relation;
+    if (!r || r->kind != 'r')
+        return false;
+    bool may_have_updated = d->s->triggers.writes[hold->oid % TRIGGER_WRITE_COUNTS] != 0;
+    return hold->mode == KV_ROW_SHARE ||
+           (hold->mode == KV_ROW_EXCLUSIVE && (may_have_updated || may_inserts_collide(r)));
+}
+
 static const char *find_transaction_refusal(struct ddl *d, const struct cat_object *table)
 {
     const struct cat_object **family;
@@ -117,6 +150,12 @@ static const char *find_transaction_refusal(struct ddl *d, const struct cat_obje
     for (uint32_t i = inherit_family(d->view, table, d->arena, &family); i--;)
         if (is_touched(d, family[i]->oid))
             return "the transaction has already written or locked it";
+
+    /* The copy admits users of the table. One that then waited for this transaction would deadlock
+     * with the switch (A13). */
+    for (uint32_t i = 0; i < object_lock_count(d->s); i++)
+        if (may_block_others(d, &d->s->txn.locks->held[i]))
+            return "the transaction holds locks that the table's users may wait for";
     return NULL;
 }
 

@@ -91,7 +91,7 @@ struct rewrite {
     struct catalog_change *changes;
     uint32_t change_count;
     int64_t elapsed_us; /* The statement began this long after the transaction. */
-    bool has_locks, has_blocking_locks;
+    bool has_locks;
     bool is_stuck; /* A worker may be waiting for these locks. */
 };
 

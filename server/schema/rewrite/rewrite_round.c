@@ -293,8 +293,7 @@ static int pass_tablet(struct task *task, struct job *worker, uint32_t unit, voi
            !(rc = rewrite_transact(task, r, worker, KV_READ_COMMITTED, tablet_step, &p, err))) {
         job_advance(worker, p.copied_count);
         /* The later rounds run at full speed, because they have to overtake the writers. */
-        rc = r->copy.round.known || r->has_blocking_locks ? task_check(task, err)
-                                                          : job_yield(task, worker, err);
+        rc = r->copy.round.known ? task_check(task, err) : job_yield(task, worker, err);
     }
     buf_done(&p.cursor.after);
     return rc;

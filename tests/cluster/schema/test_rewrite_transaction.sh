@@ -62,7 +62,7 @@ ends_with 'ERROR: 23505 300 bigint|10200|0 succeeded' BEGIN "$double" 'SAVEPOINT
 fresh
 ends_with 'bigint|80400|0 succeeded' BEGIN "$double" "$double" 'ALTER TABLE t SET (tablets = 2)' COMMIT
 fresh 'CREATE TABLE child (id int REFERENCES t); INSERT INTO child VALUES (1)'
-ends_with 'integer|20100|0 succeeded succeeded' BEGIN 'ALTER TABLE t ALTER id TYPE bigint' 'ALTER TABLE child ALTER id TYPE bigint' COMMIT
+ends_with 'integer|20100|0 succeeded' BEGIN 'ALTER TABLE t ALTER id TYPE bigint' 'ALTER TABLE child ALTER id TYPE bigint' COMMIT
 
 fresh 'CREATE SEQUENCE down INCREMENT -1'
 ends_with '200 200 -200 -200 integer|20100|0 succeeded succeeded' BEGIN 'ALTER TABLE t ADD k serial' \
@@ -81,6 +81,15 @@ ends_with '8 bigint|8|1' 'BEGIN ISOLATION LEVEL REPEATABLE READ' "$double" 'SELE
 ends_with 'bigint|80|1' BEGIN 'CREATE SEQUENCE s START 5' "$double * nextval('s')" COMMIT
 fresh 'CREATE TABLE child (v int REFERENCES t (v))'
 ends_with 'ERROR: 23503 integer|20100|0' BEGIN 'INSERT INTO child VALUES (1)' "$double" COMMIT
+
+# No job runs after a lock that a user of the table could wait for, because they would deadlock.
+same='ALTER TABLE t ALTER v TYPE int USING v + 0'
+fresh 'CREATE TABLE keyed (k int PRIMARY KEY); CREATE TABLE audit (k serial PRIMARY KEY); INSERT INTO audit DEFAULT VALUES'
+for earlier in 'ALTER TABLE log ADD w int' 'UPDATE audit SET k = 0' 'TABLE audit FOR SHARE LIMIT 0' 'INSERT INTO keyed VALUES (1)'; do
+    ends_with 'integer|20100|0' BEGIN "$earlier" "$same" COMMIT
+done
+ends_with 'integer|20100|0 succeeded' 'DELETE FROM audit' BEGIN 'TABLE audit; INSERT INTO audit DEFAULT VALUES' \
+    'SELECT pg_advisory_xact_lock(1); CREATE TABLE own (k int PRIMARY KEY); INSERT INTO own VALUES (1)' "$same" COMMIT
 
 # ---- what functions reach without naming it ----
 fresh "CREATE FUNCTION f(bytea) RETURNS point LANGUAGE sql AS 'SELECT point(count(*), 0) FROM log';
