@@ -151,10 +151,10 @@ $(B)/tests/bench/kv_bench: $(B)/obj/tests/bench/kv_bench.o $(B)/lib/libsupportkv
 # Runs SQL test files against running servers:
 #   build/tests/sql/slt --url ... tests/sql/walls/*.slt
 $(B)/obj/tests/sql/slt.o: CFLAGS_ALL += -I/usr/include/postgresql
-$(B)/tests/sql/slt: $(B)/obj/tests/sql/slt.o
+$(B)/tests/sql/slt: $(B)/obj/tests/sql/slt.o $(B)/obj/tests/sql/slt_file.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq
 
 # Replays the protocol messages that drivers send:
 #   build/tests/sql/wire --url ... tests/sql/wire/*.wire
@@ -220,6 +220,19 @@ $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,ser
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(OBJ_cluster_sim) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group \
 		$(LIBS_SYS)
+
+# Disturbs the SQL tests in a simulated cluster: build/tests/sim/disturb_sim tests/sql/walls/*.slt.
+OBJ_disturb_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/disturb/*.c)) tests/sql/slt_file.c)
+DISTURB_WRAPPED := txn_send txn_eval txn_scan_open kv_commit kv_abort kv_rollback_to sequence_nextval \
+	sequence_setval
+$(filter-out %/slt_file.o,$(OBJ_disturb_sim)): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
+$(B)/tests/sim/disturb_sim: $(OBJ_disturb_sim) $(filter-out %_main.o,$(OBJ_cluster_sim)) $(B)/lib/libsim.a \
+		$(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(DISTURB_WRAPPED:%=-Wl,--wrap=%) -o $@ $(filter %.o,$^) \
+		-Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(LIBS_SYS)
+test-programs: $(B)/tests/sim/disturb_sim
 
 # The list-append workload of cluster_sim also runs against real nodes, and its checker has a unit test.
 OBJ_list_history := $(addprefix $(B)/obj/tests/sim/cluster/,list_history.o list_check.o)

@@ -32,7 +32,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { URLS_MAX = 16, LINE_MAX_BYTES = 1 << 20 };
+#include "tests/sql/slt_file.h"
+
+enum { URLS_MAX = 16 };
 
 struct runner {
     PGconn *conns[URLS_MAX];
@@ -70,18 +72,6 @@ static PGconn *next_connection(struct runner *r)
         return c;
     r->at = (r->at + 1) % r->n_conns;
     return r->conns[r->at];
-}
-
-static void add_tablets(struct runner *r, struct text *sql)
-{
-    while (sql->len && strchr(" ;\n", sql->data[sql->len - 1]))
-        sql->data[--sql->len] = 0;
-    if (r->tablets && !r->stay && strncasecmp(sql->data, "create table ", 13) == 0 &&
-        sql->data[sql->len - 1] == ')' && !strcasestr(sql->data, "with (") &&
-        !strcasestr(sql->data, " as ")) {
-        char more[64];
-        add(sql, more, (size_t)snprintf(more, sizeof more, " WITH (tablets = %d)", r->tablets));
-    }
 }
 
 static int compare_lines(const void *a, const void *b)
@@ -157,21 +147,18 @@ static void report(struct runner *r, const char *sql, const char *want, const ch
 /* A setting is its session's own: the other sessions are told as well. */
 static void set_elsewhere(struct runner *r, const PGconn *done, const char *sql)
 {
-    if (strncasecmp(sql, "set ", 4) != 0 && strncasecmp(sql, "reset ", 6) != 0)
-        return;
-    if (PQtransactionStatus(done) != PQTRANS_IDLE)
+    if (!slt_is_setting(sql) || PQtransactionStatus(done) != PQTRANS_IDLE)
         return;
     for (int i = 0; i < r->n_conns; i++)
         if (r->conns[i] != done)
             PQclear(PQexec(r->conns[i], sql));
 }
 
-static void run_statement(struct runner *r, const char *expect, struct text *sql)
+static void run_statement(struct runner *r, const char *expect, const char *sql)
 {
-    add_tablets(r, sql);
     PGconn *c = next_connection(r);
-    PGresult *res = PQexec(c, sql->data);
-    set_elsewhere(r, c, sql->data);
+    PGresult *res = PQexec(c, sql);
+    set_elsewhere(r, c, sql);
     ExecStatusType s = PQresultStatus(res);
     bool ok = s == PGRES_COMMAND_OK || s == PGRES_TUPLES_OK;
     const char *state = ok ? "ok" : PQresultErrorField(res, PG_DIAG_SQLSTATE);
@@ -179,98 +166,67 @@ static void run_statement(struct runner *r, const char *expect, struct text *sql
         state = "08006";
     const char *want = strncmp(expect, "error ", 6) == 0 ? expect + 6 : "ok";
     if (r->record && r->out)
-        fprintf(r->out, ok ? "statement ok\n%s\n" : "statement error %s\n%s\n",
-                ok ? sql->data : state, sql->data);
+        fprintf(r->out, ok ? "statement ok\n%s\n" : "statement error %s\n%s\n", ok ? sql : state,
+                sql);
     else if (strcmp(want, state) == 0)
         r->passed++;
     else
-        report(r, sql->data, want, state, PQresultErrorMessage(res));
+        report(r, sql, want, state, PQresultErrorMessage(res));
     PQclear(res);
 }
 
-static void run_query(struct runner *r, const char *options, struct text *sql, struct text *want)
+static void run_query(struct runner *r, const char *options, const char *sql, const char *want)
 {
     struct text got = {0};
     add(&got, "", 0);
-    add_tablets(r, sql);
-    PGresult *res = PQexec(next_connection(r), sql->data);
+    PGresult *res = PQexec(next_connection(r), sql);
     print_result(res, options, &got);
     if (r->record && r->out)
-        fprintf(r->out, "query%s%s\n%s\n----\n%s", *options ? " " : "", options, sql->data,
-                got.data);
+        fprintf(r->out, "query%s%s\n%s\n----\n%s", *options ? " " : "", options, sql, got.data);
     else if (r->mode && strstr(options, "plan") && PQresultStatus(res) == PGRES_TUPLES_OK)
-        printf("%s: not compared in this mode: %.50s\n", r->file, sql->data);
-    else if (strcmp(got.data, want->data ? want->data : "") == 0)
+        printf("%s: not compared in this mode: %.50s\n", r->file, sql);
+    else if (strcmp(got.data, want) == 0)
         r->passed++;
     else
-        report(r, sql->data, want->data ? want->data : "", got.data, PQresultErrorMessage(res));
+        report(r, sql, want, got.data, PQresultErrorMessage(res));
     PQclear(res);
     free(got.data);
 }
 
-/* One record: its lines up to a blank one. */
-static void run_record(struct runner *r, char **lines, int n)
+static void run_record(struct runner *r, const struct slt_record *record)
 {
-    struct text sql = {0}, want = {0};
-    bool answer = false;
-    if (n == 0 || (r->skips && strcmp(lines[0], "resume") != 0))
+    if (r->skips && record->kind != SLT_RESUME && record->kind != SLT_TEXT)
         return;
-    for (int i = 1; i < n; i++) {
-        if (!answer && strcmp(lines[i], "----") == 0) {
-            answer = true;
-            continue;
-        }
-        struct text *t = answer ? &want : &sql;
-        if (!answer && sql.len)
-            add(t, "\n", 1);
-        add(t, lines[i], strlen(lines[i]));
-        if (answer)
-            add(t, "\n", 1);
-    }
-    if (sql.len == 0)
-        add(&sql, "", 0);
-    if (strcmp(lines[0], "stay") == 0) {
+    switch (record->kind) {
+    case SLT_STATEMENT:
+        run_statement(r, record->options, record->sql);
+        return;
+    case SLT_QUERY:
+        run_query(r, record->options, record->sql, record->answer);
+        return;
+    case SLT_UNKNOWN:
+        report(r, record->head, "statement, query or stay", "\n", NULL);
+        return;
+    case SLT_STAY:
         r->stay = true;
-        if (r->out)
-            fprintf(r->out, "stay\n");
-    } else if (strncmp(lines[0], "skip ", 5) == 0) {
-        r->skips = r->mode && strstr(r->mode, lines[0] + 5);
-        if (r->out)
-            fprintf(r->out, "%s\n", lines[0]);
-    } else if (strcmp(lines[0], "resume") == 0) {
+        break;
+    case SLT_SKIP:
+        r->skips = r->mode && strstr(r->mode, record->options);
+        break;
+    case SLT_RESUME:
         r->skips = false;
-        if (r->out)
-            fprintf(r->out, "resume\n");
-    } else if (strncmp(lines[0], "statement ", 10) == 0) {
-        run_statement(r, lines[0] + 10, &sql);
-    } else if (strncmp(lines[0], "query", 5) == 0) {
-        run_query(r, lines[0][5] ? lines[0] + 6 : "", &sql, &want);
-    } else {
-        report(r, lines[0], "statement, query or stay", "\n", NULL);
+        break;
+    case SLT_TEXT:
+        break;
     }
-    free(sql.data);
-    free(want.data);
-}
-
-static char *read_file(const char *path)
-{
-    FILE *f = fopen(path, "r");
-    if (!f)
-        return NULL;
-    struct text t = {0};
-    char block[65536];
-    size_t got;
-    add(&t, "", 0);
-    while ((got = fread(block, 1, sizeof block, f)) > 0)
-        add(&t, block, got);
-    fclose(f);
-    return t.data;
+    if (r->out)
+        fprintf(r->out, "%s\n", record->head);
 }
 
 static void run_file(struct runner *r, const char *path)
 {
-    char *data = read_file(path);
-    if (!data) {
+    struct slt_file file;
+    if (!slt_file_read(path, r->tablets, &file)) {
         printf("%s: cannot be read\n", path);
         r->failed++;
         return;
@@ -278,32 +234,11 @@ static void run_file(struct runner *r, const char *path)
     r->file = path;
     r->stay = r->skips = false;
     r->out = r->record ? fopen(path, "w") : NULL;
-    char **lines = calloc(strlen(data) + 2, sizeof *lines);
-    int n = 0;
-    for (char *p = data; p;) {
-        char *line = p, *end = strchr(p, '\n');
-        if (end)
-            *end = 0;
-        p = end ? end + 1 : NULL;
-        if (line[0] == '#') {
-            if (r->out)
-                fprintf(r->out, "%s\n", line);
-            continue;
-        }
-        if (*line) {
-            lines[n++] = line;
-            continue;
-        }
-        run_record(r, lines, n);
-        if (r->out && (n || p))
-            fprintf(r->out, "\n");
-        n = 0;
-    }
-    run_record(r, lines, n);
+    for (size_t i = 0; i < file.count; i++)
+        run_record(r, &file.records[i]);
     if (r->out)
         fclose(r->out);
-    free(lines);
-    free(data);
+    slt_file_done(&file);
 }
 
 /* A session keeps its temporary schema, which the catalog queries of the next file would see. */

@@ -583,7 +583,7 @@ static void prepare(struct world *w)
     }
 }
 
-void cluster_sim_run(const struct cluster_config *config, struct cluster_result *result)
+struct world *world_create(const struct cluster_config *config, struct cluster_result *result)
 {
     struct world *w = calloc(1, sizeof *w);
     struct cluster_work *work = calloc(1, sizeof *work);
@@ -608,6 +608,13 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
+    return w;
+}
+
+void cluster_sim_run(const struct cluster_config *config, struct cluster_result *result)
+{
+    struct world *w = world_create(config, result);
+    struct cluster_work *work = w->work;
     if (config->failovers || config->links) {
         (config->links ? links_scene_run : failover_scene_run)(w);
         return;

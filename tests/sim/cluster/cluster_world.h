@@ -42,6 +42,8 @@ struct world {
     bool has_copies;
 };
 
+/* Creates the machines, whose nodes start once the simulation runs. They are never freed. */
+struct world *world_create(const struct cluster_config *config, struct cluster_result *result);
 void world_say(struct world *w, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Runs the CPU starvation scenario of cluster_starve.c, which leaves one node down. */
 void world_starve(struct world *w);
