@@ -24,10 +24,18 @@ struct notify_step {
     char text[];
 };
 
+/* As many notifications as fit into a message. The relay treats each part as a transaction, and all
+ * parts get the same outcome. */
+struct notify_part {
+    struct notify_part *next;
+    struct relay_txn *txn;
+    struct kv_txn_id id; /* It outlives `txn`. */
+};
+
 struct notify_session {
     /* NULL if the session listens on no channel and has no queued notifications. */
     struct subscriber *subscriber;
-    struct relay_txn *txn; /* It is set while a transaction with notifications commits. */
+    struct notify_part *parts; /* They exist while a transaction with notifications commits. */
 };
 
 static struct notify_session *need_state(struct session *s)
@@ -137,25 +145,18 @@ static const struct notify_step *order_steps(struct task *task, struct session *
     return after;
 }
 
-/* Encodes the transaction's notifications into `out`. Of identical notifications, only the first is
- * kept. */
-static int write_notes(struct task *task, const struct notify_step *step, struct buf *out,
-                       struct err *err)
+/* Encodes the notifications from `step` on into `out`, except those in `seen`. Returns the first
+ * step that does not fit into the message, or NULL. */
+static const struct notify_step *write_notes(struct task *task, const struct notify_step *step,
+                                             struct hashmap *seen, struct buf *out)
 {
-    struct hashmap seen;
-    hashmap_init(&seen);
-    for (; step && out->len <= NOTIFY_MESSAGE_BYTES_MAX; step = step->after) {
+    for (; step && out->len + step->len <= NOTIFY_MESSAGE_BYTES_MAX; step = step->after) {
         task_tick(task, 2 + TASK_BYTES(step->len));
-        if (step->kind == STEP_NOTIFY && !hashmap_put(&seen, step->text, step->len, out))
+        if (step->kind == STEP_NOTIFY && !hashmap_put(seen, step->text, step->len, out))
             notify_codec_add(out, step->text, payload_of(step));
         mem_tag_buf(BUDGET_STATEMENTS, out);
     }
-    hashmap_done(&seen);
-    if (out->len <= NOTIFY_MESSAGE_BYTES_MAX)
-        return 0;
-    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                   "the notifications of a transaction cannot exceed %d MB",
-                   NOTIFY_MESSAGE_BYTES_MAX >> 20);
+    return step;
 }
 
 int notify_before_commit(struct task *task, struct session *s, struct err *err)
@@ -167,13 +168,21 @@ int notify_before_commit(struct task *task, struct session *s, struct err *err)
     int rc = kv_level_known(task, s->node->kv, KV_LEVEL_OBJECTS, "send notifications", err);
     if (rc)
         return rc;
-    struct notify_session *n = s->notify;
+
+    struct hashmap seen;
     struct buf notes = {0};
-    n->txn = relay_begin(s->node);
-    notify_codec_begin(&notes, &n->txn->id, s->db_oid, s->pid);
-    rc = write_notes(task, first, &notes, err);
-    if (!rc)
-        rc = relay_intend(task, s->node, n->txn, &notes, err);
+    hashmap_init(&seen);
+    for (struct notify_part **link = &s->notify->parts; first && !rc; link = &(*link)->next) {
+        struct relay_txn *txn = relay_begin(s->node);
+        *link = mem_alloc(sizeof **link);
+        **link = (struct notify_part){.txn = txn, .id = txn->id};
+
+        buf_reset(&notes);
+        notify_codec_begin(&notes, &txn->id, s->db_oid, s->pid);
+        first = write_notes(task, first, &seen, &notes);
+        rc = relay_intend(task, s->node, txn, &notes, err);
+    }
+    hashmap_done(&seen);
     buf_done(&notes);
     return rc;
 }
@@ -203,24 +212,30 @@ void notify_end(struct task *task, struct session *s, enum notify_outcome outcom
     if (!n)
         return;
     struct subscriber *l = n->subscriber;
-    struct kv_txn_id id = n->txn ? n->txn->id : (struct kv_txn_id){0};
+    struct notify_part *parts = n->parts;
+    n->parts = NULL;
     bool may_wait = l != NULL;
-    if (n->txn && !may_wait)
-        relay_deliver(task, s->node, &id, outcome);
-    /* This comes before any wait, because listeners elsewhere may be waiting for the outcome. */
-    if (n->txn)
-        relay_tell_outcome(task, n->txn, outcome);
-    n->txn = NULL;
+    for (struct notify_part *part = parts; part; part = part->next) {
+        if (!may_wait)
+            relay_deliver(task, s->node, &part->id, outcome);
+        /* This comes before any wait, because listeners elsewhere may be waiting for it. */
+        relay_tell_outcome(task, part->txn, outcome);
+    }
     if (l && outcome == NOTIFY_COMMITTED)
-        change_channels(task, s, l, id.number ? &id : NULL);
+        change_channels(task, s, l, parts ? &parts->id : NULL);
     /* As in PostgreSQL, notifications that arrived during a transaction that unsubscribed from all
      * channels are discarded. */
     if (l && !l->channels.count) {
         relay_unlisten(l);
         n->subscriber = NULL;
     }
-    if (id.number && may_wait)
-        relay_deliver(task, s->node, &id, outcome);
+    while (parts) {
+        struct notify_part *part = parts;
+        parts = part->next;
+        if (may_wait)
+            relay_deliver(task, s->node, &part->id, outcome);
+        free(part);
+    }
     if (n->subscriber)
         relay_catch_up(task, s->node, l, NULL);
 }
