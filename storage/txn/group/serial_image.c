@@ -41,7 +41,7 @@ static void put_txn(const struct serial_txn *txn, struct buf *out)
 
 void serial_image_put(const struct serial_table *table, struct buf *out)
 {
-    buf_put_varint(out, table->floor);
+    buf_put_varint(out, serial_table_floor(table, NULL));
     buf_put_varint(out, table->untracked_ts);
     buf_put_varint(out, table->horizon);
     buf_put_varint(out, table->safe_snapshot);

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem_budget.h"
 
@@ -14,10 +15,16 @@ enum {
     /* serial_is_doomed skips its early check beyond this many transactions or key ranges. */
     EARLY_TXNS = 64,
     EARLY_RANGES = 64,
+    STORAGE_FLOORS_MAX = 1024,
 };
 /* The position in the serial order of a writing transaction that has not begun its commit-time
  * certification. It comes after all others. */
 #define STILL_RUNNING (SERIAL_NEVER - 1)
+
+struct storage_floor {
+    storage_id storage;
+    hlc_time floor;
+};
 
 static hlc_time earlier(hlc_time a, hlc_time b)
 {
@@ -70,12 +77,49 @@ void serial_table_clear(struct serial_table *table)
     list_splice_back(&table->ended, &table->open);
     list_each_safe(struct serial_txn, txn, &table->ended, link) destroy(txn);
     hashmap_done(&table->txns);
+    buf_done(&table->storage_floors);
     serial_table_init(table);
 }
 
 void serial_table_raise(struct serial_table *table, hlc_time floor)
 {
     table->floor = later(table->floor, floor);
+}
+
+/* Moves the oldest floors of single tables, up to `until`, into the common floor. */
+static void merge_floors(struct serial_table *table, hlc_time until)
+{
+    struct storage_floor *floors = (struct storage_floor *)table->storage_floors.data;
+    size_t count = table->storage_floors.len / sizeof *floors, merged = 0;
+    for (; merged < count && floors[merged].floor <= until; merged++)
+        serial_table_raise(table, floors[merged].floor);
+    if (!merged)
+        return;
+
+    table->storage_floors.len -= merged * sizeof *floors;
+    memmove(floors, floors + merged, table->storage_floors.len);
+}
+
+void serial_table_raise_for(struct serial_table *table, storage_id storage, hlc_time floor)
+{
+    const struct storage_floor *oldest = (const struct storage_floor *)table->storage_floors.data;
+    if (table->storage_floors.len == STORAGE_FLOORS_MAX * sizeof *oldest)
+        merge_floors(table, oldest->floor);
+    buf_put(&table->storage_floors, &(struct storage_floor){storage, floor}, sizeof *oldest);
+}
+
+hlc_time serial_table_floor(const struct serial_table *table, const struct serial_txn *txn)
+{
+    const struct storage_floor *floors = (const struct storage_floor *)table->storage_floors.data;
+    const struct kv_span all = {0};
+    hlc_time floor = table->floor;
+    for (size_t i = 0; i < table->storage_floors.len / sizeof *floors; i++) {
+        bool applies = !txn || span_set_has(&txn->reads, floors[i].storage, &all) ||
+                       span_set_has(&txn->writes, floors[i].storage, &all);
+        if (applies)
+            floor = later(floor, floors[i].floor);
+    }
+    return floor;
 }
 
 struct serial_txn *serial_find(const struct serial_table *table, const struct kv_txn_id *id)
@@ -207,7 +251,7 @@ static enum serial_verdict find_edges(const struct serial_table *table,
                                       const struct serial_txn *txn, struct serial_edges *edges)
 {
     *edges = SERIAL_NO_EDGES;
-    edges->in = later(table->floor, txn->writes.n ? txn->safe_snapshot : 0);
+    edges->in = later(serial_table_floor(table, txn), txn->writes.n ? txn->safe_snapshot : 0);
     if (txn->n_copies)
         serial_edges_add(edges, &txn->copy_edges);
     enum serial_verdict verdict = check_open_txns(table, txn, edges);
@@ -339,7 +383,7 @@ enum serial_verdict serial_certify(const struct serial_table *table, struct seri
     assert(txn->phase == SERIAL_STAMPED);
     if (txn->has_read_dropped && !txn->read_only)
         return SERIAL_LOST;
-    if (txn->writes.n && txn->stamp <= table->floor)
+    if (txn->writes.n && txn->stamp <= serial_table_floor(table, txn))
         return SERIAL_AGAIN;
     enum serial_verdict verdict = find_edges(table, txn, edges);
     txn->judged |= verdict == SERIAL_DONE;
@@ -404,6 +448,7 @@ static void forget_some(struct serial_table *table)
     hlc_time seen = oldest ? oldest->since : SERIAL_NEVER;
     if (table->expects_late)
         seen = earlier(seen, table->horizon);
+    merge_floors(table, seen);
     while (table->n_ended > 1) {
         struct serial_txn *first = txn_at(&table->ended, table->ended.head.next);
         assert(first);

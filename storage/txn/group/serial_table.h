@@ -28,6 +28,7 @@
 #ifndef CAIRN_STORAGE_TXN_SERIAL_TABLE_H
 #define CAIRN_STORAGE_TXN_SERIAL_TABLE_H
 
+#include "base/buf.h"
 #include "base/hashmap.h"
 #include "base/list.h"
 #include "storage/txn/group/span_set.h"
@@ -110,6 +111,7 @@ struct serial_table {
     bool expects_late;
     hlc_time horizon;
     hlc_time safe_snapshot; /* The latest snapshot that this table has found safe. */
+    struct buf storage_floors; /* The floors of single physical tables, oldest first (V8). */
 };
 
 enum serial_verdict {
@@ -128,6 +130,11 @@ void serial_table_clear(struct serial_table *table);
 /* Raises table->floor, the upper bound on the certification timestamps of forgotten transactions,
  * to at least `floor`. */
 void serial_table_raise(struct serial_table *table, hlc_time floor);
+/* Raises the floor only for the transactions that read or write `storage`. It becomes the floor of
+ * all when no older snapshot is left, or when there are too many such floors. */
+void serial_table_raise_for(struct serial_table *table, storage_id storage, hlc_time floor);
+/* Returns the floor that applies to `txn`, or the highest of all floors if `txn` is NULL. */
+hlc_time serial_table_floor(const struct serial_table *table, const struct serial_txn *txn);
 /* Sets table->horizon, and forgets the transactions that are no longer needed. */
 void serial_table_set_horizon(struct serial_table *table, hlc_time horizon);
 

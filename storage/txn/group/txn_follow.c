@@ -67,6 +67,24 @@ static void follow_finish(void *arg, const struct txn_finish *finish, bool taken
         end_txn(g, &finish->txn, 0, true);
 }
 
+/* Predicate locks on dropped tables and indexes can no longer conflict with writers. Conflicts are
+ * therefore assumed on whatever may take their place, which the dropping transaction has created or
+ * locked (transactions.md, V8). */
+static void raise_floors(struct txn_group *g, const struct txn_command *c)
+{
+    const struct lock_txn *txn = lock_table_txn(&g->locks, &c->txn);
+    if (!txn) {
+        serial_table_raise(&g->serial, c->ts);
+        return;
+    }
+
+    list_each(struct lock_holder, holder, &txn->holders, txn_link)
+    {
+        if (holder->row->space->shard == LOCK_SHARD_CHANGES)
+            serial_table_raise_for(&g->serial, holder->row->space->storage, c->ts);
+    }
+}
+
 /* Updates the leader's lock table after the command `c` was applied with the result `answer`. */
 static void follow_apply(struct txn_group *g, const struct txn_command *c,
                          const struct txn_answer *answer)
@@ -77,11 +95,8 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     hlc_time ts = answer->verdict == TXN_COMMITTED ? answer->ts : 0;
     bool aborted = answer->verdict == TXN_ABORTED || answer->verdict == TXN_FORBIDDEN ||
                    answer->verdict == TXN_GONE;
-    /* Predicate locks on dropped tables and indexes can no longer conflict with writers. Treat all
-     * SERIALIZABLE transactions up to this timestamp as forgotten, so that conflicts with them are
-     * assumed (transactions.md, V8). */
     if ((c->kind == TXN_COMMIT || c->kind == TXN_PREPARE) && c->flags & TXN_FREES)
-        serial_table_raise(&g->serial, c->ts);
+        raise_floors(g, c);
     switch ((enum txn_kind)c->kind) {
     case TXN_COMMIT:
         if (ts || aborted)

@@ -234,7 +234,7 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
     if (verdict == SERIAL_DONE) {
         if (snapshot > g->serial.safe_snapshot)
             g->serial.safe_snapshot = snapshot;
-        buf_put_le64(&result->body, g->serial.floor);
+        buf_put_le64(&result->body, serial_table_floor(&g->serial, NULL));
         buf_put_le64(&result->body, serial_first_unseen(&g->serial, snapshot));
     }
     for (uint32_t i = 0; verdict == SERIAL_WAIT && i < n; i++) {

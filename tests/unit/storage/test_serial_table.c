@@ -155,6 +155,29 @@ static void test_one_dependency_is_harmless(void **state)
     serial_table_clear(&w.table);
 }
 
+static void test_floor_of_one_table(void **state)
+{
+    static const struct {
+        storage_id first;
+        uint32_t count;
+        bool commits;
+    } cases[] = {{TABLE + 1, 10, true}, {TABLE, 1, false}, {TABLE, 5000, false}};
+    struct world w = {0};
+    serial_table_init(&w.table);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct serial_txn *slow = begin(&w, 1, 2);
+        assert_true(commit(&w, begin(&w, 1, 1)));
+        for (uint32_t k = 0; k < cases[i].count; k++)
+            serial_table_raise_for(&w.table, cases[i].first + k, ++w.clock);
+        hlc_time floor = w.clock;
+
+        assert_int_equal(commit(&w, slow), cases[i].commits);
+        assert_int_equal(w.table.storage_floors.len, 0);
+        assert_int_equal(w.table.floor, floor);
+    }
+    serial_table_clear(&w.table);
+}
+
 static struct serial_txn *enroll_late(struct world *w, hlc_time snapshot)
 {
     struct kv_txn_id id = {.number = ++w->clock};
@@ -206,6 +229,7 @@ int main(void)
         cmocka_unit_test(test_full_set_loses_nothing),
         cmocka_unit_test(test_skew_outlasts_a_full_table),
         cmocka_unit_test(test_one_dependency_is_harmless),
+        cmocka_unit_test(test_floor_of_one_table),
         cmocka_unit_test(test_late_enrollment_finds_ended_writers),
         cmocka_unit_test(test_late_writer_follows_a_safe_snapshot),
     };
