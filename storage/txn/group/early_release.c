@@ -84,6 +84,12 @@ void early_release_commit(struct txn_group *g, const struct txn_finish *resolve)
     resolve_queue_add(&g->resolves, g->term, resolve, may_wait);
 }
 
+bool early_release_was_possible(const struct txn_group *g, const struct txn_command *prepared)
+{
+    return prepared->ts <= g->start_clock && group_id(g->group) != PLACE_SYSTEM_GROUP &&
+           buf_reader_left(&prepared->items) <= RELEASED_BYTES_MAX;
+}
+
 bool early_release_is_ahead(const struct txn_group *g)
 {
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {

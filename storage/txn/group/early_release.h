@@ -16,6 +16,8 @@
 /* Queues the resolve of a transaction that all its groups have prepared, and releases its rows if
  * it is small and ordinary. Does nothing unless this replica leads and still needs the outcome. */
 void early_release_commit(struct txn_group *g, const struct txn_finish *resolve);
+/* Returns whether an earlier leader may have stored the rows of this Prepare ahead of the log. */
+bool early_release_was_possible(const struct txn_group *g, const struct txn_command *prepared);
 /* Returns whether the tablets have rows whose resolve has not been applied. */
 bool early_release_is_ahead(const struct txn_group *g);
 

@@ -10,6 +10,7 @@
 #include "storage/txn/leader/txn_copy_conflicts.h"
 #include "storage/txn/leader/txn_prepared.h"
 #include "storage/txn/leader/txn_reclaim.h"
+#include "storage/txn/leader/txn_reconcile.h"
 #include "storage/txn/leader/txn_serial.h"
 #include "storage/txn/leader/txn_spill_direct.h"
 
@@ -61,8 +62,12 @@ static int eval_propose(struct task *task, struct txn_group *g, const struct txn
     struct txn_command parsed;
     if (!txn_command_decode(call->body, call->body_len, &parsed))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "transaction command is malformed");
-    if (parsed.kind == TXN_FINISH)
+    if (parsed.kind == TXN_FINISH) {
+        int failed = txn_reconcile_aborts(task, g, &parsed, result, err);
+        if (failed || result->status != TXN_OK)
+            return failed;
         note_dropping(g, &parsed);
+    }
     bool has_rows = parsed.kind == TXN_BULK || parsed.kind == TXN_CHUNK ||
                     (parsed.kind == TXN_STAGE && parsed.session == TXN_STAGE_WRITE);
     command.task = has_rows ? task : NULL;

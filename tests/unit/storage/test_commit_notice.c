@@ -7,6 +7,8 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_replica.h"
+#include "storage/tablet/store_int.h"
+#include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/early_release.h"
 #include "storage/txn/route/txn_route.h"
 #include "tests/unit/storage/kv_cluster.h"
@@ -140,6 +142,14 @@ static void check_resolve_follows_leader(struct task *task, struct fixture *f)
     }
 }
 
+static void expect_equal_replicas(struct task *task, struct fixture *f)
+{
+    struct kv_replicas replicas;
+    rt_ok(kv_replicas_compare(task, f->kv, &f->table.schema, 0, &f->arena, &replicas, &err), &err);
+    for (uint32_t i = 0; i < replicas.count; i++)
+        rt_check(replicas.items[i].state != KV_REPLICA_DIFFERS);
+}
+
 static void expect_rows(struct task *task, struct fixture *f, int64_t value)
 {
     struct kv_txn_options options = {.isolation = KV_REPEATABLE_READ};
@@ -148,7 +158,6 @@ static void expect_rows(struct task *task, struct fixture *f, int64_t value)
     struct kv_rows_query query = {.table = &f->table};
     struct kv_rows rows = {0};
     struct kv_read read;
-    struct kv_replicas replicas;
     rt_ok(kv_stmt_begin(task, txn, &schema, 1, NULL, &read, &err), &err);
     rt_ok(kv_rows_read(task, f->kv, txn, &read, &query, &rows, &err), &err);
     kv_abort(task, txn);
@@ -156,9 +165,7 @@ static void expect_rows(struct task *task, struct fixture *f, int64_t value)
     for (int64_t key = 0; key < ROWS; key++)
         rt_check(kv_rows_find(&rows, key)[1] == value);
     kv_rows_done(&rows);
-    rt_ok(kv_replicas_compare(task, f->kv, schema, 0, &f->arena, &replicas, &err), &err);
-    for (uint32_t i = 0; i < replicas.count; i++)
-        rt_check(replicas.items[i].state != KV_REPLICA_DIFFERS);
+    expect_equal_replicas(task, f);
 }
 
 /* Each step begins while the leader has rows whose resolve is not in its log. */
@@ -186,6 +193,58 @@ static void check_rows_written_ahead(struct task *task, struct fixture *f)
     }
 }
 
+/* Prepares an update, a deletion or an insertion of each key in the observed group only, and lets
+ * its leader store the rows. That is how a commit looks once its anchor group has lost it. */
+static bool release_without_anchor(struct task *task, struct fixture *f)
+{
+    struct kv_txn *txn = kv_txn_begin(f->kv, &(struct kv_txn_options){0});
+    struct kv_read read;
+    uint8_t written;
+    int code = kv_stmt_begin(task, txn, NULL, 0, NULL, &read, &err);
+    for (int64_t key = 0; !code && key < ROWS + ROWS; key++)
+        code = kv_rows_write(task, txn, &f->table, key % 3 ? KV_PUT : KV_DELETE,
+                             (int64_t[]){key, -1, 0, 0}, &written, &err);
+
+    struct txn_call call;
+    struct txn_result result = {0};
+    static const uint8_t first_attempt[] = {0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0};
+    kv_txn_call_init(txn, kv_txn_part(txn, f->group), TXN_OP_PREPARE, f->group, &call);
+    call.anchor_group = PLACE_SYSTEM_GROUP;
+    call.session = kv_take_slot(txn->core);
+    call.body = first_attempt;
+    call.body_len = sizeof first_attempt;
+    code = code ? code : txn_send(task, f->kv, &call, true, &result, &err);
+    buf_done(&result.body);
+    kv_abort(task, txn);
+
+    struct txn_group *g = find_leader(task, f);
+    early_release_commit(g, &(struct txn_finish){.what = TXN_RESOLVE,
+                                                 .outcome = TXN_COMMITTED,
+                                                 .txn = call.txn,
+                                                 .epoch = 1,
+                                                 .ts = hlc_now(g->kv->hlc)});
+    resolve_queue_clear(&g->resolves);
+    const struct lock_txn *prepared = lock_table_txn(&g->locks, &call.txn);
+    bool is_released = !code && prepared && prepared->is_released;
+    for (raft_term term = g->term; txn_group_is_leading(g, term);) {
+        transfer(task, g);
+        rt_ok(task_sleep(task, MS, &err), &err);
+    }
+    return is_released;
+}
+
+static void check_abort_after_release(struct task *task, struct fixture *f)
+{
+    for (int i = 0; i < NODES_MAX; i++)
+        atomic_store(&f->cluster.nodes[i].store->has_recovered_group, true);
+    for (bool is_released = false; !is_released;) {
+        is_released = release_without_anchor(task, f);
+        while (find_leader(task, f)->locks.prepared_count)
+            rt_ok(task_sleep(task, MS, &err), &err);
+    }
+    expect_equal_replicas(task, f);
+}
+
 static void run_checks(struct task *task, void *arg)
 {
     struct fixture f = {0};
@@ -193,6 +252,7 @@ static void run_checks(struct task *task, void *arg)
     check_rows_written_ahead(task, &f);
     for (int i = 0; i < NODES_MAX; i++)
         check_resolve_follows_leader(task, &f);
+    check_abort_after_release(task, &f);
     stop_cluster(task, &f.cluster);
     arena_done(&f.arena);
 }
