@@ -22,6 +22,9 @@ void kv_snapshot_precede_commits(struct kv_txn *txn);
 /* Makes `read` see the same changes of other transactions as `whole`. Both must belong to the same
  * transaction. */
 void kv_read_share(struct kv_read *read, const struct kv_read *whole);
+/* Declares that the transaction's earlier statements will read no more. Under READ COMMITTED, it
+ * then keeps no row versions, unless it has exported a snapshot. */
+void kv_txn_release_snapshots(struct kv_txn *txn);
 
 /* Returns whether the snapshot needs no read restarts in the groups that were asked for it. */
 static inline bool kv_read_is_final(const struct kv_read *read)

@@ -142,6 +142,7 @@ void message_ready(struct pg_conn *c)
     if (c->session->notify)
         message_notifications(c);
     session_setting_report(c->session);
+    session_release_snapshots(c->session);
     size_t at = message_begin(c, 'Z');
     buf_put_u8(&c->out, (uint8_t)session_status(c->session));
     message_end(c, at);

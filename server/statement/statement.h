@@ -56,6 +56,9 @@ void session_destroy(struct task *task, struct session *s);
 /* Runs a simple Query message and reports any error to the client. The caller only has to send
  * ReadyForQuery. */
 void session_query(struct task *task, struct session *s, const char *text, size_t len);
+/* Lets garbage collection pass the snapshots that the session's open transaction no longer needs
+ * (transactions.md, R8). No statement may be running. */
+void session_release_snapshots(struct session *s);
 int session_parse(struct task *task, struct session *s, const char *name, const char *text,
                   size_t len, const uint32_t *types, uint32_t n_types, struct err *err) MUST_CHECK;
 

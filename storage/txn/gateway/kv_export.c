@@ -11,6 +11,7 @@
 
 #include "base/rpc/rpc_replaced.h"
 #include "storage/kv_export.h"
+#include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
 
 enum { EXPORT_EVERY_GROUP = 1 << 30 };
@@ -40,6 +41,12 @@ int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_e
     }
     *out = (struct kv_export){txn->id, e->number};
     return 0;
+}
+
+void kv_txn_release_snapshots(struct kv_txn *txn)
+{
+    if (txn->options.isolation == KV_READ_COMMITTED && !txn->exported && !txn->deferred_read)
+        txn->oldest_ts = 0;
 }
 
 struct export_lookup {

@@ -220,7 +220,7 @@ struct kv_txn {
     uint32_t idle_savepoint;
     hlc_time read_ts;     /* The snapshot timestamp, or 0 if there is no snapshot yet. */
     hlc_time read_ts_min; /* The minimum snapshot timestamp for a restarted statement. */
-    /* The snapshot timestamp of the first statement. Open portals may still read at it. */
+    /* The oldest snapshot at which a statement, a portal or an importer may still read, or 0. */
     hlc_time oldest_ts;
     /* The provisional snapshot that the statement's first scan will replace, or NULL. */
     struct kv_read *deferred_read;

@@ -1,0 +1,20 @@
+/* idle_snapshots.c: releases the snapshots of a transaction that waits for its client. */
+#include "server/query/portal/portal.h"
+#include "server/statement/statement.h"
+#include "storage/kv_statement_snapshot.h"
+
+static bool has_reading_portal(const struct session *s)
+{
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        const struct portal *p = s->portals.entries[i].value;
+        if (p && p->exec && p->state != PORTAL_DONE)
+            return true;
+    }
+    return false;
+}
+
+void session_release_snapshots(struct session *s)
+{
+    if (s->txn.kv && !has_reading_portal(s))
+        kv_txn_release_snapshots(s->txn.kv);
+}
