@@ -12,11 +12,13 @@
 #include "executor/write/capture.h"
 #include "executor/write/duplicate.h"
 #include "executor/write/exclusion.h"
+#include "executor/write/index_ops.h"
 #include "executor/write/trigger.h"
 #include "executor/write/update_lock.h"
 #include "executor/write/write_all.h"
 #include "executor/write/writers.h"
 #include "storage/kv_bulk.h"
+#include "storage/kv_lock_order.h"
 #include "storage/kv_write_many.h"
 #include "types/type/type.h"
 
@@ -222,7 +224,7 @@ static int write_in_order(struct insert_op *ins, struct batch *rows, bool *live,
     return rc;
 }
 
-/* ---- DO NOTHING ---- */
+/* ---- waiting in the order of the rows ---- */
 
 static bool may_have_open_conflicts(const struct insert_op *ins)
 {
@@ -248,31 +250,97 @@ static int find_open_conflict(struct insert_op *ins, struct batch *rows, const b
     return 0;
 }
 
-/* Acts as write_in_order, but waits for open conflicts (duplicate.h). No later row may be written
- * during such a wait, so a batch that has one is rolled back and written in two halves. */
+/* Returns whether a batch takes its unique keys in another order than that of its rows, because it
+ * goes index by index and group by group. An index that reads itself, such as a vector index, has
+ * waits of its own that must not be interrupted. */
+static bool locks_out_of_order(const struct insert_op *ins)
+{
+    const struct target *t = &ins->target;
+    uint32_t tablet_count = 0;
+    for (uint32_t i = t->plan->hidden_rowid; i < t->n_indexes; i++) {
+        if (t->indexes[i].ops->reads_index)
+            return false;
+        if (t->indexes[i].plan->unique)
+            tablet_count += t->indexes[i].schema->n_shards;
+    }
+    return tablet_count > 1 && !ins->bulk;
+}
+
+/* Acts as write_in_order, but sets *is_blocked instead of waiting for a running transaction. The
+ * caller must then roll the batch back. */
+static int write_tentatively(struct insert_op *ins, struct batch *rows, bool *live,
+                             uint32_t *conflict_at, bool *is_blocked, struct err *err)
+{
+    struct kv_txn *txn = ins->op.x->env.txn;
+    uint64_t timeout_ns = kv_exchange_lock_timeout(txn, 1);
+    ins->target.is_tentative = true;
+    int rc = write_in_order(ins, rows, live, conflict_at, err);
+    ins->target.is_tentative = false;
+    kv_exchange_lock_timeout(txn, timeout_ns);
+
+    *is_blocked = rc == ERR_LOCK_NOT_AVAILABLE;
+    if (*is_blocked)
+        err_clear(err);
+    return *is_blocked ? 0 : rc;
+}
+
+static int write_or_wait(struct insert_op *ins, struct batch *rows, bool *live,
+                         uint32_t *conflict_at, struct err *err);
+
+static int write_halves(struct insert_op *ins, struct batch *rows, bool *live,
+                        uint32_t *conflict_at, struct err *err)
+{
+    struct target *t = &ins->target;
+    uint32_t n = rows->n_rows;
+    bool gathers = t->gathers;
+    int rc = 0;
+
+    t->gathers = false; /* The first attempt may have gathered the same entries. */
+    for (uint32_t first = 0, end = n / 2; !rc && first < n; first = end, end = n) {
+        struct batch *half = batch_slice(ins->op.x, rows, first, end - first);
+        t->failed_row = n;
+        rc = write_or_wait(ins, half, live + first, conflict_at + first, err);
+        t->failed_row = t->failed_row < half->n_rows ? first + t->failed_row : n;
+        batch_destroy(half);
+    }
+    t->gathers = gathers;
+    return rc;
+}
+
+/* Acts as write_in_order, and also waits for open conflicts (duplicate.h). Clients that sort their
+ * keys rely on holding no later row during a wait, so a batch that would have to wait out of order
+ * is rolled back and written in two halves (transactions.md, W8). */
 static int write_or_wait(struct insert_op *ins, struct batch *rows, bool *live,
                          uint32_t *conflict_at, struct err *err)
 {
     struct exec *x = ins->op.x;
-    struct duplicate duplicate;
-    uint32_t n = rows->n_rows, savepoint = n > 1 ? kv_savepoint(x->env.txn) : 0;
-    if (write_in_order(ins, rows, live, conflict_at, err) ||
-        find_open_conflict(ins, rows, live, conflict_at, &duplicate, err))
+    uint32_t n = rows->n_rows;
+    bool is_tentative = n > 1 && locks_out_of_order(ins);
+    bool may_be_open = may_have_open_conflicts(ins);
+    if (!is_tentative && !may_be_open)
+        return write_in_order(ins, rows, live, conflict_at, err);
+    if (target_make_room(&ins->target, err))
         return err->code;
-    if (!duplicate.is_open)
-        return 0;
+
+    struct duplicate duplicate = {0};
+    bool is_blocked = false;
+    uint32_t savepoint = n > 1 ? kv_savepoint(x->env.txn) : 0;
+    int rc = is_tentative ? write_tentatively(ins, rows, live, conflict_at, &is_blocked, err)
+                          : write_in_order(ins, rows, live, conflict_at, err);
+    if (!rc && !is_blocked && may_be_open)
+        rc = find_open_conflict(ins, rows, live, conflict_at, &duplicate, err);
+    if (rc || (!is_blocked && !duplicate.is_open))
+        return rc;
+
     memset(live, true, n);
-    int rc = n > 1 ? kv_rollback_to(x->env.task, x->env.txn, savepoint, err)
-                   : duplicate_wait(&ins->target, &duplicate, err);
-    if (rc || n == 1)
+    if (n == 1) {
+        rc = duplicate_wait(&ins->target, &duplicate, err);
         return rc ? rc : write_rows(ins, rows, live, conflict_at, err);
-    kv_unlock_since(x->env.task, x->env.txn, savepoint);
-    for (uint32_t first = 0, end = n / 2; !rc && first < n; first = end, end = n) {
-        struct batch *half = batch_slice(x, rows, first, end - first);
-        rc = write_or_wait(ins, half, live + first, conflict_at + first, err);
-        batch_destroy(half);
     }
-    return rc;
+    if (kv_rollback_to(x->env.task, x->env.txn, savepoint, err))
+        return err->code;
+    kv_unlock_since(x->env.task, x->env.txn, savepoint);
+    return write_halves(ins, rows, live, conflict_at, err);
 }
 
 /* ---- DO UPDATE ---- */
@@ -506,8 +574,7 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
     if (rc == 0)
         rc = target_propose(t, rows, err);
     if (rc == 0)
-        rc = may_have_open_conflicts(ins) ? write_or_wait(ins, rows, live, conflict, err)
-                                          : write_in_order(ins, rows, live, conflict, err);
+        rc = write_or_wait(ins, rows, live, conflict, err);
     if (rc == 0)
         rc = check_seen(ins, rows, live, conflict, err);
     uint16_t *sel = arena_array(rows->arena, uint16_t, n + 1);

@@ -42,6 +42,7 @@ struct target {
     bool gathers;         /* nobody reads new entries of items before target_write_gathered */
     bool skips_locked;    /* target_write answers KV_ROW_SKIPPED instead of waiting for a lock */
     bool checks_updates;  /* The rows being checked may have placeholders for unread values. */
+    bool is_tentative;    /* The writes may be rolled back, so gathered entries must wait. */
     uint32_t failed_row; /* the one an error tells about */
     /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
     int (*check_rows)(struct target *t, struct err *err);
@@ -104,6 +105,8 @@ int target_write_postings(struct target *t, uint32_t index, uint8_t op, bool bul
                           struct postings *entries, struct err *err);
 int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk,
                          const struct item_list *entries, struct err *err);
+/* Writes the gathered entries of the indexes that have no room for more. */
+int target_make_room(struct target *t, struct err *err);
 int target_write_gathered(struct target *t, bool bulk, struct err *err);
 void target_drop_gathered(struct target *t);
 

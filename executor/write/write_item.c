@@ -163,18 +163,33 @@ static struct postings *gathered_of(struct target *t, uint32_t index)
     return ix->gathered;
 }
 
+/* Entries may fill half of the available memory, because writing them needs as much again. */
+static bool is_full(const struct target *t, const struct postings *entries)
+{
+    enum { SORTED_BYTES = 32 << 20 };
+    const struct mem_account *account = t->x->env.account;
+    uint64_t room = account && account->limit_bytes ? account->limit_bytes / 8 : UINT64_MAX;
+    room = (room < SORTED_BYTES ? room : SORTED_BYTES) / (t->n_indexes - 1);
+    return 2 * entries->arena.total_bytes >= room;
+}
+
+int target_make_room(struct target *t, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < t->n_indexes; i++)
+        if (t->indexes[i].gathered && is_full(t, t->indexes[i].gathered))
+            rc = target_write_postings(t, i, KV_PUT, false, t->indexes[i].gathered, err);
+    return rc;
+}
+
 /* Collects as many entries as memory allows before writing them. The more entries are sorted
  * together, the less the storage layer has to search for their positions. */
 int index_write_inverted(struct target *t, const struct index_write *write, bool bulk,
                          uint8_t *results, struct arena *arena, struct err *err)
 {
-    enum { SORTED_BYTES = 32 << 20 };
     struct batch *rows = write->rows;
     uint32_t index = write->index;
     uint8_t op = write->op;
-    const struct mem_account *account = t->x->env.account;
-    uint64_t room = account && account->limit_bytes ? account->limit_bytes / 8 : UINT64_MAX;
-    room = (room < SORTED_BYTES ? room : SORTED_BYTES) / (t->n_indexes - 1);
     struct postings own, *entries = t->gathers && op == KV_PUT ? gathered_of(t, index) : &own;
     bool some[BATCH_ROWS];
     int rc = 0;
@@ -182,9 +197,11 @@ int index_write_inverted(struct target *t, const struct index_write *write, bool
     for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
         if (pick_some(rows, write->pick, from, some))
             rc = target_postings(t, index, rows, some, entries, err);
-        /* Write the collected entries once they fill half of the available memory, because writing
-         * them needs as much memory again. */
-        if (!rc && 2 * entries->arena.total_bytes >= room)
+        if (rc || !is_full(t, entries))
+            continue;
+        if (t->is_tentative && entries != &own)
+            entries = &own;
+        else
             rc = target_write_postings(t, index, op, bulk, entries, err);
     }
     if (!rc)
