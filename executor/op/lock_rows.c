@@ -3,13 +3,25 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "executor/batch_store.h"
 #include "executor/fragment.h"
 #include "executor/op/row_ops.h"
 #include "executor/op/scan.h"
 #include "executor/op/sort.h"
 #include "executor/spill.h"
 #include "executor/write/lock_order.h"
+#include "storage/kv_lock_order.h"
 #include "storage/kv_write_many.h"
+
+/* Sorted rows that are locked together, but are too many for lock_order.h to hold in memory. */
+struct stored_rows {
+    struct batch_store *store; /* It has the rows as they were read, or is NULL. */
+    struct batch_reader reader;
+    uint64_t next_row; /* The first row that has not been returned. */
+    /* The rows outside this range are known to be locked and unchanged. */
+    uint64_t unsure_start, unsure_end;
+};
 
 struct lock_op {
     struct op op;
@@ -19,6 +31,7 @@ struct lock_op {
     /* The rows are sorted, come from several tablets, and their locks may have to be waited for. */
     bool keeps_order;
     struct lock_batch *locked; /* The batches that have yet to be returned. */
+    struct stored_rows stored;
     struct relock_step *recheck;
     struct program choice; /* For MERGE, the program that chooses a row's action. */
     /* For MERGE, the keys of the target rows that already have an action. */
@@ -66,13 +79,39 @@ static int lock_batches(struct lock_op *l, struct err *err)
 {
     struct lock_order *order =
         l->keeps_order ? lock_order_plan(l->rels, l->plans, l->n_rels, l->locked) : NULL;
-    if (order && lock_order_run(order, err))
-        return err->code;
+    if (order)
+        return lock_order_run(order, err);
     for (struct lock_batch *b = l->locked; b; b = b->next)
-        if ((!order && lock_rels(l, b->rows, b->live, b->changed, err)) ||
-            relock_recheck(l->op.x, l->recheck, b->rows, b->live, b->changed, err))
+        if (lock_rels(l, b->rows, b->live, b->changed, err))
             return err->code;
     return 0;
+}
+
+static int lock_and_recheck(struct lock_op *l, struct err *err)
+{
+    int rc = lock_batches(l, err);
+    for (struct lock_batch *b = l->locked; b && !rc; b = b->next)
+        rc = relock_recheck(l->op.x, l->recheck, b->rows, b->live, b->changed, err);
+    return rc;
+}
+
+static struct lock_batch *make_batch(struct exec *x, struct batch *take_in)
+{
+    struct batch *rows = batch_slice(x, take_in, 0, batch_count(take_in));
+    batch_destroy(take_in);
+
+    struct lock_batch *b = arena_new(rows->arena, struct lock_batch);
+    b->rows = rows;
+    b->live = memset(arena_alloc(rows->arena, rows->n_rows), true, rows->n_rows);
+    b->changed = arena_array(rows->arena, bool, rows->n_rows);
+    return b;
+}
+
+static void drop_first_batch(struct lock_op *l)
+{
+    struct batch *rows = l->locked->rows;
+    l->locked = l->locked->next;
+    batch_destroy(rows);
 }
 
 /* Returns the least number of rows that will still be read from `target` if `op` is asked for
@@ -107,34 +146,32 @@ static int64_t count_read_ahead(const struct lock_op *l, uint32_t rows_max)
     if (x->is_cursor)
         wanted = x->promised_rows > returned ? x->promised_rows - returned : 0;
     wanted = l->op.drained ? UINT64_MAX : count_wanted(x->root, &l->op, wanted, 0);
-    if (wanted > (uint64_t)OPTIMIZATION(sorted_lock_rows))
-        return OPTIMIZATION(sorted_lock_rows);
+    if (wanted > INT64_MAX)
+        return INT64_MAX;
     return wanted > rows_max ? (int64_t)wanted : rows_max;
 }
 
-/* Fills l->locked. Sorted rows can avoid deadlocks only if they are locked together, so all that
- * the statement is going to ask for are read ahead. */
-static int read_batches(struct lock_op *l, uint32_t rows_max, struct err *err)
+/* Fills l->locked, and subtracts its rows from *wanted, which becomes 0 at the end of the input.
+ * Sorted rows can avoid deadlocks only if they are locked together, so they are read ahead. */
+static int read_batches(struct lock_op *l, int64_t *wanted, struct err *err)
 {
     struct exec *x = l->op.x;
     struct lock_batch **last = &l->locked;
-    int64_t wanted = count_read_ahead(l, rows_max);
+    int64_t room = OPTIMIZATION(sorted_lock_rows);
     do {
         struct batch *in;
-        int rc =
-            op_next(l->op.child[0], wanted < BATCH_ROWS ? (uint32_t)wanted : BATCH_ROWS, &in, err);
-        if (rc || !in)
-            return rc;
-        struct batch *rows = batch_slice(x, in, 0, batch_count(in));
-        batch_destroy(in);
-        struct lock_batch *b = *last = arena_new(rows->arena, struct lock_batch);
-        b->rows = rows;
-        b->live = memset(arena_alloc(rows->arena, rows->n_rows), true, rows->n_rows);
-        b->changed = arena_array(rows->arena, bool, rows->n_rows);
-        last = &b->next;
-        wanted -= rows->n_rows;
+        uint32_t rows_max = *wanted < BATCH_ROWS ? (uint32_t)*wanted : BATCH_ROWS;
+        if (op_next(l->op.child[0], rows_max, &in, err))
+            return err->code;
+        *wanted = in ? *wanted - batch_count(in) : 0;
+        if (!in)
+            break;
+
+        room -= batch_count(in);
+        *last = make_batch(x, in);
+        last = &(*last)->next;
         /* lock_order_run needs a second copy of the rows. */
-    } while (l->keeps_order && wanted > 0 &&
+    } while (l->keeps_order && *wanted > 0 && room > 0 &&
              !spill_wanted(x, 0, x->env.account ? x->env.account->used_bytes : 0));
     return 0;
 }
@@ -151,6 +188,112 @@ static bool is_sorted(const struct exec_plan *plan, const struct plan_op *op)
         op = plan_at(&plan->plan, below, struct plan_op);
     }
     return true;
+}
+
+/* ---- many sorted rows ---- */
+
+/* Moves l->locked and up to `wanted` further rows into a new store. */
+static int store_rows(struct lock_op *l, int64_t wanted, struct err *err)
+{
+    struct exec *x = l->op.x;
+    l->stored.store = batch_store_create(x->env.account, x->env.spill);
+    while (l->locked) {
+        if (batch_store_add(x->env.task, l->stored.store, l->locked->rows, err))
+            return err->code;
+        drop_first_batch(l);
+        if (mem_is_over(x->env.account))
+            return exec_no_memory(x, "Locking rows", err);
+        if (compute_check(BATCH_ROWS, err) ||
+            (!l->locked && wanted > 0 && read_batches(l, &wanted, err)))
+            return err->code;
+    }
+    return 0;
+}
+
+static void drop_stored(struct lock_op *l)
+{
+    batch_reader_done(&l->stored.reader);
+    batch_store_destroy(l->op.x->env.task, l->stored.store);
+    l->stored = (struct stored_rows){0};
+}
+
+/* Replaces l->locked with the stored batch that begins at `row`. */
+static int load_batch(struct lock_op *l, uint64_t row, struct err *err)
+{
+    struct exec *x = l->op.x;
+    struct batch *in;
+    if (l->locked)
+        drop_first_batch(l);
+    if (compute_check(BATCH_ROWS, err) ||
+        batch_store_read(x->env.task, l->stored.store, &l->stored.reader, row, BATCH_ROWS, &in,
+                         err))
+        return err->code;
+
+    l->locked = make_batch(x, in);
+    return 0;
+}
+
+/* Locks all stored rows. After a failure, *row is the start of the batch that has failed. */
+static int lock_each_stored(struct lock_op *l, uint64_t *row, struct err *err)
+{
+    struct stored_rows *stored = &l->stored;
+    stored->unsure_start = stored->unsure_end = 0;
+    for (*row = 0; *row < batch_store_rows(stored->store);) {
+        if (load_batch(l, *row, err) ||
+            lock_rels(l, l->locked->rows, l->locked->live, l->locked->changed, err))
+            return err->code;
+
+        uint32_t count = l->locked->rows->n_rows;
+        if (memchr(l->locked->live, false, count) || memchr(l->locked->changed, true, count)) {
+            stored->unsure_start = stored->unsure_end ? stored->unsure_start : *row;
+            stored->unsure_end = *row + count;
+        }
+        *row += count;
+    }
+    return 0;
+}
+
+/* Treats batches as lock_order.h treats runs. Only the first batch of an attempt may wait for long.
+ * If another is blocked, all locks are released, and the next attempt starts with that batch. */
+static int lock_stored(struct lock_op *l, struct err *err)
+{
+    const struct exec_env *env = &l->op.x->env;
+    uint64_t row = 0;
+    for (int64_t attempt = 0; attempt < OPTIMIZATION(sorted_lock_attempts); attempt++) {
+        uint32_t savepoint = kv_savepoint(env->txn);
+        if (load_batch(l, row, err) || lock_batches(l, err))
+            return err->code;
+
+        uint64_t timeout_ns = kv_exchange_lock_timeout(env->txn, LOCK_ORDER_WAIT_NS_MAX);
+        int rc = lock_each_stored(l, &row, err);
+        kv_exchange_lock_timeout(env->txn, timeout_ns);
+        if (rc != ERR_LOCK_NOT_AVAILABLE)
+            return rc;
+
+        err_clear(err);
+        if (kv_rollback_to(env->task, env->txn, savepoint, err))
+            return err->code;
+        kv_unlock_since(env->task, env->txn, savepoint);
+    }
+
+    l->stored.unsure_start = 0; /* Each batch is now locked when it is returned. */
+    l->stored.unsure_end = UINT64_MAX;
+    return 0;
+}
+
+/* Fills l->locked with the next stored batch. Locking a row again fetches its newest version. */
+static int take_stored(struct lock_op *l, struct err *err)
+{
+    struct stored_rows *stored = &l->stored;
+    uint64_t start = stored->next_row;
+    if (load_batch(l, start, err))
+        return err->code;
+
+    stored->next_row += l->locked->rows->n_rows;
+    bool is_unsure = start < stored->unsure_end && stored->next_row > stored->unsure_start;
+    if (stored->next_row == batch_store_rows(stored->store))
+        drop_stored(l);
+    return is_unsure ? lock_and_recheck(l, err) : 0;
 }
 
 /* ---- MERGE ---- */
@@ -274,11 +417,21 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
 static int lock_next(struct lock_op *l, uint32_t rows_max, struct err *err)
 {
     kv_forgo_announcements(l->op.x->env.txn); /* The rows may never be written. */
-    int rc = read_batches(l, rows_max, err);
+    if (l->stored.store)
+        return take_stored(l, err);
+
+    int64_t wanted = count_read_ahead(l, rows_max);
+    int rc = read_batches(l, &wanted, err);
     if (rc || !l->locked)
         return rc;
+
+    if (l->keeps_order && wanted > 0) {
+        if (store_rows(l, wanted, err) || lock_stored(l, err))
+            return err->code;
+        return take_stored(l, err);
+    }
     return l->choice.exec ? merge_rows(l, l->locked->rows, l->locked->live, l->locked->changed, err)
-                          : lock_batches(l, err);
+                          : lock_and_recheck(l, err);
 }
 
 static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
@@ -304,11 +457,10 @@ static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, str
 
 static void rewind_locked(struct op *op)
 {
-    for (struct lock_op *l = (struct lock_op *)op; l->locked;) {
-        struct batch *rows = l->locked->rows;
-        l->locked = l->locked->next;
-        batch_destroy(rows);
-    }
+    struct lock_op *l = (struct lock_op *)op;
+    while (l->locked)
+        drop_first_batch(l);
+    drop_stored(l);
 }
 
 static void close_locked(struct op *op)

@@ -9,9 +9,7 @@
 #include "storage/kv_lock_order.h"
 
 enum {
-    /* These waits end before a leader reports them to the deadlock detector. */
     WAIT_NS_FIRST = 20000000,
-    WAIT_NS_MAX = 80000000,
     EXTRA_RUNS_MAX = 2, /* The order of the rows is preferred if it adds at most this many runs. */
 };
 
@@ -182,7 +180,7 @@ static int run_attempts(struct lock_order *order, struct err *err)
         err_clear(err);
         if (undo_attempt(order, savepoint, err))
             return err->code;
-        wait_ns = wait_ns < WAIT_NS_MAX ? 2 * wait_ns : WAIT_NS_MAX;
+        wait_ns = wait_ns < LOCK_ORDER_WAIT_NS_MAX ? 2 * wait_ns : LOCK_ORDER_WAIT_NS_MAX;
     }
     start = order->count;
     return lock_other_runs(order, order->by_row, &start, err);

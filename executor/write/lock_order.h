@@ -14,6 +14,9 @@
 
 #include "executor/write/lock_recheck.h"
 
+/* A wait of this length ends before a leader reports it to the deadlock detector. */
+enum { LOCK_ORDER_WAIT_NS_MAX = 80000000 };
+
 struct lock_order;
 
 /* A dense batch with the flags of relock_rows. The struct is in the arena of `rows`. */
