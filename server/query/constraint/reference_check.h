@@ -10,8 +10,8 @@
 #include "executor/write/foreign_due.h"
 #include "server/session/session.h"
 
-/* Confirms those of at most BATCH_ROWS references whose rows can be locked together. It reports no
- * violation. */
+/* Confirms those of at most BATCH_ROWS references whose rows can be locked without a wait. It
+ * reports no violation. */
 MUST_CHECK int reference_check_try(struct task *task, struct session *s,
                                    struct reference *references, uint32_t count, struct err *err);
 /* Checks at most BATCH_ROWS references, and waits for their rows in the given order. Overwrites the
