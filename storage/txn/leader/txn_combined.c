@@ -222,9 +222,27 @@ void txn_end_announced_writes(struct lock_txn *txn)
     }
 }
 
+bool txn_announces_write(const struct txn_call *call, uint8_t answer)
+{
+    bool has_changed = answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED;
+    return call->flags & TXN_CALL_FOR_WRITE && answer != KV_ROW_GONE &&
+           !(has_changed && call->flags & TXN_CALL_UNLESS_CHANGED);
+}
+
 bool txn_has_announced_write(const struct lock_holder *holder)
 {
     return holder->write_mark == current_mark(holder->txn);
+}
+
+bool txn_has_other_writer(const struct lock_row *row, const struct lock_txn *txn)
+{
+    list_each(struct lock_holder, h, &row->holders, row_link)
+    {
+        if (h->txn != txn && h->mode >= KV_LOCK_NO_KEY_UPDATE &&
+            (h->txn == row->writer || h->spilled || txn_has_announced_write(h)))
+            return true;
+    }
+    return false;
 }
 
 uint32_t txn_buffered_write_version(const struct txn_group *g, const struct lock_txn *txn,

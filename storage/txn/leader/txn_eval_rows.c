@@ -268,6 +268,23 @@ static int fail_concurrent(struct serving *s, const uint8_t *key, uint32_t key_l
                    deleted ? "delete" : "update");
 }
 
+/* L2. A request that must fail for a newer version does so before its wait can cause a deadlock. */
+static int refuse_newer(struct serving *s, const uint8_t *key, uint32_t key_len, struct err *err)
+{
+    if (s->call->isolation == KV_READ_COMMITTED || s->wait != KV_WAIT || s->txn->spill)
+        return 0;
+    struct lock_row *row = lock_table_find(&s->g->locks, s->storage, s->lsm_shard, key, key_len);
+    if (!row || lock_held(row, s->txn) || s->call->is_replay)
+        return 0;
+
+    struct lsm_version_info info;
+    int code = find_newest(s, key, key_len, &info, NULL, err);
+    bool is_serving = !code && s->result->status == TXN_OK;
+    if (is_serving && info.found && info.ts > s->call->read_ts)
+        return fail_concurrent(s, key, key_len, info.deleted, err);
+    return is_serving ? need_tablet(s, s->lsm_shard, err) : code;
+}
+
 /* At the end of a request, so that the rest of a transaction always fits into one entry. */
 static int spill_if_big(struct serving *s, struct err *err)
 {
@@ -432,6 +449,8 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     int code = need_tablet(s, shard, err);
     if (!code && s->result->status == TXN_OK && op == KV_INSERT && !s->claimed)
         code = meet_locked_row(s, shard, key, key_len, &exists, err);
+    else if (!code && s->result->status == TXN_OK && s->only_unchanged)
+        code = refuse_newer(s, key, key_len, err);
     if (exists) {
         *answer = KV_ROW_EXISTS;
         return code;
@@ -770,18 +789,6 @@ static void put_changed(struct serving *s, const struct buf *bytes)
         check_still_there(s, term, incarnation);
 }
 
-/* A holder's write may also be in its spill tablet, or still at its gateway. */
-static bool has_other_writer(const struct lock_row *row, const struct lock_txn *txn)
-{
-    list_each(struct lock_holder, h, &row->holders, row_link)
-    {
-        if (h->txn != txn && h->mode >= KV_LOCK_NO_KEY_UPDATE &&
-            (h->txn == row->writer || h->spilled || txn_has_announced_write(h)))
-            return true;
-    }
-    return false;
-}
-
 /* U6. Answers for each remaining key of the request whether another transaction has written it. */
 static int find_writers(struct serving *s, struct buf_reader *in, struct err *err)
 {
@@ -797,16 +804,9 @@ static int find_writers(struct serving *s, struct buf_reader *in, struct err *er
             return code;
         const struct lock_row *row =
             lock_table_find(&s->g->locks, s->storage, shard, key, (uint32_t)key_len);
-        buf_put_u8(&s->result->body, row && has_other_writer(row, s->txn));
+        buf_put_u8(&s->result->body, row && txn_has_other_writer(row, s->txn));
     }
     return 0;
-}
-
-static bool announces_write(const struct txn_call *call, uint8_t answer)
-{
-    bool has_changed = answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED;
-    return call->flags & TXN_CALL_FOR_WRITE && answer != KV_ROW_GONE &&
-           !(has_changed && call->flags & TXN_CALL_UNLESS_CHANGED);
 }
 
 static uint8_t mark_wait(const struct serving *s, uint8_t mode, uint8_t answer)
@@ -853,6 +853,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             break;
         s.prefetch.rows_left = n - i - 1;
         code = need_tablet(&s, shard, err);
+        if (!code && result->status == TXN_OK && !without_row && mode >= KV_LOCK_SHARE)
+            code = refuse_newer(&s, key, (uint32_t)key_len, err);
         if (!code && result->status == TXN_OK && s.claimed)
             code = find_own(&s, &own, err);
         else if (!code && result->status == TXN_OK)
@@ -867,7 +869,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             break;
         if (row && answer == KV_ROW_GONE && fresh)
             lock_release(&g->locks, s.txn, row);
-        else if (row && announces_write(call, answer))
+        else if (row && txn_announces_write(call, answer))
             txn_announce_write(s.txn, row);
         if (s.claimed)
             s.claimed->kept = answer != KV_ROW_GONE;
