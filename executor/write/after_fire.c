@@ -366,7 +366,7 @@ static void add_parent_checks(struct firing *firing, struct event *events, uint3
     for (uint32_t k = 0; k < source->step_count; k++) {
         struct after_step *step = &source->steps[k];
         uint32_t n = step->key.plan ? count_steps(events, count, k, AFTER_STEP_PENDING) : 0;
-        if (!n || !foreign_may_lock_parents(firing->queue->owner, source->plan, step->key.plan))
+        if (!n || !foreign_may_lock_parents(firing->queue->owner, source->plan, step->key.plan, n))
             continue;
         uint8_t **states = (uint8_t **)buf_extend(&checks->states, n * sizeof *states);
         struct foreign_batch batch = {
@@ -378,9 +378,9 @@ static void add_parent_checks(struct firing *firing, struct event *events, uint3
 }
 
 /* Opens the written tables of a window, locks the rows that its new rows reference, and marks the
- * checks that have found their row as done. */
+ * checks that have found their row as done. Sets *is_blocked if a row may have to be waited for. */
 static int lock_parents(struct firing *firing, struct event *events, uint32_t count,
-                        struct err *err)
+                        bool *is_blocked, struct err *err)
 {
     struct after_queue *queue = firing->queue;
     struct parent_checks checks = {0};
@@ -400,9 +400,12 @@ static int lock_parents(struct firing *firing, struct event *events, uint32_t co
     if (!rc && n_batches)
         rc = foreign_lock_parents(queue->owner, batches, n_batches, &firing->arena, err);
     for (uint32_t b = 0; !rc && b < n_batches; b++)
-        for (uint32_t i = 0; i < batches[b].count; i++, states++)
-            if (batches[b].results[i] && *batches[b].results[i] == KV_ROW_OK)
+        for (uint32_t i = 0; i < batches[b].count; i++, states++) {
+            const uint8_t *result = batches[b].results[i];
+            if (result && *result == KV_ROW_OK)
                 **states = AFTER_STEP_DONE;
+            *is_blocked |= result && *result == KV_ROW_SKIPPED;
+        }
     buf_done(&checks.batches);
     buf_done(&checks.states);
     return rc;
@@ -448,8 +451,6 @@ static int batch_window(struct firing *firing, struct event *events, uint32_t co
                         struct err *err)
 {
     struct after_queue *queue = firing->queue;
-    if (lock_parents(firing, events, count, err))
-        return err->code;
     queue->window++;
     for (uint32_t i = 0; i < count; i++) {
         struct after_source *source = events[i].source;
@@ -500,6 +501,27 @@ static int fire_event(const struct firing *firing, const struct event *event, st
     return compute_check(1, err);
 }
 
+static int fire_window(struct firing *firing, struct event *events, uint32_t count, struct err *err)
+{
+    bool is_blocked = false;
+    if (task_check(firing->queue->owner->env.task, err) ||
+        lock_parents(firing, events, count, &is_blocked, err))
+        return err->code;
+
+    /* A batch would wait in the order of keys and groups, and hold the locks of later rows. */
+    if (is_blocked && count > 1) {
+        uint32_t half = count / 2;
+        if (fire_window(firing, events, half, err))
+            return err->code;
+        return fire_window(firing, events + half, count - half, err);
+    }
+
+    int rc = batch_window(firing, events, count, err);
+    for (uint32_t i = 0; !rc && i < count; i++)
+        rc = fire_event(firing, &events[i], err);
+    return rc;
+}
+
 static int fire_chunk(struct firing *firing, const struct buf *chunk, struct err *err)
 {
     enum { EVENT_BYTES_MIN = RECORD_LOG_HEADER_BYTES + 3 };
@@ -512,11 +534,8 @@ static int fire_chunk(struct firing *firing, const struct buf *chunk, struct err
         struct event *events = arena_alloc(&firing->arena, capacity * sizeof *events);
         while (at < chunk->len && count < capacity)
             events[count++] = parse_event(queue, chunk, queue->fired_to, &at);
-        if (task_check(queue->owner->env.task, err) || batch_window(firing, events, count, err))
+        if (fire_window(firing, events, count, err))
             return err->code;
-        for (uint32_t i = 0; i < count; i++)
-            if (fire_event(firing, &events[i], err))
-                return err->code;
     }
     queue->fired_to += chunk->len;
     return 0;

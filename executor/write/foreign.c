@@ -10,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "executor/trigger_host.h"
 #include "executor/write/foreign_lock.h"
+#include "storage/kv_lock_order.h"
 #include "types/func/type_family.h"
 #include "types/type/collator.h"
 #include "types/type/type.h"
@@ -831,24 +832,66 @@ static void list_parents(struct foreign_batch *batch, struct buf *lists, struct 
     }
 }
 
+static bool may_lock_by_key(const struct exec *x, const struct exec_plan *plan,
+                            const struct plan_foreign_key *f)
+{
+    return OPTIMIZATION(foreign_key_lock_request) &&
+           kv_may_lock_keys(x->env.txn, plan->schemas[f->schema]);
+}
+
 bool foreign_may_lock_parents(const struct exec *x, const struct exec_plan *plan,
-                              const struct plan_foreign_key *f)
+                              const struct plan_foreign_key *f, uint32_t count)
 {
     return !f->reverse && !f->has_period && !f->deferrable &&
-           OPTIMIZATION(foreign_key_lock_request) &&
-           kv_may_lock_keys(x->env.txn, plan->schemas[f->schema]);
+           (may_lock_by_key(x, plan, f) || count >= OPTIMIZATION(foreign_key_check_rows));
+}
+
+/* Sets the results with a scan. Fails with lock_not_available (55P03) instead of waiting. */
+static int search_parents(struct foreign_batch *batch, struct arena *arena, struct err *err)
+{
+    static const uint8_t found = KV_ROW_OK;
+    struct kv_txn *txn = batch->key->target->x->env.txn;
+    bool *passes = arena_array(arena, bool, batch->count);
+    uint64_t timeout_ns = kv_exchange_lock_timeout(txn, 1);
+    int rc = foreign_check_batch(batch->key, batch->values, batch->count, passes, arena, err);
+    kv_exchange_lock_timeout(txn, timeout_ns);
+
+    for (uint32_t i = 0; i < batch->count; i++)
+        batch->results[i] = passes[i] ? &found : NULL;
+    return rc;
 }
 
 int foreign_lock_parents(struct exec *x, struct foreign_batch *batches, uint32_t count,
                          struct arena *arena, struct err *err)
 {
+    static const uint8_t skipped = KV_ROW_SKIPPED;
     struct buf lists = {0};
-    for (uint32_t i = 0; i < count; i++) {
-        batches[i].results = arena_array(arena, const uint8_t *, batches[i].count);
-        list_parents(&batches[i], &lists, arena);
+    uint32_t since = 0;
+    int rc = 0;
+    for (struct foreign_batch *batch = batches; batch < batches + count; batch++) {
+        batch->results = arena_array(arena, const uint8_t *, batch->count);
+        if (may_lock_by_key(x, batch->key->target->x->plan, batch->key->plan)) {
+            list_parents(batch, &lists, arena);
+        } else if (!rc) {
+            since = since ? since : kv_read_now(x->env.txn, &x->read).read_seq;
+            rc = search_parents(batch, arena, err);
+        }
     }
-    int rc = foreign_lock_keys(x, (const struct foreign_key_list *)lists.data,
+
+    bool is_blocked = rc == ERR_LOCK_NOT_AVAILABLE;
+    if (!rc && lists.len)
+        rc = foreign_lock_keys(x, (const struct foreign_key_list *)lists.data,
                                (uint32_t)(lists.len / sizeof(struct foreign_key_list)), arena, err);
     buf_done(&lists);
-    return rc;
+    if (!is_blocked)
+        return rc;
+
+    err_clear(err);
+    kv_unlock_since(x->env.task, x->env.txn, since);
+    for (struct foreign_batch *batch = batches; batch < batches + count; batch++) {
+        batch->key->searched = NULL;
+        for (uint32_t i = 0; i < batch->count; i++)
+            batch->results[i] = &skipped;
+    }
+    return 0;
 }

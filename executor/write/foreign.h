@@ -67,12 +67,12 @@ struct foreign_batch {
     const uint8_t **results;
 };
 
-/* Returns whether foreign_lock_parents can check the foreign key `f` of `plan`. */
+/* Returns whether foreign_lock_parents should check `count` keys of `f`, which is in `plan`. */
 bool foreign_may_lock_parents(const struct exec *x, const struct exec_plan *plan,
-                              const struct plan_foreign_key *f);
+                              const struct plan_foreign_key *f, uint32_t count);
 /* Finds and locks the rows that all batches reference, with at most one request for each Raft
- * group, or two if a secondary index is referenced. It does not wait for other transactions and
- * reports no violation. */
+ * group, or two if a secondary index is referenced. Where kv_may_lock_keys rules that out, it scans
+ * for each batch. It does not wait for other transactions and reports no violation. */
 MUST_CHECK int foreign_lock_parents(struct exec *x, struct foreign_batch *batches, uint32_t count,
                                     struct arena *arena, struct err *err);
 

@@ -10,7 +10,6 @@ struct due_check {
     struct exec *x;
     struct target target;
     struct foreign_key key;
-    const struct foreign_batch *batch; /* NULL unless the list takes part in the shared request. */
 };
 
 static int open_check(const struct exec_env *env, struct due_check *check, struct err *err)
@@ -49,21 +48,17 @@ static int lock_together(struct due_check *checks, uint32_t count, struct arena 
                          struct err *err)
 {
     struct foreign_batch *batches = arena_array(arena, struct foreign_batch, count);
-    uint32_t batch_count = 0;
-    for (struct due_check *check = checks; check < checks + count; check++) {
-        if (!foreign_may_lock_parents(check->x, check->x->plan, check->key.plan))
-            continue;
-        check->batch = &batches[batch_count];
-        batches[batch_count++] = (struct foreign_batch){
-            .key = &check->key, .values = list_values(check, arena), .count = check->list->count};
-    }
-    if (batch_count && foreign_lock_parents(checks->x, batches, batch_count, arena, err))
+    for (uint32_t i = 0; i < count; i++)
+        batches[i] = (struct foreign_batch){.key = &checks[i].key,
+                                            .values = list_values(&checks[i], arena),
+                                            .count = checks[i].list->count};
+    if (foreign_lock_parents(checks->x, batches, count, arena, err))
         return err->code;
 
-    for (const struct due_check *check = checks; check < checks + count; check++)
-        for (uint32_t i = 0; check->batch && i < check->list->count; i++) {
-            const uint8_t *result = check->batch->results[i];
-            check->list->references[i]->is_confirmed = result && *result == KV_ROW_OK;
+    for (uint32_t i = 0; i < count; i++)
+        for (uint32_t k = 0; k < batches[i].count; k++) {
+            const uint8_t *result = batches[i].results[k];
+            checks[i].list->references[k]->is_confirmed = result && *result == KV_ROW_OK;
         }
     return 0;
 }
@@ -93,9 +88,8 @@ int foreign_due_lock(const struct exec_env *env, const struct foreign_due *lists
 
     if (!rc && !may_wait)
         rc = lock_together(checks, count, arena, err);
-    for (uint32_t i = 0; !rc && i < count; i++)
-        if (!checks[i].batch)
-            rc = search_and_lock(&checks[i], arena, err);
+    for (uint32_t i = 0; !rc && may_wait && i < count; i++)
+        rc = search_and_lock(&checks[i], arena, err);
 
     compute_close(env->task, computes);
     for (uint32_t i = 0; i < count; i++)

@@ -23,8 +23,7 @@ struct foreign_due {
 };
 
 /* Locks the referenced rows FOR KEY SHARE, and confirms their references. Nothing is known about
- * the others. Without `may_wait`, all lists share one request for each Raft group, which confirms
- * nothing if a row is locked. The call still waits where kv_may_lock_keys rules that out. */
+ * the others. Without `may_wait`, it acts as foreign_lock_parents. */
 MUST_CHECK int foreign_due_lock(const struct exec_env *env, const struct foreign_due *lists,
                                 uint32_t count, bool may_wait, struct arena *arena,
                                 struct err *err);
