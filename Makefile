@@ -171,7 +171,7 @@ OLDER_BUILD ?= build/releases/11c9618368d8f42f07d125018f0e28a865a6e9a2
 FIRST_BUILD ?= build/releases/e4ac450b189528e111fed1acc9c4e1ca0a8b456f
 .PHONY: upgrade-test previous-release source-flags
 upgrade-test:
-	@deploy/deps.sh build test
+	@deploy/deps.sh build test upgrade-test
 	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 all previous-release \
 		$(OLDER_BUILD)/cairnd $(FIRST_BUILD)/cairnd $(B)/tests/cluster/load $(B)/tests/cluster/lists
 	@PREVIOUS_BUILD='$(PREVIOUS_BUILD)' OLDER_BUILD='$(OLDER_BUILD)' FIRST_BUILD='$(FIRST_BUILD)' \
