@@ -19,6 +19,7 @@
 #include "base/crypto/keyring.h"
 #include "base/err_text.h"
 #include "base/mem.h"
+#include "base/os/crash_handler.h"
 #include "base/os/env_uv.h"
 #include "base/os/env_uv_key.h"
 #include "base/os/env_uv_notify.h"
@@ -31,6 +32,7 @@
 #include "server/node/memory_defense.h"
 #include "server/node/node.h"
 #include "server/security/auth/proxy_protocol.h"
+#include "server/session/statement_log.h"
 #include "server/session/zone_cache.h"
 #include "storage/tablet/zone_map.h"
 
@@ -479,6 +481,7 @@ static int start_server(struct startup *s, char **argv)
     struct runtime *runtime;
     if (o->store_key)
         keyring_install(server.node.env);
+    crash_handler_open(server.node.env, statement_log_crash);
     env_uv_notify("STATUS=Opening the store and waiting for a quorum");
     if (runtime_start(server.node.env, &runtime_config, node_run, &server.node, &runtime, &err)) {
         say_why(&err);
@@ -486,6 +489,7 @@ static int start_server(struct startup *s, char **argv)
     }
     obey_signals(&server, &signals);
     runtime_join(runtime);
+    crash_handler_close();
     keyring_remove(server.node.env);
     env_uv_destroy(server.node.env);
     if (o->recover && !server.exit_code)

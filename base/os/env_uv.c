@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "base/os/cpu_clock.h"
+#include "base/os/crash_handler.h"
 #include "base/os/env_uv_int.h"
 #include "base/os/helper_int.h"
 #include "base/os/process_clock.h"
@@ -176,6 +177,7 @@ static void *serve_queue(void *arg)
     struct uv_queue *q = arg;
     struct task task;
     task_init_thread(&task, q->env);
+    crash_handler_enter_thread(&task);
     pthread_mutex_lock(&q->lock);
     for (;;) {
         while (!q->head && !q->stopping) {
@@ -204,6 +206,7 @@ static void *serve_queue(void *arg)
     }
     pthread_mutex_unlock(&q->lock);
     stack_pool_empty(&stack_thread()->segments);
+    crash_handler_leave_thread();
     return NULL;
 }
 
@@ -417,6 +420,7 @@ static void *run_core(void *arg)
     core->scheduler_fiber = stack_san_fiber_current();
     uc->schedstat_fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
     uv_watch_thread_init();
+    crash_handler_enter_thread(NULL);
     uv_watch_add(of(core->env), uc);
     for (;;) {
         bool more = take_turn(uc);
@@ -439,6 +443,7 @@ static void *run_core(void *arg)
     uv_run(&uc->loop, UV_RUN_NOWAIT);
     stack_pool_empty(&stack_thread()->segments);
     stack_pool_empty(&stack_thread()->stacks);
+    crash_handler_leave_thread();
     return NULL;
 }
 

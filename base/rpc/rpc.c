@@ -622,6 +622,7 @@ int rpc_call(struct task *task, struct rpc *rpc, const struct rpc_call *call,
              struct rpc_reply *reply, struct err *err)
 {
     assert(call->method < RPC_METHOD_MAX && call->cls < RPC_CLASS_COUNT);
+    task->has_crashed_callee = false;
     int rc = task_check(task, err);
     if (!rc)
         rc = check_size(call, err);

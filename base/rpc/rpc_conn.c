@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/mem_tag.h"
+#include "base/rpc/rpc_crash.h"
 #include "base/rpc/rpc_int.h"
 #include "base/rpc/rpc_tenant.h"
 
@@ -356,7 +357,10 @@ static void run_service(struct task *task, void *arg)
         task_deadline_set(task, in.deadline, ERR_QUERY_CANCELED, /* it may overtake the caller's */
                           "canceling statement due to statement timeout");
     metric_add(task->core->metrics, METRIC_rpc_requests_served, 1);
+    struct rpc_caller caller;
+    rpc_crash_watch(task, &caller, conn, &s->frame->header);
     int rc_code = m->fn(task, m->ctx, &in, &s->out, &err);
+    task->caller = NULL;
     if (rc_code && !err.code)
         err_set(&err, (enum err_code)rc_code, "call \"%s\" failed", m->name);
     rpc_replay_delay(task, rc);
@@ -489,6 +493,10 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
         break;
     case RPC_TENANT:
         rpc_tenant_receive(conn, h);
+        break;
+    case RPC_CRASH:
+        rpc_crash_receive(conn, h->corr, rpc_method_name(conn->rc->rpc, h->method));
+        rpc_conn_break(conn, "the node has crashed");
         break;
     case RPC_CANCEL:
         if (serves)
@@ -871,6 +879,7 @@ static void adopt_conn(struct task *task, void *arg)
     conn->remote = a->hello.self;
     conn->generation = a->hello.generation;
     conn->takes_parts = a->hello.is.level >= RPC_PART_LEVEL;
+    conn->takes_crash_reports = a->hello.is.level >= RPC_CRASH_LEVEL;
     conn->sock = a->sock;
     rpc_guard_set_bearer(conn);
     conn->in = mem_alloc(RPC_READ_BYTES);

@@ -63,6 +63,7 @@ enum rpc_kind {
     RPC_PATH_ASK, /* See rpc_link.c. */
     RPC_PATH_OFFER,
     RPC_TENANT = 40, /* rpc_tenant.h */
+    RPC_CRASH,       /* rpc_crash.h */
 };
 
 /* Returns whether a frame is about the connection itself, and belongs to no method. */
@@ -147,6 +148,7 @@ struct rpc_conn {
     struct rpc_conn *twin;    /* At a relay, the other side of the tunnel. */
     bool is_tunnel;           /* It was dialed as the far side of a tunnel. */
     bool is_copying;          /* At a relay, this side is connected. */
+    bool takes_crash_reports; /* The node that has dialed knows RPC_CRASH. */
 };
 
 struct rpc_peer {
@@ -246,6 +248,7 @@ struct rpc_stream {
     struct err err;         /* set when they failed or the connection broke */
     struct rpc_frame *open; /* server side: the opening frame */
     struct task *handler;
+    struct task_root user; /* That of the task that has opened it or last sent on it. */
 };
 
 /* ---- rpc_frame.c ---- */

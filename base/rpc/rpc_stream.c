@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/rpc/rpc_crash.h"
 #include "base/rpc/rpc_int.h"
 #include "base/rpc/rpc_tenant.h"
 #include "base/runtime/wait_event.h"
@@ -130,6 +131,7 @@ int rpc_stream_send(struct task *task, struct rpc_stream *s, const void *msg, si
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "message of %zu bytes to another node is too large", bytes);
     assert(!s->we_ended && !s->sender);
+    s->user = task->root;
     while (s->credit <= 0 && !s->broken) {
         s->sender = task;
         uint8_t outer = wait_event_begin(task, WAIT_EVENT_REMOTE_NODE);
@@ -236,7 +238,11 @@ static void run_stream(struct task *task, void *arg)
     if (in.deadline != TASK_FOREVER)
         task_deadline_set(task, in.deadline, ERR_QUERY_CANCELED, /* it may overtake the caller's */
                           "canceling statement due to statement timeout");
+    struct rpc_caller caller;
+    if (s->conn)
+        rpc_crash_watch(task, &caller, s->conn, &s->open->header);
     int rc = m->stream_fn(task, m->ctx, &in, s, &err);
+    task->caller = NULL;
     end_serving(s, rc, &err);
 }
 
@@ -277,6 +283,7 @@ static int open_self(struct rpc_core *rc, const struct rpc_call *call, struct rp
     struct rpc_header h = rpc_call_header(call, RPC_STREAM_OPEN, 0, call->timeout_ns);
     theirs->open = rpc_frame_make(&h, call->msg, call->payload);
     start_serving(theirs, rc->core->current->tag);
+    theirs->handler->root = rc->core->current->root;
     *out = mine;
     return 0;
 }
@@ -297,6 +304,7 @@ int rpc_stream_open(struct task *task, struct rpc *rpc, const struct rpc_call *c
     struct rpc_stream *s = make_stream(rc, (uint8_t)call->cls, call->to);
     s->conn = conn;
     rpc_conn_ref(conn);
+    s->user = task->root;
     s->corr = ++conn->next_corr;
     intmap_put(&conn->streams, s->corr, s);
     struct rpc_header h = rpc_call_header(call, RPC_STREAM_OPEN, s->corr, call->timeout_ns);

@@ -345,6 +345,7 @@ static void start_call(struct core *core, struct core_msg *msg)
 {
     struct call_msg *call = container_of(msg, struct call_msg, msg);
     call->callee = task_spawn_tagged(core, call->cls, "core_call", run_call, call, call->tag);
+    call->callee->root = call->caller->root;
 }
 
 void core_call(struct task *task, struct core *target, enum task_class cls, task_fn *fn, void *arg)

@@ -29,10 +29,18 @@ static void finish_job(struct core *core, struct core_msg *msg)
     task_wake(job->waiter);
 }
 
+static void work_for_waiter(struct task *task, const struct waited_job *job)
+{
+    struct task_root own = task->root;
+    task->root = job->waiter->root;
+    job->fn(task, job->arg);
+    task->root = own;
+}
+
 static void run_job(struct task *task, void *arg)
 {
     struct waited_job *job = arg;
-    job->fn(task, job->arg);
+    work_for_waiter(task, job);
     core_post(job->waiter->core, &job->msg, finish_job);
 }
 
@@ -57,7 +65,7 @@ static void run_stoppable(struct task *task, void *arg)
     t->task = task;
     task->stop = &job->stop;
     bool computes = compute_open(task);
-    job->fn(task, job->arg);
+    work_for_waiter(task, job);
     compute_close(task, computes);
     task_cancel_clear(task);
     task->stop = NULL;

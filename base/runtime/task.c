@@ -168,6 +168,7 @@ struct task *task_spawn_tagged(struct core *core, enum task_class cls, const cha
         .tag = tag,
         .tenant = tag.tenant_id ? tenant_ref(core, tag.tenant_id) : NULL,
     };
+    task->root = (struct task_root){core, task, task->id};
     list_push_back(&core->all_tasks, &task->all_link);
     core->stats.spawned++;
     if (++core->stats.tasks_live > core->stats.tasks_live_max)
@@ -391,6 +392,7 @@ struct task *task_group_spawn(struct task_group *group, enum task_class cls, con
     struct task *task = task_spawn_tagged(group->core, cls, name, fn, arg,
                                           parent ? parent->tag : (struct task_tag){0});
     task->round_trips = parent ? parent->round_trips : 0;
+    task->root = parent ? parent->root : task->root;
     task->group = group;
     list_push_back(&group->children, &task->group_link);
     group->running++;

@@ -81,6 +81,13 @@ struct task_tag {
     bool holds_locks;
 };
 
+/* The fiber for which a task works (task_root.h). */
+struct task_root {
+    struct core *core;
+    struct task *task;
+    uint64_t id;
+};
+
 /* Fields are read by the inline functions below; only base/ writes them. */
 struct task {
     struct task_head head;
@@ -132,6 +139,9 @@ struct task {
     uint8_t band;          /* The queue of its tenant that it was last put into. */
     bool has_yielded;      /* Its last run ended because its slice was over. */
     bool is_awaited;       /* It holds a mutex that another task waits for. */
+    bool has_crashed_callee; /* Its last call to another node has crashed that node. */
+    struct task_root root;
+    const struct task_caller *caller; /* It is NULL unless a root serves another node. */
 };
 
 /* ---- life ---- */

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "base/rpc/rpc_crash.h"
 #include "base/rpc/rpc_replaced.h"
 #include "base/runtime/wait_event.h"
 #include "server/pgwire/handoff_int.h"
@@ -30,8 +31,9 @@ struct handoff_origin {
     uint32_t proxy_pid;
     uint64_t update_count;
     bool is_away;
-    bool is_over;  /* The receiver has ended. */
-    bool was_used; /* The session has been away since the receiver last looked. */
+    bool is_over;     /* The receiver has ended. */
+    bool was_used;    /* The session has been away since the receiver last looked. */
+    bool has_crashed; /* The session has crashed the proxy's node. */
 
     /* What the proxy has said since the session left. */
     bool has_news, is_pinned, is_copying, is_within_message;
@@ -199,6 +201,11 @@ static void end_for_loss(struct handoff_origin *o)
     if (c->ending)
         return;
     c->ending = true;
+    /* The request must not run again, so the origin cannot know whether it has begun a block. */
+    if (o->has_crashed) {
+        rpc_crash_fail(&c->end_error);
+        return;
+    }
     err_set(&c->end_error, ERR_CONNECTION_FAILURE,
             "terminating connection because node %u, which was running the session, was lost",
             o->node);
@@ -212,6 +219,7 @@ static void run_receiver(struct task *task, void *arg)
     while (receive_message(task, o))
         wait_queue_wake_all(&o->changed);
     o->is_over = true;
+    o->has_crashed = rpc_crash_has_ended(o->stream);
     wait_queue_wake_all(&o->changed);
     if (!o->is_away) {
         close_stream(task, o);
@@ -506,7 +514,7 @@ static bool recover(struct task *task, struct handoff_origin *o, const struct re
         report_committed(task, o, r);
     else if (outcome == KV_TICKET_UNKNOWN || (is_sent && o->has_effects))
         report_unknown(o, false);
-    else if (o->is_pinned || o->is_copying || c->broken || c->ending)
+    else if (o->is_pinned || o->is_copying || o->has_crashed || c->broken || c->ending)
         end_for_loss(o);
     else
         return report_aborted(task, o, r);

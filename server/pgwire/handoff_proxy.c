@@ -567,6 +567,7 @@ static void run_proxy(struct task *task, struct handoff_proxy *p)
     p->worker = p->conn->task =
         task_spawn_tagged(task->core, TASK_TXN, "proxy", run_worker, p, tag);
     p->worker->joinable = true;
+    p->worker->caller = task->caller;
     p->sender = task_spawn_joinable(task->core, TASK_TXN, "proxy sender", run_sender, p);
     receive_messages(task, p);
     task_join(task, p->worker);

@@ -9,6 +9,7 @@
 #include "base/err_text.h"
 #include "base/metric.h"
 #include "base/password_text.h"
+#include "base/rpc/rpc_crash.h"
 #include "base/runtime/log_session.h"
 #include "base/utf8.h"
 #include "parser/normalize.h"
@@ -140,6 +141,28 @@ static void write_error(struct log *log, const struct log_session *session, cons
     buf_done(&message);
 }
 
+static void log_crashed_statement(const struct session *s)
+{
+    struct shown shown;
+    show_current(s, &shown);
+    log_long_event(s->node->log, LOG_ERROR, "statement_crashed", SESSION_FIELDS(s),
+                   LOG_TEXT("query_id", shown.query_id),
+                   LOG_TEXT("statement", buf_text(&shown.text)));
+    buf_done(&shown.text);
+}
+
+void statement_log_crash(struct task *task)
+{
+    struct sql_core *core = sql_core_of(task->core);
+    if (!core)
+        return;
+    list_each(struct session, s, &core->sessions, link)
+    {
+        if (s->task == task)
+            log_crashed_statement(s);
+    }
+}
+
 void statement_log_error(struct sql_node *node, struct session *s, const char *client,
                          const struct err *error, bool is_fatal)
 {
@@ -150,6 +173,9 @@ void statement_log_error(struct sql_node *node, struct session *s, const char *c
         audit_refusal(s, error);
     if (s && error->code == ERR_SERIALIZATION_FAILURE)
         metric_add(s->core->metrics, METRIC_txn_serialization_failures, 1);
+    /* The error is fatal for a session that was handed off, whose proxy logs the statement. */
+    if (s && rpc_crash_is_cause(error) && !is_fatal)
+        log_crashed_statement(s);
     if (s)
         s->has_syntax_error |= error->code == ERR_SYNTAX_ERROR;
     if (settings->log_min_error_statement > (is_fatal ? FATAL : ERROR) || !log_wants(log, LOG_INFO))

@@ -12,6 +12,8 @@
  * a refusal. `s` is NULL if the client has no session yet. A fatal error ends the connection. */
 void statement_log_error(struct sql_node *node, struct session *s, const char *client,
                          const struct err *error, bool is_fatal);
+/* Logs the statement that a task was running when the node crashed, if it has one. */
+void statement_log_crash(struct task *task);
 /* Returns true if log_min_messages and log_level let a message of this severity into the log. */
 bool statement_log_wants_notice(const struct session *s, const char *severity);
 /* Logs a message that is not an error. */

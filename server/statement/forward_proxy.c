@@ -443,6 +443,7 @@ static bool take_message(struct task *task, struct proxy *p, const struct rpc_in
         p->worker =
             task_spawn_tagged(task->core, TASK_TXN, "proxy", run_worker, p, p->s->share->tag);
         p->worker->joinable = true;
+        p->worker->caller = task->caller;
         task->tag.recent_ns = 0; /* The receiver serves many statements, and is always quick. */
     } else if (kind != FORWARD_CONFIRM) { /* A CONFIRM is late if the commit was canceled. */
         return false;

@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem_tag.h"
+#include "base/rpc/rpc_crash.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_commit_lease.h"
 #include "storage/kv_commit_ticket.h"
@@ -357,7 +358,7 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         if ((unsure && !repeatable) || result->status == TXN_OK || result->status == TXN_REFUSED ||
             (result->status == TXN_UNSURE && !maybe && to == kv->self))
             return 0;
-        code = task_check(task, err);
+        code = maybe && task->has_crashed_callee ? rpc_crash_fail(err) : task_check(task, err);
         if (code)
             return code;
         /* The time for an election begins when a leader falls silent, not when the wait began. */
