@@ -12,6 +12,7 @@
 #include "base/runtime/fair_queue.h"
 
 enum {
+    GRACE_NS = 50 * 1000 * 1000,
     SLOT_NS_MAX = 100 * 1000 * 1000,
     DEMOTION_CPU_NS = 300 * 1000 * 1000,
     FIRST_READ_BYTES = 2048,
@@ -87,6 +88,20 @@ static void stop(struct exchange *x, enum outcome outcome)
         x->outcome = outcome;
 }
 
+/* A LIMIT often cancels work. Letting a brief call finish is cheaper than replacing its helper. */
+static void await_canceled(struct exchange *x)
+{
+    mono_ns until = x->started_at + GRACE_NS;
+    if (x->fiber->core->now >= until) {
+        task_cancel_error(x->fiber, x->err);
+        stop(x, CANCELED);
+        return;
+    }
+    task_mask(x->fiber);
+    (void)task_park(x->fiber, until);
+    task_unmask(x->fiber);
+}
+
 /* Waits until the socket may be ready for POLLIN or POLLOUT. */
 static void await(struct exchange *x, short event)
 {
@@ -102,10 +117,8 @@ static void await(struct exchange *x, short event)
 
     helper_pool_watch(helper, event == POLLOUT ? UV_WRITABLE : UV_READABLE);
     helper->waiter = x->fiber;
-    if (task_park(x->fiber, TASK_FOREVER) == PARK_CANCELED) {
-        task_cancel_error(x->fiber, x->err);
-        stop(x, CANCELED);
-    }
+    if (task_park(x->fiber, TASK_FOREVER) == PARK_CANCELED)
+        await_canceled(x);
     helper->waiter = NULL;
 }
 
@@ -252,7 +265,7 @@ int helper_process_call(const struct helper_request *request, struct arena *aren
         if (x.outcome == GOES_ON) {
             x.helper->has_served = true;
             helper_pool_release(x.helper);
-            return 0;
+            return task ? task_check(task, err) : 0;
         }
 
         bool has_ended_while_idle = x.helper->has_served && !x.has_sent;

@@ -4,7 +4,7 @@
 Usage: spatial_speed.py CAIRN_URL CAIRND_PID POSTGIS_URL [--rows N] [--no-load] [--only REGEX]
 
 Both servers must run on this machine, and both databases need the extension postgis. Cairn's time is
-that of all its threads. PostgreSQL's is that of one backend, with parallel queries and JIT off.
+that of all its threads and helpers. PostgreSQL's is that of one backend, with parallel queries and JIT off.
 """
 import argparse
 import glob
@@ -62,7 +62,10 @@ class Session:
         return output
 
     def cpu_ms(self) -> float:
-        paths = glob.glob(f"/proc/{self.pid}/task/*/schedstat")
+        pids = [self.pid]
+        for children in glob.glob(f"/proc/{self.pid}/task/*/children"):
+            pids += pathlib.Path(children).read_text().split()
+        paths = [path for pid in pids for path in glob.glob(f"/proc/{pid}/task/*/schedstat")]
         return sum(int(pathlib.Path(path).read_text().split()[0]) for path in paths) / 1e6
 
     def measure(self, query: str, count: int) -> tuple[float, str]:

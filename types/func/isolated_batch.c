@@ -143,13 +143,18 @@ static void serve_rows(struct buf_reader *request, struct buf *response)
 
 /* ---- in the node: responses ---- */
 
+static int refuse_response(struct err *err)
+{
+    return err_set(err, ERR_INTERNAL_ERROR, "malformed response from a helper process");
+}
+
 static int check_version(struct buf_reader *in, struct isolated_version *wanted, struct err *err)
 {
     const struct isolated_version *version = helper_process_address(buf_take_le64(in));
     size_t len = 0;
     const char *found = (const char *)buf_take_sized(in, &len);
-    if (bug_if(!found, err))
-        return err->code;
+    if (!found)
+        return refuse_response(err);
     if (wanted && version == wanted) {
         char *copy = memcpy(mem_zalloc(1, len + 1), found, len);
         if (!atomic_compare_exchange_strong(&wanted->text, &(const char *){NULL}, copy))
@@ -187,8 +192,8 @@ static int take_error(struct isolated_batch *batch, struct buf_reader *in, struc
 {
     uint32_t position = buf_take_le32(in);
     const uint8_t *bytes = buf_take(in, sizeof *err);
-    if (bug_if(!bytes, err))
-        return err->code;
+    if (!bytes)
+        return refuse_response(err);
     memcpy(err, bytes, sizeof *err);
     err_text_decode(in, err);
     batch->next_position = position;

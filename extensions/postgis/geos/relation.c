@@ -33,6 +33,7 @@ uint64_t relation_prepared_bytes(uint32_t stored_bytes)
 
 static void forget_shape(struct kept_shape *shape)
 {
+    list_remove(&shape->link);
     intmap_remove(&kept.by_id, shape->id);
     kept.bytes -= shape->bytes;
     geos_prepared_done(&shape->prepared);
@@ -41,8 +42,12 @@ static void forget_shape(struct kept_shape *shape)
 
 static struct kept_shape *add_shape(uint64_t id, uint32_t stored_bytes)
 {
-    while (kept.by_id.count >= KEPT_COUNT_MIN && kept.bytes > OPTIMIZATION(prepared_shape_bytes))
-        forget_shape(container_of(list_pop_front(&kept.by_use), struct kept_shape, link));
+    list_each_safe(struct kept_shape, oldest, &kept.by_use, link)
+    {
+        if (kept.by_id.count < KEPT_COUNT_MIN || kept.bytes <= OPTIMIZATION(prepared_shape_bytes))
+            break;
+        forget_shape(oldest);
+    }
 
     struct kept_shape *shape = mem_alloc(sizeof *shape);
     *shape = (struct kept_shape){.id = id, .bytes = relation_prepared_bytes(stored_bytes)};

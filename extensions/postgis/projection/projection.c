@@ -10,7 +10,7 @@
 #include "types/func/kern.h"
 #include "types/type/type_module.h"
 
-enum { DEFINITION_BYTES_MAX = 8192 };
+enum { DEFINITION_BYTES_MAX = 8192, SCRATCH_BYTES_MAX = 128 << 10 };
 
 enum shortcut { NO_SHORTCUT, SAME_SYSTEM, TO_MERCATOR, FROM_MERCATOR };
 
@@ -252,7 +252,7 @@ KERNEL(st_transform)
     for (uint32_t i = 0; !rc && i < call->n; i++) {
         if (transform_row(call, i, &c, err))
             rc = fail_row(call, i, err->code);
-        if (c.row_arena.total_bytes)
+        if (c.row_arena.total_bytes > SCRATCH_BYTES_MAX)
             arena_reset(&c.row_arena);
     }
 

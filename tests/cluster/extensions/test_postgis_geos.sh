@@ -40,6 +40,7 @@ check 'points within a rounding error of an edge get the answer of GEOS' 0 "$(q 
     SELECT count(*) FROM generate_series(1, 200) i, CAST('POLYGON((0 0,0.3 0.7,0 1,0 0))' AS geometry) g,
         ST_MakePoint(0.3::float8 * i / 201, 0.7::float8 * i / 201) p
     WHERE ST_Intersects(g, p) <> (ST_Relate(g, p) !~ '^F..F') OR ST_Contains(g, p) <> (ST_Relate(g, p) ~ '^0')")"
+installed=$(for helper in $(helpers); do cat "/proc/$helper/maps"; done | awk '/libgeos_c/ { print $NF; exit }')
 check 'the node has not loaded GEOS' 0 "$(grep -c libgeos "/proc/$(node_pid 1)/maps")"
 
 # GEOS 3.11 overflows its stack on this shape. A later version may return a result.
@@ -113,7 +114,6 @@ check 'an empty part' t "$(q "SELECT ST_IsSimple('MULTIPOINT((1 1), EMPTY)')")"
 
 q "INSERT INTO place SELECT i, ST_MakePoint(i, 0) FROM generate_series(100, 5000) i; ANALYZE place"
 # Node 3 first finds a file that is not a library, and then a copy with another version.
-installed=$(for helper in $(helpers); do cat "/proc/$helper/maps"; done | awk '/libgeos_c/ { print $NF; exit }')
 mkdir "$DIR/lib"
 echo broken >"$DIR/lib/libgeos_c.so.1"
 stop_node 3
