@@ -260,13 +260,15 @@ struct spool {
     bool done;
     struct batch_list *working; /* recursion: readers see this instead */
     struct batch_queue *feed;   /* ROUTE: the only reader takes its rows from here instead */
+    uint64_t inputs;            /* As in plan_with. */
+    bool is_current;            /* None of the inputs has changed since the source last ran. */
 };
 struct spool *exec_spool(struct exec *x, uint32_t slot);
 
 /* ---- subplans ---- */
 /* The outer values an inner plan reads. */
 void exec_set_slots(struct exec *x, struct plan_list slots, const struct datum *values);
-/* Discards the values of the subplans that read one of `inputs` (plan_subplan.h). */
+/* Outdates the subplans and WITH queries that read one of `inputs` (plan_subplan.h). */
 void exec_change_inputs(struct exec *x, uint64_t inputs);
 void memo_close(struct memo *m); /* NULL is fine */
 void in_set_close(struct in_set *set);

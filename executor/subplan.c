@@ -23,6 +23,9 @@ void exec_change_inputs(struct exec *x, uint64_t inputs)
     for (uint32_t i = 0; inputs && i < x->plan->head->subplans.n; i++)
         if (plan_subplan_entry(x->subplans[i].plan)->inputs & inputs)
             x->subplans[i].has_value = false;
+    for (uint32_t i = 0; inputs && i < x->n_spools; i++)
+        if (x->spools[i] && x->spools[i]->inputs & inputs)
+            x->spools[i]->is_current = false;
     exec_set_outer(x);
 }
 

@@ -226,8 +226,10 @@ static int next_with(struct op *op, uint32_t rows_max, struct batch **out, struc
 static void rewind_with(struct op *op)
 {
     struct spool *s = exec_spool(op->x, ((struct with_op *)op)->slot);
-    if (!((struct with_op *)op)->varies)
+    op->keeps_first = !((struct with_op *)op)->varies || (s->inputs && s->is_current);
+    if (op->keeps_first)
         return;
+    s->source = op->child[0]; /* Several copies of a subquery may share the spool. */
     batch_store_destroy(op->x->env.task, s->store);
     s->store = NULL;
     s->done = false;
@@ -248,6 +250,7 @@ int op_plan_with(struct exec *x, const struct plan_with *plan, struct op **out, 
     w->varies = plan->varies;
     w->op.keeps_first = !plan->varies;
     exec_spool(x, plan->slot)->source = w->op.child[0];
+    exec_spool(x, plan->slot)->inputs = plan->inputs;
     w->writes = plan->writes;
     w->op.pure = w->op.child[1]->pure && !plan->writes;
     return 0;
@@ -282,6 +285,7 @@ static int extend_spool(struct exec *x, struct spool *s, uint32_t rows_max, stru
     struct batch *b;
     int rc = op_next(s->source, s->source->pure ? BATCH_ROWS : rows_max, &b, err);
     s->done = !rc && !b;
+    s->is_current = true; /* The outer values that the source sets for itself do not count. */
     if (rc) /* This reader may defer the error. The others must not take it for the end. */
         op_fail_later(s->source, err);
     if (rc || !b)

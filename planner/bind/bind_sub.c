@@ -78,12 +78,22 @@ static int bind_value(struct binder *b, struct scope *s, const struct ast_sub_li
     return 0;
 }
 
+/* Returns whether a subquery reads the row of the query that contains it. */
+static bool reads_row(const struct query *q)
+{
+    for (uint32_t i = 0; i < q->n_params; i++)
+        if (q->params[i].from->op != EXPR_OUTER)
+            return true;
+    return false;
+}
+
 /* Rows that are compared with many a value are made once all the same: it shows when making them is
  * volatile, and saves time when every value is compared with all of them. */
 static void keep_rows(struct binder *b, struct query *outer, struct rel *rel, bool is_in)
 {
-    bool read_again = !is_in && outer->n_params && !rel->query->reads_varying;
-    if (rel->query->n_params || !(read_again || (query_traits(b, rel->query) & EXPR_HAS_VOLATILE)))
+    bool varies = rel->query->n_params || rel->query->reads_varying;
+    bool read_again = !is_in && outer->n_params && !varies;
+    if (!read_again && !(query_traits(b, rel->query) & EXPR_HAS_VOLATILE))
         return;
     struct cte *cte = arena_new(b->arena, struct cte);
     *cte = (struct cte){.name = "",
@@ -184,12 +194,8 @@ static int order_rows(struct binder *b, const char *name, struct expr *const *le
 
 /* Returns whether PostgreSQL makes no join of an ANY over `rows`. Version 15 makes none if the rows
  * depend on the enclosing query, and version 18 makes an array of a list of values. */
-static bool stays_condition(const struct binder *b, const struct query *wrapper,
-                            const struct query *rows)
+static bool stays_condition(const struct binder *b, bool is_correlated, const struct query *rows)
 {
-    bool is_correlated = false;
-    for (uint32_t i = 0; i < wrapper->n_params; i++)
-        is_correlated |= wrapper->params[i].from->op != EXPR_OUTER;
     if (b->view->pg_version < PG_18)
         return is_correlated;
     if (!rows->from)
@@ -214,7 +220,8 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
                                            : "subquery has too many columns");
         return bind_error(b, &link->node, err);
     }
-    l->is_run_anew = stays_condition(b, outer, inner);
+    bool is_correlated = reads_row(outer); /* The tested values are no parameters yet. */
+    l->is_run_anew = stays_condition(b, is_correlated, inner);
     struct rel *rel = make_rel(b, inner, n);
     struct expr **terms = arena_array(b->arena, struct expr *, n);
     const char *name = link->oper ? ast_string_at(link->oper, ast_count(link->oper) - 1) : "=";
@@ -240,7 +247,8 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
         n = 1;
     }
     l->is_in = strcmp(name, "=") == 0;
-    keep_rows(b, outer, rel, l->is_in && l->kind == PLAN_SUB_ANY);
+    if (!is_correlated)
+        keep_rows(b, outer, rel, l->is_in && l->kind == PLAN_SUB_ANY);
     outer->from = bind_leaf(b, rel);
     outer->n_targets = 1;
     outer->targets = arena_new(b->arena, struct target);

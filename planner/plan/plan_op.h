@@ -346,6 +346,9 @@ struct plan_with {
     uint16_t slot;
     bool varies; /* with $outer values: new ones start children[0] over */
     bool writes; /* children[0] runs to its end after children[1], whoever has read it */
+    /* If this is not 0, children[0] starts over only after one of these inputs (plan_subplan.h) has
+     * changed. It is set for a volatile query, where another run would give other rows. */
+    uint64_t inputs;
 };
 struct plan_cte_scan {
     struct plan_op op;

@@ -570,12 +570,40 @@ static void lift_outer(struct planner *p, struct query *sub, struct join_node *j
         *j = *j->left;
 }
 
+/* Returns whether `q` only passes on the outer value in `slot`, which comes from further out. */
+static bool passes_on(const struct query *q, uint32_t slot)
+{
+    for (uint32_t i = 0; i < q->n_params; i++)
+        if (q->params[i].slot == slot)
+            return q->params[i].from->op == EXPR_OUTER && q->params[i].from->index == slot;
+    return false;
+}
+
+/* Returns whether a subquery in `j`, the FROM clause of `sub`, reads one of its neighbors or the row
+ * that `sub` tests. Any other subquery has the same result for all rows of the join. */
+static bool has_row_dependent_input(struct planner *p, const struct query *sub,
+                                    const struct join_node *j)
+{
+    if (!j)
+        return false;
+    if (!j->is_leaf)
+        return has_row_dependent_input(p, sub, j->left) ||
+               has_row_dependent_input(p, sub, j->right);
+
+    const struct rel *rel = p->b->rels[j->rel];
+    const struct query *input = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    for (uint32_t i = 0; input && i < input->n_params; i++)
+        if (!passes_on(sub, input->params[i].slot))
+            return true;
+    return false;
+}
+
 static bool can_unnest(struct planner *p, const struct query *sub)
 {
     if (binds_outer(sub->from, false))
         return false;
     if (!is_simple(sub) || reads_function(p, sub->from) || has_outer_rows(p, sub->from) ||
-        has_lateral(p, sub->from))
+        has_row_dependent_input(p, sub, sub->from))
         return false;
     for (uint32_t i = 0; i < sub->n_params; i++)
         if (expr_traits(sub->params[i].from) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))

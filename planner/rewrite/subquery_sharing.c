@@ -111,6 +111,7 @@ static void lift_rows(struct sharing *s, struct query *sub, struct query *copy)
         lift_cte(s, sub->ctes[0], rels[sub->from->rel], rels[copy->from->rel]);
         sub->n_ctes = 0;
         copy->n_ctes = 0;
+        sub->reads_varying = copy->reads_varying = cte_varies(sub->ctes[0]);
     } else if (!sub->n_ctes && copy != sub) {
         lift_from_join(s, sub->from, copy->from);
     }

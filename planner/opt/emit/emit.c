@@ -753,7 +753,8 @@ static int emit_kept(struct planner *p, struct pnode *n, const plan_off *kids, p
     return rc;
 }
 
-static int emit_slot_op(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out)
+static int emit_slot_op(struct planner *p, struct pnode *n, const plan_off *kids, uint64_t inputs,
+                        plan_off *out)
 {
     struct plan_recursive r = {.slot = (uint16_t)n->slot, .distinct = n->distinct};
     struct plan_with w = {
@@ -761,6 +762,7 @@ static int emit_slot_op(struct planner *p, struct pnode *n, const plan_off *kids
     struct plan_cte_scan c = {.slot = (uint16_t)n->slot};
     emit_base(p, n, kids, &r.op);
     w.op = c.op = r.op;
+    w.inputs = n->varies && n->is_volatile ? inputs : 0;
     if (n->kind == PLAN_OP_CTE_SCAN)
         p->inputs_read |= plan_input(PLAN_INPUT_WITH, n->slot) |
                           (p->recursion_depth ? plan_input(PLAN_INPUT_WORKING_TABLE, n->slot) : 0);
@@ -794,7 +796,8 @@ static int emit_merge_append(struct planner *p, struct pnode *n, const plan_off 
 
 /* ---- dispatch ---- */
 
-static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, struct err *err)
+static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, uint64_t *inputs,
+                         struct err *err)
 {
     for (int i = 0; i < 2; i++) {
         if (!n->child[i])
@@ -803,7 +806,11 @@ static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, str
         if (cost_is_breaker(n->kind, i))
             p->pipeline = p->n_pipelines++;
         p->recursion_depth += n->kind == PLAN_OP_RECURSIVE;
+        uint64_t read_before = p->inputs_read;
+        p->inputs_read = 0;
         int rc = emit_node(p, n->child[i], &kids[i], err);
+        inputs[i] = p->inputs_read;
+        p->inputs_read |= read_before;
         p->recursion_depth -= n->kind == PLAN_OP_RECURSIVE;
         p->pipeline = before;
         if (rc)
@@ -815,8 +822,9 @@ static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, str
 static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
     plan_off kids[2] = {0, 0};
+    uint64_t inputs[2] = {0, 0};
     n = foreign_scan_push_limit(p, row_hints_block_key_filter(p, n));
-    int rc = emit_children(p, n, kids, err);
+    int rc = emit_children(p, n, kids, inputs, err);
     if (rc)
         return rc;
     switch (n->kind) {
@@ -863,7 +871,7 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
     case PLAN_OP_WITH:
     case PLAN_OP_CTE_SCAN:
     case PLAN_OP_RECURSIVE:
-        return emit_slot_op(p, n, kids, out);
+        return emit_slot_op(p, n, kids, inputs[0], out);
     case PLAN_OP_MERGE_APPEND:
         return emit_merge_append(p, n, kids, out, err);
     case PLAN_OP_APPEND:

@@ -112,7 +112,7 @@ struct pnode {
     uint8_t setop;
     uint32_t slot;
     bool distinct;
-    bool varies; /* WITH */
+    bool varies, is_volatile; /* WITH */
 
     /* Distribution over the nodes (emit/distribute.h) */
     const struct pexchange *exchange; /* EXCHANGE */
