@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/runtime/stack.h"
 #include "parser/parser.h"
 #include "planner/bind/binder.h"
@@ -42,12 +43,16 @@ struct rel *bind_new_rel(struct binder *b, enum rel_kind kind, const char *alias
     rel->kind = (uint8_t)kind;
     rel->alias = alias;
     b->rels[b->n_rels++] = rel;
+    b->nesting.open_count++;
     return rel;
 }
 
 int bind_check_rels(const struct binder *b, struct err *err)
 {
-    return b->n_rels < REL_MAX ? 0
+    if (b->nesting.open_count + b->nesting.closed_count >= REL_NESTED_MAX)
+        return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
+                       "a query can join or nest at most %d relations", REL_NESTED_MAX);
+    return b->n_rels < REL_MAX ? mem_check(b->arena->account, err)
                                : err_set(err, ERR_STATEMENT_TOO_COMPLEX,
                                          "a statement can reference at most %d relations", REL_MAX);
 }

@@ -125,6 +125,20 @@ int bind_access_finish_write(struct binder *b, const struct ast_node *stmt, stru
     return bind_policies_of_write(b, stmt, q, err);
 }
 
+/* The policies of different tables do not nest in each other. Those in a longer chain of policies
+ * all count toward REL_NESTED_MAX, which bounds the chain. */
+static int bind_policies_as_branch(struct binder *b, struct rel *rel, struct err *err)
+{
+    const struct rel_access *within = rel->access->within;
+    if (within && within->within)
+        return bind_policies_of_scan(b, rel, err);
+
+    struct bind_nesting outside = bind_nesting_enter(&b->nesting);
+    int rc = bind_policies_of_scan(b, rel, err);
+    bind_nesting_leave(&b->nesting, outside);
+    return rc;
+}
+
 int bind_access_check_all(struct binder *b, struct err *err)
 {
     /* Policies can add relations while this loop runs, and the loop checks those too. */
@@ -133,7 +147,7 @@ int bind_access_check_all(struct binder *b, struct err *err)
         if (!rel->access || rel->access->rel != rel)
             continue;
         check_privileges(b, rel->access);
-        if (rel->access->is_scanned && bind_policies_of_scan(b, rel, err))
+        if (rel->access->is_scanned && bind_policies_as_branch(b, rel, err))
             return err->code;
     }
     return 0;

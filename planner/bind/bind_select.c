@@ -727,7 +727,9 @@ static int bind_set_operation(struct binder *b, struct scope *s, const struct as
     uint32_t n = 0;
     for (uint32_t i = 0; i < q->n_arms; i++) {
         s->arms_keep_unknown = true;
+        struct bind_nesting outside = bind_nesting_enter(&b->nesting);
         int rc = bind_query(b, s, stmt->arms->items[i], false, &q->arms[i], err);
+        bind_nesting_leave(&b->nesting, outside);
         s->arms_keep_unknown = false;
         if (rc)
             return rc;

@@ -436,9 +436,11 @@ int bind_sub_link(struct binder *b, struct scope *s, const struct ast_sub_link *
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot use subquery in %s", names[s->clause]);
         return bind_error(b, &link->node, err);
     }
+    struct bind_nesting outside = bind_nesting_enter(&b->nesting);
     int rc = link->kind == AST_SUB_ANY || link->kind == AST_SUB_ALL
                  ? bind_quantified(b, s, link, out, err)
                  : bind_value(b, s, link, out, err);
+    bind_nesting_leave(&b->nesting, outside);
     if (rc == 0)
         ((struct sub_link *)(*out)->extra)->source = &link->node;
     if (rc == 0 && s->clause != CLAUSE_WHERE && s->clause != CLAUSE_ON) {

@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "parser/ast.h"
+#include "planner/bind/bind_nesting.h"
 #include "planner/bind/planner_options.h"
 #include "planner/bind/query.h"
 #include "types/func/aggregate/agg.h"
@@ -76,6 +77,7 @@ struct binder {
                      struct expr **out, struct err *err);
     int (*bind_call)(struct binder *b, struct scope *s, const struct ast_func_call *call,
                      struct expr **out, struct err *err);
+    struct bind_nesting nesting;
 };
 
 /* Is this the text that will be stored, not that of a view it reads? What a later reader would take

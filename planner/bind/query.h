@@ -20,7 +20,10 @@
 #include "planner/plan/plan_write.h"
 #include "types/expr/tree.h"
 
-enum { REL_MAX = 512 }; /* of a statement */
+/* REL_MAX limits the relations of a statement, for each of which the plan numbers an operator.
+ * REL_NESTED_MAX limits those that are joined with or nested in each other, and so the depth of all
+ * recursion over queries. */
+enum { REL_MAX = UINT16_MAX, REL_NESTED_MAX = 512 };
 
 enum rel_kind {
     REL_TABLE,    /* object; system tables too (object->relation->system) */

@@ -82,13 +82,11 @@ static void add_restrictions(struct planner *p, struct expr *e, struct expr ***t
                              uint32_t *cap)
 {
     struct relset rels = relset_of(e);
-    uint32_t n_rels = 0;
-    for (uint32_t w = 0; w < REL_MAX / 64; w++)
-        n_rels += (uint32_t)__builtin_popcountll(rels.w[w]);
-    if (e->op != EXPR_OR || e->n_args > ARMS_MAX || n_rels < 2)
+    uint32_t first = relset_next(&rels, 0);
+    if (e->op != EXPR_OR || e->n_args > ARMS_MAX || relset_next(&rels, first + 1) == REL_MAX)
         return;
-    for (uint32_t rel = 0; rel < REL_MAX; rel++) {
-        struct expr *r = relset_has(&rels, rel) ? restriction(p, e, rel) : NULL;
+    for (uint32_t rel = first; rel < REL_MAX; rel = relset_next(&rels, rel + 1)) {
+        struct expr *r = restriction(p, e, rel);
         bool known = !r;
         for (uint32_t i = 0; i < *n && !known; i++)
             known = expr_equal((*terms)[i], r);

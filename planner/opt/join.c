@@ -370,8 +370,7 @@ static int plan_tested(struct planner *p, struct join_node *j, struct unit *out,
     out->can_defer_subqueries = n_last > 0;
     relset_add_join(&left, j->left);
     out->tests = ask;
-    for (uint32_t i = 0; i < REL_MAX / 64; i++)
-        out->needs.w[i] = read.w[i] & left.w[i];
+    out->needs = relset_intersect(&read, &left);
     if (relset_empty(&out->needs))
         out->needs = left;
     return 0;

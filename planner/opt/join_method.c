@@ -232,8 +232,8 @@ static bool turns_null(const struct expr *e)
 {
     struct relset s = relset_of(e);
     bool null = e->op == EXPR_COLUMN || e->op == EXPR_AGG;
-    for (uint32_t i = 0; i < REL_MAX && !null && e->type != TYPE_BOOL; i++)
-        null = relset_has(&s, i) && expr_strict_in(e, i);
+    for (uint32_t i = relset_next(&s, 0); i < REL_MAX && !null; i = relset_next(&s, i + 1))
+        null = e->type != TYPE_BOOL && expr_strict_in(e, i);
     return null;
 }
 

@@ -12,6 +12,7 @@
 #include "planner/bind/write_view.h"
 #include "planner/rewrite/constant_propagation.h"
 #include "planner/rewrite/decorrelation.h"
+#include "planner/rewrite/join_width.h"
 #include "planner/rewrite/outer_join_reorder.h"
 #include "planner/rewrite/param_conditions.h"
 #include "planner/rewrite/recheck.h"
@@ -517,7 +518,7 @@ static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
         if (rel->kind != REL_SUBQUERY || !rel->query)
             return 0;
         int rc = simplify_query(p, rel->query, err);
-        if (rc)
+        if (rc || (rc = join_width_check(p->b, q, err)))
             return rc;
         struct query *sub = rel->query;
         /* Its ORDER BY is what an array_agg or string_agg above sees, as in PostgreSQL. The terms
@@ -680,7 +681,7 @@ static int unnest_term(struct planner *p, struct query *q, struct expr *term, bo
         return 0;
     struct query *sub = link->query;
     int rc = rewrite_link(p, link, err);
-    if (rc || !can_unnest(p, sub))
+    if (rc || !can_unnest(p, sub) || !join_width_allows(p->b, q, sub))
         return rc;
     if (link->is_shared || is_row_independent(e)) /* The latter is a one-time filter. */
         return 0;
@@ -824,8 +825,8 @@ static void add_needed(struct planner *p, struct expr *condition, struct relset 
     split_terms(p->arena, condition, &terms, &n, &cap);
     for (uint32_t i = 0; i < n; i++) {
         struct relset read = relset_of(terms[i]);
-        for (uint32_t rel = 0; rel < REL_MAX; rel++)
-            if (relset_has(&read, rel) && !relset_has(needed, rel) && expr_strict_in(terms[i], rel))
+        for (uint32_t rel = relset_next(&read, 0); rel < REL_MAX; rel = relset_next(&read, rel + 1))
+            if (!relset_has(needed, rel) && expr_strict_in(terms[i], rel))
                 relset_add(needed, rel);
     }
 }
@@ -941,6 +942,8 @@ static int simplify_query(struct planner *p, struct query *q, struct err *err)
     choose_ctes(p, q);
     share_subqueries(p, q);
     int rc = expand_columns(p, q, err);
+    if (rc == 0)
+        rc = join_width_check(p->b, q, err);
     for (uint32_t i = 0; rc == 0 && i < q->n_ctes; i++)
         if (q->ctes[i]->materialize)
             rc = rewrite_query(p, q->ctes[i]->query, err);

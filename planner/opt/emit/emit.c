@@ -948,7 +948,8 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
     int rc = emit_node(p, distribute_plan(p, root, true), &f.root, err);
     if (rc)
         return rc;
-    if (p->n_ops > UINT16_MAX || p->n_pipelines > UINT16_MAX || p->n_schemas > UINT16_MAX)
+    if (p->n_ops > UINT16_MAX || p->n_pipelines > UINT16_MAX || p->n_schemas > UINT16_MAX ||
+        p->b->n_ctes > UINT16_MAX)
         return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
                        "the statement's plan has too many operators");
     p->fragments[0] = plan_put(&p->pb, &f, sizeof f);
