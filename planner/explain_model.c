@@ -47,3 +47,15 @@ void plan_explain_model(const struct plan *plan, const struct plan_actual *actua
     buf_printf(out, "Choice: by the %s model\n", is_trained_choice ? "trained" : "analytic");
     arena_done(&arena);
 }
+
+void plan_explain_joins(const struct join_choice *choice, struct buf *out)
+{
+    if (!choice->plan_count)
+        return;
+
+    buf_printf(out, "  Joins: %s %.3f ms, rows=%.0f bound=%.0f\n", choice->chosen,
+               choice->chosen_us / 1e3, choice->rows, choice->rows_bound);
+    buf_printf(out, "  Runner-up: %s %.3f ms (%.2f times), of %u plans\n", choice->runner_up,
+               choice->runner_up_us / 1e3, choice->runner_up_us / choice->chosen_us,
+               choice->plan_count);
+}

@@ -2,6 +2,7 @@
 #ifndef CAIRN_PLANNER_EXPLAIN_MODEL_H
 #define CAIRN_PLANNER_EXPLAIN_MODEL_H
 
+#include "planner/cost/choice.h"
 #include "planner/cost/pipeline.h"
 #include "planner/cost/scales.h"
 
@@ -10,5 +11,7 @@
  * NULL if the session uses no trained model. */
 void plan_explain_model(const struct plan *plan, const struct plan_actual *actual,
                         const struct cost_scales *scales, bool is_trained_choice, struct buf *out);
+/* Appends the chosen join tree and its runner-up, if the planner had a choice. */
+void plan_explain_joins(const struct join_choice *choice, struct buf *out);
 
 #endif

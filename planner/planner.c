@@ -71,6 +71,8 @@ static int plan_here(void *arg)
         .b = b, .opt = b->opt, .arena = a->arena, .judge_decorrelation = judge_decorrelation};
     if (p.opt->judge)
         p.opt->judge->taken = (struct plan_guide){0};
+    if (p.opt->judge && p.opt->judge->joins)
+        *p.opt->judge->joins = (struct join_choice){0};
     describe_result(b, q);
     int rc = bind_access_check_all(b, err);
     if (rc == 0)

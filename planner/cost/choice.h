@@ -7,6 +7,16 @@
 struct cat_object;
 struct stat_keys;
 
+enum { CHOICE_TEXT_BYTES = 1024 };
+
+/* The two best plans for the most expensive group of joins in a statement. */
+struct join_choice {
+    uint32_t plan_count; /* The number of plans that were compared, or 0 if there was no choice. */
+    double rows, rows_bound;
+    double chosen_us, runner_up_us;
+    char chosen[CHOICE_TEXT_BYTES], runner_up[CHOICE_TEXT_BYTES]; /* The join trees as text. */
+};
+
 struct cost_judge {
     /* Returns the rows with the given keys (stat/stat_keyed.h), or NULL if they are not available.
      * `ctx` is planner_options.ctx. The result stays valid until planning ends. */
@@ -23,6 +33,7 @@ struct cost_judge {
     /* The planner sets the remaining fields. */
     struct plan_guide taken;
     bool is_point_query; /* The plan's only step reads one row of a unique index. */
+    struct join_choice *joins; /* The planner fills it in if the caller provides it. */
 };
 
 #endif

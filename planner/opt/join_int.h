@@ -26,6 +26,7 @@ struct join_request {
     uint8_t type; /* enum plan_join_type */
     bool null_aware;
     double rows; /* The number of rows that the join returns, or 0 if it must be estimated. */
+    struct join_ranking *ranking; /* Receives each plan that is considered. It may be NULL. */
 };
 
 struct unit {
@@ -81,6 +82,7 @@ struct group {
     struct relset *reads;
     struct join_graph *graph;     /* NULL if the join order is fixed. */
     struct join_learned *learned; /* The corrections for `graph` (join_learned.h), or NULL. */
+    struct join_ranking *ranking; /* The plans for the whole group (join_ranking.h), or NULL. */
 };
 
 /* ---- factor.c ---- */

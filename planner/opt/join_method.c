@@ -17,6 +17,7 @@
 #include "planner/catalog/system_table.h"
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/join_ranking.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/box_terms.h"
 #include "planner/opt/node/guided_search.h"
@@ -735,6 +736,8 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     if (!r && OPTIMIZATION_IS_FORCED(lookup_join))
         u.risk = l->risk - own;
     u.risk += guided_search_penalty(c->p, n);
+    if (c->ask->ranking)
+        join_ranking_add(c->ask->ranking, &u);
     if (!c->best->node || unit_score(&u) < unit_score(c->best))
         *c->best = u;
 }

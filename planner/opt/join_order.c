@@ -12,6 +12,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/opt/join_learned.h"
+#include "planner/opt/join_ranking.h"
 
 /* PAIRS_MAX is the number of pairs of subplans that one join order search may examine. A join with
  * more than TERMS_CHEAP conditions counts as several pairs. A chain of ten tables needs 165 pairs,
@@ -41,6 +42,8 @@ static int join_pair(struct planner *p, const struct group *g, const struct unit
     if (!r->tests)
         how.n_terms = terms_between(p, g, l, r, &how.terms);
     how.rows = ask.rows > 0 || !g->graph ? ask.rows : join_learned_rows(g, l->members | r->members);
+    if (g->ranking && (uint32_t)__builtin_popcountll(l->members | r->members) == g->n_units)
+        how.ranking = g->ranking;
     int rc = join_units(p, l, r, &how, out, err);
     if (!rc)
         join_learned_mark(g, out);
@@ -382,6 +385,7 @@ static int order_around(struct planner *p, const struct group *g, uint32_t first
 static int search_orders(struct planner *p, struct group *g, struct unit *out, struct err *err)
 {
     out->node = NULL;
+    g->ranking = join_ranking_create(p);
     for (uint32_t i = 0; g->n_units > 2 && i < g->n_units; i++)
         g->units[i].inner_plans = arena_new(p->arena, struct inner_plan *);
     int rc =
@@ -423,5 +427,9 @@ int order_group(struct planner *p, struct group *g, struct unit *out, struct err
     g->graph = graph_build(p, g);
     g->learned = join_learned_create(p, g);
     int rc = search_orders(p, g, out, err);
-    return rc || !p->opt->serializable ? rc : limit_price_of_marks(p, g, out, err);
+    if (!rc && p->opt->serializable)
+        rc = limit_price_of_marks(p, g, out, err);
+    if (!rc && g->ranking)
+        join_ranking_report(p, g->ranking, out);
+    return rc;
 }

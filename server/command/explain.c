@@ -519,6 +519,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     struct guarded_planning guard = {&judge, x->query, .options = &options, .arena = &arena,
                                      .is_explain = true};
     guard.text = own_text(u, x, &guard.len);
+    judge.judge.joins = o->cost_model ? arena_new(&arena, struct join_choice) : NULL;
     int rc = give_rows(o, &arena, &judge.judge, err);
     rc = rc ? rc : assume_indexes(task, o, &guard, &options, err);
     if (!rc)

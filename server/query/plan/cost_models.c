@@ -298,6 +298,8 @@ void session_judge_explain(const struct session_judge *j, const struct plan *pla
         cost_fit_load(j->learning.store, &scales);
     plan_explain_model(plan, actual, j->judge.learning ? &scales : NULL,
                        j->learning.result.scales != NULL, out);
+    if (j->judge.joins)
+        plan_explain_joins(j->judge.joins, out);
 }
 
 bool cost_models_plan_is_current(const struct sql_node *node, const struct cached_plan *plan)
