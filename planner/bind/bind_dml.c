@@ -14,6 +14,7 @@
 #include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/rule_context.h"
+#include "planner/bind/settings_update.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/deparse/partition_identity.h"
@@ -769,7 +770,14 @@ static int bind_command(struct binder *b, struct scope *parent, const struct ast
 int bind_statement(struct binder *b, struct scope *parent, const struct ast_node *stmt,
                    struct query **out, struct err *err)
 {
-    int rc = bind_command(b, parent, stmt, out, err);
+    bool is_whole_update = ast_is(update_stmt, stmt) && !parent && !b->rules && !b->records_refs;
+    const struct ast_node *query =
+        is_whole_update ? settings_update_convert(b, ast_to(update_stmt, stmt)) : NULL;
+    int rc = bind_command(b, parent, query ? query : stmt, out, err);
+    if (!rc && query) {
+        (*out)->updates_settings = true;
+        return 0;
+    }
     return rc ? rc : bind_access_finish_write(b, stmt, *out, err);
 }
 

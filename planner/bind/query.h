@@ -239,6 +239,7 @@ struct query {
     bool in_with; /* its rows do not count for the command tag */
     bool shares;  /* the statement writes in more places than this one */
     bool leaves;  /* a DELETE of rows that go to another partition, or an UPDATE of rows that may */
+    bool updates_settings; /* It is a query that stands for an UPDATE (settings_update.h). */
 };
 
 struct plan_list_u32 {

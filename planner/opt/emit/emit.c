@@ -961,6 +961,10 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
               (p->is_volatile ? PLAN_VOLATILE : 0) | (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) |
               (p->b->avoids_lock_waits ? PLAN_AVOIDS_LOCK_WAITS : 0) |
               p->b->first_lock * PLAN_FIRST_LOCK;
+    if (q->updates_settings) {
+        h.command = PLAN_UPDATE;
+        h.flags &= ~(uint32_t)PLAN_RETURNS_ROWS;
+    }
     if (q->command == PLAN_INSERT && !q->n_returning && !p->uses_session)
         h.flags |= PLAN_PLAIN_INSERT;
     h.fragments = plan_put_list(&p->pb, p->fragments, p->n_fragments);
