@@ -106,6 +106,31 @@ static int read_function(struct ddl *d, const struct ast_object_with_args *said,
     return 0;
 }
 
+static bool is_stored_as_text(uint32_t type)
+{
+    return is_text(type) || type == TYPE_BPCHAR || type == TYPE_JSON || type == TYPE_XML;
+}
+
+/* Checks a cast WITHOUT FUNCTION. The bytes of one type may not be a valid value of another, so the
+ * binder converts through text. That is equivalent only if both types store their text. */
+static int check_binary(struct ddl *d, const struct cast_info *c, const struct type_info *from,
+                        const struct type_info *to, struct err *err)
+{
+    if (!d->s->who.is_superuser)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                       "must be superuser to create a cast WITHOUT FUNCTION");
+    if (from->len != to->len)
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "source and target data types are not physically compatible");
+    if (has_domain(d, c))
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "domain data types must not be marked binary-compatible");
+    if (!is_stored_as_text(c->from) || !is_stored_as_text(c->to))
+        return session_unsupported(err,
+                                   "a cast WITHOUT FUNCTION of a type that is not stored as text");
+    return 0;
+}
+
 static int check_types(struct ddl *d, const struct cast_info *c, struct err *err)
 {
     if (ddl_need_cast(d, c->from, c->to, err) ||
@@ -123,9 +148,7 @@ static int check_types(struct ddl *d, const struct cast_info *c, struct err *err
                        "source data type and target data type are the same");
     if (builtin_cast_is_fixed(c->from, c->to) || catalog_cast(d->view, c->from, c->to))
         return err_set(err, ERR_DUPLICATE_OBJECT, "%s already exists", describe_pair(d, c));
-    /* Binary-coercible casts are not supported, because the bytes of one type may not be a valid
-     * value of another. */
-    return c->method == 'b' ? session_unsupported(err, "CREATE CAST ... WITHOUT FUNCTION") : 0;
+    return c->method == 'b' ? check_binary(d, c, from, to, err) : 0;
 }
 
 int ddl_create_cast(struct ddl *d, const struct ast_create_cast_stmt *stmt, struct err *err)
