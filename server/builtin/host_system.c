@@ -188,10 +188,11 @@ static void add_settings(struct system_rows *rows, struct session *s)
         find_values(s, boot, &lines[i], v);
         add_setting(rows, &lines[i], v);
     }
-    for (uint32_t i = 0; i < s->settings->n_custom; i++)
-        if (strchr(s->settings->custom[i].name, '.') &&
-            !pg_setting_find(s->settings->custom[i].name))
-            add_custom(rows, s->settings, &s->settings->custom[i]);
+    for (uint32_t i = 0; i < s->settings->n_custom; i++) {
+        const struct session_custom *custom = custom_settings_at(s->settings->custom, i);
+        if (strchr(custom->name, '.') && !pg_setting_find(custom->name))
+            add_custom(rows, s->settings, custom);
+    }
     arena_done(&arena);
 }
 

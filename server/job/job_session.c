@@ -75,7 +75,7 @@ void job_session_encode_settings(const struct session *s, bool keeps_lock_timeou
         if (s->settings->source[i] > SETTING_FROM_CLUSTER && setting_info(i)->when <= WHEN_REPORT)
             put_setting(s, setting_info(i)->name, out);
     for (uint32_t i = 0; i < s->settings->n_custom; i++)
-        put_setting(s, s->settings->custom[i].name, out);
+        put_setting(s, custom_settings_at(s->settings->custom, i)->name, out);
     for (size_t i = 0; i < sizeof pinned / sizeof *pinned; i++)
         put_setting(s, pinned[i], out);
     for (size_t i = 0; i < sizeof lifted / sizeof *lifted; i++)

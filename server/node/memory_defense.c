@@ -58,10 +58,8 @@ bool memory_defense_spares(struct task *task)
 
 static uint64_t measure_session(const struct session *s)
 {
-    uint64_t bytes = s->account.used_bytes + pgwire_buffered_bytes(s);
-    for (uint32_t i = 0; i < s->settings->n_custom; i++)
-        bytes += strlen(s->settings->custom[i].value);
-    return bytes;
+    return s->account.used_bytes + pgwire_buffered_bytes(s) +
+           custom_settings_bytes(s->settings->custom);
 }
 
 /* Returns true if the end of the session's statement would not free most of its memory. */

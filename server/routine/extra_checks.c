@@ -12,9 +12,11 @@ void extra_read_settings(const struct session *s, struct plpgsql_settings *out)
     /* No error is possible, because the values were validated when they were set. */
     struct err ignored;
     *out = (struct plpgsql_settings){0};
-    for (uint32_t i = 0; i < s->settings->n_custom; i++)
-        (void)!plpgsql_setting_read(s->settings->custom[i].name, s->settings->custom[i].value, out,
-                                    &ignored);
+    const struct custom_settings *all = s->settings->custom;
+    for (const struct session_custom *c = custom_settings_next(all, "plpgsql.");
+         c && strncasecmp(c->name, "plpgsql.", strlen("plpgsql.")) == 0;
+         c = custom_settings_next(all, c->name))
+        (void)!plpgsql_setting_read(c->name, c->value, out, &ignored);
 }
 
 /* ---- checks ---- */

@@ -35,7 +35,7 @@ static bool is_same(const struct session_settings *a, const struct session_setti
     if (!session_settings_equal(a, b) || memcmp(a->source, b->source, sizeof a->source) != 0)
         return false;
     for (uint32_t i = 0; i < a->n_custom; i++)
-        if (a->custom[i].source != b->custom[i].source)
+        if (custom_settings_at(a->custom, i)->source != custom_settings_at(b->custom, i)->source)
             return false;
     return true;
 }

@@ -98,18 +98,8 @@ void session_settings_unref(struct session_settings *s)
 {
     if (!s || atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) > 1)
         return;
-    for (uint32_t i = 0; i < s->n_custom; i++) {
-        mem_budget_free(BUDGET_CONNECTIONS, s->custom[i].name);
-        mem_budget_free(BUDGET_CONNECTIONS, s->custom[i].value);
-    }
-    mem_budget_free(BUDGET_CONNECTIONS, s->custom);
+    custom_settings_unref(s->custom);
     mem_budget_free(BUDGET_CONNECTIONS, s);
-}
-
-static char *copy_text(const char *text)
-{
-    size_t bytes = strlen(text) + 1;
-    return memcpy(mem_budget_alloc(BUDGET_CONNECTIONS, bytes), text, bytes);
 }
 
 static struct session_settings *copy_settings(const struct session_settings *from)
@@ -124,11 +114,7 @@ static struct session_settings *copy_settings(const struct session_settings *fro
     s->session_role_oid = from->session_role_oid;
     memcpy(s->source, from->source, sizeof s->source);
     s->n_custom = from->n_custom;
-    s->custom = mem_budget_zalloc(BUDGET_CONNECTIONS, from->n_custom + 1, sizeof *s->custom);
-    for (uint32_t i = 0; i < from->n_custom; i++)
-        s->custom[i] =
-            (struct session_custom){copy_text(from->custom[i].name),
-                                    copy_text(from->custom[i].value), from->custom[i].source};
+    s->custom = custom_settings_ref(from->custom);
     return s;
 }
 
@@ -277,26 +263,21 @@ static int spell_value(struct session_settings *s, enum setting which, const cha
 
 static const struct session_custom *find_custom(const struct session_settings *s, const char *name)
 {
-    for (uint32_t i = 0; i < s->n_custom; i++)
-        if (strcasecmp(s->custom[i].name, name) == 0)
-            return &s->custom[i];
-    return NULL;
+    return custom_settings_find(s->custom, name);
 }
 
 static void put_custom(struct session_settings *s, const char *name, const char *value)
 {
-    struct session_custom *at = (struct session_custom *)find_custom(s, name);
-    if (at) {
-        mem_budget_free(BUDGET_CONNECTIONS, at->value);
-        at->value = copy_text(value);
-        return;
-    }
-    s->custom =
-        mem_budget_resize(BUDGET_CONNECTIONS, s->custom, (s->n_custom + 1) * sizeof *s->custom);
-    uint32_t i = s->n_custom++;
-    for (; i > 0 && strcasecmp(s->custom[i - 1].name, name) > 0; i--)
-        s->custom[i] = s->custom[i - 1];
-    s->custom[i] = (struct session_custom){copy_text(name), copy_text(value)};
+    custom_settings_put(&s->custom, (struct session_custom){name, value});
+    s->n_custom = custom_settings_count(s->custom);
+}
+
+static void set_custom_source(struct session_settings *s, const struct session_custom *custom,
+                              enum setting_source source)
+{
+    if (custom->source != source)
+        custom_settings_put(&s->custom,
+                            (struct session_custom){custom->name, custom->value, (uint8_t)source});
 }
 
 /* Returns whether a name consists of simple identifiers that are separated by dots. */
@@ -326,14 +307,17 @@ static int set_custom(const struct session_settings *from, const char *name, con
             err,
             "Custom parameter names must be two or more simple identifiers separated by dots.");
     }
-    if (strlen(name) > 127 || (value && strlen(value) > SETTING_LONG_BYTES_MAX))
+    if (strlen(name) > 127)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "parameter \"%.*s...\" is too long",
                        (int)utf8_cut(name, strlen(name), 63), name);
-    if (from->n_custom >= 256 && !find_custom(from, name))
-        return err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED, "too many configuration parameters");
-    enum { UNCHECKED_BYTES = 4096 };
-    if (value && strlen(value) > UNCHECKED_BYTES &&
-        mem_budget_check(BUDGET_CONNECTIONS, strlen(value), "a long setting", err))
+    /* A session with few settings goes on working when the node is short of memory. */
+    enum { UNCHECKED_BYTES = 4096, UNCHECKED_TOTAL_BYTES = 1 << 20 };
+    size_t length = value ? strlen(value) : 0;
+    bool is_checked =
+        length > UNCHECKED_BYTES || custom_settings_bytes(from->custom) > UNCHECKED_TOTAL_BYTES;
+    if (is_checked && (length || !find_custom(from, name)) &&
+        mem_budget_check(BUDGET_CONNECTIONS, length,
+                         length > UNCHECKED_BYTES ? "a long setting" : "another setting", err))
         return err->code;
     int rc = value ? plpgsql_setting_read(name, value, &(struct plpgsql_settings){0}, err) : 0;
     if (rc)
@@ -440,11 +424,11 @@ static enum setting_source get_source(const struct session_settings *s, const ch
 static void set_source(struct session_settings *s, const char *name, enum setting_source source)
 {
     int which = setting_find(resolve_alias(name));
-    struct session_custom *custom = (struct session_custom *)find_custom(s, name);
+    const struct session_custom *custom = find_custom(s, name);
     if (which >= 0)
         s->source[which] = (uint8_t)source;
     if (custom)
-        custom->source = (uint8_t)source;
+        set_custom_source(s, custom, source);
 }
 
 const char *session_settings_source(const struct session_settings *s, const char *name)
@@ -459,9 +443,11 @@ void session_settings_attribute(struct session_settings *s, enum setting_source 
     for (int i = 0; i < SETTING_COUNT; i++)
         if (s->source[i] == SETTING_FROM_SESSION)
             s->source[i] = (uint8_t)source;
-    for (uint32_t i = 0; i < s->n_custom; i++)
-        if (s->custom[i].source == SETTING_FROM_SESSION)
-            s->custom[i].source = (uint8_t)source;
+    for (uint32_t i = 0; i < s->n_custom; i++) {
+        const struct session_custom *custom = custom_settings_at(s->custom, i);
+        if (custom->source == SETTING_FROM_SESSION)
+            set_custom_source(s, custom, source);
+    }
 }
 
 int session_settings_with(const struct session_settings *from, const struct session_settings *start,
@@ -601,11 +587,12 @@ static struct session_settings *rebase(const struct session_settings *s,
             next->source[i] = s->source[i];
     }
     for (uint32_t i = 0; i < s->n_custom; i++) {
-        if (s->custom[i].source <= SETTING_FROM_CLUSTER)
+        const struct session_custom *custom = custom_settings_at(s->custom, i);
+        if (custom->source <= SETTING_FROM_CLUSTER)
             continue;
-        put_custom(next, s->custom[i].name, s->custom[i].value);
-        set_source(next, s->custom[i].name, s->custom[i].source);
-        take_missing_formats(next, s->custom[i].name, s->env.missing_formats);
+        put_custom(next, custom->name, custom->value);
+        set_source(next, custom->name, custom->source);
+        take_missing_formats(next, custom->name, s->env.missing_formats);
     }
     bool has_own_zone = s->source[SETTING_ID_TimeZone] > SETTING_FROM_CLUSTER;
     derive(next, has_own_zone ? s->env.zone : defaults->env.zone);
@@ -681,22 +668,34 @@ void session_settings_set_role(struct session *s, uint32_t role, bool of_session
     }
 }
 
-/* Returns a reference to `to`, or to a copy that also defines the custom settings of `former`. Only
- * so many names are kept, so that a session that uses ever new ones does not reach the limit. */
+struct kept_names {
+    struct session_settings *settings, *copy;
+};
+
+/* Only so many names are kept, because a rollback can neither yield nor fail, and so that a session
+ * that uses ever new names does not run out of memory. */
+static bool keep_name(void *arg, const char *name)
+{
+    enum { NAMES_MAX = 2048 };
+    struct kept_names *kept = arg;
+    if (kept->settings->n_custom >= NAMES_MAX)
+        return false;
+    if (pg_setting_find(name) || strncasecmp(name, "plpgsql.", strlen("plpgsql.")) == 0)
+        return true;
+
+    if (!kept->copy)
+        kept->settings = kept->copy = copy_settings(kept->settings);
+    put_custom(kept->copy, name, "");
+    return true;
+}
+
+/* Returns a reference to `to`, or to a copy that also defines the custom settings of `former`. */
 static struct session_settings *with_names_of(struct session_settings *to,
                                               const struct session_settings *former)
 {
-    enum { NAMES_KEPT_MAX = 64 };
-    struct session_settings *copy = NULL;
-    for (uint32_t i = 0; to != former && i < former->n_custom; i++) {
-        const char *name = former->custom[i].name;
-        if ((copy ? copy : to)->n_custom >= NAMES_KEPT_MAX || find_custom(to, name) ||
-            pg_setting_find(name) || strncasecmp(name, "plpgsql.", strlen("plpgsql.")) == 0)
-            continue;
-        copy = copy ? copy : copy_settings(to);
-        put_custom(copy, name, "");
-    }
-    return copy ? copy : session_settings_ref(to);
+    struct kept_names kept = {to};
+    custom_settings_each_added(former->custom, to->custom, keep_name, &kept);
+    return kept.copy ? kept.copy : session_settings_ref(to);
 }
 
 void session_settings_restore(struct session *s, struct session_settings *in_force,
@@ -730,10 +729,12 @@ bool session_settings_equal(const struct session_settings *a, const struct sessi
     if (a->role_oid != b->role_oid || a->session_role_oid != b->session_role_oid ||
         a->n_custom != b->n_custom || a->env.missing_formats != b->env.missing_formats)
         return false;
-    for (uint32_t i = 0; i < a->n_custom; i++)
-        if (strcmp(a->custom[i].name, b->custom[i].name) != 0 ||
-            strcmp(a->custom[i].value, b->custom[i].value) != 0)
+    for (uint32_t i = 0; a->custom != b->custom && i < a->n_custom; i++) {
+        const struct session_custom *x = custom_settings_at(a->custom, i);
+        const struct session_custom *y = custom_settings_at(b->custom, i);
+        if (strcmp(x->name, y->name) != 0 || strcmp(x->value, y->value) != 0)
             return false;
+    }
     return memcmp((const void *)&a->s, (const void *)&b->s, sizeof a->s) == 0;
 }
 
@@ -746,9 +747,10 @@ void session_settings_encode(const struct session_settings *s, struct buf *out)
     buf_put_u8(out, s->env.missing_formats);
     buf_put_le32(out, s->n_custom);
     for (uint32_t i = 0; i < s->n_custom; i++) {
-        buf_put_sized(out, s->custom[i].name, strlen(s->custom[i].name) + 1);
-        buf_put_sized(out, s->custom[i].value, strlen(s->custom[i].value) + 1);
-        buf_put_u8(out, s->custom[i].source);
+        const struct session_custom *custom = custom_settings_at(s->custom, i);
+        buf_put_sized(out, custom->name, strlen(custom->name) + 1);
+        buf_put_sized(out, custom->value, strlen(custom->value) + 1);
+        buf_put_u8(out, custom->source);
     }
 }
 
@@ -812,7 +814,7 @@ bool session_settings_adopt(struct session *s, struct buf_reader *in)
     /* This node's defaults must not replace any value. */
     memset(next->source, SETTING_FROM_SESSION, sizeof next->source);
     for (uint32_t i = 0; i < next->n_custom; i++)
-        next->custom[i].source = SETTING_FROM_SESSION;
+        set_custom_source(next, custom_settings_at(next->custom, i), SETTING_FROM_SESSION);
     take_over(&s->settings_session, session_settings_ref(next));
     take_over(&s->settings, next);
     s->type_env = s->settings->env;

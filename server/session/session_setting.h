@@ -16,6 +16,7 @@
 #define CAIRN_SERVER_SESSION_SESSION_SETTING_H
 
 #include "base/config/setting.h"
+#include "server/session/custom_settings.h"
 #include "server/session/zone_cache.h"
 #include "types/type/type.h"
 
@@ -31,12 +32,10 @@ enum setting_source {
     SETTING_FROM_SESSION
 };
 
-enum { SETTING_LONG_BYTES_MAX = 65536 }; /* The limit of search_path and of custom settings. */
+enum { SETTING_LONG_BYTES_MAX = 65536 }; /* The limit of search_path. */
+/* A session whose custom settings take more memory does not send them to other nodes. */
+enum { SETTING_PORTABLE_BYTES_MAX = 1 << 20 };
 
-struct session_custom {
-    char *name, *value;
-    uint8_t source; /* enum setting_source */
-};
 struct session_settings {
     _Atomic int32_t refs;
     struct settings s;
@@ -46,7 +45,7 @@ struct session_settings {
     uint8_t source[SETTING_COUNT];       /* enum setting_source */
     uint32_t role_oid, session_role_oid; /* as SET (session_role.h); 0: they are not */
     uint32_t n_custom;
-    struct session_custom *custom; /* sorted by name; also what has no effect */
+    struct custom_settings *custom; /* It also has the settings without an effect. */
 };
 
 struct session_settings *session_settings_create(void); /* defaults */

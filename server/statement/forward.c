@@ -185,6 +185,7 @@ static bool is_session_portable(const struct session *s)
     return !s->temp.oid && !s->temp.catalog && !s->advisory && !s->random_seeded &&
            !s->replication.origin.id && !s->settings->s.max_read_staleness &&
            !foreign_wrapper_pins_session(s) && !s->type_env.client_charset &&
+           custom_settings_bytes(s->settings->custom) <= SETTING_PORTABLE_BYTES_MAX &&
            !(s->who.audited & (AUDIT_READ | AUDIT_WRITE));
 }
 

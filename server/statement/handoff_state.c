@@ -58,6 +58,7 @@ bool handoff_is_pinned(const struct session *s)
     }
     return s->temp.oid || s->temp.catalog || s->advisory || notify_is_listening(s) ||
            s->replication.origin.id || s->replication.slot_changes ||
+           custom_settings_bytes(s->settings_session->custom) > SETTING_PORTABLE_BYTES_MAX ||
            foreign_wrapper_pins_session(s);
 }
 

@@ -24,9 +24,9 @@ eventually is_small locks
 
 # The session is idle between its statements, and each of them is small.
 hog() {
-    seq 250 | sed "s/.*/SELECT length(set_config('hog.v&', repeat('x', 4000), false));/"
     echo 'BEGIN;'
-    seq 400 | sed 's/.*/SAVEPOINT s; SET hog.n = &;/'
+    seq 400 | sed "s/.*/SAVEPOINT s; \
+        SELECT count(set_config('hog.v' || g, repeat('x', 4000), false)) FROM generate_series(1, 240) g;/"
 }
 hog | psql -Xq -v ON_ERROR_STOP=1 "$url" >/dev/null 2>&1 && hog_result=finished || hog_result=stopped
 check 'the last defense stops a session that nothing refuses' stopped "$hog_result"

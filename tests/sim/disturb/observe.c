@@ -156,9 +156,11 @@ static void add_session(struct observation *seen, const struct session *s)
                (size_t)s->prepared.count, (size_t)s->portals.count,
                (unsigned)hash_bytes(&settings->s, sizeof settings->s, 0),
                s->random_seeded ? (unsigned)s->random.s[0] : 0);
-    for (uint32_t i = 0; i < settings->n_custom; i++)
-        if (*settings->custom[i].value)
-            buf_printf(&line, ", %s = %s", settings->custom[i].name, settings->custom[i].value);
+    for (uint32_t i = 0; i < settings->n_custom; i++) {
+        const struct session_custom *custom = custom_settings_at(settings->custom, i);
+        if (*custom->value)
+            buf_printf(&line, ", %s = %s", custom->name, custom->value);
+    }
     add_line(seen, ASPECT_SESSION, false, &line);
 
     advisory_each(s, add_advisory_lock, seen);
