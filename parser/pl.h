@@ -243,6 +243,7 @@ struct pl_routine {
     struct ast_list *called, *operators;
     bool has_handlers; /* True if a block has an EXCEPTION clause. */
     bool fetches_back; /* True if a FETCH or MOVE needs a scrollable cursor. */
+    bool names_xmin;   /* True if a trigger function has a qualified name that ends in xmin. */
 };
 
 /* Parses the body of a PL/pgSQL routine into *out, allocating the tree in `arena`. */

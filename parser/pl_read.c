@@ -332,7 +332,13 @@ static bool is_operator(int code)
 static void note_queries_and_calls(struct pl_reader *r, const struct pl_piece *piece)
 {
     struct pl_routine *routine = r->routine;
-    routine->has_queries |= !piece->is_expression;
+    for (uint32_t at = piece->from; r->head->is_trigger && at < piece->to; at++) {
+        const struct pl_token *token = &r->tokens[at];
+        routine->names_xmin |= (token->is_word || token->is_quoted) && token[-1].code == TK_DOT &&
+                               strcmp(token->t.text, "xmin") == 0;
+    }
+
+    routine->has_queries |= !piece->is_expression || routine->names_xmin;
     for (uint32_t at = piece->from; r->head->is_trigger && !routine->has_queries && at < piece->to;
          at++) {
         const struct pl_token *token = &r->tokens[at];

@@ -78,6 +78,8 @@ static int plan_here(void *arg)
     if (rc == 0)
         rc = bind_check_rels(b, err);
     if (rc == 0)
+        rc = bind_xmin_check(b, err);
+    if (rc == 0)
         rc = check_params(b, err);
     if (rc == 0 && b->n_outer) /* Only the rewrites of correlated subqueries ask for them. */
         p.statement_traits = query_traits(b, q);

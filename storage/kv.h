@@ -190,6 +190,7 @@ struct kv_read {
     const struct kv_pending *pending;
     uint64_t deadline_ns; /* local monotonic; sent as time left */
     uint8_t class_;
+    bool omits_committed; /* Scans return only the transaction's own rows (kv_own_rows.h). */
 };
 void kv_read_encode(const struct kv_read *read, struct buf *out);
 int kv_read_decode(const uint8_t *data, size_t len, struct arena *arena, struct kv_read *out,

@@ -164,7 +164,7 @@ static void add_key_steps(struct after_source *source, bool reverse)
 
 /* Chooses the columns that the table's queued events must store. Triggers need whole rows, whereas
  * foreign keys need only their own columns. */
-static void choose_columns(struct after_source *source, struct arena *arena)
+static void choose_columns(struct after_source *source, bool has_row_id, struct arena *arena)
 {
     bool *is_used = arena_array(arena, bool, source->width + 1), uses_all = false;
     for (uint32_t i = 0; i < source->step_count; i++) {
@@ -178,6 +178,8 @@ static void choose_columns(struct after_source *source, struct arena *arena)
     for (uint32_t c = 0; c < source->width; c++)
         if (uses_all || is_used[c])
             source->columns[source->column_count++] = c;
+    if (uses_all && has_row_id) /* It is the key of OLD. */
+        source->columns[source->column_count++] = source->width;
 }
 
 static struct after_source describe_source(struct after_queue *queue, const struct target *t)
@@ -196,9 +198,9 @@ static struct after_source describe_source(struct after_queue *queue, const stru
     add_trigger_steps(&source, PLAN_TRIGGER_BETWEEN);
     add_key_steps(&source, false);
     add_trigger_steps(&source, PLAN_TRIGGER_LAST);
-    choose_columns(&source, &queue->arena);
-    source.old = arena_array(&queue->arena, struct datum, 2 * source.width + 1);
-    source.new_row = source.old + source.width;
+    choose_columns(&source, t->plan->hidden_rowid && t->n_indexes, &queue->arena);
+    source.old = arena_array(&queue->arena, struct datum, 2 * t->n_row + 1);
+    source.new_row = source.old + t->n_row;
     return source;
 }
 

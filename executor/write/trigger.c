@@ -99,6 +99,18 @@ static uint32_t event_of(const struct batch *old, const struct batch *new_rows)
     return !old ? TRIGGER_INSERT : new_rows ? TRIGGER_UPDATE : TRIGGER_DELETE;
 }
 
+/* Encodes the key of a stored row, whose values are followed by its hidden row ID if it has one. */
+static int put_row_key(const struct target *t, const struct datum *row, struct buf *key,
+                       struct err *err)
+{
+    const struct target_index *table = &t->indexes[0];
+    for (uint32_t k = 0; k < table->plan->key.n; k++)
+        if (bug_if(table->parts[k]->column >= t->n_row, err) ||
+            key_put(key, table->parts[k], &row[table->parts[k]->column], err))
+            return err->code;
+    return 0;
+}
+
 int trigger_fire(struct target *t, const struct plan_trigger *trigger, struct trigger_call *call,
                  struct err *err)
 {
@@ -108,9 +120,16 @@ int trigger_fire(struct target *t, const struct plan_trigger *trigger, struct tr
     call->n_columns = t->n_row - t->plan->hidden_rowid;
     if (!trigger->has_tables)
         call->old_table = call->new_table = datum_null(PHYS_BYTES);
+
+    struct buf key = {0};
+    int rc = call->old && t->n_indexes ? put_row_key(t, call->old, &key, err) : 0;
+    call->old_key = key.len ? view_of(key.data, (uint32_t)key.len) : (struct bytes_view){0};
+
     bool computes = compute_hold(x->env.task);
-    int rc = x->env.triggers->fire(x->env.triggers->ctx, x->env.task, call, err);
+    if (!rc)
+        rc = x->env.triggers->fire(x->env.triggers->ctx, x->env.task, call, err);
     compute_close(x->env.task, computes);
+    buf_done(&key);
     return rc;
 }
 
@@ -289,7 +308,8 @@ int triggers_before(struct target *t, struct batch *old, const struct bytes_view
     bool *own = arena_array(rows->arena, bool, all->width + 1);
     for (uint32_t row = 0; row < rows->n_rows; row++) {
         struct trigger_call call = {.event = event, .arena = rows->arena};
-        call.old = read_row(old ? old->cols : NULL, all->width, row, all->old);
+        call.old =
+            read_row(old ? old->cols : NULL, t->n_indexes ? t->n_row : all->width, row, all->old);
         call.new_row = read_row(new_rows ? new_rows->cols : NULL, all->width, row, all->new_row);
         for (struct trigger *g = all->items; !call.skips && g < all->items + all->n; g++) {
             bool fires = is_of(g, TRIGGER_ROW | TRIGGER_BEFORE, event);

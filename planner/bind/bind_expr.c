@@ -52,6 +52,8 @@ int bind_expr(struct binder *b, struct scope *s, const struct ast_node *node, st
     } else {
         rc = bind_node(b, s, node, out, err);
     }
+    if (rc == 0)
+        bind_xmin_rewrite(b, s, out);
     if (rc == 0 && (*out)->position == 0)
         (*out)->position = (int32_t)node->at + 1;
     if (rc == 0 && b->trace)

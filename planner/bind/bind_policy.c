@@ -362,10 +362,12 @@ static void add_check(struct policy_state *g, const char *commands, enum plan_ch
         target->through->named = target;
     }
     struct view_check *check = arena_new(g->b->arena, struct view_check);
+    g->b->xmin.written = target;
     *check = (struct view_check){.next = target->through->checks,
                                  .view = "",
                                  .condition = bind_checks(g, commands, NULL),
                                  .policy_kind = (uint8_t)kind};
+    g->b->xmin.written = NULL;
     target->through->checks = check;
 }
 
@@ -378,7 +380,9 @@ static void guard_insert(struct policy_state *g, struct query *q, bool reads)
     add_check(g, reads ? "wr" : "w", PLAN_CHECK_POLICY_UPDATE);
     /* Check the policies before the DO UPDATE WHERE clause, which could otherwise reveal the
      * contents of a hidden row. */
+    g->b->xmin.conflicting = g->rel;
     struct expr *demands = bind_checks(g, reads ? "wr" : "w", "new");
+    g->b->xmin.conflicting = NULL;
     q->conflict->where =
         q->conflict->where ? row_mask_value(g->b, demands, q->conflict->where) : demands;
 }

@@ -296,6 +296,7 @@ static int bind_order(struct binder *b, struct scope *s, struct query *q,
                               err);
         if (rc)
             return rc;
+        bind_xmin_note_order(b, q->targets[sort.target].expr);
         bool again = false;
         for (uint32_t k = 0; k < q->n_sort; k++)
             again |= q->sort[k].target == sort.target;

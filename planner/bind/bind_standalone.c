@@ -43,7 +43,7 @@ int plan_expression(const struct ast_node *select, const struct planner_options 
     bind_init(&b, options, arena);
     int rc = bind_query(&b, NULL, ast_copy(arena, select), false, &q, err);
     if (rc || q->n_targets != 1 || (expr_traits(q->targets[0].expr) & NEEDS_PLAN) ||
-        locks_relation(&b) || b.refusal || b.shows_snapshot)
+        locks_relation(&b) || b.refusal || b.shows_snapshot || b.xmin.refused_count)
         return rc;
     const struct expr *e = q->targets[0].expr;
     *column = (struct routine_column){q->targets[0].name, e->type, e->typmod, bind_domain_of(&b, e),

@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "parser/ast.h"
 #include "planner/bind/bind_nesting.h"
+#include "planner/bind/bind_xmin.h"
 #include "planner/bind/planner_options.h"
 #include "planner/bind/query.h"
 #include "types/func/aggregate/agg.h"
@@ -78,6 +79,7 @@ struct binder {
     int (*bind_call)(struct binder *b, struct scope *s, const struct ast_func_call *call,
                      struct expr **out, struct err *err);
     struct bind_nesting nesting;
+    struct bind_xmin xmin;
 };
 
 /* Is this the text that will be stored, not that of a view it reads? What a later reader would take

@@ -16,6 +16,7 @@
 #include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
 #include "types/func/builtin_version.h"
+#include "types/func/row_version.h"
 #include "types/stored/stored_name.h"
 #include "types/type/module/tid.h"
 
@@ -284,7 +285,6 @@ static void omit_estimates(struct binder *b, const struct cat_relation *pg_class
 static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, struct rel *rel,
                      const struct ast_node *at, struct expr **out, struct err *err)
 {
-    enum { FUNC_ROW_VERSION = 12966 };
     if (rel->object->relation->system && rel->object->oid >= SYSTEM_VIEW_OID_FIRST)
         return scope_no_column(b, s, NULL, "xmin", at, err);
     if (s->clause == CLAUSE_CHECK || s->clause == CLAUSE_GENERATED) {
@@ -306,7 +306,10 @@ static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, str
     struct expr *row = bind_whole_row(b, rel);
     if (system_layout_public_oid(rel->object->oid) == CLASS_RELATION)
         omit_estimates(b, rel->object->relation, row);
-    *out = scope_outer(b, s, owner, expr_call(b->arena, FUNC_ROW_VERSION, TYPE_XID, &row, 1));
+    struct expr *digest = expr_call(b->arena, FUNC_ROW_VERSION, TYPE_XID, &row, 1);
+    digest->extra = rel; /* See bind_xmin.c. */
+    b->xmin.is_used = true;
+    *out = scope_outer(b, s, owner, digest);
     return 0;
 }
 

@@ -7,9 +7,11 @@
 #include "planner/catalog/deparse/routine_def.h"
 #include "server/routine/embedded_sql.h"
 #include "server/routine/extra_checks.h"
+#include "server/routine/row_xmin.h"
 #include "server/routine/transition_table.h"
 #include "server/sequence/sequence.h"
 #include "server/session/session_role.h"
+#include "types/func/row_version.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 
@@ -149,6 +151,9 @@ static int call_rows(struct func_call *call, struct invocation *run, struct err 
 
 int routine_call_kernel(struct func_call *call, struct err *err)
 {
+    if (call->info->oid == FUNC_IS_OWN_ROW)
+        return row_xmin_test_rows(call, err);
+
     const struct session_host *host = (const struct session_host *)call->host;
     struct session *s = host->session;
     const struct frame *caller = s->routines ? s->routines->innermost : NULL;

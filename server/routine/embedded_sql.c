@@ -63,9 +63,11 @@ static void add_variable(struct variable_search *variable_search, const struct a
     struct slot *slot = &variable_search->f->slots[var];
     int32_t field = field_name ? shape_field(slot->shape, field_name) : -1;
     uint32_t trigger_row = var - variable_search->f->routine->pl.first_trigger_var;
+    bool is_xmin = field_name && strcmp(field_name, "xmin") == 0;
     if (field_name && field < 0 && variable_search->f->routine->is_trigger &&
-        trigger_row <= PL_TG_OLD && strcmp(field_name, "tableoid") == 0) {
-        slot = &variable_search->f->row_tableoids[trigger_row];
+        trigger_row <= PL_TG_OLD && (strcmp(field_name, "tableoid") == 0 || is_xmin)) {
+        slot = is_xmin ? &variable_search->f->row_xmins[trigger_row]
+                       : &variable_search->f->row_tableoids[trigger_row];
         field_name = NULL;
         needs_shape = false;
     }

@@ -160,6 +160,7 @@ struct frame {
     const struct caught *caught;
     struct transition_table tables[2];
     struct slot row_tableoids[2]; /* The values of NEW.tableoid and OLD.tableoid in a trigger. */
+    struct slot row_xmins[2];     /* The values of NEW.xmin and OLD.xmin, if the body names xmin. */
     /* If set, this variable holds the result instead of the result slot, as after RETURN NEW. */
     const struct slot *returned;
     uint64_t row_count;

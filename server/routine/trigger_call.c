@@ -13,6 +13,7 @@
 #include "server/query/constraint/foreign.h"
 #include "server/query/portal/rule_action.h"
 #include "server/routine/routine_int.h"
+#include "server/routine/row_xmin.h"
 #include "server/session/run_as_owner.h"
 #include "server/session/session_role.h"
 
@@ -226,7 +227,7 @@ static int set_variables(struct frame *f, const struct cat_object *trigger,
         struct datum value = describe(f, (enum pl_trigger_var)i, trigger, table, call->event);
         rc = slot_put(f, &slots[i], &value, err);
     }
-    return rc;
+    return rc || !pl->names_xmin ? rc : row_xmin_set_fields(f, table, type, call, err);
 }
 
 static void take_result(struct frame *f, struct trigger_call *call)
@@ -330,6 +331,7 @@ static int defer(struct session *s, const struct trigger_call *call, struct err 
     e->call = *call;
     e->call.old = keep_row(&t->arena, call->old, call->n_columns);
     e->call.new_row = keep_row(&t->arena, call->new_row, call->n_columns);
+    e->call.old_key = view_copy(&t->arena, view_data(&call->old_key), call->old_key.len);
     e->txn = kv_txn_id_of(t->kv);
     t->deferred_trigger_count++;
     return deferred_events_add(s, &e->event, &trigger_kind, err);

@@ -1,6 +1,7 @@
 /* kern_introspect.c: functions about the representation of values and the versions of rows. */
 #include "base/hash.h"
 #include "types/func/kern_row.h"
+#include "types/func/row_version.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
 
@@ -12,23 +13,32 @@ enum { XID_FIRST_NORMAL = 3 };
  * and is the same through a partition and its parent. A value can have several representations in
  * memory, so its text under fixed settings is hashed. Clients keep these digests, which must
  * therefore not change between releases. */
-ROW_KERNEL(cairn_row_version)
+int row_version_digest(const struct bytes_view *record, struct buf *text, int64_t *digest,
+                       struct err *err)
 {
     struct record row;
     struct record_field field;
     uint64_t sum = 0;
-    if (bug_if(!record_open(&r->arg[0].u.bytes, &row), err))
+    if (bug_if(!record_open(record, &row), err))
         return err->code;
     while (record_next(&row, &field)) {
         if (field.value.null)
             continue;
-        buf_reset(r->text);
-        if (type_out(&type_env_stored, field.type, &field.value, r->text, err))
+        buf_reset(text);
+        if (type_out(&type_env_stored, field.type, &field.value, text, err))
             return err->code;
         uint64_t seed = hash_bytes(field.name, field.name_len, 0);
-        sum += hash_bytes(buf_text(r->text), r->text->len, seed);
+        sum += hash_bytes(buf_text(text), text->len, seed);
     }
-    return give_i64(r, (int64_t)(XID_FIRST_NORMAL + sum % (UINT32_MAX - XID_FIRST_NORMAL)));
+    *digest = (int64_t)(XID_FIRST_NORMAL + sum % (UINT32_MAX - XID_FIRST_NORMAL));
+    return 0;
+}
+
+ROW_KERNEL(cairn_row_version)
+{
+    int64_t digest = 0;
+    int rc = row_version_digest(&r->arg[0].u.bytes, r->text, &digest, err);
+    return rc ? rc : give_i64(r, digest);
 }
 
 /* Visibility is decided by timestamps, so no transaction ID ever approaches a wraparound. The

@@ -6,7 +6,7 @@
 #include "base/runtime/core.h"
 #include "base/runtime/env.h"
 
-enum { READ_FORMAT = 1, READ_HAS_WRITES = 1 };
+enum { READ_FORMAT = 1, READ_HAS_WRITES = 1, READ_OMITS_COMMITTED = 2 };
 
 /* Deadlines are points on a node's own clock: between nodes the time left travels. */
 static uint64_t read_clock(void)
@@ -22,7 +22,8 @@ void kv_read_encode(const struct kv_read *read, struct buf *out)
     buf_put_le32(out, read->txn.boot_epoch);
     buf_put_le64(out, read->txn.number);
     buf_put_u8(out, read->isolation);
-    buf_put_u8(out, read->has_writes ? READ_HAS_WRITES : 0);
+    buf_put_u8(out, (read->has_writes ? READ_HAS_WRITES : 0) |
+                        (read->omits_committed ? READ_OMITS_COMMITTED : 0));
     buf_put_u8(out, read->class_);
     buf_put_le64(out, read->read_ts);
     buf_put_le64(out, read->uncertain_limit);
@@ -64,7 +65,9 @@ int kv_read_decode(const uint8_t *data, size_t len, struct arena *arena, struct 
     read.txn.boot_epoch = buf_take_le32(&r);
     read.txn.number = buf_take_le64(&r);
     read.isolation = buf_take_u8(&r);
-    read.has_writes = buf_take_u8(&r) & READ_HAS_WRITES;
+    uint8_t flags = buf_take_u8(&r);
+    read.has_writes = flags & READ_HAS_WRITES;
+    read.omits_committed = flags & READ_OMITS_COMMITTED;
     read.class_ = buf_take_u8(&r);
     read.read_ts = buf_take_le64(&r);
     read.uncertain_limit = buf_take_le64(&r);

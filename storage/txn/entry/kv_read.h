@@ -1,7 +1,8 @@
 /* kv_read.h: small pure helpers about struct kv_read: which own writes a reading sees, its bytes.
  *
  *   read := format(1 byte, =1) gateway boot_epoch (fixed32) number (fixed64) isolation
- *           flags(1 = has_writes) class read_ts uncertain_limit (fixed64) read_seq (fixed32)
+ *           flags(1 = has_writes, 2 = omits_committed)
+ *           class read_ts uncertain_limit (fixed64) read_seq (fixed32)
  *           time left in ns (fixed64, 0 = none) n_void n_opened n_holds n_pending (fixed16),
  *           from to (fixed32) x n_void, group (fixed32) x n_opened,
  *           group (fixed32) lock_epoch incarnation (fixed64) x n_holds,

@@ -35,8 +35,8 @@ static bool may_leave_leader(const struct kv_stream *s)
     bool may_read = scan->txn ? (kv_follower_may_read(scan->txn, schema) && !needs_lock_check(s)) ||
                                     kv_reference_may_read(scan->txn, schema, s->group)
                               : !scan->read.has_writes && schema->home >= PLACE_SYSTEM_STORAGES;
-    return may_read && !scan->spec->lock && scan->read.isolation != KV_SERIALIZABLE &&
-           kv_read_is_opened(&scan->read, s->group);
+    return may_read && !scan->spec->lock && !scan->read.omits_committed &&
+           scan->read.isolation != KV_SERIALIZABLE && kv_read_is_opened(&scan->read, s->group);
 }
 
 /* Returns the local replica if the stream may be read there once its snapshot is closed. */

@@ -154,9 +154,24 @@ int kv_temp_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_req
             return err->code;
         bool skips = has && request->skips_rewritten;
         if (skips && temp_rows_is_rewritten(task, &t->rows, &request->keys[i],
-                                            request->read->read_seq, &skips, err))
+                                            request->read->read_seq, UINT32_MAX, &skips, err))
             return err->code;
         results[i] = skips ? KV_ROW_SKIPPED : has ? KV_ROW_OK : KV_ROW_GONE;
+        task_tick(task, 3);
+    }
+    return 0;
+}
+
+int kv_temp_find_own(struct task *task, struct kv_txn *txn, storage_id id, uint32_t read_seq,
+                     const struct bytes_view *keys, uint32_t count, bool *are_own, struct err *err)
+{
+    const struct temp_storage *t = find_own(txn, id);
+    if (!t)
+        return temp_storage_refuse(err);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (temp_rows_is_rewritten(task, &t->rows, &keys[i], 0, read_seq, &are_own[i], err))
+            return err->code;
         task_tick(task, 3);
     }
     return 0;

@@ -22,5 +22,9 @@ bool kv_temp_built_index_since(const struct kv_txn *txn, uint32_t read_seq);
 void kv_temp_roll_back(struct kv_txn *txn, uint32_t savepoint);
 /* Commits or rolls back the transaction's changes to temporary tables. */
 void kv_temp_end(struct kv_txn *txn, bool committed);
+/* Implements kv_own_rows_find. */
+int kv_temp_find_own(struct task *task, struct kv_txn *txn, storage_id id, uint32_t read_seq,
+                     const struct bytes_view *keys, uint32_t count, bool *are_own,
+                     struct err *err) MUST_CHECK;
 
 #endif

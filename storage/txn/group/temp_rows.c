@@ -106,10 +106,10 @@ int temp_rows_has(struct task *task, const struct temp_rows *r, const struct byt
 }
 
 int temp_rows_is_rewritten(struct task *task, const struct temp_rows *r,
-                           const struct bytes_view *key, uint32_t seq, bool *is_rewritten,
-                           struct err *err)
+                           const struct bytes_view *key, uint32_t seq, uint32_t end_seq,
+                           bool *is_rewritten, struct err *err)
 {
-    hlc_time then_ts = temp_rows_read_ts(r, seq + 1), now_ts = temp_rows_read_ts(r, UINT32_MAX);
+    hlc_time then_ts = temp_rows_read_ts(r, seq + 1), now_ts = temp_rows_read_ts(r, end_seq);
     struct lsm_version_info info = {0};
     struct buf then = {.task = task}, now = {.task = task};
     int code = then_ts == now_ts ? 0

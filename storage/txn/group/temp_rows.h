@@ -66,12 +66,12 @@ hlc_time temp_rows_read_ts(const struct temp_rows *r, uint32_t read_seq);
 /* Sets *has to whether a live row with this key exists. */
 int temp_rows_has(struct task *task, const struct temp_rows *r, const struct bytes_view *key,
                   bool *has, struct err *err) MUST_CHECK;
-/* Sets *is_rewritten to whether the row was written under a sequence number above `seq`. After a
- * rollback since then, a write that kept all values cannot be told from a covering version, and
- * does not count. */
+/* Sets *is_rewritten to whether the row was written under a sequence number above `seq` and
+ * below `end_seq`. After a rollback since then, a write that kept all values cannot be told from
+ * a covering version, and does not count. */
 int temp_rows_is_rewritten(struct task *task, const struct temp_rows *r,
-                           const struct bytes_view *key, uint32_t seq, bool *is_rewritten,
-                           struct err *err) MUST_CHECK;
+                           const struct bytes_view *key, uint32_t seq, uint32_t end_seq,
+                           bool *is_rewritten, struct err *err) MUST_CHECK;
 
 /* Implements kv_write, or kv_write_unchanged if `only_live` is set. *seq is the transaction's
  * sequence number. It is incremented when all timestamps for that number have been used. */

@@ -337,7 +337,7 @@ static void pin_sides(struct txn_scan *scan, struct txn_group *g, const struct k
     scan->sides = arena_array(&scan->arena, struct side, 2 * n);
     list_each(struct lock_txn, t, &g->locks.spilled, spill_link)
     {
-        bool seen = t->settling ? t->outcome_ts <= read->read_ts
+        bool seen = t->settling ? t->outcome_ts <= read->read_ts && !read->omits_committed
                                 : read->has_writes && kv_txn_id_equal(&t->id, &read->txn);
         struct txn_spill_read what = {.read_seq = UINT32_MAX};
         struct txn_held held;
@@ -388,7 +388,7 @@ static void pin_rows(struct txn_scan *scan, struct txn_group *g, const struct kv
         scan->bulk_ts = find_bulk_ts(g, read, scan->spec.schema->id);
     if (lsm && read->has_writes && scan->spec.schema->unread_columns)
         scan->must_read_values = !txn_inherit_is_allowed(g, lsm);
-    if (lsm)
+    if (lsm && !read->omits_committed)
         scan->snapshot = lsm_snapshot_take(lsm);
 }
 

@@ -70,7 +70,7 @@ struct lsm_snapshot *txn_shared_pin(struct task *task, struct txn_group *g,
 {
     uint32_t group = group_id(g->group);
     /* Merging the snapshot into the clock takes the place of the timestamp cache (R2). */
-    if (!g->locks.summary || read->isolation == KV_SERIALIZABLE ||
+    if (!g->locks.summary || read->isolation == KV_SERIALIZABLE || read->omits_committed ||
         has_pending_commits(read, group) || hlc_merge(g->kv->hlc, read->read_ts) != HLC_OK)
         return NULL;
     raft_term term = group_shared_lease(g->group, read->read_ts);
