@@ -33,6 +33,9 @@ void exec_change_inputs(struct exec *x, uint64_t inputs)
 static void set_slots(struct exec *x, struct plan_list slots, const struct datum *values,
                       uint64_t changing)
 {
+    if (!slots.n) /* A change visits all programs, of which each subquery has its own. */
+        return;
+
     uint64_t inputs = 0;
     for (uint32_t i = 0; i < slots.n; i++) {
         uint32_t slot = plan_list_get(&x->plan->plan, slots, i);

@@ -448,7 +448,8 @@ int bind_sub_link(struct binder *b, struct scope *s, const struct ast_sub_link *
     bind_nesting_leave(&b->nesting, outside);
     if (rc == 0)
         ((struct sub_link *)(*out)->extra)->source = &link->node;
-    if (rc == 0 && s->clause != CLAUSE_WHERE && s->clause != CLAUSE_ON) {
+    if (rc == 0 && s->clause != CLAUSE_WHERE && s->clause != CLAUSE_ON &&
+        s->clause != CLAUSE_VALUES) {
         ((struct sub_link *)(*out)->extra)->written = link;
         unite_keys(b, s, *out);
     }
