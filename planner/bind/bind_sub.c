@@ -245,6 +245,7 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
                     name, type_name(terms[i]->type, b->arena));
             return bind_error(b, &link->node, err);
         }
+        bind_xmin_rewrite(b, &scope, &terms[i]);
     }
     if (n > 1 && strcmp(name, "=") != 0 && strcmp(name, "<>") != 0) {
         if (order_rows(b, name, tests, rel, terms, &link->node, err))
