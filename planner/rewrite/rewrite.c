@@ -580,8 +580,8 @@ static bool passes_on(const struct query *q, uint32_t slot)
     return false;
 }
 
-/* Returns whether a subquery in `j`, the FROM clause of `sub`, reads one of its neighbors or the row
- * that `sub` tests. Any other subquery has the same result for all rows of the join. */
+/* Returns whether a subquery in `j`, the FROM clause of `sub`, reads one of its neighbors or the
+ * row that `sub` tests. Any other subquery has the same result for all rows of the join. */
 static bool has_row_dependent_input(struct planner *p, const struct query *sub,
                                     const struct join_node *j)
 {
@@ -784,8 +784,11 @@ static void lift_subqueries(struct planner *p, struct query *q, struct join_node
 
 static int unnest(struct planner *p, struct query *q, struct err *err)
 {
-    /* Unnesting decides what is checked again after a wait, and can reduce a FULL JOIN. */
-    bool is_enabled = OPTIMIZATION(subquery_unnesting) || is_rechecked(q) || has_full_join(q->from);
+    /* Unnesting decides what is checked again after a wait, and can reduce a FULL JOIN. It also
+     * decides how often a volatile input of a subquery runs. */
+    bool is_volatile = q->where && (expr_traits(q->where) & EXPR_HAS_VOLATILE);
+    bool is_enabled = OPTIMIZATION(subquery_unnesting) || is_volatile || is_rechecked(q) ||
+                      has_full_join(q->from);
     if (is_enabled && q->command == PLAN_SELECT && !q->locks && !q->may_lock && !q->recheck &&
         !p->b->has_guards)
         lift_subqueries(p, q, q->from);
