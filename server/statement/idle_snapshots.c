@@ -15,6 +15,7 @@ static bool has_reading_portal(const struct session *s)
 
 void session_release_snapshots(struct session *s)
 {
-    if (s->txn.kv && !has_reading_portal(s))
+    /* A descriptor of a large object keeps the snapshot with which it was opened. */
+    if (s->txn.kv && !s->txn.large && !has_reading_portal(s))
         kv_txn_release_snapshots(s->txn.kv);
 }
