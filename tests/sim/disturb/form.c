@@ -280,7 +280,8 @@ static const char *as_merge(struct write *w)
     const struct ast_list *rows = find_values(s);
     if (!rows)
         return merge_query(w, s);
-    return rows->count <= MERGED_ROWS_MAX ? merge_values(w, s, rows) : NULL;
+    bool may_return_set = strcasestr(w->text, "unnest") || strcasestr(w->text, "generate_series");
+    return rows->count <= MERGED_ROWS_MAX && !may_return_set ? merge_values(w, s, rows) : NULL;
 }
 
 /* ---- choosing ---- */

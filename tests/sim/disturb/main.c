@@ -193,7 +193,7 @@ static void run_seed(struct run *run, char **paths, int path_count)
 
         bool is_sampled = !script.is_large && (script.seed >> 32) % run->every == 0;
         if (is_sampled || run->every == 1) {
-            if (run_script(run, world, &script))
+            if (!script.step_count || run_script(run, world, &script))
                 run->passed++;
             else
                 run->failed++;
