@@ -86,8 +86,10 @@ static int find_target(struct merge_state *m, const struct ast_range_var *rv, st
     const struct cat_object *obj = m->target->object;
     if (obj->relation->kind == 'v' && !obj->relation->system)
         return open_view(m, rv, err);
-    if (obj->relation->kind == 'r')
+    if (obj->relation->kind == 'r') {
+        m->target->access = NULL; /* The lookup above reads no rows, so it needs no privilege. */
         return bind_dml_target(m->b, rv, "merge into", &m->target, err);
+    }
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot execute MERGE on relation \"%s\"", obj->name);
     return err_detail(err, "This operation is not supported for %s.",
                       obj->relation->kind == 'v'   ? "views"
