@@ -757,6 +757,14 @@ static int bind_indirection(struct binder *b, struct scope *s, const struct ast_
                 column = scope_column_name(b, s, e);
             continue;
         }
+        if (ast_is(integer, step)) { /* Only bind_spread_row selects a field by its position. */
+            struct target *fields;
+            int64_t position = ast_to(integer, step)->value;
+            if (bug_if(position >= bind_record_fields(b, e, &fields), err))
+                return err->code;
+            e = expr_clone(b->arena, fields[position].expr);
+            continue;
+        }
         if (!ast_is(a_indices, step))
             return refuse(b, "row expansion via \"*\" here", step, err);
         const struct ast_a_indices *x = ast_to(a_indices, step);

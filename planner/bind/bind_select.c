@@ -544,6 +544,20 @@ static struct ast_node *find_starred(struct arena *arena, const struct ast_node 
     return row;
 }
 
+/* Returns the step that selects field `at`. It is the position if an earlier field has its name. */
+static struct ast_node *make_field_step(struct arena *arena, const struct target *fields,
+                                        uint32_t at)
+{
+    for (uint32_t i = 0; i < at; i++) {
+        if (strcmp(fields[i].name, fields[at].name) == 0) {
+            struct ast_integer *position = ast_new(arena, integer);
+            position->value = at;
+            return &position->node;
+        }
+    }
+    return ast_new_string(arena, fields[at].name);
+}
+
 int bind_spread_row(struct binder *b, struct scope *s, const struct ast_list *items,
                     struct ast_list **out, struct err *err)
 {
@@ -559,8 +573,14 @@ int bind_spread_row(struct binder *b, struct scope *s, const struct ast_list *it
         uint32_t n = e ? bind_record_fields(b, e, &fields) : 0;
         for (uint32_t k = 0; k < n; k++) {
             struct ast_a_indirection *field = ast_new(b->arena, a_indirection);
+            struct ast_node *step = make_field_step(b->arena, fields, k);
+            if (bind_stores(b) && ast_is(integer, step))
+                return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                               "storing a \"*\" in VALUES or SET that covers several columns "
+                               "named \"%s\" is not supported",
+                               fields[k].name);
             field->arg = row;
-            field->indirection = ast_name_list(b->arena, NULL, fields[k].name);
+            field->indirection = ast_list_add(b->arena, NULL, step);
             *out = ast_list_add(b->arena, *out, field);
         }
         if (!n)
