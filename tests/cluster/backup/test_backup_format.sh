@@ -1,5 +1,5 @@
 #!/bin/sh
-# Restores the stored backup of format 3, which continues files of format 1 (backups/README.md).
+# Restores the stored backups of formats 3 and 4 (backups/README.md).
 . "$(dirname "$0")/../support/common.sh"
 HERE=$(dirname "$0")/backups
 NODES=1 start_cluster "$1"
@@ -26,4 +26,10 @@ rm -r "$DIR/nodes"
 NODES=1 start_cluster "$1"
 ends 0 'restored as of' restore "$HERE/format-3" --as-of '2026-12-29 01:39:45+00'
 check 'no setting comes back from before cluster version 13' 0 "$(q 'SHOW lock_timeout')"
+
+stop_cluster
+rm -r "$DIR/nodes"
+NODES=1 start_cluster "$1"
+ends 0 'restored as of' restore "$HERE/format-4"
+check 'the objects and rows of format 4' "$(cat "$HERE/format-1.out")" "$(sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1)"
 end_rounds

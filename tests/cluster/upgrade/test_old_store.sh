@@ -2,6 +2,7 @@
 # Opens stores that earlier versions wrote (stores/), and reads and writes every table. The first
 # version's store is checked again after a restart, when nothing is left to repair.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/stores.sh"
 stores=$PWD/tests/cluster/upgrade/stores
 DIR=$(mktemp -d)
 mkdir -m 700 "$DIR/nodes"
@@ -253,4 +254,21 @@ mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/resolves.tar.gz" -C "$DIR/nodes" || exit 1
 NODES=1 start_cluster "$1"
 check 'its commits in several groups' '10|100' "$(sql "$URLS" -c 'SELECT count(*), sum(n) FROM tally')"
+stop_cluster
+
+unpack_store extensions
+NODES=1 start_cluster "$1"
+for condition in "spot <@ box '1,1,2,2'" 'shape && ST_MakeEnvelope(1, 1, 2, 2, 4326)'; do
+    search="SELECT sum(id) FROM place WHERE $condition"
+    check "$condition uses its index" 1 "$(sql "$URLS" -c "SET enable_seqscan = off; EXPLAIN $search" | grep -c place_s)"
+    check "$condition" 126 "$(sql "$URLS" -c "SET enable_seqscan = off; $search")"
+done
+check 'its indexes match' 0 "$("$BUILD/cairnctl" check --url "$(node_http 1)" >/dev/null 2>&1; echo $?)"
+check 'its foreign table' 399 "$(sql "$URLS" -c "ALTER SERVER shop OPTIONS (port '$PORT')" -c 'SELECT max(number) FROM far_place')"
+check 'its book and its job' '978-0-00-000000-2|tidy' "$(sql "$URLS" -c 'SELECT code, jobname FROM book, cron.job')"
+stop_cluster
+
+unpack_store format11
+NODES=1 start_cluster "$1"
+check 'rows of format 11' '90|4995' "$(sql "$URLS" -c 'SELECT (TABLE note_count), sum(id) FROM note')"
 end_rounds

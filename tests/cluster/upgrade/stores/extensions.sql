@@ -1,0 +1,22 @@
+CREATE EXTENSION postgis;
+CREATE TABLE place (id int PRIMARY KEY, spot point, shape geometry(Point, 4326));
+INSERT INTO place SELECT g, point(g % 20, g / 20), ST_SetSRID(ST_MakePoint(g % 20, g / 20), 4326) FROM generate_series(0, 399) g;
+CREATE INDEX place_spot ON place USING gist (spot);
+CREATE INDEX place_shape ON place USING gist (shape);
+-- The built-in coordinate systems would make the archive large. The filler ends their WAL segment.
+TRUNCATE spatial_ref_sys;
+CREATE TABLE filler AS SELECT repeat('x', 1000000) FROM generate_series(1, 64);
+DROP TABLE filler;
+CREATE EXTENSION isn;
+CREATE TABLE book (code isbn13 PRIMARY KEY);
+INSERT INTO book VALUES ('9780000000002');
+CREATE EXTENSION postgres_fdw;
+CREATE SERVER shop FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', dbname 'cairn');
+CREATE USER MAPPING FOR PUBLIC SERVER shop OPTIONS (user 'cairn');
+CREATE FOREIGN TABLE far_place (number int OPTIONS (column_name 'id')) SERVER shop OPTIONS (table_name 'place');
+ALTER SYSTEM SET cron.database_name = 'cairn';
+CREATE EXTENSION pg_cron;
+SELECT FROM cron.schedule_in_database('tidy', '@yearly', 'SELECT 1', 'cairn', active := false);
+SELECT FROM pg_replication_origin_create('copier');
+SELECT FROM pg_replication_origin_advance('copier', '0/10');
+VACUUM FULL ANALYZE;
