@@ -8,9 +8,10 @@
 #include "planner/catalog/collation.h"
 #include "types/stored/stored_name.h"
 
-bool extension_is_built_in(const char *name)
+/* An extension that scripts have created can have the name of one that is now compiled in. */
+static bool is_scripted(const struct cat_object *extension)
 {
-    return extension_named(name) || strcmp(name, "plpgsql") == 0;
+    return cat_attribute(extension, "version");
 }
 
 const char *extension_version_in(const struct extension *x, enum pg_version version)
@@ -33,13 +34,14 @@ const struct cat_object *catalog_extension(const struct catalog_view *v, uint32_
     if (!x || !v || !v->catalog)
         return NULL;
     const struct cat_object *obj = catalog_view_on_path(v, CLASS_EXTENSION, NULL, x->name);
-    return obj ? obj : catalog_extension_named(v, x->name);
+    obj = obj ? obj : catalog_extension_named(v, x->name);
+    return obj && !is_scripted(obj) ? obj : NULL;
 }
 
 uint32_t cat_extension_number(const struct cat_object *obj)
 {
-    const struct extension *x =
-        obj->class_oid == CLASS_EXTENSION ? extension_named(obj->name) : NULL;
+    bool is_compiled = obj->class_oid == CLASS_EXTENSION && !is_scripted(obj);
+    const struct extension *x = is_compiled ? extension_named(obj->name) : NULL;
     return x ? x->number : 0;
 }
 

@@ -20,7 +20,6 @@
 
 enum { OID_PLPGSQL = 16 };
 
-bool extension_is_built_in(const char *name);
 /* Returns the version that the extension has in this version of PostgreSQL. */
 const char *extension_version_in(const struct extension *x, enum pg_version version);
 /* Returns the database's extension of either kind that has this name, or NULL. */
@@ -28,8 +27,8 @@ const struct cat_object *catalog_extension_named(const struct catalog_view *v, c
 /* Returns the catalog object of an installed extension, or NULL if it is not installed. `oid` is
  * the extension's number or the OID of one of its members. */
 const struct cat_object *catalog_extension(const struct catalog_view *v, uint32_t oid);
-/* Returns the number under which dependencies refer to the extension `obj`, or 0 if `obj` is not an
- * extension. */
+/* Returns the number under which dependencies refer to the extension `obj`, or 0 if `obj` is not a
+ * compiled-in extension. */
 uint32_t cat_extension_number(const struct cat_object *obj);
 
 /* Returns the schema of a compiled-in object, which is pg_catalog or its extension's schema.

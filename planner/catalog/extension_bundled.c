@@ -1,8 +1,10 @@
 /* extension_bundled.c: the control files and scripts in extensions/, which the build embeds. */
 #include "planner/catalog/extension_bundled.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/cluster_version.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/extension_member.h"
 
@@ -29,6 +31,15 @@ const struct cat_object *extension_bundled_next(const char *name, uint64_t *at)
 bool extension_is_bundled(const char *name)
 {
     return extension_bundled_next(name, &(uint64_t){0});
+}
+
+uint32_t extension_bundled_version(const char *name)
+{
+    static const char prefix[] = "# cluster version ";
+    const struct cat_object *control = extension_bundled_next(name, &(uint64_t){0});
+    const char *text = extension_bundled_text(control);
+    bool is_stated = text && strncmp(text, prefix, strlen(prefix)) == 0;
+    return is_stated ? (uint32_t)strtoul(text + strlen(prefix), NULL, 10) : RPC_LEVEL;
 }
 
 bool extension_is_relocatable(const struct cat_object *extension)

@@ -5,6 +5,7 @@
 
 #include "planner/catalog/collation.h"
 #include "planner/catalog/extension_bundled.h"
+#include "types/type/extension.h"
 
 bool extension_file_split(const char *suffix, struct arena *arena, struct extension_file_name *out)
 {
@@ -26,21 +27,37 @@ bool extension_file_split(const char *suffix, struct arena *arena, struct extens
            !extension_control_check_version(out->to, &invalid);
 }
 
-const struct cat_object *extension_file_next(const struct catalog_view *v, const char *name,
-                                             uint64_t *at)
+const struct cat_object *extension_file_next_installed(const struct catalog_view *v,
+                                                       const char *name, uint64_t *at)
 {
-    if (extension_is_bundled(name))
-        return extension_bundled_next(name, at);
     struct catalog_view shared = *v;
     shared.db_oid = 0;
     return catalog_view_next_named(&shared, CLASS_EXTENSION_FILE, 0, name, at);
+}
+
+bool extension_file_is_installed(const struct catalog_view *v, const char *name)
+{
+    return extension_file_next_installed(v, name, &(uint64_t){0});
+}
+
+bool extension_is_built_in(const struct catalog_view *v, const char *name)
+{
+    return (extension_named(name) && !extension_file_is_installed(v, name)) ||
+           strcmp(name, "plpgsql") == 0;
+}
+
+static const struct cat_object *next_file(const struct catalog_view *v, const char *name,
+                                          uint64_t *at)
+{
+    return extension_file_is_installed(v, name) ? extension_file_next_installed(v, name, at)
+                                                : extension_bundled_next(name, at);
 }
 
 const struct cat_object *extension_file_find(const struct catalog_view *v, const char *name,
                                              const char *suffix)
 {
     const struct cat_object *file;
-    for (uint64_t at = 0; (file = extension_file_next(v, name, &at));)
+    for (uint64_t at = 0; (file = next_file(v, name, &at));)
         if (file->signature && strcmp(file->signature, suffix) == 0)
             return file;
     return NULL;
@@ -100,7 +117,7 @@ struct extension_version *extension_file_versions(const struct catalog_view *v, 
 {
     struct extension_version *all = NULL;
     const struct cat_object *file;
-    for (uint64_t at = 0; (file = extension_file_next(v, name, &at));) {
+    for (uint64_t at = 0; (file = next_file(v, name, &at));) {
         struct extension_file_name parts;
         if (!file->signature || !extension_file_split(file->signature, arena, &parts) ||
             !parts.is_script)

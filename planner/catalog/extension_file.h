@@ -9,6 +9,8 @@
  *     --1.0--1.1.sql      the script that updates version 1.0 to 1.1
  *
  * The attribute "text" holds the contents in UTF-8.
+ *
+ * Installed files hide an extension of the same name that a later release has built in.
  */
 #ifndef CAIRN_PLANNER_CATALOG_EXTENSION_FILE_H
 #define CAIRN_PLANNER_CATALOG_EXTENSION_FILE_H
@@ -23,9 +25,13 @@ struct extension_file_name {
 
 /* Returns false if `suffix` has none of the forms above. */
 bool extension_file_split(const char *suffix, struct arena *arena, struct extension_file_name *out);
-/* Iterates over the files of the extension `name`. Set *at to 0 before the first call. */
-const struct cat_object *extension_file_next(const struct catalog_view *v, const char *name,
-                                             uint64_t *at);
+/* Iterates over the installed files of an extension. Set *at to 0 before the first call. */
+const struct cat_object *extension_file_next_installed(const struct catalog_view *v,
+                                                       const char *name, uint64_t *at);
+bool extension_file_is_installed(const struct catalog_view *v, const char *name);
+/* Returns whether CREATE EXTENSION with this name means a compiled-in extension. An existing
+ * extension keeps its kind, which cat_extension_number tells. */
+bool extension_is_built_in(const struct catalog_view *v, const char *name);
 /* Returns NULL if there is no such file. */
 const struct cat_object *extension_file_find(const struct catalog_view *v, const char *name,
                                              const char *suffix);

@@ -175,7 +175,7 @@ static int list_update_paths(struct host_answer *a, struct err *err)
     const char *name = arg_text(a, 0);
     struct extension_control control;
     struct array_builder rows;
-    int rc = extension_is_built_in(name)
+    int rc = extension_is_built_in(a->view, name)
                  ? 0
                  : extension_file_control(a->view, name, NULL, a->arena, &control, err);
     struct extension_version *all = extension_file_versions(a->view, name, a->arena);

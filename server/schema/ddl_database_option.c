@@ -179,7 +179,7 @@ static int switch_type_oids(struct ddl *d, const struct cat_object *database, co
                             "change the OIDs of types", err);
     const struct cat_object *old;
     for (uint64_t at = 0; !rc && (old = catalog_view_next(d->view, CLASS_EXTENSION, &at));) {
-        if (!extension_named(old->name))
+        if (!cat_extension_number(old))
             continue;
         if (ddl_lock_object(d, old->oid, KV_SHARE_UPDATE_EXCLUSIVE, err))
             return err->code;

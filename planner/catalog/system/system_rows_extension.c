@@ -146,7 +146,8 @@ static void add_available_files(struct system_rows *rows, bool as_versions)
     for (uint64_t at = 0; (file = catalog_view_next(rows->view, CLASS_EXTENSION_FILE, &at));)
         add_available_file(rows, file, as_versions);
     for (uint64_t at = 0; (file = extension_bundled_next(NULL, &at));)
-        add_available_file(rows, file, as_versions);
+        if (!extension_file_is_installed(rows->view, file->name))
+            add_available_file(rows, file, as_versions);
 }
 
 /* Generates pg_available_extensions or pg_available_extension_versions. The functions of the same
@@ -157,6 +158,8 @@ static void add_available(struct system_rows *rows, bool as_versions)
     const struct extension *all = extension_table(&n);
     for (uint32_t i = 0; i <= n; i++) {
         const struct extension *x = i < n ? &all[i] : &plpgsql;
+        if (!extension_is_built_in(rows->view, x->name))
+            continue;
         const char *version = extension_version_in(x, rows->view->pg_version);
         bool installed = i == n || catalog_extension(rows->view, x->number);
         system_row_begin(rows);

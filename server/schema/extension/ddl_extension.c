@@ -69,7 +69,7 @@ static const char *find_taken_name(const struct ddl *d, const struct extension *
 static int check_new_schema(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
                             const char *name, struct err *err)
 {
-    const struct extension *x = extension_named(name);
+    const struct extension *x = cat_extension_number(obj) ? extension_named(name) : NULL;
     const char *taken = x ? find_taken_name(d, x, namespace_oid) : NULL;
     if (taken)
         return err_set(err, ERR_DUPLICATE_OBJECT, "type \"%s\" already exists in schema \"%s\"",
@@ -291,15 +291,16 @@ static int find_schema(struct ddl *d, const struct request *r, const char *fixed
 static int plan_creation(struct ddl *d, const struct request *r, struct extension_script *script,
                          struct cat_texts *path, struct err *err)
 {
-    const struct extension *x = extension_named(r->name);
+    const struct extension *x =
+        extension_is_built_in(d->view, r->name) ? extension_named(r->name) : NULL;
     if (ddl_running_extension(d->s))
         return session_unsupported(err, "nested CREATE EXTENSION");
     if (x)
         return kv_level_known(d->task, d->s->node->kv,
                               builtin_version(BUILTIN_EXTENSION, x->number),
                               "create this extension", err);
-    if (extension_is_bundled(r->name) &&
-        kv_level_known(d->task, d->s->node->kv, object_class_find(CLASS_EXTENSION_MEMBER)->version,
+    if (extension_is_bundled(r->name) && !extension_file_is_installed(d->view, r->name) &&
+        kv_level_known(d->task, d->s->node->kv, extension_bundled_version(r->name),
                        "create this extension", err))
         return err->code;
     if (find_path(d, r, NULL, path, err) || !path->n)
@@ -330,7 +331,7 @@ static int create_extension(struct ddl *d, const struct request *r, struct err *
                        "extension \"%s\" already exists, skipping", r->name);
         return 0;
     }
-    if (extension_named(r->name))
+    if (extension_is_built_in(d->view, r->name))
         return create_built_in(d, r, extension_named(r->name), err);
     if (find_schema(d, r, script.control.schema, &script.namespace_oid, err) ||
         run_step(d, r, &script, err))

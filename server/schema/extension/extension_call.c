@@ -21,7 +21,8 @@ static int check_may_install(struct ddl *d, const char *name, struct err *err)
                        "must be superuser to install or uninstall an extension");
     if (ddl_running_extension(d->s))
         return session_unsupported(err, "changing the files of extensions in an extension script");
-    if (extension_is_built_in(name) || extension_is_bundled(name))
+    bool is_bundled = extension_is_bundled(name) && !extension_file_is_installed(d->view, name);
+    if (extension_is_built_in(d->view, name) || is_bundled)
         return err_set(err, ERR_RESERVED_NAME, "extension \"%s\" is built in", name);
     if (extension_control_check_name(name, err))
         return err->code;

@@ -49,8 +49,8 @@ static int find_member(struct ddl *d, const struct ast_alter_extension_stmt *stm
 int extension_contents_alter(struct ddl *d, const struct ast_alter_extension_stmt *stmt,
                              struct err *err)
 {
-    const struct cat_object *extension, *obj = NULL;
-    if (extension_is_built_in(stmt->name))
+    const struct cat_object *extension = catalog_extension_named(d->view, stmt->name), *obj = NULL;
+    if (extension ? cat_extension_number(extension) : extension_is_built_in(d->view, stmt->name))
         return session_unsupported(err, "changing the members of a built-in extension");
     if (ddl_find_object(d, AST_OBJ_EXTENSION, ast_new_string(d->arena, stmt->name),
                         KV_SHARE_UPDATE_EXCLUSIVE, false, &extension, err) ||

@@ -29,7 +29,7 @@ int extension_lock_files(struct ddl *d, const char *name, enum kv_table_lock mod
 static int remove_files(struct ddl *d, const char *name, struct err *err)
 {
     const struct cat_object *file;
-    for (uint64_t at = 0; (file = extension_file_next(d->view, name, &at));)
+    for (uint64_t at = 0; (file = extension_file_next_installed(d->view, name, &at));)
         if (ddl_put(d, file, NULL, err))
             return err->code;
     return 0;
@@ -70,11 +70,16 @@ static int decode_text(struct ddl *d, const struct upload *u, int charset, struc
     return rc ? err_set(err, cause.code, "%s in file \"%s\"", cause.message, u->file_name) : 0;
 }
 
+static bool has_file(const struct ddl *d, const char *name, const char *suffix)
+{
+    return extension_file_is_installed(d->view, name) && extension_file_find(d->view, name, suffix);
+}
+
 static int put_file(struct ddl *d, const char *name, const struct upload *u, struct err *err)
 {
     struct extension_control control = extension_control_defaults();
     uint32_t oid;
-    if (extension_file_find(d->view, name, u->suffix))
+    if (has_file(d, name, u->suffix))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "file \"%s\" is given twice",
                        u->file_name);
     if ((u->parts.is_script &&
@@ -94,7 +99,7 @@ static int put_files(struct ddl *d, const char *name, const struct upload *all, 
     for (uint32_t i = 0; i < count; i++)
         if (!all[i].parts.is_script && put_file(d, name, &all[i], err))
             return err->code;
-    if (!extension_file_find(d->view, name, ".control"))
+    if (!has_file(d, name, ".control"))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "file \"%s.control\" is missing", name);
     for (uint32_t i = 0; i < count; i++)
         if (all[i].parts.is_script
@@ -162,12 +167,13 @@ int extension_uninstall(struct ddl *d, const char *name, struct err *err)
     const struct cat_object *database;
     if (extension_lock_files(d, name, KV_ACCESS_EXCLUSIVE, err))
         return err->code;
-    if (!extension_file_find(d->view, name, ".control"))
+    if (!has_file(d, name, ".control"))
         return err_set(err, ERR_UNDEFINED_OBJECT, "extension \"%s\" is not installed", name);
     for (uint64_t at = 0; (database = catalog_view_next(d->view, CLASS_DATABASE, &at));) {
         struct catalog_view inside = *d->view;
         inside.db_oid = database->oid;
-        if (catalog_extension_named(&inside, name)) {
+        const struct cat_object *created = catalog_extension_named(&inside, name);
+        if (created && !cat_extension_number(created)) {
             err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                     "cannot uninstall extension \"%s\" because database \"%s\" uses it", name,
                     database->name);

@@ -5,6 +5,7 @@
 #include "parser/ast_print.h"
 #include "planner/bind/bound_body.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/extension_bundled.h"
 #include "planner/catalog/role.h"
 #include "planner/catalog/routine_alias.h"
 #include "planner/catalog/routine_native.h"
@@ -263,15 +264,17 @@ static int read_language(struct ddl *d, const struct ast_create_function_stmt *s
     const struct ast_node *as = find_option(stmt->options, "as");
     const char *library = as ? ast_string_at(ast_to(node_list, as)->items, 0) : "";
     if (has_language(stmt, "c") || has_language(stmt, "internal")) {
-        bool is_native = name[0] == 'c' && routine_native_find_library(library);
-        f->language = is_native ? LANGUAGE_NATIVE : LANGUAGE_SQL;
+        const char *native = name[0] == 'c' ? routine_native_find_library(library) : NULL;
+        uint32_t version =
+            native ? extension_bundled_version(strchr(native, '/') + 1) : KV_LEVEL_LIVE_DATA;
+        f->language = native ? LANGUAGE_NATIVE : LANGUAGE_SQL;
         f->cost = 1;
         if (!role_is_superuser(d->view, d->s->role_oid))
             return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for language %s",
                            name);
         if (stmt->sql_body)
             return refuse(err, "inline SQL function body only valid for language SQL");
-        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+        return kv_level_known(d->task, d->s->node->kv, version,
                               arena_printf(d->arena, "create a function in language %s", name),
                               err);
     }

@@ -15,6 +15,7 @@ $1 == "OPER" { print $(NF - 1), "oper", $2, $3, $4, $5 }
 $1 == "CAST" { print $(NF - 1), "cast", $2, $3, $4, $6 }
 $1 == "TYPE" { print $(NF - 1), "type", $3, $4 }
 $1 == "EXTENSION" { print $(NF - 1), "extension", $2, $4 }
+FILENAME ~ /\.control$/ && FNR == 1 { print $4 + 0, "script", FILENAME }
 
 FILENAME !~ /\/ast\.def$/ || !/^[A-Z]/ { next }
 { since = match($0, /SINCE\([0-9]+/) ? substr($0, RSTART + 6, RLENGTH - 6) + 0 : 0 }

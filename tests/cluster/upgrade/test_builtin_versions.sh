@@ -11,7 +11,8 @@ newest=$(grep -c '^VERSION(' base/cluster_version.def)
 summarize() {
     awk -f tests/cluster/upgrade/builtin_versions.awk types/func/func.def types/func/oper.def types/func/cast.def \
         types/type/scalar/type.def extensions/*/extension.def planner/catalog/system_*.def planner/catalog/*_view.def \
-        planner/catalog/information_schema.def types/func/opclass.def types/index/index_class.c parser/ast.def "$@" |
+        planner/catalog/information_schema.def types/func/opclass.def types/index/index_class.c parser/ast.def \
+        extensions/*/*.control "$@" |
         grep -v "^$newest " | LC_ALL=C sort -n >"$DIR/items"
     cut -d ' ' -f 1,2 "$DIR/items" | uniq -c | while read -r count group; do
         echo "$group $count $(grep "^$group " "$DIR/items" | cksum | cut -d ' ' -f 1)"
@@ -76,4 +77,12 @@ needs 'name a column twice in a foreign key' 'TABLE x (a int, b int, PRIMARY KEY
 eventually status upgrade check --wait
 check 'finalizing' 0 "$(ctl upgrade finalize --wait | cut -c 1)"
 needs '' "VIEW x AS SELECT $call"
+stop_node 2
+stop_cluster
+
+open_store "$1" format9
+needs '' 'EXTENSION tablefunc'
+needs 'create this extension' 'EXTENSION pg_cron'
+needs 'create this extension' 'EXTENSION postgres_fdw'
+needs 'create a function in language c' "FUNCTION x(bigint) RETURNS bool LANGUAGE c STRICT AS 'pg_cron', 'cron_unschedule'"
 end_rounds

@@ -3,7 +3,7 @@
 # cluster is upgraded and downgraded node by node ROUNDS times, and is then upgraded and finalized.
 # DDL and the workloads of workloads.sh run at every mix of versions and during the finalization. If
 # NEW has a higher cluster version, the old program must then be refused. Otherwise it must still
-# work. OLD must be the release before NEW. `make upgrade-test` runs this script.
+# work. OLD must be release 0.13 or later. `make upgrade-test` runs this script.
 [ $# -eq 2 ] || { echo "usage: $0 NEW_BUILD_DIR OLD_BUILD_DIR" >&2; exit 2; }
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/workloads.sh"
@@ -55,18 +55,20 @@ has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
 }
 
-# The features of cluster version 14. Each must be refused until the upgrade is finalized.
-use_features() { # NODE PATTERN HAS_HIGH_OID
-    [ "$old_level" -lt 14 ] || return 0
-    check 'the OID of a new extension type' "$3" "$(sql_across_elections "$(node_url "$1")" \
-        -c "BEGIN; CREATE EXTENSION citext; SELECT 'citext'::regtype::oid >= 16384; ROLLBACK")"
-    while read -r statement; do
+# Each statement is listed with its cluster version, and must be refused below that version.
+use_features() { # NODE CLUSTER_VERSION
+    check 'the OID of a new extension type' $(($2 >= 14)) "$(sql_across_elections "$(node_url "$1")" \
+        -c "BEGIN; CREATE EXTENSION citext; SELECT ('citext'::regtype::oid >= 16384)::int; ROLLBACK")"
+    while read -r version statement; do
+        pattern='^accepted'
+        [ "$2" -ge "$version" ] || pattern='cannot .* \(the upgrade .*is finalized\|runs an older version\)'
         answer=$(sql_across_elections "$(node_url "$1")" -c "$statement" 2>&1 </dev/null && echo accepted)
-        check "$statement: $answer" 1 "$(echo "$answer" | grep -c "$2")"
+        check "$statement: $answer" 1 "$(echo "$answer" | grep -c "$pattern")"
     done <<'END'
-ALTER DATABASE cairn EXTENSION_TYPE_OIDS high
-CREATE TYPE mood AS ENUM ('glad', 'unused'); DELETE FROM pg_enum WHERE enumlabel = 'unused'
-SELECT pg_replication_origin_create('copier')
+14 ALTER DATABASE cairn EXTENSION_TYPE_OIDS high
+14 CREATE TYPE mood AS ENUM ('glad', 'unused'); DELETE FROM pg_enum WHERE enumlabel = 'unused'; DROP TYPE mood
+14 SELECT pg_replication_origin_create(gen_random_uuid()::text)
+14 CREATE EXTENSION postgres_fdw; DROP EXTENSION postgres_fdw
 END
 }
 
@@ -76,7 +78,7 @@ for round in $(seq "${ROUNDS:-1}"); do
         # mixed.
         check "finalising before node $n" $((n == 1 || new_level == old_level ? 0 : 5)) "$(ctl upgrade finalize | cut -c 1)"
         switch_to "$new" $n
-        [ $n = 2 ] || use_features $n 'cannot .* \(the upgrade .*is finalized\|runs an older version\)' f
+        [ $n = 2 ] || use_features $n "$old_level"
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
     check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
@@ -91,7 +93,7 @@ for n in 3 1 2; do
 done
 check 'finalised' '0 the upgrade is finalized' "$(ctl upgrade finalize --wait | cut -c 1-26)"
 check 'the cluster version' "$new_level" "$(level)"
-use_features 1 '^accepted' t
+use_features 1 "$new_level"
 await_progress
 
 if [ "$new_level" -gt "$old_level" ]; then
