@@ -25,5 +25,7 @@
  */
 int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char *what,
                    struct err *err) MUST_CHECK;
+/* Returns true, only once, if kv_level_known has finalized the upgrade for this task. */
+bool kv_level_take_finalization(const struct task *task, struct kv *kv);
 
 #endif

@@ -271,8 +271,22 @@ static void log_if_slow(const struct session *s, uint64_t us)
     statement_log_slow(s, us);
 }
 
+/* This waits for the end of the statement, so that no retry takes the warning back. */
+static void report_finalization(struct session *s)
+{
+    struct err warning;
+    if (!s->task || !s->node->store || !kv_level_take_finalization(s->task, s->node->kv))
+        return;
+
+    err_set(&warning, ERR_WARNING, "this statement has finalized the upgrade at cluster version %u",
+            store_level(s->node->store));
+    err_detail(&warning, "Older releases can no longer open this store, even after a rollback.");
+    session_notice_err(s, "WARNING", &warning);
+}
+
 void session_activity_end(struct session *s)
 {
+    report_finalization(s);
     transaction_timeout_update(s);
     uint64_t now_us = session_wall_us(s);
     session_admission_end(s, now_us - s->statement_us);

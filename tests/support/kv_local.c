@@ -367,6 +367,11 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
     return 0;
 }
 
+bool kv_level_take_finalization(const struct task *task, struct kv *kv)
+{
+    return false;
+}
+
 int kv_table_locks_check_version(struct kv *kv, struct err *err)
 {
     return 0;

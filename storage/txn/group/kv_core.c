@@ -58,8 +58,12 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
 {
     assert(level <= RPC_LEVEL);
     bool is_alone = node_set_count(store_nodes(kv->store)) == 1;
-    if (is_alone && store_level(kv->store) < level && store_level_raise_alone(task, kv->store, err))
-        return err->code;
+    if (is_alone && store_level(kv->store) < level) {
+        if (store_level_raise_alone(task, kv->store, err))
+            return err->code;
+        if (store_level(kv->store) >= level)
+            kv->finalizer = task;
+    }
     if (check_node_versions(kv, level, what, err))
         return err->code;
     if (store_level(kv->store) >= level)
@@ -67,6 +71,11 @@ int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char 
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s before the upgrade is finalized",
             what);
     return err_hint(err, "Run \"cairnctl upgrade finalize\". You cannot downgrade afterward.");
+}
+
+bool kv_level_take_finalization(const struct task *task, struct kv *kv)
+{
+    return kv->finalizer == task && atomic_exchange(&kv->finalizer, NULL);
 }
 
 int kv_table_locks_check_version(struct kv *kv, struct err *err)

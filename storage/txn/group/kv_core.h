@@ -129,6 +129,8 @@ struct kv {
     struct kv_sizes *sizes[PLACE_DATA_GROUPS_MAX + 2];
     struct temp_map temps;
     struct reference_set references;
+    /* The task for which a single node has finalized its upgrade, until that is reported. */
+    const struct task *_Atomic finalizer;
 };
 
 /* A strong table lock that was granted to the transaction. */

@@ -15,7 +15,8 @@ stop_cluster
 
 unpack_store e4ac450
 NODES=1 start_cluster "$1"
-check 'a node alone is finalised by what needs it' " $program 3" "$(new_form 1) $(level 1) $(format_of 1)"
+check 'a node alone is finalised by what needs it' "1 $program 3" \
+    "$(new_form 1 | grep -c '^WARNING: .* has finalized the upgrade') $(level 1) $(format_of 1)"
 check 'and says so' 1 "$(grep -c 'event=finalised' "$(node_store 1).log")"
 stop_cluster
 
@@ -25,6 +26,12 @@ sql "$(node_url 1)" -c "CREATE VIEW older AS SELECT int4range(1, 2)"
 check 'what its level knows' 7 "$(level 1)"
 sql "$(node_url 1)" -c "CREATE DOMAIN newer AS oid CHECK (lo_get(VALUE) > '')"
 check 'a function of the newest level' "$program" "$(level 1)"
+stop_cluster
+
+unpack_store format9
+NODES=1 start_cluster "$1"
+check 'a failed transaction is warned once' "1 $program" "$(psql -Xq "$(node_url 1)" -c 'BEGIN; CREATE EXTENSION isn; SELECT 1 / 0' \
+    -c ROLLBACK -c 'CREATE EXTENSION isn' 2>&1 | grep -c 'has finalized the upgrade') $(level 1)"
 stop_cluster
 
 unpack_store format7
