@@ -11,6 +11,15 @@ CREATE TABLE spatial_ref_sys (
 );
 INSERT INTO spatial_ref_sys SELECT srid, auth_name, srid, srtext, proj4text FROM _postgis_builtin_systems();
 GRANT SELECT ON spatial_ref_sys TO PUBLIC;
+DO $$
+DECLARE
+    creator name := (SELECT pg_get_userbyid(extowner) FROM pg_extension WHERE extname = 'postgis');
+BEGIN
+    IF creator <> current_user THEN
+        EXECUTE format('GRANT SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES ON spatial_ref_sys TO %I WITH GRANT OPTION',
+            creator);
+    END IF;
+END $$;
 SELECT pg_catalog.pg_extension_config_dump('spatial_ref_sys',
     format('WHERE NOT srid <@ %L::pg_catalog.int4multirange', range_agg(int4range(srid, srid + 1))))
 FROM spatial_ref_sys;
@@ -46,6 +55,11 @@ DECLARE
     entry text := '';
     user_index regclass;
 BEGIN
+    -- Any role can create a trigger, and the owner of the schema can give its name to another schema.
+    IF TG_RELID <> '@extschema@.spatial_ref_sys'::regclass
+        OR '@extschema@'::regnamespace <> (SELECT extnamespace FROM pg_extension WHERE extname = 'postgis') THEN
+        RAISE insufficient_privilege USING MESSAGE = 'this trigger is only for the table spatial_ref_sys of postgis';
+    END IF;
     PERFORM pg_advisory_xact_lock(TG_RELID::integer, 7500);
     EXECUTE 'SELECT @extschema@._postgis_user_systems()' INTO before;
     IF TG_OP <> 'TRUNCATE' THEN
@@ -76,7 +90,6 @@ BEGIN
     END IF;
     RETURN NULL;
 END $$;
-REVOKE ALL ON FUNCTION _postgis_publish_system() FROM PUBLIC;
 CREATE TRIGGER publish_row AFTER INSERT OR UPDATE OR DELETE ON spatial_ref_sys
     FOR EACH ROW EXECUTE FUNCTION _postgis_publish_system();
 CREATE TRIGGER publish_truncation AFTER TRUNCATE ON spatial_ref_sys
@@ -144,7 +157,7 @@ SELECT current_database() AS f_table_catalog, nspname AS f_table_schema, relname
     postgis_typmod_srid(atttypmod) AS srid, postgis_typmod_type(atttypmod) AS type
 FROM _postgis_columns WHERE typname = 'geography';
 
-GRANT SELECT ON geometry_columns, geography_columns, _postgis_checks TO PUBLIC;
+GRANT SELECT ON geometry_columns, geography_columns, _postgis_columns, _postgis_checks TO PUBLIC;
 
 -- Functions that manage columns. An empty schema name stands for the search path.
 

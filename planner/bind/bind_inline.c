@@ -17,6 +17,7 @@
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/extension_seal.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/stored/stored_name.h"
 
@@ -124,7 +125,10 @@ static struct expr *bind_body(struct binder *b, const struct ast_node *value,
     struct scope s = {.query = arena_new(b->arena, struct query), .clause = CLAUSE_DEFAULT};
     struct expr *body;
     struct err ignored;
+    struct routine_call called;
     options->variables = describe_params(b, call);
+    options->sealed_extension =
+        routine_call_of(call, b->arena, &called) ? extension_seal_of(b->view, called.oid) : 0;
     options->text = NULL;
     options->env = options->function_env ? options->function_env : options->env;
     *inner = (struct binder){.opt = options,

@@ -12,6 +12,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
+#include "planner/catalog/extension_seal.h"
 #include "types/stored/stored_name.h"
 #include "types/type/user_type.h"
 
@@ -176,6 +177,7 @@ static struct query *bind_body(struct inlining *in)
     const struct planner_options *outer = b->opt;
     struct planner_options options = *outer;
     options.variables = &variables;
+    options.sealed_extension = extension_seal_of(b->view, in->function->oid);
     options.text = NULL;
     options.env = options.function_env ? options.function_env : options.env;
     struct scope scope = {.query = in->rel->query, .clause = CLAUSE_FROM_FUNCTION};

@@ -10,6 +10,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "planner/catalog/extension_seal.h"
 #include "types/stored/stored_name.h"
 
 /* ---- lookup ---- */
@@ -56,6 +57,7 @@ struct stored_func *bind_find_routines(struct binder *b, const char *schema, con
         return obj && obj->function ? describe(b, obj) : NULL;
     }
     struct stored_func *first = NULL, **last = &first;
+    uint32_t seal = b->view_depth ? 0 : b->opt->sealed_extension;
     uint32_t named = schema ? catalog_view_namespace(b->view, schema) : 0;
     const uint32_t *path = schema ? &named : b->view->search_path;
     for (uint32_t i = 0; i < (schema ? named != 0 : b->view->n_search_path); i++) {
@@ -64,6 +66,8 @@ struct stored_func *bind_find_routines(struct binder *b, const char *schema, con
         if (!schema && path[i] == b->view->temp_oid)
             continue;
         while ((obj = catalog_view_next_named(b->view, CLASS_PROC, path[i], name, &at))) {
+            if (seal && extension_seal_hides(b->view, seal, obj))
+                continue;
             *last = describe(b, obj);
             last = &(*last)->next;
         }

@@ -100,6 +100,8 @@ static int find_type(const struct planner_options *options, const struct ast_typ
     *type = t && !extension_has(t->oid) ? t->oid : catalog_type_named(options->view, schema, text);
     uint32_t ahead = t && !schema ? catalog_type_ahead(options->view, text) : 0;
     *type = ahead ? ahead : *type;
+    if (t && !schema && options->sealed_extension && catalog_builtin_schema(options->view, t->oid))
+        *type = t->oid;
     if (!*type)
         *type = schema_helper_find_type(name->names);
     if (*type)

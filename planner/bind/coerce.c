@@ -153,6 +153,8 @@ static bool find_visible_cast(const struct binder *b, uint32_t from, uint32_t to
     }
     if (b->casts ? strcmp(b->casts, stored_casts_older) != 0 : b->bound_table != NULL)
         return false;
+    if (!b->casts && !b->view_depth && b->opt->sealed_extension)
+        return false;
     const struct cat_object *cast = catalog_cast(b->view, from, to);
     if (!cast || ((b->view_depth || b->casts) && cat_cast_is_listed(cast)))
         return false;

@@ -97,6 +97,7 @@ struct planner_options {
      * columns, except inside views, or 0. DDL sets it to test whether a view's query relies on that
      * key. */
     uint32_t keyless_table;
+    uint32_t sealed_extension; /* The extension whose code this is (extension_seal.h), or 0. */
     /* What the plan may assume about the parameter values (opt/node/param_probe.h), or NULL. */
     struct param_probes *probes;
     /* Receives the newest built-in object that stored text uses (bind_version.h). May be NULL. */

@@ -83,6 +83,7 @@ struct routine {
     uint64_t checked;
     struct frame *idle;
     uint32_t n_idle;
+    uint32_t sealed_extension; /* See extension_seal.h. */
     /* The settings before and after the routine's SET clauses were last applied. */
     struct session_settings *settings_outside, *settings_inside;
 };
@@ -150,6 +151,7 @@ struct frame {
     struct session_settings *settings_outside, *session_outside;
     bool acts_as_owner; /* True while a SECURITY DEFINER routine runs as its owner. */
     uint32_t acting_outside;
+    uint32_t seal_outside; /* The caller's value of session.sealed_extension. */
     /* The current statement, or NULL during entry and exit, which `phase` then describes. */
     const struct pl_stmt *stmt;
     const char *phase;

@@ -10,6 +10,7 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "planner/catalog/extension_seal.h"
 #include "planner/catalog/stored_tree.h"
 #include "server/routine/embedded_sql.h"
 #include "server/routine/native.h"
@@ -223,6 +224,7 @@ int routine_get(struct task *task, struct session *s, const struct bytes_view *c
         if (rc)
             return rc;
         r->checked = s->view_state.stamp;
+        r->sealed_extension = extension_seal_of(&s->view, r->object->oid);
     }
     r->refs++;
     *out = r;
@@ -402,6 +404,9 @@ int frame_open(struct task *task, struct session *s, struct routine *r, struct f
     f->caller = all->innermost;
     all->innermost = f;
     s->routine_depth++;
+    f->seal_outside = s->sealed_extension;
+    if (r->object) /* A DO block belongs to the code around it. */
+        s->sealed_extension = r->sealed_extension;
     f->read_seq = 0;
     f->snapshot.read_ts = 0;
     f->may_commit = f->has_context_line = false;
@@ -442,6 +447,7 @@ void frame_close(struct frame *f)
     f->set_charged = 0;
     s->routines->innermost = f->caller;
     s->routine_depth--;
+    s->sealed_extension = f->seal_outside;
     if (r->n_idle == IDLE_FRAMES_MAX) {
         destroy_frame(f);
         return;

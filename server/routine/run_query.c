@@ -363,7 +363,10 @@ static int store_command(struct frame *f, struct prepared *pr, const struct datu
     u->len = pr->whole_len;
     u->shape = &p->shape;
     s->params = pr->n_types ? &params : NULL;
+    uint32_t seal = s->sealed_extension;
+    s->sealed_extension = f->routine->object ? 0 : seal; /* See extension_seal.h. */
     int rc = s->above->routines->command(f->task, u, err);
+    s->sealed_extension = seal;
     s->params = NULL;
     p->stores = true;
     return rc ? rc : frame_refresh(f, err);

@@ -74,6 +74,7 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
         .n_param_types = s->params ? s->params->n : 0,
         .param_types = s->params ? s->params->types : NULL,
         .variables = s->params ? s->params->variables : NULL,
+        .sealed_extension = s->sealed_extension,
         .ctx = s,
         .role_name = s->role,
         .database_name = s->database,

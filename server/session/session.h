@@ -123,6 +123,7 @@ struct session {
     struct prng random;
     bool random_seeded;
 
+    uint32_t sealed_extension; /* The extension whose code is running (extension_seal.h), or 0. */
     const struct session_above *above;
     uint32_t routine_depth, trigger_depth; /* those that run, one inside the other */
     struct trigger_host triggers;          /* see session_triggers */

@@ -113,6 +113,7 @@ static void make_key(struct session *s, const struct session_settings *reads, co
     buf_put_le32(out, s->db_oid);
     buf_put_le32(out, s->role_oid);
     buf_put_le32(out, s->session_role_oid);
+    buf_put_le32(out, s->sealed_extension);
     buf_put_le32(out, s->view.refuses_policies);
     buf_put_u8(out, is_serializable(s));
     buf_put_le64(out, s->settings->plan_hash);

@@ -225,7 +225,7 @@ static int run_with_settings(struct ddl *d, const char *file_name, const char *t
     }
     const char *level = strcmp(outside[2], "error") == 0 ? "error" : "warning";
     int rc = set_all(d->s, (const char *const[]){path, "off", level, "on"}, err);
-    if (!rc)
+    if (!rc && !d->s->sealed_extension)
         rc = check_no_stand_in(d, text, err);
     if (!rc)
         rc = run_text(d, file_name, text, err);
@@ -242,20 +242,26 @@ int extension_script_run(struct ddl *d, const struct extension_script *script, s
     const struct cat_object *file = extension_file_find(d->view, script->name, suffix);
     if (bug_if(!file, err) || extension_script_check_user(d, script, err))
         return err->code;
+    bool is_bundled = !extension_file_is_installed(d->view, script->name);
+    bool needs_superuser =
+        script->control.needs_superuser || extension_is_built_in(d->view, script->name);
     const char *text = remove_echoes(d->arena, extension_file_text(file));
     if (prepare(d, script, &text, &path, err))
         return err->code;
     const struct statement_params *params = s->params;
-    if (script->control.needs_superuser && !s->who.is_superuser)
+    uint32_t outer_seal = s->sealed_extension;
+    if (needs_superuser && !s->who.is_superuser)
         session_act_as(s, OID_ROLE_CAIRN);
     session_views_drop(s);
     ddl_txn_need(s)->extension_oid = script->oid;
     s->params = NULL;
+    s->sealed_extension = is_bundled ? script->oid : 0;
     s->routine_depth++; /* As in a function, no statement may end the transaction. */
     int rc =
         run_with_settings(d, arena_printf(d->arena, "%s%s", script->name, suffix), text, path, err);
     s->routine_depth--;
     s->params = params;
+    s->sealed_extension = outer_seal;
     if (s->txn.ddl)
         ddl_txn_need(s)->extension_oid = 0;
     session_act_as(s, d->acting);
