@@ -52,6 +52,10 @@ static struct rule_word *take_word(struct rule_line *l)
     for (char c; (c = peek(l)) && c != '\n' && (is_in_quotes || !strchr(BLANKS ",#", c));) {
         l->has_lookalike |= !is_in_quotes && is_lookalike(l->rest);
         l->rest++;
+        if (c == '"' && is_in_quotes && l->quote_ends_word) {
+            is_in_quotes = false;
+            break;
+        }
         l->has_new_syntax |= has_closed || (c == '"' && !word->is_quoted);
         if (c != '"' || (is_in_quotes && peek(l) == '"')) {
             buf_put_u8(&text, (uint8_t)c);

@@ -32,6 +32,7 @@ struct rule_line {
     /* True if the line has, outside quotes, a character that only looks like a quote or a space.
      * Text that is copied from a document often does. */
     bool has_lookalike;
+    bool quote_ends_word; /* The caller may set this for the syntax of cluster version 13. */
 };
 
 /* Reads the next line that has fields, or sets n_fields to 0 at the end of the text. */

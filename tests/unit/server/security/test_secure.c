@@ -144,6 +144,21 @@ static void test_rules(void **state)
         assert_int_equal(line_for(faulty[i], "eve", "192.0.2.1", true), -1);
 }
 
+static void test_rules_of_version_13(void **state)
+{
+    static const char text[] = "host \"shop\"\"ann\" all trust\n"
+                               "host \"shop\"bob all trust\n"
+                               "host all \"eve\"10.0.0.0 255.0.0.0 trust\n"
+                               "hostssl all all all \"md5\"clientcert=verify-ca";
+    assert_int_equal(line_for(text, "ann", "10.0.0.1", true), 1);
+    assert_int_equal(line_for(text, "bob", "10.0.0.1", true), 2);
+    assert_int_equal(line_for(text, "eve", "10.0.0.1", true), 3);
+    assert_int_equal(line_for(text, "eve", "192.0.2.1", true), 4);
+
+    assert_int_equal(line_for("host all \"a\"\"b\" all trust", "a\"b", "10.0.0.1", true), 1);
+    assert_int_equal(line_for("host \"shop\"\"ann\" all password", "ann", "10.0.0.1", true), -1);
+}
+
 /* ---- login throttling ---- */
 
 static uint64_t key_of(const struct guesses *g, const char *role, const char *text)
@@ -349,6 +364,7 @@ int main(void)
         cmocka_unit_test(test_scram_proof),
         cmocka_unit_test(test_scram_rejects_downgrade),
         cmocka_unit_test(test_rules),
+        cmocka_unit_test(test_rules_of_version_13),
         cmocka_unit_test(test_guessers_take_turns),
         cmocka_unit_test(test_ldap_names_that_share_a_count),
         cmocka_unit_test(test_tokens),
