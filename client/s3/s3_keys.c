@@ -106,11 +106,18 @@ static int check_supported(const struct profile *p, struct err *err)
     return 0;
 }
 
-static int choose_source(const struct profile *p, struct source *out, struct err *err)
+static int choose_source(const struct profile *p, bool prefers_identity, struct source *out,
+                         struct err *err)
 {
-    out->kind = SOURCE_WEB_IDENTITY;
-    if (find_setting(p, "AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file",
-                     out->token_path)) {
+    bool has_identity =
+        find_setting(p, "AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file", out->token_path);
+    out->kind = SOURCE_FILE;
+    if (!(has_identity && prefers_identity) &&
+        s3_credentials_parse(read_all(&p->credentials), p->name, &out->credentials))
+        return 0;
+
+    if (has_identity) {
+        out->kind = SOURCE_WEB_IDENTITY;
         if (!find_setting(p, "AWS_ROLE_SESSION_NAME", "role_session_name", out->session))
             snprintf(out->session, sizeof out->session, "cairn");
         if (find_setting(p, "AWS_ROLE_ARN", "role_arn", out->role))
@@ -119,9 +126,7 @@ static int choose_source(const struct profile *p, struct source *out, struct err
                 "a web identity token file is configured without a role");
         return err_hint(err, "Set AWS_ROLE_ARN.");
     }
-    out->kind = SOURCE_FILE;
-    if (s3_credentials_parse(read_all(&p->credentials), p->name, &out->credentials))
-        return 0;
+
     if (find_setting(p, NULL, "credential_process", out->command)) {
         out->kind = SOURCE_PROCESS;
         return 0;
@@ -140,7 +145,7 @@ static int choose_source(const struct profile *p, struct source *out, struct err
                     p->credentials_path);
 }
 
-static int find_source(struct source *out, struct err *err)
+static int find_source(bool prefers_identity, struct source *out, struct err *err)
 {
     const char *id = s3_issuer_variable("AWS_ACCESS_KEY_ID");
     const char *secret = s3_issuer_variable("AWS_SECRET_ACCESS_KEY");
@@ -149,7 +154,7 @@ static int find_source(struct source *out, struct err *err)
         return read_variables(id, secret, &out->credentials, err);
     struct profile profile;
     read_profile(&profile);
-    int rc = choose_source(&profile, out, err);
+    int rc = choose_source(&profile, prefers_identity, out, err);
     buf_done(&profile.credentials);
     buf_done(&profile.config);
     return rc;
@@ -186,7 +191,7 @@ static time_t halve_rest(const struct s3_keys *keys, time_t now_s, time_t max_s)
 static int renew(struct s3_keys *keys, time_t now_s, struct err *err)
 {
     struct source source;
-    if (find_source(&source, err) || ask_source(keys, &source, err))
+    if (find_source(keys->prefers_identity, &source, err) || ask_source(keys, &source, err))
         return err->code;
     time_t expires_at_s = source.credentials.expires_at_s;
     if (expires_at_s && expires_at_s <= now_s) {
@@ -203,7 +208,7 @@ int s3_keys_init(struct s3_keys *keys, const char *endpoint, const char *region,
                  struct err *err)
 {
     struct source source;
-    if (find_source(&source, err))
+    if (find_source(false, &source, err))
         return err->code;
     *keys = (struct s3_keys){.endpoint = endpoint,
                              .region = region,
@@ -229,12 +234,34 @@ int s3_keys_prepare(struct s3_keys *keys, time_t now_s, struct err *err)
     return 0;
 }
 
+static bool is_same(const struct s3_credentials *a, const struct s3_credentials *b)
+{
+    return strcmp(a->key_id, b->key_id) == 0 && strcmp(a->secret, b->secret) == 0 &&
+           strcmp(a->token, b->token) == 0;
+}
+
+/* If both the credentials file and a web identity are configured, chooses the identity for as long
+ * as the file has the keys that the store has rejected. */
+static void choose_after_rejection(struct s3_keys *keys)
+{
+    struct source source;
+    struct err ignored;
+    if (find_source(false, &source, &ignored) || source.kind != SOURCE_FILE || !*source.token_path)
+        return;
+
+    bool has_used_file = !keys->prefers_identity;
+    if (has_used_file)
+        keys->rejected = keys->current;
+    keys->prefers_identity = is_same(&source.credentials, &keys->rejected);
+    if (has_used_file && keys->prefers_identity && !keys->is_quiet)
+        fprintf(stderr, "cairnctl: the object store rejected the keys in the credentials file; "
+                        "trying the web identity\n");
+}
+
 bool s3_keys_replace(struct s3_keys *keys, time_t now_s)
 {
     struct s3_credentials before = keys->current;
-    const struct s3_credentials *after = &keys->current;
     struct err ignored;
-    return !renew(keys, now_s, &ignored) &&
-           (strcmp(before.key_id, after->key_id) != 0 ||
-            strcmp(before.secret, after->secret) != 0 || strcmp(before.token, after->token) != 0);
+    choose_after_rejection(keys);
+    return !renew(keys, now_s, &ignored) && !is_same(&before, &keys->current);
 }

@@ -32,6 +32,15 @@ AWS_WEB_IDENTITY_TOKEN_FILE=$DIR/wrong at 4 5 'status 400 InvalidIdentityToken' 
 check 'the error does not quote the token' 0 "$(grep -c hush "$DIR/said")"
 AWS_WEB_IDENTITY_TOKEN_FILE=$DIR/none at 4 5 'could not read the token file' backup ls s3://vault/manual
 at 4 5 'NoSuchBucket' backup ls s3://missing/manual
+write_keys() { printf '[default]\naws_access_key_id = me\naws_secret_access_key = %s\n' "$1" >"$DIR/keys"; }
+write_keys hush/secret+
+rm "$STORE/identity" # The store then accepts keys without a token.
+: >"$STORE/issued"
+AWS_SHARED_CREDENTIALS_FILE=$DIR/keys at 4 0 'every byte' backup verify s3://vault/manual
+check 'the credentials file precedes the web identity' '' "$(cat "$STORE/issued")"
+write_keys outdated
+put "$STORE/identity" 'hush+first&token'
+AWS_SHARED_CREDENTIALS_FILE=$DIR/keys at 4 0 'trying the web identity' backup verify s3://vault/manual
 unset AWS_WEB_IDENTITY_TOKEN_FILE AWS_ROLE_ARN AWS_ENDPOINT_URL_STS
 
 # ---- container credentials ----

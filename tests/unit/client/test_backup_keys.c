@@ -90,6 +90,12 @@ static void test_order_of_sources(void **state)
     write_file("credentials", "[p]\n%s = file\n", pair);
     check_key("file");
     setenv("AWS_WEB_IDENTITY_TOKEN_FILE", "missing", 1);
+    check_key("file");
+    assert_false(s3_keys_replace(&keys, NOON_S));
+    write_file("credentials", "[p]\n%s = corrected\n", pair);
+    assert_true(s3_keys_replace(&keys, NOON_S));
+    assert_string_equal(keys.current.key_id, "corrected");
+    unlink("credentials");
     check_failure("without a role");
     setenv("AWS_ROLE_ARN", "role", 1);
     check_failure("the endpoint of STS");
