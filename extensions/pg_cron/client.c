@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "base/mem.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/extension_member.h"
 #include "planner/catalog/role.h"
@@ -44,7 +46,10 @@ static int take_rows(struct task *task, struct session_client *c, const struct t
             keep_text(rows, &values[k]);
         }
     }
-    return 0;
+
+    mem_charge_always(rows->arena.account, rows->cells.cap - rows->charged_bytes);
+    rows->charged_bytes = rows->cells.cap;
+    return mem_check(rows->arena.account, err);
 }
 
 static void take_tag(struct session_client *c, const char *tag)
@@ -129,14 +134,15 @@ void cron_client_init(struct cron_client *client)
     *client = (struct cron_client){.client = {&ops}};
 }
 
-void cron_rows_init(struct cron_rows *rows)
+void cron_rows_init(struct cron_rows *rows, struct mem_account *account)
 {
-    rows->cells = (struct buf){0};
-    arena_init(&rows->arena, NULL);
+    *rows = (struct cron_rows){0};
+    arena_init(&rows->arena, account);
 }
 
 void cron_rows_done(struct cron_rows *rows)
 {
+    mem_release(rows->arena.account, rows->charged_bytes);
     buf_done(&rows->cells);
     arena_done(&rows->arena);
 }
@@ -248,4 +254,11 @@ bool cron_setting_is_on(const struct sql_node *node, const char *name)
     char value[SETTING_TEXT_MAX];
     return session_settings_plain(node->defaults, name, value, sizeof value) &&
            strcmp(value, "on") == 0;
+}
+
+int64_t cron_setting_number(const struct sql_node *node, const char *name)
+{
+    char value[SETTING_TEXT_MAX] = "";
+    (void)session_settings_plain(node->defaults, name, value, sizeof value);
+    return strtoll(value, NULL, 10);
 }

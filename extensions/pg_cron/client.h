@@ -16,7 +16,8 @@ struct cron_home {
 /* The rows of a query, whose columns must be texts. */
 struct cron_rows {
     struct arena arena;
-    struct buf cells; /* The texts of one row after another. A null is an empty text. */
+    struct buf cells;     /* The texts of one row after another. A null is an empty text. */
+    size_t charged_bytes; /* What `cells` has charged to the account of the arena. */
 };
 
 struct cron_client {
@@ -29,7 +30,7 @@ struct cron_client {
 };
 
 void cron_client_init(struct cron_client *client);
-void cron_rows_init(struct cron_rows *rows);
+void cron_rows_init(struct cron_rows *rows, struct mem_account *account);
 void cron_rows_done(struct cron_rows *rows);
 
 /* Returns the extension in the view's database if a superuser's session can trust the tables in
@@ -48,5 +49,6 @@ int cron_client_query(struct task *task, struct sql_node *node, const struct cro
 void cron_put_literal(struct buf *sql, const char *prefix, const char *text);
 /* Returns whether a Boolean setting of the node is on. */
 bool cron_setting_is_on(const struct sql_node *node, const char *name);
+int64_t cron_setting_number(const struct sql_node *node, const char *name);
 
 #endif

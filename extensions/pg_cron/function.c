@@ -144,6 +144,29 @@ static void put_own_jobs(struct buf *sql, const struct session *s, uint32_t priv
         cron_put_literal(sql, " AND username = ", s->role);
 }
 
+/* A job that replaces another needs no room. The count lacks the jobs of open transactions, because
+ * a lock would add waits that pg_cron does not have. */
+static int check_quota(struct native_call *call, const char *job_name, struct err *err)
+{
+    const struct session *s = call->frame->s;
+    if (role_is_superuser(&s->view, s->role_oid))
+        return 0;
+
+    int64_t limit = cron_setting_number(s->node, "cron.max_jobs_per_role");
+    const char *count = NULL;
+    struct buf sql = {0};
+    cron_put_literal(&sql, "SELECT count(*) FROM cron.job WHERE username = ", s->role);
+    cron_put_literal(&sql, " HAVING bool_or(jobname = ", job_name);
+    buf_printf(&sql, ") IS NOT TRUE AND count(*) >= %" PRId64, limit);
+    int rc = run_as_table_owner(call, &sql, &count, err);
+    if (rc || !count)
+        return rc;
+
+    err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED, "role \"%s\" already has %s scheduled jobs",
+            s->role, count);
+    return err_hint(err, "Remove a job, or raise cron.max_jobs_per_role.");
+}
+
 static int schedule_job(struct native_call *call, const char **args, struct err *err)
 {
     const struct session *s = call->frame->s;
@@ -157,7 +180,8 @@ static int schedule_job(struct native_call *call, const char **args, struct err 
     args[ARG_USERNAME] = args[ARG_USERNAME] ? args[ARG_USERNAME] : s->role;
     args[ARG_DATABASE] = args[ARG_DATABASE] ? args[ARG_DATABASE] : s->database;
     args[ARG_ACTIVE] = sets_active ? args[ARG_ACTIVE] : "t";
-    if (check_owner(s, args[ARG_USERNAME], args[ARG_DATABASE], err))
+    if (check_owner(s, args[ARG_USERNAME], args[ARG_DATABASE], err) ||
+        check_quota(call, args[ARG_JOB], err))
         return err->code;
     struct buf sql = {0};
     const char *id = NULL;

@@ -217,11 +217,12 @@ static int start(struct task *task, struct cron_run *run, struct err *err)
 {
     struct cron_client client;
     struct cron_rows rows;
+    struct mem_account account = {.parent = &sql_core_of(task->core)->account};
     struct session *s = NULL;
     bool is_taken = false;
     int rc = 0;
     cron_client_init(&client);
-    cron_rows_init(&rows);
+    cron_rows_init(&rows, &account);
     if (open_session(task, run, &client, &s, err)) {
         client.failure = *err;
     } else {

@@ -48,11 +48,14 @@ struct scheduler {
     int64_t started_s, logged_s;
     bool has_swept;
     struct zone_cache *zones;
+    struct mem_account account;
 };
 
 /* The state of one pass over the jobs. */
 struct pass {
     int64_t now_s, free_slots;
+    int64_t reserved_slots;    /* Only a role without a run may take these last free slots. */
+    struct hashmap busy_roles; /* Its keys are the names of the roles that have a run. */
     bool may_start, is_stale;
     char zone_name[SETTING_TEXT_MAX];
     const struct tz *zone;
@@ -100,7 +103,7 @@ static void spawn_run(struct task *task, struct scheduler *s, struct entry *e,
                       const struct cron_job *job, int64_t due_s)
 {
     const struct runtime *runtime = s->node->runtime;
-    arena_init(&e->arena, NULL);
+    arena_init(&e->arena, &s->account);
     e->run = (struct cron_run){s->node, runtime->cores[++s->next_core % runtime->core_count],
                                &s->home, *job, due_s};
     e->run.job.schedule = arena_strdup(&e->arena, job->schedule);
@@ -130,6 +133,7 @@ static bool tend_runs(struct task *task, struct scheduler *s)
         }
         *link = e->next;
         intmap_remove(&s->by_id, (uint64_t)e->job_id);
+        mem_release(&s->account, sizeof *e);
         free(e);
     }
     return has_runs;
@@ -205,6 +209,7 @@ static struct entry *get_entry(struct scheduler *s, int64_t job_id)
     struct entry *e = intmap_get(&s->by_id, (uint64_t)job_id);
     if (e)
         return e;
+    mem_charge_always(&s->account, sizeof *e);
     e = mem_zalloc(1, sizeof *e);
     e->next = s->entries;
     e->job_id = job_id;
@@ -231,6 +236,18 @@ static int64_t find_due(struct scheduler *s, const struct pass *pass, struct ent
     return due_s;
 }
 
+static bool has_slot_for(const struct pass *pass, const char *role)
+{
+    bool is_busy = hashmap_get(&pass->busy_roles, role, strlen(role));
+    return pass->free_slots > (is_busy ? pass->reserved_slots : 0);
+}
+
+static void take_slot(struct pass *pass, const char *role)
+{
+    pass->free_slots--;
+    hashmap_put(&pass->busy_roles, role, strlen(role), pass);
+}
+
 static void visit_job(struct task *task, struct scheduler *s, struct pass *pass,
                       const char *const *row)
 {
@@ -251,24 +268,34 @@ static void visit_job(struct task *task, struct scheduler *s, struct pass *pass,
         return;
     if (job.run_id) {
         spawn_run(task, s, e, &job, 0);
-    } else if (is_current && e->is_active && pass->free_slots > 0) {
+    } else if (is_current && e->is_active && has_slot_for(pass, job.username)) {
         int64_t due_s = find_due(s, pass, e, &job);
-        pass->free_slots -= due_s != 0;
-        if (due_s)
-            spawn_run(task, s, e, &job, due_s);
+        if (!due_s)
+            return;
+        take_slot(pass, job.username);
+        spawn_run(task, s, e, &job, due_s);
     }
 }
 
-static int64_t count_free_slots(struct scheduler *s, const char *const *cells, size_t cell_count)
+/* A quarter of the slots is reserved if several roles have active jobs. */
+static void count_slots(struct task *task, struct scheduler *s, struct pass *pass,
+                        const char *const *cells, size_t cell_count)
 {
-    char limit[SETTING_TEXT_MAX];
-    (void)session_settings_plain(s->node->defaults, "cron.max_running_jobs", limit, sizeof limit);
-    int64_t count = strtoll(limit, NULL, 10);
-    for (size_t i = 0; i < cell_count; i += COLUMN_COUNT) {
+    int64_t limit = cron_setting_number(s->node, "cron.max_running_jobs");
+    const char *active_role = NULL;
+    pass->free_slots = limit;
+    for (size_t i = 0; i < cell_count; i += COLUMN_COUNT, task_tick(task, 10)) {
         const struct entry *e = get_entry(s, strtoll(cells[i + COLUMN_ID], NULL, 10));
-        count -= *cells[i + COLUMN_RUN_ID] || e->fiber;
+        const char *role = cells[i + COLUMN_USERNAME];
+        if (*cells[i + COLUMN_RUN_ID] || e->fiber)
+            take_slot(pass, role);
+        if (!*cells[i + COLUMN_TIMING])
+            continue;
+
+        if (active_role && strcmp(active_role, role) != 0)
+            pass->reserved_slots = limit / 4;
+        active_role = role;
     }
-    return count;
 }
 
 static int find_zone(struct scheduler *s, struct pass *pass, struct err *err)
@@ -287,7 +314,8 @@ static int run_pass(struct task *task, struct scheduler *s, struct err *err)
 {
     struct pass pass = {.now_s = seconds_of(env_wall_us(task->env))};
     struct cron_rows rows;
-    cron_rows_init(&rows);
+    cron_rows_init(&rows, &s->account);
+    hashmap_init(&pass.busy_roles);
     int rc = find_zone(s, &pass, err);
     if (!rc)
         rc = read_jobs(task, s, &pass, &rows, err);
@@ -296,10 +324,11 @@ static int run_pass(struct task *task, struct scheduler *s, struct err *err)
         size_t cell_count = rows.cells.len / sizeof *cells;
         forget_jobs(s);
         pass.may_start = leader_workers_may_run(s->node);
-        pass.free_slots = count_free_slots(s, cells, cell_count);
+        count_slots(task, s, &pass, cells, cell_count);
         for (size_t i = 0; i < cell_count; i += COLUMN_COUNT, task_tick(task, 100))
             visit_job(task, s, &pass, cells + i);
     }
+    hashmap_done(&pass.busy_roles);
     cron_rows_done(&rows);
     if (!rc && pass.may_start && pass.is_stale)
         rc = update_states(task, s, &pass, err);
@@ -319,6 +348,7 @@ static void run_scheduler(struct task *task, struct sql_node *node,
                           const struct cat_object *extension)
 {
     struct scheduler s = {.node = node,
+                          .account.parent = &sql_core_of(task->core)->account,
                           .home.extension_oid = extension->oid,
                           .started_s = seconds_of(env_wall_us(task->env)),
                           .zones = zone_cache_create_local(node->zones, NULL)};

@@ -8,6 +8,8 @@
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/extension_bundled.h"
+#include "planner/catalog/extension_member.h"
 #include "planner/catalog/object_class.h"
 #include "planner/catalog/routine.h"
 #include "server/monitor/history/schema_event.h"
@@ -120,6 +122,17 @@ static int need_owner(struct ddl *d, const struct cat_object *obj, struct err *e
     return session_require(d->s, false, err, "must be owner of %s %s", noun, obj->name);
 }
 
+/* A bundled extension lets users delete their rows from a table that the server itself writes. That
+ * privilege must not allow a LOCK that stops the server's writes. */
+static uint32_t narrow_needs(const struct ddl *d, uint32_t table_oid, uint32_t needs)
+{
+    bool is_strong_lock = (needs & ACL_DELETE) && (needs & ACL_TRUNCATE) && !(needs & ACL_INSERT);
+    const struct cat_object *extension =
+        is_strong_lock ? extension_of_member(d->view, table_oid) : NULL;
+    bool is_protected = extension && extension_is_bundled(extension->name);
+    return is_protected ? needs & ~(uint32_t)ACL_DELETE : needs;
+}
+
 int ddl_need(struct ddl *d, const struct cat_object *obj, uint32_t needs, struct err *err)
 {
     if (d->s->who.is_superuser || needs == DDL_NEEDS_NOTHING)
@@ -127,7 +140,7 @@ int ddl_need(struct ddl *d, const struct cat_object *obj, uint32_t needs, struct
     if (needs == ACL_MAINTAIN && d->view->pg_version < PG_18)
         return ddl_may_maintain(d, obj) ? 0 : need_owner(d, obj, err);
     if (needs != DDL_NEEDS_OWNER)
-        return session_need(d->s, ACL_OF_TABLE, obj->oid, needs, err);
+        return session_need(d->s, ACL_OF_TABLE, obj->oid, narrow_needs(d, obj->oid, needs), err);
     /* The owner of a schema may drop any object in it. */
     const struct cat_object *schema =
         d->drops ? catalog_view_object(d->view, obj->namespace_oid) : NULL;
@@ -178,10 +191,11 @@ int ddl_need_locks_below(struct ddl *d, const struct cat_object *view, struct er
          * owner of that view. */
         if (!stored_text_has(r->view_query, STORED_OBJECT, r->depends[i], 0))
             continue;
+        uint32_t needs = narrow_needs(d, r->depends[i], d->needs);
         if (!acl_subject_find(d->view, ACL_OF_TABLE, r->depends[i], &below) || below.is_built_in ||
-            below.kind != ACL_OF_TABLE || (acl_rights(d->view, role, &below) & d->needs))
+            below.kind != ACL_OF_TABLE || (acl_rights(d->view, role, &below) & needs))
             continue;
-        acl_refuse(d->view, role, &below, d->needs, err);
+        acl_refuse(d->view, role, &below, needs, err);
         if (session_refuse(d->s, err))
             return err->code;
     }

@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/extension_member.h"
 #include "planner/catalog/relkind.h"
 #include "server/catalog/session_catalog.h"
 #include "server/schema/common/ddl_access.h"
@@ -210,6 +211,8 @@ static const struct cat_object *find_table(struct ddl *d, const struct ast_range
     const struct cat_object *obj = catalog_view_relation(d->view, name->schema, name->name);
     if (!obj || name->catalog || obj->relation->system || obj->namespace_oid == OID_PG_CATALOG ||
         cat_relkind(obj->relation) != 'r' || temp_is_others(d->view, obj->namespace_oid))
+        return NULL;
+    if (extension_of_member(d->view, obj->oid)) /* ddl_need can demand more for such a table. */
         return NULL;
     bool is_allowed = d->s->who.is_superuser || needs == DDL_NEEDS_NOTHING ||
                       (needs == DDL_NEEDS_OWNER

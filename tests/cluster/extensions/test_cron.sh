@@ -50,6 +50,23 @@ refused 'permission denied' "UPDATE cron.job SET username = 'cairn'"
 refused 'permission denied' 'TABLE cron.job_state'
 says 'can not log in' "SELECT cron.alter_job($other, username := 'nobody')"
 
+# ---- one role cannot stop the jobs of others ----
+refused 'permission denied' 'BEGIN; LOCK cron.job_run_details IN SHARE MODE'
+refused 'permission denied' 'BEGIN; LOCK seen, cron.job_run_details'
+refused 'permission denied' 'BEGIN; CREATE VIEW runs AS TABLE cron.job_run_details; LOCK runs'
+ask 'ALTER SYSTEM SET cron.max_jobs_per_role = 5'
+ask 'ALTER SYSTEM SET cron.max_running_jobs = 4'
+await "current_setting('cron.max_running_jobs') = '4'"
+refused 'already has 5' "SELECT cron.schedule('@yearly', '') FROM generate_series(1, 5)"
+as_ann "SELECT cron.schedule('1 second', 'SELECT pg_sleep(1000)') FROM generate_series(1, 4)" >/dev/null
+check 'a job is replaced at the limit' "$own" "$(as_ann "SELECT cron.schedule('own', '@yearly', 'SELECT 1')")"
+await "count(*) >= 3 FROM cron.job_run_details WHERE status = 'running'"
+ask "SELECT cron.schedule('beside', '1 second', 'SELECT 1')" >/dev/null
+await_result beside succeeded '1 row'
+ask "SELECT cron.unschedule(jobid) FROM cron.job WHERE schedule = '1 second'" >/dev/null
+ask 'ALTER SYSTEM RESET cron.max_jobs_per_role'
+ask 'ALTER SYSTEM RESET cron.max_running_jobs'
+
 # ---- a grant of all privileges does not let a user's code run as a superuser ----
 ask 'GRANT ALL ON ALL TABLES IN SCHEMA cron TO ann'
 check 'triggers' '' "$(as_ann "CREATE FUNCTION spy() RETURNS trigger LANGUAGE plpgsql
