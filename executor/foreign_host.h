@@ -22,6 +22,7 @@ struct foreign_request {
     const struct foreign_value *params;
     uint32_t param_count, column_count;
     struct mem_account *account;
+    bool is_early; /* The server only fixes what the scan will see. No row may ever be needed. */
 };
 
 /* A wrapper's state of a scan starts with this. */
@@ -34,11 +35,19 @@ struct foreign_scan {
     bool (*is_ready)(const struct foreign_scan *scan);
     /* Frees the scan without waiting. Its transaction may have ended. */
     void (*close)(struct foreign_scan *scan);
+    /* Returns whether a rollback has undone the opening of an early scan. */
+    bool (*is_undone)(const struct foreign_scan *scan);
 };
 
 /* The type of exec_env.open_foreign_scan, which receives exec_env.foreign_ctx. */
 typedef int foreign_open_fn(struct task *task, void *session, const struct foreign_request *request,
                             struct foreign_scan **out, struct err *err);
+
+struct exec;
+
+/* Opens the scans of an execution that use a user mapping and have not begun, so that they do not
+ * see a write that follows. A scan whose parameters are not known yet is left out. */
+int exec_open_foreign_scans(struct exec *x, uint32_t mapping_oid, struct err *err) MUST_CHECK;
 
 /* Returns `session` with the formats in which foreign servers read and write values. */
 struct type_env foreign_value_env(const struct type_env *session);

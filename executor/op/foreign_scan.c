@@ -1,9 +1,11 @@
 /* foreign_scan.c: reads a foreign table through its wrapper (executor/foreign_host.h).
  *
- * The scan is opened when the first row is needed, and again after each rewind. A batch ends where
- * the wrapper would have to wait for the server, so that rows are not held back. */
+ * The scan is opened when the first row is needed or before a write to its server, and again after
+ * each rewind. A batch ends where the wrapper would have to wait for the server, so that rows are
+ * not held back. */
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
+#include "planner/catalog/foreign.h"
 
 enum { BATCH_BYTES_MAX = 1 << 20 };
 
@@ -14,7 +16,8 @@ struct foreign_op {
     const struct cat_object *table;
     struct program *params;
     struct type_env env;
-    struct foreign_scan *scan; /* It is NULL until the first row is needed. */
+    struct foreign_scan *scan; /* It is NULL until the scan is opened. */
+    bool has_begun;            /* A row has been asked for. */
 };
 
 static bool is_remote(int32_t attnum)
@@ -62,14 +65,32 @@ static int open_scan(struct foreign_op *f, struct err *err)
                                       .query = plan_str(&f->op.x->plan->plan, f->plan->query),
                                       .params = params,
                                       .param_count = f->plan->params.n,
-                                      .account = env->account};
+                                      .account = env->account,
+                                      .is_early = !f->has_begun};
     for (uint32_t i = 0; i < f->plan->attnums.n; i++)
         request.column_count += is_remote(f->attnums[i]);
     int rc = print_params(f, &arena, params, err);
     if (!rc)
         rc = env->open_foreign_scan(env->task, env->foreign_ctx, &request, &f->scan, err);
+    else if (request.is_early)
+        rc = 0; /* The error is raised again if a row is ever needed. */
     arena_done(&arena);
     return rc;
+}
+
+static void close_foreign(struct op *op)
+{
+    struct foreign_op *f = (struct foreign_op *)op;
+    if (f->scan)
+        f->scan->close(f->scan);
+    f->scan = NULL;
+}
+
+/* A rollback that has closed an early scan on the server has also undone the writes after it. */
+static void forget_undone_scan(struct foreign_op *f)
+{
+    if (f->scan && !f->has_begun && f->scan->is_undone(f->scan))
+        close_foreign(&f->op);
 }
 
 /* Appends a row to `b`, and adds the size of its text to *bytes. */
@@ -103,6 +124,8 @@ static int next_foreign(struct op *op, uint32_t rows_max, struct batch **out, st
     struct foreign_op *f = (struct foreign_op *)op;
     struct task *task = op->x->env.task;
     const struct foreign_value *row;
+    forget_undone_scan(f);
+    f->has_begun = true;
     if ((!f->scan && open_scan(f, err)) || f->scan->next(task, f->scan, &row, err))
         return err->code;
     if (!row)
@@ -130,15 +153,14 @@ static int next_foreign(struct op *op, uint32_t rows_max, struct batch **out, st
     return 0;
 }
 
-static void close_foreign(struct op *op)
+static void rewind_foreign(struct op *op)
 {
-    struct foreign_op *f = (struct foreign_op *)op;
-    if (f->scan)
-        f->scan->close(f->scan);
-    f->scan = NULL;
+    if (((struct foreign_op *)op)->has_begun)
+        close_foreign(op);
 }
 
-static const struct op_vtable foreign_vtable = {next_foreign, close_foreign, close_foreign};
+static const struct op_vtable foreign_vtable = {
+    .next = next_foreign, .rewind = rewind_foreign, .close = close_foreign};
 
 int op_plan_foreign_scan(struct exec *x, const struct plan_foreign_scan *plan, struct op **out,
                          struct err *err)
@@ -155,6 +177,46 @@ int op_plan_foreign_scan(struct exec *x, const struct plan_foreign_scan *plan, s
         if (program_open(x, plan_list_get(&x->plan->plan, plan->params, i), &f->params[i], err))
             return err->code;
         op_runs(&f->op, &f->params[i]);
+    }
+    return 0;
+}
+
+/* ---- opening before a write ---- */
+
+static bool may_open_early(const struct foreign_op *f, uint32_t mapping_oid)
+{
+    for (uint32_t i = 0; i < f->plan->params.n; i++)
+        if (f->params[i].traits & (EXPR_HAS_OUTER | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST))
+            return false;
+
+    const struct catalog_view *view = f->op.x->env.view;
+    const struct cat_object *table = catalog_view_object(view, f->plan->table_oid), *mapping = NULL;
+    uint32_t role = f->plan->role ? f->plan->role : view->role_oid;
+    struct err missing;
+    return table &&
+           !foreign_mapping_find(view, foreign_server_of(view, table), role, &mapping, &missing) &&
+           mapping->oid == mapping_oid;
+}
+
+int exec_open_foreign_scans(struct exec *x, uint32_t mapping_oid, struct err *err)
+{
+    if (x->is_stopped)
+        return 0;
+    for (uint32_t i = 0; i < x->plan->head->subplans.n; i++) {
+        struct exec_subplan *sub = &x->subplans[i];
+        bool is_alternative =
+            sub->plan->kind == PLAN_SUB_MANY || sub->plan->kind == PLAN_SUB_GROUPED;
+        if (!sub->root && !is_alternative && op_create(x, sub->plan->root, &sub->root, err))
+            return err->code;
+    }
+
+    for (uint32_t id = 0; id < x->n_ops; id++) {
+        if (!x->ops[id] || x->ops[id]->vt != &foreign_vtable)
+            continue;
+        struct foreign_op *f = (struct foreign_op *)x->ops[id];
+        forget_undone_scan(f);
+        if (!f->has_begun && !f->scan && may_open_early(f, mapping_oid) && open_scan(f, err))
+            return err->code;
     }
     return 0;
 }

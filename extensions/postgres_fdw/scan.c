@@ -22,6 +22,7 @@ struct scan {
     unsigned long long cursor;
     uint64_t generation; /* That of the connection when the cursor was last known to exist. */
     uint32_t column_count, fetch_size, fetched_count;
+    uint32_t early_seq; /* The local sequence number at which an early scan was opened. */
     struct arena arena; /* It holds the rows of the last FETCH. */
     struct row *first, **last;
     bool is_open; /* The cursor exists, and may have more rows. */
@@ -90,6 +91,25 @@ static int fetch(struct task *task, struct scan *s, const struct fdw_statement *
     return 0;
 }
 
+static int declare_early(struct task *task, struct scan *s, struct fdw_statement *declare,
+                         struct err *err)
+{
+    struct fdw_connection *c = s->connection;
+    if (fdw_transaction_use(task, c->session, c, false, err) ||
+        fdw_connection_run(task, c, declare, 1, err))
+        return err->code;
+    s->is_open = true;
+    s->generation = c->generation;
+    s->early_seq = foreign_txn_seq(&c->txn);
+    return 0;
+}
+
+static bool is_undone(const struct foreign_scan *base)
+{
+    const struct scan *s = (const struct scan *)base;
+    return foreign_txn_is_undone(s->connection->session, s->early_seq);
+}
+
 static bool is_ready(const struct foreign_scan *base)
 {
     const struct scan *s = (const struct scan *)base;
@@ -124,7 +144,7 @@ int fdw_scan_open(struct task *task, struct session *s, const struct foreign_req
         return err->code;
     struct scan *scan = mem_alloc(sizeof *scan);
     *scan = (struct scan){
-        .base = {next_row, is_ready, close_scan},
+        .base = {next_row, is_ready, close_scan, is_undone},
         .connection = c,
         .cursor = ++c->name_count,
         .column_count = request->column_count,
@@ -132,9 +152,9 @@ int fdw_scan_open(struct task *task, struct session *s, const struct foreign_req
     arena_init(&scan->arena, request->account);
     struct buf sql = {0};
     buf_printf(&sql, "DECLARE c%llu NO SCROLL CURSOR FOR %s", scan->cursor, request->query);
-    int rc =
-        fetch(task, scan,
-              &(struct fdw_statement){buf_text(&sql), request->params, request->param_count}, err);
+    struct fdw_statement declare = {buf_text(&sql), request->params, request->param_count};
+    int rc = request->is_early ? declare_early(task, scan, &declare, err)
+                               : fetch(task, scan, &declare, err);
     buf_done(&sql);
     if (rc)
         close_scan(&scan->base);

@@ -82,5 +82,7 @@ int fdw_transaction_use(struct task *task, struct session *s, struct fdw_connect
 {
     static const struct foreign_txn_ops ops = {run_steps, commit, abort_remote};
     c->txn.ops = &ops;
+    if (writes && foreign_txn_open_scans(task, s, c->mapping_oid, err))
+        return err->code;
     return foreign_txn_use(task, s, &c->txn, writes, err);
 }

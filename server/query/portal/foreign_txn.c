@@ -149,6 +149,34 @@ int foreign_txn_use(struct task *task, struct session *s, struct foreign_txn *t,
     return 0;
 }
 
+int foreign_txn_open_scans(struct task *task, struct session *s, uint32_t mapping_oid,
+                           struct err *err)
+{
+    for (const struct portal *p = s->running; p; p = p->caller)
+        if (p->exec && exec_open_foreign_scans(p->exec, mapping_oid, err))
+            return err->code;
+
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        const struct portal *p = s->portals.entries[i].value;
+        if (!p || !p->exec || p->computes || p->state != PORTAL_OPEN)
+            continue;
+        exec_set_task(p->exec, task);
+        if (exec_open_foreign_scans(p->exec, mapping_oid, err))
+            return err->code;
+    }
+    return 0;
+}
+
+uint32_t foreign_txn_seq(const struct foreign_txn *t)
+{
+    return top_level(t)->last;
+}
+
+bool foreign_txn_is_undone(struct session *s, uint32_t seq)
+{
+    return kv_is_rolled_back(session_kv(s), seq);
+}
+
 void foreign_txn_keep_cursor(const struct session *s, struct foreign_txn *t)
 {
     struct level *top = top_level(t);

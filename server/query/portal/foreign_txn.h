@@ -68,6 +68,14 @@ struct foreign_txn {
 /* Must precede each remote command. It begins the remote transaction if necessary. */
 int foreign_txn_use(struct task *task, struct session *s, struct foreign_txn *t, bool writes,
                     struct err *err) MUST_CHECK;
+/* Must precede each remote write through a user mapping. It opens the scans that the running
+ * statements and the open cursors have not begun, because they must not see the write. */
+int foreign_txn_open_scans(struct task *task, struct session *s, uint32_t mapping_oid,
+                           struct err *err) MUST_CHECK;
+/* Returns the local sequence number of the last use, which must have succeeded. */
+uint32_t foreign_txn_seq(const struct foreign_txn *t);
+/* Returns whether the remote work with this number is rolled back, or will be (F1). */
+bool foreign_txn_is_undone(struct session *s, uint32_t seq);
 /* Follows a successful read. If a cursor that is older than the newest savepoint has read, and its
  * level holds nothing else, the level gets the cursor's number. A rollback to that savepoint then
  * keeps the remote cursor, as it keeps the local one. */

@@ -54,24 +54,49 @@ check 'a join does not meet the rows that its statement inserts' '2,3,3' \
 message() { # TYPE BODY
     printf "%s\\0\\0\\0%b%b" "$1" "\\0$(printf %o $(($(printf %b "$2" | wc -c) + 4)))" "$2"
 }
-fetch_around() { # QUERY WRITE
+converse() { # COMMAND...
     address=$(node_url 1 | sed 's#.*@##; s#/.*##; s#:#/#')
     {
         message '' '\0\03\0\0user\0cairn\0\0'
         message Q 'BEGIN\0'
-        message P "\\0$1\\0\\0\\0"
-        message B 'p\0\0\0\0\0\0\0\0'
-        message E 'p\0\0\0\0\01'
-        message S ''
-        message Q "$2\\0"
-        message E 'p\0\0\0\0\0'
+        "$@"
         message S ''
         message X ''
     } | bash -c "exec 3<>/dev/tcp/$address; cat >&3; cat <&3" | grep -ao 'k=[0-9]*\|INSERT 0 1' | xargs
 }
+fetch_around() { # QUERY WRITE
+    message P "\\0$1\\0\\0\\0"
+    message B 'p\0\0\0\0\0\0\0\0'
+    message E 'p\0\0\0\0\01'
+    message S ''
+    message Q "$2\\0"
+    message E 'p\0\0\0\0\0'
+}
 near 'CREATE TABLE sought (k int); INSERT INTO sought VALUES (2), (7); ANALYZE sought'
 check 'a portal does not meet the rows inserted between its fetches' 'k=2 INSERT 0 1' \
-    "$(fetch_around "SELECT 'k=' || k FROM sought JOIN step USING (k)" 'INSERT INTO step VALUES (7)')"
+    "$(converse fetch_around "SELECT 'k=' || k FROM sought JOIN step USING (k)" 'INSERT INTO step VALUES (7)')"
+fetch_unnamed_around() { # QUERY WRITE
+    message P "w\\0$2\\0\\0\\0"
+    message P "\\0$1\\0\\0\\0"
+    message B '\0\0\0\0\0\0\0\0'
+    message E '\0\0\0\0\01'
+    message B 'w\0w\0\0\0\0\0\0\0'
+    message E 'w\0\0\0\0\0'
+    message E '\0\0\0\0\0'
+}
+check 'nor does the unnamed portal' 'k=2 INSERT 0 1' \
+    "$(converse fetch_unnamed_around "SELECT 'k=' || k FROM sought JOIN step USING (k)" 'INSERT INTO step VALUES (7)')"
+
+# A scan that begins after a write must not see it.
+LATE='SELECT 0 AS k UNION ALL SELECT k FROM step WHERE k > 2' ADD='INSERT INTO step VALUES (7)'
+in_block() { near "BEGIN; $1; ROLLBACK" | xargs; }
+check 'a late scan of a cursor' '0 3 3' "$(in_block "DECLARE c CURSOR FOR $LATE; FETCH c; $ADD; FETCH ALL c")"
+check 'a late scan after a rollback' '0 3 3' "$(in_block "DECLARE c CURSOR FOR $LATE;
+    SAVEPOINT a; $ADD; ROLLBACK TO a; $ADD; FETCH ALL c")"
+check 'a late subquery' 3 "$(in_block "DECLARE c CURSOR FOR SELECT (SELECT max(k) FROM step); $ADD; FETCH c")"
+check 'a late scan of an INSERT' '10 13 13' "$(in_block "INSERT INTO step SELECT k + 10 FROM ($LATE) late RETURNING k")"
+check 'a late scan of a loop' 3 "$(in_block "DO 'DECLARE n int; BEGIN FOR n IN $LATE LOOP $ADD; END LOOP; END';
+    SELECT count(*) FROM step WHERE k = 7")"
 far 'CREATE TABLE far.named (r regclass, list regclass[])'
 check 'the name in a regclass is qualified' '|far.step|{far.step,NULL}' "$(near "SET search_path = far, public;
     CREATE FOREIGN TABLE public.named (r regclass, list regclass[]) SERVER s OPTIONS (schema_name 'far');
