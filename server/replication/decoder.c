@@ -9,6 +9,22 @@
 
 enum { RECORD_WORK_UNITS = 10 };
 
+/* Takes the option that all plugins share, and passes the others on. */
+static int open_plugin(struct decoder *d, const struct plugin_option *options, struct err *err)
+{
+    struct plugin_option *others = NULL, **last = &others;
+    for (const struct plugin_option *option = options; option; option = option->next) {
+        if (!plugin_option_is(option, "sequential_xids")) {
+            *last = arena_memdup(&d->context.arena, option, sizeof *option);
+            last = &(*last)->next;
+        } else if (plugin_option_bool(option, &d->has_sequential_xids, err)) {
+            return err->code;
+        }
+    }
+    *last = NULL;
+    return d->plugin->open(&d->context, others, err);
+}
+
 int decoder_open(struct task *task, struct session *s, struct slot *slot,
                  const struct plugin_option *options, struct decoder *out, struct err *err)
 {
@@ -21,7 +37,7 @@ int decoder_open(struct task *task, struct session *s, struct slot *slot,
     arena_init(&out->context.arena, &s->account);
     arena_init(&out->record_arena, &s->account);
     intmap_init(&out->context.relations);
-    return out->plugin ? out->plugin->open(&out->context, options, err) : (int)err->code;
+    return out->plugin ? open_plugin(out, options, err) : (int)err->code;
 }
 
 static void destroy_relation(struct plugin_relation *relation)
@@ -113,7 +129,7 @@ static int pass_record(struct decoder *d, const struct kv_journal_record *record
     if (change.kind == CHANGE_RELATION)
         return keep_relation(c, change.table_oid, record, err);
     if (change.kind == CHANGE_BEGIN) {
-        c->xid = change.begin.xid ? change.begin.xid : c->xid;
+        c->xid = change.begin.xid && !d->has_sequential_xids ? change.begin.xid : c->xid;
         c->commit_us = change.begin.commit_us ? change.begin.commit_us : c->commit_us;
         return 0;
     }

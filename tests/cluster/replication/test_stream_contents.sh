@@ -12,6 +12,13 @@ on 1 'ALTER SYSTEM SET privileges = enforce'
 play "$SOURCE" >"$DIR/expected"
 check 'the statements' '' "$(play "$(node_url 2)" | diff -U 3 "$DIR/expected" -)"
 
+on 1 "SELECT FROM pg_create_logical_replication_slot('counted', 'test_decoding')"
+on 1 'CREATE TABLE counted (n int)'
+for n in 3 1 2; do on $n "INSERT INTO counted VALUES ($n)"; done
+check 'sequential IDs' '0 1 2' "$(on 2 "SELECT xid::text::bigint - min(xid::text::bigint) OVER ()
+    FROM pg_logical_slot_get_changes('counted', NULL, NULL, 'include-xids', 'off', 'sequential_xids', 'on') WHERE data = 'BEGIN'" | xargs)"
+on 1 "SELECT FROM pg_drop_replication_slot('counted')"
+
 is_brief() {
     lsn=$(on 1 'SELECT pg_current_wal_lsn()')
     on 1 "$1" && [ "$(on 1 "SELECT pg_current_wal_lsn() - '$lsn' < 1000")" = t ]
