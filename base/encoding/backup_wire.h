@@ -100,4 +100,7 @@ enum {
     BACKUP_BYTES_MAX = 260 * 1024 * 1024,
 };
 
+/* The ID of the physical table with the replication origins, which needs BACKUP_ORIGINS_LEVEL. */
+enum { BACKUP_ORIGINS = 5 };
+
 #endif

@@ -61,7 +61,8 @@ enum restore_scope {
 
 enum restore_flags {
     RESTORE_WITH_SETTINGS = 1,
-    RESTORE_WITHOUT_TABLESPACES = 2 /* It needs cluster version 14. */
+    RESTORE_WITHOUT_TABLESPACES = 2, /* It needs cluster version 14. */
+    RESTORE_WITH_ORIGINS = 4,        /* The backup has the table BACKUP_ORIGINS. */
 };
 
 #endif

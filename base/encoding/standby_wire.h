@@ -61,6 +61,7 @@ enum standby_work {
     STANDBY_LOAD_ROWS = 1, /* LOAD sends all rows. */
     STANDBY_LOAD_CHANGES,  /* LOAD sends the step's changes. */
     STANDBY_APPLY_CHANGES, /* CHANGE sends the step's changes. */
+    STANDBY_APPLY_ROWS,    /* CHANGE sends all rows. It needs BACKUP_ORIGINS_LEVEL. */
 };
 
 enum { STANDBY_SOURCE_BYTES = 4096, STANDBY_TEXT_BYTES = 1000 };

@@ -103,7 +103,9 @@ static int ask_plan(struct restoring *r, struct backup_link *link, struct err *e
         /* The releases that wrote older backups promised that no setting comes back. */
         bool has_settings = !job->omits_settings && r->file->level >= KV_LEVEL_LIVE_DATA;
         bool omits_tablespaces = job->omits_tablespaces && job->link.level >= REGION_LEVEL;
+        bool has_origins = r->file->level >= BACKUP_ORIGINS_LEVEL && find_run(r, BACKUP_ORIGINS, 0);
         buf_put_u8(request, (has_settings ? RESTORE_WITH_SETTINGS : 0) |
+                                (has_origins ? RESTORE_WITH_ORIGINS : 0) |
                                 (omits_tablespaces ? RESTORE_WITHOUT_TABLESPACES : 0));
         buf_put_le64(request, r->moment);
     }

@@ -185,6 +185,11 @@ static bool take_work(struct buf_reader *in, struct work *out)
     return !in->bad;
 }
 
+static bool is_applied(const struct work *w)
+{
+    return w->kind == STANDBY_APPLY_CHANGES || w->kind == STANDBY_APPLY_ROWS;
+}
+
 static enum backup_holding find_holding(const struct follower *f)
 {
     return f->step->is_reload ? BACKUP_HOLDS_NOTHING : BACKUP_HOLDS_ROWS;
@@ -195,10 +200,11 @@ static int send_work(struct follower *f, const struct buf *plan, uint8_t request
 {
     struct buf_reader in = buf_reader_of(plan->data, plan->len);
     for (struct work w; take_work(&in, &w);) {
-        enum backup_holding holding = w.kind == STANDBY_LOAD_ROWS      ? BACKUP_HOLDS_NOTHING
+        bool is_whole = w.kind == STANDBY_LOAD_ROWS || w.kind == STANDBY_APPLY_ROWS;
+        enum backup_holding holding = is_whole                         ? BACKUP_HOLDS_NOTHING
                                       : w.kind == STANDBY_LOAD_CHANGES ? BACKUP_HOLDS_STAGED
                                                                        : find_holding(f);
-        if ((w.kind == STANDBY_APPLY_CHANGES) != (request == STANDBY_ASK_CHANGE))
+        if (is_applied(&w) != (request == STANDBY_ASK_CHANGE))
             continue;
         for (uint16_t shard = w.first_shard; shard < w.shard_count; shard++, f->sent_shard_count++)
             if (send_shard(f, request, (struct backup_shard){w.storage, shard}, holding, err))
@@ -242,7 +248,7 @@ static int plan_step(struct follower *f, const struct buf *discarded, struct buf
     f->shard_count = f->sent_shard_count = f->sent_bytes = 0;
     struct buf_reader in = buf_reader_of(plan->data, plan->len);
     for (struct work w; take_work(&in, &w);) {
-        f->shard_count += w.kind == STANDBY_APPLY_CHANGES ? 0 : w.shard_count;
+        f->shard_count += is_applied(&w) ? 0 : w.shard_count;
         f->sent_shard_count += w.first_shard;
     }
     f->report_due_us = f->step->is_reload ? 0 : backup_clock_us() + REPORT_US;

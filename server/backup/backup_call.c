@@ -10,6 +10,7 @@
 #include "base/runtime/wait_event.h"
 #include "server/backup/backup.h"
 #include "server/backup/backup_sources.h"
+#include "server/backup/restore/origin_rows.h"
 #include "server/backup/restore_call.h"
 #include "server/backup/role_call.h"
 #include "server/backup/standby_call.h"
@@ -44,6 +45,7 @@ struct call {
     struct intmap staged; /* Maps the ID of each that is not in the catalog to its schema. */
     struct restore_call *restore; /* It is NULL before the first request of a restore. */
     struct standby_call *standby; /* It is NULL before the first request of a standby. */
+    bool has_origins;             /* The last OPEN has listed BACKUP_ORIGINS. */
     bool has_ended;
     bool is_audited; /* True once this backup has been written to the audit log. */
 };
@@ -89,6 +91,8 @@ static void put_tables(struct call *c)
 {
     for (size_t i = 0; i < CATALOG_TABLE_COUNT; i++)
         put_table(&c->answer, catalog_storage_schema(catalog_tables[i]), "");
+    if (c->has_origins)
+        put_table(&c->answer, job_store_schema(), "");
     put_user_tables(c, NULL, &c->answer);
 }
 
@@ -96,7 +100,8 @@ static void put_tables(struct call *c)
 static void put_round(struct call *c)
 {
     struct buf estimates = {0};
-    for (size_t i = c->sources.tables.entry_count + CATALOG_TABLE_COUNT; i-- > 0;) {
+    for (size_t i = c->sources.tables.entry_count + CATALOG_TABLE_COUNT + c->has_origins;
+         i-- > 0;) {
         uint64_t rows = 0, bytes = 0;
         if (i < c->sources.tables.entry_count) {
             const struct backup_source *table = c->sources.tables.entries[i].value;
@@ -243,6 +248,7 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
         c->keeper, &c->passed_over, floor, c->ts, is_held && !c->passed_over.len, has_indexes};
     if (backup_sources_read(c->task, &c->sources, &wanted, err))
         return err->code;
+    c->has_origins = store_level(c->s->node->store) >= BACKUP_ORIGINS_LEVEL;
     buf_put_le64(&c->answer, c->ts);
     buf_put_le64(&c->answer, c->sources.from);
     if (!needs_all)
@@ -256,7 +262,7 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
 }
 
 struct read {
-    struct kv_txn *txn;
+    const struct call *call;
     const struct kv_schema *schema;
     uint16_t shard;
     struct history_range range;
@@ -270,14 +276,41 @@ static bool take_read(const struct call *c, struct buf_reader *in, hlc_time mark
 {
     storage_id id = buf_take_le64(in);
     const struct backup_source *table = intmap_get(&c->sources.tables, id);
-    *out = (struct read){c->keeper, table ? table->schema : intmap_get(&c->staged, id),
-                         buf_take_le16(in)};
+    *out = (struct read){c, table ? table->schema : intmap_get(&c->staged, id), buf_take_le16(in)};
     if (id >= CATALOG_OBJECT && id <= CATALOG_SEQUENCE)
         out->schema = catalog_storage_schema(id);
+    if (id == BACKUP_ORIGINS)
+        out->schema = job_store_schema();
     out->mark = mark;
     out->is_gone = mark && !out->schema;
     return history_range_take(in, &out->range) && out->range.ts == c->ts &&
            (out->schema ? out->shard < out->schema->n_shards : out->is_gone);
+}
+
+static int read_page(struct task *task, struct read *r, bool is_held, struct buf *page,
+                     struct err *err)
+{
+    const struct call *c = r->call;
+    bool is_origins = r->schema->id == BACKUP_ORIGINS, has_table = true;
+    if (is_origins && job_store_exists(task, c->s->node, &has_table, err))
+        return err->code;
+    if (!has_table) {
+        buf_put_u8(page, HISTORY_LAST);
+        return 0;
+    }
+
+    struct history_range range = r->range;
+    struct buf key = {0};
+    if (is_origins)
+        origin_rows_narrow(&range, &key);
+    int rc = is_held
+                 ? kv_hold_read(task, c->keeper, r->schema, r->shard, &range, r->mark, page, err)
+                 : kv_history_read_without(task, c->keeper, &c->passed_over, r->schema, r->shard,
+                                           &range, page, err);
+    if (!rc && is_origins)
+        origin_rows_cut(page);
+    buf_done(&key);
+    return rc;
 }
 
 static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
@@ -285,8 +318,7 @@ static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
     struct read r;
     if (!take_read(c, in, 0, &r))
         return refuse_request(err);
-    return kv_history_read_without(c->task, r.txn, &c->passed_over, r.schema, r.shard, &r.range,
-                                   &c->answer, err);
+    return read_page(c->task, &r, false, &c->answer, err);
 }
 
 static int read_lane(struct task *task, void *reads, uint32_t index, struct err *err)
@@ -294,9 +326,7 @@ static int read_lane(struct task *task, void *reads, uint32_t index, struct err 
     struct read *r = (struct read *)reads + index;
     if (r->is_gone)
         buf_put_u8(&r->page, HISTORY_DROPPED | HISTORY_LAST);
-    int rc = r->is_gone ? 0
-                        : kv_hold_read(task, r->txn, r->schema, r->shard, &r->range, r->mark,
-                                       &r->page, err);
+    int rc = r->is_gone ? 0 : read_page(task, r, true, &r->page, err);
     mem_tag_buf(BUDGET_STATEMENTS, &r->page);
     return rc;
 }

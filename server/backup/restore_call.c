@@ -187,6 +187,7 @@ static int serve_plan(struct restore_call *c, struct buf_reader *in, struct err 
     uint8_t flags = buf_take_u8(in);
     c->request.has_settings = flags & RESTORE_WITH_SETTINGS;
     c->request.omits_tablespaces = flags & RESTORE_WITHOUT_TABLESPACES;
+    c->request.has_origins = flags & RESTORE_WITH_ORIGINS;
     c->request.moment = buf_take_le64(in);
     if (scope > RESTORE_SCHEMA || !c->request.moment)
         return refuse_request(err);

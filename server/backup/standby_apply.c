@@ -4,6 +4,7 @@
  * ddl_put. No other transaction of a standby writes them.
  */
 #include "planner/catalog/cluster_setting.h"
+#include "server/backup/restore/origin_rows.h"
 #include "server/backup/standby_rows.h"
 #include "server/backup/standby_step.h"
 #include "server/schema/common/ddl_access.h"
@@ -218,6 +219,9 @@ int standby_step_apply(struct standby_step *step, struct err *err)
             return standby_refuse_request(err);
     if (standby_begin(sb, err) || lock_tables(step, err))
         return err->code;
+    struct job_txn txn = {sb->task, sb->s->node, sb->d.txn};
+    if (step->replaces_origins && origin_rows_clear(&txn, step->has_origins, err))
+        return err->code;
     intmap_init(&kept);
     intmap_init(&dropped);
     bool has_failed = alter_tablets(step, &kept, err) || drop_tablets(step, &kept, &dropped, err) ||
@@ -234,10 +238,13 @@ int standby_step_change(struct standby_step *step, const struct standby_shard *r
 {
     struct standby *sb = step->sb;
     const struct standby_table *table = intmap_get(&sb->live, rows->source);
-    bool is_catalog = rows->source == CATALOG_COUNTER || rows->source == CATALOG_SEQUENCE;
-    if (!table && !is_catalog) /* The step has dropped the table. */
+    const struct kv_schema *schema = table ? table->schema : NULL;
+    if (rows->source == CATALOG_COUNTER || rows->source == CATALOG_SEQUENCE)
+        schema = catalog_storage_schema(rows->source);
+    else if (rows->source == JOB_STORAGE)
+        schema = job_store_schema();
+    if (!schema) /* The step has dropped the table. */
         return 0;
-    const struct kv_schema *schema = table ? table->schema : catalog_storage_schema(rows->source);
     if (table)
         intmap_put(&step->written, schema->home, step);
     struct standby_rows batch = {schema, rows->shard, rows->versions, &sb->s->account};

@@ -7,6 +7,7 @@
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/database.h"
 #include "server/backup/backup_view.h"
+#include "server/backup/restore/origin_rows.h"
 #include "server/backup/standby_rows.h"
 #include "server/backup/standby_step.h"
 #include "server/schema/rows/tablespace_sync.h"
@@ -139,6 +140,13 @@ int standby_step_begin(struct standby *sb, struct buf_reader *in, struct buf *an
     step->origin.generation += !step->origin.generation;
     if (session_view_refresh(sb->task, sb->s, err) || check_origin(step, level, err))
         return err->code;
+
+    bool are_copied = false;
+    if (origin_rows_are_copied(sb->task, sb->s->node, &are_copied, err))
+        return err->code;
+    step->has_origins = level >= BACKUP_ORIGINS_LEVEL;
+    step->replaces_origins = step->is_reload || step->has_origins != are_copied;
+
     /* The staged tables have rows as of the goal, which no other step would undo (SB5). */
     if ((!sb->head.stage || (sb->head.goal && sb->head.goal != step->ts)) &&
         standby_discard_staged(sb, err))
@@ -466,6 +474,9 @@ int standby_step_plan(struct standby_step *step, struct buf_reader *in, struct b
     }
     put_work(answer, CATALOG_COUNTER, 1, 0, STANDBY_APPLY_CHANGES);
     put_work(answer, CATALOG_SEQUENCE, 1, 0, STANDBY_APPLY_CHANGES);
+    if (step->has_origins)
+        put_work(answer, JOB_STORAGE, 1, 0,
+                 step->replaces_origins ? STANDBY_APPLY_ROWS : STANDBY_APPLY_CHANGES);
     while (!step->is_reload && buf_reader_left(in))
         if ((table = intmap_get(&sb->live, buf_take_le64(in))))
             put_work(answer, table->source, table->schema->n_shards, 0, STANDBY_APPLY_CHANGES);

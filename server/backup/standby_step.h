@@ -21,6 +21,8 @@ struct standby_step {
     struct standby *sb;
     hlc_time ts;
     bool is_reload;
+    bool has_origins;      /* The archive has the replication origins. */
+    bool replaces_origins; /* The step deletes the standby's, and gets all that the archive has. */
     char cluster[33];
     struct backup_origin origin; /* Its lists are in the arena. */
     struct arena arena;

@@ -22,7 +22,7 @@ enum { KEPT_US_MIN = 60 * 1000000 };
         }                                                                                          \
     }
 
-static const struct kv_schema *get_schema(void)
+const struct kv_schema *job_store_schema(void)
 {
     static uint32_t system_group[] = {1};
     static struct kv_column columns[] = {COLUMN(1, PHYS_INT64), COLUMN(2, PHYS_INT64),
@@ -51,7 +51,7 @@ static void put_key_part(struct buf *out, uint64_t number)
     key_append(out, &(struct key_part){.kind = PHYS_INT64, .dec_scale = -1}, &part);
 }
 
-static struct bytes_view encode_key(struct job_key key, struct buf *out)
+struct bytes_view job_store_encode_key(struct job_key key, struct buf *out)
 {
     put_key_part(out, key.section);
     put_key_part(out, key.id);
@@ -80,7 +80,7 @@ static int scan_span(struct job_txn *t, const struct kv_span *span, enum kv_lock
 {
     enum { ROWS_PER_BATCH = 128 };
     static const uint32_t columns[] = {1, 2, 3, 4};
-    struct kv_scan_spec spec = {.schema = get_schema(),
+    struct kv_scan_spec spec = {.schema = job_store_schema(),
                                 .column_ids = columns,
                                 .n_columns = 4,
                                 .spans = span,
@@ -107,8 +107,8 @@ int job_store_scan(struct job_txn *t, struct job_key start, struct job_key end, 
                    void *arg, struct err *err)
 {
     struct buf from = {0}, to = {0};
-    struct kv_span span = {.start_len = encode_key(start, &from).len,
-                           .end_len = encode_key(end, &to).len};
+    struct kv_span span = {.start_len = job_store_encode_key(start, &from).len,
+                           .end_len = job_store_encode_key(end, &to).len};
     span.start = from.data;
     span.end = to.data;
     int rc = scan_span(t, &span, KV_LOCK_NONE, visit, arg, err);
@@ -128,7 +128,7 @@ int job_store_fetch(struct job_txn *t, struct job_key key, enum kv_lock_mode loc
                     struct buf *value, struct err *err)
 {
     struct buf bytes = {0};
-    struct kv_span span = {.start_len = encode_key(key, &bytes).len, .point = true};
+    struct kv_span span = {.start_len = job_store_encode_key(key, &bytes).len, .point = true};
     span.start = bytes.data;
     buf_reset(value);
     int rc = scan_span(t, &span, lock, copy_value, value, err);
@@ -150,7 +150,7 @@ static int write_row(struct job_txn *t, enum kv_write_op op, struct job_key key,
                      const struct buf *value, struct err *err)
 {
     struct buf bytes = {0};
-    struct bytes_view view = encode_key(key, &bytes);
+    struct bytes_view view = job_store_encode_key(key, &bytes);
     struct arena arena;
     struct vec column;
     uint8_t result;
@@ -160,7 +160,7 @@ static int write_row(struct job_txn *t, enum kv_write_op op, struct job_key key,
             datum_bytes(value->len ? (const void *)value->data : "", (uint32_t)value->len);
         vec_const(&column, &datum, 1, &arena);
     }
-    struct kv_write write = {.schema = get_schema(),
+    struct kv_write write = {.schema = job_store_schema(),
                              .op = op,
                              .n_rows = 1,
                              .keys = &view,
@@ -188,7 +188,7 @@ static int run_retrying(struct task *task, struct sql_node *node, job_store_fn *
     for (uint64_t attempt = 1;; attempt++) {
         struct job_txn t = {task, node, kv_txn_begin(node->kv, &options)};
         struct kv_read read;
-        kv_txn_pass_fence(t.kv); /* These records belong to the cluster, and are not archived. */
+        kv_txn_pass_fence(t.kv); /* These records belong to the cluster, whatever its role. */
         if (uses_reserve)
             kv_full_disk_use_reserve(t.kv);
         int rc = kv_stmt_begin(task, t.kv, NULL, 0, NULL, &read, err);
@@ -234,7 +234,7 @@ static int create_table(struct job_txn *t, void *arg, struct err *err)
     if (rc || (rc = run_retrying(t->task, t->node, probe_table, NULL, err)) ||
         t->node->jobs->has_table)
         return rc;
-    struct kv_schema schema = *get_schema();
+    struct kv_schema schema = *job_store_schema();
     struct arena arena;
     struct buf zero = {0};
     arena_init(&arena, NULL);
@@ -254,13 +254,21 @@ int job_store_prepare(struct task *task, struct sql_node *node, struct err *err)
     return node->jobs->has_table ? 0 : run_retrying(task, node, create_table, NULL, err);
 }
 
-int job_store_run(struct task *task, struct sql_node *node, job_store_fn *fn, void *arg,
-                  struct err *err)
+int job_store_exists(struct task *task, struct sql_node *node, bool *out, struct err *err)
 {
     if (!node->jobs->has_table && job_is_available(node) &&
         run_retrying(task, node, probe_table, NULL, err))
         return err->code;
-    return node->jobs->has_table ? run_retrying(task, node, fn, arg, err) : 0;
+    *out = node->jobs->has_table;
+    return 0;
+}
+
+int job_store_run(struct task *task, struct sql_node *node, job_store_fn *fn, void *arg,
+                  struct err *err)
+{
+    bool has_table = false;
+    int rc = job_store_exists(task, node, &has_table, err);
+    return has_table ? run_retrying(task, node, fn, arg, err) : rc;
 }
 
 /* ---- records ---- */

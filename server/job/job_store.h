@@ -22,6 +22,9 @@ enum job_section {
     JOB_SECTION_ARCHIVE,      /* See job_archive.c. */
 };
 
+/* The IDs of the rows of replication origins in JOB_SECTION_REPLICATION. Backups copy no others. */
+enum origin_row { ORIGIN_DEFINITION = 2, ORIGIN_STATE = 3 };
+
 struct job_key {
     enum job_section section;
     uint64_t id, slot;
@@ -37,6 +40,11 @@ struct job_txn {
     enum kv_wait wait; /* For the locks of reads. */
 };
 
+const struct kv_schema *job_store_schema(void);
+/* Writes a key into the empty buffer `out`, and returns its bytes. */
+struct bytes_view job_store_encode_key(struct job_key key, struct buf *out);
+int job_store_exists(struct task *task, struct sql_node *node, bool *out,
+                     struct err *err) MUST_CHECK;
 /* Creates the table unless it exists. */
 int job_store_prepare(struct task *task, struct sql_node *node, struct err *err) MUST_CHECK;
 

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "server/session/activity.h"
+#include "server/session/session_standby.h"
 #include "server/subscription/subscription_store.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_write_many.h"
@@ -25,12 +26,6 @@ static struct job_txn own_txn(struct session *s)
     return (struct job_txn){task_running(), s->node, session_kv(s)};
 }
 
-static int note_table(struct job_txn *t, void *has_table, struct err *err)
-{
-    *(bool *)has_table = true;
-    return 0;
-}
-
 static int list_origins(struct session *s, struct arena *arena, struct origin_list *out,
                         struct err *err)
 {
@@ -38,7 +33,7 @@ static int list_origins(struct session *s, struct arena *arena, struct origin_li
     const struct cat_object *obj;
     struct buf all = {0};
     bool has_table = false;
-    int rc = job_store_run(t.task, s->node, note_table, &has_table, err);
+    int rc = job_store_exists(t.task, s->node, &has_table, err);
     if (!rc && has_table)
         rc = origin_store_list(&t, &all, err);
     for (uint64_t at = 0; (obj = catalog_next_of(s->view.catalog, CLASS_SUBSCRIPTION, &at));) {
@@ -260,6 +255,9 @@ static int change_origin(struct host_answer *a, enum host_func func, const struc
     struct request r = {s, found, func};
     r.lsn = func == HOST_ORIGIN_ADVANCE ? (uint64_t)a->args[1].u.i64 : 0;
     answer_text(a, ""); /* The value of type void. */
+    if (sql_node_is_in_recovery(s->node))
+        return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
+                       "cannot manipulate replication origins during recovery");
     if (is_subscription(found))
         return func == HOST_ORIGIN_ADVANCE
                    ? advance_subscription(&r, err)

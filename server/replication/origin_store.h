@@ -1,4 +1,4 @@
-/* origin_store.h: replication origins as rows of the table of jobs, which backups do not copy.
+/* origin_store.h: replication origins as rows of the table of jobs.
  *
  * An origin has two rows, as in PostgreSQL. Its definition follows the transactions of the user.
  * Its state changes at once, or with a commit that has the origin. The state outlives a dropped
@@ -11,7 +11,6 @@
 
 /* The origin of a subscription has its OID as the number, which is above ORIGIN_NUMBER_MAX. */
 enum { ORIGIN_NAME_BYTES_MAX = 512, ORIGIN_NUMBER_MAX = 16383 };
-enum origin_row { ORIGIN_DEFINITION = 2, ORIGIN_STATE = 3 };
 
 struct origin {
     uint32_t number;

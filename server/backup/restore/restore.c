@@ -8,6 +8,7 @@
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
+#include "server/backup/restore/origin_rows.h"
 #include "server/backup/restore/restore_table.h"
 #include "server/backup/restore/restore_tablespace.h"
 #include "server/backup/restore/restore_values.h"
@@ -134,6 +135,8 @@ static void add_targets(struct restore *r)
     const struct cat_object *obj;
     if (scope == RESTORE_CLUSTER)
         add_target(r, catalog_storage_schema(CATALOG_COUNTER), NULL);
+    if (scope == RESTORE_CLUSTER && r->plan.request->has_origins)
+        add_target(r, job_store_schema(), NULL);
     if (scope != RESTORE_BARE_TABLE)
         add_target(r, catalog_storage_schema(CATALOG_SEQUENCE), NULL);
     for (size_t at = 0; (obj = restore_plan_next(&r->plan.objects, &at));) {
@@ -232,6 +235,8 @@ static int clear_cluster(struct restore *r, struct err *err)
         rc = check_unused(r, d->txn, err);
     for (uint64_t at = 0; !rc && (obj = catalog_next(first, &at));)
         rc = obj->oid == OID_CLUSTER ? 0 : ddl_put(d, obj, NULL, err);
+    if (!rc && r->plan.request->has_origins)
+        rc = origin_rows_clear(&(struct job_txn){d->task, d->s->node, d->txn}, false, err);
     return rc;
 }
 

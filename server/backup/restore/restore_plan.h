@@ -24,7 +24,8 @@ struct restore_request {
     bool is_same_cluster; /* Whether an OID of the backup means the same object here. */
     bool has_settings;    /* Whether a whole cluster gets the backup's settings. */
     bool omits_tablespaces;
-    hlc_time moment; /* The point in time, or 0 if the client has not named it. */
+    bool has_origins; /* Whether the backup has replication origins for a whole cluster. */
+    hlc_time moment;  /* The point in time, or 0 if the client has not named it. */
 };
 
 struct restore_plan {

@@ -1,0 +1,24 @@
+/* origin_rows.h: the replication origins in backups and standbys.
+ *
+ * The origins are one range of keys in the table of jobs. A backup has that range as the table
+ * BACKUP_ORIGINS, so a position is restored as of the same time as the rows that committed with it.
+ * Every file from BACKUP_ORIGINS_LEVEL on has the table, even if the cluster has none.
+ */
+#ifndef CAIRN_SERVER_BACKUP_RESTORE_ORIGIN_ROWS_H
+#define CAIRN_SERVER_BACKUP_RESTORE_ORIGIN_ROWS_H
+
+#include "base/encoding/history.h"
+#include "server/job/job_store.h"
+
+/* Makes the request for a first page begin at the origins. It then points into `key`. */
+void origin_rows_narrow(struct history_range *range, struct buf *key);
+/* Ends a page after the last origin. */
+void origin_rows_cut(struct buf *page);
+
+/* Deletes all origins. `are_copied` records that a standby gets those of its primary instead. */
+int origin_rows_clear(struct job_txn *t, bool are_copied, struct err *err) MUST_CHECK;
+/* Reads what origin_rows_clear has recorded, in a transaction of its own. */
+int origin_rows_are_copied(struct task *task, struct sql_node *node, bool *out,
+                           struct err *err) MUST_CHECK;
+
+#endif
