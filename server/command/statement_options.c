@@ -451,9 +451,6 @@ static int check_statement(struct option_check *c, const struct ast_node *node)
         return check_maintenance(c, &cluster, ast_to(cluster_stmt, node)->options);
     case AST_declare_cursor_stmt:
         return check_cursor(c, ast_to(declare_cursor_stmt, node));
-    case AST_copy_stmt:
-        add_if_on(c, ast_to(copy_stmt, node)->options, " freeze ");
-        return 0;
     case AST_explain_stmt:
         add_if_on(c, ast_to(explain_stmt, node)->options, " verbose settings buffers wal ");
         return 0;

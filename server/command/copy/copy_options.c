@@ -206,7 +206,7 @@ static int take_option(struct reading *r, const struct ast_def_elem *e, bool is_
     if (strcmp(e->name, "encoding") == 0)
         return take_encoding(r, e, err);
     if (strcmp(e->name, "freeze") == 0) {
-        bool freeze; /* nothing to do: rows are written in their final form anyway */
+        bool freeze; /* copy_run applies it. */
         return take_bool(e, &freeze, err);
     }
     r->at = &e->node;
