@@ -5,6 +5,7 @@
  *   iso --record --url URL FILE...      writes the answers (of a PostgreSQL) into FILE
  *   iso --random A..B --url URL[,URL...] --against URL      random steps on both; they must agree
  *   iso --conflicts A..B [--tablets N] --url ... --against URL      the same for iso_conflict.c
+ *   iso --schedules A..B [--tablets N] --url ... --against URL      the same for iso_schedule.c
  *
  * Session a goes through the first URL, b through the second, and so on. A transcript reads like
  * the conversation it is; blank lines and # comments are kept:
@@ -162,7 +163,7 @@ void iso_server_close(struct iso_server *s)
 
 struct runner {
     struct iso_server server;
-    bool record, runs_conflicts;
+    bool record, runs_conflicts, runs_schedules;
     const char *nodes; /* whom orders to the nodes are given */
     int tablet_count;
     bool is_spread;                      /* --tablets applies to the current file. */
@@ -355,10 +356,14 @@ static int run_random(struct runner *r, char *against, const char *range, bool v
         to = from;
     if (r->runs_conflicts) {
         int waited = 0;
-        iso_conflict_set_up(&r->server, r->tablet_count);
-        iso_conflict_set_up(&other, 0);
+        void (*set_up)(struct iso_server *, int) =
+            r->runs_schedules ? iso_schedule_set_up : iso_conflict_set_up;
+        set_up(&r->server, r->tablet_count);
+        set_up(&other, 0);
         for (unsigned seed = from; seed <= to; seed++)
-            r->failed += iso_conflict_run(&r->server, &other, seed, &r->passed, &waited);
+            r->failed += r->runs_schedules
+                             ? iso_schedule_run(&r->server, &other, seed, &r->passed, &waited)
+                             : iso_conflict_run(&r->server, &other, seed, &r->passed, &waited);
         printf("waited: %d\n", waited);
         iso_server_close(&r->server);
     }
@@ -379,7 +384,9 @@ int main(int argc, char **argv)
     bool verbose = false;
     int i = 1;
     for (; i < argc && argv[i][0] == '-'; i++) {
-        bool is_conflicts = strcmp(argv[i], "--conflicts") == 0;
+        bool is_schedules = strcmp(argv[i], "--schedules") == 0;
+        r.runs_schedules |= is_schedules;
+        bool is_conflicts = is_schedules || strcmp(argv[i], "--conflicts") == 0;
         r.runs_conflicts |= is_conflicts;
         if (strcmp(argv[i], "--record") == 0)
             r.record = true;
@@ -400,6 +407,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: iso [--record | --tablets N] [--nodes COMMAND] "
                         "--url URL[,URL...] FILE...\n"
                         "       iso --conflicts A..B [--tablets N] --url URL --against URL\n"
+                        "       iso --schedules A..B [--tablets N] --url URL --against URL\n"
                         "       iso --random A..B --url URL[,URL...] --against URL [--verbose]\n");
         return 2;
     }

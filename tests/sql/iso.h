@@ -43,11 +43,24 @@ bool iso_has_same_lines(const char *want, const char *got);
 /* Random steps on two servers at once; their answers must be the same. True: they were. */
 bool iso_random(struct iso_server *one, struct iso_server *other, unsigned seed, bool verbose);
 
+/* Returns the answer, which the caller frees. Exits the program if the statement fails. */
+char *iso_ask(struct iso_server *s, int session, const char *sql);
+/* Returns the answer of session 0 or 1, or NULL once session 2 has seen the other one block it for
+ * more than `blocked_ms`. */
+char *iso_await(struct iso_server *s, int session, int blocked_ms);
+
 /* Creates the tables of iso_conflict.c unless they exist, and prepares the sessions. */
 void iso_conflict_set_up(struct iso_server *s, int tablet_count);
 /* Runs the cases of a seed on both servers. Prints those that differ and returns their number. Adds
  * the others to *passed, and the statements that had to wait to *waited. */
 int iso_conflict_run(struct iso_server *one, struct iso_server *other, unsigned seed, int *passed,
                      int *waited);
+
+/* Creates the tables of iso_schedule.c unless they exist. */
+void iso_schedule_set_up(struct iso_server *s, int tablet_count);
+/* Runs the schedules of a seed on `reference` and then on `tested`. Prints those that differ and
+ * returns their number. Adds the others to *passed, and the steps that had to wait to *waited. */
+int iso_schedule_run(struct iso_server *tested, struct iso_server *reference, unsigned seed,
+                     int *passed, int *waited);
 
 #endif

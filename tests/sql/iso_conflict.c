@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "tests/sql/iso.h"
+#include "tests/sql/iso_grammar.h"
 
 enum { BLOCKER, SUBJECT, OBSERVER };
 enum { CASES_PER_SEED = 25, POLL_MS = 5 };
@@ -67,12 +68,8 @@ static const struct source {
     {"(SELECT p.id, p.k, x.v, n, s FROM parted p, LATERAL (SELECT v + 1 AS v) x)", "parted", "Q"},
 };
 
-/* In a text, $X stands for a random text of the rule X. @X does too, but gives the same text
- * throughout a case. $T is the source, $B is its table, and $9 is a number from 1 to 9. */
-static const struct rule {
-    char name;
-    const char *text;
-} rules[] = {
+/* $T is the source, and $B is its table. */
+static const struct iso_rule rules[] = {
     {'r', "$5, $8, $9.$9, $s"},
     {'r', "$4, nullif($8, 1), $9, $s"},
     {'s', "(ARRAY['a', 'B', 'b', 'M', 'm', 'z'])[$6]"},
@@ -195,71 +192,29 @@ static const struct rule {
     {'C', "SELECT t.* FROM $T t, other o WHERE o.ctid = (SELECT ctid FROM other WHERE id = 1) $l"},
 };
 
-struct generator {
-    uint64_t state;
-    uint64_t case_state; /* The state from which @X draws. */
-    const struct source *source;
-};
-
 struct conflict {
     char *rows, *blocker, *subject, *probe, *table;
     const char *begin, *end;
 };
 
-static unsigned draw(struct generator *g, size_t count)
+static void conflict_init(struct conflict *c, struct iso_grammar *g)
 {
-    g->state = g->state * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return (unsigned)((g->state >> 33) % count);
-}
-
-static const char *choose_text(struct generator *g, char name)
-{
-    const char *text = name == 'T' ? g->source->name : g->source->table;
-    for (size_t i = 0, count = 0; i < sizeof rules / sizeof *rules; i++)
-        if (rules[i].name == name && draw(g, ++count) == 0)
-            text = rules[i].text;
-    return text;
-}
-
-static void put_text(struct generator *g, const char *text, FILE *out)
-{
-    for (; *text; text++) {
-        struct generator repeating = {g->case_state, g->case_state, g->source};
-        struct generator *from = *text == '@' ? &repeating : g;
-        if (*text != '$' && *text != '@')
-            fputc(*text, out);
-        else if (*++text <= '9')
-            fprintf(out, "%u", 1 + draw(from, (size_t)(*text - '0')));
-        else
-            put_text(from, choose_text(from, *text), out);
-    }
-}
-
-static char *expand(struct generator *g, const char *text)
-{
-    char *expanded;
-    size_t size;
-    FILE *out = open_memstream(&expanded, &size);
-    put_text(g, text, out);
-    fclose(out);
-    return expanded;
-}
-
-static void conflict_init(struct conflict *c, struct generator *g)
-{
-    g->source = &sources[draw(g, sizeof sources / sizeof *sources)];
+    const struct source *source = &sources[iso_grammar_draw(g, sizeof sources / sizeof *sources)];
+    g->source = source->name;
+    g->table = source->table;
     g->case_state = g->state;
-    c->rows = expand(g, "DELETE FROM $B; INSERT INTO $B VALUES (1, $r), (2, $r), (3, $r), (4, $r),"
-                        " (5, $r), (6, $r)");
-    c->blocker = expand(g, "BEGIN; $U");
-    bool is_repeatable = draw(g, 20) == 0;
-    char kind = g->source->statements[draw(g, strlen(g->source->statements))];
+    c->rows = iso_grammar_expand(
+        g, "DELETE FROM $B; INSERT INTO $B VALUES (1, $r), (2, $r), (3, $r), (4, $r),"
+           " (5, $r), (6, $r)");
+    c->blocker = iso_grammar_expand(g, "BEGIN; $U");
+    bool is_repeatable = iso_grammar_draw(g, 20) == 0;
+    char kind = source->statements[iso_grammar_draw(g, strlen(source->statements))];
     /* PostgreSQL's old snapshot would show both the deleted and the inserted row of one key. */
     c->begin = is_repeatable && kind != 'I' ? "BEGIN ISOLATION LEVEL REPEATABLE READ" : "BEGIN";
-    c->subject = expand(g, choose_text(g, kind));
-    c->end = draw(g, 20) ? "COMMIT" : "ROLLBACK";
-    c->probe = expand(g, "SELECT 'unlocked', id FROM $B FOR UPDATE SKIP LOCKED");
-    c->table = expand(g, "RESET ROLE; SELECT 'stored', * FROM $B");
+    c->subject = iso_grammar_expand(g, iso_grammar_choose(g, kind));
+    c->end = iso_grammar_draw(g, 20) ? "COMMIT" : "ROLLBACK";
+    c->probe = iso_grammar_expand(g, "SELECT 'unlocked', id FROM $B FOR UPDATE SKIP LOCKED");
+    c->table = iso_grammar_expand(g, "RESET ROLE; SELECT 'stored', * FROM $B");
 }
 
 static void conflict_done(struct conflict *c)
@@ -269,8 +224,7 @@ static void conflict_done(struct conflict *c)
         free(texts[i]);
 }
 
-/* Returns the answer, which the caller frees. Exits the program if the statement fails. */
-static char *ask(struct iso_server *s, int session, const char *sql)
+char *iso_ask(struct iso_server *s, int session, const char *sql)
 {
     iso_send(s, session, sql);
     char *answer = iso_answer(s, session, ISO_PATIENCE_MS);
@@ -280,19 +234,18 @@ static char *ask(struct iso_server *s, int session, const char *sql)
     exit(2);
 }
 
-/* Returns the subject's answer, or NULL as soon as the subject is blocked. */
-static char *await_subject(struct iso_server *s)
+char *iso_await(struct iso_server *s, int session, int blocked_ms)
 {
     char sql[80];
     snprintf(sql, sizeof sql, "SELECT %d = ANY (pg_blocking_pids(%d))",
-             PQbackendPID(s->sessions[BLOCKER]), PQbackendPID(s->sessions[SUBJECT]));
-    bool is_blocked = false;
-    for (int ms = POLL_MS; !is_blocked && ms < ISO_PATIENCE_MS; ms += ms / 2) {
-        char *answer = iso_answer(s, SUBJECT, ms);
+             PQbackendPID(s->sessions[!session]), PQbackendPID(s->sessions[session]));
+
+    for (int ms = POLL_MS; blocked_ms >= 0 && ms < ISO_PATIENCE_MS; ms += ms / 2) {
+        char *answer = iso_answer(s, session, ms);
         if (answer)
             return answer;
-        answer = ask(s, OBSERVER, sql);
-        is_blocked = *answer == 't';
+        answer = iso_ask(s, OBSERVER, sql);
+        blocked_ms -= *answer == 't' ? ms : 0;
         free(answer);
     }
     return NULL;
@@ -304,35 +257,35 @@ static char *play(struct iso_server *s, const struct conflict *c)
     char *outcome;
     size_t size;
     FILE *out = open_memstream(&outcome, &size);
-    free(ask(s, BLOCKER, c->rows));
-    free(ask(s, BLOCKER, c->blocker));
-    free(ask(s, SUBJECT, c->begin));
+    free(iso_ask(s, BLOCKER, c->rows));
+    free(iso_ask(s, BLOCKER, c->blocker));
+    free(iso_ask(s, SUBJECT, c->begin));
     iso_send(s, SUBJECT, c->subject);
-    char *answer = await_subject(s);
-    free(ask(s, BLOCKER, c->end));
+    char *answer = iso_await(s, SUBJECT, 0);
+    free(iso_ask(s, BLOCKER, c->end));
     if (!answer) {
         fputs("waits\n", out);
         answer = iso_answer(s, SUBJECT, ISO_PATIENCE_MS);
     }
     fputs(answer ? answer : "no answer\n", out);
     for (int i = 0; i < 2 && answer && !strstr(answer, "ERROR "); i++) {
-        char *rows = i ? ask(s, SUBJECT, c->table) : ask(s, OBSERVER, c->probe);
+        char *rows = i ? iso_ask(s, SUBJECT, c->table) : iso_ask(s, OBSERVER, c->probe);
         fputs(rows, out);
         free(rows);
     }
     free(answer);
-    free(ask(s, SUBJECT, "ROLLBACK"));
+    free(iso_ask(s, SUBJECT, "ROLLBACK"));
     fclose(out);
     return outcome;
 }
 
 void iso_conflict_set_up(struct iso_server *s, int tablet_count)
 {
-    char *exists = ask(s, BLOCKER, "SELECT to_regclass('barrier') IS NOT NULL");
+    char *exists = iso_ask(s, BLOCKER, "SELECT to_regclass('barrier') IS NOT NULL");
     char *sql = iso_add_tablets(schema, tablet_count);
     if (*exists != 't')
-        free(ask(s, BLOCKER, sql));
-    free(ask(s, SUBJECT, "SET ROLE conflict_user"));
+        free(iso_ask(s, BLOCKER, sql));
+    free(iso_ask(s, SUBJECT, "SET ROLE conflict_user"));
     free(sql);
     free(exists);
 }
@@ -340,12 +293,13 @@ void iso_conflict_set_up(struct iso_server *s, int tablet_count)
 int iso_conflict_run(struct iso_server *one, struct iso_server *other, unsigned seed, int *passed,
                      int *waited)
 {
-    struct generator g = {.state = seed * UINT64_C(0x9e3779b97f4a7c15)};
+    struct iso_grammar g = {rules, sizeof rules / sizeof *rules,
+                            seed * UINT64_C(0x9e3779b97f4a7c15)};
     int failed = 0;
     /* Older minor versions of PostgreSQL do not recheck a TID scan, and a recheck can lose its row
      * when partitions are pruned by a lateral parameter. */
-    free(ask(other, SUBJECT,
-             "SET enable_tidscan = off; SET enable_partition_pruning = off; SET jit = off"));
+    free(iso_ask(other, SUBJECT,
+                 "SET enable_tidscan = off; SET enable_partition_pruning = off; SET jit = off"));
     for (int i = 0; i < CASES_PER_SEED; i++) {
         struct conflict c;
         conflict_init(&c, &g);
