@@ -257,6 +257,8 @@ static char *play(struct iso_server *s, const struct conflict *c)
     char *outcome;
     size_t size;
     FILE *out = open_memstream(&outcome, &size);
+    if (!out)
+        abort();
     free(iso_ask(s, BLOCKER, c->rows));
     free(iso_ask(s, BLOCKER, c->blocker));
     free(iso_ask(s, SUBJECT, c->begin));
