@@ -208,7 +208,7 @@ int kv_stmt_begin(struct task *task, struct kv_txn *txn, const struct kv_schema 
 struct kv_read kv_read_now(struct kv_txn *txn, const struct kv_read *read);
 /* The same at a timestamp of its own, under any isolation: all that was committed before the call
  * is seen as well. For foreign keys: who waited for a lock must see what its holder left behind.
- * The snapshot of statement and transaction stays. */
+ * The transaction's snapshot stays. Outside the system group, the new one is final (R17). */
 int kv_read_latest(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
                    uint32_t n_schemas, struct kv_read *read, struct err *err) MUST_CHECK;
 

@@ -68,8 +68,7 @@ static int refuse_standby(const struct session *s, struct err *err)
 static bool needs_final_snapshot(const struct portal *p, bool can_retry)
 {
     const struct cached_plan *plan = p->plan;
-    return !can_retry || p->snapshot.must_be_final ||
-           (plan->command == PLAN_SELECT && plan->flags & PLAN_VOLATILE) ||
+    return !can_retry || p->snapshot.must_be_final || plan->flags & PLAN_VOLATILE ||
            plan_head(exec_plan_bytes(plan->exec))->cost_est >=
                (float)OPTIMIZATION(final_snapshot_cost_us);
 }

@@ -147,11 +147,13 @@ static bool is_any_pending(const struct kv_txn *txn, const struct kv_read *read)
  * has answered. Those that are new were prepared after the statement began, so they cannot have
  * been acknowledged before it (R16). */
 static int outlast_pending(struct task *task, struct kv_txn *txn, const struct kv_read *read,
-                           const struct kv_clock_request *clock, bool *is_final, struct err *err)
+                           bool begins_statement, const struct kv_clock_request *clock,
+                           bool *is_final, struct err *err)
 {
     for (uint64_t pause_ns = TXN_MS; !kv_clock_request_is_over(txn->core, clock);
          pause_ns += pause_ns / 2) {
-        if (kv_txn_open_groups(task, txn, true, read->opened, read->n_opened, false, err))
+        if (kv_txn_open_groups(task, txn, begins_statement, read->opened, read->n_opened, false,
+                               err))
             return err->code;
         *is_final = !txn->n_pending || !is_any_pending(txn, read);
         if (*is_final)
@@ -162,7 +164,8 @@ static int outlast_pending(struct task *task, struct kv_txn *txn, const struct k
     return 0;
 }
 
-int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read, struct err *err)
+int kv_lazy_snapshot_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read,
+                              bool begins_statement, struct err *err)
 {
     assert(txn->options.isolation == KV_READ_COMMITTED && txn->read_ts >= read->read_ts);
     if (store_level(txn->kv->store) < KV_LEVEL_SCALE_OUT) {
@@ -174,7 +177,7 @@ int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read
     hlc_time bound;
     bool is_final = false;
     if (kv_clock_is_far(txn->kv) && are_pending_near(txn, read) &&
-        outlast_pending(task, txn, read, &clock, &is_final, err))
+        outlast_pending(task, txn, read, begins_statement, &clock, &is_final, err))
         return err->code;
     if (is_final) {
         txn->n_pending = 0;
@@ -187,4 +190,9 @@ int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read
     kv_txn_set_every_group_opened(txn);
     kv_txn_copy_snapshot(txn, read);
     return 0;
+}
+
+int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read, struct err *err)
+{
+    return kv_lazy_snapshot_finalize(task, txn, read, true, err);
 }

@@ -23,6 +23,9 @@ bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapsh
 /* Acquires the transaction's snapshot, and fails as kv_txn_open_groups does. */
 int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
                              struct kv_snapshot_request *request, struct err *err) MUST_CHECK;
+/* Acts as kv_read_finalize, also for a snapshot that does not begin a statement. */
+int kv_lazy_snapshot_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read,
+                              bool begins_statement, struct err *err) MUST_CHECK;
 /* Declares that the transaction's snapshot needs no read restarts in any group. */
 void kv_txn_set_every_group_opened(struct kv_txn *txn);
 

@@ -711,6 +711,20 @@ void kv_read_share(struct kv_read *read, const struct kv_read *whole)
     read->pending = whole->pending;
 }
 
+/* Returns whether a snapshot of the latest rows must be finalized (R17). The readers of the system
+ * group retry by themselves, so that loading the catalog does not depend on other groups. */
+static bool must_finalize(const struct kv_txn *txn, const struct kv_schema *const *schemas,
+                          uint32_t n_schemas, const struct kv_read *read)
+{
+    if (kv_read_is_final(read) || txn->options.isolation != KV_READ_COMMITTED)
+        return false;
+    for (uint32_t i = 0; i < n_schemas; i++)
+        if (!kv_is_temp(schemas[i]->id) &&
+            kv_group_of(txn->kv, schemas[i], 0) != PLACE_SYSTEM_GROUP)
+            return true;
+    return false;
+}
+
 static int read_latest(struct task *task, struct kv_txn *txn, bool whole,
                        const struct kv_schema *const *schemas, uint32_t n_schemas,
                        struct kv_read *read, struct err *err)
@@ -723,6 +737,8 @@ static int read_latest(struct task *task, struct kv_txn *txn, bool whole,
     txn->seq++;
     if (!code)
         fill_read(txn, txn->seq, read);
+    if (!code && must_finalize(txn, schemas, n_schemas, read))
+        code = kv_lazy_snapshot_finalize(task, txn, read, false, err);
     txn->read_ts = read_ts;
     txn->n_opened = n_opened;
     txn->n_pending = n_pending;
