@@ -544,7 +544,7 @@ static int defer(struct target *t, struct exclusion *e, bool *deferred, struct e
     return rc;
 }
 
-int exclusion_check_index(struct target *t, uint32_t index, enum exclusion_phase phase,
+static int check_or_defer(struct target *t, uint32_t index, enum exclusion_phase phase,
                           struct err *err)
 {
     struct exclusion *e = t->indexes[index].exclusion;
@@ -553,7 +553,14 @@ int exclusion_check_index(struct target *t, uint32_t index, enum exclusion_phase
     for (uint32_t at = 0, n = e->written.n; !rc && !deferred && at < n; at += BATCH_ROWS)
         rc = check_written(t, index, phase, e->written.items + at,
                            n - at < BATCH_ROWS ? n - at : BATCH_ROWS, err);
-    e->written.n = 0;
+    return rc;
+}
+
+int exclusion_check_index(struct target *t, uint32_t index, enum exclusion_phase phase,
+                          struct err *err)
+{
+    int rc = check_or_defer(t, index, phase, err);
+    t->indexes[index].exclusion->written.n = 0;
     return rc;
 }
 
@@ -572,5 +579,14 @@ int exclusion_check_written(struct target *t, enum exclusion_phase phase, struct
 
 int exclusion_end_statement(struct target *t, struct err *err)
 {
-    return exclusion_check_written(t, EXCLUSION_STATEMENT, err);
+    /* A partition of a COPY is checked with each batch, and a retry undoes both together. */
+    bool ends_copy = t->x->env.source && t->x->root->plan->kind == PLAN_OP_INSERT;
+    if (!ends_copy)
+        return exclusion_check_written(t, EXCLUSION_STATEMENT, err);
+
+    /* A retry undoes these checks but not the rows, so exclusion_take_over still needs the keys. */
+    for (uint32_t index = 1; index < t->n_indexes; index++)
+        if (t->indexes[index].exclusion && check_or_defer(t, index, EXCLUSION_STATEMENT, err))
+            return err->code;
+    return 0;
 }
