@@ -89,8 +89,10 @@ tidy: $(B)/tests/tidy/tidy
 	@$< .
 tidy-test: $(B)/tests/tidy/tidy
 	@tests/tidy/tidy_test.sh $<
-# These tests intercept the calls of one function.
+# These tests intercept the calls of some functions.
 $(B)/tests/unit/server/statement/test_lost_commit: LDFLAGS_ALL += -Wl,--wrap=kv_commit
+$(B)/tests/unit/server/query/test_retry_point: LDFLAGS_ALL += \
+	-Wl,--wrap=kv_scan_open,--wrap=kv_lock,--wrap=kv_write,--wrap=kv_write_many,--wrap=kv_commit
 $(B)/tests/unit/storage/test_commit_notice: LDFLAGS_ALL += -Wl,--wrap=txn_send_command
 $(B)/tests/unit/raft/test_raft_sim: $(B)/obj/tests/unit/raft/test_raft_sim.o $(OBJ_raft_sim) $(B)/lib/libraft.a \
 		$(B)/lib/libbase.a

@@ -25,6 +25,7 @@
 #include "server/session/activity.h"
 #include "server/session/replication_hooks.h"
 #include "server/session/session_random.h"
+#include "server/session/session_retry.h"
 #include "server/session/session_role.h"
 #include "server/session/session_snapshot.h"
 #include "server/session/session_standby.h"
@@ -415,6 +416,7 @@ static void answer_cancel(struct task *task, struct host_answer *a, bool termina
         end.pid = session_handoff(s)->own_pid;
     end.is_conflict = terminate && sql_node_is_in_recovery(s->node) &&
                       session_settings_plain(s->settings, TOOL_SESSION_RECOVERY, word, sizeof word);
+    session_bar_retries(s);
     bool done = activity_cancel(task, s->node, &end);
     if (!done)
         session_notice(s, "WARNING", ERR_WARNING, "PID %d is not a PostgreSQL backend process",

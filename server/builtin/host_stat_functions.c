@@ -4,6 +4,7 @@
 #include "server/monitor/reset.h"
 #include "server/monitor/view_rows.h"
 #include "server/session/activity.h"
+#include "server/session/session_retry.h"
 #include "server/subscription/subscription_view.h"
 #include "storage/kv_cluster_version.h"
 #include "types/type/array.h"
@@ -214,5 +215,6 @@ int host_stat_call(struct task *task, struct host_answer *a, enum host_func func
     stat_snapshot_clear(a->host->session);
     if (func == HOST_PG_STAT_CLEAR_SNAPSHOT || func == HOST_PG_STAT_FORCE_NEXT_FLUSH)
         return 0;
+    session_bar_retries(a->host->session); /* A retry would read the counters after their reset. */
     return run_reset(task, a, func, err);
 }

@@ -9,7 +9,6 @@
 #include "server/command/command.h"
 #include "server/command/explain_advice.h"
 #include "server/command/explain_pin.h"
-#include "server/lock/object_lock.h"
 #include "server/query/learn/learning.h"
 #include "server/query/plan/cost_models.h"
 #include "server/query/plan/plan_variant.h"
@@ -259,27 +258,20 @@ static void close_attempt(struct task *task, struct portal *p)
     p->view.catalog = NULL;
 }
 
-/* Undoes a failed attempt and opens the portal again. If the attempt met a table lock, waits for
- * the lock's holder first (transactions.md, S11). */
-static int reopen(struct task *task, struct session *s, struct portal *p,
-                  const struct retry_point *point, enum kv_retry retry, struct err *err)
+/* Undoes a failed attempt and opens the portal again. */
+static int reopen(struct task *task, struct session *s, struct portal *p, struct retry_point *point,
+                  enum kv_retry retry, struct err *err)
 {
-    bool began = p->exec != NULL;
-    if (began)
+    if (p->exec)
         close_attempt(task, p);
-    retry_point_restore(task, point, s, retry);
-    if (began && kv_rollback_to(task, s->txn.kv, p->read.read_seq, err))
-        return err->code;
-    if (began && retry == KV_RETRY_GATE)
-        kv_unlock_since(task, s->txn.kv, p->read.read_seq);
-    if (retry == KV_RETRY_GATE && object_table_lock_wait(task, s, point->lock_count, err))
+    if (portal_prepare_retry(task, point, s, retry, err))
         return err->code;
     return portal_open_waiting(task, s, p, err);
 }
 
 /* Runs an open portal, and starts again whenever a review of its budget finds another plan. */
 static int discard_within_budget(struct task *task, struct session *s, struct portal *p,
-                                 const struct retry_point *point, struct explain_summary *summary,
+                                 struct retry_point *point, struct explain_summary *summary,
                                  struct err *err)
 {
     for (;;) {
@@ -304,24 +296,21 @@ static int run_discarding(struct task *task, struct session *s, struct portal *p
 {
     struct retry_point point;
     retry_point_init(&point, s);
-    /* It is not retried once it has run a function that writes. */
+    /* A STABLE function may call one that writes, which needs current data. */
     p->snapshot.must_be_current = p->plan && p->plan->flags & PLAN_CALLS_STABLE;
     int rc = portal_open(task, s, p, true, err);
     if (!rc)
         rc = discard_within_budget(task, s, p, &point, summary, err);
-    enum kv_retry retry = KV_RETRY_NONE;
-    if (rc == ERR_SERIALIZATION_FAILURE && s->txn.kv)
-        retry = kv_txn_retry(s->txn.kv);
-    /* A fragment on another node reports a table lock as KV_RETRY_STATEMENT. Triggers and functions
-     * may have done something that must not be repeated. */
-    if ((retry == KV_RETRY_GATE || retry == KV_RETRY_STATEMENT) &&
-        s->portal_count == point.portal_count && retry_point_is_reachable(&point, s, p)) {
+    while (rc) {
+        enum kv_retry retry = retry_point_classify(s, false, err);
+        if (s->begin_again || !retry_point_admits(&point, s, retry, err))
+            break;
         rc = reopen(task, s, p, &point, retry, err);
         if (!rc)
             rc = discard_within_budget(task, s, p, &point, summary, err);
     }
-    retry_point_done(&point);
-    return rc;
+    retry_point_done(&point, s);
+    return rc ? (int)err->code : 0;
 }
 
 static int run_for_actuals(struct task *task, struct session *s, struct portal *p,

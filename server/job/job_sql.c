@@ -6,6 +6,7 @@
 #include "server/job/job.h"
 #include "server/job/job_int.h"
 #include "server/monitor/view.h"
+#include "server/session/session_retry.h"
 #include "server/session/session_role.h"
 #include "server/session/session_standby.h"
 
@@ -227,6 +228,8 @@ int job_sql_call(struct task *task, struct session *s, enum host_func func,
 {
     struct buf bytes = {0};
     uint64_t number = 0;
+    if (func != HOST_JOB_RESULT && func != HOST_JOB_WAIT && func != HOST_JOB_LOAD)
+        session_bar_retries(s);
     bool computes = compute_hold(task);
     int rc = func >= HOST_JOB_BEGIN ? job_external_call(task, s, func, args, &number, &bytes, err)
                                     : control(task, s, func, (uint64_t)args[0].u.i64, &bytes, err);

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
+#include "server/query/portal/retry_point.h"
 #include "server/routine/embedded_sql.h"
 #include "server/routine/extra_checks.h"
 #include "server/session/audit.h"
@@ -90,11 +91,11 @@ static int initialize_variable(struct frame *f, uint32_t number, struct err *err
                : store_slowly(f, &(struct pl_target){.var = number}, var->initial, err);
 }
 
-static bool may_catch(const struct frame *f)
+static bool may_catch(const struct frame *f, const struct err *err)
 {
     struct session *s = f->s;
-    return s->txn.kv && kv_txn_retry(s->txn.kv) == KV_RETRY_NONE && !s->begin_again &&
-           !task_is_cancelled(f->task) && !session_must_return(s);
+    return !retry_point_hides_error(s, err) && !task_is_cancelled(f->task) &&
+           !session_must_return(s);
 }
 
 /* Sets the variables SQLSTATE and SQLERRM. */
@@ -151,7 +152,8 @@ static __attribute__((noinline)) int run_guarded(struct frame *f, const struct p
     struct caught caught = {.outer = f->caught};
     above->mark(f->s);
     int rc = run_statements(f, block->body, &caught.err);
-    const struct pl_arm *handler = rc && may_catch(f) ? find_handler(block, &caught.err) : NULL;
+    const struct pl_arm *handler =
+        rc && may_catch(f, &caught.err) ? find_handler(block, &caught.err) : NULL;
     /* If no handler here matches, keep the changes. Whichever level handles the error rolls them
      * back. */
     if (!above->unmark(f->task, f->s, !handler, err))

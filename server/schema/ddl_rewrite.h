@@ -29,7 +29,8 @@ MUST_CHECK int ddl_rewrite_replan(struct ddl *d, const struct ast_alter_table_st
 /* Rolls back what the statement has done since ddl_rewrite_mark, and releases its newer locks. */
 MUST_CHECK int ddl_rewrite_undo(struct ddl *d, const struct session_savepoint *before,
                                 struct err *err);
-struct session_savepoint ddl_rewrite_mark(struct ddl *d);
+/* Sets a savepoint, which the caller ends with savepoint_done. */
+void ddl_rewrite_mark(struct ddl *d, struct session_savepoint *before);
 /* Runs the job `spec` as part of d's transaction. If the statement must be planned again, it sets
  * *must_replan and leaves the transaction as it was. */
 MUST_CHECK int ddl_rewrite_in_transaction(struct ddl *d, const struct job_spec *spec,

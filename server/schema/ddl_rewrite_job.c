@@ -5,6 +5,7 @@
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/physical.h"
 #include "server/catalog/node_catalog.h"
+#include "server/query/portal/savepoint.h"
 #include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/ddl_rewrite.h"
@@ -497,7 +498,8 @@ static int run_for_client(struct task *task, struct job *job, void *arg, struct 
 {
     struct attempt *attempt = arg;
     struct ddl *d = attempt->client;
-    struct session_savepoint before = ddl_rewrite_mark(d);
+    struct session_savepoint before;
+    ddl_rewrite_mark(d, &before);
     const char *text = d->text;
     d->text = d->po.text = NULL; /* The switch parses the text of the plan. */
     int rc = session_view_refresh(task, d->s, err);
@@ -506,7 +508,10 @@ static int run_for_client(struct task *task, struct job *job, void *arg, struct 
     d->text = d->po.text = text;
     object_locks_need(d->s)->patience_ms = 0;
     (void)session_kv(d->s);
-    return rc ? undo_run(d, &before, err) : 0;
+    if (rc)
+        rc = undo_run(d, &before, err);
+    savepoint_done(&before);
+    return rc;
 }
 
 int ddl_rewrite_in_transaction(struct ddl *d, const struct job_spec *spec,

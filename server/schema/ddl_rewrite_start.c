@@ -11,6 +11,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/tablespace.h"
+#include "server/query/portal/savepoint.h"
 #include "server/schema/ddl_retype.h"
 #include "server/schema/ddl_rewrite.h"
 #include "server/schema/rewrite/rewrite.h"
@@ -323,28 +324,17 @@ static int run_quietly(struct ddl *d, const struct ast_alter_table_stmt *stmt, s
     return rc;
 }
 
-struct session_savepoint ddl_rewrite_mark(struct ddl *d)
+void ddl_rewrite_mark(struct ddl *d, struct session_savepoint *before)
 {
     d->seq = kv_savepoint(d->txn);
-    return (struct session_savepoint){.seq = d->seq,
-                                      .sequences = d->s->txn.sequences,
-                                      .notify = d->s->txn.notify,
-                                      .locks = object_lock_count(d->s)};
+    savepoint_init(before, d->s, d->seq);
 }
 
 int ddl_rewrite_undo(struct ddl *d, const struct session_savepoint *before, struct err *err)
 {
-    struct session *s = d->s;
     d->reshaped = NULL;
-    if (kv_rollback_to(d->task, d->txn, before->seq, err))
+    if (savepoint_roll_back(d->task, d->s, before, SAVEPOINT_RELEASE_LOCKS, err))
         return err->code;
-    if (s->txn.overlay)
-        catalog_overlay_rollback(s->txn.overlay, before->seq);
-    s->txn.sequences = before->sequences;
-    s->txn.notify = before->notify;
-    ddl_rollback_to(s, before->seq, true);
-    kv_unlock_since(d->task, d->txn, before->seq);
-    object_unlock_to(d->task, s, before->locks);
     d->seq = kv_savepoint(d->txn);
     return 0;
 }
@@ -354,7 +344,8 @@ static int dry_run(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                    struct rewrite_plan *plan, const char **refusal, struct err *err)
 {
     struct ddl_deferral found = {.mode = DEFERRAL_DRY_RUN};
-    struct session_savepoint before = ddl_rewrite_mark(d);
+    struct session_savepoint before;
+    ddl_rewrite_mark(d, &before);
     d->deferral = &found;
     int rc = run_quietly(d, stmt, err);
     *refusal = found.refusal;
@@ -364,9 +355,10 @@ static int dry_run(struct ddl *d, const struct ast_alter_table_stmt *stmt,
     if (!rc && found.has_rewrite && !*refusal)
         rc = make_plan(d, plan, err);
     d->deferral = NULL;
-    if (rc || ddl_rewrite_undo(d, &before, err))
-        return err->code;
-    return session_view_refresh(d->task, d->s, err);
+    if (!rc)
+        rc = ddl_rewrite_undo(d, &before, err);
+    savepoint_done(&before);
+    return rc ? rc : session_view_refresh(d->task, d->s, err);
 }
 
 /* ---- binding ---- */

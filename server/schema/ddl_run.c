@@ -108,10 +108,6 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = event_collect_drops(&d, stmt, err);
     if (rc)
         catalog_type_name_error(d.view, err);
-    /* Free the rows of dropped temporary tables now, because a loop may create and drop such tables
-     * indefinitely. */
-    else if (s->temp.storages)
-        ddl_temp_forget(&d);
     ddl_access_end(&d, stmt, rc, err);
     ddl_done(&d);
     return rc;

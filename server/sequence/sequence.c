@@ -13,6 +13,7 @@
 #include "server/lock/object_lock.h"
 #include "server/sequence/sequence_delegate.h"
 #include "server/sequence/sequence_lease.h"
+#include "server/session/session_retry.h"
 #include "storage/tablet/store.h"
 
 /* ---- what a session remembers ---- */
@@ -38,6 +39,14 @@ struct seq_memory {
     struct sequence_lease *loan;
     hlc_time version; /* of the sequence when it was borrowed */
     uint64_t loan_ns; /* how long the last loan was */
+    /* The values of session.retry_clock at the last change of currval, and at the last nextval. */
+    uint64_t changed_at, drawn_at;
+};
+/* An element of retry_point.currvals. */
+struct saved_currval {
+    uint32_t oid;
+    bool has_last;
+    int64_t last;
 };
 struct session_sequences {
     struct seq_memory *first;
@@ -69,6 +78,31 @@ static struct seq_memory *need_memory(struct session *s, uint32_t oid)
     x->next = m->first;
     m->first = x;
     return x;
+}
+
+/* Sets currval, after saving the earlier value in the retry points that do not have one yet. */
+static void set_currval(struct session *s, struct seq_memory *m, int64_t value)
+{
+    struct saved_currval saved = {m->oid, m->has_last, m->last};
+    for (struct retry_point *p = s->retry_point; p && p->number > m->changed_at; p = p->outer)
+        if (!p->is_barred)
+            buf_put(&p->currvals, &saved, sizeof saved);
+
+    m->changed_at = s->retry_clock;
+    m->has_last = true;
+    m->last = value;
+}
+
+void sequence_currvals_restore(struct session *s, const struct retry_point *point)
+{
+    const struct saved_currval *saved = (const void *)point->currvals.data;
+    for (size_t i = 0; i < point->currvals.len / sizeof *saved; i++) {
+        struct seq_memory *m = need_memory(s, saved[i].oid);
+        m->has_last = saved[i].has_last;
+        m->last = saved[i].last;
+    }
+    if (s->sequences)
+        s->sequences->last_oid = point->last_sequence;
 }
 
 static void end_loan(struct task *task, struct session *s, struct seq_memory *m)
@@ -132,6 +166,8 @@ void sequence_abort(struct task *task, struct session *s)
 void sequence_discard(struct session *s)
 {
     struct session_sequences *m = s->sequences;
+    if (m)
+        session_bar_retries(s);
     end_loans(s->task, s);
     while (m && m->first) {
         struct seq_memory *x = m->first;
@@ -395,8 +431,9 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
     if ((m->is_cached || m->n_ahead == 0 || m->n_calls != n_ahead) &&
         draw(task, s, view, obj, n_ahead ? n_ahead : 1, m, err))
         return err->code;
-    m->has_last = true;
-    *value = m->last = m->ahead;
+    *value = m->ahead;
+    set_currval(s, m, m->ahead);
+    m->drawn_at = s->retry_clock;
     m->n_calls = n_ahead ? n_ahead - 1 : 0;
     m->n_ahead--;
     if (m->n_ahead)
@@ -499,8 +536,7 @@ void sequence_currvals_adopt(struct session *s, const struct session *worker)
         if (m->adopted_us == s->statement_us && is_behind)
             continue;
         m->adopted_us = s->statement_us;
-        m->has_last = true;
-        m->last = from->last;
+        set_currval(s, m, from->last);
     }
     if (all && all->last_oid && find_memory(s, all->last_oid))
         ((struct session_sequences *)s->sequences)->last_oid = all->last_oid;
@@ -583,9 +619,11 @@ int sequence_setval(struct task *task, struct session *s, const struct catalog_v
     struct seq_memory *m = is_called ? need_memory(s, oid) : find_memory(s, oid);
     if (!rc && m) {
         m->n_ahead = 0;
-        m->has_last |= is_called;
         if (is_called)
-            m->last = value;
+            set_currval(s, m, value);
+        /* A repeated nextval would draw from the new position, to which setval then returns. */
+        for (struct retry_point *p = s->retry_point; p; p = p->outer)
+            p->is_barred |= p->number <= m->drawn_at;
     }
     return rc;
 }

@@ -46,6 +46,8 @@ void sequence_session_take(struct session *s, struct buf_reader *in);
 /* Sets currval and lastval as if the session had made the worker's calls. Among the workers of one
  * statement, the value that is furthest along counts. */
 void sequence_currvals_adopt(struct session *s, const struct session *worker);
+/* Gives currval and lastval the values that they had at a retry point. */
+void sequence_currvals_restore(struct session *s, const struct retry_point *point);
 uint32_t sequence_last_used(const struct session *s); /* by nextval; 0: none */
 int sequence_lastval(struct session *s, const struct catalog_view *view, int64_t *value,
                      struct err *err) MUST_CHECK;

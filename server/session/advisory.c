@@ -7,6 +7,7 @@
 #include "base/mem_budget.h"
 #include "base/runtime/task.h"
 #include "server/session/advisory_lease.h"
+#include "server/session/session_retry.h"
 #include "storage/kv_advisory.h"
 #include "storage/kv_fence.h"
 #include "storage/tablet/store.h"
@@ -17,6 +18,7 @@ struct advisory_lock {
     bool shared;        /* as it is held: a stronger one stays until both are given back */
     uint32_t counts[2]; /* taken so many times: exclusive, shared */
     struct kv_txn *txn;
+    uint64_t created_at; /* The value of session.retry_clock when it was taken. */
 };
 
 /* What the running transaction holds until its end. */
@@ -275,6 +277,7 @@ static void release(struct task *task, struct session *s, struct advisory_lock *
 {
     struct advisory_lock *lock = *at;
     *at = lock->next;
+    session_bar_retries_after(s, lock->created_at); /* Another session may take it now. */
     advisory_lease_update(s);
     task_mask(task);
     kv_abort(task, lock->txn);
@@ -310,6 +313,7 @@ int advisory_lock_session(struct task *task, struct session *s, const struct adv
     struct advisory_lock *lock = mem_zalloc(1, sizeof *lock);
     *lock = (struct advisory_lock){.key = wish->key, .shared = wish->shared, .txn = txn};
     lock->counts[wish->shared] = 1;
+    lock->created_at = s->retry_clock;
     *at = lock;
     rc = advisory_lease_add(task, s, asked_us, err);
     if (rc)
@@ -378,9 +382,12 @@ void advisory_release_unused(struct task *task, struct session *s)
 
 void advisory_release_all(struct task *task, struct session *s)
 {
-    for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
-        if (lock->key.space != ADVISORY_SPACE_OWN || s->terminate)
-            lock->counts[0] = lock->counts[1] = 0;
+    for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next) {
+        if (lock->key.space == ADVISORY_SPACE_OWN && !s->terminate)
+            continue;
+        lock->counts[0] = lock->counts[1] = 0;
+        session_bar_retries_after(s, lock->created_at);
+    }
     advisory_release_unused(task, s);
 }
 

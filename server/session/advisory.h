@@ -54,8 +54,8 @@ int advisory_lock_txn(struct task *task, struct session *s, const struct advisor
                       bool *taken, struct err *err) MUST_CHECK;
 /* Warns and says false when the session has no such lock. */
 bool advisory_unlock(struct task *task, struct session *s, const struct advisory_wish *wish);
-/* Before a statement runs again: what it did to the session's own locks since. One that it gave
- * back whole stays free. */
+/* Undoes the changes to the session's own locks after the step `since`, for a retry. The release of
+ * an older lock cannot be undone, and has barred the retry. */
 void advisory_undo(struct task *task, struct session *s, const struct advisory_step *since);
 /* What the session holds, for itself or its transaction, and what it waits for: one a call. */
 typedef void advisory_visit(void *arg, const struct advisory_wish *lock);

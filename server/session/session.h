@@ -164,6 +164,9 @@ struct session {
     struct ddl_event *ddl_event;     /* ddl_event.h; set while event triggers watch a statement. */
     struct session_forward *forward; /* session_forward.h; NULL for most statements. */
     struct deferred_references *references; /* server/query; it ends with the transaction. */
+
+    struct retry_point *retry_point; /* The innermost one (session_retry.h), or NULL. */
+    uint64_t retry_clock;            /* The number of retry points so far. */
 };
 
 /* ---- activity ---- */
@@ -196,7 +199,8 @@ static inline bool txn_in_block(const struct session *s)
  * string, or since the same Sync, would not come back with the one that runs again. */
 static inline bool txn_is_new(const struct session *s)
 {
-    return s->txn.block == TXN_NONE && !s->txn.ran_statement && s->settings == s->txn.settings;
+    return s->txn.block == TXN_NONE && !s->txn.ran_statement && !s->txn.pipelined &&
+           s->settings == s->txn.settings;
 }
 
 /* A setting as SHOW prints it, the transaction's modes and the role among them; false: there is

@@ -70,6 +70,11 @@ struct session_above {
     int (*extension_call)(struct task *task, struct session *s, enum host_func func,
                           const struct datum *args, struct err *err);
     int (*query_call)(struct host_answer *a, enum host_func func, struct err *err);
+    /* Rolls the state of the higher subsystems back to a savepoint (query/portal/savepoint.h). */
+    void (*roll_back)(struct session *s, uint32_t seq, bool unlocks);
+    /* Read and set the number of cursor names that routines have generated. */
+    uint64_t (*count_cursor_names)(const struct session *s);
+    void (*set_cursor_name_count)(struct session *s, uint64_t count);
 };
 
 #endif

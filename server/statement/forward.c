@@ -175,7 +175,7 @@ static bool is_alone(const struct session *s, const struct forward_run *run)
     const struct session_txn *t = &s->txn;
     if (!run->portal)
         return !t->settings;
-    return txn_is_new(s) && !t->pipelined && !t->kv && !t->overlay && !t->notify;
+    return txn_is_new(s) && !t->kv && !t->overlay && !t->notify;
 }
 
 /* Returns true if a proxy can stand in for the session (transactions.md, X2). A session that

@@ -3,10 +3,11 @@
 #include "server/catalog/node_catalog.h"
 #include "server/check/check.h"
 #include "server/job/job.h"
+#include "server/query/portal/retry_point.h"
 #include "server/schema/common/ddl.h"
 #include "server/statement/statement_int.h"
 
-enum { STEP_ATTEMPTS_MAX = 50, TRANSACTION_ATTEMPTS_MAX = 5, RETRY_NS = 100000000 };
+enum { TRANSACTION_ATTEMPTS_MAX = 5, RETRY_NS = 100000000 };
 
 static int open_session(struct task *task, struct sql_node *node, struct session_client *client,
                         uint32_t db_oid, struct session **out, struct err *err)
@@ -25,22 +26,18 @@ static int open_session(struct task *task, struct sql_node *node, struct session
     return rc;
 }
 
-static int run_step(struct task *task, struct job *job, job_step_fn *step, void *arg,
-                    struct err *err)
+struct step_run {
+    struct job *job;
+    job_step_fn *step;
+    void *arg;
+};
+
+static int run_step(struct task *task, void *arg, struct err *err)
 {
-    struct session *s = job->s;
-    for (int attempt = 1;; attempt++) {
-        uint32_t seq = kv_savepoint(session_kv(s));
-        if (!session_view_refresh(task, s, err) && !step(task, job, arg, err))
-            return 0;
-        enum kv_retry retry = !s->txn.kv       ? KV_RETRY_NONE
-                              : s->begin_again ? KV_RETRY_SCHEMA
-                                               : kv_txn_retry(s->txn.kv);
-        s->begin_again = false;
-        if (retry == KV_RETRY_NONE || retry == KV_RETRY_TXN || attempt == STEP_ATTEMPTS_MAX ||
-            utility_undo_ddl(task, s, retry, seq, 0, err))
-            return err->code;
-    }
+    const struct step_run *run = arg;
+    if (session_view_refresh(task, run->job->s, err))
+        return err->code;
+    return run->step(task, run->job, run->arg, err);
 }
 
 static int transact(struct task *task, struct job *job, job_step_fn *step, void *arg,
@@ -52,7 +49,7 @@ static int transact(struct task *task, struct job *job, job_step_fn *step, void 
         s->txn.isolation = KV_READ_COMMITTED;
         s->txn.read_only = false;
         s->txn.ran_statement = true;
-        int rc = run_step(task, job, step, arg, err);
+        int rc = retry_point_run(task, s, run_step, &(struct step_run){job, step, arg}, err);
         if (rc)
             txn_abort(task, s);
         else

@@ -12,6 +12,7 @@
 #include "server/query/portal/portal_access.h"
 #include "server/query/portal/portal_follower.h"
 #include "server/query/portal/portal_measure.h"
+#include "server/query/portal/retry_point.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
 #include "server/session/audit.h"
@@ -26,27 +27,25 @@
 
 /* ---- running one portal ---- */
 
-/* Everything of a plan's portal up to its tag. commit: ends the implicit transaction; its failure
- * can still be retried when the statement is all there is in it. */
+/* Runs a plan's portal and sends its tag. `commit` ends the implicit transaction. If the statement
+ * is all that the transaction does, `whole` is the point from which a failed commit is retried. */
 static int run_and_commit(struct task *task, struct session *s, struct portal *p,
-                          struct row_target *target, bool commit, struct err *err)
+                          struct row_target *target, bool commit, struct retry_point *whole,
+                          struct err *err)
 {
     uint64_t mark = s->client->ops->mark(s->client);
-    bool alone = commit && txn_is_new(s);
-    uint64_t slot_changes = s->replication.slot_changes;
-    if (alone && !session_has_origin(s)) /* A proxy commits only through its guard (X3). */
+    if (whole && !session_has_origin(s)) /* A proxy commits only through its guard (X3). */
         kv_txn_expect_commit(session_kv(s));
-    for (int attempt = 0;; attempt++) {
-        int rc = portal_run_retrying(task, s, p, target, alone, err);
+    for (;;) {
+        int rc = portal_run_retrying(task, s, p, target, whole != NULL, err);
         if (rc)
             return rc;
         char tag[96];
         portal_tag(p, target->rows, tag);
         if (s->forward)
             forward_note_plan(s, p, tag);
-        /* What it did to the session's own locks stays, whatever becomes of the transaction. */
-        bool again = alone && s->txn.kv && kv_txn_wrote(s->txn.kv) && !s->txn.advisory_steps &&
-                     s->replication.slot_changes == slot_changes;
+
+        bool may_retry = whole && s->txn.kv && kv_txn_wrote(s->txn.kv);
         if (commit) {
             bool is_postponed = kv_has_postponed_writes(s->txn.kv);
             rc = forward_commit_last(task, s, tag, err);
@@ -54,17 +53,31 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
                 portal_cut_detail(s, p->plan, err);
             if (rc && is_postponed && p->shape.has_rows) /* A failed write returns no rows. */
                 (void)s->client->ops->rewind(s->client, mark);
-            if (rc && again && err->code == ERR_SERIALIZATION_FAILURE && attempt < 100 &&
-                s->client->ops->rewind(s->client, mark)) {
-                txn_enter(s, false);
-                p->state = PORTAL_NEW;
-                continue;
-            }
         }
         if (!rc)
             s->client->ops->complete(s->client, tag);
-        return rc;
+
+        if (rc != ERR_SERIALIZATION_FAILURE || !may_retry ||
+            !retry_point_admits(whole, s, KV_RETRY_TXN, err) ||
+            !s->client->ops->rewind(s->client, mark))
+            return rc;
+        if (retry_point_restore(task, whole, s, KV_RETRY_TXN, err))
+            return err->code;
+        p->state = PORTAL_NEW;
     }
+}
+
+static int run_as_transaction(struct task *task, struct session *s, struct portal *p,
+                              struct row_target *target, struct err *err)
+{
+    enum { COMMIT_RETRIES_MAX = 100 };
+    struct retry_point whole;
+    retry_point_init(&whole, s);
+    whole.is_whole_transaction = true;
+    whole.retries_max = COMMIT_RETRIES_MAX;
+    int rc = run_and_commit(task, s, p, target, true, &whole, err);
+    retry_point_done(&whole, s);
+    return rc;
 }
 
 /* The measured time includes the commit, which may be where the statement's writes are sent. */
@@ -72,7 +85,8 @@ static int run_plan(struct task *task, struct session *s, struct portal *p,
                     struct row_target *target, bool commit, struct err *err)
 {
     bool is_measured = portal_measure_start(s, p, target);
-    int rc = run_and_commit(task, s, p, target, commit, err);
+    int rc = commit && txn_is_new(s) ? run_as_transaction(task, s, p, target, err)
+                                     : run_and_commit(task, s, p, target, commit, NULL, err);
     if (is_measured)
         portal_measure_stop(s, p, target, rc);
     return rc;

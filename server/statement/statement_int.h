@@ -21,9 +21,6 @@ int txn_statement(struct task *task, struct utility_run *u, const struct ast_tra
                   struct err *err) MUST_CHECK;
 
 int utility_execute(struct task *task, struct utility_run *u, struct err *err) MUST_CHECK;
-/* Rolls a failed attempt of DDL back to `seq`, and waits for the table lock that it has met. */
-int utility_undo_ddl(struct task *task, struct session *s, enum kv_retry retry, uint32_t seq,
-                     uint32_t locks, struct err *err) MUST_CHECK;
 /* Describes the result columns of a utility statement. */
 void utility_shape(struct session *s, const struct ast_node *node, struct arena *arena,
                    struct result_shape *shape);

@@ -18,6 +18,8 @@
 #include "server/query/constraint/deferred_events.h"
 #include "server/query/constraint/deferred_references.h"
 #include "server/query/portal/foreign_txn.h"
+#include "server/query/portal/retry_point.h"
+#include "server/query/portal/savepoint.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
 #include "server/sequence/sequence.h"
@@ -40,8 +42,7 @@ static void drop_savepoint(struct session *s)
 {
     struct session_savepoint *sp = s->txn.savepoints;
     s->txn.savepoints = sp->outer;
-    session_settings_unref(sp->settings);
-    session_settings_unref(sp->settings_session);
+    savepoint_done(sp);
     free(sp->name);
     free(sp);
 }
@@ -51,6 +52,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
     struct session_txn *t = &s->txn;
     if (!session_is_proxy(s)) /* Its origin counts the transaction. */
         metric_add(task->core->metrics, committed ? METRIC_txn_commits : METRIC_txn_rollbacks, 1);
+    retry_point_note_end(s, committed);
     counters_end_transaction(s, committed);
     stat_snapshot_clear(s);
     ddl_temp_end(s);
@@ -94,11 +96,23 @@ static int end_writes(struct task *task, struct session *s, bool prepares, struc
     return 0;
 }
 
+static int try_fire_deferred(struct task *task, void *session, struct err *err)
+{
+    return deferred_events_fire(task, session, true, err);
+}
+
+/* Runs the deferred checks and triggers. They are retried like a statement, since a rollback puts
+ * them back into their queue. */
+static int fire_deferred(struct task *task, struct session *s, struct err *err)
+{
+    return deferred_events_first(s) ? retry_point_run(task, s, try_fire_deferred, s, err) : 0;
+}
+
 /* Does all that precedes the commit in storage. After a failure, the caller must abort. */
 static int prepare_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
-    int rc = deferred_events_fire(task, s, true, err);
+    int rc = fire_deferred(task, s, err);
     if (!rc)
         rc = portal_hold_all(task, s, err);
     if (!rc)
@@ -195,28 +209,11 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
         err_set(err, ERR_SERIALIZATION_FAILURE, "the transaction was aborted");
         return false;
     }
-    task_mask(task);
-    int rc = kv_rollback_to(task, s->txn.kv, sp->seq, err);
-    if (!rc)
-        kv_unlock_since(task, s->txn.kv, sp->seq);
-    task_unmask(task);
-    if (rc) {
+    if (savepoint_roll_back(task, s, sp, SAVEPOINT_RELEASE_LOCKS, err)) {
         abort_storage(task, s);
         ddl_end(task, s); /* nobody waits for the ROLLBACK */
         return false;
     }
-    foreign_txn_roll_back(task, s);
-    s->txn.advisory = sp->advisory;
-    advisory_release_unused(task, s);
-    s->txn.sequences = sp->sequences;
-    s->txn.notify = sp->notify;
-    if (s->txn.overlay)
-        catalog_overlay_rollback(s->txn.overlay, sp->seq);
-    s->view_state.stamp++; /* what was planned since then may know changes that are undone */
-    ddl_rollback_to(s, sp->seq, true);
-    object_unlock_to(task, s, sp->locks);
-    session_settings_restore(s, sp->settings, sp->settings_session);
-    s->txn.foreign_modes = sp->foreign_modes;
     return true;
 }
 
@@ -342,7 +339,7 @@ static int prepare_block(struct task *task, struct utility_run *u,
         return end_block(task, u, stmt, false, err);
     int rc = session_forbid_recovery(s, "PREPARE TRANSACTION", err);
     if (!rc)
-        rc = deferred_events_fire(task, s, true, err);
+        rc = fire_deferred(task, s, err);
     if (!rc)
         rc = prepared_txn_check(task, s, stmt->name, err);
     if (!rc)
@@ -379,18 +376,9 @@ static struct session_savepoint *find_savepoint(struct session *s, const char *n
 static void add_savepoint(struct session *s, const char *name)
 {
     struct session_savepoint *sp = mem_zalloc(1, sizeof *sp);
+    savepoint_init(sp, s, kv_savepoint(session_kv(s)));
     sp->outer = s->txn.savepoints;
     sp->name = mem_strdup(name);
-    sp->portals = s->portal_count;
-    sp->advisory = s->txn.advisory;
-    sp->seq = kv_savepoint(session_kv(s));
-    sp->locks = object_lock_count(s);
-    sp->settings = session_settings_ref(s->settings);
-    sp->settings_session = session_settings_ref(s->settings_session);
-    sp->sequences = s->txn.sequences;
-    sp->notify = s->txn.notify;
-    sp->foreign_modes = s->txn.foreign_modes;
-    sp->read_only = s->txn.read_only;
     s->txn.savepoints = sp;
 }
 

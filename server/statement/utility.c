@@ -6,12 +6,12 @@
 #include <strings.h>
 
 #include "server/backup/backup.h"
-#include "server/catalog/node_catalog.h"
 #include "server/command/command.h"
 #include "server/job/job.h"
 #include "server/lock/object_lock.h"
 #include "server/notify/notify.h"
 #include "server/query/constraint/foreign.h"
+#include "server/query/portal/retry_point.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl.h"
 #include "server/sequence/sequence.h"
@@ -248,6 +248,8 @@ static int run_set(struct task *task, struct utility_run *u,
 
 static void deallocate_all(struct session *s)
 {
+    if (s->prepared.count)
+        session_bar_retries(s);
     for (size_t i = 0; i < s->prepared.entry_count; i++)
         if (s->prepared.entries[i].value)
             prepared_unref(s->prepared.entries[i].value);
@@ -282,8 +284,10 @@ static int deallocate(struct task *task, struct utility_run *u,
         deallocate_all(u->s);
         return 0;
     }
-    if (!prepared_find(u->s, stmt->name, err))
+    const struct prepared *statement = prepared_find(u->s, stmt->name, err);
+    if (!statement)
         return err->code;
+    session_bar_retries_after(u->s, statement->created_at);
     prepared_drop(u->s, stmt->name);
     return 0;
 }
@@ -327,10 +331,17 @@ static int run_load(struct task *task, struct utility_run *u, const struct ast_l
     return is_built_in ? 0 : session_unsupported(err, "LOAD");
 }
 
+static int try_set_constraints(struct task *task, void *arg, struct err *err)
+{
+    const struct utility_run *u = arg;
+    return foreign_set_modes(task, u->s, ast_to(constraints_set_stmt, u->node), err);
+}
+
 static int set_constraints(struct task *task, struct utility_run *u,
                            const struct ast_constraints_set_stmt *stmt, struct err *err)
 {
-    return foreign_set_modes(task, u->s, stmt, err);
+    return u->s->txn.deferred ? retry_point_run(task, u->s, try_set_constraints, u, err)
+                              : try_set_constraints(task, u, err);
 }
 
 static int run_listen(struct task *task, struct utility_run *u, const struct ast_listen_stmt *stmt,
@@ -368,24 +379,6 @@ static int run_call(struct task *task, struct utility_run *u, const struct ast_c
 
 /* ---- the door ---- */
 
-int utility_undo_ddl(struct task *task, struct session *s, enum kv_retry retry, uint32_t seq,
-                     uint32_t locks, struct err *err)
-{
-    bool gate = retry == KV_RETRY_GATE;
-    int rc = kv_rollback_to(task, s->txn.kv, seq, err);
-    if (rc)
-        return rc;
-    if (s->txn.overlay)
-        catalog_overlay_rollback(s->txn.overlay, seq);
-    ddl_rollback_to(s, seq, gate);
-    if (!gate) {
-        rc = task_sleep(task, UINT64_C(2000000), err);
-        return !rc && retry == KV_RETRY_SCHEMA ? node_catalog_load(task, s->node, err) : rc;
-    }
-    kv_unlock_since(task, s->txn.kv, seq);
-    return object_table_lock_wait(task, s, locks, err);
-}
-
 /* Commits the transaction that has created a job, and then runs the job. */
 static int attend_job(struct task *task, struct session *s, uint64_t id, bool *begun,
                       struct err *err)
@@ -400,6 +393,32 @@ static int attend_job(struct task *task, struct session *s, uint64_t id, bool *b
     return rc;
 }
 
+/* Waits for concurrent DDL that may explain the statement's error, unless the statement could not
+ * run again anyway. Returns whether there was such DDL. */
+static bool may_succeed_after_ddl(struct task *task, const struct utility_run *u, struct err *err)
+{
+    return retry_point_admits(u->s->retry_point, u->s, KV_RETRY_SCHEMA, NULL) &&
+           object_await_change(task, u->s, u->node, err);
+}
+
+struct ddl_attempt {
+    struct utility_run *u;
+    struct command_result *result;
+};
+
+static int try_ddl_step(struct task *task, void *arg, struct err *err)
+{
+    const struct ddl_attempt *step = arg;
+    struct session *s = step->u->s;
+    step->result->job_id = 0;
+    if (!session_view_refresh(task, s, err) &&
+        !event_fire_run_step(task, step->u, step->result, err))
+        return 0;
+
+    s->begin_again = s->begin_again || may_succeed_after_ddl(task, step->u, err);
+    return err->code;
+}
+
 static int run_ddl_once(struct task *task, struct utility_run *u, struct command_result *result,
                         struct err *err)
 {
@@ -410,72 +429,46 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
     if (sql_node_is_in_recovery(s->node) && session_admit_in_recovery(s, u->node, u->tag, err))
         return err->code;
     s->txn.ran_statement |= !ast_is(lock_stmt, u->node); /* which takes no snapshot */
-    uint32_t locks = object_lock_count(s);
-    const struct advisory_step *advisory = s->txn.advisory_steps;
-    uint64_t slot_changes = s->replication.slot_changes;
-    struct notify_step *notify = s->txn.notify;
-    for (int attempt = 0;; attempt++) {
-        uint32_t seq = kv_savepoint(session_kv(s));
-        result->job_id = 0;
-        int rc = session_view_refresh(task, s, err);
-        if (!rc)
-            rc = event_fire_run_step(task, u, result, err);
-        if (!rc) {
-            memcpy(u->tag, result->tag, sizeof u->tag);
-            return 0;
-        }
-        enum kv_retry retry = s->txn.kv ? kv_txn_retry(s->txn.kv) : KV_RETRY_NONE;
-        if (s->begin_again || object_await_change(task, s, u->node, err))
-            retry = KV_RETRY_SCHEMA;
-        s->begin_again = false;
-        if (retry == KV_RETRY_NONE || retry == KV_RETRY_TXN || attempt >= 50 ||
-            s->replication.slot_changes != slot_changes)
-            return err->code;
-        struct err trouble;
-        advisory_undo(task, s, advisory);
-        s->txn.notify = notify;
-        if (utility_undo_ddl(task, s, retry, seq, locks, &trouble)) {
-            if (retry == KV_RETRY_GATE)
-                *err = trouble;
-            return err->code;
-        }
-    }
+    if (retry_point_run(task, s, try_ddl_step, &(struct ddl_attempt){u, result}, err))
+        return err->code;
+    memcpy(u->tag, result->tag, sizeof u->tag);
+    return 0;
 }
 
 enum { LOST_MAX = 20 };
 #define AGAIN_NS (UINT64_C(2) * 1000000000)
 
-/* *begun: one of several transactions was committed, and stays. */
-static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, struct err *err)
+static int run_ddl_steps(struct task *task, struct utility_run *u, struct err *err)
 {
     struct session *s = u->s;
+    bool begun = false; /* One of several transactions was committed, and stays. */
     struct command_result result = {.is_alone = u->last && u->top_level && txn_is_new(s)};
     int rc = run_ddl_once(task, u, &result, err);
     bool has_job = !rc && result.job_id;
     if (has_job)
-        rc = attend_job(task, s, result.job_id, begun, err);
+        rc = attend_job(task, s, result.job_id, &begun, err);
     for (int lost = 0; !rc && result.build.step;) {
         rc = txn_commit(task, s, err);
         txn_enter(s, false);
         s->txn.isolation = KV_READ_COMMITTED;
-        *begun |= !rc;
+        begun |= !rc;
         event_fire_note_commit(s, &result, !rc);
         if (!rc)
             rc = run_ddl_once(task, u, &result, err);
         if (!rc && result.job_id) {
-            rc = attend_job(task, s, result.job_id, begun, err);
+            rc = attend_job(task, s, result.job_id, &begun, err);
             continue;
         }
         bool again = rc == ERR_SERIALIZATION_FAILURE ||
                      (rc == ERR_DEADLOCK_DETECTED && result.build.step >= BUILD_FILL);
-        if (!again || !*begun || ++lost > LOST_MAX)
+        if (!again || !begun || ++lost > LOST_MAX)
             continue;
         ddl_step_back(&result.build); /* a leader changed, or rows made a deadlock */
         txn_abort(task, s);
         txn_enter(s, false);
         rc = task_sleep(task, UINT64_C(100000000), err);
     }
-    if (has_job || (rc && *begun))
+    if (has_job || (rc && begun))
         ddl_access_end_later(s, u->node, u->text, &result, rc ? err : NULL);
     ddl_event_pop(s, &result);
     buf_done(&result.audited);
@@ -486,31 +479,40 @@ static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, 
 
 /* Alone in its transaction it may begin again from the start, its commit included. Long work is not
  * done twice without a word: its client hears 40001. */
-static int run_ddl(struct task *task, struct utility_run *u, struct err *err)
+static int run_ddl_alone(struct task *task, struct utility_run *u, struct retry_point *whole,
+                         struct err *err)
 {
     struct session *s = u->s;
-    bool alone = u->last && u->top_level && txn_is_new(s);
-    uint64_t mark = s->client->ops->mark(s->client);
     mono_ns until = env_mono_ns(task->env) + AGAIN_NS;
-    uint64_t slot_changes = s->replication.slot_changes;
     for (;;) {
-        bool begun = false;
-        int rc = run_ddl_steps(task, u, &begun, err);
-        begun |= s->replication.slot_changes != slot_changes;
-        if (!rc && alone) {
-            begun |= s->txn.advisory_steps != NULL; /* so do the session's own locks */
+        int rc = run_ddl_steps(task, u, err);
+        if (!rc)
             rc = txn_commit(task, s, err);
-        }
-        if (rc != ERR_SERIALIZATION_FAILURE || !alone || begun || env_mono_ns(task->env) >= until ||
-            !s->client->ops->rewind(s->client, mark))
+        if (rc != ERR_SERIALIZATION_FAILURE || env_mono_ns(task->env) >= until ||
+            !retry_point_admits(whole, s, KV_RETRY_TXN, err) ||
+            !s->client->ops->rewind(s->client, whole->output))
             return rc;
-        advisory_undo(task, s, NULL);
-        txn_abort(task, s);
+
+        if (retry_point_restore(task, whole, s, KV_RETRY_TXN, err))
+            return err->code;
+        txn_abort(task, s); /* DDL asks whether its transaction is new, and may have begun jobs. */
         txn_enter(s, false);
-        rc = task_sleep(task, UINT64_C(100000000), err);
-        if (rc)
-            return rc;
+        if (task_sleep(task, UINT64_C(100000000), err))
+            return err->code;
     }
+}
+
+static int run_ddl(struct task *task, struct utility_run *u, struct err *err)
+{
+    if (!u->last || !u->top_level || !txn_is_new(u->s))
+        return run_ddl_steps(task, u, err);
+
+    struct retry_point whole;
+    retry_point_init(&whole, u->s);
+    whole.is_whole_transaction = true;
+    int rc = run_ddl_alone(task, u, &whole, err);
+    retry_point_done(&whole, u->s);
+    return rc;
 }
 
 static int execute(struct task *task, struct utility_run *u, struct err *err)
@@ -552,22 +554,42 @@ static bool reparse(struct task *task, struct utility_run *u)
     return false;
 }
 
+/* Runs a command again while concurrent DDL invalidates the plans that it makes. */
+static int execute_replanning(struct task *task, struct utility_run *u, struct retry_point *point,
+                              struct err *err)
+{
+    struct session *s = u->s;
+    while (execute(task, u, err)) {
+        bool is_outdated =
+            s->begin_again || (!statement_is_ddl(u->node) && may_succeed_after_ddl(task, u, err));
+        if (!is_outdated || !retry_point_admits(point, s, KV_RETRY_STATEMENT, err) ||
+            !s->client->ops->rewind(s->client, point->output) || !reparse(task, u))
+            return err->code;
+
+        s->begin_again = false;
+        if (retry_point_restore(task, point, s, KV_RETRY_STATEMENT, err))
+            return err->code;
+    }
+    return 0;
+}
+
 static int execute_retrying(struct task *task, struct utility_run *u, struct err *err)
 {
     struct session *s = u->s;
-    uint64_t mark = s->client->ops->mark(s->client);
     if (run_as_owner_check_statement(s, u->node, err))
         return err->code;
-    for (;;) {
-        s->begin_again = false;
-        int rc = execute(task, u, err);
-        if (ast_is(do_stmt, u->node) || ast_is(call_stmt, u->node))
-            return rc; /* what it has done is not undone for another try */
-        if (rc && !statement_is_ddl(u->node))
-            s->begin_again |= object_await_change(task, s, u->node, err);
-        if (!rc || !s->begin_again || !s->client->ops->rewind(s->client, mark) || !reparse(task, u))
-            return rc ? err->code : 0;
-    }
+
+    s->begin_again = false;
+    bool controls_transactions =
+        ast_is(transaction_stmt, u->node) || ast_is(do_stmt, u->node) || ast_is(call_stmt, u->node);
+    if (controls_transactions)
+        return execute(task, u, err);
+
+    struct retry_point point;
+    retry_point_init(&point, s);
+    int rc = execute_replanning(task, u, &point, err);
+    retry_point_done(&point, s);
+    return rc;
 }
 
 int utility_execute(struct task *task, struct utility_run *u, struct err *err)

@@ -20,6 +20,8 @@
 #include "server/command/copy/copy_int.h"
 #include "server/command/copy/copy_reader.h"
 #include "server/query/plan/plan_cache.h"
+#include "server/query/portal/portal_store.h"
+#include "server/query/portal/retry_point.h"
 #include "storage/kv_bulk.h"
 #include "types/charset/charset.h"
 #include "types/func/input_error.h"
@@ -50,9 +52,9 @@ struct copy_in {
     bool begun;                     /* the client was told to send */
     bool started, told;             /* told: the error has its place */
     struct copy_reader_place place; /* where the last batch begins */
-    uint32_t savepoint;             /* before it was written; 0: it cannot be undone */
-    int failures;                   /* to write it */
-    bool again;                     /* it is asked for once more */
+    uint64_t rows_before;           /* The number of rows in the earlier batches. */
+    struct retry_point point;       /* The state before that batch, or before the statement. */
+    bool again;                     /* The batch is asked for once more. */
     /* ON_ERROR ignore. The last skipped line keeps a batch that is read again from counting. */
     bool skips_row;
     uint64_t skipped_count, skipped_line;
@@ -517,24 +519,34 @@ static int fill_batch(struct copy_in *c, struct batch *b, uint32_t most, struct 
     return 0;
 }
 
+/* Moves the retry point to the present. A savepoint would end a bulk load, so the further batches
+ * of such a load get none. No other transaction can disturb their writes. */
+static void advance_retry_point(struct copy_in *c, bool continues_bulk_load)
+{
+    retry_point_done(&c->point, c->s);
+    retry_point_init(&c->point, c->s);
+    c->point.is_barred = continues_bulk_load;
+    if (!continues_bulk_load)
+        (void)kv_savepoint(c->s->txn.kv);
+}
+
 /* Who asks for the next one has written the last, all of it. */
 static int go_to_batch(struct copy_in *c, struct err *err)
 {
     if (c->again) {
         c->again = false;
+        c->s->monitor.progress.rows_done = c->rows_before;
         copy_reader_return(&c->reader, &c->place);
         return 0;
     }
     copy_reader_forget(&c->reader);
-    c->failures = 0;
-    /* Rows of a table that nobody else sees go there in bulk, which savepoints would end. */
     bool own = c->table->relation->schema && !c->table->relation->is_foreign &&
                kv_bulk_may_load(c->s->txn.kv, c->table->relation->schema, &c->portal->read);
-    c->savepoint = own ? 0 : kv_savepoint(c->s->txn.kv);
-    c->portal->batch_savepoint = c->savepoint;
+    advance_retry_point(c, own && c->started);
     int rc = start_data(c, err);
     copy_reader_forget(&c->reader); /* the place of a batch is where its rows begin */
     c->place = copy_reader_place(&c->reader);
+    c->rows_before = c->s->monitor.progress.rows_done;
     return rc;
 }
 
@@ -555,12 +567,19 @@ static int pull_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
         b = new_batch(c);
         rc = fill_batch(c, b, rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS, err);
     } while (!rc && !c->n_rows && c->skips_row);
+    if (!rc && c->n_rows && first && !c->o.header && c->o.format != COPY_BINARY)
+        look_for_mark(c);
+
+    /* The final checks can be retried even after a bulk load. */
+    if (!rc && !c->n_rows && c->point.is_barred)
+        advance_retry_point(c, false);
+    /* A retry does not repeat the notices about the input, so it must not discard them. */
+    c->point.output = c->s->client->ops->mark(c->s->client);
+
     if (rc || !c->n_rows) {
         batch_destroy(b);
         return rc ? rc : copy_reader_drain(&c->reader, err);
     }
-    if (first && !c->o.header && c->o.format != COPY_BINARY)
-        look_for_mark(c);
     b->n_rows = c->n_rows;
     for (uint32_t i = 0; i < b->n_cols; i++)
         b->cols[i].n = c->n_rows;
@@ -681,9 +700,31 @@ static int run_plan(struct task *task, struct utility_run *u, struct copy_in *c,
         rc = s->client->ops->copy_in_begin(task, s->client, c->o.format, c->columns.n, err);
     if (rc)
         return rc;
+    if (!c->begun) {
+        session_bar_retries(s); /* The client sends its data only once. */
+        advance_retry_point(c, false);
+    }
     c->begun = true;
     struct row_target target = {0};
     return portal_run(task, s, c->portal, &target, err);
+}
+
+/* Undoes the last batch after an error. Returns false if the COPY must fail with *err. */
+static bool prepare_retry(struct copy_in *c, struct err *err)
+{
+    struct session *s = c->s;
+    if (!c->begun && s->begin_again)
+        return false; /* The whole statement starts again. */
+    enum kv_retry retry = retry_point_classify(s, true, err);
+    if (!retry_point_admits(&c->point, s, retry, err))
+        return false;
+
+    /* The BEFORE STATEMENT triggers are undone, so the next execution starts afresh. */
+    if (!c->started)
+        portal_release_run(c->task, c->portal);
+    c->again = c->started;
+    c->told = false;
+    return !portal_prepare_retry(c->task, &c->point, s, retry, err);
 }
 
 static int run_copy_in(struct task *task, struct utility_run *u, struct copy_in *c,
@@ -693,12 +734,13 @@ static int run_copy_in(struct task *task, struct utility_run *u, struct copy_in 
     p->source = pull_rows;
     p->source_ctx = c;
     p->failed_row = &c->failed_row;
+
+    retry_point_init(&c->point, u->s);
     int rc = run_plan(task, u, c, stmt, err);
-    while (rc && (c->begun || !u->s->begin_again) && (c->savepoint || !c->started) &&
-           statement_undo(task, u->s, c->savepoint, c->failures++, err)) {
-        c->again = c->started;
+    while (rc && prepare_retry(c, err))
         rc = run_plan(task, u, c, stmt, err);
-    }
+    retry_point_done(&c->point, u->s);
+
     if (!rc && c->skipped_count && c->o.verbosity != COPY_LOG_SILENT)
         session_notice(u->s, "NOTICE", ERR_OK, "%llu %s skipped due to data type incompatibility",
                        (unsigned long long)c->skipped_count,

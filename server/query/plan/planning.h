@@ -164,6 +164,7 @@ struct prepared {
     uint64_t prepared_us;
     struct session_settings *settings; /* those of that time, by which later plans read its
                                           constants, too; NULL: it runs at once */
+    uint64_t created_at;               /* The value of session.retry_clock at its creation. */
 };
 
 /* It will be kept: from now on its constants are what they are. */

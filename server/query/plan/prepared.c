@@ -86,6 +86,7 @@ struct prepared *prepared_create(struct session *s, const char *name)
     struct prepared *p = arena_new(&arena, struct prepared);
     p->arena = arena;
     p->refs = 1;
+    p->created_at = s->retry_clock;
     p->name = arena_strdup(&p->arena, name);
     return p;
 }

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "server/query/portal/portal.h"
 #include "server/session/session_forward.h"
+#include "server/session/session_retry.h"
 #include "storage/kv_savepoint.h"
 #include "storage/kv_write_many.h"
 
@@ -88,8 +89,10 @@ static bool has_savepoint_in(const struct session *s, uint32_t after, uint32_t l
         if (sp->seq <= last)
             return true;
     for (const struct portal *p = s->running; p; p = p->caller)
-        if ((p->read.read_seq > after && p->read.read_seq <= last) ||
-            (p->batch_savepoint > after && p->batch_savepoint <= last))
+        if (p->read.read_seq > after && p->read.read_seq <= last)
+            return true;
+    for (const struct retry_point *point = s->retry_point; point; point = point->outer)
+        if (point->savepoint.seq > after && point->savepoint.seq <= last)
             return true;
     return false;
 }

@@ -18,13 +18,10 @@
  *
  * These are the places that run something again, with the rules that cover them:
  *
- *     portal.c, a statement after a read restart, a table lock or a newer catalog     F1
- *     portal.c, a query with another plan (portal_budget.h, portal_trial.h)           F1
- *     portal.c, a whole transaction whose locks were lost with a leader               F4
- *     explain.c, EXPLAIN ANALYZE; copy_from.c, a batch of COPY                        F1
+ *     retry_point.c, a statement, a batch of COPY, deferred checks or a job's step    F1
+ *     retry_point.c and job_host.c, a transaction that was lost or failed to commit   F4, F5
  *     insert.c, upsert_batch.c and lock_order.c, a batch of rows                      F1, F3
- *     utility.c, job_host.c and ddl_rewrite_job.c, a DDL statement or a job's step    F1, F3, F4
- *     query.c, utility.c and job_host.c, a transaction whose commit has failed        F4, F5
+ *     ddl_rewrite_job.c, an online rewrite in a transaction block                     F1, F3
  *     forward.c and handoff.h, a request whose proxy returned it or was lost          F6
  *
  * Storage also repeats requests, and the gateway repeats lost fragments. Neither uses a server.

@@ -7,17 +7,16 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/metric.h"
 #include "executor/exec_first_rows.h"
 #include "executor/exec_snapshot.h"
 #include "executor/exec_timing.h"
 #include "planner/catalog/catalog_temp.h"
-#include "server/catalog/node_catalog.h"
 #include "server/foreign/foreign_wrapper.h"
 #include "server/lock/object_lock.h"
 #include "server/monitor/counters.h"
 #include "server/query/plan/plan_guard.h"
 #include "server/query/portal/auto_explain.h"
-#include "server/query/portal/foreign_txn.h"
 #include "server/query/portal/portal_access.h"
 #include "server/query/portal/portal_budget.h"
 #include "server/query/portal/portal_confirm.h"
@@ -655,12 +654,12 @@ static int run_stored(struct task *task, struct session *s, struct portal *p,
         return rc;
     uint64_t left = p->stored_rows > p->position ? p->stored_rows - p->position : 0;
     uint64_t n = rows_max && rows_max < left ? rows_max : left;
+    target->rows = n; /* A receiver that fails has seen rows too, which rules out a retry. */
     rc = portal_deliver_stored(task, s, p, target, p->position, n, err);
     if (rc)
         return rc;
     p->position += n;
     p->sent_any |= n > 0;
-    target->rows = n;
     target->done = !p->exec && (!rows_max || n < rows_max);
     return 0;
 }
@@ -747,30 +746,6 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
 
 /* ---- again ---- */
 
-enum { RETRIES_MAX = 200 };
-
-static int wait_before_retry(struct task *task, int attempt, struct err *err)
-{
-    if (attempt < 2)
-        return task_check(task, err);
-    uint64_t ms = (uint64_t)(attempt < 20 ? attempt : 20);
-    return task_sleep(task, ms * 1000000, err);
-}
-
-/* The statement met a table lock. It is nobody's user while it waits for the holder, and is planned
- * by what that left (transactions.md, S11). */
-static int wait_for_gate(struct task *task, struct session *s, struct portal *p, bool began,
-                         uint32_t locks, struct err *err)
-{
-    if (began) {
-        int rc = kv_rollback_to(task, s->txn.kv, p->read.read_seq, err);
-        if (rc)
-            return rc;
-        kv_unlock_since(task, s->txn.kv, p->read.read_seq);
-    }
-    return object_table_lock_wait(task, s, locks, err);
-}
-
 int portal_open_waiting(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     for (;;) {
@@ -778,7 +753,7 @@ int portal_open_waiting(struct task *task, struct session *s, struct portal *p, 
         int rc = portal_open(task, s, p, false, err);
         if (!rc || !s->txn.kv || kv_txn_retry(s->txn.kv) != KV_RETRY_GATE)
             return rc;
-        rc = wait_for_gate(task, s, p, false, locks, err);
+        rc = object_table_lock_wait(task, s, locks, err);
         if (rc)
             return rc;
     }
@@ -800,70 +775,33 @@ int portal_open_made(struct task *task, struct session *s, struct portal *p,
     return rc;
 }
 
-/* What must be undone before the statement may run again; false: it may not. savepoint 0: nothing
- * was done. */
-static bool prepare_retry(struct task *task, struct session *s, uint32_t savepoint,
-                          enum kv_retry retry, int attempt, bool alone)
+int portal_prepare_retry(struct task *task, struct retry_point *point, struct session *s,
+                         enum kv_retry retry, struct err *err)
 {
-    struct err trouble;
-    if (retry == KV_RETRY_TXN) {
-        if (!alone)
-            return false;
-        foreign_txn_abort(task, s);
-        struct kv_txn *kv = s->txn.kv;
-        s->txn.kv = NULL;
-        s->txn.advisory = NULL; /* let go with it */
-        s->txn.deferred = NULL;
-        if (kv)
-            kv_abort(task, kv);
-        return true;
-    }
-    if (retry == KV_RETRY_NONE || !s->txn.kv)
-        return false;
-    if (savepoint && kv_rollback_to(task, s->txn.kv, savepoint, &trouble))
-        return false;
-    if (retry == KV_RETRY_SCHEMA) {
-        if (node_catalog_load(task, s->node, &trouble))
-            return false;
-        /* The newest catalog did not help: a snapshot that stays is older than an index (S18). */
-        s->txn.tables_only |= attempt && s->txn.isolation != KV_READ_COMMITTED;
-        s->view_state.stamp++;
-    }
-    return true;
-}
+    metric_add(task->core->metrics, METRIC_sql_retries, 1);
 
-bool statement_undo(struct task *task, struct session *s, uint32_t savepoint, int attempt,
-                    struct err *err)
-{
-    enum kv_retry retry = s->txn.kv ? kv_txn_retry(s->txn.kv) : KV_RETRY_NONE;
-    if (s->begin_again)
-        retry = KV_RETRY_SCHEMA;
-    s->begin_again = false;
-    return attempt < RETRIES_MAX && prepare_retry(task, s, savepoint, retry, attempt, false) &&
-           !wait_before_retry(task, attempt, err);
+    /* The newest catalog did not help: a snapshot that stays is older than an index (S18). */
+    s->txn.tables_only |=
+        retry == KV_RETRY_SCHEMA && point->retry_count && s->txn.isolation != KV_READ_COMMITTED;
+    return retry_point_restore(task, point, s, retry, err);
 }
 
 static int run_once(struct task *task, struct session *s, struct portal *p,
-                    struct row_target *target, bool *began, struct err *err)
+                    struct row_target *target, struct err *err)
 {
-    *began = false;
     int rc = 0;
     if (p->state == PORTAL_NEW) {
         rc = portal_open(task, s, p, !p->is_retried, err);
-        *began = p->state == PORTAL_OPEN;
         if (!rc && target->describe && p->shape.has_rows)
             s->client->ops->describe(s->client, &p->shape);
         if (!rc && (p->plan->guarded || p->plan->budget_us > 0))
             return portal_trial_run(task, s, p, target, err);
-    } else {
-        *began = true;
     }
     return rc ? rc : portal_run(task, s, p, target, err);
 }
 
 static int run_attempts(struct task *task, struct session *s, struct portal *p,
-                        struct row_target *target, bool alone, const struct retry_point *point,
-                        struct err *err)
+                        struct row_target *target, struct retry_point *point, struct err *err)
 {
     bool fresh = p->state == PORTAL_NEW, stores = p->stores;
     if (fresh)
@@ -871,41 +809,27 @@ static int run_attempts(struct task *task, struct session *s, struct portal *p,
     p->is_sent_to_client = target->to_client;
     p->output_mark = point->output;
     for (int attempt = 0;; attempt++) {
-        bool began;
         enum kv_retry retry = KV_RETRY_NONE;
         p->is_retried = attempt > 0;
-        int rc = run_once(task, s, p, target, &began, err);
-        if (!rc && !attempt)
-            retry = retry_point_force(point, s, p, target->to_client, alone);
-        if ((rc ? !retry_point_judge_error(s, p, err, &retry) : !retry) || !fresh ||
-            attempt >= RETRIES_MAX || (!target->to_client && target->each && target->rows) ||
-            !retry_point_is_reachable(point, s, p) ||
+        int rc = run_once(task, s, p, target, err);
+        if (rc)
+            retry = retry_point_classify(s, p->prepared != NULL, err);
+        else if (!attempt)
+            retry = retry_point_force(point, s, p, target->to_client);
+
+        point->is_barred |= !fresh || (!target->to_client && target->each && target->rows);
+        if (!retry_point_admits(point, s, retry, rc ? err : NULL) ||
             (rc && !portal_prepare_snapshot_retry(s, p, retry, attempt, rc)) ||
             (target->to_client && !s->client->ops->rewind(s->client, point->output)))
-            return rc;
-        if (!rc)
-            rc = err_set(err, ERR_SERIALIZATION_FAILURE, "a forced retry of the statement failed");
+            return rc && retry ? (int)err->code : rc;
+
         portal_release_run(task, p);
         portal_drop_stored(task, p);
-        retry_point_restore(task, point, s, retry);
-        if (retry == KV_RETRY_GATE) {
-            rc = wait_for_gate(task, s, p, began, point->lock_count, err);
-            if (rc && rc != ERR_SERIALIZATION_FAILURE)
-                return rc;
-            retry = rc ? kv_txn_retry(s->txn.kv) : KV_RETRY_GATE; /* lost while it waited */
-        }
-        struct err why = *err;
-        uint32_t savepoint = began ? p->read.read_seq : 0;
-        if (retry != KV_RETRY_GATE && !prepare_retry(task, s, savepoint, retry, attempt, alone)) {
-            *err = why;
-            return rc;
-        }
+        if (portal_prepare_retry(task, point, s, retry, err))
+            return err->code;
         p->state = PORTAL_NEW;
         p->stores = stores;
         p->position = 0;
-        rc = wait_before_retry(task, attempt, err);
-        if (rc)
-            return rc;
     }
 }
 
@@ -914,12 +838,12 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
 {
     struct retry_point point;
     retry_point_init(&point, s);
-    p->first_inner = point.portal_count;
+    point.is_whole_transaction = alone;
     bool is_measured = portal_measure_start(s, p, target);
-    int rc = run_attempts(task, s, p, target, alone, &point, err);
+    int rc = run_attempts(task, s, p, target, &point, err);
     if (is_measured)
         portal_measure_stop(s, p, target, rc);
-    retry_point_done(&point);
+    retry_point_done(&point, s);
     return rc;
 }
 

@@ -145,11 +145,9 @@ int portal_open_waiting(struct task *task, struct session *s, struct portal *p,
  * failed: that comes again. */
 int portal_open_made(struct task *task, struct session *s, struct portal *p,
                      struct cached_plan *take_plan, struct err *err) MUST_CHECK;
-/* After a failure that allows to do the same again (kv_txn_retry): undoes what was done since the
- * savepoint, and reads the catalog where it was behind. attempt: from 0. False: err stands, or says
- * what came in between. */
-bool statement_undo(struct task *task, struct session *s, uint32_t savepoint, int attempt,
-                    struct err *err);
+/* Acts as retry_point_restore for work that runs a plan, which may then have to avoid an index. */
+int portal_prepare_retry(struct task *task, struct retry_point *point, struct session *s,
+                         enum kv_retry retry, struct err *err) MUST_CHECK;
 /* row_target.each: keeps the rows of a command for a client that takes some at a time. */
 int portal_keep(void *portal, struct batch *batch, struct err *err) MUST_CHECK;
 /* FETCH and MOVE. */

@@ -1,53 +1,53 @@
-/* retry_point.h: the state of a session that an internal retry of a statement returns to.
+/* retry_point.h: hidden retries, after which work has taken effect once (transactions.md, H2).
  *
- * Storage undoes the rows of a failed attempt. The functions and triggers that the attempt ran may
- * also have changed the session: its settings, cursors, notifications and advisory locks. A retry
- * point records that state before the first attempt, so that the statement takes effect once.
- * Sequence values that an attempt has drawn are not given back, as after any rollback.
+ * A retry point is a savepoint together with the session state that a rollback leaves alone. Every
+ * loop that repeats a session's work has this form:
+ *
+ *     retry_point_init
+ *     while the work fails, and retry_point_admits its retry_point_classify
+ *         retry_point_restore
+ *     retry_point_done
  */
 #ifndef CAIRN_SERVER_QUERY_PORTAL_RETRY_POINT_H
 #define CAIRN_SERVER_QUERY_PORTAL_RETRY_POINT_H
 
 #include "server/query/portal/portal.h"
+#include "server/session/session_retry.h"
 
-struct retry_point {
-    struct session_settings *settings, *settings_session; /* Both are counted references. */
-    const struct advisory_step *advisory_steps;
-    const struct advisory_held *advisory;
-    const struct sequence_held *sequences;
-    const struct foreign_modes *foreign_modes;
-    struct notify_step *notify;
-    struct prng random;
-    uint32_t lock_count;
-    uint64_t portal_count;
-    uint64_t output; /* The position in the client's output buffer. */
-    /* The session state that these counters track cannot be restored for a retry. They only show
-     * whether an attempt to run the statement has changed it. */
-    uint64_t catalog_stamp, large_moves, prepared_count, sequence_calls, slot_changes;
-};
-
+/* Pushes a point on the session's stack. The work must begin a storage statement or call
+ * kv_savepoint before it writes or locks. */
 void retry_point_init(struct retry_point *point, struct session *s);
-void retry_point_done(struct retry_point *point);
-/* Returns whether a statement that failed with `err` may be retried internally, and sets *retry to
- * the kind of retry. */
-bool retry_point_judge_error(struct session *s, const struct portal *p, const struct err *err,
-                             enum kv_retry *retry);
-/* Returns whether the session can be restored to `point` for a retry. It cannot if the statement in
- * portal `p` did something that cannot be undone and must not happen twice, such as DDL in a
- * function or a FETCH from an older cursor. */
-bool retry_point_is_reachable(const struct retry_point *point, const struct session *s,
-                              const struct portal *p);
-/* Restores the session to the retry point. The kind of `retry` determines whether storage releases
- * the attempt's locks. The caller must undo the rows and discard the output. */
-void retry_point_restore(struct task *task, const struct retry_point *point, struct session *s,
-                         enum kv_retry retry);
+/* Pops the innermost point. */
+void retry_point_done(struct retry_point *point, struct session *s);
+
+/* Returns the kind of retry that could overcome the error of an attempt. `can_replan` says whether
+ * the next attempt would make its own plans. */
+enum kv_retry retry_point_classify(struct session *s, bool can_replan, const struct err *err);
+/* Returns whether the session can return to the point for such a retry. If it cannot, an internal
+ * error that only asks for the retry becomes serialization_failure (40001). `err` may be NULL. */
+bool retry_point_admits(const struct retry_point *point, const struct session *s,
+                        enum kv_retry retry, struct err *err);
+/* Undoes an attempt, and waits until the next one can succeed. It discards the notices that have
+ * not been sent, but the caller must ensure that no rows have been. Fails if a wait fails. */
+int retry_point_restore(struct task *task, struct retry_point *point, struct session *s,
+                        enum kv_retry retry, struct err *err) MUST_CHECK;
+
+/* Runs that whole loop for work that delivers no rows, and returns the result of its last attempt.
+ */
+int retry_point_run(struct task *task, struct session *s,
+                    int (*work)(struct task *task, void *arg, struct err *err), void *arg,
+                    struct err *err) MUST_CHECK;
+
+/* Returns whether `err` is caused by the server's own work, such as a read restart or a failover.
+ * PostgreSQL would not have raised it, so no exception handler may see it. */
+bool retry_point_hides_error(const struct session *s, const struct err *err);
 /* Returns the kind of retry that debug_optimizations forces after a successful attempt, or
- * KV_RETRY_NONE. A retry is forced only where it cannot change the result. `alone` is true if the
- * statement is its whole transaction, as for portal_run_retrying. */
+ * KV_RETRY_NONE. A retry is forced only where it cannot change the result. */
 enum kv_retry retry_point_force(const struct retry_point *point, const struct session *s,
-                                const struct portal *p, bool to_client, bool alone);
-/* Records that a function has moved or closed `cursor`. Running statements that started after the
- * cursor was opened can then no longer be retried. */
+                                const struct portal *p, bool to_client);
+/* Records that `cursor` is moved or closed, which bars the points that are newer than it. */
 void retry_point_note_cursor(struct session *s, const struct portal *cursor);
+/* Records that the session's transaction is ending. */
+void retry_point_note_end(struct session *s, bool is_committed);
 
 #endif

@@ -259,26 +259,3 @@ int ddl_temp_check_shared_dependents(struct ddl *d, const void *arg, struct err 
     }
     return 0;
 }
-
-/* ---- freeing unreachable rows ---- */
-
-static bool may_read_own(const struct session *s, const struct portal *p)
-{
-    for (uint32_t i = 0; p->plan && p->state <= PORTAL_OPEN && i < p->plan->n_depends; i++)
-        if (p->plan->locks[i] && session_catalog_find(s, p->plan->depends[i]))
-            return true;
-    return false;
-}
-
-void ddl_temp_forget(struct ddl *d)
-{
-    const struct session *s = d->s;
-    if (s->temp.n_loading)
-        return;
-    for (size_t i = 0; i < s->portals.entry_count; i++) {
-        const struct portal *p = s->portals.entries[i].value;
-        if (p && may_read_own(s, p))
-            return;
-    }
-    kv_temp_forget_since(d->txn, s->txn.savepoints ? s->txn.savepoints->seq : 0);
-}

@@ -45,9 +45,6 @@ int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_
 /* A callback for ddl_temp_run. Fails with feature_not_supported (0A000) if the transaction leaves a
  * shared object that depends on one of the session's temporary objects. */
 int ddl_temp_check_shared_dependents(struct ddl *d, const void *arg, struct err *err) MUST_CHECK;
-/* Called after a statement. Frees the temporary rows that neither a rollback nor an open cursor can
- * reach any more. */
-void ddl_temp_forget(struct ddl *d);
 /* Runs `work` as internal DDL in the session's transaction. It sends no notices about cascaded
  * drops. */
 int ddl_temp_run(struct task *task, struct session *s,

@@ -598,9 +598,7 @@ static int load_rows(struct ddl *d, const struct cat_object *table, struct ast_n
     /* The statement looks at no object after this. So the query's functions may change the catalog,
      * as those do that work with temporary tables. */
     session_views_drop(d->s);
-    d->s->temp.n_loading++;
     int rc = session_run_nested(d->task, d->s, &insert->node, d->text, NULL, NULL, affected, err);
-    d->s->temp.n_loading--;
     session_views_keep(d->s);
     return rc;
 }
