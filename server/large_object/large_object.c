@@ -10,7 +10,9 @@
 #include "server/query/portal/portal.h"
 #include "server/schema/common/ddl.h"
 #include "server/session/audit.h"
+#include "server/session/session_retry.h"
 #include "server/session/session_role.h"
+#include "storage/kv_savepoint.h"
 
 enum { MODE_WRITE = 0x20000, MODE_READ = 0x40000 };
 enum { FROM_START, FROM_HERE, FROM_END };
@@ -21,7 +23,8 @@ struct large_descriptor {
     bool writes;
     int64_t at;
     struct kv_read snapshot; /* What the descriptor reads, unless it is open for writing. */
-    uint64_t txn_number;     /* The attempt of the transaction that the snapshot belongs to. */
+    uint32_t seq;            /* The transaction's sequence number when it was opened. */
+    uint64_t created_at;     /* The value of session.retry_clock then. */
 };
 
 struct large_descriptors {
@@ -209,6 +212,14 @@ static void close_descriptor(struct large_descriptors *all, uint32_t i)
     all->free_from = i < all->free_from ? i : all->free_from;
 }
 
+void large_object_roll_back(struct session *s, uint32_t seq)
+{
+    struct large_descriptors *all = s->txn.large;
+    for (uint32_t i = 0; all && i < all->n; i++)
+        if (all->items[i].seq >= seq)
+            close_descriptor(all, i);
+}
+
 static int open_object(struct call *c)
 {
     struct session *s = c->object.s;
@@ -228,10 +239,12 @@ static int open_object(struct call *c)
         return c->err->code;
 
     uint32_t i = find_free(s);
-    s->txn.large->items[i] =
-        (struct large_descriptor){c->object.oid,     owner,
-                                  mode & MODE_WRITE, 0,
-                                  c->snapshot,       kv_txn_id_of(session_kv(s)).number};
+    s->txn.large->items[i] = (struct large_descriptor){.oid = c->object.oid,
+                                                       .owner = owner,
+                                                       .writes = mode & MODE_WRITE,
+                                                       .snapshot = c->snapshot,
+                                                       .seq = kv_txn_seq(session_kv(s)),
+                                                       .created_at = s->retry_clock};
     return answer(c, i);
 }
 
@@ -281,14 +294,13 @@ static int call_descriptor(struct call *c)
 {
     struct session *s = c->object.s;
     uint32_t i = (uint32_t)c->args[0].u.i32;
-    if (!s->txn.large || i >= s->txn.large->n || !s->txn.large->items[i].oid ||
-        s->txn.large->items[i].txn_number != kv_txn_id_of(session_kv(s)).number)
+    if (!s->txn.large || i >= s->txn.large->n || !s->txn.large->items[i].oid)
         return err_set(c->err, ERR_UNDEFINED_OBJECT, "invalid large-object descriptor: %d",
                        c->args[0].u.i32);
     struct large_descriptor *d = &s->txn.large->items[i];
     c->object.oid = d->oid;
     c->object.snapshot = d->writes ? NULL : &d->snapshot;
-    s->txn.large_moves++;
+    session_bar_retries_after(s, d->created_at);
     switch (c->func) {
     case HOST_LO_CLOSE:
         close_descriptor(s->txn.large, i);
@@ -328,9 +340,12 @@ static int unlink_object(struct call *c)
     if (change_object(&c->object, OWNS, c->err) || large_store_remove(&c->object, c->err) ||
         drop_holder(c))
         return c->err->code;
-    for (uint32_t i = 0; all && i < all->n; i++, task_tick(c->object.task, 1))
-        if (all->items[i].oid == c->object.oid)
-            close_descriptor(all, i);
+    for (uint32_t i = 0; all && i < all->n; i++, task_tick(c->object.task, 1)) {
+        if (all->items[i].oid != c->object.oid)
+            continue;
+        session_bar_retries_after(c->object.s, all->items[i].created_at);
+        close_descriptor(all, i);
+    }
     return answer(c, 1);
 }
 

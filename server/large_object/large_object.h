@@ -17,6 +17,8 @@
 int large_object_call(struct task *task, struct session *s, const struct kv_read *caller,
                       enum host_func func, const struct datum *args, struct arena *arena,
                       struct datum *out, struct err *err) MUST_CHECK;
+/* Closes the descriptors that were opened since the savepoint `seq`. */
+void large_object_roll_back(struct session *s, uint32_t seq);
 /* Runs ALTER LARGE OBJECT ... OWNER TO. The caller must check that the session may act as `owner`.
  */
 int large_object_set_owner(struct task *task, struct session *s, uint32_t oid, uint32_t owner,

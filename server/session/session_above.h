@@ -75,6 +75,8 @@ struct session_above {
     /* Read and set the number of cursor names that routines have generated. */
     uint64_t (*count_cursor_names)(const struct session *s);
     void (*set_cursor_name_count)(struct session *s, uint64_t count);
+    /* Discards the deferred checks and triggers of a transaction that begins again. */
+    void (*discard_deferred)(struct task *task, struct session *s);
 };
 
 #endif

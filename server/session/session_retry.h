@@ -28,7 +28,7 @@ struct retry_point {
     uint64_t output; /* The position in the client's output. */
 
     /* These counters only show what an attempt has done. */
-    uint64_t catalog_stamp, large_moves, sequence_calls, slot_changes;
+    uint64_t catalog_stamp, sequence_calls, slot_changes;
 };
 
 /* Records an irreversible change of an object that was created when session.retry_clock was

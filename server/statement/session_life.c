@@ -15,6 +15,7 @@
 #include "server/monitor/counters.h"
 #include "server/monitor/history/deadlock_report.h"
 #include "server/notify/notify.h"
+#include "server/query/constraint/deferred_references.h"
 #include "server/query/constraint/foreign.h"
 #include "server/query/function/query_function.h"
 #include "server/query/learn/view_plan_changes.h"
@@ -168,6 +169,18 @@ static int run_for_routine(struct task *task, struct utility_run *u, struct err 
     return utility_execute(task, u, err);
 }
 
+static void roll_back(struct session *s, uint32_t seq, bool unlocks)
+{
+    ddl_rollback_to(s, seq, unlocks);
+    large_object_roll_back(s, seq);
+}
+
+static void discard_deferred(struct task *task, struct session *s)
+{
+    s->txn.deferred = NULL;
+    deferred_references_end(task, s);
+}
+
 static const struct routine_above for_routines = {
     .command = run_for_routine, .mark = txn_mark, .unmark = txn_unmark, .end = txn_renew};
 
@@ -176,7 +189,8 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .check_routine = routine_check,
                                            .check_unused = routine_check_unused,
                                            .routines = &for_routines,
-                                           .roll_back = ddl_rollback_to,
+                                           .roll_back = roll_back,
+                                           .discard_deferred = discard_deferred,
                                            .count_cursor_names = routine_cursor_count,
                                            .set_cursor_name_count = routine_set_cursor_count,
                                            .check_call = check_call,

@@ -42,7 +42,6 @@ void retry_point_init(struct retry_point *point, struct session *s)
         .cursor_name_count = s->above->count_cursor_names(s),
         .output = s->client->ops->mark(s->client),
         .catalog_stamp = catalog_overlay_stamp(s->txn.overlay),
-        .large_moves = s->txn.large_moves,
         .sequence_calls = sequence_call_count(s),
         .slot_changes = s->replication.slot_changes,
     };
@@ -139,8 +138,7 @@ bool retry_point_admits(const struct retry_point *point, const struct session *s
     if (retry == KV_RETRY_NONE || point->retry_count >= point->retries_max)
         return false;
 
-    bool is_barred = point->is_barred || point->slot_changes != s->replication.slot_changes ||
-                     point->large_moves != s->txn.large_moves;
+    bool is_barred = point->is_barred || point->slot_changes != s->replication.slot_changes;
     if (is_barred && err)
         report_barred(err);
     return !is_barred && (retry == KV_RETRY_TXN ? point->is_whole_transaction : !point->is_aborted);
@@ -179,7 +177,7 @@ static void restart_transaction(struct task *task, struct retry_point *point, st
     task_unmask(task);
     object_unlock_all(task, s);
 
-    s->txn.deferred = NULL;
+    s->above->discard_deferred(task, s);
     s->txn.foreign_modes = NULL;
     s->txn.sequences = NULL;
     s->txn.notify = NULL;

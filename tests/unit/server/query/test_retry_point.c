@@ -226,6 +226,26 @@ static void test_prepared_statements_and_cursors(void **state)
         .may_fail = true});
 }
 
+static void test_large_object_descriptors(void **state)
+{
+    check_function((struct retry_case){
+        .setup = "SELECT lo_from_bytea(77, 'abc');" FUNCTION(
+            "DECLARE d int = lo_open(77, 262144); BEGIN RETURN d || loread(d, 1)::text; END"),
+        .state = "D:0\\x61 "});
+}
+
+/* The references of a lost attempt must not take the place of the next attempt's. */
+static void test_deferred_foreign_keys(void **state)
+{
+    check_case(&(struct retry_case){
+        .setup = "CREATE TABLE a (k int REFERENCES t INITIALLY DEFERRED);"
+                 "CREATE TABLE b (k int REFERENCES t INITIALLY DEFERRED);" FUNCTION(
+                     "BEGIN INSERT INTO a VALUES (1); INSERT INTO b VALUES (2); RETURN ''; END"),
+        .statement = "INSERT INTO t VALUES (1, f())",
+        .answer = "E:23503 Z:I",
+        .is_whole_transaction = true});
+}
+
 static void test_ddl(void **state)
 {
     check_function((struct retry_case){
@@ -378,6 +398,8 @@ int main(void)
         cmocka_unit_test(test_random_and_settings),
         cmocka_unit_test(test_advisory_locks),
         cmocka_unit_test(test_prepared_statements_and_cursors),
+        cmocka_unit_test(test_large_object_descriptors),
+        cmocka_unit_test(test_deferred_foreign_keys),
         cmocka_unit_test(test_ddl),
         cmocka_unit_test(test_pipeline),
         cmocka_unit_test(test_create_table_as),
