@@ -23,9 +23,6 @@ struct session_temp {
     struct session_catalog *catalog;
     /* The storage of the session's temporary tables, or NULL if it has had none. */
     struct kv_temps *storages;
-    /* The number of CREATE TABLE AS statements in progress. Retrying one undoes the DDL that its
-     * functions have run. */
-    uint32_t n_loading;
     uint32_t n_on_commit;
     struct session_on_commit *on_commit;
 };

@@ -51,7 +51,6 @@ struct session_txn {
     struct notify_step *notify;                 /* LISTEN and NOTIFY so far, last first */
     uint32_t foreign_depth;                     /* actions that run, one inside the other */
     struct large_descriptors *large;            /* large_object/large_object.c's, in the arena */
-    uint64_t large_moves;                       /* how often they were used */
     uint64_t txid;                              /* session_txid.h; 0 until it is asked for */
     uint64_t txid_since_us;                     /* The store's clock when it was assigned. */
     struct txid_snapshot *txid_snapshot;        /* The last one computed, on the heap, or NULL. */

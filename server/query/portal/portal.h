@@ -52,7 +52,6 @@ struct portal {
     /* Of a routine's: the read_seq of the statement whose writes it must not see, and the clock of
      * the client's statement. 0: its own. */
     uint32_t read_seq;
-    uint32_t batch_savepoint; /* COPY FROM can roll back to this one to retry a batch, or 0. */
     int64_t statement_us;
     struct portal_snapshot snapshot;
     /* For portal_budget.h. The budget is NULL until the first review. The planner is NULL unless a
@@ -62,8 +61,6 @@ struct portal {
     bool is_sent_to_client;
     uint64_t output_mark;   /* The client's output is rewound to this mark for a retry. */
     bool is_retried;        /* this is not its first attempt */
-    bool used_older_cursor; /* a function that it called has moved or closed such a cursor */
-    uint64_t first_inner;   /* portals from this number on were made while it ran; 0: unknown */
     bool computes;
     bool is_read_only;     /* The statement belongs to a routine that is not volatile. */
     struct portal *caller; /* while it is among session.running: the one around it */
