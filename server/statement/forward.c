@@ -291,6 +291,15 @@ static bool locks_several_objects(const struct cached_plan *plan)
     return count > 1;
 }
 
+/* A plan does not lock the table that a deferrable foreign key references. */
+static bool checks_references(const struct session *s)
+{
+    for (uint32_t i = 0; i < object_lock_count(s); i++)
+        if (s->txn.locks->held[i].mode == KV_ROW_SHARE)
+            return true;
+    return s->references != NULL;
+}
+
 void forward_note_plan(struct session *s, const struct portal *p, const char *tag)
 {
     if (session_is_proxy(s)) {
@@ -299,7 +308,9 @@ void forward_note_plan(struct session *s, const struct portal *p, const char *ta
     }
     const struct cached_plan *plan = p->plan;
     bool ran_statements = s->portal_count > p->number + 1;
-    bool writes_with_others = !(plan->flags & PLAN_READ_ONLY) && locks_several_objects(plan);
+    bool uses_others =
+        locks_several_objects(plan) || (plan->command != PLAN_SELECT && checks_references(s));
+    bool writes_with_others = !(plan->flags & PLAN_READ_ONLY) && uses_others;
     double cost_us = (double)plan_head(exec_plan_bytes(plan->exec))->cost_est;
     s->forward->is_excluded |= !(ran_statements || writes_with_others) ||
                                cost_us > (double)OPTIMIZATION(run_at_leader_cost_us);
