@@ -255,8 +255,11 @@ int retry_point_restore(struct task *task, struct retry_point *point, struct ses
         if (err->code != ERR_SERIALIZATION_FAILURE || !retry_point_admits(point, s, retry, err))
             return err->code;
     }
-    if (retry == KV_RETRY_SCHEMA && node_catalog_load(task, s->node, err))
-        return err->code;
+    if (retry == KV_RETRY_SCHEMA) {
+        s->view_state.stamp++;
+        if (node_catalog_load(task, s->node, err))
+            return err->code;
+    }
 
     uint64_t steps = point->retry_count++;
     if (steps < IMMEDIATE_RETRIES)

@@ -55,9 +55,12 @@ int savepoint_roll_back(struct task *task, struct session *s, const struct sessi
         return err->code;
     foreign_txn_roll_back(task, s);
 
+    uint64_t catalog_stamp = catalog_overlay_stamp(s->txn.overlay);
     if (s->txn.overlay)
         catalog_overlay_rollback(s->txn.overlay, sp->seq);
-    s->view_state.stamp++; /* Newer plans may depend on changes that are now undone. */
+    /* Newer plans may depend on what is undone. Otherwise a plan made for the retry must stay. */
+    if (unlocks || catalog_stamp != catalog_overlay_stamp(s->txn.overlay))
+        s->view_state.stamp++;
     s->above->roll_back(s, sp->seq, unlocks);
 
     session_settings_restore(s, sp->settings, sp->settings_session);
