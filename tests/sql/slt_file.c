@@ -13,21 +13,18 @@ struct reader {
 
 static void append(char **text, const char *more)
 {
-    size_t len = *text ? strlen(*text) : 0, size = strlen(more) + 1;
-    char *longer = realloc(*text, len + size);
-    if (!longer)
+    char *old = *text;
+    if (asprintf(text, "%s%s", old ? old : "", more) < 0)
         abort();
-    memcpy(longer + len, more, size);
-    *text = longer;
+    free(old);
 }
 
 static void add_record(struct slt_file *file, struct slt_record take_record)
 {
-    struct slt_record *records = realloc(file->records, (file->count + 1) * sizeof *records);
-    if (!records)
+    file->records = reallocarray(file->records, file->count + 1, sizeof *file->records);
+    if (!file->records)
         abort();
-    records[file->count++] = take_record;
-    file->records = records;
+    file->records[file->count++] = take_record;
 }
 
 static struct slt_record begin_record(const char *head, unsigned line)

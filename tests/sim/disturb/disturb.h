@@ -51,6 +51,7 @@ struct step {
     const struct slt_record *record;
     struct parse_result parsed; /* It is empty after a syntax error. */
     bool stays, has_ddl;
+    bool is_audited;     /* The checks of cluster_audit.h follow it. */
     uint64_t exceptions; /* A bit for each exception that applies. */
 
     struct observation expected;
@@ -166,8 +167,8 @@ void pass_sleep(struct task *task, uint64_t ns);
 
 extern const char *const aspect_names[ASPECT_COUNT];
 
-/* Sends SQL of any length, with the input of its COPY FROM STDIN unless `copy_data` is NULL. Appends
- * the server's messages to `transcript` unless that is NULL. */
+/* Sends SQL of any length, with the input of its COPY FROM STDIN unless `copy_data` is NULL.
+ * Appends the server's messages to `transcript` unless that is NULL. */
 void observe_run(struct task *task, struct sql_client *client, const char *sql,
                  const char *copy_data, struct buf *transcript);
 /* Fills pass->outcome->seen after a step that has produced `transcript`. */
@@ -209,7 +210,7 @@ bool site_reach(struct task *task, struct pass *pass, enum point point, const st
                 struct site site);
 
 /* Makes the intercepted storage functions report to this pass. */
-void intercept_start(struct pass *pass);
+void intercept_start(struct pass *started);
 /* Returns the client's transaction with this ID, or NULL. */
 const struct kv_txn *intercept_find_txn(const struct kv_client *client, const struct kv_txn_id *id);
 /* Returns whether the transaction's latest statement uses the table. */

@@ -1,8 +1,8 @@
 /* kind.c: the kinds of disturbance. A new kind is one more row of the table at the end. */
 #include "base/config/optimization.h"
 #include "parser/ast_print.h"
-#include "storage/tablet/place.h"
 #include "server/node/node.h"
+#include "storage/tablet/place.h"
 #include "tests/sim/disturb/disturb.h"
 
 enum { LOCKED_ROWS_MAX = 50, RESTART_MS = 1500 };

@@ -54,7 +54,7 @@ static void report_failure(const struct run *run, const struct pass *pass)
             printf("  expected %s: %s\n  observed %s: %s\n", aspect_names[i],
                    step->expected.excerpts[i], aspect_names[i], o->seen.excerpts[i]);
 
-    if (o->differing_aspects >> ASPECT_DATA & 1)
+    if (o->differing_aspects >> ASPECT_DATA & 1 && *step->data_query)
         printf("  the data comes from: %s\n", step->data_query);
 
     printf("  %s --seeds %llu --rounds %u --lines %u..%u %s%s%s%s\n", run->program, run->seed,

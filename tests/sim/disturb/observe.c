@@ -6,6 +6,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/sequence/sequence.h"
 #include "server/session/advisory.h"
+#include "tests/sim/cluster/cluster_audit.h"
 #include "tests/sim/disturb/disturb.h"
 
 /* Reading this many bytes of tables postpones the next read by one step. */
@@ -241,6 +242,26 @@ static void add_data(struct task *task, struct pass *pass)
     buf_done(&transcript);
 }
 
+/* Looks for indexes and replicas that differ, and for locks and tablets that were left. */
+static void add_audit(struct task *task, struct pass *pass)
+{
+    struct intmap sums = {0};
+    struct cluster_audit audit = {0};
+    struct buf line = {0};
+
+    /* The first node's replicas are the standard, so they must have applied the last commit. */
+    pass_sleep(task, 500 * SIM_MS);
+    for (uint32_t i = 0; i < pass->world->n && !*audit.fault; i++) {
+        cluster_audit_start(&audit, pass->world->machines[i].node, &sums);
+        while (!audit.done)
+            pass_sleep(task, SIM_MS);
+    }
+    intmap_done(&sums);
+
+    buf_put_text(&line, audit.fault);
+    add_line(&pass->outcome->seen, ASPECT_DATA, false, &line);
+}
+
 void observe_step(struct task *task, struct pass *pass, struct buf *transcript)
 {
     struct observation *seen = &pass->outcome->seen;
@@ -263,5 +284,7 @@ void observe_step(struct task *task, struct pass *pass, struct buf *transcript)
                       strcasestr(record->sql, "order by");
     add_messages(seen, ASPECT_ROWS, is_ordered, transcript);
     add_session(seen, pass->current->server);
+    if (pass->step->is_audited && seen->status == 'I' && !pass->current->server->advisory)
+        add_audit(task, pass);
     add_data(task, pass);
 }

@@ -33,6 +33,17 @@ static void add_step(struct script *script, const struct slt_record *record, boo
         step->has_ddl |= statement_is_ddl(step->parsed.statements[i].node);
 }
 
+/* A file drops its tables after its last query. */
+static void choose_audited_step(struct script *script)
+{
+    for (uint32_t i = script->step_count; i--;) {
+        struct step *step = &script->steps[i];
+        step->is_audited = step->record->kind == SLT_QUERY && !step->has_ddl;
+        if (step->is_audited)
+            return;
+    }
+}
+
 bool script_open(struct script *script, const char *path, uint64_t seed)
 {
     const char *name = basename(path);
@@ -57,6 +68,7 @@ bool script_open(struct script *script, const char *path, uint64_t seed)
         else if (has_sql)
             add_step(script, record, stays);
     }
+    choose_audited_step(script);
     return true;
 }
 

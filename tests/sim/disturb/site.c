@@ -6,7 +6,7 @@
 /* The rival may itself be waiting for the transaction whose request is held. */
 enum { HOLD_MS_MAX = 150 };
 
-/* A proxy has the process ID of its origin. Other sessions run the jobs of the step or the rival. */
+/* A proxy has the process ID of its origin. Other sessions run jobs, also the rival's. */
 static bool works_for_step(const struct pass *pass, const struct session *s)
 {
     return s->pid == pass->current->server->pid || (!pass->rival_kind && !s->is_background);
