@@ -8,6 +8,10 @@
 
 #include "storage/kv.h"
 
+/* Makes the new transaction of a session lock ignore the locks of this node's transaction `family`,
+ * and of all others that have joined it. It needs LOCK_FAMILY_LEVEL unless `family` is 0. */
+void kv_advisory_join_family(struct kv_txn *txn, uint64_t family);
+
 /* Returns whether kv_advisory_try_session_lock is possible in the group, and saves a round trip. */
 bool kv_advisory_may_try(struct kv *kv, uint32_t group);
 /* Acts as kv_lock with KV_SKIP_LOCKED and then kv_session_lock_persist, in one request. `txn` must

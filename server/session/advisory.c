@@ -9,13 +9,15 @@
 #include "server/session/advisory_lease.h"
 #include "server/session/session_retry.h"
 #include "storage/kv_advisory.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/kv_fence.h"
 #include "storage/tablet/store.h"
 
 struct advisory_lock {
     struct advisory_lock *next;
     struct advisory_key key;
-    bool shared;        /* as it is held: a stronger one stays until both are given back */
+    uint64_t family;    /* What all storage locks of the session on this key have in common. */
+    bool shared;        /* An exclusive lock also stands for a shared one that does not exist. */
     uint32_t counts[2]; /* taken so many times: exclusive, shared */
     struct kv_txn *txn;
     uint64_t created_at; /* The value of session.retry_clock when it was taken. */
@@ -40,12 +42,21 @@ static bool is_same(struct advisory_key a, struct advisory_key b)
     return a.space == b.space && a.number == b.number;
 }
 
-static struct advisory_lock **find_lock(struct session *s, struct advisory_key key)
+/* Returns the link to the session's lock in this mode. It is the end of the list if there is
+ * none. */
+static struct advisory_lock **find_mode(struct session *s, struct advisory_key key, bool shared)
 {
     struct advisory_lock **at = &s->advisory;
-    while (*at && !is_same((*at)->key, key))
+    while (*at && !(is_same((*at)->key, key) && (*at)->shared == shared))
         at = &(*at)->next;
     return at;
+}
+
+/* Returns the link to the weakest of the session's locks that satisfies `wish`. */
+static struct advisory_lock **find_lock(struct session *s, const struct advisory_wish *wish)
+{
+    struct advisory_lock **at = find_mode(s, wish->key, wish->shared);
+    return *at || !wish->shared ? at : find_mode(s, wish->key, false);
 }
 
 static void put_key(struct advisory_key key, struct buf *out)
@@ -204,12 +215,12 @@ static int try_at_once(struct task *task, struct session *s, struct kv_txn *txn,
 }
 
 /* The transaction's own lock on the key, an exclusive one first. */
-static const struct advisory_wish *find_held(const struct session *s, struct advisory_key key)
+static const struct advisory_held *find_held(const struct session *s, struct advisory_key key)
 {
-    const struct advisory_wish *found = NULL;
+    const struct advisory_held *found = NULL;
     for (const struct advisory_held *held = s->txn.advisory; held; held = held->next)
-        if (!held->is_borrowed && is_same(held->lock.key, key) && (!found || found->shared))
-            found = &held->lock;
+        if (!held->is_borrowed && is_same(held->lock.key, key) && (!found || found->lock.shared))
+            found = held;
     return found;
 }
 
@@ -222,24 +233,26 @@ static bool has_borrowed(const struct session *s, struct advisory_key key, bool 
     return false;
 }
 
-static bool is_in_use(const struct session *s, const struct advisory_lock *lock)
+static bool is_in_use(struct session *s, const struct advisory_lock *lock)
 {
-    return lock->counts[0] || lock->counts[1] || has_borrowed(s, lock->key, false) ||
-           has_borrowed(s, lock->key, true);
+    return lock->counts[0] || lock->counts[1] || has_borrowed(s, lock->key, lock->shared) ||
+           (has_borrowed(s, lock->key, true) && !*find_mode(s, lock->key, true));
 }
 
 /* A transaction of its own for the lock. 40001 when the key's leader changed meanwhile. */
 static int take_kept(struct task *task, struct session *s, const struct advisory_wish *wish,
-                     bool *taken, struct kv_txn **out, struct err *err)
+                     uint64_t family, bool *taken, struct kv_txn **out, struct err *err)
 {
     struct kv_txn_options options = session_kv_options(s);
     struct kv_txn *txn = kv_txn_begin(s->node->kv, &options);
+    kv_advisory_join_family(txn, family);
     bool is_tried = false;
     *taken = false;
     int rc = try_at_once(task, s, txn, wish, &is_tried, taken, err);
     if (!rc && is_tried && !*taken && !wish->try) {
         kv_abort(task, txn);
         txn = kv_txn_begin(s->node->kv, &options);
+        kv_advisory_join_family(txn, family);
         is_tried = false;
     }
     if (!rc && !is_tried)
@@ -256,14 +269,29 @@ static int take_kept(struct task *task, struct session *s, const struct advisory
     return 0;
 }
 
-/* Storage would let the session wait for itself. */
-static int refuse_own(const struct advisory_wish *wish, struct err *err)
+static bool has_families(const struct session *s)
 {
-    return session_unsupported(
-        err, wish->shared
-                 ? "a shared advisory lock on a key that the transaction has locked exclusively"
-                 : "an exclusive advisory lock on a key that the session already holds in another "
-                   "mode or scope");
+    return store_level(s->node->store) >= LOCK_FAMILY_LEVEL;
+}
+
+/* Sets *family to the family that a new session lock must join, or to 0 if it needs none. */
+static int choose_family(struct task *task, struct session *s, const struct advisory_wish *wish,
+                         uint64_t *family, struct err *err)
+{
+    const struct advisory_lock *other_mode = *find_mode(s, wish->key, !wish->shared);
+    const struct advisory_held *held = find_held(s, wish->key);
+    bool conflicts = other_mode || (held && !(held->lock.shared && wish->shared));
+    if (conflicts && kv_level_known(task, s->node->kv, LOCK_FAMILY_LEVEL,
+                                    "hold an advisory lock in several modes or scopes", err))
+        return err->code;
+    if (other_mode && held && other_mode->family != held->txn_number)
+        return session_unsupported(err, "upgrading an advisory lock from before a cluster upgrade");
+
+    if (other_mode)
+        *family = other_mode->family;
+    else
+        *family = held && (conflicts || has_families(s)) ? held->txn_number : 0;
+    return 0;
 }
 
 static void note_step(struct session *s, const struct advisory_wish *wish, bool taken)
@@ -285,19 +313,14 @@ static void release(struct task *task, struct session *s, struct advisory_lock *
     free(lock);
 }
 
-int advisory_lock_session(struct task *task, struct session *s, const struct advisory_wish *wish,
-                          bool *taken, struct err *err)
+/* Adds a lock with a storage transaction of its own. The caller must count or borrow it. */
+static int add_lock(struct task *task, struct session *s, const struct advisory_wish *wish,
+                    bool *taken, struct err *err)
 {
-    struct advisory_lock **at = find_lock(s, wish->key);
-    const struct advisory_wish *held = find_held(s, wish->key);
-    if (*at && (wish->shared || !(*at)->shared)) {
-        (*at)->counts[wish->shared]++;
-        note_step(s, wish, true);
-        *taken = true;
-        return 0;
-    }
-    if (*at || (held && !(held->shared && wish->shared)))
-        return refuse_own(wish, err);
+    struct advisory_lock **at = find_mode(s, wish->key, wish->shared);
+    uint64_t family = 0;
+    if (choose_family(task, s, wish, &family, err))
+        return err->code;
     if (s->advisory && mem_budget_check(BUDGET_CONNECTIONS, 0, "another advisory lock", err))
         return err->code;
     struct kv_txn *txn = NULL;
@@ -306,34 +329,55 @@ int advisory_lock_session(struct task *task, struct session *s, const struct adv
     do {
         rc = task_check(task, err);
         if (!rc)
-            rc = take_kept(task, s, wish, taken, &txn, err);
+            rc = take_kept(task, s, wish, family, taken, &txn, err);
     } while (rc == ERR_SERIALIZATION_FAILURE);
     if (rc || !*taken)
         return rc;
     struct advisory_lock *lock = mem_zalloc(1, sizeof *lock);
     *lock = (struct advisory_lock){.key = wish->key, .shared = wish->shared, .txn = txn};
-    lock->counts[wish->shared] = 1;
     lock->created_at = s->retry_clock;
+    lock->family = family ? family : kv_txn_id_of(txn).number;
     *at = lock;
     rc = advisory_lease_add(task, s, asked_us, err);
     if (rc)
         release(task, s, at);
-    else
-        note_step(s, wish, true);
     return rc;
+}
+
+int advisory_lock_session(struct task *task, struct session *s, const struct advisory_wish *wish,
+                          bool *taken, struct err *err)
+{
+    /* A shared lock beside an exclusive one is separate, so that it can outlast that one. */
+    const struct advisory_lock *own = *find_lock(s, wish);
+    bool is_enough = own && (own->shared == wish->shared || own->counts[1] || !has_families(s));
+    *taken = true;
+    int rc = is_enough ? 0 : add_lock(task, s, wish, taken, err);
+    if (rc || !*taken)
+        return rc;
+
+    (*find_lock(s, wish))->counts[wish->shared]++;
+    note_step(s, wish, true);
+    return 0;
 }
 
 int advisory_lock_txn(struct task *task, struct session *s, const struct advisory_wish *wish,
                       bool *taken, struct err *err)
 {
-    const struct advisory_lock *own = *find_lock(s, wish->key);
-    const struct advisory_wish *held = find_held(s, wish->key);
+    const struct advisory_lock *own = *find_lock(s, wish);
+    const struct advisory_held *held = find_held(s, wish->key);
     *taken = true;
-    if ((held && (wish->shared || !held->shared)) ||
+    if ((held && (wish->shared || !held->lock.shared)) ||
         (own && has_borrowed(s, wish->key, wish->shared)))
         return 0;
-    if (own && own->shared && !wish->shared)
-        return refuse_own(wish, err);
+
+    if (!own && *find_mode(s, wish->key, true)) { /* The transaction cannot join that family. */
+        if (add_lock(task, s, wish, taken, err))
+            return err->code;
+        if (!*taken)
+            return 0;
+        own = *find_lock(s, wish);
+    }
+
     uint64_t asked_us = store_clock_us(s->node->store);
     int rc = own ? 0 : lock_key(task, s, session_kv(s), wish, taken, err);
     if (!rc && *taken) {
@@ -402,7 +446,7 @@ void advisory_undo(struct task *task, struct session *s, const struct advisory_s
 {
     for (; s->txn.advisory_steps != since; s->txn.advisory_steps = s->txn.advisory_steps->before) {
         const struct advisory_step *step = s->txn.advisory_steps;
-        struct advisory_lock **at = find_lock(s, step->lock.key);
+        struct advisory_lock **at = find_lock(s, &step->lock);
         if (*at && !step->taken)
             (*at)->counts[step->lock.shared]++;
         else if (*at && (*at)->counts[step->lock.shared])
@@ -412,7 +456,7 @@ void advisory_undo(struct task *task, struct session *s, const struct advisory_s
 
 bool advisory_unlock(struct task *task, struct session *s, const struct advisory_wish *wish)
 {
-    struct advisory_lock **at = find_lock(s, wish->key);
+    struct advisory_lock **at = find_lock(s, wish);
     if (!*at || !(*at)->counts[wish->shared]) {
         session_notice(s, "WARNING", ERR_WARNING, "you don't own a lock of type %s",
                        wish->shared ? "ShareLock" : "ExclusiveLock");

@@ -8,7 +8,8 @@
  * groups hold the lock (lock/advisory_home.h).
  *
  * A transaction that locks a key which its session holds borrows the session's lock. That lock then
- * stays until both the session and the transaction have given it up.
+ * stays until both the session and the transaction have given it up. A session has a lock for each
+ * mode. These and the transaction's own lock do not wait for each other (transactions.md, L12).
  */
 #ifndef CAIRN_SERVER_SESSION_ADVISORY_H
 #define CAIRN_SERVER_SESSION_ADVISORY_H

@@ -12,6 +12,12 @@
 
 enum { ID_BYTES = 16, HOLDER_BYTES = ID_BYTES + 1 };
 
+void kv_advisory_join_family(struct kv_txn *txn, uint64_t family)
+{
+    assert(!txn->n_parts);
+    txn->family = family;
+}
+
 bool kv_advisory_may_try(struct kv *kv, uint32_t group)
 {
     return OPTIMIZATION(session_lock_at_once) && store_level(kv->store) >= REGION_LEVEL &&

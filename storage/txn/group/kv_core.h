@@ -304,6 +304,7 @@ struct kv_txn {
     struct kv_txn_sample *sample; /* What it has used, or NULL if it is not sampled. */
     struct list_node link;        /* The link in the core's `active` list of transactions. */
     uint64_t new_tablet_bytes;    /* Reserved for the tablets that its commit will create. */
+    uint64_t family;              /* See kv_advisory_join_family. */
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/txn/group/lock_family.h"
 
 struct names {
     struct lock_txn **txns;
@@ -39,7 +40,7 @@ static bool is_in_the_way(const struct lock_waiter *earlier, const struct lock_w
 static bool stands_for_rest(const struct lock_waiter *earlier, const struct lock_waiter *waiter)
 {
     return includes(waiter->row, earlier->mode, waiter->mode) &&
-           !lock_held(waiter->row, earlier->txn);
+           !lock_family_holds(waiter->row, earlier->txn);
 }
 
 static bool may_skip(const struct lock_waiter *earlier, const struct lock_waiter *waiter)
@@ -80,7 +81,8 @@ static bool name_earlier(const struct lock_waiter *waiter, const struct lock_wai
 
 static bool blocks(const struct lock_holder *holder, const struct lock_waiter *waiter)
 {
-    return holder->txn != waiter->txn && lock_row_conflict(waiter->row, holder->mode, waiter->mode);
+    return !lock_family_includes(waiter->txn, holder->txn) &&
+           lock_row_conflict(waiter->row, holder->mode, waiter->mode);
 }
 
 static uint32_t count_holders(const struct lock_waiter *waiter)
@@ -111,7 +113,7 @@ uint32_t lock_blockers(struct lock_table *table, const struct lock_waiter *waite
                        struct lock_txn **out, uint32_t max)
 {
     struct names names = {.txns = out, .max = max};
-    if (lock_held(waiter->row, waiter->txn) ||
+    if (lock_family_holds(waiter->row, waiter->txn) ||
         !name_earlier(waiter, find_previous(waiter), false, &names))
         name_holders(table, waiter, &names);
     assert(names.count); /* A waiter gets its lock when the last transaction in its way leaves. */
@@ -122,7 +124,7 @@ uint32_t lock_queue_edges(struct lock_table *table, struct lock_waiter *waiter,
                           struct lock_txn **out, uint32_t max)
 {
     struct names names = {.txns = out, .max = max};
-    if (lock_held(waiter->row, waiter->txn) || !OPTIMIZATION(lock_queue_skipping))
+    if (lock_family_holds(waiter->row, waiter->txn) || !OPTIMIZATION(lock_queue_skipping))
         return lock_blockers(table, waiter, out, max);
     if (name_earlier(waiter, find_obstacle(waiter), true, &names))
         return names.count;

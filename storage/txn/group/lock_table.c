@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "storage/txn/entry/kv_read.h"
+#include "storage/txn/group/lock_family.h"
 
 void lock_table_init(struct lock_table *table)
 {
@@ -245,8 +246,11 @@ uint8_t lock_held(const struct lock_row *row, const struct lock_txn *txn)
 static bool is_blocked_by_holders(const struct lock_row *row, const struct lock_txn *txn,
                                   uint8_t mode)
 {
-    list_each(struct lock_holder, h, &row->holders,
-              row_link) if (h->txn != txn && lock_row_conflict(row, h->mode, mode)) return true;
+    list_each(struct lock_holder, h, &row->holders, row_link)
+    {
+        if (lock_row_conflict(row, h->mode, mode) && !lock_family_includes(txn, h->txn))
+            return true;
+    }
     return false;
 }
 
@@ -483,11 +487,11 @@ bool lock_only_settles(const struct lock_txn *txn, const struct lock_row *row, u
 {
     list_each(struct lock_holder, h, &row->holders, row_link)
     {
-        if (h->txn != txn && lock_row_conflict(row, h->mode, mode) &&
+        if (!lock_family_includes(txn, h->txn) && lock_row_conflict(row, h->mode, mode) &&
             h->txn->phase == LOCK_ACTIVE && !h->txn->dropping)
             return false;
     }
-    return lock_held(row, txn) || !is_blocked_by_waiters(row, txn, mode, NULL);
+    return lock_family_holds(row, txn) || !is_blocked_by_waiters(row, txn, mode, NULL);
 }
 
 void lock_wait(struct lock_table *table, struct lock_waiter *waiter, struct lock_txn *txn,
@@ -502,7 +506,7 @@ void lock_wait(struct lock_table *table, struct lock_waiter *waiter, struct lock
     waiter->failed = 0;
     waiter->knows_obstacle = waiter->is_obstacle = false;
     table->weakest_waits += mode == KV_LOCK_KEY_SHARE;
-    if (lock_held(row, txn)) {
+    if (lock_family_holds(row, txn)) {
         list_each(struct lock_waiter, w, &row->waiters, link) w->knows_obstacle = false;
         list_push_front(&row->waiters, &waiter->link);
     } else {
@@ -525,7 +529,7 @@ static void leave_queue(struct lock_waiter *waiter)
 /* Returns whether all later waiters conflict with this one, so that a long queue costs nothing. */
 static bool blocks_rest(const struct lock_table *table, const struct lock_waiter *w)
 {
-    return !is_table_row(w->row) && !lock_held(w->row, w->txn) &&
+    return !is_table_row(w->row) && !lock_family_holds(w->row, w->txn) &&
            w->mode >= (table->weakest_waits ? KV_LOCK_UPDATE : KV_LOCK_NO_KEY_UPDATE);
 }
 
@@ -535,7 +539,7 @@ static void grant_waiters(struct lock_table *table, struct lock_row *row)
     list_each_safe(struct lock_waiter, w, &row->waiters, link)
     {
         if (is_blocked_by_holders(row, w->txn, w->mode) ||
-            (!lock_held(row, w->txn) && is_blocked_by_waiters(row, w->txn, w->mode, w))) {
+            (!lock_family_holds(row, w->txn) && is_blocked_by_waiters(row, w->txn, w->mode, w))) {
             if (blocks_rest(table, w))
                 return;
             continue;

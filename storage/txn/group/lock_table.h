@@ -20,7 +20,7 @@
  * users first (lock_uses_show), so that it queues behind them. PostgreSQL's fast path.
  *
  * Invariants
- * 1. No two holders of a row conflict. Only a holder of NO KEY UPDATE or UPDATE is its writer.
+ * 1. Only holders of one family conflict. Only a holder of NO KEY UPDATE or UPDATE is its writer.
  * 2. A request waits if it conflicts with a holder; that a waiter is in the way matters to table
  * locks alone, as in PostgreSQL.
  * 3. Who waits is granted the lock when no holder conflicts any more, nor a waiter that came
@@ -194,6 +194,7 @@ struct lock_txn {
     struct replaced_rows *replaced; /* keys that it deleted and inserted again; may be NULL */
     bool moved_rows;                /* it has changed the key of some row */
     struct list_node spill_link; /* of table->spilled, when it has one */
+    uint64_t family; /* The number of the transaction whose family it has joined (L12), or 0. */
 };
 
 struct lock_waiter {

@@ -307,9 +307,10 @@ static void load_kept(struct txn_group *g, const struct txn_command *c)
     txn->gated = c->flags & TXN_GATES;
     /* A replicated record of a transaction's locks always lists at least one lock. */
     assert(c->n_items && (!txn->gated || c->ts));
-    txn->started = c->session;
+    txn->started = txn->gated ? c->session : 0;
     txn->parked = txn_parked_item(c, &item);
     txn->parked_anchor = c->anchor_group;
+    txn->family = txn->gated || txn->parked ? 0 : c->session;
     for (uint32_t i = 0; txn->parked && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct lock_row *row = i ? load_row(g, txn, &item) : NULL;
         /* Point to the row values in the group's replicated state instead of copying them. Copying

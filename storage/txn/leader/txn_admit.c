@@ -101,6 +101,8 @@ struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *cal
         txn->session = call->session;
         txn->anchor_group = call->anchor_group;
     }
+    if (call->op == TXN_OP_LOCK && call->session)
+        txn->family = call->session;
     /* Some lock requests name READ COMMITTED whatever the level of their transaction is. */
     if (call->isolation > txn->isolation)
         txn->isolation = call->isolation;

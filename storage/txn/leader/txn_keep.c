@@ -11,6 +11,9 @@
  *     KEEP with the body of a LOCK          -> u8 enum kv_row_result
  *     ADVISORY_HOLDERS table (varint),      -> n x (u32 node, u32 boot epoch, u64 transaction,
  *                      start, end (sized)           u8 is a session lock)
+ *
+ * From LOCK_FAMILY_LEVEL on, the field `session` of a session lock's LOCK and KEEP requests, and of
+ * its log entry, is the family that it joins, or 0 (transactions.md, L12).
  */
 #include <assert.h>
 
@@ -23,7 +26,9 @@ static void build_entry(const struct lock_txn *txn, struct buf *out)
         container_of(list_first(&txn->holders), struct lock_holder, txn_link);
     assert(h->row->writer != txn); /* a lock alone: no value would come back with it */
     txn_command_begin(out,
-                      &(struct txn_command){.kind = TXN_KEEP, .txn = txn->id, .n_items = 1}, NULL);
+                      &(struct txn_command){
+                          .kind = TXN_KEEP, .txn = txn->id, .session = txn->family, .n_items = 1},
+                      NULL);
     txn_item_put(out, &(struct txn_item){.storage = h->row->space->storage,
                                          .shard = h->row->space->shard,
                                          .mode = h->mode,
@@ -46,6 +51,7 @@ static int keep_lock(struct task *task, struct txn_group *g, const struct txn_ca
         return err_set(err, ERR_INTERNAL_ERROR, "a session lock must consist of a single lock");
     txn->kept = true; /* from now on it ends by an entry behind this one */
     txn->heard_ns = 0;
+    txn->family = call->session; /* A lock that a new leader has restored lacks it. */
     build_entry(txn, &entry);
     int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);
     buf_done(&entry);

@@ -471,6 +471,8 @@ void kv_txn_call_init(const struct kv_txn *txn, const struct kv_part *part, uint
     };
     if (op == TXN_OP_COMMIT || op == TXN_OP_PREPARE || op == TXN_OP_PARK)
         txn_call_fence(txn, call);
+    if (op == TXN_OP_LOCK || op == TXN_OP_KEEP)
+        call->session = txn->family;
     if (part) {
         call->lock_epoch = part->lock_epoch;
         call->incarnation = part->incarnation;

@@ -41,7 +41,8 @@ for round in $(seq "$ROUNDS"); do
     mine=$((leader % 3 + 1))
     other=$((mine % 3 + 1))
     open_session "$mine"
-    took=$(say 'SELECT 1 FROM pg_advisory_lock(42);')
+    # The new leader must accept that one session holds key 43 in both modes.
+    took=$(say 'SELECT 1 FROM pg_advisory_lock(42), pg_advisory_lock_shared(43), pg_advisory_lock(43) x;')
     kill_node "$leader"
     [ "$other" -eq "$leader" ] && other=$((6 - mine - leader))
     tried=$(try "$other")
