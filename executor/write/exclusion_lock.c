@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "executor/item_key.h"
 #include "executor/write/exclusion.h"
+#include "storage/kv_write_many.h"
 #include "types/index/index_class.h"
 
 enum {
@@ -26,6 +27,7 @@ struct lock_plan {
     struct item_list own, shared;
     struct buf key;
     uint64_t values; /* The hash of the current row's values that are compared with =. */
+    bool is_escalated; /* Each row locks the root of its tree. */
 };
 
 /* Adds the lock key for one tree node, in the key format of an inverted index. The node covers the
@@ -71,8 +73,7 @@ static void plan_inverted(struct lock_plan *l, const struct index_input *in, uin
         if (key->kind == PLAN_EXCLUDE_EQUAL) {
             struct bytes_view bytes = type_key_bytes(key->type_oid, &value, l->own.arena).u.bytes;
             l->values = hash_bytes(view_data(&bytes), bytes.len, l->values);
-        } else if (key->kind == PLAN_EXCLUDE_OVERLAP && whole &&
-                   in->n <= OPTIMIZATION(exclusion_range_lock_rows)) {
+        } else if (key->kind == PLAN_EXCLUDE_OVERLAP && whole && !l->is_escalated) {
             if (!item_range_places(key->type_oid, &value, l->own.arena, &low, &high))
                 return;
             whole = false;
@@ -146,10 +147,20 @@ static int lock_all(struct exec *x, const struct lock_plan *l, struct err *err)
     }
 }
 
+/* A range takes dozens of locks, which a load cannot afford. A series of bookings must not block
+ * others, however, so each transaction has an allowance for its larger writes. */
+static bool must_escalate(struct kv_txn *txn, uint32_t row_count)
+{
+    enum { ALLOWANCE_FACTOR = 16 };
+    uint64_t rows_max = (uint64_t)OPTIMIZATION(exclusion_range_lock_rows);
+    return row_count > rows_max && kv_count_ranges(txn, row_count) > rows_max * ALLOWANCE_FACTOR;
+}
+
 int exclusion_lock(struct target *t, uint32_t index, const struct index_input *in,
                    struct arena *arena, struct err *err)
 {
     struct lock_plan l = {.index = &t->indexes[index], .own.arena = arena, .shared.arena = arena};
+    l.is_escalated = l.index->plan->items.n && must_escalate(t->x->env.txn, in->n);
     int rc = 0;
     for (uint32_t i = 0; i < in->n && !rc; i++) {
         if (l.index->plan->items.n)

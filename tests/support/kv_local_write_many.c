@@ -39,6 +39,11 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
     return 0;
 }
 
+uint64_t kv_count_ranges(struct kv_txn *txn, uint32_t count)
+{
+    return count;
+}
+
 void kv_expect_further_waits(struct kv_txn *txn)
 {
 }

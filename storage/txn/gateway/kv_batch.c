@@ -154,6 +154,11 @@ void kv_forgo_announcements(struct kv_txn *txn)
     txn->unannounced_statement = txn->statements;
 }
 
+uint64_t kv_count_ranges(struct kv_txn *txn, uint32_t count)
+{
+    return txn->range_count += count;
+}
+
 void kv_expect_further_waits(struct kv_txn *txn)
 {
     txn->waiting_statement = txn->statements;

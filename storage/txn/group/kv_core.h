@@ -305,6 +305,7 @@ struct kv_txn {
     struct list_node link;        /* The link in the core's `active` list of transactions. */
     uint64_t new_tablet_bytes;    /* Reserved for the tablets that its commit will create. */
     uint64_t family;              /* See kv_advisory_join_family. */
+    uint64_t range_count;         /* See kv_count_ranges. */
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */
