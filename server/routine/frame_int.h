@@ -94,7 +94,12 @@ struct routine_session {
     struct frame *innermost;
     uint64_t portal_count; /* The counter for generated cursor names. */
     int64_t table_count;   /* The counter for transition_table.number. */
+    /* The rows of the transaction's deferred triggers, or NULL. */
+    struct trigger_rows *trigger_rows;
 };
+
+/* Returns the session's state, which the first call creates. */
+struct routine_session *routines_of(struct session *s);
 
 /* How control continues after a statement. */
 enum flow { FLOW_NEXT, FLOW_EXIT, FLOW_CONTINUE, FLOW_RETURN };

@@ -75,7 +75,7 @@ void routine_session_done(struct session *s)
     s->routines = NULL;
 }
 
-static struct routine_session *routines_of(struct session *s)
+struct routine_session *routines_of(struct session *s)
 {
     if (!s->routines) {
         s->routines = mem_zalloc(1, sizeof *s->routines);

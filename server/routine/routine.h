@@ -56,6 +56,8 @@ void routine_session_init(struct session *s);
 /* These get and set the number of cursors for which the session has generated a name. */
 uint64_t routine_cursor_count(const struct session *s);
 void routine_set_cursor_count(struct session *s, uint64_t count);
+/* Frees the rows of the transaction's deferred triggers. */
+void routine_end_transaction(struct task *task, struct session *s);
 /* Frees the session's cached routines. No routine may be running. */
 void routine_session_done(struct session *s);
 

@@ -14,6 +14,7 @@
 #include "server/query/portal/rule_action.h"
 #include "server/routine/routine_int.h"
 #include "server/routine/row_xmin.h"
+#include "server/routine/trigger_rows.h"
 #include "server/session/run_as_owner.h"
 #include "server/session/session_role.h"
 
@@ -284,16 +285,9 @@ static int run_trigger(struct task *task, struct session *s, struct trigger_call
 struct deferred_trigger {
     struct deferred_event event;
     struct trigger_call call;
+    uint64_t rows_offset; /* See trigger_rows.h. */
     struct kv_txn_id txn;
 };
-
-static struct datum *keep_row(struct arena *arena, const struct datum *row, uint32_t n)
-{
-    struct datum *kept = row ? arena_array(arena, struct datum, n + 1) : NULL;
-    for (uint32_t c = 0; row && c < n; c++)
-        kept[c] = datum_copy(&row[c], arena);
-    return kept;
-}
 
 static bool is_deferred(const struct session *s, const struct cat_object *trigger)
 {
@@ -319,19 +313,32 @@ static int fire_deferred(struct task *task, struct session *s, struct deferred_e
                          uint32_t count, struct err *err)
 {
     struct deferred_trigger *e = (struct deferred_trigger *)events[0];
-    return is_pending(s, e) ? run_trigger(task, s, &e->call, err) : 0;
+    if (!is_pending(s, e))
+        return 0;
+
+    struct trigger_call call = e->call;
+    struct arena arena;
+    arena_init(&arena, &s->account);
+    int rc = trigger_rows_load(task, s, e->rows_offset, &arena, &call, err);
+    if (!rc)
+        rc = run_trigger(task, s, &call, err);
+    arena_done(&arena);
+    return rc;
 }
 
 static const struct deferred_kind trigger_kind = {1, is_event_deferred, fire_deferred};
 
-static int defer(struct session *s, const struct trigger_call *call, struct err *err)
+static int defer(struct task *task, struct session *s, const struct trigger_call *call,
+                 struct err *err)
 {
     struct session_txn *t = &s->txn;
     struct deferred_trigger *e = arena_new(&t->arena, struct deferred_trigger);
+    if (trigger_rows_save(task, s, call, &e->rows_offset, err))
+        return err->code;
+
     e->call = *call;
-    e->call.old = keep_row(&t->arena, call->old, call->n_columns);
-    e->call.new_row = keep_row(&t->arena, call->new_row, call->n_columns);
     e->call.old_key = view_copy(&t->arena, view_data(&call->old_key), call->old_key.len);
+    e->call.old = e->call.new_row = NULL;
     e->txn = kv_txn_id_of(t->kv);
     t->deferred_trigger_count++;
     return deferred_events_add(s, &e->event, &trigger_kind, err);
@@ -386,7 +393,7 @@ static int run_or_defer(struct task *task, struct session *s, struct trigger_cal
                         struct err *err)
 {
     if (is_deferred(s, catalog_view_object(&s->view, call->trigger_oid)))
-        return defer(s, call, err);
+        return defer(task, s, call, err);
     /* A foreign key action reads the latest row versions, but the statements of the triggers that
      * it fires must use the normal snapshot. */
     bool reads_latest = s->txn.reads_latest;

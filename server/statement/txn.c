@@ -55,6 +55,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
     retry_point_note_end(s, committed);
     counters_end_transaction(s, committed);
     stat_snapshot_clear(s);
+    routine_end_transaction(task, s);
     ddl_temp_end(s);
     ddl_end(task, s);
     if (t->jobs)
