@@ -26,7 +26,7 @@ struct lock_plan {
     const struct target_index *index;
     struct item_list own, shared;
     struct buf key;
-    uint64_t values; /* The hash of the current row's values that are compared with =. */
+    uint64_t values;   /* The hash of the current row's values that are compared with =. */
     bool is_escalated; /* Each row locks the root of its tree. */
 };
 

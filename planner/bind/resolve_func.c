@@ -827,9 +827,9 @@ static bool means_compiled(const struct binder *b, const struct ast_list *name,
     return ast_count(name) == 1 && (b->view_depth || (b->view->is_trusted && is_own));
 }
 
-/* A user's is chosen if it takes exactly these types, if none that is compiled in fits as well, or if it
- * hides the one that does: then *oper is that one and `args` what it takes. Else *out is the call
- * of one that is compiled in. */
+/* A user-defined operator is chosen if it fits better than the built-in ones, or hides the one that
+ * fits. Then *oper is that operator and `args` has its arguments. Otherwise *out is the call of a
+ * built-in operator. */
 static int choose_operator(struct binder *b, const struct ast_list *name, struct expr *left,
                            struct expr *right, const struct ast_node *at,
                            const struct cat_object **oper, struct call_args *args,

@@ -234,7 +234,7 @@ static int open_object(struct call *c)
      * they intend, so only an actual change takes the lock. */
     if (use_object_of(&c->object, false, mode & MODE_WRITE ? WRITES : READS, &owner, c->err))
         return c->err->code;
-    /* Reading the size locks the table of pages against a rewrite, which would void the snapshot. */
+    /* Reading the size locks the pages against a rewrite, which would void the snapshot. */
     if (c->object.snapshot && large_store_size(&c->object, &(int64_t){0}, c->err))
         return c->err->code;
 
@@ -249,7 +249,8 @@ static int open_object(struct call *c)
 }
 
 /* Checks after a read that the object still exists and is still accessible. Otherwise a deleted
- * object would look short, and a reused OID would expose another role's object. A snapshot rules out both. */
+ * object would look short, and a reused OID would expose another role's object. A snapshot rules
+ * out both. */
 static int check_still_there(struct call *c, struct large_descriptor *d)
 {
     return d->writes ? use_object_of(&c->object, false, WRITES, &d->owner, c->err) : 0;

@@ -25,7 +25,7 @@ struct invocation {
      * is no calling statement. */
     uint32_t read_seq;
     bool may_commit;
-    struct arena *arena; /* The arena in which the result is allocated. */
+    struct arena *arena;      /* The arena in which the result is allocated. */
     struct host_pages *pages; /* Takes the first rows of a large set, unless NULL. */
 };
 
