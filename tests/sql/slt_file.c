@@ -21,9 +21,6 @@ static void append(char **text, const char *more)
 
 static void add_record(struct slt_file *file, struct slt_record take_record)
 {
-    file->records = reallocarray(file->records, file->count + 1, sizeof *file->records);
-    if (!file->records)
-        abort();
     file->records[file->count++] = take_record;
 }
 
@@ -102,8 +99,14 @@ bool slt_file_read(const char *path, int tablets, struct slt_file *file)
     struct reader r = {.file = file, .tablets = tablets};
     char *text = NULL;
     size_t capacity = 0;
-    *file = (struct slt_file){0};
-    for (unsigned line = 1; getline(&text, &capacity, in) >= 0; line++) {
+    unsigned line_count = 0;
+    while (getline(&text, &capacity, in) >= 0)
+        line_count++;
+    *file = (struct slt_file){.records = calloc(line_count + 1, sizeof *file->records)};
+    if (!file->records || fseek(in, 0, SEEK_SET))
+        abort();
+
+    for (unsigned line = 1; line <= line_count && getline(&text, &capacity, in) >= 0; line++) {
         text[strcspn(text, "\n")] = 0;
         take_line(&r, text, line);
     }

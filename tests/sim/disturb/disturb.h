@@ -64,7 +64,7 @@ struct script {
     const char *path;
     uint64_t seed; /* It combines the seed of the run with the name of the file. */
     bool is_repeatable_read;
-    bool is_large;    /* It gets only one round, and is in no sample. */
+    bool is_large;    /* The samples of --every omit it. */
     bool has_control; /* The control pass has run. */
     struct slt_file file;
     struct arena arena;

@@ -1,6 +1,7 @@
 /* main.c: the options, passes and reports of disturb_sim. */
 #include <getopt.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -8,6 +9,9 @@
 
 /* A pass that ends early is followed by one that repeats its steps, so these bound the cost. */
 enum { FAILURES_PER_FILE_MAX = 3, PASSES_PER_ROUND_MAX = 4 };
+
+/* With --disturbances, a file gets no further round once it has used more CPU time than this. */
+enum { FILE_CPU_MS = 500, DISTURBANCE_CPU_MS = 15 };
 
 struct range {
     unsigned long long first, last;
@@ -155,6 +159,15 @@ static unsigned run_round(struct run *run, struct pass *pass)
     return failures;
 }
 
+/* Returns the CPU time of the finished passes, less the allowance for their disturbances. */
+static long long measure_excess_ms(const struct run *run)
+{
+    struct rusage usage;
+    getrusage(RUSAGE_CHILDREN, &usage);
+    return usage.ru_utime.tv_sec * 1000 + usage.ru_utime.tv_usec / 1000 -
+           (long long)count_disturbances(run) * DISTURBANCE_CPU_MS;
+}
+
 static bool run_script(struct run *run, struct world *world, struct script *script)
 {
     struct pass pass = {world,
@@ -171,12 +184,19 @@ static bool run_script(struct run *run, struct world *world, struct script *scri
     exception_mark(script);
 
     unsigned failures = 0;
-    uint64_t last_round = script->is_large ? run->rounds.first : run->rounds.last;
+    long long excess_ms_max = measure_excess_ms(run) + FILE_CPU_MS;
     pass.mode = PASS_DISTURBED;
     pass.is_verbose = run->is_verbose;
     for (pass.round = (uint32_t)run->rounds.first;
-         pass.round <= last_round && failures < FAILURES_PER_FILE_MAX; pass.round++)
+         pass.round <= run->rounds.last && failures < FAILURES_PER_FILE_MAX; pass.round++) {
         failures += run_round(run, &pass);
+        if (run->wanted && measure_excess_ms(run) > excess_ms_max) {
+            if (run->lists_left_out)
+                printf("%s: left out (rounds after %u): The file is slow.\n", script->path,
+                       pass.round);
+            break;
+        }
+    }
     return !failures;
 }
 
