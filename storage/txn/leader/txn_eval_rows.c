@@ -393,14 +393,14 @@ static void leave_changed(struct serving *s, struct lock_row *row, bool fresh, b
         lock_release(&s->g->locks, s->txn, row);
 }
 
-/* Since its writer read it, where he minds that. Old files need not be asked. */
+/* Returns whether a newer version may exist and would matter. In an index it does not (S17). */
 static bool may_have_changed(const struct serving *s, const uint8_t *key, uint32_t key_len)
 {
-    if (!s->only_unchanged && s->call->isolation == KV_READ_COMMITTED)
+    if (!s->lsm || (s->claimed && !s->claim.may_be_committed))
         return false;
-    if (s->claimed && !s->claim.may_be_committed)
-        return false;
-    return s->lsm && lsm_may_hold(s->lsm, key, key_len, key, key_len, s->call->read_ts);
+    bool is_table = lsm_schema(s->lsm)->home == s->storage || s->storage < PLACE_SYSTEM_STORAGES;
+    return (s->only_unchanged || (is_table && s->call->isolation != KV_READ_COMMITTED)) &&
+           lsm_may_hold(s->lsm, key, key_len, key, key_len, s->call->read_ts);
 }
 
 /* L2. An INSERT takes a key that another row had. own: what this transaction last did to the key;
