@@ -164,15 +164,30 @@ int op_create(struct exec *x, plan_off at, struct op **out, struct err *err)
     return stack_call(create_here, &args, err);
 }
 
+static void keep_retry_error(struct exec *x, const struct err *err)
+{
+    if (x->env.txn && !x->retry_error && (x->retry = kv_txn_retry(x->env.txn)) != KV_RETRY_NONE)
+        x->retry_error = arena_memdup(&x->arena, err, sizeof *err);
+}
+
+/* An expression defers the error of a subquery while it finishes the earlier rows. */
+static int call_subplan(struct task *task, void *exec, uint32_t index, const struct vec *args,
+                        uint32_t n_args, const uint16_t *sel, uint32_t n, struct vec *out,
+                        struct arena *arena, uint32_t *failed, struct err *err)
+{
+    int rc = exec_subplan_call(task, exec, index, args, n_args, sel, n, out, arena, failed, err);
+    if (rc)
+        keep_retry_error(exec, err);
+    return rc;
+}
+
 void op_fail_later(struct op *op, const struct err *err)
 {
     if (!op->stop)
         op->stop = op_alloc(op->x, sizeof *op->stop);
     *op->stop = *err;
     op->failed = true;
-    struct exec *x = op->x;
-    if (x->env.txn && !x->retry_error && (x->retry = kv_txn_retry(x->env.txn)) != KV_RETRY_NONE)
-        x->retry_error = arena_memdup(&x->arena, err, sizeof *err);
+    keep_retry_error(op->x, err);
 }
 
 /* At most rows_max of a batch; the rest stays pending. */
@@ -480,7 +495,7 @@ static struct exec *create_exec(struct exec_plan *plan, const struct exec_env *e
                                     .env = env->host ? &env->host->env : env->types,
                                     .params = env->params,
                                     .n_params = env->n_params,
-                                    .subplan = exec_subplan_call,
+                                    .subplan = call_subplan,
                                     .subplan_ctx = x};
     return x;
 }
