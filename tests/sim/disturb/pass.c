@@ -314,7 +314,11 @@ struct world *pass_create_world(uint64_t seed, bool is_verbose)
     struct world *w = world_create(&config, &result);
     if (seed % 4) /* Small memtables take much longer to simulate. */
         w->memtable_bytes = 0;
-    sim_run_for(w->sim, 3 * SIM_SECOND);
+    sim_run_for(w->sim, SIM_SECOND);
+    for (uint32_t i = 0; i < w->n;
+         i++) /* The files compare times that different nodes have read. */
+        sim_clock_skew(w->sim, i, 0, 0);
+    sim_run_for(w->sim, 2 * SIM_SECOND);
     sim_node_start(w->sim, w->n, set_up, w);
     while (!w->calm)
         sim_run_for(w->sim, 100 * SIM_MS);

@@ -10,7 +10,7 @@
 static const char large_files[] =
     "collation_long_search.slt index_computed.slt index_inverted.slt large_value.slt "
     "scan_changed_rows.slt unread_values.slt vector_classes.slt vector_precision.slt "
-    "vector_search.slt";
+    "vector_search.slt foreign_key_due.slt";
 
 void *script_share(size_t bytes)
 {
