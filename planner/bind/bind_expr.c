@@ -631,8 +631,7 @@ static int bind_array(struct binder *b, struct scope *s, const struct ast_array_
         return rc;
     const struct type_info *t = type_info((*out)->type);
     if (t && t->category == 'A' && !t->array)
-        return bind_check_array_items(b, (*out)->args, (*out)->n_args,
-                                      err); /* One more dimension. */
+        return 0; /* arrays in an array: one dimension more */
     if (!t || !t->array)
         return refuse(b, "an array of this type", &a->node, err);
     (*out)->type = array_type_of((*out)->type);

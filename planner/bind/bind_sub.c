@@ -6,7 +6,6 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_trace.h"
 #include "planner/bind/binder.h"
-#include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
 #include "types/type/array.h"
 
@@ -72,10 +71,6 @@ static int bind_value(struct binder *b, struct scope *s, const struct ast_sub_li
                     type_name(column->type, b->arena));
             return bind_error(b, &link->node, err);
         }
-        struct expr *value =
-            bind_as_domain(b, l->query->targets[0].expr, bind_domain_of_output(b, l->query, 0));
-        if (bind_check_array_items(b, &value, 1, err))
-            return err->code;
         *out = make_subquery(b, l, type, -1);
     } else {
         *out = make_subquery(b, l, column->type, column->typmod);

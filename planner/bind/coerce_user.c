@@ -88,27 +88,6 @@ int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coer
     return rc;
 }
 
-int bind_check_array_items(struct binder *b, struct expr *const *items, uint32_t count,
-                           struct err *err)
-{
-    uint32_t type = items[0]->type;
-    bool is_stored = b->records_refs || b->view_depth || b->bound_table || b->trace;
-    if (is_stored || !array_element_type(type) || array_type_of(type))
-        return 0;
-
-    uint32_t domain = bind_domain_of(b, items[0]);
-    if (!domain || domain & USER_TYPE_ARRAY)
-        return 0;
-    for (uint32_t i = 1; i < count; i++)
-        if (bind_domain_of(b, items[i]) != domain)
-            return 0;
-
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "an array of a domain over an array is not supported");
-    err_hint(err, "Cast the values to %s to get an array with one more dimension.",
-             type_name(type, b->arena));
-    return bind_expr_error(b, items[0], err);
-}
-
 /* ---- rows ---- */
 
 struct expr *bind_named_row(struct binder *b, uint32_t type, const struct target *fields,

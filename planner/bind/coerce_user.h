@@ -66,10 +66,5 @@ bool bind_is_row_made(const struct expr *e);
 uint32_t bind_named_fields(struct binder *b, struct expr *e, struct target **out);
 /* Gives the untyped literals of a ROW(...) the type unknown again, which its binary form shows. */
 void bind_keep_unknown_fields(struct binder *b, struct expr *row);
-/* Checks the items of an ARRAY constructor. Fails with feature_not_supported (0A000) if PostgreSQL
- * would make an array of a domain over an array of them. A stored definition passes, because those
- * of earlier releases must still be restored. */
-int bind_check_array_items(struct binder *b, struct expr *const *items, uint32_t count,
-                           struct err *err) MUST_CHECK;
 
 #endif
