@@ -161,34 +161,59 @@ static void add_to_query(struct binder *b, struct query *q, struct cte *cte)
 struct cte_source {
     const struct ast_node *query;
     struct scope scope;
+    /* New readers get a copy unless this is 0. It counts the option NOT MATERIALIZED, and the
+     * queries that are being copied and can read this one. */
+    int32_t reason_count;
 };
 
 static void keep_source(struct binder *b, const struct scope *s, struct cte *cte,
                         const struct ast_common_table_expr *def)
 {
-    const struct query *q = cte->query;
-    if (def->materialize != AST_CTE_NOT_MATERIALIZED || b->records_refs)
-        return;
-    bool has_effects =
-        q->in_with || q->locks || q->reads_volatile || query_traits(b, q) & EXPR_HAS_VOLATILE;
-    if (has_effects || cte_varies(cte))
+    if (cte->materialize || b->records_refs)
         return;
 
     cte->source = arena_new(b->arena, struct cte_source);
-    *cte->source = (struct cte_source){def->query, *s};
+    *cte->source =
+        (struct cte_source){def->query, *s, def->materialize == AST_CTE_NOT_MATERIALIZED};
+}
+
+/* Copies of copies grow exponentially, so they may use only a part of the limit on relations. */
+static bool needs_copy(struct binder *b, const struct cte *cte)
+{
+    if (!cte->source || !cte->source->reason_count || cte->n_refs != 1)
+        return false;
+
+    const struct query *q = cte->query;
+    bool has_effects =
+        q->in_with || q->locks || q->reads_volatile || query_traits(b, q) & EXPR_HAS_VOLATILE;
+    return !has_effects && !cte_varies(cte) && b->n_rels < REL_NESTED_MAX / 4;
+}
+
+/* A WITH query that is inlined into its only reader must also be inlined into copies of it. */
+static void add_reason(const struct scope *s, int32_t change)
+{
+    for (; s; s = s->parent)
+        for (const struct cte_scope *c = s->ctes; c; c = c->next)
+            if (c->cte->source)
+                c->cte->source->reason_count += change;
 }
 
 int bind_with_reader(struct binder *b, struct cte **cte, struct err *err)
 {
-    struct cte_source *source = (*cte)->source;
-    if (!source || !(*cte)->n_refs)
+    if (!needs_copy(b, *cte))
         return 0;
 
+    struct cte_source *source = (*cte)->source;
     struct cte *copy = arena_memdup(b->arena, *cte, sizeof *copy);
     copy->slot = b->n_ctes++;
     copy->n_refs = 0;
-    if (bind_query(b, &source->scope, source->query, false, &copy->query, err))
-        return err->code;
+
+    add_reason(&source->scope, 1);
+    int rc = bind_query(b, &source->scope, source->query, false, &copy->query, err);
+    add_reason(&source->scope, -1);
+    if (rc)
+        return rc;
+
     add_to_query(b, source->scope.query, copy);
     *cte = copy;
     return 0;

@@ -152,7 +152,7 @@ struct cte {
     bool in_recursion;          /* binding its own recursive term */
     struct pnode *body;         /* its plan, once made (planner/opt) */
     double rows;                /* estimated; 0 = not planned yet */
-    struct cte_source *source;  /* Set if each reader gets its own copy (bind_with_reader). */
+    struct cte_source *source;  /* Set if a reader may get its own copy (bind_with_reader). */
 };
 
 struct on_conflict {
