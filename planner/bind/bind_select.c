@@ -163,7 +163,10 @@ int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
         } else {
             struct target t = {0};
             const char *field = ast_is(a_indirection, item->val) ? ast_output_name(item) : NULL;
+            uint32_t refused_count = b->xmin.refused_count;
             rc = bind_expr(b, s, item->val, &t.expr, err);
+            if (rc == 0)
+                bind_xmin_defer(b, refused_count, &t.expr);
             if (rc == 0 && !s->keep_unknown)
                 rc = coerce_unknown_text(b, t.expr, &t.expr, err);
             /* A field may be stored as the column that it was made of. */

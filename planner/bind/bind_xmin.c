@@ -284,12 +284,24 @@ static bool is_zero(const struct expr *e)
     return e->op == EXPR_CONST && e->type == TYPE_INT4 && !e->value.null && !e->value.u.i32;
 }
 
+/* Returns whether `e` is an age from which monitors warn of a wraparound. No row is that old. */
+static bool is_wraparound_age(const struct expr *e)
+{
+    enum { AGE_MIN = 1000000 };
+    while (is_cast(e))
+        e = e->args[0];
+    if (e->op != EXPR_CONST || e->value.null)
+        return false;
+    return (e->type == TYPE_INT4 && e->value.u.i32 >= AGE_MIN) ||
+           (e->type == TYPE_INT8 && e->value.u.i64 >= AGE_MIN);
+}
+
 static bool is_age(const struct binder *b, const struct expr *e)
 {
     return e->op == EXPR_FUNC && e->func == FUNC_AGE && is_user_row(find_source(b, e->args[0]));
 }
 
-/* Replaces *age, which was counted as refused before it was known to be compared with 0. */
+/* Replaces *age, which was counted as refused before its use was known, by 0 or 1. */
 static void rewrite_age(struct binder *b, struct scope *s, struct expr **age)
 {
     enum { FUNC_BOOL_TO_INT4 = 2558 };
@@ -314,6 +326,10 @@ static struct expr *rewrite_operator(struct binder *b, struct scope *s, struct e
     if (e->type == TYPE_BOOL && is_zero(e->args[!side])) {
         if (is_age(b, e->args[side]))
             rewrite_age(b, s, &e->args[side]);
+        return e;
+    }
+    if (e->type == TYPE_BOOL && is_wraparound_age(e->args[!side]) && is_age(b, e->args[side])) {
+        rewrite_age(b, s, &e->args[side]);
         return e;
     }
     if (!is_equality) {
@@ -361,6 +377,12 @@ static void rewrite_comparison(struct binder *b, struct scope *s, struct expr **
             *e = rewrite_operator(b, s, written, side);
 }
 
+/* The two comparisons of a BETWEEN share one age, whose refusal neither may take back. */
+static bool compares_age(const struct binder *b, const struct expr *e)
+{
+    return e->n_args == 2 && (is_age(b, e->args[0]) || is_age(b, e->args[1]));
+}
+
 void bind_xmin_rewrite(struct binder *b, struct scope *s, struct expr **e)
 {
     struct expr *written = *e;
@@ -371,10 +393,13 @@ void bind_xmin_rewrite(struct binder *b, struct scope *s, struct expr **e)
 
     if (written->op == EXPR_AND || written->op == EXPR_OR) { /* BETWEEN and rows are bound so. */
         for (uint32_t i = 0; i < written->n_args && !compute_over(1); i++)
-            rewrite_comparison(b, s, &written->args[i]);
+            if (!compares_age(b, written->args[i]))
+                rewrite_comparison(b, s, &written->args[i]);
     } else if (written->op == EXPR_IN || written->op == EXPR_ANY_ARRAY) {
         if (find_source(b, written->args[0]).xmin && search_id(b, written).is_certain)
             b->xmin.refused_count++;
+    } else if (written->n_args == 1 && is_call_of(written, "max") && is_age(b, written->args[0])) {
+        rewrite_age(b, s, &written->args[0]);
     } else if (needs_real_id(written)) {
         bind_xmin_note_order(b, written->args[0]);
     } else {
@@ -386,6 +411,20 @@ void bind_xmin_note_order(struct binder *b, const struct expr *e)
 {
     if (b->xmin.is_used && is_user_row(find_source(b, e)))
         b->xmin.refused_count++;
+}
+
+void bind_xmin_defer(struct binder *b, uint32_t earlier_count, struct expr **column)
+{
+    if (b->xmin.refused_count == earlier_count || !b->view_depth || b->records_refs || b->trace ||
+        expr_traits(*column) & EXPR_HAS_SRF)
+        return;
+
+    struct datum no_key = datum_bytes("", 0);
+    struct expr *args[] = {make_integer(b, TYPE_OID, 0),
+                           expr_const(b->arena, TYPE_BYTEA, -1, &no_key)};
+    struct expr *failure = expr_call(b->arena, FUNC_IS_OWN_ROW, TYPE_BOOL, args, 2);
+    *column = make_case(b, failure, *column, expr_const_null(b->arena, (*column)->type, -1));
+    b->xmin.refused_count = earlier_count;
 }
 
 int bind_xmin_check(const struct binder *b, struct err *err)

@@ -4,7 +4,7 @@
  * the current transaction has written a row, which is all that most other uses ask:
  *
  *     xmin = v       CASE WHEN <the transaction's ID> = v THEN <own row> ELSE xmin = v END
- *     age(xmin)      (NOT <own row>)::int, if it is compared with 0
+ *     age(xmin)      (NOT <own row>)::int, in max(), or compared with 0 or with a million or more
  *
  * The first form is used, also through casts of xmin, if v may be the transaction's ID. A use
  * that needs the order or the outcome of other transactions fails when its statement is planned.
@@ -30,6 +30,9 @@ struct bind_xmin {
 void bind_xmin_rewrite(struct binder *b, struct scope *s, struct expr **e);
 /* Notes that the statement orders rows by `e`. */
 void bind_xmin_note_order(struct binder *b, const struct expr *e);
+/* Makes a view's column that cannot be answered fail only when it is computed, so that the other
+ * columns stay readable. earlier_count was refused_count before the column was bound. */
+void bind_xmin_defer(struct binder *b, uint32_t earlier_count, struct expr **column);
 /* Fails with feature_not_supported (0A000) if a use of xmin cannot be answered. */
 int bind_xmin_check(const struct binder *b, struct err *err) MUST_CHECK;
 

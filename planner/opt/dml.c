@@ -10,6 +10,7 @@
 #include "planner/opt/partitioned.h"
 #include "planner/rewrite/recheck.h"
 #include "types/expr/setting_reader.h"
+#include "types/func/row_version.h"
 
 struct carried {
     struct planner *p;
@@ -452,6 +453,31 @@ static bool find_written_key(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
+static struct expr *answer_own_test(struct expr *e, void *arg, struct err *err)
+{
+    struct key_search search = *(const struct key_search *)arg;
+    if (e->op == EXPR_FUNC && e->func == FUNC_IS_OWN_ROW)
+        expr_walk(e->args[1], find_written_key, &search);
+    return search.is_found ? expr_const_bool(search.p->arena, true) : e;
+}
+
+/* A view may ask whether a row is the transaction's own (bind_xmin.h). A written row always is. */
+static int answer_own_tests(struct planner *p, const struct query *q, struct err *err)
+{
+    struct key_search search = {p, q->target_rel};
+    bool returns_written = q->command != PLAN_DELETE && !q->merge && !q->returned;
+    for (uint32_t i = 0; returns_written && i < q->n_returning; i++) {
+        struct expr **e = &q->returning[i].expr;
+        if (expr_rewrite(p->arena, *e, answer_own_test, &search, e, err))
+            return err->code;
+    }
+
+    for (struct view_check *c = p->b->rels[q->target_rel]->through->checks; c; c = c->next)
+        if (expr_rewrite(p->arena, c->condition, answer_own_test, &search, &c->condition, err))
+            return err->code;
+    return 0;
+}
+
 /* Only scans supply ctid. The binder cannot refuse it for a written row if a view hides it. */
 static int check_written_keys(struct planner *p, const struct query *q, struct err *err)
 {
@@ -459,6 +485,8 @@ static int check_written_keys(struct planner *p, const struct query *q, struct e
     struct key_search search = {p, q->target_rel};
     if (!target->through)
         return 0;
+    if (p->b->xmin.is_used && answer_own_tests(p, q, err))
+        return err->code;
     for (uint32_t i = 0; i < q->n_returning; i++)
         expr_walk(q->returning[i].expr, find_written_key, &search);
     for (const struct view_check *check = target->through->checks; check; check = check->next)
