@@ -20,6 +20,16 @@ static void put_row(struct record_log *log, const struct datum *row, uint32_t co
         record_log_put_value(log, &row[i]);
 }
 
+/* PostgreSQL needs no temporary file for these rows, so they leave most of temp_file_limit to the
+ * transaction's statements. */
+static bool has_room(struct spill_space *space, uint64_t size_bytes)
+{
+    enum { LIMIT_SHARE = 4 };
+    int64_t limit_kb = atomic_load(&space->limit_kb);
+    uint64_t used_bytes = atomic_load(&space->used_bytes) + size_bytes;
+    return limit_kb < 0 || used_bytes < (uint64_t)limit_kb * 1024 / LIMIT_SHARE;
+}
+
 int trigger_rows_save(struct task *task, struct session *s, const struct trigger_call *call,
                       uint64_t *offset, struct err *err)
 {
@@ -32,7 +42,13 @@ int trigger_rows_save(struct task *task, struct session *s, const struct trigger
     *offset = record_log_begin(&rows->log);
     put_row(&rows->log, call->old, call->n_columns);
     put_row(&rows->log, call->new_row, call->n_columns);
-    return record_log_end(task, &rows->log, *offset, err);
+
+    /* Rows that the file has no room for stay in memory. */
+    struct spill_space *space = session_spill(s);
+    rows->log.space = has_room(space, rows->log.tail.len) ? space : NULL;
+    int rc = record_log_end(task, &rows->log, *offset, err);
+    rows->log.space = space;
+    return rc;
 }
 
 static struct datum *take_row(struct buf_reader *record, uint32_t count, struct arena *arena)
