@@ -33,6 +33,7 @@ struct batch_store {
     struct piece *pieces;
     size_t piece_count, piece_capacity;
     uint64_t row_count, memory_bytes, file_bytes, charged_bytes;
+    uint64_t optional_bytes; /* The part of the file that is charged to the node's space. */
     bool spills;
     struct buf tail; /* The encoded records that have not been written to the file yet. */
     uint64_t tail_row;
@@ -65,6 +66,8 @@ void batch_store_destroy(struct task *task, struct batch_store *store)
             err_clear(&ignored);
     }
     spill_space_release(store->space, &store->charged_bytes);
+    if (store->optional_bytes)
+        spill_space_release(spill_space_whole(store->space), &store->optional_bytes);
     mem_release(store->account, store->piece_capacity * sizeof *store->pieces);
     buf_done(&store->tail);
     free(store->pieces);
@@ -114,9 +117,29 @@ static void add_piece(struct batch_store *store, struct piece piece)
     store->pieces[store->piece_count++] = piece;
 }
 
-static int write_tail(struct task *task, struct batch_store *store, struct err *err)
+/* Charges the tail to the node's space, which thus counts the optional rows of all sessions. */
+static int charge_optional(struct task *task, struct batch_store *store, struct err *err)
 {
-    if (spill_space_charge(store->space, store->tail.len, &store->charged_bytes, err))
+    enum { CHECK_BYTES = 1 << 20 };
+    struct spill_space *whole = spill_space_whole(store->space);
+    uint64_t before = store->optional_bytes, free_bytes = 0, total_bytes = 0;
+    if (spill_space_charge(whole, store->tail.len, &store->optional_bytes, err))
+        return err->code;
+    if (before && before / CHECK_BYTES == store->optional_bytes / CHECK_BYTES)
+        return 0;
+
+    if (fs_free_space(task, whole->dir, &free_bytes, &total_bytes, err))
+        return err->code;
+    if (atomic_load(&whole->used_bytes) + CHECK_BYTES > free_bytes / LIMIT_SHARE)
+        return err_set(err, ERR_DISK_FULL, "the disk has no room for optional rows");
+    return 0;
+}
+
+static int write_tail(struct task *task, struct batch_store *store, bool is_optional,
+                      struct err *err)
+{
+    if (is_optional ? charge_optional(task, store, err)
+                    : spill_space_charge(store->space, store->tail.len, &store->charged_bytes, err))
         return err->code;
     if (!store->file) {
         struct spill_space *whole = spill_space_whole(store->space);
@@ -137,7 +160,7 @@ static int write_tail(struct task *task, struct batch_store *store, struct err *
 }
 
 static int add_records(struct task *task, struct batch_store *store, struct batch *batch,
-                       struct err *err)
+                       bool is_optional, struct err *err)
 {
     struct buf *tail = &store->tail;
     for (uint32_t row = 0, count = batch_count(batch); row < count;) {
@@ -153,7 +176,8 @@ static int add_records(struct task *task, struct batch_store *store, struct batc
         store_le32(tail->data + at + 4, end - row);
         store->row_count += end - row;
         row = end;
-        if (tail->len >= (size_t)OPTIMIZATION(spill_buffer_bytes) && write_tail(task, store, err))
+        if (tail->len >= (size_t)OPTIMIZATION(spill_buffer_bytes) &&
+            write_tail(task, store, is_optional, err))
             return err->code;
     }
     return 0;
@@ -189,26 +213,28 @@ int batch_store_add(struct task *task, struct batch_store *store, struct batch *
         return 0;
     store->spills = store->spills || must_spill(task, store);
     bool computes = compute_open(task);
-    int rc = store->spills ? add_records(task, store, batch, err) : add_batch(store, batch, err);
+    int rc =
+        store->spills ? add_records(task, store, batch, false, err) : add_batch(store, batch, err);
     compute_close(task, computes);
     return rc;
 }
 
-bool batch_store_spill_if_room(struct task *task, struct batch_store *store)
+bool batch_store_add_optional(struct task *task, struct batch_store *store, struct batch *batch)
 {
-    struct spill_space *space = store->space;
-    uint64_t free_bytes = 0, total_bytes = 0;
-    struct err err;
-    if (!space ||
-        fs_free_space(task, spill_space_whole(space)->dir, &free_bytes, &total_bytes, &err))
+    if (!store->space)
         return false;
 
-    int64_t limit_kb = space->whole ? atomic_load(&space->limit_kb) : -1;
-    uint64_t used_bytes = atomic_load(&space->used_bytes) + store->memory_bytes;
-    bool has_room = used_bytes < free_bytes / LIMIT_SHARE &&
-                    (limit_kb < 0 || used_bytes < (uint64_t)limit_kb * 1024 / LIMIT_SHARE);
-    store->spills |= has_room;
-    return has_room;
+    struct err err;
+    store->spills = true;
+    bool computes = compute_open(task);
+    int rc = add_records(task, store, batch, true, &err);
+    compute_close(task, computes);
+    return rc == 0;
+}
+
+uint64_t batch_store_optional_bytes(const struct batch_store *store)
+{
+    return store ? store->optional_bytes : 0;
 }
 
 /* ---- reading ---- */

@@ -36,9 +36,12 @@ void batch_store_destroy(struct task *task, struct batch_store *store);
 /* Appends a copy of the batch's live rows. The caller checks the account's limit. */
 MUST_CHECK int batch_store_add(struct task *task, struct batch_store *store, struct batch *batch,
                                struct err *err);
-/* Sends all further rows to the file. Returns false instead if the store already takes more than a
- * small share of temp_file_limit or of the free disk space. It is for rows that may be dropped. */
-bool batch_store_spill_if_room(struct task *task, struct batch_store *store);
+/* Appends rows that the caller can do without. They go to the file, and do not count toward
+ * temp_file_limit. Returns false if they cannot be written, or if all such rows of the node would
+ * take more than an eighth of its free disk space. The caller must then destroy the store. */
+bool batch_store_add_optional(struct task *task, struct batch_store *store, struct batch *batch);
+/* Returns the size of these rows in the file, or 0 if `store` is NULL. */
+uint64_t batch_store_optional_bytes(const struct batch_store *store);
 /* Returns a copy of at least one and at most rows_max rows, starting at `row`, which counts from 0
  * and must exist. The batch belongs to the caller. */
 MUST_CHECK int batch_store_read(struct task *task, struct batch_store *store,

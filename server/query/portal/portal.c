@@ -606,20 +606,48 @@ int portal_keep(void *portal, struct batch *batch, struct err *err)
     return store_batch(task_running(), portal, batch, err);
 }
 
+/* Acts as pull, and closes the execution at the end of its rows. */
+static int pull_to_store(struct task *task, struct portal *p, uint64_t rows_max, struct batch **out,
+                         struct err *err)
+{
+    int rc = pull(task, p, rows_max, out, err);
+    if (rc || !*out)
+        portal_trial_note(task, p, rc ? err : NULL);
+    if (!rc && !*out) {
+        close_run(task, p);
+        p->state = PORTAL_DONE;
+    }
+    return rc;
+}
+
+int portal_stream_batch(struct task *task, struct session *s, struct portal *p, uint64_t rows_max,
+                        struct row_target *target, struct err *err)
+{
+    struct batch *batch = NULL;
+    int rc = pull_to_store(task, p, rows_max, &batch, err);
+    if (rc || !batch)
+        return rc;
+
+    target->rows += batch_count(batch);
+    p->stored_rows = p->position += batch_count(batch);
+    p->stores = batch_store_add_optional(task, p->stored, batch);
+    if (!p->stores)
+        portal_drop_stored(task, p);
+
+    rc = task_check(task, err); /* A canceled encoding may have left the batch incomplete. */
+    if (!rc)
+        rc = deliver(task, s, p, target, batch, err);
+    batch_destroy(batch);
+    return rc ? rc : check_memory(p, err);
+}
+
 int portal_store_until(struct task *task, struct portal *p, uint64_t rows, struct err *err)
 {
     while (p->exec && p->stored_rows < rows) {
         struct batch *batch = NULL;
-        int rc = pull(task, p, rows - p->stored_rows, &batch, err);
+        int rc = pull_to_store(task, p, rows - p->stored_rows, &batch, err);
         if (rc || !batch)
-            portal_trial_note(task, p, rc ? err : NULL);
-        if (rc)
             return rc;
-        if (!batch) {
-            close_run(task, p);
-            p->state = PORTAL_DONE;
-            break;
-        }
         rc = store_batch(task, p, batch, err);
         batch_destroy(batch);
         if (rc)

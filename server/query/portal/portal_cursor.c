@@ -4,6 +4,10 @@
 #include "server/query/portal/portal_store.h"
 #include "server/query/portal/retry_point.h"
 
+/* A cursor without SCROLL always stores its first rows. The size of its file is limited, so that a
+ * long export neither pays for a copy of all rows nor competes with the log for the disk. */
+enum { FIRST_BYTES_MAX = 1 << 20, FILE_BYTES_MAX = 256 << 20 };
+
 /* A cursor computes its rows with the settings that are in effect when the first one is needed. */
 static void adopt_settings(struct portal *p)
 {
@@ -119,36 +123,78 @@ static int skip_ahead(struct task *task, struct session *s, struct portal *p, ui
     return portal_run(task, s, p, target, err);
 }
 
-/* A cursor without SCROLL rarely moves backward, so its rows must not exhaust the temporary space.
- * If there is no room for the next `count` rows, it delivers those that it has stored, reduces
- * `count`, and stores none from then on. */
-static int outgrow_store(struct task *task, struct session *s, struct portal *p, int64_t *count,
-                         struct row_target *target, struct err *err)
+/* Moves a cursor that keeps no rows, and adds to target->rows. */
+static int fetch_forward_unstored(struct task *task, struct session *s, struct portal *p,
+                                  int64_t count, struct row_target *target, struct err *err)
 {
-    enum { CHECK_BYTES = 1 << 20, FIRST_STEP_ROWS = 64 };
-    uint64_t upto = *count == INT64_MAX ? UINT64_MAX : p->position + (uint64_t)*count;
-    bool has_room = true;
-    while (has_room && p->exec && p->stored_rows < upto) {
-        uint64_t checks = batch_store_bytes(p->stored) / CHECK_BYTES;
-        uint64_t next = p->stored_rows + (checks ? p->stored_rows / checks + 1 : FIRST_STEP_ROWS);
-        if (portal_store_until(task, p, next < upto ? next : upto, err))
-            return err->code;
-
-        /* In PostgreSQL, a cursor that locks rows cannot move backward. */
-        if (batch_store_bytes(p->stored) / CHECK_BYTES > checks)
-            has_room =
-                p->plan->flags & PLAN_READ_ONLY && batch_store_spill_if_room(task, p->stored);
-    }
-    if (!p->exec || has_room)
+    uint64_t delivered = target->rows;
+    if (p->state == PORTAL_DONE || delivered == (uint64_t)count)
         return 0;
 
-    target->rows = p->stored_rows - p->position;
-    int rc = portal_deliver_stored(task, s, p, target, p->position, target->rows, err);
-    *count -= *count == INT64_MAX ? 0 : (int64_t)target->rows;
-    p->position = p->stored_rows;
-    p->stores = false;
-    portal_drop_stored(task, p);
+    target->rows_max = count == INT64_MAX ? 0 : (uint64_t)count - delivered;
+    int rc = portal_run(task, s, p, target, err);
+    target->rows += delivered;
     return rc;
+}
+
+/* Returns whether a cursor without SCROLL may write more rows to its file. */
+static bool may_store_more(const struct session *s, const struct portal *p)
+{
+    enum { LIMIT_SHARE = 8 };
+    int64_t limit_kb = s->settings->s.temp_file_limit;
+    if (!(p->plan->flags & PLAN_READ_ONLY)) /* PostgreSQL cannot move a locking cursor backward. */
+        return false;
+    if (batch_store_optional_bytes(p->stored) >= FILE_BYTES_MAX)
+        return false;
+    if (limit_kb < 0)
+        return true;
+
+    uint64_t used_bytes = FIRST_BYTES_MAX;
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        const struct portal *other = s->portals.entries[i].value;
+        used_bytes += other ? batch_store_optional_bytes(other->stored) : 0;
+    }
+    return used_bytes < (uint64_t)limit_kb * 1024 / LIMIT_SHARE;
+}
+
+/* A cursor without SCROLL rarely moves backward. Beyond its first rows, it therefore delivers each
+ * batch at once, and keeps a copy only as long as there is room. */
+static int fetch_forward_copying(struct task *task, struct session *s, struct portal *p,
+                                 int64_t count, struct row_target *target, struct err *err)
+{
+    enum { STEP_ROWS = 64 };
+    uint64_t upto = p->position + (uint64_t)count;
+    while (p->exec && p->stored_rows < upto && batch_store_bytes(p->stored) < FIRST_BYTES_MAX) {
+        uint64_t next = p->stored_rows + STEP_ROWS;
+        if (portal_store_until(task, p, next < upto ? next : upto, err))
+            return err->code;
+    }
+    if (!p->exec || p->stored_rows >= upto)
+        return fetch_forward_stored(task, s, p, count, target, err);
+
+    int rc = fetch_forward_stored(task, s, p, (int64_t)(p->stored_rows - p->position), target, err);
+    while (!rc && p->stores && p->exec && p->position < upto) {
+        p->stores = may_store_more(s, p);
+        if (p->stores)
+            rc = portal_stream_batch(task, s, p, upto - p->position, target, err);
+        else
+            portal_drop_stored(task, p);
+    }
+    if (rc || !p->stores)
+        return rc ? rc : fetch_forward_unstored(task, s, p, count, target, err);
+
+    p->position += p->position < upto; /* The cursor is behind its last row. */
+    return 0;
+}
+
+/* Moves such a cursor `count` rows forward, and delivers only the last one. */
+static int skip_copying(struct task *task, struct session *s, struct portal *p, int64_t count,
+                        struct row_target *target, struct err *err)
+{
+    if (fetch_forward_copying(task, s, p, count - 1, &(struct row_target){0}, err))
+        return err->code;
+    return p->stores ? fetch_forward_copying(task, s, p, 1, target, err)
+                     : fetch_forward_unstored(task, s, p, 1, target, err);
 }
 
 /* Before the first row and behind the last there is nothing to fetch again. */
@@ -180,19 +226,17 @@ static int move(struct task *task, struct session *s, struct portal *p, uint8_t 
         (dir == AST_FETCH_FORWARD && count > 0) || (dir == AST_FETCH_RELATIVE && count == 1);
     if (p->exec && forward)
         exec_promise_rows(p->exec, p->position + (uint64_t)count);
-    if (p->stores && p->stores_first && forward && outgrow_store(task, s, p, &count, target, err))
-        return err->code;
-    if (!p->stores && !forward)
-        return skip_ahead(task, s, p, dir, count, target, err);
-    if (!p->stores) {
-        uint64_t kept = target->rows;
-        if (p->state == PORTAL_DONE || !count)
-            return 0;
-        target->rows_max = count == INT64_MAX ? 0 : (uint64_t)count;
-        int rc = portal_run(task, s, p, target, err);
-        target->rows += kept;
-        return rc;
-    }
+    if (!p->stores)
+        return forward ? fetch_forward_unstored(task, s, p, count, target, err)
+                       : skip_ahead(task, s, p, dir, count, target, err);
+    if (p->stores_first && forward)
+        return fetch_forward_copying(task, s, p, count, target, err);
+
+    int64_t origin = dir == AST_FETCH_ABSOLUTE ? (int64_t)p->position : 0;
+    bool skips = dir != AST_FETCH_BACKWARD && count > origin;
+    if (skips && p->exec && batch_store_optional_bytes(p->stored))
+        return skip_copying(task, s, p, count - origin, target, err);
+
     bool reverse = dir == AST_FETCH_BACKWARD || count < 0 || dir == AST_FETCH_ABSOLUTE;
     if (p->no_scroll && (reverse || count == 0))
         return refuse_backward(p, err);
