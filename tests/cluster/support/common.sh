@@ -308,10 +308,10 @@ check() { # NAME WANTED GOT
 check_absent() { # NAME EXTENDED_PATTERN COMMAND...
     absent_name=$1 absent_pattern=$2
     shift 2
-    if "$@" >"$DIR/absent" 2>&1; then
-        check "$absent_name" '' "$(grep -aE -e "$absent_pattern" "$DIR/absent")"
+    if "$@" >"$DIR/check_absent.out" 2>&1; then
+        check "$absent_name" '' "$(grep -aE -e "$absent_pattern" "$DIR/check_absent.out")"
     else
-        check "$absent_name" 'exit status 0' "exit status $?: $(tail -n 3 "$DIR/absent")"
+        check "$absent_name" 'exit status 0' "exit status $?: $(tail -n 3 "$DIR/check_absent.out")"
     fi
 }
 ends() { # STATUS TEXT ARGUMENT...: checks that cairnctl exits with STATUS and prints TEXT
