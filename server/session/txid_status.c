@@ -14,7 +14,7 @@ enum { FIRST_NORMAL_XID = 3 };
 
 struct open_txn {
     int session_count;
-    bool is_implicit;
+    bool is_resumed;
 };
 
 struct ended_txn {
@@ -30,9 +30,11 @@ struct txid_table {
     struct intmap open;      /* Maps an ID to its struct open_txn. */
     struct ended_txn *ended; /* A ring buffer. NULL until the first transaction ends. */
     uint64_t n_ended;
-    uint64_t *requested; /* A ring buffer with txid_and_fate of the IDs that are not implicit. */
-    uint64_t requested_count;
-    uint64_t known_from, assignable_from;
+    /* A ring buffer with txid_and_fate of the transactions that did not simply commit. */
+    uint64_t *exceptions;
+    uint64_t exception_count;
+    uint64_t presumed_from; /* From this ID on, all exceptions are in the ring. */
+    uint64_t known_from, assignable_from, last_assigned;
     hlc_time forgotten_until;
 };
 
@@ -78,7 +80,7 @@ void txid_table_destroy(struct txid_table *book)
     intmap_done(&book->open);
     lock_done(&book->lock);
     mem_budget_free(BUDGET_HISTORY, book->ended);
-    mem_budget_free(BUDGET_HISTORY, book->requested);
+    mem_budget_free(BUDGET_HISTORY, book->exceptions);
     free(book);
 }
 
@@ -99,24 +101,28 @@ uint64_t txid_table_assign(struct txid_table *book, uint64_t first, uint64_t ste
     if (txid > UINT32_MAX && (uint32_t)txid < FIRST_NORMAL_XID)
         txid += step;
     book->assignable_from = txid + 1;
+    if (!book->last_assigned)
+        raise_to(&book->presumed_from, txid);
+    book->last_assigned = txid;
     count_open(book, txid, 1);
     lock_give(&book->lock);
     return txid;
-}
-
-void txid_table_mark_implicit(struct txid_table *book, uint64_t txid)
-{
-    lock_take(&book->lock);
-    struct open_txn *txn = intmap_get(&book->open, txid);
-    txn->is_implicit = true;
-    lock_give(&book->lock);
 }
 
 void txid_table_resume(struct txid_table *book, uint64_t txid)
 {
     lock_take(&book->lock);
     count_open(book, txid, 1);
+    struct open_txn *txn = intmap_get(&book->open, txid);
+    txn->is_resumed = true;
     lock_give(&book->lock);
+}
+
+static void add_exception(struct txid_table *book, uint64_t txid, enum txid_outcome fate)
+{
+    uint64_t *place = &book->exceptions[book->exception_count++ % TXID_TABLE_ENDED_MAX];
+    raise_to(&book->presumed_from, (*place >> FATE_BITS) + 1);
+    *place = txid << FATE_BITS | fate;
 }
 
 void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fate,
@@ -125,12 +131,12 @@ void txid_table_end(struct txid_table *book, uint64_t txid, enum txid_outcome fa
     lock_take(&book->lock);
     if (!book->ended) {
         book->ended = mem_budget_zalloc(BUDGET_HISTORY, TXID_TABLE_ENDED_MAX, sizeof *book->ended);
-        book->requested =
-            mem_budget_zalloc(BUDGET_HISTORY, TXID_TABLE_ENDED_MAX, sizeof *book->requested);
+        book->exceptions =
+            mem_budget_zalloc(BUDGET_HISTORY, TXID_TABLE_ENDED_MAX, sizeof *book->exceptions);
     }
     const struct open_txn *txn = intmap_get(&book->open, txid);
-    if (!txn || !txn->is_implicit)
-        book->requested[book->requested_count++ % TXID_TABLE_ENDED_MAX] = txid << FATE_BITS | fate;
+    if (!txn || txn->is_resumed || fate != TXID_COMMITTED)
+        add_exception(book, txid, fate);
     count_open(book, txid, -1);
     struct ended_txn *place = ended_before(book, 0), *last = ended_before(book, 1);
     raise_to(&book->known_from, (place->txid_and_fate >> FATE_BITS) + 1);
@@ -175,12 +181,16 @@ static enum txid_outcome find_ended(const struct txid_table *book, uint64_t txid
         if (entry >> FATE_BITS == txid)
             return (enum txid_outcome)(entry % (1 << FATE_BITS));
     }
-    for (uint64_t back = 1; back <= book->requested_count && back <= TXID_TABLE_ENDED_MAX; back++) {
-        uint64_t entry = book->requested[(book->requested_count - back) % TXID_TABLE_ENDED_MAX];
+    for (uint64_t back = 1; back <= book->exception_count && back <= TXID_TABLE_ENDED_MAX; back++) {
+        uint64_t entry = book->exceptions[(book->exception_count - back) % TXID_TABLE_ENDED_MAX];
         if (entry >> FATE_BITS == txid)
             return (enum txid_outcome)(entry % (1 << FATE_BITS));
     }
-    return txid < book->known_from ? TXID_UNKNOWN : TXID_NOT_ASSIGNED;
+    if (txid >= book->known_from)
+        return TXID_NOT_ASSIGNED;
+
+    bool is_presumed = txid && txid >= book->presumed_from && txid <= book->last_assigned;
+    return is_presumed ? TXID_COMMITTED : TXID_UNKNOWN;
 }
 
 enum txid_outcome txid_table_find(struct txid_table *book, uint64_t txid)
