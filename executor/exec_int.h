@@ -156,6 +156,7 @@ struct exec {
     struct exec_limit *limit; /* See exec_limit.h. It is usually NULL, and workers share it. */
     struct cpu_clock limit_clock;
     struct plan_progress *reported; /* The latest reports (fragment_report.h), or NULL. */
+    const struct key_watch *key_watch; /* See key_watch.h. It is usually NULL. */
 };
 
 struct exec_plan {

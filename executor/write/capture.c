@@ -6,6 +6,7 @@
 #include "executor/write/change_writer.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/exclusion_order.h"
+#include "executor/write/key_report.h"
 #include "executor/write/writers.h"
 #include "storage/kv_journal.h"
 #include "types/func/input_error.h"
@@ -383,6 +384,8 @@ int capture_rows(struct target *t, const struct batch *old, const struct batch *
     const struct capture *c = t->capture;
     uint32_t action = !old ? PUBLISH_INSERT : new_rows ? PUBLISH_UPDATE : PUBLISH_DELETE;
     kv_journal_account_for(t->x->env.txn, t->indexes[0].schema->id);
+    if (old && key_report_rows(t, old, new_rows, err))
+        return err->code;
     if (!c || !(c->actions & action))
         return 0;
     if (action != PUBLISH_DELETE && split_other_writers(t, err))

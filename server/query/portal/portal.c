@@ -162,7 +162,7 @@ void portal_release_run(struct task *task, struct portal *p)
 static void release_portal(struct task *task, struct session *s, struct portal *p)
 {
     portal_drop_stored(task, p);
-    portal_key_forget(p);
+    portal_key_release(p);
     portal_release_run(task, p);
     portal_measure_finish(s, p);
     close_exec(task, &p->before);
@@ -493,6 +493,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
         exec_defer_snapshot(p->exec);
     if (p->is_cursor)
         exec_prefer_first_rows(p->exec);
+    portal_key_watch(s, p);
     p->state = PORTAL_OPEN;
     return 0;
 }

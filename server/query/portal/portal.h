@@ -87,6 +87,7 @@ struct portal {
     const char *query;
     const char *tag; /* of a command that has run */
     struct measurement measurement;
+    struct key_history *key_history; /* The cursors of a transaction share it. It may be NULL. */
 };
 
 /* A portal named `name`, replacing the unnamed one; 42P03 when it exists. */

@@ -1,6 +1,12 @@
 /* portal_key.c: saves and looks up the key of a cursor's current row. */
 #include "server/query/portal/portal_key.h"
 
+#include "planner/catalog/deparse/inherit.h"
+#include "server/query/portal/key_history.h"
+#include "storage/kv_savepoint.h"
+
+/* The numbers of a table's key columns (bind_current.h). */
+enum { KEY_STORAGE, KEY_TABLE, KEY_ROW, KEYS_MAX = 3 + 32 };
 enum { ARG_CURSOR, ARG_TABLE, ARG_STORAGE, ARG_NUMBER, ARG_TYPE };
 
 void portal_key_forget(struct portal *p)
@@ -20,6 +26,138 @@ void portal_key_keep(struct portal *p, struct batch *batch, uint32_t row)
     portal_key_forget(p);
     p->current = batch_compact(&keys, &p->account);
 }
+
+void portal_key_release(struct portal *p)
+{
+    portal_key_forget(p);
+    key_history_unref(p->key_history);
+    p->key_history = NULL;
+}
+
+/* ---- following changes of keys ---- */
+
+static const struct result_column *key_columns(const struct portal *p)
+{
+    return p->plan->shape.columns + p->plan->shape.n;
+}
+
+/* Iterates over the updatable cursors of the transaction. *at starts at 0. */
+static struct portal *next_cursor(const struct session *s, size_t *at)
+{
+    while (*at < s->portals.entry_count) {
+        struct portal *p = s->portals.entries[(*at)++].value;
+        if (p && p->plan && p->plan->n_keys && !(p->hold && p->number < s->txn.portals))
+            return p;
+    }
+    return NULL;
+}
+
+static struct key_history *find_history(const struct session *s)
+{
+    size_t at = 0;
+    for (const struct portal *p; (p = next_cursor(s, &at));)
+        if (p->key_history)
+            return p->key_history;
+    return NULL;
+}
+
+/* Computes the present values of the key columns that start at `first`. */
+static void follow_row(const struct session *s, const struct portal *p, uint32_t first,
+                       struct datum values[KEYS_MAX])
+{
+    const struct result_column *columns = key_columns(p) + first;
+    uint32_t count = 0;
+    for (; first + count < p->plan->n_keys && columns[count].attnum == (int32_t)count; count++)
+        values[count] = vec_datum(&p->current->cols[first + count], 0);
+
+    const struct cat_object *table = catalog_view_object(&s->view, columns->table_oid);
+    if (!p->key_history || !table || count <= KEY_ROW || values[KEY_ROW].null)
+        return;
+
+    const struct cat_relation *r = table->relation;
+    uint32_t primary_count = r->n_indexes && r->indexes[0].primary ? r->indexes[0].n_keys : 0;
+    bool is_encoded = count != KEY_ROW + primary_count;
+    struct key_origin origin = {.table_oid = (uint32_t)values[KEY_TABLE].u.i64,
+                                .read_seq = p->read_seq ? p->read_seq : p->read.read_seq,
+                                .is_encoded = is_encoded,
+                                .value_count = is_encoded ? 1 : primary_count,
+                                .values = values + KEY_ROW};
+    const struct key_change *change = key_history_follow(p->key_history, &origin);
+    if (!change)
+        return;
+    if (!change->new_key) {
+        values[KEY_TABLE].u.i64 = 0; /* No table has this OID, so no row matches. */
+        return;
+    }
+
+    /* Unlike a partition, a child table need not have the primary key of its parent. */
+    bool has_same_key = (origin.table_oid == table->oid || r->partition_key.n) &&
+                        change->value_count == 1 + primary_count &&
+                        KEY_ROW + primary_count <= count;
+    if (is_encoded)
+        values[KEY_ROW] = change->new_key[0];
+    for (uint32_t i = 0; has_same_key && i < primary_count; i++)
+        values[count - primary_count + i] = change->new_key[1 + i];
+}
+
+static bool may_read_table(const struct session *s, const struct portal *p, uint32_t table_oid)
+{
+    const struct cat_object *table = catalog_view_object(&s->view, table_oid);
+    bool may_read = table && inherit_parent(&s->view, table, 0);
+    for (uint32_t i = 0; i < p->plan->n_keys; i++)
+        may_read |= key_columns(p)[i].table_oid == table_oid;
+    return may_read;
+}
+
+/* Also gives the history to the cursors that are going to need it. */
+static bool wants_table(void *session, uint32_t table_oid)
+{
+    const struct session *s = session;
+    struct key_history *history = find_history(s);
+    bool is_wanted = false;
+    size_t at = 0;
+    for (struct portal *p; (p = next_cursor(s, &at));) {
+        if (!may_read_table(s, p, table_oid))
+            continue;
+        if (!p->key_history)
+            p->key_history = history = history ? key_history_ref(history) : key_history_create();
+        is_wanted = true;
+    }
+    return is_wanted;
+}
+
+static int note_change(void *session, const struct key_change *change, struct err *err)
+{
+    const struct session *s = session;
+    struct key_history *history = find_history(s);
+    if (key_history_is_full(history)) {
+        struct datum values[KEYS_MAX];
+        size_t at = 0;
+        for (const struct portal *p; (p = next_cursor(s, &at));)
+            for (uint32_t i = 0; p->current && i < p->plan->n_keys; i++)
+                if (key_columns(p)[i].attnum == KEY_STORAGE)
+                    follow_row(s, p, i, values);
+        key_history_trim(history);
+    }
+    return key_history_add(history, change, kv_txn_seq(s->txn.kv), err);
+}
+
+void portal_key_watch(struct session *s, struct portal *p)
+{
+    if ((p->plan->flags & PLAN_READ_ONLY) || !next_cursor(s, &(size_t){0}))
+        return;
+    struct key_watch watch = {.ctx = s, .wants_table = wants_table, .note = note_change};
+    key_watch_attach(p->exec, arena_memdup(&p->arena, &watch, sizeof watch));
+}
+
+void portal_key_roll_back(struct session *s, uint32_t seq)
+{
+    struct key_history *history = find_history(s);
+    if (history)
+        key_history_roll_back(history, seq);
+}
+
+/* ---- WHERE CURRENT OF ---- */
 
 static int refuse(const struct portal *p, const char *why, const char *table, struct err *err)
 {
@@ -76,7 +214,7 @@ int portal_key_get(struct session *s, const struct datum *args, struct arena *ar
                        "cursor \"%s\" is held from a previous transaction", name);
     if (find_table(s, p, (uint32_t)args[ARG_TABLE].u.i64, &first, err))
         return err->code;
-    const struct result_column *keys = p->plan->shape.columns + p->plan->shape.n;
+    const struct result_column *keys = key_columns(p);
     uint32_t at = first + (uint32_t)args[ARG_NUMBER].u.i64;
     if (vec_datum(&p->current->cols[first], 0).u.i64 != args[ARG_STORAGE].u.i64 ||
         at >= p->plan->n_keys || keys[at].attnum != args[ARG_NUMBER].u.i64 ||
@@ -85,8 +223,10 @@ int portal_key_get(struct session *s, const struct datum *args, struct arena *ar
             err, ERR_OBJECT_IN_USE,
             "cursor \"%s\" identifies the table's rows by a different key than this statement",
             name);
-    struct datum value = vec_datum(&p->current->cols[at], 0);
-    value = datum_copy(&value, arena);
+
+    struct datum values[KEYS_MAX];
+    follow_row(s, p, first, values);
+    struct datum value = datum_copy(&values[at - first], arena);
     if (keys[at].type_oid == TYPE_NUMERIC && value.kind != PHYS_BYTES)
         return type_store(TYPE_NUMERIC, -1, &value, arena, out, err);
     *out = value;

@@ -3,7 +3,7 @@
  *
  * The plan of an updatable cursor has cached_plan.n_keys hidden columns after its result
  * columns (planner/bind/bind_current.h). They are never sent to the client. The portal saves their
- * values for its current row.
+ * values for its current row, and follows later changes of the key through key_history.h.
  */
 #ifndef CAIRN_SERVER_QUERY_PORTAL_PORTAL_KEY_H
 #define CAIRN_SERVER_QUERY_PORTAL_PORTAL_KEY_H
@@ -14,6 +14,12 @@
 void portal_key_keep(struct portal *p, struct batch *batch, uint32_t row);
 /* Records that the cursor is not positioned on any row. */
 void portal_key_forget(struct portal *p);
+/* Releases all that the portal holds for this module. */
+void portal_key_release(struct portal *p);
+/* Makes a portal that has just been opened report its changes of keys to the open cursors. */
+void portal_key_watch(struct session *s, struct portal *p);
+/* Forgets the changes of keys from the savepoint `seq` on. */
+void portal_key_roll_back(struct session *s, uint32_t seq);
 /* Returns one key column of a cursor's current row in *out, allocated in the arena. `args` holds
  * the cursor's name, the table's OID and physical table ID, and the key column's number and type.
  * Fails with invalid_cursor_name (34000) or invalid_cursor_state (24000), or with object_in_use

@@ -3,6 +3,7 @@
 
 #include "server/lock/object_lock.h"
 #include "server/query/portal/foreign_txn.h"
+#include "server/query/portal/portal_key.h"
 #include "server/session/advisory.h"
 #include "server/session/setting_restore.h"
 #include "storage/kv_retry.h"
@@ -54,6 +55,7 @@ int savepoint_roll_back(struct task *task, struct session *s, const struct sessi
     if (s->txn.kv && roll_back_storage(task, s->txn.kv, sp->seq, unlocks, err))
         return err->code;
     foreign_txn_roll_back(task, s);
+    portal_key_roll_back(s, sp->seq);
 
     uint64_t catalog_stamp = catalog_overlay_stamp(s->txn.overlay);
     if (s->txn.overlay)
