@@ -157,7 +157,14 @@ static int change_rows(struct ddl *d, const struct cat_object *obj, struct err *
                "WHERE (SELECT pg_catalog.count(*) FROM gone) >= 0 "
                "AND NOT EXISTS (SELECT FROM kept WHERE kept.image = %s)",
                table, table, image);
-    int rc = ddl_run_latest(d, buf_text(&sql), NULL, NULL, err);
+
+    struct parse_result parsed;
+    uint64_t row_count;
+    const char *text = buf_text(&sql);
+    int rc = parse_sql(text, sql.len, d->arena, NULL, &parsed, err);
+    if (!rc)
+        rc = session_run_nested(d->task, d->s, parsed.statements[0].node, text, NULL, NULL,
+                                &row_count, err);
     if (rc)
         err->position = 0;
     buf_done(&sql);
