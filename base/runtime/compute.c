@@ -56,6 +56,15 @@ void compute_tick(uint32_t units)
         t->unasked = task;
 }
 
+void compute_offload(void (*work)(struct task *task, void *arg), void *arg)
+{
+    struct task *task = computing(stack_thread());
+    if (task)
+        job_run(task, work, arg);
+    else
+        work(NULL, arg);
+}
+
 /* Is it time to look for a cancellation? */
 static bool must_ask(struct stack_thread *t, struct task *task, uint32_t units)
 {

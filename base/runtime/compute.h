@@ -70,6 +70,9 @@ MUST_CHECK int compute_copy_check(void *to, const void *from, size_t len, struct
 struct buf compute_buf(void);
 /* datum_copy that gives way. */
 struct datum compute_copy_datum(const struct datum *d, struct arena *arena);
+/* Runs work that cannot yield on a worker thread, if the running fiber may be interrupted, and
+ * otherwise directly. It cannot be canceled, so it must be bounded. Its task may be NULL. */
+void compute_offload(void (*work)(struct task *task, void *arg), void *arg);
 
 /* From now on the running fiber may be interrupted in code that computes. Returns what held before,
  * for compute_close. `task` may be NULL or a job's. */

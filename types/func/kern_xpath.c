@@ -10,8 +10,10 @@
 #include "types/type/module/xml_library.h"
 
 /* Limits on one XPath evaluation. libxml2 cannot yield within an expression, so the number of steps
- * is capped. STACK_BYTES is enough stack for the library to reach its own recursion limit. */
-enum { STEPS_MAX = 5000000, PATH_BYTES_MAX = 16 << 10, STACK_BYTES = 4 << 20 };
+ * is capped. After CORE_STEPS, it starts again on a worker thread, with a limit that grows with the
+ * document. STACK_BYTES is enough stack for the library to reach its own recursion limit. */
+enum { CORE_STEPS = 5000000, WORKER_STEPS = 50000000, STEPS_PER_BYTE = 8 };
+enum { PATH_BYTES_MAX = 16 << 10, STACK_BYTES = 4 << 20 };
 
 struct search {
     struct kern_row *r;
@@ -53,6 +55,39 @@ static int add_namespaces(struct search *s, const struct datum *list)
     return 0;
 }
 
+struct attempt {
+    struct search *search;
+    const xmlChar *path;
+    xmlNode *node;
+    unsigned long steps_max;
+    xmlXPathObject *found;
+    int rc;
+};
+
+static int run_attempt(void *arg)
+{
+    struct attempt *attempt = arg;
+    xmlXPathContext *context = attempt->search->context;
+    context->node = attempt->node;
+    context->depth = 0;
+    context->opCount = 0;
+    context->opLimit = attempt->steps_max;
+    xmlSetGenericErrorFunc(NULL, ignore_message); /* The handler is set per thread. */
+    attempt->found = xmlXPathEval(attempt->path, context);
+    return 0;
+}
+
+static void run_on_worker(struct task *task, void *arg)
+{
+    struct attempt *attempt = arg;
+    attempt->rc = stack_call_sized(STACK_BYTES, run_attempt, attempt, attempt->search->err);
+}
+
+static bool is_exhausted(const struct attempt *attempt)
+{
+    return !attempt->found && attempt->search->context->opCount >= attempt->steps_max;
+}
+
 /* Evaluates the XPath expression `path` with `at` as the context node. On failure, sets s->err and
  * returns NULL. */
 static xmlXPathObject *evaluate(struct search *s, const struct datum *path, xmlNode *at)
@@ -64,16 +99,22 @@ static xmlXPathObject *evaluate(struct search *s, const struct datum *path, xmlN
     }
     if (compute_check((uint32_t)(s->context->opCount / 8 + 10), s->err))
         return NULL;
-    s->context->node = at;
-    s->context->opCount = 0;
-    xmlSetGenericErrorFunc(NULL, ignore_message); /* The handler is set per thread. */
-    xmlXPathObject *found = xmlXPathEval(text_of(s, path), s->context);
-    if (!found && s->context->opCount >= STEPS_MAX)
-        err_set(s->err, ERR_PROGRAM_LIMIT_EXCEEDED, "XPath expression takes more than %d steps",
-                STEPS_MAX);
-    else if (!found)
+
+    struct attempt attempt = {s, text_of(s, path), at, CORE_STEPS};
+    run_attempt(&attempt);
+    if (is_exhausted(&attempt)) {
+        if (compute_check(CORE_STEPS / 8, s->err))
+            return NULL;
+        attempt.steps_max = WORKER_STEPS + (unsigned long)row_len(s->r, 1) * STEPS_PER_BYTE;
+        compute_offload(run_on_worker, &attempt);
+    }
+
+    if (is_exhausted(&attempt))
+        err_set(s->err, ERR_PROGRAM_LIMIT_EXCEEDED, "XPath expression takes more than %lu steps",
+                attempt.steps_max);
+    else if (!attempt.found && !attempt.rc)
         err_set(s->err, ERR_DATA_EXCEPTION, "invalid XPath expression");
-    return found;
+    return attempt.found;
 }
 
 static int run_search(void *arg)
@@ -81,7 +122,6 @@ static int run_search(void *arg)
     struct search *s = arg;
     struct kern_row *r = s->r;
     s->context->error = ignore_error;
-    s->context->opLimit = STEPS_MAX;
     if (r->n_args > 2 && add_namespaces(s, &r->arg[2]))
         return s->err->code;
     xmlXPathObject *found = evaluate(s, &r->arg[0], (xmlNode *)s->doc);

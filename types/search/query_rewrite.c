@@ -3,9 +3,12 @@
 #include <stdlib.h>
 
 #include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
 
-/* DEPTH_MAX bounds every recursion in this file. */
-enum { DEPTH_MAX = 100, RESULT_BYTES_MAX = 4 << 20 };
+/* DEPTH_MAX bounds every recursion in this file. Beyond SHALLOW_DEPTH, the work starts again on a
+ * stack of its own. */
+enum { SHALLOW_DEPTH = 100, DEPTH_MAX = 20000, LEVEL_STACK_BYTES = 1024 };
+enum { RESULT_BYTES_MAX = 4 << 20 };
 
 /* A lexeme, or an operator with its operands from right to left. An empty term has no node. */
 struct term {
@@ -18,6 +21,9 @@ struct term {
 
 struct rewrite {
     struct arena arena;
+    const struct bytes_view *query_bytes, *target_bytes, *substitute_bytes;
+    struct buf *out;
+    uint32_t depth_max;
     bool is_too_deep;
     /* PostgreSQL sorts the substitute only where it replaces a subset of operands. */
     struct term target, substitute, sorted_substitute;
@@ -51,7 +57,7 @@ static struct term build_term(struct rewrite *r, const struct tsquery *q, uint32
     bool is_commutative = top->kind == TS_AND || top->kind == TS_OR;
     struct buf pending = {0}, operands = {0};
     compute_tick(4 + top->len);
-    r->is_too_deep |= depth > DEPTH_MAX;
+    r->is_too_deep |= depth > r->depth_max;
     if (top->kind == TS_LEXEME || r->is_too_deep)
         return term;
     for (buf_put_le32(&pending, root); pending.len;) {
@@ -79,7 +85,7 @@ static struct term build_term(struct rewrite *r, const struct tsquery *q, uint32
 static struct term read_term(struct rewrite *r, const struct bytes_view *bytes, int form)
 {
     struct tsquery q = tsquery_open(bytes, &r->arena);
-    return q.n ? build_term(r, &q, q.n - 1, q.n > DEPTH_MAX ? form | MERGED : form, 0)
+    return q.n ? build_term(r, &q, q.n - 1, q.n > SHALLOW_DEPTH ? form | MERGED : form, 0)
                : (struct term){0};
 }
 
@@ -106,7 +112,7 @@ static void replace_subset(struct rewrite *r, struct term *term)
 
 static struct term replace(struct rewrite *r, struct term term)
 {
-    if (term.is_substitute)
+    if (term.is_substitute || compute_over(1))
         return term;
     if (compare_terms(&term, &r->target) == 0)
         return r->substitute;
@@ -136,21 +142,44 @@ static void write_term(const struct term *term, struct buf *out)
         tsquery_put(out, term->node);
 }
 
+/* Writes nothing if a query is too deep. Always returns 0. */
+static int run_rewrite(void *arg)
+{
+    struct rewrite *r = arg;
+    r->is_too_deep = false;
+    struct term root = read_term(r, r->query_bytes, MERGED | SORTED);
+    r->target = read_term(r, r->target_bytes, MERGED | SORTED);
+    r->substitute = read_term(r, r->substitute_bytes, 0);
+    r->sorted_substitute = read_term(r, r->substitute_bytes, SORTED);
+    r->substitute.is_substitute = r->sorted_substitute.is_substitute = true;
+    if (r->is_too_deep)
+        return 0;
+
+    if (root.node && r->target.node)
+        root = replace(r, root);
+    write_term(&root, r->out);
+    return 0;
+}
+
 int query_rewrite_apply(const struct bytes_view *query, const struct bytes_view *target,
                         const struct bytes_view *substitute, struct mem_account *account,
                         struct buf *out, struct err *err)
 {
-    struct rewrite r = {0};
+    struct rewrite r = {.query_bytes = query,
+                        .target_bytes = target,
+                        .substitute_bytes = substitute,
+                        .out = out,
+                        .depth_max = SHALLOW_DEPTH};
     arena_init(&r.arena, account);
-    struct term root = read_term(&r, query, MERGED | SORTED);
-    r.target = read_term(&r, target, MERGED | SORTED);
-    r.substitute = read_term(&r, substitute, 0);
-    r.sorted_substitute = read_term(&r, substitute, SORTED);
-    r.substitute.is_substitute = r.sorted_substitute.is_substitute = true;
-    if (root.node && r.target.node && !r.is_too_deep)
-        root = replace(&r, root);
-    write_term(&root, out);
+    int rc = run_rewrite(&r);
+    if (r.is_too_deep) {
+        r.depth_max = DEPTH_MAX;
+        rc = stack_call_sized((size_t)DEPTH_MAX * LEVEL_STACK_BYTES, run_rewrite, &r, err);
+    }
     arena_done(&r.arena);
+
+    if (rc)
+        return rc;
     if (r.is_too_deep)
         return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
                        "cannot rewrite a tsquery that is nested more than %d levels deep",
