@@ -209,4 +209,8 @@ MUST_CHECK int rpc_stream_finish(struct task *task, struct rpc_stream *stream, s
 /* The opener frees the stream; if it did not end by itself the other side is cancelled. */
 void rpc_stream_close(struct task *task, struct rpc_stream *stream);
 
+/* Encodes an error for another process. Malformed bytes load as protocol_violation (08P01). */
+void rpc_err_store(struct buf *out, const struct err *err);
+int rpc_err_load(const uint8_t *at, size_t len, struct err *err);
+
 #endif

@@ -263,8 +263,6 @@ struct rpc_frame *rpc_frame_make(const struct rpc_header *header, const void *ms
                                  const void *payload);
 void rpc_hello_store(struct buf *out, const struct rpc_hello *hello);
 bool rpc_hello_load(const uint8_t *at, size_t len, struct rpc_hello *out);
-void rpc_err_store(struct buf *out, const struct err *err);
-int rpc_err_load(const uint8_t *at, size_t len, struct err *err);
 
 /* ---- rpc_conn.c ---- */
 struct rpc_conn *rpc_conn_dial(struct rpc_core *rc, struct rpc_peer *peer, enum rpc_class cls,

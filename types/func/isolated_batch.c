@@ -4,21 +4,22 @@
  *     row      := u32 position, u32 index, u8 count, value x count
  *     response := item...
  *     item     := ITEM_RESULT, u32 index, value
- *               | ITEM_ERROR, u32 position, struct err, its long texts
+ *               | ITEM_ERROR, u32 position, the error (rpc_err_store)
  *               | ITEM_VERSION, u64 offset of a struct isolated_version, sized text
  *     value    := VALUE_SAME | u8 kind + VALUE_NULL | PHYS_BYTES, u32 length, bytes
  *               | u8 kind, bytes
  *
- * VALUE_SAME stands for the last long value of that argument. Both sides are the same build.
+ * VALUE_SAME stands for the last long value of that argument. Both sides are the same build, but
+ * the node checks a response, because a library may have corrupted the memory of its helper.
  */
 #include "types/func/isolated_batch.h"
 
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
-#include "base/err_text.h"
 #include "base/mem.h"
 #include "base/os/helper_process.h"
+#include "base/rpc/rpc.h"
 #include "base/runtime/env.h"
 #include "base/runtime/log.h"
 #include "types/type/type_module.h"
@@ -57,16 +58,24 @@ static struct datum take_value(struct buf_reader *in, uint8_t tag)
     return value;
 }
 
-/* ---- in the helper ---- */
-
 static struct {
-    struct isolated_version *libraries; /* Those that it has loaded. */
-    uint32_t node_id;
-} helper;
+    /* A helper lists the libraries that it has loaded, and a node those that it has asked about. */
+    struct isolated_version *_Atomic libraries;
+    uint32_t node_id; /* Only a helper has it. */
+} process;
+
+static void list_version(struct isolated_version *version)
+{
+    version->next = process.libraries;
+    while (!atomic_compare_exchange_weak(&process.libraries, &version->next, version))
+        continue;
+}
+
+/* ---- in the helper ---- */
 
 uint32_t isolated_batch_node_id(void)
 {
-    return helper.node_id;
+    return process.node_id;
 }
 
 int isolated_batch_require(struct err *err)
@@ -80,8 +89,7 @@ int isolated_batch_require(struct err *err)
 void isolated_batch_note_version(struct isolated_version *version, const char *text)
 {
     version->text = text;
-    version->next = helper.libraries;
-    helper.libraries = version;
+    list_version(version);
 }
 
 static void take_arguments(struct buf_reader *request, struct datum *last, struct kern_row *r)
@@ -100,7 +108,7 @@ static void serve_rows(struct buf_reader *request, struct buf *response)
     isolated_row_fn *fn = (isolated_row_fn *)helper_process_address(buf_take_le64(request));
     struct func_call call = {.info = func_info(buf_take_le32(request))};
     uint8_t kind = buf_take_u8(request);
-    helper.node_id = buf_take_le32(request);
+    process.node_id = buf_take_le32(request);
 
     struct arena arena;
     struct buf text = {0};
@@ -128,7 +136,7 @@ static void serve_rows(struct buf_reader *request, struct buf *response)
     buf_done(&text);
     arena_done(&arena);
 
-    for (const struct isolated_version *v = helper.libraries; v; v = v->next) {
+    for (const struct isolated_version *v = process.libraries; v; v = v->next) {
         buf_put_u8(response, ITEM_VERSION);
         buf_put_le64(response, helper_process_offset(v));
         buf_put_sized(response, v->text, strlen(v->text));
@@ -136,8 +144,7 @@ static void serve_rows(struct buf_reader *request, struct buf *response)
     if (rc) {
         buf_put_u8(response, ITEM_ERROR);
         buf_put_le32(response, position);
-        buf_put(response, &err, sizeof err);
-        err_text_encode(&err, response);
+        rpc_err_store(response, &err);
     }
 }
 
@@ -150,18 +157,23 @@ static int refuse_response(struct err *err)
 
 static int check_version(struct buf_reader *in, struct isolated_version *wanted, struct err *err)
 {
-    const struct isolated_version *version = helper_process_address(buf_take_le64(in));
+    uint64_t offset = buf_take_le64(in);
     size_t len = 0;
     const char *found = (const char *)buf_take_sized(in, &len);
     if (!found)
         return refuse_response(err);
-    if (wanted && version == wanted) {
+    if (wanted && offset == helper_process_offset(wanted)) {
         char *copy = memcpy(mem_zalloc(1, len + 1), found, len);
-        if (!atomic_compare_exchange_strong(&wanted->text, &(const char *){NULL}, copy))
+        if (atomic_compare_exchange_strong(&wanted->text, &(const char *){NULL}, copy))
+            list_version(wanted);
+        else
             free(copy);
     }
 
-    const char *known = version->text;
+    const struct isolated_version *version = process.libraries;
+    while (version && helper_process_offset(version) != offset)
+        version = version->next;
+    const char *known = version ? version->text : NULL;
     if (!known || (strlen(known) == len && memcmp(known, found, len) == 0))
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -191,13 +203,10 @@ static int take_result(struct isolated_batch *batch, struct buf_reader *in, stru
 static int take_error(struct isolated_batch *batch, struct buf_reader *in, struct err *err)
 {
     uint32_t position = buf_take_le32(in);
-    const uint8_t *bytes = buf_take(in, sizeof *err);
-    if (!bytes)
+    if (in->bad || position < batch->next_position || position > batch->last_position)
         return refuse_response(err);
-    memcpy(err, bytes, sizeof *err);
-    err_text_decode(in, err);
     batch->next_position = position;
-    return err->code;
+    return rpc_err_load(in->at, buf_reader_left(in), err);
 }
 
 /* Computes the pending rows. `wanted` may name a version that the node wants to learn. */
@@ -214,7 +223,7 @@ static int flush(struct isolated_batch *batch, struct isolated_version *wanted, 
         else if (item == ITEM_VERSION)
             rc = check_version(&in, wanted, err);
         else
-            rc = take_error(batch, &in, err);
+            rc = item == ITEM_ERROR ? take_error(batch, &in, err) : refuse_response(err);
     }
     if (!rc && bug_if(batch->pending_count, err))
         rc = err->code;
@@ -280,6 +289,7 @@ int isolated_batch_add(struct isolated_batch *batch, uint32_t position, uint32_t
             request->len = row_start;
             return err->code;
         }
+    batch->last_position = position;
     batch->row_end = row < batch->row_end ? batch->row_end : row + 1;
     if (request->len > batch->charged_bytes + BUF_LONG) {
         mem_charge_always(batch->arena->account, request->len - batch->charged_bytes);

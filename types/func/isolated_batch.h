@@ -30,6 +30,7 @@ struct isolated_batch {
     uint64_t charged_bytes;
     uint32_t pending_count; /* The number of rows in `request`. */
     uint32_t next_position; /* That of the first row without a result, if any is pending. */
+    uint32_t last_position; /* That of the last row that was added. */
     uint32_t row_end;       /* The index of every added row is below it. */
     size_t first_row_end;
     struct {
@@ -62,7 +63,7 @@ struct isolated_version {
     const char *library_name;
     uint32_t func; /* A function without arguments whose row kernel loads the library. */
     const char *_Atomic text;
-    struct isolated_version *next; /* In a helper, the next library that it has loaded. */
+    struct isolated_version *next; /* The next version that this process knows. */
 };
 
 /* Records in a helper that it has loaded the library. `text` must stay valid. */
