@@ -21,6 +21,7 @@ enum {
     REPORTS_MAX = 256,
     ANSWER_NS_MAX = 2000 * 1000 * 1000,
     HANDLER_SECONDS_MAX = 5,
+    SIGNAL_STATUS_BASE = 128, /* A shell adds this to the signal that has ended a process. */
 };
 
 static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
@@ -133,9 +134,17 @@ static void log_crash(int number, const struct task *task)
               LOG_TEXT("task", task ? task->name : "none"), LOG_TEXT("backtrace", trace));
 }
 
+/* The default action of a signal does not end the first process of a container. */
+static void end_process(int number)
+{
+    _exit(SIGNAL_STATUS_BASE + number);
+}
+
 static void handle_signal(int number, siginfo_t *info, void *context)
 {
     uint32_t index = crash.begun_count++;
+    sigaction(SIGALRM, &(struct sigaction){.sa_handler = end_process, .sa_flags = SA_ONSTACK},
+              NULL);
     unblock(SIGALRM);
     if (!index)
         alarm(HANDLER_SECONDS_MAX);
@@ -153,8 +162,11 @@ static void handle_signal(int number, siginfo_t *info, void *context)
 
     /* A faulting instruction runs again, so that a core file or a sanitizer shows it. */
     restore_actions();
-    if (info->si_code <= 0)
-        raise(number);
+    if (info->si_code > 0)
+        return;
+    unblock(number);
+    raise(number);
+    end_process(number);
 }
 
 void crash_handler_open(struct env *env, crash_describe_fn *describe)

@@ -39,7 +39,10 @@ copy_dump_programs() {
 
 copy_programs() {
     local name
-    install -s -t "$ROOT/usr/local/bin" "$BUILD"/{cairnd,cairnctl}
+    install -s -t "$ROOT/usr/local/bin" "$BUILD/cairnctl"
+    # The stack trace of a crash takes its names from the symbol table.
+    install -t "$ROOT/usr/local/bin" "$BUILD/cairnd"
+    strip --strip-debug "$ROOT/usr/local/bin/cairnd"
     install -t "$ROOT/usr/bin" /bin/bash /bin/busybox /usr/bin/curl /usr/bin/zstd
     copy_dump_programs
     install -s -t "$ROOT/usr/libexec" "$CLIENTS"/{psql,pg_isready} "$BUILD/cairnsql"

@@ -1,8 +1,9 @@
 /* crash_on.c: a preloaded library that gives a node bugs which one statement can provoke.
  *
- * cbrt(1001) writes to a null pointer, cbrt(1002) aborts, and cbrt(1003) overflows the stack. Other
- * arguments are returned unchanged. Comparing keys that contain "poisonous value" aborts. A node is
- * immune if the directory $IMMUNE_DIR has a file whose name is its process ID.
+ * cbrt(1001) writes to a null pointer, cbrt(1002) aborts, and cbrt(1003) overflows the stack.
+ * cbrt(1004) aborts, and makes the stack trace hang. Other arguments are returned unchanged.
+ * Comparing keys that contain "poisonous value" aborts. A node is immune if the directory
+ * $IMMUNE_DIR has a file whose name is its process ID.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,19 @@
 
 double cbrt(double x);
 int memcmp(const void *a, const void *b, size_t len);
+char *basename(const char *path);
+
+static volatile int is_stuck;
+
+/* A stack trace calls this for each frame. */
+char *basename(const char *path)
+{
+    while (is_stuck)
+        pause();
+    for (const char *at = path; *at; at++)
+        path = *at == '/' ? at + 1 : path;
+    return (char *)path;
+}
 
 static int is_immune(void)
 {
@@ -31,7 +45,8 @@ double cbrt(double x)
         return x;
     if (x == 1001)
         *nowhere = 1;
-    if (x == 1002)
+    is_stuck = x == 1004;
+    if (x == 1002 || is_stuck)
         abort();
     return x == 1003 ? recurse(&(int){0}) : x;
 }
