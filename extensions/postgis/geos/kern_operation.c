@@ -1,7 +1,9 @@
 /* kern_operation.c: the functions that make shapes with GEOS. */
 #include <math.h>
 
+#include "base/config/optimization.h"
 #include "extensions/postgis/geos/operation.h"
+#include "extensions/postgis/geos/small_shape.h"
 #include "types/func/aggregate/agg_int.h"
 #include "types/func/isolated_batch.h"
 #include "types/type/type_module.h"
@@ -76,7 +78,18 @@ ROW_KERNEL(st_simplifypreservetopology)
 
 ROW_KERNEL(st_centroid)
 {
-    return give_result(r, (struct geos_request){GEOS_CENTROID}, err);
+    struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+
+    double vertex[2];
+    struct geom center = {GEOM_POINT, .srid = g.srid, .count = 1, .coordinates = vertex};
+    bool is_found = OPTIMIZATION(small_shapes) && row_len(r, 0) <= SMALL_SHAPE_BYTES_MAX &&
+                    small_shape_find_centroid(&g, vertex);
+    if (!is_found &&
+        geos_compute(&(struct geos_request){GEOS_CENTROID, &g}, r->arena, &center, err))
+        return err->code;
+    return give_geom(r, &center, err);
 }
 
 ROW_KERNEL(st_pointonsurface)

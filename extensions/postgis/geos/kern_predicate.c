@@ -1,7 +1,7 @@
 /* kern_predicate.c: the relations between two shapes.
  *
- * A predicate tries the bounds first, then locate.h for a point and a polygon, and then GEOS.
- * The rows that need GEOS go to a helper process together.
+ * A predicate tries the bounds first, then locate.h for a point and a polygon or small_shape.h for
+ * a rectangle, and then GEOS. The rows that need GEOS go to a helper process together.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -10,6 +10,7 @@
 #include "extensions/postgis/geos/library.h"
 #include "extensions/postgis/geos/relation.h"
 #include "extensions/postgis/geos/shape_cache.h"
+#include "extensions/postgis/geos/small_shape.h"
 #include "types/func/isolated_batch.h"
 #include "types/func/kern.h"
 
@@ -31,6 +32,7 @@ struct test {
     enum relation relation;
     struct func_call *call;
     struct shape_cache *cache;
+    struct arena row_arena;
     uint32_t position;          /* That of the current row. */
     struct question *questions; /* The fields from here on are set by the first question. */
     uint32_t question_count;
@@ -151,6 +153,29 @@ static int collect_answers(struct test *t, bool is_negated, int rc, struct err *
     return rc;
 }
 
+/* Sets *out if one shape is a rectangle and the other is small, or else leaves the row to GEOS. */
+static int test_intersection(struct test *t, const struct operand *a, const struct operand *b,
+                             bool *out, struct err *err)
+{
+    const struct operand *box = small_shape_is_box(b->stored, &b->header)   ? b
+                                : small_shape_is_box(a->stored, &a->header) ? a
+                                                                            : NULL;
+    const struct bytes_view *other = box == a ? b->stored : a->stored;
+    if (!box || other->len > SMALL_SHAPE_BYTES_MAX)
+        return ask_library(t, a, b, err);
+
+    struct geom g;
+    arena_reset(&t->row_arena);
+    if (geom_load(other, &t->row_arena, &g, err))
+        return err->code;
+    if (!small_shape_test_box(&g, &box->header.bounds, out))
+        return ask_library(t, a, b, err);
+
+    /* The use counts, because GEOS may judge an invalid shape differently once it is prepared. */
+    (void)shape_cache_find(t->cache, a->stored);
+    return 0;
+}
+
 /* Sets *out, unless it leaves the row to GEOS. */
 static int test_pair(struct test *t, struct operand *a, struct operand *b, bool *out,
                      struct err *err)
@@ -181,6 +206,8 @@ static int test_pair(struct test *t, struct operand *a, struct operand *b, bool 
         if (place != LOCATION_UNKNOWN)
             return 0;
     }
+    if (relation == RELATION_INTERSECTS && OPTIMIZATION(small_shapes))
+        return test_intersection(t, a, b, out, err);
     return ask_library(t, a, b, err);
 }
 
@@ -190,6 +217,8 @@ static int test_rows(struct func_call *call, enum relation relation, enum varian
                      struct err *err)
 {
     struct test t = {relation, call, shape_cache_begin_batch(call)};
+    arena_init(&t.row_arena, call->arena->account);
+
     int rc = 0;
     for (uint32_t i = 0; !rc && i < call->n; i++) {
         uint32_t row = call_row(call, i);
@@ -204,6 +233,8 @@ static int test_rows(struct func_call *call, enum relation relation, enum varian
         if (rc)
             call->failed = i;
     }
+
+    arena_done(&t.row_arena);
     return t.questions ? collect_answers(&t, variant == NEGATED, rc, err) : rc;
 }
 
