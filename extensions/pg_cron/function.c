@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "extensions/pg_cron/client.h"
+#include "extensions/pg_cron/quota.h"
 #include "extensions/pg_cron/run.h"
 #include "extensions/pg_cron/schedule.h"
 #include "planner/catalog/catalog_lookup.h"
@@ -144,11 +145,10 @@ static void put_own_jobs(struct buf *sql, const struct session *s, uint32_t priv
         cron_put_literal(sql, " AND username = ", s->role);
 }
 
-/* A job that replaces another needs no room. The count lacks the jobs of open transactions, because
- * a lock would add waits that pg_cron does not have. */
+/* A job that replaces another needs no room. */
 static int check_quota(struct native_call *call, const char *job_name, struct err *err)
 {
-    const struct session *s = call->frame->s;
+    struct session *s = call->frame->s;
     if (role_is_superuser(&s->view, s->role_oid))
         return 0;
 
@@ -157,14 +157,14 @@ static int check_quota(struct native_call *call, const char *job_name, struct er
     struct buf sql = {0};
     cron_put_literal(&sql, "SELECT count(*) FROM cron.job WHERE username = ", s->role);
     cron_put_literal(&sql, " HAVING bool_or(jobname = ", job_name);
-    buf_printf(&sql, ") IS NOT TRUE AND count(*) >= %" PRId64, limit);
+    buf_put_text(&sql, ") IS NOT TRUE");
     int rc = run_as_table_owner(call, &sql, &count, err);
     if (rc || !count)
         return rc;
 
-    err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED, "role \"%s\" already has %s scheduled jobs",
-            s->role, count);
-    return err_hint(err, "Remove a job, or raise cron.max_jobs_per_role.");
+    int64_t job_count = strtoll(count, NULL, 10);
+    return job_count >= limit ? cron_quota_refuse(s->role, job_count, err)
+                              : cron_quota_check_at_commit(s, limit, err);
 }
 
 static int schedule_job(struct native_call *call, const char **args, struct err *err)

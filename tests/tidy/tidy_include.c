@@ -42,6 +42,7 @@ static const struct floor floors[] = {
     {"extensions/pg_cron",
      {"base/", "types/", "planner/catalog/", "server/catalog/", "server/session/",
       "server/routine/native.h", "server/security/login.h", "server/statement/statement.h",
+      "server/query/constraint/deferred_events.h", "server/query/portal/portal.h",
       "storage/tablet/place.h"}},
     {"extensions/postgres_fdw",
      {"base/", "types/", "planner/", "executor/foreign_", "server/foreign/", "server/session/",

@@ -58,6 +58,15 @@ ask 'ALTER SYSTEM SET cron.max_jobs_per_role = 5'
 ask 'ALTER SYSTEM SET cron.max_running_jobs = 4'
 await "current_setting('cron.max_running_jobs') = '4'"
 refused 'already has 5' "SELECT cron.schedule('@yearly', '') FROM generate_series(1, 5)"
+add_three="SET ROLE ann; SELECT count(cron.schedule('@yearly', 'racing')) FROM generate_series(1, 3)"
+check 'a transaction with new jobs can be prepared' 3 \
+    "$(sql "$(node_url 1)" -c "BEGIN; $add_three; PREPARE TRANSACTION 'p'" -c "ROLLBACK PREPARED 'p'" 2>&1)"
+for level in 'READ COMMITTED' 'REPEATABLE READ'; do
+    sql "$(node_url 1)" -c "BEGIN ISOLATION LEVEL $level; $add_three" \
+        -c "\\! psql -XAtq '$(node_url 2)' -c \"$add_three\"" -c COMMIT >/dev/null 2>&1
+    check "only one of two transactions has room under $level" 3 \
+        "$(ask "SELECT count(cron.unschedule(jobid)) FROM cron.job WHERE command = 'racing'")"
+done
 as_ann "SELECT cron.schedule('1 second', 'SELECT pg_sleep(1000)') FROM generate_series(1, 4)" >/dev/null
 check 'a job is replaced at the limit' "$own" "$(as_ann "SELECT cron.schedule('own', '@yearly', 'SELECT 1')")"
 await "count(*) >= 3 FROM cron.job_run_details WHERE status = 'running'"
