@@ -271,4 +271,5 @@ stop_cluster
 unpack_store format11
 NODES=1 start_cluster "$1"
 check 'rows of format 11' '90|4995' "$(sql "$URLS" -c 'SELECT (TABLE note_count), sum(id) FROM note')"
+check 'its origin' 0/10 "$(sql "$URLS" -c "SELECT pg_replication_origin_progress('upstream', false)")"
 end_rounds
