@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "executor/aggregate/agg_fold.h"
 #include "types/func/aggregate/agg_combine.h"
 
 /* Each stage may have its own temporary files, so more grouping sets than this share a stage. */
@@ -77,6 +78,7 @@ static int resolve_call(struct builder *b, const struct plan_agg_call *plan, str
                               .n_args = count,
                               .result_type = plan->type_oid,
                               .env = env ? env : &type_env_default};
+    agg_fold_prepare(b->op->x, call, false);
     return 0;
 }
 

@@ -6,6 +6,7 @@
  */
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "executor/aggregate/agg_fold.h"
 #include "executor/window/window_int.h"
 #include "types/func/aggregate/agg_combine.h"
 #include "types/func/aggregate/agg_frames.h"
@@ -68,7 +69,8 @@ int window_aggregate_open(struct window_op *w, struct window_call *call, struct 
                                .result_type = plan->type_oid,
                                .env = x->expr_env.env ? x->expr_env.env : &type_env_default};
     a->args = op_alloc(x, sizeof *a->args * (plan->args.n + 1));
-    a->state = op_alloc(x, info->state_bytes);
+    agg_fold_prepare(x, &a->agg, true);
+    a->state = op_alloc(x, a->agg.agg->state_bytes);
     arena_init(&a->scratch, x->env.account);
     window_aggregate_clear(a);
     if (program_open(x, plan->filter, &a->filter, err))

@@ -44,6 +44,16 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
     if (coerce_to(b, expr_const(b->arena, TYPE_UNKNOWN, -1, &initial), call.result, -1,
                   COERCE_EXPLICIT, &fold->args[2], err))
         return err->code;
+
+    /* These arguments let the executor fold early (executor/aggregate/agg_fold.h). DISTINCT would
+     * compare them, and the state's type need not have an equality. */
+    struct expr *rows = fold->args[1];
+    if (!rows->agg->distinct) {
+        struct expr *all[] = {rows->args[0], expr_clone(b->arena, fold->args[0]),
+                              expr_clone(b->arena, fold->args[2])};
+        rows->args = (struct expr **)arena_memdup(b->arena, (const void *)all, sizeof all);
+        rows->n_args = sizeof all / sizeof(struct expr *);
+    }
     *out = fold;
     return 0;
 }

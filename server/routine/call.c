@@ -99,9 +99,51 @@ static bool take_fields(const struct routine *r, const struct datum *row, struct
     return whole;
 }
 
+/* Makes an array that stands for the rows folded so far. It has a null and a row with the state, or
+ * no elements if `state` is NULL because every row was skipped. */
+static int save_state(const struct invocation *call, const struct datum *state, struct datum *out,
+                      struct err *err)
+{
+    struct array_builder array;
+    struct buf row = {0};
+    int rc = 0;
+    array_begin(&array, TYPE_RECORD);
+    if (state) {
+        record_begin(&row, 1);
+        record_add(&row, call->routine->call.result, "", 0, state);
+        rc = record_end(&row, err);
+
+        struct datum mark = datum_null(PHYS_BYTES),
+                     saved = datum_bytes(row.data, (uint32_t)row.len);
+        array_add(&array, &mark);
+        array_add(&array, &saved);
+    }
+    *out = array_end(&array, call->arena);
+    buf_done(&row);
+    return rc;
+}
+
+/* Consumes the elements of save_state and returns true, if `rows` starts with them. */
+static bool restore_state(struct array *rows, struct arena *arena, struct datum *state)
+{
+    struct array rest = *rows;
+    struct datum mark, row;
+    struct record fields;
+    struct record_field field;
+    if (!array_next(&rest, &mark) || !mark.null || !array_next(&rest, &row) ||
+        !record_open(&row.u.bytes, &fields) || !record_next(&fields, &field))
+        return false;
+
+    *state = datum_copy(&field.value, arena);
+    *rows = rest;
+    return true;
+}
+
 /* Runs a user-defined aggregate by calling its transition step once per row. call->args[0] is the
- * array of argument rows, and call->args[1] is the initial state. */
-static int fold_rows(const struct invocation *call, struct datum *out, struct err *err)
+ * array of argument rows, and call->args[1] is the initial state. If more rows are to come
+ * (executor/aggregate/agg_fold.h), the result is that of save_state. */
+static int fold_rows(const struct invocation *call, bool is_partial, struct datum *out,
+                     struct err *err)
 {
     const struct routine *r = call->routine;
     struct datum row, *args = arena_array(call->arena, struct datum, r->call.n_params + 1);
@@ -114,10 +156,13 @@ static int fold_rows(const struct invocation *call, struct datum *out, struct er
     arena_init(&turns[0], call->arena->account);
     arena_init(&turns[1], call->arena->account);
     args[0] = call->args[1];
+    if (any && restore_state(&rows, call->arena, &args[0]))
+        unset = false;
     step.args = args;
     for (uint32_t turn = 0; any && !rc && array_next(&rows, &row);) {
         task_tick(call->task, 1);
-        if (row.null || !take_fields(r, &row, args) || (strict && !unset && args[0].null))
+        rc = bug_if(row.null, err) ? (int)err->code : 0;
+        if (rc || !take_fields(r, &row, args) || (strict && !unset && args[0].null))
             continue;
         struct datum next = args[1];
         step.arena = &turns[turn++ % 2];
@@ -127,7 +172,10 @@ static int fold_rows(const struct invocation *call, struct datum *out, struct er
         args[0] = next;
         unset = false;
     }
-    *out = rc ? *out : datum_copy(&args[0], call->arena);
+    if (!rc && is_partial)
+        rc = save_state(call, unset ? NULL : &args[0], out, err);
+    else if (!rc)
+        *out = datum_copy(&args[0], call->arena);
     arena_done(&turns[0]);
     arena_done(&turns[1]);
     return rc;
@@ -135,6 +183,8 @@ static int fold_rows(const struct invocation *call, struct datum *out, struct er
 
 static int call_rows(struct func_call *call, struct invocation *run, struct err *err)
 {
+    enum { PARTIAL_FOLD_ARGS = 4 };
+    bool is_aggregate = run->routine->object->function->kind == 'a';
     struct datum *args = arena_array(call->arena, struct datum, call->n_args);
     run->args = args;
     for (call->failed = 0; call->failed < call->n; call->failed++) {
@@ -142,7 +192,8 @@ static int call_rows(struct func_call *call, struct invocation *run, struct err 
         struct datum result = {0};
         for (uint32_t k = 1; k < call->n_args; k++)
             args[k - 1] = vec_datum(&call->args[k], arg_at(&call->args[k], row));
-        if ((run->routine->object->function->kind == 'a' ? fold_rows : invoke)(run, &result, err))
+        if (is_aggregate ? fold_rows(run, call->n_args == PARTIAL_FOLD_ARGS, &result, err)
+                         : invoke(run, &result, err))
             return err->code;
         put_result(call, row, &result);
     }

@@ -149,7 +149,9 @@ static void print_func(struct planner *p, const struct expr *e, struct buf *out)
                e->agg && e->agg->star       ? "*"
                : e->agg && e->agg->distinct ? "DISTINCT "
                                             : "");
-    print_list(p, e->args, e->n_args, ", ", out);
+    /* The further arguments of array_agg are internal (bind_fold). */
+    bool is_collector = e->agg && f && strcmp(f->name, "array_agg") == 0;
+    print_list(p, e->args, is_collector ? 1 : e->n_args, ", ", out);
     buf_put_text(out, ")");
 }
 

@@ -22,4 +22,10 @@ bool agg_may_combine(const struct agg_call *call);
 MUST_CHECK int agg_combine(const struct agg_call *call, uint8_t *const *to, uint8_t *const *from,
                            uint32_t at, uint32_t n, struct err *err);
 
+/* Returns the size of the elements in a state of array_agg. */
+uint32_t agg_array_bytes(const void *state);
+/* Replaces those elements with the elements of `array`. */
+MUST_CHECK int agg_replace_array(const struct agg_call *call, void *state,
+                                 const struct bytes_view *array, struct err *err);
+
 #endif

@@ -575,6 +575,26 @@ int agg_step_array(const struct agg_call *call, const struct vec *args, const ui
     return 0;
 }
 
+uint32_t agg_array_bytes(const void *state)
+{
+    return ((const struct agg_state_collect *)state)->len;
+}
+
+int agg_replace_array(const struct agg_call *call, void *state, const struct bytes_view *array,
+                      struct err *err)
+{
+    struct agg_state_collect *collected = state;
+    struct array elements;
+    if (bug_if(!array_open(array, &elements), err))
+        return err->code;
+
+    collected->len = collected->n = 0;
+    for (struct datum element; array_next(&elements, &element);)
+        if (append_element(call, state, &element, err))
+            return err->code;
+    return 0;
+}
+
 void agg_serialise_array(const struct agg_call *call, const void *state, struct buf *out)
 {
     agg_serialise_collect(call, state, out);
