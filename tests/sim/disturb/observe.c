@@ -234,8 +234,13 @@ static void add_data(struct task *task, struct pass *pass)
         observe_run(task, reader, "SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE NONE",
                     NULL, NULL);
     observe_run(task, reader, pass->step->data_query, NULL, &transcript);
-    add_excerpt(seen, ASPECT_DATA, reader->message);
-    add_messages(seen, ASPECT_DATA, false, &transcript);
+    if (*reader->sqlstate) { /* A virtual column can fail, after any number of rows. */
+        struct buf line = {0};
+        buf_printf(&line, "error %s", reader->sqlstate);
+        add_line(seen, ASPECT_DATA, false, &line);
+    } else {
+        add_messages(seen, ASPECT_DATA, false, &transcript);
+    }
 
     pass->next_data_step =
         pass->outcome->step_index + (uint32_t)(transcript.len / DATA_BYTES_PER_STEP);
