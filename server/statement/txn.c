@@ -113,9 +113,12 @@ static int fire_deferred(struct task *task, struct session *s, struct err *err)
 static int prepare_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
-    int rc = fire_deferred(task, s, err);
-    if (!rc)
-        rc = portal_hold_all(task, s, err);
+    int rc;
+    do { /* The query of a held cursor can write rows, and a deferred trigger can open a cursor. */
+        rc = fire_deferred(task, s, err);
+        rc = rc ? rc : portal_hold_all(task, s, err);
+    } while (!rc && deferred_events_first(s));
+
     if (!rc)
         rc = ddl_temp_commit(task, s, err);
     if (!rc)
