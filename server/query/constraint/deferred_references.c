@@ -55,10 +55,12 @@ static void add_record(struct session *s, struct window *w, struct buf_reader re
     buf_put(&w->references, &reference, sizeof reference);
 }
 
-static int check_window(struct task *task, struct session *s, struct window *w, struct err *err)
+static int check_window(struct task *task, struct session *s, struct window *w,
+                        bool ends_transaction, struct err *err)
 {
     struct reference *references = (struct reference *)w->references.data;
-    int rc = reference_check_all(task, s, references, (uint32_t)w->seen.count, err);
+    int rc = reference_check_deferred(task, s, references, (uint32_t)w->seen.count,
+                                      ends_transaction, err);
     hashmap_clear(&w->seen);
     buf_reset(&w->references);
     arena_reset(&w->arena);
@@ -76,10 +78,17 @@ static int add_chunk(struct task *task, struct session *s, struct window *w,
 
         bool is_full = w->seen.count == BATCH_ROWS ||
                        (int64_t)w->size_bytes >= OPTIMIZATION(after_event_bytes);
-        if (is_full && check_window(task, s, w, err))
+        if (is_full && check_window(task, s, w, false, err))
             return err->code;
     }
     return task_check(task, err);
+}
+
+static bool is_deferred(struct session *s, const struct deferred_event *event)
+{
+    const struct reference *common = &((const struct reference_event *)event)->common;
+    const struct cat_constraint *key = foreign_find(s, common->child_oid, common->constraint_oid);
+    return key && constraint_is_deferred(s, key->oid, key->initially_deferred);
 }
 
 static int fire(struct task *task, struct session *s, struct deferred_event *const *events,
@@ -106,8 +115,11 @@ static int fire(struct task *task, struct session *s, struct deferred_event *con
         rc = record_log_read(task, &s->references->log, from, to, &chunk, err);
         rc = rc ? rc : add_chunk(task, s, &w, &chunk, err);
     }
+
+    /* Only the end of a transaction takes an event from the queue while it is still deferred. */
+    bool ends_transaction = is_deferred(s, events[0]) && !deferred_events_first(s);
     if (!rc && w.seen.count)
-        rc = check_window(task, s, &w, err);
+        rc = check_window(task, s, &w, ends_transaction, err);
 
     buf_done(&chunk);
     buf_done(&w.references);
@@ -115,13 +127,6 @@ static int fire(struct task *task, struct session *s, struct deferred_event *con
     hashmap_done(&w.seen);
     intmap_done(&w.events);
     return rc;
-}
-
-static bool is_deferred(struct session *s, const struct deferred_event *event)
-{
-    const struct reference *common = &((const struct reference_event *)event)->common;
-    const struct cat_constraint *key = foreign_find(s, common->child_oid, common->constraint_oid);
-    return key && constraint_is_deferred(s, key->oid, key->initially_deferred);
 }
 
 static const struct deferred_kind reference_kind = {DEFERRED_EVENTS_AT_ONCE_MAX, is_deferred, fire};

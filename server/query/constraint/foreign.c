@@ -27,8 +27,10 @@
 #include "server/query/portal/portal.h"
 #include "server/query/portal/portal_access.h"
 #include "server/session/session_role.h"
+#include "storage/kv_unflushed.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
+#include "types/type/user_type.h"
 
 /* The events of an action join the queue of its statement, so actions do not nest by themselves.
  * They do through BEFORE triggers and rules. */
@@ -532,33 +534,111 @@ int foreign_settle_reference(struct task *task, struct session *s,
     return rc;
 }
 
-static bool is_child_search_cheap(struct session *s, const struct key *k)
+bool foreign_may_be_gone(const struct session *s, const struct reference *reference)
 {
-    const struct cat_relation *r = k->child->relation;
-    for (uint32_t i = 0; i < r->n_indexes; i++) {
-        const struct cat_index *x = &r->indexes[i];
-        if (x->valid && !x->predicate && has_column(k->constraint, x->keys[0].attnum))
-            return true;
-    }
-
-    uint64_t rows, bytes;
-    kv_size_est(s->node->kv, r->schema, &rows, &bytes);
-    return rows <= BATCH_ROWS;
+    return s->triggers.writes[reference->child_oid % TRIGGER_WRITE_COUNTS] != 0;
 }
 
-int foreign_is_reference_gone(struct task *task, struct session *s,
-                              const struct reference *reference, bool *is_gone, struct err *err)
+uint64_t foreign_count_searched_rows(struct session *s, const struct reference *reference)
 {
     struct key k;
-    bool may_have_changed = s->triggers.writes[reference->child_oid % TRIGGER_WRITE_COUNTS] != 0;
-    *is_gone = !find_due_key(s, reference, &k);
-    if (*is_gone || !may_have_changed || !is_child_search_cheap(s, &k))
+    if (!find_due_key(s, reference, &k))
         return 0;
 
-    struct foreign_wait w = describe_reference(reference);
-    bool exists;
-    int rc = any_row(task, s, &k, false, &w, " LIMIT 1", &exists, err);
-    *is_gone = !exists;
+    const struct cat_relation *r = k.child->relation;
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        if (x->valid && !x->predicate && has_column(k.constraint, x->keys[0].attnum))
+            return 0;
+    }
+
+    uint64_t rows, own_rows, bytes;
+    kv_size_est(s->node->kv, r->schema, &rows, &bytes);
+    kv_uncommitted_est(s->txn.kv, r->schema, &own_rows, &bytes);
+    return rows + own_rows;
+}
+
+/* Writes a query for the positions, from 1, of the keys in its arrays that no row references. */
+static void put_gone_query(struct session *s, const struct key *k, struct buf *sql)
+{
+    const struct cat_constraint *c = k->constraint;
+    buf_put_text(sql, "SELECT place FROM ROWS FROM (");
+    for (uint32_t i = 0; i < c->n_columns; i++)
+        buf_printf(sql, "%spg_catalog.unnest($%u)", i ? ", " : "", i + 1);
+    buf_put_text(sql, ") WITH ORDINALITY AS due (");
+    for (uint32_t i = 0; i < c->n_columns; i++)
+        buf_printf(sql, "k%u, ", i + 1);
+
+    buf_put_text(sql, "place) WHERE NOT EXISTS (SELECT FROM ONLY ");
+    put_table(s, k->child, sql);
+    for (uint32_t i = 0; i < c->n_columns; i++) {
+        const struct cat_column *column = cat_column_at(k->child->relation, c->columns[i]);
+        uint32_t parent = cat_column_at(k->parent->relation, c->ref_columns[i])->type_oid;
+        const char *cast = foreign_cast(column->type_oid, parent);
+        buf_put_text(sql, i ? " AND x." : " AS x WHERE x.");
+        system_def_name(sql, column->name);
+        buf_printf(sql, "%s = due.k%u%s", cast, i + 1, cast);
+    }
+    buf_put_text(sql, ")");
+    for (uint32_t i = 0; i < c->n_columns; i++) /* Under MATCH FULL, a null is a violation. */
+        buf_printf(sql, " AND pg_catalog.num_nulls(due.k%u) = 0", i + 1);
+}
+
+static int confirm_places(void *references, struct batch *places, struct err *err)
+{
+    for (uint32_t i = 0; i < batch_count(places); i++) {
+        int64_t place = vec_datum(places->cols, batch_row(places, i)).u.i64;
+        ((struct reference **)references)[place - 1]->is_confirmed = true;
+    }
+    return 0;
+}
+
+static bool may_search_with_arrays(const struct key *k, const struct reference *reference)
+{
+    for (uint32_t i = 0; i < reference->column_count; i++) {
+        uint32_t type = cat_column_at(k->child->relation, k->constraint->columns[i])->type_oid;
+        if (type != reference->types[i] || !array_type_of(type) || type_is_named_row(type))
+            return false;
+    }
+    return !is_partitioned(k->child);
+}
+
+int foreign_confirm_gone(struct task *task, struct session *s, struct reference **references,
+                         uint32_t count, struct err *err)
+{
+    struct key k;
+    if (!find_due_key(s, references[0], &k))
+        return 0;
+
+    struct foreign_wait w = describe_reference(references[0]);
+    if (count == 1) {
+        bool exists;
+        int rc = any_row(task, s, &k, false, &w, " LIMIT 1", &exists, err);
+        references[0]->is_confirmed = !rc && !exists;
+        return rc;
+    }
+    if (!may_search_with_arrays(&k, references[0]))
+        return 0;
+
+    struct arena arena;
+    arena_init(&arena, &s->account);
+    uint32_t *types = arena_array(&arena, uint32_t, w.n);
+    struct datum *arrays = arena_array(&arena, struct datum, w.n);
+    for (uint32_t column = 0; column < w.n; column++) {
+        struct array_builder values;
+        array_begin(&values, w.types[column]);
+        for (uint32_t i = 0; i < count; i++)
+            array_add(&values, &references[i]->values[column]);
+        arrays[column] = array_end(&values, &arena);
+        types[column] = array_type_of(w.types[column]);
+    }
+
+    struct buf sql = {0};
+    put_gone_query(s, &k, &sql);
+    int rc = statement_run_text(task, s, buf_text(&sql), types, arrays, w.n, confirm_places,
+                                references, err);
+    buf_done(&sql);
+    arena_done(&arena);
     return rc;
 }
 

@@ -16,10 +16,14 @@ const struct cat_constraint *foreign_find(struct session *s, uint32_t child_oid,
  * is missing and a row still has the reference. */
 MUST_CHECK int foreign_settle_reference(struct task *task, struct session *s,
                                         const struct reference *reference, struct err *err);
-/* Sets *is_gone if a cheap search shows that no row has the reference any more. */
-MUST_CHECK int foreign_is_reference_gone(struct task *task, struct session *s,
-                                         const struct reference *reference, bool *is_gone,
-                                         struct err *err);
+/* Returns whether the transaction may have updated or deleted the row of a reference. */
+bool foreign_may_be_gone(const struct session *s, const struct reference *reference);
+/* Estimates how many rows a search for that row scans. The result is 0 if there is an index. */
+uint64_t foreign_count_searched_rows(struct session *s, const struct reference *reference);
+/* Confirms references that no row has any more, with one query. They must share their constraint
+ * and their types. Of several references, it may miss some. */
+MUST_CHECK int foreign_confirm_gone(struct task *task, struct session *s,
+                                    struct reference **references, uint32_t count, struct err *err);
 /* trigger_host.hide_detail */
 void foreign_hide_detail(void *session, uint32_t table_oid, struct err *err);
 /* A child's value is compared in its parent's type: the cast to write behind it where = would take

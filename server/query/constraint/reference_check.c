@@ -9,6 +9,7 @@
 #include "server/query/constraint/foreign.h"
 #include "server/query/plan/plan_cache.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_lock_order.h"
 #include "storage/kv_retry.h"
 
 /* One attempt to lock the rows of some references. */
@@ -110,8 +111,10 @@ static int add_list(struct locking *l, const struct buf *members, struct err *er
     return rc;
 }
 
-static int make_lists(struct locking *l, struct reference *references, uint32_t count,
-                      struct err *err)
+/* Calls `visit` for each constraint, with an array of pointers to its references. */
+static int visit_groups(struct locking *l, struct reference *references, uint32_t count,
+                        int (*visit)(struct locking *l, const struct buf *members, struct err *err),
+                        struct err *err)
 {
     /* References that share their array of types also have the same constraint. */
     struct intmap groups;
@@ -126,17 +129,17 @@ static int make_lists(struct locking *l, struct reference *references, uint32_t 
     }
 
     int rc = 0;
-    l->lists = arena_array(&l->arena, struct foreign_due, groups.count);
     for (size_t i = 0; i < groups.entry_count; i++) {
-        rc = rc ? rc : add_list(l, groups.entries[i].value, err);
+        rc = rc ? rc : visit(l, groups.entries[i].value, err);
         buf_done(groups.entries[i].value);
     }
     intmap_done(&groups);
     return rc;
 }
 
+/* Waits for a row for at most `wait_ns`, where UINT64_MAX leaves only the session's limit. */
 static int lock_rows(struct task *task, struct session *s, struct reference *references,
-                     uint32_t count, bool may_wait, struct err *err)
+                     uint32_t count, uint64_t wait_ns, struct err *err)
 {
     struct locking l = {.task = task, .s = s};
     arena_init(&l.arena, &s->account);
@@ -153,9 +156,18 @@ static int lock_rows(struct task *task, struct session *s, struct reference *ref
                            .foreign_ctx = s};
 
     kv_txn_restore_retry(env.txn, KV_RETRY_NONE);
-    int rc = make_lists(&l, references, count, err);
+    l.lists = arena_array(&l.arena, struct foreign_due, count);
+    int rc = visit_groups(&l, references, count, add_list, err);
+
+    uint64_t timeout_ns = session_kv_options(s).lock_timeout_ns;
+    bool is_brief = wait_ns && wait_ns < (timeout_ns ? timeout_ns : UINT64_MAX);
+    if (is_brief)
+        timeout_ns = kv_exchange_lock_timeout(env.txn, wait_ns);
     if (!rc && l.list_count)
-        rc = foreign_due_lock(&env, l.lists, l.list_count, may_wait, &l.arena, err);
+        rc = foreign_due_lock(&env, l.lists, l.list_count, wait_ns != 0, &l.arena, err);
+    if (is_brief)
+        kv_exchange_lock_timeout(env.txn, timeout_ns);
+
     for (uint32_t i = 0; i < l.list_count; i++)
         exec_plan_unref(l.lists[i].plan);
     arena_done(&l.arena);
@@ -173,21 +185,43 @@ static int lock_rows(struct task *task, struct session *s, struct reference *ref
 int reference_check_try(struct task *task, struct session *s, struct reference *references,
                         uint32_t count, struct err *err)
 {
-    return lock_rows(task, s, references, count, false, err);
+    return lock_rows(task, s, references, count, 0, err);
 }
 
 /* ---- checking in order ---- */
 
+/* Moves the unconfirmed references to the front, and returns their number. */
+static uint32_t drop_confirmed(struct reference *references, uint32_t count)
+{
+    uint32_t left = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!references[i].is_confirmed)
+            references[left++] = references[i];
+    return left;
+}
+
+/* Confirms a reference if no row has it any more. If that takes a long scan, it first waits for the
+ * referenced row for about as long as the scan would take. */
+static int avoid_needless_wait(struct task *task, struct session *s, struct reference *reference,
+                               struct err *err)
+{
+    enum { SCAN_NS_PER_ROW = 100 };
+    uint64_t row_count = foreign_count_searched_rows(s, reference);
+    if (row_count > BATCH_ROWS) {
+        int rc = lock_rows(task, s, reference, 1, row_count * SCAN_NS_PER_ROW, err);
+        if (rc != ERR_LOCK_NOT_AVAILABLE)
+            return rc;
+        err_clear(err);
+    }
+    return foreign_confirm_gone(task, s, &reference, 1, err);
+}
+
 static int check_alone(struct task *task, struct session *s, struct reference *reference,
                        struct err *err)
 {
-    bool is_gone;
-    if (foreign_is_reference_gone(task, s, reference, &is_gone, err))
+    if (foreign_may_be_gone(s, reference) && avoid_needless_wait(task, s, reference, err))
         return err->code;
-    if (is_gone)
-        return 0;
-
-    if (lock_rows(task, s, reference, 1, true, err))
+    if (!reference->is_confirmed && lock_rows(task, s, reference, 1, UINT64_MAX, err))
         return err->code;
     return reference->is_confirmed ? 0 : foreign_settle_reference(task, s, reference, err);
 }
@@ -199,10 +233,7 @@ int reference_check_all(struct task *task, struct session *s, struct reference *
     if (task_check(task, err) || reference_check_try(task, s, references, count, err))
         return err->code;
 
-    uint32_t left = 0;
-    for (uint32_t i = 0; i < count; i++)
-        if (!references[i].is_confirmed)
-            references[left++] = references[i];
+    uint32_t left = drop_confirmed(references, count);
     if (left <= 1)
         return left ? check_alone(task, s, references, err) : 0;
 
@@ -211,4 +242,39 @@ int reference_check_all(struct task *task, struct session *s, struct reference *
     if (reference_check_all(task, s, references, half, err))
         return err->code;
     return reference_check_all(task, s, references + half, left - half, err);
+}
+
+/* ---- references whose rows are gone ---- */
+
+static int confirm_gone(struct locking *l, const struct buf *members, struct err *err)
+{
+    struct reference **references = (struct reference **)members->data;
+    uint32_t count = (uint32_t)(members->len / sizeof(struct reference *));
+    bool is_worthwhile = foreign_may_be_gone(l->s, references[0]) &&
+                         foreign_count_searched_rows(l->s, references[0]) <= BATCH_ROWS;
+    return is_worthwhile ? foreign_confirm_gone(l->task, l->s, references, count, err) : 0;
+}
+
+int reference_check_deferred(struct task *task, struct session *s, struct reference *references,
+                             uint32_t count, bool ends_transaction, struct err *err)
+{
+    /* The predicate locks of a search would conflict with all who add the same reference. */
+    bool may_search = false;
+    for (uint32_t i = 0; i < count && s->txn.isolation != KV_SERIALIZABLE; i++)
+        may_search |= foreign_may_be_gone(s, &references[i]);
+    if (!may_search)
+        return reference_check_all(task, s, references, count, err);
+
+    /* A needless lock is harmless if the transaction does not wait again. */
+    if (ends_transaction && reference_check_try(task, s, references, count, err))
+        return err->code;
+    count = drop_confirmed(references, count);
+
+    struct locking l = {.task = task, .s = s};
+    arena_init(&l.arena, &s->account);
+    int rc = visit_groups(&l, references, count, confirm_gone, err);
+    arena_done(&l.arena);
+
+    count = drop_confirmed(references, count);
+    return rc || !count ? rc : reference_check_all(task, s, references, count, err);
 }

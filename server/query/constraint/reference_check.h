@@ -18,5 +18,10 @@ MUST_CHECK int reference_check_try(struct task *task, struct session *s,
  * array. Fails with foreign_key_violation (23503) for the first one that is violated. */
 MUST_CHECK int reference_check_all(struct task *task, struct session *s,
                                    struct reference *references, uint32_t count, struct err *err);
+/* Acts as reference_check_all, but leaves out the references that no row has any more, where a
+ * search is cheap. `ends_transaction` says that the commit follows at once. */
+MUST_CHECK int reference_check_deferred(struct task *task, struct session *s,
+                                        struct reference *references, uint32_t count,
+                                        bool ends_transaction, struct err *err);
 
 #endif
