@@ -25,7 +25,7 @@
 #include "executor/write/capture.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/index_delete_batch.h"
-#include "executor/write/lock_recheck.h"
+#include "executor/write/lock_backoff.h"
 #include "executor/write/trigger.h"
 #include "executor/write/update_lock.h"
 #include "executor/write/write_all.h"
@@ -194,6 +194,19 @@ static int follow_table(struct modify_op *m, struct batch *old, struct batch *ne
     return rc ? rc : report_rows(m, old, new_rows, err);
 }
 
+struct write_call {
+    struct modify_op *m;
+    struct batch *old, *new_rows;
+    uint8_t *results;
+};
+
+static int call_write(void *arg, struct err *err)
+{
+    const struct write_call *c = arg;
+    return target_write_unchanged(&c->m->target, keys_of(c->m, c->old), c->old->n_rows, c->new_rows,
+                                  c->results, err);
+}
+
 /* Of the live rows those that have changed since they were read stay live. As in PostgreSQL, their
  * new values were computed and checked once in vain. */
 static int write_at_once(struct modify_op *m, struct batch *rows, bool *live, struct err *err)
@@ -209,8 +222,10 @@ static int write_at_once(struct modify_op *m, struct batch *rows, bool *live, st
         memcpy(results, m->deleted, old->n_rows);
         m->deleted += old->n_rows;
     } else if (rc == 0) {
-        rc = target_write_unchanged(&m->target, keys_of(m, old), old->n_rows, new_rows, results,
-                                    err);
+        struct write_call call = {m, old, new_rows, results};
+        struct lock_backoff keys = {&m->lock, keys_of(m, old), old->n_rows};
+        rc = m->lock.backs_off ? lock_backoff_run(keys, call_write, &call, err)
+                               : call_write(&call, err);
     }
     for (uint32_t i = 0, k = 0; rc == 0 && i < rows->n_rows; i++) {
         if (!live[i])
@@ -535,6 +550,40 @@ static int flush_group(struct modify_op *m, struct delete_group *group, struct e
     return rc;
 }
 
+static void list_keys(const struct modify_op *m, const struct batch *rows, struct buf *keys)
+{
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        if (!vec_is_null(&rows->cols[m->target.n_row], i))
+            buf_put(keys, &keys_of(m, rows)[i], sizeof(struct bytes_view));
+}
+
+/* Keeps the statement from holding rows of other tablets while it waits (transactions.md, W9). A
+ * written batch cannot be taken back, so several batches are locked before the first is written. */
+static int prepare_backoff(struct modify_op *m, const struct batch *first, struct err *err)
+{
+    const struct batch_list *rest = &m->in.memory;
+    m->lock.backs_off = batch_queue_is_empty(&m->in);
+    bool is_mode_known = !m->plan->key_changes;
+    if (m->lock.backs_off || m->lock.schema->n_shards < 2 || m->in.file || !is_mode_known)
+        return 0;
+
+    int64_t row_count = first->n_rows;
+    for (uint64_t i = m->in.popped_count; i < rest->n; i++)
+        row_count += rest->batches[i]->n_rows;
+    if (row_count > OPTIMIZATION(sorted_lock_rows))
+        return 0;
+
+    struct buf keys = {0};
+    list_keys(m, first, &keys);
+    for (uint64_t i = m->in.popped_count; i < rest->n; i++)
+        list_keys(m, rest->batches[i], &keys);
+    struct lock_backoff rows = {&m->lock, (const struct bytes_view *)keys.data,
+                                (uint32_t)(keys.len / sizeof(struct bytes_view))};
+    int rc = lock_backoff_lock_ahead(rows, err);
+    buf_done(&keys);
+    return rc;
+}
+
 static int modify_all(struct modify_op *m, struct err *err)
 {
     struct delete_group group;
@@ -544,6 +593,7 @@ static int modify_all(struct modify_op *m, struct err *err)
     /* Every batch costs requests to all the groups of its rows and of their index entries. */
     bool combines = OPTIMIZATION(batch_merging) && !m->plan->role.leaves;
     uint32_t most = combines ? KV_ORDERED_ROWS : 0;
+    bool is_first = true;
     while (!rc && !(rc = batch_queue_pop_combined(m->op.x, &m->in, most, &rows, err)) && rows) {
         bool may_group = !m->update && !m->may_repeat && may_write_at_once(m, rows);
         if (!may_group || group.count == sizeof group.batches / sizeof(struct batch *) ||
@@ -551,6 +601,9 @@ static int modify_all(struct modify_op *m, struct err *err)
             rc = flush_group(m, &group, err);
         group.batches[group.count++] = rows;
         group.row_count += rows->n_rows;
+        if (!rc && is_first)
+            rc = prepare_backoff(m, rows, err);
+        is_first = false;
         if (!rc && !may_group)
             rc = flush_group(m, &group, err);
         if (!rc)

@@ -9,7 +9,6 @@
 #include "storage/kv_lock_order.h"
 
 enum {
-    WAIT_NS_FIRST = 20000000,
     EXTRA_RUNS_MAX = 2, /* The order of the rows is preferred if it adds at most this many runs. */
 };
 
@@ -167,7 +166,7 @@ static int run_attempts(struct lock_order *order, struct err *err)
     if (count_runs(order, order->by_row) <= count_runs(order, locks) + EXTRA_RUNS_MAX)
         locks = order->by_row;
     uint32_t start = 0;
-    uint64_t wait_ns = WAIT_NS_FIRST;
+    uint64_t wait_ns = LOCK_ORDER_WAIT_NS_FIRST;
     for (int64_t attempt = 0; attempt < OPTIMIZATION(sorted_lock_attempts); attempt++) {
         uint32_t savepoint = kv_savepoint(txn);
         if (lock_run(order, locks, start, err))

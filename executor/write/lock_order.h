@@ -14,8 +14,8 @@
 
 #include "executor/write/lock_recheck.h"
 
-/* A wait of this length ends before a leader reports it to the deadlock detector. */
-enum { LOCK_ORDER_WAIT_NS_MAX = 80000000 };
+/* Waits of these lengths end before a leader reports them to the deadlock detector. */
+enum { LOCK_ORDER_WAIT_NS_FIRST = 20000000, LOCK_ORDER_WAIT_NS_MAX = 80000000 };
 
 struct lock_order;
 

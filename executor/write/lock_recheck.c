@@ -2,6 +2,7 @@
 #include "executor/write/lock_recheck.h"
 
 #include "base/runtime/compute.h"
+#include "executor/write/lock_backoff.h"
 #include "types/type/numeric/numeric_vec.h"
 #include "types/type/type.h"
 
@@ -133,6 +134,25 @@ static int check_key_share_results(const struct relock *l, const struct kv_lock_
     return rc;
 }
 
+struct lock_call {
+    const struct exec_env *env;
+    const struct kv_lock_request *request;
+    uint8_t *results;
+    struct batch **changed;
+};
+
+static int call_lock(void *arg, struct err *err)
+{
+    const struct lock_call *c = arg;
+    return kv_lock(c->env->task, c->env->txn, c->request, c->results, c->changed, err);
+}
+
+static int request_locks(const struct relock *l, struct lock_call call, struct err *err)
+{
+    struct lock_backoff rows = {l, call.request->keys, call.request->n_rows};
+    return l->backs_off ? lock_backoff_run(rows, call_lock, &call, err) : call_lock(&call, err);
+}
+
 int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed_out,
                 struct err *err)
 {
@@ -170,7 +190,7 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
         read.isolation = KV_READ_COMMITTED;
         request.has_waited = arena_array(rows->arena, bool, m);
     }
-    int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, results, &changed, err);
+    int rc = request_locks(l, (struct lock_call){&l->x->env, &request, results, &changed}, err);
     if (!rc && request.has_waited)
         rc = check_key_share_results(l, &request, rows, of, changed, results, err);
     for (uint32_t k = 0; rc == 0 && k < m; k++) {

@@ -1,0 +1,27 @@
+/* lock_backoff.h: avoids deadlocks of an UPDATE or DELETE whose rows are in several tablets.
+ *
+ * Requests go group by group, whereas clients lock rows in the order of their keys. A request
+ * therefore waits only briefly. If it is blocked, the statement releases these locks, waits for one
+ * blocked row, and starts again. To avoid starvation, it finally leaves the rows unlocked, and the
+ * caller waits for them group by group (transactions.md, W9).
+ */
+#ifndef CAIRN_EXECUTOR_WRITE_LOCK_BACKOFF_H
+#define CAIRN_EXECUTOR_WRITE_LOCK_BACKOFF_H
+
+#include "executor/write/lock_recheck.h"
+
+struct lock_backoff {
+    const struct relock *lock;
+    const struct bytes_view *keys;
+    uint32_t count;
+};
+
+/* Calls `request`, which locks or writes the rows and has no other effect if it fails. If it is
+ * blocked, it is rolled back, and called again after backing off. */
+MUST_CHECK int lock_backoff_run(struct lock_backoff rows,
+                                int (*request)(void *arg, struct err *err), void *arg,
+                                struct err *err);
+/* Locks rows that several requests are going to write. Does nothing if they are in one tablet. */
+MUST_CHECK int lock_backoff_lock_ahead(struct lock_backoff rows, struct err *err);
+
+#endif
