@@ -116,6 +116,7 @@ list_features() {
     list_cluster_scripts
     list_unit_tests
     list_simulations
+    list_disturbed
     list_fuzzers
 
     suite 'model checkers'
@@ -197,6 +198,22 @@ list_unit_tests() {
 list_fuzzers() {
     suite fuzzers
     shared fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
+}
+
+# disturb NAME ARGUMENT... runs SQL files in the simulator of tests/sim/disturb.
+disturb() {
+    name=$1
+    shift
+    background "$name" "$B/tests/sim/disturb_sim" "$@"
+}
+disturb_all() { disturb "$@" tests/sql/pg/*/*.slt tests/sql/walls/*.slt tests/sql/session/*.slt; }
+
+list_disturbed() {
+    suite 'SQL files, disturbed'
+    disturb_all disturb/sample --rounds 1..2 --every 7
+    disturb disturb/side_effects --seeds 1..4 tests/sql/pg/*/*_side_effects.slt \
+        tests/sql/pg/session/lastval_arguments.slt tests/sql/pg/write/late_checks_and_locks.slt
+    disturb disturb/subqueries --seeds 1..2 --rounds 1..2 --only restart tests/sql/pg/security/access_leaks.slt
 }
 
 list_simulations() {
@@ -337,7 +354,11 @@ list_fresh() {
     }
     list_simulations
 
-    suite 'generators'
+    suite 'SQL files, disturbed'
+    disturb_all fresh/disturb --seeds "$(fresh_seeds 1..10)" --disturbances 100000
+    disturb_all fresh/disturb:more_seeds --seeds "$((FRESH_SEED + 10))..$((FRESH_SEED + 19))" --disturbances 100000
+
+    suite generators
     for generator in generated generated_alter changes conflicts; do
         script shared "$generator:fresh" SEEDS="$(fresh_seeds 1..4)" FIXED_LEADERS=1
     done
