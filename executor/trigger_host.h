@@ -17,7 +17,7 @@ struct trigger_call {
      */
     uint32_t read_seq;
     uint32_t n_columns;
-    const struct datum *old; /* The OLD row, or NULL if the event has none. */
+    const struct datum *old;   /* The OLD row, or NULL if the event has none. */
     struct bytes_view old_key; /* The key of OLD. It is empty if that is no stored row. */
     /* The NEW row. A BEFORE ROW trigger overwrites it with the row that the function returns. */
     struct datum *new_row;

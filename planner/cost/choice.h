@@ -32,7 +32,7 @@ struct cost_judge {
     struct plan_learning *learning;
     /* The planner sets the remaining fields. */
     struct plan_guide taken;
-    bool is_point_query; /* The plan's only step reads one row of a unique index. */
+    bool is_point_query;       /* The plan's only step reads one row of a unique index. */
     struct join_choice *joins; /* The planner fills it in if the caller provides it. */
 };
 

@@ -110,7 +110,7 @@ struct serial_table {
      * oldest snapshot that any node may be using. */
     bool expects_late;
     hlc_time horizon;
-    hlc_time safe_snapshot; /* The latest snapshot that this table has found safe. */
+    hlc_time safe_snapshot;    /* The latest snapshot that this table has found safe. */
     struct buf storage_floors; /* The floors of single physical tables, oldest first (V8). */
 };
 
