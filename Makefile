@@ -139,8 +139,7 @@ SIMULATORS := $(addprefix $(B)/tests/sim/,raft_sim engine_sim store_sim kv_sim k
 TEST_PROGRAMS := $(EXPLORERS) $(SIMULATORS) \
                  $(B)/tests/bench/tpch_gen $(B)/tests/tidy/tidy $(B)/tests/sql/slt $(B)/tests/sql/iso $(B)/tests/sql/spec $(B)/tests/sql/wire $(B)/tests/sql/rand $(B)/tests/sql/access $(B)/tests/cluster/load \
                  $(B)/tests/cluster/lists $(B)/tests/cluster/hostile $(B)/tests/cluster/crowd $(B)/tests/cluster/greedy \
-                 $(B)/tests/cluster/clock.so $(B)/tests/cluster/jitter.so $(B)/tests/cluster/oauth_hook.so \
-                 $(B)/tests/cluster/kill_at.so $(B)/tests/cluster/other_icu.so $(FUZZERS)
+                 $(FUZZERS)
 # Generates random statements about privileges for tests/sql/access.sh.
 $(B)/tests/sql/access: $(B)/obj/tests/sql/access.o
 	@mkdir -p $(@D)

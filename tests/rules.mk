@@ -293,6 +293,7 @@ $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/programs/crowd.o
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
 PRELOADED := $(patsubst %,$(B)/tests/cluster/%.so,clock crash_on jitter kill_at oauth_hook other_icu)
+test-programs: $(PRELOADED)
 $(PRELOADED): $(B)/tests/cluster/%.so: tests/cluster/programs/%.c
 $(B)/tests/bench/relay_connect.so: tests/bench/relay_connect.c
 $(PRELOADED) $(B)/tests/bench/relay_connect.so:
