@@ -1,6 +1,7 @@
 /* record_log.c: an append-only sequence of records that continues in a temporary file. */
 #include "executor/record_log.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -159,7 +160,9 @@ struct datum record_log_take_value(struct buf_reader *reader)
         const uint8_t *bytes = buf_take_sized(reader, &length);
         value.u.bytes = view_of(bytes, (uint32_t)length);
     } else {
-        memcpy(&value.u, buf_take(reader, length), length);
+        const uint8_t *bytes = buf_take(reader, length);
+        assert(bytes); /* A record has whole values. */
+        memcpy(&value.u, bytes, length);
     }
     return value;
 }
