@@ -299,7 +299,9 @@ list_slow() {
     simulation cluster:more_seeds cluster --seeds 9..20
 
     suite "$REPEATED_SUITE"
-    script shared postgres:one_tablet TABLETS=1
+    for part in 1 2 3; do
+        script shared "postgres:one_tablet_$part" TABLETS=1 PART="$part/3"
+    done
     script shared walls:one_tablet TABLETS=1
     script alone large_value:one_tablet TABLETS=1
     script alone cores
@@ -307,7 +309,9 @@ list_slow() {
     suite 'SQL files, repeated in optimization modes'
     sensitive modes/eager tests/cluster/sql/modes.sh "$B" eager
     sensitive modes/off_retry tests/cluster/sql/modes.sh "$B" off,retry
-    sensitive modes/off_three_nodes env NODES=3 tests/cluster/sql/modes.sh "$B" off
+    for part in 1 2 3; do
+        sensitive "modes/off_three_nodes_$part" env NODES=3 PART="$part/3" tests/cluster/sql/modes.sh "$B" off
+    done
 
     suite 'cluster scripts'
     script shared generated:more_seeds SEEDS=2..6 FIXED_LEADERS=1

@@ -12,6 +12,6 @@ start_cluster "$1"
 files=$({
     pg_files | awk -v every="${EVERY:-1}" 'NR % every == 0'
     pg_files | xargs grep -ilE 'parallel|worker| cores'
-} | by_file_name | awk -v part="${PART:-1/1}" 'BEGIN { split(part, p, "/") } NR % p[2] == p[1] - 1')
+} | by_file_name)
 # shellcheck disable=SC2086
 slt_everywhere "$1" $files

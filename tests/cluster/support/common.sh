@@ -346,9 +346,10 @@ end_rounds() {
 short_form() { awk '/^#/ { n = 2 } !/^#/ && NF && n-- > 0' "$1"; }
 
 # These print the files of tests/sql/pg and tests/sql/isolation in the order of their names, whatever
-# their folders are. SQL_FOLDER limits them to one subsystem.
-pg_files() { printf '%s\n' tests/sql/pg/${SQL_FOLDER:-*}/*.slt | by_file_name; }
-isolation_files() { printf '%s\n' tests/sql/isolation/${SQL_FOLDER:-*}/*.iso | by_file_name; }
+# their folders are. SQL_FOLDER limits them to one subsystem, and PART=I/N to the Ith of N parts.
+pg_files() { printf '%s\n' tests/sql/pg/${SQL_FOLDER:-*}/*.slt | by_file_name | one_part; }
+isolation_files() { printf '%s\n' tests/sql/isolation/${SQL_FOLDER:-*}/*.iso | by_file_name | one_part; }
+one_part() { awk -v part="${PART:-1/1}" 'BEGIN { split(part, p, "/") } NR % p[2] == p[1] - 1'; }
 by_file_name() { LC_ALL=C sort -u -t / -k 5 -k 4; }
 
 # Replaces the database cairn by an empty one, and drops the roles that a test has left.
