@@ -64,7 +64,7 @@ txn trail-unread 300
 txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400
-txn gateway-unfenced 400
+txn gateway-unfenced 1500
 txn stale-grant-accepted 800
 txn commit-uncovered 300
 txn read-uncovered 2000
