@@ -12,7 +12,7 @@
 /* Limits on one XPath evaluation. libxml2 cannot yield within an expression, so the number of steps
  * is capped. After CORE_STEPS, it starts again on a worker thread, with a limit that grows with the
  * document. STACK_BYTES is enough stack for the library to reach its own recursion limit. */
-enum { CORE_STEPS = 5000000, WORKER_STEPS = 50000000, STEPS_PER_BYTE = 8 };
+enum { CORE_STEPS = 200000, WORKER_STEPS = 50000000, STEPS_PER_BYTE = 8 };
 enum { PATH_BYTES_MAX = 16 << 10, STACK_BYTES = 4 << 20 };
 
 struct search {
