@@ -65,11 +65,11 @@ stop_cluster() {
     STARTED=
 }
 
-# Prints the node logs from the first failed assertion or sanitizer report on.
+# Prints the node logs from the first failed assertion, fatal stall or sanitizer report on.
 fault_reports() {
     [ -n "$DIR" ] || return 1
     for log in "$DIR"/demo.err "$DIR"/*/*.log; do
-        grep -aE -A 40 '(ERROR|WARNING): [A-Za-z]*Sanitizer: |: runtime error: |: Assertion .* failed' "$log" 2>/dev/null
+        grep -aE -A 40 '(ERROR|WARNING): [A-Za-z]*Sanitizer: |: runtime error: |: Assertion .* failed|event=core_stall_abort ' "$log" 2>/dev/null
     done | head -n 200 | grep .
 }
 
