@@ -13,7 +13,7 @@ ldap_up slow "$SLOW"
 said 1 '^ready'
 
 as() { # USER PASSWORD [SQL]: prints the result, or the reason of the refusal
-    PGPASSWORD=$2 "$BUILD/postgresql-18/bin/psql" -XqAtw -h 127.0.0.1 -p "$PORT" -U "$1" \
+    PGPASSWORD=$2 psql -XqAtw -h 127.0.0.1 -p "$PORT" -U "$1" \
         -d 'dbname=cairn sslmode=require' -c "${3:-SELECT current_user}" 2>&1 | sed -n '1{s/.*FATAL:  //;p;}'
 }
 rules() { printf '%s\n' 'host all cairn samehost peer' 'host all app all scram-sha-256' "$@" | at 1 rules set -; }
