@@ -321,17 +321,41 @@ static bool is_determined(struct binder *b, struct query *q, const struct expr *
     return true;
 }
 
+static void add_to_set(struct binder *b, struct plan_list_u32 *set, uint32_t group)
+{
+    uint32_t *items = arena_array(b->arena, uint32_t, set->n + 1);
+    if (set->n)
+        memcpy(items, set->items, set->n * sizeof *items);
+    items[set->n++] = group;
+    set->items = items;
+}
+
 static void add_determined(struct binder *b, struct query *q, struct expr *column)
 {
     uint32_t at = add_group(b, q, column);
+    for (uint32_t i = 0; i < q->n_sets; i++)
+        add_to_set(b, &q->sets[i], at);
+}
+
+/* Groups by `e` wherever the query groups by an xmin that determines it. Returns false if there is
+ * no such key. */
+static bool add_beside_xmin(struct binder *b, struct query *q, struct expr *e)
+{
+    bool has_xmin = false;
+    for (uint32_t i = 0; i < q->n_group; i++)
+        has_xmin |= bind_xmin_determines(b, q->group[i], e);
+    if (!has_xmin)
+        return false;
+
+    uint32_t at = add_group(b, q, e);
     for (uint32_t i = 0; i < q->n_sets; i++) {
-        struct plan_list_u32 *set = &q->sets[i];
-        uint32_t *items = arena_array(b->arena, uint32_t, set->n + 1);
-        if (set->n)
-            memcpy(items, set->items, set->n * sizeof *items);
-        items[set->n++] = at;
-        set->items = items;
+        bool is_in_set = false;
+        for (uint32_t k = 0; k < q->sets[i].n; k++)
+            is_in_set |= bind_xmin_determines(b, q->group[q->sets[i].items[k]], e);
+        if (is_in_set)
+            add_to_set(b, &q->sets[i], at);
     }
+    return true;
 }
 
 struct group_check {
@@ -400,6 +424,8 @@ static bool check_grouped(const struct expr *e, void *arg, bool *stop)
         if (expr_equal(c->q->group[i], e))
             return false;
     if (e->op == EXPR_AGG || e->op == EXPR_GROUPING)
+        return false;
+    if (c->b->xmin.is_used && add_beside_xmin(c->b, c->q, (struct expr *)e))
         return false;
     if (e->op == EXPR_AND || e->op == EXPR_OR)
         restore_flattened_keys(c->b, c->q, (struct expr *)e);

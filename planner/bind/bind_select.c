@@ -166,7 +166,7 @@ int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
             uint32_t refused_count = b->xmin.refused_count;
             rc = bind_expr(b, s, item->val, &t.expr, err);
             if (rc == 0)
-                bind_xmin_defer(b, refused_count, &t.expr);
+                bind_xmin_output(b, s, refused_count, &t.expr);
             if (rc == 0 && !s->keep_unknown)
                 rc = coerce_unknown_text(b, t.expr, &t.expr, err);
             /* A field may be stored as the column that it was made of. */
@@ -299,7 +299,7 @@ static int bind_order(struct binder *b, struct scope *s, struct query *q,
                               err);
         if (rc)
             return rc;
-        bind_xmin_note_order(b, q->targets[sort.target].expr);
+        bind_xmin_note_sort(b, q->targets[sort.target].expr, sort.desc);
         bool again = false;
         for (uint32_t k = 0; k < q->n_sort; k++)
             again |= q->sort[k].target == sort.target;

@@ -8,7 +8,13 @@
 #include "planner/bind/variable.h"
 #include "types/func/row_version.h"
 
-enum { FUNC_INT8_MOD = 945, FUNC_AGE = 1181, FUNC_INT8_AND = 1904, FUNC_TXID_IF_ASSIGNED = 3348 };
+enum {
+    FUNC_INT8_MOD = 945,
+    FUNC_AGE = 1181,
+    FUNC_INT8_AND = 1904,
+    FUNC_BOOL_TO_INT4 = 2558,
+    FUNC_TXID_IF_ASSIGNED = 3348
+};
 /* The number of casts and subqueries through which a value is followed to its source. */
 enum { STEPS_MAX = 32 };
 
@@ -196,14 +202,28 @@ static struct expr *make_own_test(struct binder *b, struct scope *s, struct sour
     bool writes_row = q->command == PLAN_INSERT || (q->command == PLAN_UPDATE && !q->merge);
     if (is_same_rel(b->xmin.written, table) || (is_returned && writes_row))
         return expr_const_bool(b->arena, true);
-    if (is_returned || (is_target && q->command == PLAN_INSERT))
+    bool has_key = !is_returned || (q->command == PLAN_DELETE && !q->merge);
+    if (!has_key || (is_target && q->command == PLAN_INSERT))
         return NULL;
 
+    /* Above a grouping, only the whole test can be available to a subquery. */
+    bool may_be_grouped = owner->clause == CLAUSE_SELECT || owner->clause == CLAUSE_HAVING ||
+                          owner->clause == CLAUSE_ORDER;
+    struct scope *level = may_be_grouped ? owner : s;
     struct expr *oid = find_column(b, table, REL_TABLEOID);
-    struct expr *args[] = {oid ? scope_outer(b, s, owner, oid)
+    struct expr *args[] = {oid ? scope_outer(b, level, owner, oid)
                                : make_integer(b, TYPE_OID, table->object->oid),
-                           scope_outer(b, s, owner, key)};
-    return expr_call(b->arena, FUNC_IS_OWN_ROW, TYPE_BOOL, args, 2);
+                           scope_outer(b, level, owner, key)};
+    return scope_outer(b, s, level, expr_call(b->arena, FUNC_IS_OWN_ROW, TYPE_BOOL, args, 2));
+}
+
+bool bind_xmin_determines(const struct binder *b, const struct expr *key, const struct expr *e)
+{
+    if (e->op != EXPR_FUNC || e->func != FUNC_IS_OWN_ROW || e->args[1]->op != EXPR_COLUMN)
+        return false;
+
+    const struct expr *xmin = key->op == EXPR_FUNC && key->func == FUNC_AGE ? key->args[0] : key;
+    return is_same_rel(find_source(b, xmin).table, bind_rel(b, e->args[1]->rel));
 }
 
 /* ---- the rewrites ---- */
@@ -218,13 +238,21 @@ static struct expr *make_case(struct binder *b, struct expr *condition, struct e
     return e;
 }
 
+/* The left side of an IN reaches its subquery as a parameter, together with its casts. */
+static const struct expr *skip_outer(const struct expr *e)
+{
+    while (e->op == EXPR_OUTER && e->extra)
+        e = e->extra;
+    return e;
+}
+
 /* Returns a copy of `comparison` with `id` below the casts of its argument `side`. */
 static struct expr *substitute(struct binder *b, const struct expr *comparison, int side,
                                struct expr *id)
 {
     struct expr *copy = expr_clone(b->arena, comparison), **at = &copy->args[side];
-    for (; is_cast(*at); at = &(*at)->args[0])
-        *at = expr_clone(b->arena, *at);
+    for (; is_cast(skip_outer(*at)); at = &(*at)->args[0])
+        *at = expr_clone(b->arena, skip_outer(*at));
     *at = id;
     return copy;
 }
@@ -233,7 +261,7 @@ static struct expr *substitute(struct binder *b, const struct expr *comparison, 
 static bool takes_full_id(const struct expr *e)
 {
     const struct expr *first = NULL;
-    for (; is_cast(e); e = e->args[0]) {
+    for (e = skip_outer(e); is_cast(e); e = skip_outer(e->args[0])) {
         if (e->type == TYPE_INT4 || e->type == TYPE_OID || e->type == TYPE_XID)
             return false;
         first = e;
@@ -304,14 +332,19 @@ static bool is_age(const struct binder *b, const struct expr *e)
 /* Replaces *age, which was counted as refused before its use was known, by 0 or 1. */
 static void rewrite_age(struct binder *b, struct scope *s, struct expr **age)
 {
-    enum { FUNC_BOOL_TO_INT4 = 2558 };
     struct expr *is_own = make_own_test(b, s, find_source(b, (*age)->args[0]));
     if (!is_own)
         return;
 
     struct expr *is_older = expr_not(b->arena, is_own);
     *age = expr_call(b->arena, FUNC_BOOL_TO_INT4, TYPE_INT4, &is_older, 1);
+    (*age)->extra = is_own; /* This marks the call for bind_xmin_note_sort. */
     b->xmin.refused_count--;
+}
+
+static void refuse_order(struct binder *b, const struct expr *e)
+{
+    b->xmin.refused_count += is_user_row(find_source(b, e));
 }
 
 /* Returns the replacement of a binary operator, as far as its argument `side` needs one. */
@@ -333,7 +366,7 @@ static struct expr *rewrite_operator(struct binder *b, struct scope *s, struct e
         return e;
     }
     if (!is_equality) {
-        bind_xmin_note_order(b, e->args[side]);
+        refuse_order(b, e->args[side]);
         return e;
     }
 
@@ -383,6 +416,12 @@ static bool compares_age(const struct binder *b, const struct expr *e)
     return e->n_args == 2 && (is_age(b, e->args[0]) || is_age(b, e->args[1]));
 }
 
+static bool is_extreme_age(const struct binder *b, const struct expr *e)
+{
+    bool is_extreme = is_call_of(e, "max") || is_call_of(e, "min");
+    return is_extreme && e->n_args == 1 && is_age(b, e->args[0]);
+}
+
 void bind_xmin_rewrite(struct binder *b, struct scope *s, struct expr **e)
 {
     struct expr *written = *e;
@@ -398,25 +437,38 @@ void bind_xmin_rewrite(struct binder *b, struct scope *s, struct expr **e)
     } else if (written->op == EXPR_IN || written->op == EXPR_ANY_ARRAY) {
         if (find_source(b, written->args[0]).xmin && search_id(b, written).is_certain)
             b->xmin.refused_count++;
-    } else if (written->n_args == 1 && is_call_of(written, "max") && is_age(b, written->args[0])) {
+    } else if (is_extreme_age(b, written)) {
         rewrite_age(b, s, &written->args[0]);
     } else if (needs_real_id(written)) {
-        bind_xmin_note_order(b, written->args[0]);
+        refuse_order(b, written->args[0]);
     } else {
         rewrite_comparison(b, s, e);
     }
 }
 
-void bind_xmin_note_order(struct binder *b, const struct expr *e)
+void bind_xmin_note_sort(struct binder *b, const struct expr *e, bool is_descending)
 {
-    if (b->xmin.is_used && is_user_row(find_source(b, e)))
+    if (!b->xmin.is_used)
+        return;
+
+    /* The ascending order of the text only makes a result repeatable, in PostgreSQL too. */
+    bool is_text = e->type == TYPE_TEXT || e->type == TYPE_VARCHAR;
+    if (e->op == EXPR_FUNC && e->func == FUNC_BOOL_TO_INT4 && e->extra)
         b->xmin.refused_count++;
+    else if (!is_text || is_descending)
+        refuse_order(b, e);
 }
 
-void bind_xmin_defer(struct binder *b, uint32_t earlier_count, struct expr **column)
+void bind_xmin_output(struct binder *b, struct scope *s, uint32_t earlier_count,
+                      struct expr **column)
 {
-    if (b->xmin.refused_count == earlier_count || !b->view_depth || b->records_refs || b->trace ||
-        expr_traits(*column) & EXPR_HAS_SRF)
+    if (b->xmin.refused_count == earlier_count || b->records_refs || b->trace)
+        return;
+
+    bool is_result = !b->view_depth && !s->parent;
+    if (is_result && is_age(b, *column))
+        rewrite_age(b, s, column);
+    if (!b->view_depth || expr_traits(*column) & EXPR_HAS_SRF)
         return;
 
     struct datum no_key = datum_bytes("", 0);

@@ -17,12 +17,16 @@ struct carried {
     uint32_t target;
     struct expr **items;
     uint32_t n, cap;
+    bool takes_key; /* The target's key is carried too, because no writer outputs it. */
 };
 
 static bool add_carried(const struct expr *e, void *arg, bool *stop)
 {
     struct carried *c = arg;
-    if (e->op != EXPR_COLUMN || e->rel == c->target)
+    if (e->op != EXPR_COLUMN)
+        return true;
+    if (e->rel == c->target &&
+        !(c->takes_key && c->p->b->rels[e->rel]->columns[e->index].attnum == REL_KEY))
         return true;
     for (uint32_t i = 0; i < c->n; i++)
         if (expr_equal(c->items[i], e))
@@ -128,6 +132,7 @@ static struct pnode *carry(struct planner *p, const struct query *q, struct pnod
     for (uint32_t i = 0; q->set_exprs && i < rel->n_visible; i++)
         if (q->set_exprs[i])
             expr_walk(q->set_exprs[i], add_carried, carried);
+    carried->takes_key = q->command == PLAN_DELETE;
     for (uint32_t i = 0; i < q->n_returning; i++)
         expr_walk(q->returning[i].expr, add_carried, carried);
     struct expr **input = arena_array(p->arena, struct expr *, rel->n_columns + carried->n + 1);
@@ -442,11 +447,15 @@ struct key_search {
     struct planner *p;
     uint32_t target;
     bool is_found;
+    bool skips_own_tests; /* A DELETE carries the key for them. */
 };
 
 static bool find_written_key(const struct expr *e, void *arg, bool *stop)
 {
     struct key_search *s = arg;
+    if (s->skips_own_tests && e->op == EXPR_FUNC && e->func == FUNC_IS_OWN_ROW &&
+        e->args[1]->rel == s->target)
+        return false;
     const struct rel *rel = e->op == EXPR_COLUMN ? bind_rel(s->p->b, e->rel) : NULL;
     if (rel && rel->columns[e->index].attnum == REL_KEY)
         *stop = s->is_found |= e->rel == s->target || !s->p->known[e->rel].is_in_from;
@@ -487,6 +496,7 @@ static int check_written_keys(struct planner *p, const struct query *q, struct e
         return 0;
     if (p->b->xmin.is_used && answer_own_tests(p, q, err))
         return err->code;
+    search.skips_own_tests = q->command == PLAN_DELETE && !q->merge;
     for (uint32_t i = 0; i < q->n_returning; i++)
         expr_walk(q->returning[i].expr, find_written_key, &search);
     for (const struct view_check *check = target->through->checks; check; check = check->next)

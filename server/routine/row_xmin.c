@@ -16,7 +16,7 @@ static int test_run(struct func_call *call, uint32_t table_oid, const struct byt
     const struct session_host *host = (const struct session_host *)call->host;
     const struct cat_object *table = catalog_view_object(host->view, table_oid);
     struct kv_txn *txn = host->session->txn.kv;
-    if (!table_oid) /* See bind_xmin_defer. */
+    if (!table_oid) /* See bind_xmin_output. */
         return session_unsupported(err, "this use of xmin as a transaction ID");
     if (!table || !table->relation->schema || table->relation->is_foreign || !host->read)
         return session_unsupported(err, "xmin as the transaction ID of a row that is not stored");
