@@ -9,6 +9,9 @@
  * that a sealed routine runs, because it can bind the definitions of a user's table again. Such DDL
  * must call only compiled-in functions, with their schema and their exact argument types.
  *
+ * A query that a function such as query_to_xml gets as text is not sealed, because it can come from
+ * a user's view. Sealed code must not call these functions itself.
+ *
  * The owner of any other extension can add members to it. The routines of the other bundled
  * extensions must thus have a fixed search path, a body that is bound at creation, or only names in
  * pg_catalog.

@@ -81,9 +81,12 @@ static int run_apart(struct text_query *q)
 {
     struct session *s = q->a->host->session;
     const struct statement_params *params = s->params;
+    uint32_t seal = s->sealed_extension;
     s->params = NULL;
+    s->sealed_extension = 0; /* See extension_seal.h. */
     int rc = stack_call_roomy(STACK_SEGMENT_BYTES / 2, parse_and_run, q, q->err);
     s->params = params;
+    s->sealed_extension = seal;
     if (rc)
         q->err->position = 0; /* It is no position in the client's statement. */
     return rc;

@@ -45,6 +45,9 @@ check 'an index on the new column' '' "$(owner 'ALTER TABLE site ADD CHECK (is_f
     ADD size int GENERATED ALWAYS AS (lower(area)) STORED; CREATE INDEX ON site (lower(area))')"
 check 'UpdateGeometrySRID' 3857 "$(admin "SELECT FROM UpdateGeometrySRID('site', 'shape', 3857), UpdateGeometrySRID('site', 'area', 3857) b;
     SELECT ST_SRID(shape) FROM site")"
+check 'a view with a query as text' 'BOX(1 2,1 2)' "$(owner "CREATE VIEW fine AS SELECT shape FROM site
+    WHERE query_to_xml('SELECT is_fine(shape) FROM site', true, true, '') IS NOT NULL;
+    SELECT ST_EstimatedExtent('fine', 'shape'); DROP VIEW fine")"
 check 'DropGeometryTable' 'public.site dropped.' "$(admin "SELECT DropGeometryTable('site')")"
 refused 'a rival ran' "SELECT postgis_full_version(); SELECT cardinality('{1}'::smallint[])"
 
