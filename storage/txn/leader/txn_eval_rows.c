@@ -268,6 +268,12 @@ static int fail_concurrent(struct serving *s, const uint8_t *key, uint32_t key_l
                    deleted ? "delete" : "update");
 }
 
+/* Returns whether a version is newer than what the request's snapshot reads of the table. */
+static bool is_unseen(const struct serving *s, hlc_time ts)
+{
+    return ts > s->call->read_ts && ts > txn_table_read_ts(s->g, s->call->read_ts, s->storage);
+}
+
 /* L2. A request that must fail for a newer version does so before its wait can cause a deadlock. */
 static int refuse_newer(struct serving *s, const uint8_t *key, uint32_t key_len, struct err *err)
 {
@@ -280,7 +286,7 @@ static int refuse_newer(struct serving *s, const uint8_t *key, uint32_t key_len,
     struct lsm_version_info info;
     int code = find_newest(s, key, key_len, &info, NULL, err);
     bool is_serving = !code && s->result->status == TXN_OK;
-    if (is_serving && info.found && info.ts > s->call->read_ts)
+    if (is_serving && info.found && is_unseen(s, info.ts))
         return fail_concurrent(s, key, key_len, info.deleted, err);
     return is_serving ? need_tablet(s, s->lsm_shard, err) : code;
 }
@@ -475,7 +481,7 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
             lock_release(&s->g->locks, s->txn, row);
         return own ? 0 : mark_row(s, key, key_len, info.ts, err);
     }
-    bool is_newer = op != KV_INSERT && info.found && info.ts > s->call->read_ts &&
+    bool is_newer = op != KV_INSERT && info.found && is_unseen(s, info.ts) &&
                     !(s->g->kv->faults & TXN_FAULT_NEWER_UNCHECKED);
     if (is_newer && s->call->isolation != KV_READ_COMMITTED)
         return fail_concurrent(s, key, key_len, info.deleted, err);
@@ -642,7 +648,7 @@ static bool is_table_younger(const struct serving *s)
         return false;
     const struct kv_schema *schema = group_tablet_schema(s->g->group, s->storage, s->lsm_shard);
     return schema && schema->home == s->storage &&
-           txn_state_young(s->g->group, s->storage, &made) > read_ts;
+           is_unseen(s, txn_state_young(s->g->group, s->storage, &made));
 }
 
 /* L2. Finds out whether the row that the statement read has left its key, whatever has come there
@@ -724,7 +730,7 @@ static int judge_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_
         return code;
     if (!info.found || info.deleted)
         *answer = KV_ROW_GONE;
-    else if ((info.ts <= s->call->read_ts && !is_table_younger(s)) ||
+    else if ((!is_unseen(s, info.ts) && !is_table_younger(s)) ||
              (s->g->kv->faults & TXN_FAULT_KEY_ABOVE_SNAPSHOT))
         *answer = with_row ? KV_ROW_CHANGED : KV_ROW_OK;
     else
@@ -758,7 +764,7 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     int code = find_newest(s, key, key_len, &info, NULL, err);
     if (code || s->result->status != TXN_OK)
         return code;
-    bool unchanged = !info.found || (info.ts <= s->call->read_ts && !is_table_younger(s)) ||
+    bool unchanged = !info.found || (!is_unseen(s, info.ts) && !is_table_younger(s)) ||
                      (s->g->kv->faults & TXN_FAULT_NEWER_UNCHECKED);
     if (unchanged) {
         *answer = info.found && !info.deleted ? KV_ROW_OK : KV_ROW_GONE;

@@ -126,6 +126,9 @@ bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64
 /* Returns whether this replica is the leader and has a valid lease, so that it may serve a read. If
  * not, it sets result->status accordingly. */
 bool txn_is_serving(const struct txn_group *g, struct txn_result *result);
+/* Returns the timestamp at which a snapshot reads a physical table. For a frozen table, that is
+ * never before its creation (S18). */
+hlc_time txn_table_read_ts(const struct txn_group *g, hlc_time read_ts, storage_id storage);
 /* Checks that this replica may serve a read at read->read_ts. It checks leadership, the leader
  * lease, the highest read timestamp that a majority has allowed, the garbage collection threshold
  * and the clock (transactions.md, R5). `table` is the storage whose holds count, or 0. */

@@ -291,9 +291,7 @@ static bool has_locks(const struct txn_group *g, const struct kv_read *read,
     return txn_has_locks(g, &read->txn, hold->lock_epoch, hold->incarnation);
 }
 
-/* Returns the timestamp at which a snapshot reads a physical table. For a frozen table, that is
- * never before its creation (S18). */
-static hlc_time choose_read_ts(const struct txn_group *g, hlc_time read_ts, storage_id storage)
+hlc_time txn_table_read_ts(const struct txn_group *g, hlc_time read_ts, storage_id storage)
 {
     uint8_t made = 0;
     hlc_time young = read_ts < g->young ? txn_state_young(g->group, storage, &made) : 0;
@@ -543,7 +541,7 @@ static int open_on_own_core(struct task *task, struct txn_group *g, const struct
     limit = include_hidden(g, read, raise_limit(g, read, limit));
 
     struct kv_read effective = *read;
-    effective.read_ts = choose_read_ts(g, read->read_ts, spec->schema->id);
+    effective.read_ts = txn_table_read_ts(g, read->read_ts, spec->schema->id);
     limit = limit > effective.read_ts ? limit : effective.read_ts;
     code = check_age(g, &effective, spec->schema, limit, &lsm, result, err);
     if (code)
