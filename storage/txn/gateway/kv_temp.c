@@ -153,8 +153,9 @@ int kv_temp_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_req
         if (!request->without_row && temp_rows_has(task, &t->rows, &request->keys[i], &has, err))
             return err->code;
         bool skips = has && request->skips_rewritten;
-        if (skips && temp_rows_is_rewritten(task, &t->rows, &request->keys[i],
-                                            request->read->read_seq, UINT32_MAX, &skips, err))
+        struct kv_seq_range later = {skips ? request->read->read_seq + 1 : 0, UINT32_MAX};
+        if (skips && temp_rows_is_rewritten(task, &t->rows, &request->keys[i], later,
+                                            &txn->rolled_back, &skips, err))
             return err->code;
         results[i] = skips ? KV_ROW_SKIPPED : has ? KV_ROW_OK : KV_ROW_GONE;
         task_tick(task, 3);
@@ -170,7 +171,8 @@ int kv_temp_find_own(struct task *task, struct kv_txn *txn, storage_id id, uint3
         return temp_storage_refuse(err);
 
     for (uint32_t i = 0; i < count; i++) {
-        if (temp_rows_is_rewritten(task, &t->rows, &keys[i], 0, read_seq, &are_own[i], err))
+        if (temp_rows_is_rewritten(task, &t->rows, &keys[i], (struct kv_seq_range){1, read_seq},
+                                   &txn->rolled_back, &are_own[i], err))
             return err->code;
         task_tick(task, 3);
     }

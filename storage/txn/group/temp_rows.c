@@ -106,24 +106,28 @@ int temp_rows_has(struct task *task, const struct temp_rows *r, const struct byt
 }
 
 int temp_rows_is_rewritten(struct task *task, const struct temp_rows *r,
-                           const struct bytes_view *key, uint32_t seq, uint32_t end_seq,
-                           bool *is_rewritten, struct err *err)
+                           const struct bytes_view *key, struct kv_seq_range period,
+                           const struct buf *rolled_back, bool *is_rewritten, struct err *err)
 {
-    hlc_time then_ts = temp_rows_read_ts(r, seq + 1), now_ts = temp_rows_read_ts(r, end_seq);
-    struct lsm_version_info info = {0};
-    struct buf then = {.task = task}, now = {.task = task};
-    int code = then_ts == now_ts ? 0
-                                 : lsm_get(task, r->form->lsm, view_data(key), key->len, now_ts,
-                                           &info, &now, err);
-    *is_rewritten = !code && info.found && info.ts > then_ts;
-    if (*is_rewritten && info.ts <= r->cover_ts) {
-        code = lsm_get(task, r->form->lsm, view_data(key), key->len, then_ts, &info, &then, err);
-        *is_rewritten =
-            then.len != now.len || (now.len && memcmp(then.data, now.data, now.len) != 0);
+    const struct kv_seq_range *ranges = (const struct kv_seq_range *)rolled_back->data;
+    uint32_t range_count = (uint32_t)(rolled_back->len / sizeof *ranges);
+    hlc_time then_ts = temp_rows_read_ts(r, period.from);
+    *is_rewritten = false;
+
+    for (hlc_time ts = temp_rows_read_ts(r, period.to); ts > then_ts && !*is_rewritten;) {
+        struct lsm_version_info info;
+        if (task_check(task, err) ||
+            lsm_get(task, r->form->lsm, view_data(key), key->len, ts, &info, NULL, err))
+            return err->code;
+        if (!info.found || info.ts <= then_ts)
+            break;
+
+        uint32_t seq = (uint32_t)((info.ts - r->base) >> SEQ_SHIFT);
+        *is_rewritten = !kv_read_is_void(ranges, range_count, seq);
+        ts = first_ts_of(r, seq) - 1;
+        task_tick(task, TICK_ROW);
     }
-    buf_done(&then);
-    buf_done(&now);
-    return code;
+    return 0;
 }
 
 /* ---- overwriting rolled-back versions ---- */
@@ -223,7 +227,7 @@ static int begin_writing(struct task *task, struct temp_rows *r, struct err *err
 static hlc_time assign_timestamp(struct temp_rows *r, const struct bytes_view *key, uint32_t *seq)
 {
     hlc_time ts = first_ts_of(r, *seq) > r->last_ts ? first_ts_of(r, *seq) : r->last_ts + 1;
-    if (ts >= first_ts_of(r, *seq + UINT64_C(1)))
+    if (ts + 1 >= first_ts_of(r, *seq + UINT64_C(1))) /* A cover may follow (invariant 3). */
         ++*seq;
     if (is_beyond_all(r, key)) {
         buf_reset(&r->last_key);

@@ -22,6 +22,7 @@
  *    cover_ts, which equals last_ts.
  * 2. `recent` has the key of every version from recent_from on, except covered and covering
  *    versions.
+ * 3. The timestamp of a covering version belongs to a sequence number that is rolled back.
  *
  * All functions must be called on the session's core.
  */
@@ -30,6 +31,7 @@
 
 #include "base/buf.h"
 #include "storage/lsm/lsm.h"
+#include "storage/txn/entry/kv_read.h"
 
 struct temp_form;
 
@@ -66,12 +68,12 @@ hlc_time temp_rows_read_ts(const struct temp_rows *r, uint32_t read_seq);
 /* Sets *has to whether a live row with this key exists. */
 int temp_rows_has(struct task *task, const struct temp_rows *r, const struct bytes_view *key,
                   bool *has, struct err *err) MUST_CHECK;
-/* Sets *is_rewritten to whether the row was written under a sequence number above `seq` and
- * below `end_seq`. After a rollback since then, a write that kept all values cannot be told from
- * a covering version, and does not count. */
+/* Sets *is_rewritten to whether the row was written under a sequence number that is in `period`,
+ * and in no struct kv_seq_range of `rolled_back`. */
 int temp_rows_is_rewritten(struct task *task, const struct temp_rows *r,
-                           const struct bytes_view *key, uint32_t seq, uint32_t end_seq,
-                           bool *is_rewritten, struct err *err) MUST_CHECK;
+                           const struct bytes_view *key, struct kv_seq_range period,
+                           const struct buf *rolled_back, bool *is_rewritten,
+                           struct err *err) MUST_CHECK;
 
 /* Implements kv_write, or kv_write_unchanged if `only_live` is set. *seq is the transaction's
  * sequence number. It is incremented when all timestamps for that number have been used. */
