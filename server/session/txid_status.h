@@ -1,18 +1,15 @@
 /* txid_status.h: the outcomes of the transactions whose IDs this node has assigned.
  *
- * The table exists only in memory. It holds the open transactions and the last TXID_TABLE_ENDED_MAX
- * that have ended. It also keeps that many outcomes other than a plain commit, so any other ID of
- * their period must have committed, or was never assigned. Nothing is known about older
- * transactions, or about those from before the node started. The module does no I/O, and a short
- * lock lets any core call it.
+ * The table exists only in memory. It holds the open transactions and about the last million
+ * that have ended. It also keeps that many outcomes of IDs that are not implicit. Nothing is known
+ * about older transactions, or about those from before the node started. The module does no I/O,
+ * and a short lock lets any core call it.
  */
 #ifndef CAIRN_SERVER_SESSION_TXID_STATUS_H
 #define CAIRN_SERVER_SESSION_TXID_STATUS_H
 
 #include "base/buf.h"
 #include "base/runtime/hlc.h"
-
-enum { TXID_TABLE_ENDED_MAX = 65536 };
 
 /* The state of a transaction. These values are sent between nodes. */
 enum txid_outcome { TXID_UNKNOWN, TXID_OPEN, TXID_COMMITTED, TXID_ABORTED, TXID_NOT_ASSIGNED };
@@ -29,6 +26,8 @@ void txid_table_forget(struct txid_table *book, uint64_t known_from, hlc_time en
 /* Opens and returns the first of the IDs `first`, `first + step` and so on that is above all
  * earlier IDs of the table, and at or above the `xmax` of every report. */
 uint64_t txid_table_assign(struct txid_table *book, uint64_t first, uint64_t step);
+/* Marks an open ID as implicit, which means that only the change stream has asked for it. */
+void txid_table_mark_implicit(struct txid_table *book, uint64_t txid);
 /* Opens the ID of a prepared transaction. Several sessions can do so at the same time. */
 void txid_table_resume(struct txid_table *book, uint64_t txid);
 /* Records that a transaction has ended for the snapshots at or above `ended_at`. `fate` is
