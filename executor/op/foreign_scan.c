@@ -2,8 +2,12 @@
  *
  * The scan is opened when the first row is needed or before a write to its server, and again after
  * each rewind. A batch ends where the wrapper would have to wait for the server, so that rows are
- * not held back. */
+ * not held back.
+ *
+ * In a recursive term, the rows are stored and read again instead. A new remote query would see
+ * what the statement has written, and the recursion might never end. */
 #include "base/runtime/compute.h"
+#include "executor/batch_store.h"
 #include "executor/exec_int.h"
 #include "planner/catalog/foreign.h"
 
@@ -18,6 +22,9 @@ struct foreign_op {
     struct type_env env;
     struct foreign_scan *scan; /* It is NULL until the scan is opened. */
     bool has_begun;            /* A row has been asked for. */
+    struct batch_store *store; /* The rows so far, or NULL if they are not stored. */
+    struct batch_reader reader;
+    uint64_t next_row;
 };
 
 static bool is_remote(int32_t attnum)
@@ -84,6 +91,9 @@ static void close_foreign(struct op *op)
     if (f->scan)
         f->scan->close(f->scan);
     f->scan = NULL;
+    batch_reader_done(&f->reader);
+    batch_store_destroy(op->x->env.task, f->store);
+    f->store = NULL;
 }
 
 /* A rollback that has closed an early scan on the server has also undone the writes after it. */
@@ -119,13 +129,11 @@ static int add_row(struct foreign_op *f, const struct foreign_value *text, struc
     return 0;
 }
 
-static int next_foreign(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+static int fetch_batch(struct foreign_op *f, uint32_t rows_max, struct batch **out, struct err *err)
 {
-    struct foreign_op *f = (struct foreign_op *)op;
+    struct op *op = &f->op;
     struct task *task = op->x->env.task;
     const struct foreign_value *row;
-    forget_undone_scan(f);
-    f->has_begun = true;
     if ((!f->scan && open_scan(f, err)) || f->scan->next(task, f->scan, &row, err))
         return err->code;
     if (!row)
@@ -153,9 +161,53 @@ static int next_foreign(struct op *op, uint32_t rows_max, struct batch **out, st
     return 0;
 }
 
+static bool has_fixed_params(const struct foreign_op *f)
+{
+    for (uint32_t i = 0; i < f->plan->params.n; i++)
+        if (f->params[i].traits & (EXPR_HAS_OUTER | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST))
+            return false;
+    return true;
+}
+
+static bool is_in_recursive_term(const struct exec *x)
+{
+    for (uint32_t i = 0; i < x->n_spools; i++)
+        if (x->spools[i] && x->spools[i]->working)
+            return true;
+    return false;
+}
+
+static int next_foreign(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct foreign_op *f = (struct foreign_op *)op;
+    const struct exec_env *env = &op->x->env;
+    forget_undone_scan(f);
+    if (!f->has_begun && is_in_recursive_term(op->x) && has_fixed_params(f))
+        f->store = batch_store_create(env->account, env->spill);
+    f->has_begun = true;
+
+    struct batch *b = NULL;
+    bool is_stored = f->next_row < batch_store_rows(f->store);
+    int rc = is_stored
+                 ? batch_store_read(env->task, f->store, &f->reader, f->next_row, rows_max, &b, err)
+                 : fetch_batch(f, rows_max, &b, err);
+    if (rc || !b)
+        return rc;
+    if (!is_stored && f->store && batch_store_add(env->task, f->store, b, err)) {
+        batch_destroy(b);
+        return err->code;
+    }
+
+    f->next_row += batch_count(b);
+    *out = b;
+    return 0;
+}
+
 static void rewind_foreign(struct op *op)
 {
-    if (((struct foreign_op *)op)->has_begun)
+    struct foreign_op *f = (struct foreign_op *)op;
+    f->next_row = 0;
+    if (f->has_begun && !f->store)
         close_foreign(op);
 }
 
@@ -185,9 +237,8 @@ int op_plan_foreign_scan(struct exec *x, const struct plan_foreign_scan *plan, s
 
 static bool may_open_early(const struct foreign_op *f, uint32_t mapping_oid)
 {
-    for (uint32_t i = 0; i < f->plan->params.n; i++)
-        if (f->params[i].traits & (EXPR_HAS_OUTER | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST))
-            return false;
+    if (!has_fixed_params(f))
+        return false;
 
     const struct catalog_view *view = f->op.x->env.view;
     const struct cat_object *table = catalog_view_object(view, f->plan->table_oid), *mapping = NULL;

@@ -97,6 +97,11 @@ check 'a late subquery' 3 "$(in_block "DECLARE c CURSOR FOR SELECT (SELECT max(k
 check 'a late scan of an INSERT' '10 13 13' "$(in_block "INSERT INTO step SELECT k + 10 FROM ($LATE) late RETURNING k")"
 check 'a late scan of a loop' 3 "$(in_block "DO 'DECLARE n int; BEGIN FOR n IN $LATE LOOP $ADD; END LOOP; END';
     SELECT count(*) FROM step WHERE k = 7")"
+DESCENT='WITH RECURSIVE r (n) AS (SELECT 4 UNION SELECT k FROM r JOIN step ON k = n - 1) SELECT n FROM r'
+check 'a recursive term in an INSERT' '3 2 1' \
+    "$(in_block "INSERT INTO step SELECT n - 1 FROM ($DESCENT) r LIMIT 9 RETURNING k")"
+check 'a recursive term over several fetches' '4 3 2' "$(in_block "INSERT INTO step SELECT generate_series(10, 300);
+    DECLARE c CURSOR FOR $DESCENT; FETCH 2 c; INSERT INTO step VALUES (1); FETCH ALL c")"
 far 'CREATE TABLE far.named (r regclass, list regclass[])'
 check 'the name in a regclass is qualified' '|far.step|{far.step,NULL}' "$(near "SET search_path = far, public;
     CREATE FOREIGN TABLE public.named (r regclass, list regclass[]) SERVER s OPTIONS (schema_name 'far');
