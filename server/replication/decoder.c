@@ -9,20 +9,11 @@
 
 enum { RECORD_WORK_UNITS = 10 };
 
-/* Takes the option that all plugins share, and passes the others on. */
-static int open_plugin(struct decoder *d, const struct plugin_option *options, struct err *err)
+static bool wants_sequential_xids(const struct session *s)
 {
-    struct plugin_option *others = NULL, **last = &others;
-    for (const struct plugin_option *option = options; option; option = option->next) {
-        if (!plugin_option_is(option, "sequential_xids")) {
-            *last = arena_memdup(&d->context.arena, option, sizeof *option);
-            last = &(*last)->next;
-        } else if (plugin_option_bool(option, &d->has_sequential_xids, err)) {
-            return err->code;
-        }
-    }
-    *last = NULL;
-    return d->plugin->open(&d->context, others, err);
+    char value[SETTING_TEXT_MAX];
+    return session_settings_plain(s->settings, "decoding.sequential_xids", value, sizeof value) &&
+           strcmp(value, "on") == 0;
 }
 
 int decoder_open(struct task *task, struct session *s, struct slot *slot,
@@ -32,12 +23,13 @@ int decoder_open(struct task *task, struct session *s, struct slot *slot,
         .context = {task, s},
         .plugin = plugin_find(slot->plugin, err),
         .slot = slot,
+        .has_sequential_xids = wants_sequential_xids(s),
         .reader = kv_journal_open(task, s->node->kv, s->db_oid, &slot->progress.restart),
         .start_lsn = slot->progress.confirmed_lsn};
     arena_init(&out->context.arena, &s->account);
     arena_init(&out->record_arena, &s->account);
     intmap_init(&out->context.relations);
-    return out->plugin ? open_plugin(out, options, err) : (int)err->code;
+    return out->plugin ? out->plugin->open(&out->context, options, err) : (int)err->code;
 }
 
 static void destroy_relation(struct plugin_relation *relation)
