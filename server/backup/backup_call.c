@@ -287,28 +287,39 @@ static bool take_read(const struct call *c, struct buf_reader *in, hlc_time mark
            (out->schema ? out->shard < out->schema->n_shards : out->is_gone);
 }
 
-static int read_page(struct task *task, struct read *r, bool is_held, struct buf *page,
-                     struct err *err)
+static int read_versions(struct task *task, const struct read *r, bool is_held, struct buf *page,
+                         struct err *err)
 {
     const struct call *c = r->call;
-    bool is_origins = r->schema->id == BACKUP_ORIGINS, has_table = true;
-    if (is_origins && job_store_exists(task, c->s->node, &has_table, err))
+    if (is_held)
+        return kv_hold_read(task, c->keeper, r->schema, r->shard, &r->range, r->mark, page, err);
+    return kv_history_read_without(task, c->keeper, &c->passed_over, r->schema, r->shard, &r->range,
+                                   page, err);
+}
+
+static int read_page(struct task *task, const struct read *r, bool is_held, struct buf *page,
+                     struct err *err)
+{
+    if (r->schema->id != BACKUP_ORIGINS)
+        return read_versions(task, r, is_held, page, err);
+
+    bool has_table = false;
+    if (job_store_exists(task, r->call->s->node, &has_table, err))
         return err->code;
     if (!has_table) {
         buf_put_u8(page, HISTORY_LAST);
         return 0;
     }
 
-    struct history_range range = r->range;
-    struct buf key = {0};
-    if (is_origins)
-        origin_rows_narrow(&range, &key);
-    int rc = is_held
-                 ? kv_hold_read(task, c->keeper, r->schema, r->shard, &range, r->mark, page, err)
-                 : kv_history_read_without(task, c->keeper, &c->passed_over, r->schema, r->shard,
-                                           &range, page, err);
-    if (!rc && is_origins)
-        origin_rows_cut(page);
+    struct read rest = *r;
+    struct buf key = {0}, versions = {0};
+    int rc;
+    origin_rows_narrow(&rest.range, &key);
+    do {
+        buf_reset(&versions);
+        rc = read_versions(task, &rest, is_held, &versions, err);
+    } while (!rc && !origin_rows_select(&versions, &rest.range, &key, page));
+    buf_done(&versions);
     buf_done(&key);
     return rc;
 }

@@ -22,7 +22,7 @@ enum job_section {
     JOB_SECTION_ARCHIVE,      /* See job_archive.c. */
 };
 
-/* The IDs of the rows of replication origins in JOB_SECTION_REPLICATION. Backups copy no others. */
+/* The IDs of the rows of replication origins in JOB_SECTION_REPLICATION. Backups copy them. */
 enum origin_row { ORIGIN_DEFINITION = 2, ORIGIN_STATE = 3 };
 
 struct job_key {

@@ -136,6 +136,22 @@ int publisher_create_slot(struct publisher *p, const char *slot, struct err *err
                0, NULL, err);
 }
 
+int publisher_find_slot(struct publisher *p, const char *slot, uint64_t *lsn, struct err *err)
+{
+    struct pgclient_rows rows;
+    const char *sql = arena_printf(&p->arena,
+                                   "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE "
+                                   "slot_name = %s AND NOT active AND confirmed_flush_lsn > '0/0'",
+                                   subscription_quote(&p->arena, '\'', slot));
+    if (run(p, "read the position of the replication slot", sql, 1, &rows, err))
+        return err->code;
+
+    if (rows.count != 1)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "replication slot \"%s\" is missing or in use on the publisher", slot);
+    return subscription_parse_lsn(rows.values[0][0], lsn) ? 0 : pgclient_reject('D', err);
+}
+
 int publisher_drop_slot(struct publisher *p, const char *slot, struct err *err)
 {
     slot = subscription_quote(&p->arena, '"', slot);

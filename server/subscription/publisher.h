@@ -26,6 +26,10 @@ int publisher_check_publications(struct publisher *p, struct session *s,
 int publisher_list_tables(struct publisher *p, struct pgclient_rows *tables,
                           struct err *err) MUST_CHECK;
 int publisher_create_slot(struct publisher *p, const char *slot, struct err *err) MUST_CHECK;
+/* Sets *lsn to the position before which a slot sends nothing. Fails with
+ * object_not_in_prerequisite_state (55000) if the slot is missing or in use. */
+int publisher_find_slot(struct publisher *p, const char *slot, uint64_t *lsn,
+                        struct err *err) MUST_CHECK;
 /* Waits until the slot is unused, and drops it. */
 int publisher_drop_slot(struct publisher *p, const char *slot, struct err *err) MUST_CHECK;
 /* Starts a COPY of the published rows and columns, as of a new snapshot at *lsn. Sets *oid to the

@@ -3,7 +3,8 @@
  * Its attributes are "connection", "publications", "revision", "origin", "synchronous_commit", and
  * the flags "disable_on_error", "run_as_owner" and "password_required", which are present if true.
  * In "publications", each name follows its length and a colon. What a backup must not carry is in
- * subscription_store.h.
+ * subscription_store.h. The flag "restored" lasts from the first ALTER after a restore to the next
+ * refresh (subscriptions.md, U8).
  */
 #ifndef CAIRN_SERVER_SUBSCRIPTION_SUBSCRIPTION_H
 #define CAIRN_SERVER_SUBSCRIPTION_SUBSCRIPTION_H

@@ -1,7 +1,7 @@
 /* subscription_store.h: the state of subscriptions, as rows of the table of jobs.
  *
- * Backups leave that table out. An absent row reads as zeros, so a restored subscription is
- * disabled and has neither a slot nor tables. docs/internals/subscriptions.md has the rules. */
+ * Backups leave out the control and status rows. An absent row reads as zeros, so a restored
+ * subscription is disabled and has no slot. docs/internals/subscriptions.md has the rules. */
 #ifndef CAIRN_SERVER_SUBSCRIPTION_SUBSCRIPTION_STORE_H
 #define CAIRN_SERVER_SUBSCRIPTION_SUBSCRIPTION_STORE_H
 

@@ -160,7 +160,7 @@ static int merge_copies(struct job_txn *t, struct apply_worker *w,
 
 static bool has_work(const struct apply_worker *w)
 {
-    return w->control.is_enabled &&
+    return w->control.is_enabled && !cat_attribute(w->subscription, "restored") &&
            w->control.revision == subscription_get_revision(w->subscription);
 }
 

@@ -9,6 +9,7 @@
 #include "server/session/session_role.h"
 #include "server/subscription/publisher.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
 
 /* The node connects to other hosts and reads files, so this applies under `privileges = report`
  * too. */
@@ -139,6 +140,69 @@ static int refresh_tables(struct subscription_draft *draft, struct publisher *p,
     return rc;
 }
 
+/* ---- restored subscriptions (subscriptions.md, U8) ---- */
+
+/* Sets *lsn to the position from which the restored rows need the stream, or to 0 if unknown. */
+static int find_restored_lsn(struct subscription_draft *draft, uint64_t *lsn, struct err *err)
+{
+    struct intmap tables = {0};
+    uint64_t applied_lsn = draft->progress.lsn;
+    int rc =
+        subscription_store_get_tables(&draft->txn, draft->obj->oid, draft->d->arena, &tables, err);
+
+    *lsn = tables.count ? UINT64_MAX : applied_lsn;
+    for (size_t i = 0; !rc && i < tables.count; i++) {
+        const struct subscription_table *table = tables.entries[i].value;
+        bool follows_stream = table->state == SUBSCRIPTION_READY && table->lsn < applied_lsn;
+        uint64_t needed_lsn = follows_stream ? applied_lsn : table->lsn;
+        if (table->state != SUBSCRIPTION_PENDING && needed_lsn < *lsn)
+            *lsn = needed_lsn;
+    }
+    intmap_done(&tables);
+    return rc;
+}
+
+static int check_restored_slot(struct subscription_draft *draft, struct publisher *p,
+                               struct err *err)
+{
+    uint64_t lsn = 0, slot_lsn = 0;
+    if (find_restored_lsn(draft, &lsn, err))
+        return err->code;
+    if (!lsn) {
+        session_notice(draft->d->s, "WARNING", ERR_WARNING,
+                       "subscription \"%s\" was restored without a position, so it can skip or "
+                       "repeat changes",
+                       draft->obj->name);
+        return 0;
+    }
+
+    int rc = publisher_find_slot(p, draft->control.slot, &slot_lsn, err);
+    if (rc || slot_lsn <= lsn)
+        return rc;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "replication slot \"%s\" no longer has the changes that subscription \"%s\" needs",
+            draft->control.slot, draft->obj->name);
+    err_detail(err, "The subscription is at " LSN_FORMAT ", and the slot is at " LSN_FORMAT ".",
+               LSN_PARTS(lsn), LSN_PARTS(slot_lsn));
+    return err_hint(err, "Empty the tables and refresh with copy_data = true, or skip the changes "
+                         "with pg_replication_origin_advance().");
+}
+
+static int resume_restored(struct subscription_draft *draft, struct publisher *p, bool is_copied,
+                           struct err *err)
+{
+    cat_set_attribute(draft->obj, "restored", NULL);
+    if (!is_copied)
+        return check_restored_slot(draft, p, err);
+
+    session_notice(draft->d->s, "WARNING", ERR_WARNING,
+                   "restored subscription \"%s\" copies all tables again, and adds to the rows "
+                   "that they have",
+                   draft->obj->name);
+    draft->progress = (struct subscription_progress){0};
+    return subscription_store_remove(&draft->txn, draft->obj->oid, err);
+}
+
 /* ---- statements ---- */
 
 static int edit(struct subscription_draft *draft, const struct ast_subscription_stmt *stmt,
@@ -213,7 +277,10 @@ static int refresh(struct subscription_draft *draft, const struct ast_subscripti
                        "%s is not allowed for disabled subscriptions", command);
     int rc = session_forbid_block(draft->d->s, command, err);
     rc = rc ? rc : publisher_open(draft->d->task, draft->d->s, draft->obj, &p, err);
-    rc = rc ? rc : refresh_tables(draft, &p, !option_is_off(stmt->options, "copy_data"), err);
+    bool is_copied = !option_is_off(stmt->options, "copy_data");
+    if (!rc && cat_attribute(draft->obj, "restored"))
+        rc = resume_restored(draft, &p, is_copied, err);
+    rc = rc ? rc : refresh_tables(draft, &p, is_copied, err);
     publisher_close(&p);
     return rc;
 }
@@ -233,6 +300,15 @@ static int alter(struct ddl *d, const struct ast_subscription_stmt *stmt, struct
     if (stmt->action == AST_REPLICATION_ENABLE || stmt->action == AST_REPLICATION_DISABLE)
         draft.control.is_enabled = stmt->action == AST_REPLICATION_ENABLE;
     draft.obj = cat_object_copy(old);
+
+    if (!draft.control.epoch && store_level(d->s->node->store) >= BACKUP_ORIGINS_LEVEL)
+        cat_set_attribute(draft.obj, "restored", "t");
+    if (stmt->action == AST_REPLICATION_ENABLE && cat_attribute(draft.obj, "restored"))
+        session_notice(d->s, "WARNING", ERR_WARNING,
+                       "restored subscription \"%s\" waits for REFRESH PUBLICATION, which "
+                       "continues from its position with copy_data = false",
+                       old->name);
+
     int rc = edit(&draft, stmt, err);
     if (!rc && (stmt->action == AST_REPLICATION_REFRESH ||
                 (stmt->publications && !option_is_off(stmt->options, "refresh"))))
