@@ -2,8 +2,10 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/config/optimization.h"
 #include "extensions/postgis/geos/library.h"
 #include "extensions/postgis/geos/operation.h"
+#include "extensions/postgis/geos/small_shape.h"
 
 static void keep_reason(struct geos_call *c, char *reason)
 {
@@ -51,9 +53,15 @@ int geos_check_valid(const struct geom *g, int32_t flags, struct arena *arena, c
 ROW_KERNEL(st_isvalid)
 {
     struct geom g;
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+
+    bool is_small = OPTIMIZATION(small_shapes) && row_len(r, 0) <= SMALL_SHAPE_BYTES_MAX;
+    if (is_small && small_shape_prove_valid(&g))
+        return give_bool(r, true);
+
     const char *reason = NULL;
-    if (geom_argument(r, 0, &g, err) ||
-        geos_check_valid(&g, r->n_args > 1 ? r->arg[1].u.i32 : 0, r->arena, &reason, err))
+    if (geos_check_valid(&g, r->n_args > 1 ? r->arg[1].u.i32 : 0, r->arena, &reason, err))
         return err->code;
     return give_bool(r, !reason);
 }

@@ -1,4 +1,4 @@
-/* small_shape.c: the centroid of a polygon, and the test of a shape against a rectangle. */
+/* small_shape.c: centroids, proofs of validity, and the test of a shape against a rectangle. */
 #include "extensions/postgis/geos/small_shape.h"
 
 #include <float.h>
@@ -7,6 +7,8 @@
 #include "extensions/postgis/geos/library.h"
 
 enum { RING_VERTICES_MIN = 4, BOX_CORNER_COUNT = 4 };
+/* The proof of validity compares all pairs of edges. */
+enum { PROVED_VERTICES_MAX = 40 };
 
 /* A determinant that is smaller than this share of its terms may have the wrong sign. */
 #define SIDE_TOLERANCE 1e-14
@@ -93,6 +95,56 @@ bool small_shape_find_centroid(const struct geom *g, double out[2])
         return false;
     memcpy(out, center, sizeof center);
     return true;
+}
+
+/* ---- validity ---- */
+
+static bool is_before(const double *a, const double *b, const double *c, const double *d, int axis)
+{
+    return a[axis] < c[axis] && a[axis] < d[axis] && b[axis] < c[axis] && b[axis] < d[axis];
+}
+
+/* Returns whether the edges from a to b and from c to d clearly have no point in common. */
+static bool are_apart(const double *a, const double *b, const double *c, const double *d)
+{
+    for (int axis = 0; axis < 2; axis++)
+        if (is_before(a, b, c, d, axis) || is_before(c, d, a, b, axis))
+            return true;
+    return find_side(a, b, c) * find_side(a, b, d) > 0 ||
+           find_side(c, d, a) * find_side(c, d, b) > 0;
+}
+
+/* Consecutive edges must form a corner, and all others must be apart. */
+static bool is_clearly_simple(const struct geom *ring)
+{
+    uint32_t edge_count = ring->count - 1;
+    for (uint32_t i = 0; i < edge_count; i++) {
+        const double *a = geom_vertex(ring, i), *b = geom_vertex(ring, i + 1);
+        if (!find_side(a, b, geom_vertex(ring, (i + 2) % edge_count)))
+            return false;
+
+        uint32_t end = i ? edge_count : edge_count - 1;
+        for (uint32_t k = i + 2; k < end; k++)
+            if (!are_apart(a, b, geom_vertex(ring, k), geom_vertex(ring, k + 1)))
+                return false;
+    }
+    return true;
+}
+
+bool small_shape_prove_valid(const struct geom *g)
+{
+    if (g->kind == GEOM_MULTIPOLYGON && g->count == 1)
+        g = g->parts;
+    if (g->kind > GEOM_POLYGON || !is_well_formed(g))
+        return false;
+
+    if (g->kind == GEOM_POINT)
+        return true;
+    if (g->kind == GEOM_LINESTRING) {
+        const double *first = geom_vertex(g, 0), *second = geom_vertex(g, 1);
+        return first[0] != second[0] || first[1] != second[1];
+    }
+    return g->count == 1 && g->parts->count <= PROVED_VERTICES_MAX && is_clearly_simple(g->parts);
 }
 
 /* ---- rectangles ---- */

@@ -1,4 +1,4 @@
-/* small_shape.h: answers two frequent questions that cost less than a call of a helper process.
+/* small_shape.h: answers frequent questions that cost less than a call of a helper process.
  *
  * An answer has exactly the bytes that GEOS would give. These functions therefore decline a shape
  * that GEOS might refuse, and every case in which its algorithms or versions could disagree. They
@@ -14,6 +14,8 @@ enum { SMALL_SHAPE_BYTES_MAX = 4096 };
 
 /* Finds the X and Y of the centroid of a single polygon. */
 bool small_shape_find_centroid(const struct geom *g, double out[2]);
+/* Returns true only for a valid shape. It declines polygons with holes, and collections. */
+bool small_shape_prove_valid(const struct geom *g);
 /* Returns whether a stored shape is a rectangle whose sides are parallel to the axes. */
 bool small_shape_is_box(const struct bytes_view *stored, const struct geom_header *header);
 /* Finds out whether a shape has a point in common with such a rectangle. */

@@ -25,7 +25,7 @@ cancel() {
 check 'an idle node has no helper' '' "$(helpers)"
 q "CREATE EXTENSION postgis;
    CREATE TABLE place (id int PRIMARY KEY, g geometry) WITH (tablets = 6);
-   INSERT INTO place SELECT i, ST_Buffer(ST_MakePoint(i, 0), 0.75) FROM generate_series(1, 60) i;
+   INSERT INTO place SELECT i, ST_Buffer(ST_MakePoint(i, 0), 0.75, 16) FROM generate_series(1, 60) i;
    CREATE INDEX by_center ON place (round(ST_X(ST_Centroid(g))));
    CREATE FUNCTION is_valid(g geometry) RETURNS bool IMMUTABLE RETURN ST_IsValid(g);
    CREATE FUNCTION is_fine(geometry) RETURNS bool LANGUAGE plpgsql IMMUTABLE

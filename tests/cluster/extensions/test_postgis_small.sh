@@ -1,11 +1,11 @@
 #!/bin/sh
-# The centroids and the tests against rectangles that a node computes itself are exactly those of
+# The centroids, validity and tests against rectangles that a node computes itself are those of
 # GEOS, also for invalid shapes. Helpers still start after the node's program has been replaced.
 . "$(dirname "$0")/../support/common.sh"
 export NODES=1
 count_helpers() { grep -ls "^[0-9]* (cairn-helper) [^Z] $(node_pid 1) " /proc/[0-9]*/stat | wc -l; }
 print_answers() {
-    sql "$(node_url 1)" -c 'SELECT id, center(g) FROM shape ORDER BY id' \
+    sql "$(node_url 1)" -c 'SELECT id, center(g), valid(g) FROM shape ORDER BY id' \
         -c 'SELECT id, meets(g, box), meets(box, g) FROM shape ORDER BY id' \
         -c "SELECT id, ST_Intersects(g, ST_Translate(box, n * unit, 0)) FROM (SELECT * FROM shape,
             generate_series(-5, 5) n WHERE unit < 1e99 ORDER BY id, n OFFSET 0) repeated"
@@ -27,6 +27,8 @@ CREATE FUNCTION chain(n int) RETURNS geometry
 CREATE FUNCTION ring(g geometry = chain(3)) RETURNS geometry RETURN ST_AddPoint(g, ST_StartPoint(g));
 CREATE FUNCTION center(g geometry) RETURNS text LANGUAGE plpgsql
     AS 'BEGIN RETURN ST_Centroid(g); EXCEPTION WHEN OTHERS THEN RETURN SQLERRM; END';
+CREATE FUNCTION valid(g geometry) RETURNS text LANGUAGE plpgsql
+    AS 'BEGIN RETURN ST_IsValid(g); EXCEPTION WHEN OTHERS THEN RETURN SQLERRM; END';
 CREATE FUNCTION meets(a geometry, b geometry) RETURNS text LANGUAGE plpgsql
     AS 'BEGIN RETURN ST_Intersects(a, b); EXCEPTION WHEN OTHERS THEN RETURN SQLERRM; END';
 SELECT setseed(0.5);
@@ -43,8 +45,8 @@ FROM generate_series(1, ${SHAPES:-2000}) id,
     coalesce(('{1, 0.1, -0.7, 12345.678, 1e-160, 1e99, 1e101}'::float8[])[1 + id % 7]) unit;
 SQL
 
-check 'plain cases' 'POINT(2 2)|t|f' "$(sql "$(node_url 1)" -c "
-    SELECT ST_AsText(ST_Centroid(g)), ST_Intersects(g, ST_MakeEnvelope(1, 1, 2, 2)),
+check 'plain cases' 'POINT(2 2)|t|t|f' "$(sql "$(node_url 1)" -c "
+    SELECT ST_AsText(ST_Centroid(g)), ST_IsValid(g), ST_Intersects(g, ST_MakeEnvelope(1, 1, 2, 2)),
         ST_Intersects(g, ST_MakeEnvelope(4, 4, 5, 5)) FROM CAST('POLYGON((0 0,6 0,0 6,0 0))' AS geometry) g")"
 check 'need no helper' 0 "$(count_helpers)"
 print_answers >"$DIR/node" || exit 1
