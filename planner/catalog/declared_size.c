@@ -35,6 +35,12 @@ void declared_size_clear(struct cat_object *table)
     declared_size_set(table, "relpages", -1);
 }
 
+void declared_size_keep(const struct cat_object *old, struct cat_object *moved)
+{
+    declared_size_set(moved, "reltuples", declared_size_get(old, "reltuples"));
+    declared_size_set(moved, "relpages", declared_size_get(old, "relpages"));
+}
+
 void declared_size_apply(const struct cat_object *table, uint64_t *rows, uint64_t *bytes)
 {
     double tuples = declared_size_get(table, "reltuples");

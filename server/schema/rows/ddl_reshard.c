@@ -19,6 +19,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
+#include "planner/catalog/declared_size.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
 #include "server/monitor/progress.h"
@@ -589,6 +590,7 @@ static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_obj
     if (ddl_create_copy_targets(d, new, err))
         return err->code;
     ddl_keep_stamps(from, new);
+    declared_size_keep(old, new);
     add_copy(&p, from->schema, to->schema);
     for (uint32_t i = phys_primary(from) ? 1 : 0; i < from->n_indexes; i++)
         add_copy(&p, from->indexes[i].schema, to->indexes[i].schema);

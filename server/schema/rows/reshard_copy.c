@@ -13,6 +13,7 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/fan_out.h"
+#include "planner/catalog/declared_size.h"
 #include "planner/catalog/physical.h"
 #include "server/monitor/progress.h"
 #include "server/schema/common/ddl_collation_use.h"
@@ -364,6 +365,7 @@ int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_
         copy->copies[i].known = copy->driver.round.ts;
     if (kv_copy_adopt(d->task, &copy->stage, d->txn, copy->copies, copy->copy_count, err))
         return err->code;
+    declared_size_keep(old, new);
     return ddl_drop_storages(d, old, err);
 }
 
