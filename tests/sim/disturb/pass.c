@@ -208,10 +208,15 @@ static enum pass_end judge_step(const struct pass *pass, bool is_rewritten)
         aspects &= ~(1U << ASPECT_ROWS);
     pass->outcome->differing_aspects = aspects;
 
+    bool has_gap = seen->drawn_hash != expected->drawn_hash;
+    bool skips_used_key = has_gap && expected->drawn_hash && seen->kept_draws &&
+                          strcmp(expected->sqlstate, "23505") == 0 && !*seen->sqlstate;
+    if (skips_used_key)
+        return END_SEQUENCE_GAP;
     if (aspects & 1U << ASPECT_ERROR)
         return is_allowed_error(pass) ? END_ALLOWED_ERROR : END_DIFFERENCE;
+
     /* A gap does not excuse calls of nextval that were lost or took effect twice. */
-    bool has_gap = seen->drawn_hash != expected->drawn_hash;
     if (has_gap && (!aspects || seen->kept_draws == expected->kept_draws))
         return END_SEQUENCE_GAP;
     return aspects ? END_DIFFERENCE : END_COMPLETE;
