@@ -27,6 +27,7 @@
 #include "base/os/env_uv_shell.h"
 #include "base/os/mem_trim.h"
 #include "server/config/config.h"
+#include "server/job/job_crash.h"
 #include "server/node/demo_network.h"
 #include "server/node/library_memory.h"
 #include "server/node/memory_defense.h"
@@ -481,7 +482,8 @@ static int start_server(struct startup *s, char **argv)
     struct runtime *runtime;
     if (o->store_key)
         keyring_install(server.node.env);
-    crash_handler_open(server.node.env, statement_log_crash);
+    crash_handler_open(server.node.env, (struct crash_config){o->store, statement_log_crash,
+                                                              job_crash_find, job_crash_announce});
     env_uv_notify("STATUS=Opening the store and waiting for a quorum");
     if (runtime_start(server.node.env, &runtime_config, node_run, &server.node, &runtime, &err)) {
         say_why(&err);

@@ -6,6 +6,7 @@
  */
 #include "base/os/crash_handler.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -20,6 +21,7 @@ enum {
     TRACE_BYTES = 3000,
     REPORTS_MAX = 256,
     ANSWER_NS_MAX = 2000 * 1000 * 1000,
+    ANNOUNCEMENT_NS = 300 * 1000 * 1000, /* The time in which the other nodes should read it. */
     HANDLER_SECONDS_MAX = 5,
     SIGNAL_STATUS_BASE = 128, /* A shell adds this to the signal that has ended a process. */
 };
@@ -27,18 +29,20 @@ enum {
 static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
 enum { SIGNAL_COUNT = sizeof fatal_signals / sizeof *fatal_signals };
 
-enum report_state { REPORT_UNUSED, REPORT_POSTED, REPORT_SENT };
+enum report_state { REPORT_UNUSED, REPORT_POSTED, REPORT_ANNOUNCING, REPORT_SENT };
 
 struct report {
     _Atomic int state;
     struct task_root root;
-    struct core_msg message;
+    struct core_msg message, announcement;
+    uint64_t job_id;
+    mono_ns lingers_until;
     int fd; /* Once it is sent, the socket that the caller will close, or -1. */
 };
 
 static struct {
     struct env *_Atomic env;
-    crash_describe_fn *describe;
+    struct crash_config config;
     struct sigaction earlier_actions[SIGNAL_COUNT];
     struct report reports[REPORTS_MAX];
     _Atomic uint32_t begun_count, finished_count; /* They count the threads that have crashed. */
@@ -52,6 +56,30 @@ static __thread struct {
 
 /* ---- reports ---- */
 
+static void record_job(uint64_t id)
+{
+    uint8_t bytes[sizeof id];
+    store_le64(bytes, id);
+    int directory = open(crash.config.store_directory, O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return;
+
+    int fd = openat(directory, CRASH_JOBS_FILE, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    close(directory);
+    if (fd < 0)
+        return;
+    (void)!write(fd, bytes, sizeof bytes);
+    close(fd);
+}
+
+static void announce_job(struct core *core, struct core_msg *message)
+{
+    struct report *report = container_of(message, struct report, announcement);
+    crash.config.announce_job(core, report->job_id);
+    report->lingers_until = env_mono_ns(crash.env) + ANNOUNCEMENT_NS;
+    report->state = REPORT_SENT;
+}
+
 static void send_report(struct core *core, struct core_msg *message)
 {
     struct report *report = container_of(message, struct report, message);
@@ -59,9 +87,18 @@ static void send_report(struct core *core, struct core_msg *message)
     const struct sock *sock =
         root && root->caller ? root->caller->report_crash(root->caller) : NULL;
     report->fd = sock ? dup(uv_sock_fd(sock)) : -1;
-    if (root)
-        crash.describe(root);
-    report->state = REPORT_SENT;
+    if (root) {
+        crash.config.describe_root(root);
+        report->job_id = crash.config.find_job(root);
+    }
+    if (!report->job_id) {
+        report->state = REPORT_SENT;
+        return;
+    }
+
+    record_job(report->job_id);
+    report->state = REPORT_ANNOUNCING;
+    core_post(core->runtime->cores[0], &report->announcement, announce_job);
 }
 
 static struct report *post_report(uint32_t index, const struct task *task)
@@ -78,16 +115,19 @@ static struct report *post_report(uint32_t index, const struct task *task)
 /* Does for a crashed core what its next turn would have done. The loop writes queued bytes. */
 static void serve_reports(struct core *core)
 {
-    for (struct report *report = crash.reports; report < crash.reports + REPORTS_MAX; report++)
+    for (struct report *report = crash.reports; report < crash.reports + REPORTS_MAX; report++) {
         if (report->state == REPORT_POSTED && report->root.core == core)
             send_report(core, &report->message);
+        if (report->state == REPORT_ANNOUNCING && core->index == 0)
+            announce_job(core, &report->announcement);
+    }
     uv_run(&((struct uv_core *)core->env_core)->loop, UV_RUN_NOWAIT);
 }
 
 /* If the process ended earlier, the caller could notice the loss before it has read the report. */
 static bool is_answered(const struct report *report)
 {
-    return report->state == REPORT_SENT &&
+    return report->state == REPORT_SENT && env_mono_ns(crash.env) >= report->lingers_until &&
            (report->fd < 0 || poll(&(struct pollfd){report->fd, POLLRDHUP}, 1, 0) > 0);
 }
 
@@ -169,9 +209,9 @@ static void handle_signal(int number, siginfo_t *info, void *context)
     end_process(number);
 }
 
-void crash_handler_open(struct env *env, crash_describe_fn *describe)
+void crash_handler_open(struct env *env, struct crash_config config)
 {
-    crash.describe = describe;
+    crash.config = config;
     crash.env = env;
     stack_trace_prepare();
 

@@ -13,11 +13,22 @@
 
 #include "base/runtime/env.h"
 
-/* Logs what a root task was doing. It runs on that task's core, and must not wait. */
-typedef void crash_describe_fn(struct task *root);
+/* The handler appends the ID of a crashed job to this file, as eight bytes, the lowest first. */
+#define CRASH_JOBS_FILE "CRASHED_JOBS"
+
+/* None of the functions may wait. */
+struct crash_config {
+    const char *store_directory;
+    /* Logs what a root task was doing. It runs on that task's core. */
+    void (*describe_root)(struct task *root);
+    /* Returns the ID of the resumable job that a root task was running, or 0. */
+    uint64_t (*find_job)(struct task *root);
+    /* Names that job to the other nodes. It runs on core 0, which is connected to them. */
+    void (*announce_job)(struct core *core, uint64_t id);
+};
 
 /* Installs the handler, before the env has started threads. */
-void crash_handler_open(struct env *env, crash_describe_fn *describe);
+void crash_handler_open(struct env *env, struct crash_config config);
 /* Removes it, before the env is destroyed. */
 void crash_handler_close(void);
 

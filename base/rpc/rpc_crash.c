@@ -43,6 +43,25 @@ static const struct sock *report_crash(const struct task_caller *base)
     return tls_underlying_sock(conn->sock);
 }
 
+void rpc_crash_broadcast(struct core *core, struct rpc *rpc, uint16_t method, const void *message,
+                         uint32_t len)
+{
+    list_each(struct rpc_conn, conn, &rpc->cores[core->index]->conns, link)
+    {
+        if (!conn->peer || conn->state != RPC_UP)
+            continue;
+
+        struct rpc_header header = {
+            .kind = RPC_ONEWAY, .cls = conn->cls, .method = method, .msg_len = len};
+        uint8_t frame[RPC_HEADER_BYTES];
+        rpc_header_store(frame, &header, message, NULL);
+
+        struct file_iov parts[] = {{frame, sizeof frame}, {message, len}};
+        struct err ignored;
+        (void)!sock_queue(conn->sock, parts, 2, &ignored);
+    }
+}
+
 void rpc_crash_watch(struct task *task, struct rpc_caller *caller, struct rpc_conn *conn,
                      const struct rpc_header *request)
 {

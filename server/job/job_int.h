@@ -9,6 +9,8 @@
 #define JOB_MS UINT64_C(1000000)
 #define JOB_HELD_PHASE "held by debug_job_hold_percent"
 
+enum { JOB_CRASHES_KEPT = 16 };
+
 struct job_node {
     const struct job_host *host;
     _Atomic bool has_table;
@@ -20,6 +22,8 @@ struct job_node {
     uint64_t scanned_catalog_number;
     mono_ns scan_at;
     _Atomic uint64_t running_count, resumed_count, rested_ms, finished_counts[JOB_CANCELED + 1];
+    struct list *runners; /* The runners of each core that are calling their kind's code. */
+    _Atomic uint64_t crashed_ids[JOB_CRASHES_KEPT], crashed_count; /* See job_crash.h. */
 };
 
 /* An outcome that is to be recorded. The state is JOB_RUNNING if there is none. */
@@ -55,6 +59,7 @@ struct job_runner {
     uint64_t saved_work;   /* The work of all checkpoints when `run` was last called. */
     uint32_t futile_count; /* The calls in a row that ended in a conflict and saved no work. */
     bool is_interrupted, is_cleaning, is_leaving, may_hold, is_held;
+    struct list_node link; /* In job_node.runners. */
 };
 
 static inline bool job_is_conflict(int code)

@@ -5,6 +5,7 @@
 #include "base/metric.h"
 #include "server/catalog/node_catalog.h"
 #include "server/job/job.h"
+#include "server/job/job_crash.h"
 #include "server/job/job_int.h"
 #include "storage/tablet/store.h"
 
@@ -73,6 +74,12 @@ static int claim(struct job_txn *t, void *arg, struct err *err)
         err_set(&record->error, ERR_SERIALIZATION_FAILURE,
                 "the transaction of the job has lost contact with the cluster");
     }
+    if (!job_has_outcome(record) && job_crash_is_known(f->node, f->id)) { /* See jobs.md, J8. */
+        record->state = JOB_FAILED;
+        err_set(&record->error, ERR_INTERNAL_ERROR,
+                "the job is not continued because it has crashed a node");
+    }
+
     record->epoch++;
     record->node = kv_self(f->node->kv);
     record->boot_us = f->node->boot_us;
@@ -256,8 +263,11 @@ void job_node_open(struct sql_node *node, const struct job_host *host)
     struct job_node *jobs = mem_zalloc(1, sizeof *jobs);
     jobs->host = host;
     jobs->fibers = mem_zalloc(node->runtime->core_count, sizeof *jobs->fibers);
-    for (uint32_t i = 0; i < node->runtime->core_count; i++)
+    jobs->runners = mem_zalloc(node->runtime->core_count, sizeof *jobs->runners);
+    for (uint32_t i = 0; i < node->runtime->core_count; i++) {
         list_init(&jobs->fibers[i]);
+        list_init(&jobs->runners[i]);
+    }
     node->jobs = jobs;
     job_pace_serve(node);
 }
@@ -275,8 +285,10 @@ bool job_node_stop_core(struct sql_node *node, struct core *core)
 
 void job_node_close(struct sql_node *node)
 {
-    if (node->jobs)
-        free(node->jobs->fibers);
+    if (!node->jobs)
+        return;
+    free(node->jobs->fibers);
+    free(node->jobs->runners);
     free(node->jobs);
     node->jobs = NULL;
 }

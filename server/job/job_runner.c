@@ -106,7 +106,11 @@ static int call_run(struct job_runner *r, struct err *err)
     r->job.saved_at = env_mono_ns(task->env);
     struct task *reporter =
         task_spawn_joinable(task_core(task), TASK_TXN, "job_reporter", run_reporter, r);
+
+    list_push_back(&s->node->jobs->runners[task->core->index], &r->link);
     int rc = r->run ? r->run(task, &r->job, r->run_arg, err) : get_ops(r)->run(task, &r->job, err);
+    list_remove(&r->link);
+
     if (!r->run && (s->txn.settings || s->txn.kv))
         s->node->jobs->host->abort(task, s);
     task_cancel(reporter, ERR_QUERY_CANCELED, interruption);

@@ -21,6 +21,7 @@
 #include "server/config/config.h"
 #include "server/http/http.h"
 #include "server/job/job.h"
+#include "server/job/job_crash.h"
 #include "server/maintenance/maintenance.h"
 #include "server/monitor/gather.h"
 #include "server/monitor/history/history_fetch.h"
@@ -321,6 +322,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     http_serve_nodes(&node->sql);
     notify_open(&node->sql);
     job_node_open(&node->sql, &job_host);
+    rc = rc ? rc : job_crash_open(task, &node->sql, node->config.store, err);
     node->sql.replication = &replication_hooks;
     slot_watch_open(&node->sql, node->config.accept_loss);
     if (node->config.local) /* A simulated machine has no libraries. */

@@ -13,7 +13,7 @@ bugs=$(realpath "$1/tests/cluster/crash_on.so")
 ulimit -c 0
 
 dead_nodes() {
-    for n in 1 2 3; do grep -qs '(cairnd) [^Z]' "/proc/$(node_pid $n)/stat" || echo $n; done
+    for n in $(seq "${NODES:-3}"); do grep -qs '(cairnd) [^Z]' "/proc/$(node_pid $n)/stat" || echo $n; done
 }
 has_dead_node() { [ -n "$(dead_nodes)" ]; }
 last_event() { grep -a "event=$2 " "$(node_store "$1").log" | tail -n 1; }
@@ -70,8 +70,35 @@ crashes forward kernel_dcbrt 'CALL work' -f "$DIR/learn.sql" -c 'CALL work(1002)
 crashes txn_call crash_on.so 'FROM word' -c BEGIN -c "INSERT INTO word VALUES ('a poisonous value');
     SELECT FROM word WHERE w = 'a poisonous value' FOR UPDATE" -c ROLLBACK
 
+# A job that has crashed its node is continued neither by another node nor after a restart.
+last_job() { sql "$(node_url "$1")" -c 'SELECT state, error FROM cairn_jobs ORDER BY id DESC LIMIT 1'; }
+has_job_failed() { last_job "$1" | grep -q '^failed|'; }
+crash_in_job() {
+    psql -XAtq "$(node_url "$1")" -c 'CREATE INDEX CONCURRENTLY ON t (cbrt(x))' >"$DIR/output" 2>&1
+    eventually has_dead_node
+}
+rm "$IMMUNE_DIR"/*
+for victim in 1 2 3; do
+    eventually status status
+    crash_in_job "$victim"
+    eventually has_job_failed $((victim % 3 + 1))
+    check "a job on node $victim ends only that node" "$victim" "$(dead_nodes)"
+    LD_PRELOAD=$bugs start_node "$victim"
+done
+
 eventually status status
 stop_cluster
 OPTIMIZATIONS=session_handoff=eager LD_PRELOAD=$bugs start_cluster "$BUILD"
 crashes handoff crash_on.so 'CALL work' -c 'CALL work(1003)'
+
+eventually status status
+stop_cluster
+rm -r "$DIR/nodes" "${IMMUNE_DIR:?}"/*
+export NODES=1
+LD_PRELOAD=$bugs start_cluster "$BUILD"
+sql "$(node_url 1)" -c 'CREATE TABLE t AS SELECT 1001::float8 AS x' || exit 1
+crash_in_job 1
+LD_PRELOAD=$bugs start_node 1
+eventually has_job_failed 1
+check 'a job on a single node' 'failed|the job is not continued because it has crashed a node' "$(last_job 1)"
 end_rounds
