@@ -11,6 +11,7 @@
 #include "server/schema/common/ddl_temp.h"
 #include "server/schema/ddl_rewrite.h"
 #include "server/schema/event/event_collect.h"
+#include "server/schema/index_refresh.h"
 #include "server/schema/partition/ddl_partition.h"
 #include "server/schema/privilege/ddl_large_object.h"
 #include "server/schema/table/ddl_matview.h"
@@ -106,6 +107,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = event_collect_commands(&d, stmt, err);
     if (!rc)
         rc = event_collect_drops(&d, stmt, err);
+    if (!rc && d.redefined_oid)
+        rc = index_refresh_run(&d, err);
     if (rc)
         catalog_type_name_error(d.view, err);
     ddl_access_end(&d, stmt, rc, err);

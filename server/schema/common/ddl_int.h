@@ -62,6 +62,7 @@ struct ddl {
     bool names_tablespace; /* A clause or a setting has chosen the new table's tablespace. */
     struct command_result *result;
     struct ddl_deferral *deferral; /* It is NULL except in a rewrite (ddl_deferral.h). */
+    uint32_t redefined_oid;        /* An object whose results may have changed (index_refresh.h). */
 };
 
 /* ---- a transaction's locks and pending work (session.txn.ddl) -------------------------------- */
@@ -191,6 +192,9 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
                         const struct ast_into_clause *into, bool if_not_exists,
                         struct err *err) MUST_CHECK;
 int ddl_reindex_next(struct ddl *d, struct err *err) MUST_CHECK; /* BUILD_TABLES */
+/* Locks the table, and does what REINDEX INDEX does. The caller checks the privileges. */
+int ddl_reindex_one(struct ddl *d, uint32_t table_oid, uint32_t index_oid,
+                    struct err *err) MUST_CHECK;
 typedef int ddl_command(struct ddl *d, const struct ast_node *stmt, struct err *err);
 /* Runs a statement, which it may modify, and propagates it to partitions and child tables. */
 int ddl_run_command(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;

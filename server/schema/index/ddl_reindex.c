@@ -249,6 +249,11 @@ static int rebuild_wrong(struct ddl *d, uint32_t table_oid, struct rebuilding *b
     return ddl_put(d, old, copy, err);
 }
 
+int ddl_reindex_one(struct ddl *d, uint32_t table_oid, uint32_t index_oid, struct err *err)
+{
+    return rebuild_wrong(d, table_oid, &(struct rebuilding){.only = index_oid}, err);
+}
+
 /* The named index gets entries while others write (ddl_concurrent.c). Nobody reads it; its writers
  * have ended when it begins again, and find it empty. */
 static int begin_build(struct ddl *d, uint32_t table_oid, uint32_t index, struct err *err)

@@ -612,6 +612,8 @@ int ddl_create_function(struct ddl *d, const struct ast_create_function_stmt *st
         session_notice(d->s, "WARNING", ERR_OK,
                        "the names in the body of \"%s\" will be resolved at each call: %s", name,
                        reason);
+    if (old)
+        ddl_function_note_change(d, old, catalog_view_object(d->view, oid));
     return 0;
 }
 

@@ -197,6 +197,26 @@ static int alter_built_in(struct ddl *d, const struct func_info *func,
     return ddl_put(d, holder, copy, err);
 }
 
+static bool is_same_text(const char *a, const char *b)
+{
+    return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+void ddl_function_note_change(struct ddl *d, const struct cat_object *old,
+                              const struct cat_object *new)
+{
+    const struct cat_function *was = old->function, *is = new->function;
+    bool is_same = is_same_text(was->source, is->source) && was->strict == is->strict &&
+                   was->n_settings == is->n_settings && was->n_params == is->n_params;
+    for (uint32_t i = 0; is_same && i < is->n_settings; i++)
+        is_same = is_same_text(was->settings[i], is->settings[i]);
+    for (uint32_t i = 0; is_same && i < is->n_params; i++)
+        is_same = is_same_text(was->params[i].default_expr, is->params[i].default_expr);
+
+    if (!is_same && is->kind == 'f' && is->result != TYPE_TRIGGER)
+        d->redefined_oid = new->oid;
+}
+
 int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
@@ -214,5 +234,6 @@ int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt
         return err->code;
     }
     ddl_function_keep_path(d, copy);
+    ddl_function_note_change(d, old, copy);
     return ddl_put(d, old, copy, err);
 }

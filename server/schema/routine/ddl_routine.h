@@ -16,6 +16,9 @@ int ddl_function_options(struct ddl *d, const struct ast_list *options, struct c
  * search path. Cairn stores the body as text, and without a fixed path a caller could choose which
  * functions it calls. */
 void ddl_function_keep_path(struct ddl *d, struct cat_object *routine);
+/* Sets d->redefined_oid if `new` may return other values to an index than `old` did. */
+void ddl_function_note_change(struct ddl *d, const struct cat_object *old,
+                              const struct cat_object *new);
 
 /* Sets *out to the parameter list of a CREATE AGGREGATE or CREATE OPERATOR, including argument
  * types that are given as attributes. */

@@ -248,6 +248,7 @@ int ddl_alter_mapping(struct ddl *d, const struct ast_alter_mapping_stmt *stmt, 
             return err->code;
     struct cat_object *copy = cat_object_copy(old);
     search_map_put(copy, &map);
+    d->redefined_oid = old->oid;
     return ddl_put(d, old, copy, err);
 }
 
@@ -257,6 +258,7 @@ static int alter_dictionary(struct ddl *d, const struct ast_define_stmt *stmt, s
     if (find_locked(d, stmt->kind, stmt->name, &old, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(old);
+    d->redefined_oid = old->oid;
     return finish(d, set_options(d, stmt, copy, err), old, copy, err);
 }
 

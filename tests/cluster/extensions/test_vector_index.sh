@@ -60,8 +60,11 @@ sql "$V" -c 'CREATE TABLE built AS SELECT generate_series(1, 30000) AS i' -c 'CR
 is_flushed() { [ "$(sql "$V" -c "SELECT pg_relation_size('built_keys')")" -lt 1000000 ]; }
 eventually is_flushed
 
+# Dynamic SQL keeps the replacement from rebuilding the index.
 sql "$V" -c 'CREATE TABLE wrong AS SELECT generate_series(1, 10) AS i' \
-    -c 'CREATE INDEX wrong_codes ON wrong USING hnsw ((point_of(i)::vector(4)) vector_l2_ops)' \
+    -c "CREATE FUNCTION hidden(i int, OUT v vector) LANGUAGE plpgsql IMMUTABLE
+        AS 'BEGIN EXECUTE format(''SELECT point_of(%s)'', i) INTO v; END'" \
+    -c 'CREATE INDEX wrong_codes ON wrong USING hnsw ((hidden(i)::vector(4)) vector_l2_ops)' \
     -c 'CREATE OR REPLACE FUNCTION point_of(i int) RETURNS vector IMMUTABLE RETURN ARRAY[i, 0, 0, 0]::vector'
 status check >"$DIR/found" 2>&1
 grep -q wrong_codes "$DIR/found"

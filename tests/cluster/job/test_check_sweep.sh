@@ -19,7 +19,10 @@ CREATE INDEX ON t USING gin (tags);
 CREATE TABLE part (k int, code int REFERENCES parent (code)) PARTITION BY RANGE (k);
 CREATE TABLE low PARTITION OF part FOR VALUES FROM (0) TO (100);
 INSERT INTO part SELECT i, i FROM generate_series(1, 9) i;
-CREATE INDEX ON low (k) WHERE is_fine(k);
+-- Dynamic SQL keeps a replacement of is_fine from rebuilding the index.
+CREATE FUNCTION seems_fine(k int, OUT fine bool) LANGUAGE plpgsql IMMUTABLE
+    AS $$BEGIN EXECUTE 'SELECT is_fine($1)' INTO fine USING k; END$$;
+CREATE INDEX ON low (k) WHERE seems_fine(k);
 CREATE MATERIALIZED VIEW m AS SELECT ARRAY['a'];
 ANALYZE;
 SQL

@@ -68,8 +68,10 @@ agrees() {
 }
 q 'CREATE INDEX ON t (n) WHERE n % 3 = 0; CREATE INDEX ON t USING gin ((ARRAY[n, -n]))'
 agrees 'partial and inverted indexes' true
-define 'same(int) RETURNS int' "\$1"
+define 'base(int) RETURNS int' "\$1"
+define 'same(int) RETURNS int' "base(\$1)"
 q 'CREATE INDEX ON t (same(n))'
-define 'same(int) RETURNS int' "nullif(nullif(\$1, 5), 5999)"
+q 'DROP FUNCTION base' # Replacing it would rebuild the index.
+define 'base(int) RETURNS int' "nullif(nullif(\$1, 5), 5999)"
 agrees 'faults before and after the checkpoint' false
 end_rounds

@@ -1,0 +1,140 @@
+/* index_refresh.c: compares and rebuilds the indexes that use a redefined object. */
+#include "server/schema/index_refresh.h"
+
+#include "server/query/portal/savepoint.h"
+#include "server/schema/common/ddl_collation_use.h"
+#include "server/schema/ddl_rewrite.h"
+#include "server/schema/index/index_uses.h"
+#include "server/schema/rewrite/rewrite.h"
+#include "server/schema/rows/ddl_verify.h"
+#include "server/schema/rows/writer_settings.h"
+#include "server/session/session_role.h"
+
+/* The statement is instant in PostgreSQL, so it must not block an application for long. */
+enum { REFRESH_BYTES_MAX = 64 << 20 };
+
+struct refresh {
+    struct ddl *d;
+    uint64_t bytes_left;
+    const struct cat_object *table;
+    const struct cat_index *index;
+    bool is_rebuilt;
+};
+
+/* Sets r->table and r->index. Returns false if the index is gone or invalid. */
+static bool find_index(struct refresh *r, uint32_t oid)
+{
+    uint32_t position;
+    const struct cat_object *table = catalog_view_index_by_oid(r->d->view, oid, &position);
+    if (!table)
+        return false;
+
+    r->table = table;
+    r->index = &table->relation->indexes[position];
+    return r->index->valid;
+}
+
+static int compare(const struct refresh *r, bool *differs, struct err *err)
+{
+    const struct cat_relation *relation = r->table->relation;
+    size_t position = (size_t)(r->index - relation->indexes);
+    bool *wanted = arena_array(r->d->arena, bool, relation->n_indexes);
+    wanted[position] = true;
+
+    struct table_verification found = {0};
+    int rc = ddl_verify_indexes(r->d, r->table, wanted, &found, err);
+    *differs = !rc && index_has_mismatch(&found.indexes[position]);
+    return rc;
+}
+
+/* The session's own search path may select the functions of another tenant. */
+static int rebuild_as_writer(struct refresh *r, struct err *err)
+{
+    struct writer_settings settings;
+    writer_settings_init(&settings, r->d, r->table, likely_schemas_part_of(r->index));
+
+    bool differs = false;
+    int rc = writer_settings_enter(&settings, r->d, 0, err);
+    if (!rc)
+        rc = compare(r, &differs, err);
+    if (differs)
+        rc = ddl_reindex_one(r->d, r->table->oid, r->index->oid, err);
+    rc = writer_settings_leave(&settings, r->d, rc, err);
+    r->is_rebuilt = differs && !rc;
+    return rc;
+}
+
+static int rebuild_if_outdated(struct refresh *r, struct err *err)
+{
+    struct ddl *d = r->d;
+    /* The owner of a function must not be able to run it as another role at will. */
+    if (!session_acts_as(d->s, r->table->owner))
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "another role owns its table");
+
+    uint64_t bytes = rewrite_estimate_bytes(d, r->table);
+    if (bytes > r->bytes_left)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "there is too much data to compare");
+    r->bytes_left -= bytes;
+
+    int rc = ddl_lock_object(d, r->table->oid, KV_ACCESS_SHARE, err);
+    if (rc || !find_index(r, r->index->oid))
+        return rc;
+    if (ddl_compare_stamps(d->view, r->index) == KEY_STAMP_OTHER ||
+        ddl_compare_stamps(d->view, r->table->relation->indexes) == KEY_STAMP_OTHER)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "its table has sort keys of another ICU version");
+
+    bool differs;
+    rc = compare(r, &differs, err);
+    if (rc ? ddl_verify_is_fatal(rc) : !differs)
+        return rc;
+    err_clear(err);
+    return rebuild_as_writer(r, err);
+}
+
+static void warn_outdated(const struct refresh *r, const struct err *reason)
+{
+    struct err warning;
+    err_set(&warning, ERR_WARNING, "index \"%s.%s\" may be outdated and was not rebuilt: %s",
+            catalog_view_namespace_name(r->d->view, r->table->namespace_oid), r->index->name,
+            reason->message);
+    err_detail(&warning, "If its values have changed, queries can find rows under old values.");
+    err_hint(&warning, "Run REINDEX INDEX CONCURRENTLY.");
+    session_notice_err(r->d->s, "WARNING", &warning);
+}
+
+static int refresh_index(struct refresh *r, struct err *err)
+{
+    uint32_t oid = r->index->oid;
+    struct session_savepoint before;
+    ddl_rewrite_mark(r->d, &before);
+    r->is_rebuilt = false;
+
+    int rc = rebuild_if_outdated(r, err);
+    if (rc && !ddl_verify_is_fatal(rc)) {
+        if (find_index(r, oid))
+            warn_outdated(r, err);
+        err_clear(err);
+        rc = 0;
+    }
+
+    /* This releases the locks, and the storage of a failed build. */
+    if (!rc && !r->is_rebuilt)
+        rc = ddl_rewrite_undo(r->d, &before, err);
+    savepoint_done(&before);
+    return rc ? rc : session_view_refresh(r->d->task, r->d->s, err);
+}
+
+int index_refresh_run(struct ddl *d, struct err *err)
+{
+    /* Routines that the session has compiled must notice the new definition. */
+    if (session_view_refresh(d->task, d->s, err))
+        return err->code;
+
+    struct ddl_oids indexes = index_uses_find(d, catalog_view_object(d->view, d->redefined_oid));
+    struct refresh r = {d, REFRESH_BYTES_MAX};
+    for (uint32_t i = 0; i < indexes.count; i++)
+        if (find_index(&r, indexes.items[i]) && refresh_index(&r, err))
+            return err->code;
+    return 0;
+}
