@@ -198,7 +198,8 @@ static int close_group(struct after_queue *queue, struct after_group *group,
         rc = record_log_read(x->env.task, &queue->log, offset, group->rows_to, &chunk, err);
         for (size_t at = 0; !rc && at < chunk.len;) {
             struct event event = parse_event(queue, &chunk, offset, &at);
-            if (event.group != group)
+            bool is_copied_to_parent = event.source->plan_target->has_whole;
+            if (event.group != group || is_copied_to_parent)
                 continue;
             struct trigger_call call = decode_event(&event);
             if (call.old)

@@ -264,9 +264,9 @@ static struct after_group *get_group(struct target *t, uint32_t event)
 {
     struct after_queue *queue = get_queue(t->x);
     /* An inheritance parent appears as two targets: one that writes its own rows, and one without
-     * physical tables (n_indexes is 0) for the statement as a whole. They get different keys,
-     * because only the second collects the children's rows for transition tables. */
-    uint64_t key = (uint64_t)t->plan->table_oid << 32 | event << 1 | (t->n_indexes == 0);
+     * physical tables (n_indexes is 0) for the statement as a whole. They share the group, and the
+     * second supplies all rows of the transition tables. */
+    uint64_t key = (uint64_t)t->plan->table_oid << 32 | event;
     struct after_group *group = intmap_get(&queue->open_groups, key);
     if (group && !group->is_closed)
         return group;
@@ -329,7 +329,9 @@ static int choose_steps(struct new_event *event, bool *has_any, struct err *err)
         if (!step->trigger && has_keys && step->key.plan->follows_move == event->is_move)
             is_needed =
                 foreign_is_affected(t, step->key.plan, event->old, event->new_rows, event->row);
-        if (step->trigger && !event->is_move &&
+        bool only_collects = step->trigger && step->trigger->has_tables && !t->n_indexes &&
+                             (event->type & TRIGGER_ROW);
+        if (step->trigger && !event->is_move && !only_collects &&
             trigger_applies(t, step->trigger_index, event->type, event->old, event->new_rows,
                             event->row, &is_needed, err))
             return err->code;

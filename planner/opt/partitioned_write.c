@@ -22,7 +22,7 @@ struct writing {
     struct rel *rel;
     writer_maker *make;
     struct expr *oid; /* The relation's tableoid column. */
-    bool fires;       /* Whether the table has statement-level triggers. */
+    bool fires;       /* Whether the table has statement-level triggers or transition tables. */
     struct err *err;
     int rc; /* The first error, or 0. Nodes that are built after an error are discarded. */
     bool reads_nothing; /* The WHERE clause is a constant that no row passes. */
@@ -726,13 +726,14 @@ static struct prune_input describe_source(const struct writing *w, const struct 
                         !(p->statement_traits & (EXPR_SETS_SETTING | EXPR_SEES_WRITES))};
 }
 
-static bool has_statement_triggers(struct planner *p, const struct cat_object *table)
+static bool has_statement_wide_triggers(struct planner *p, const struct cat_object *table)
 {
     const struct cat_object **all;
     for (uint32_t n =
              catalog_view_list_attached(p->opt->view, CLASS_TRIGGER, table->oid, p->arena, &all);
          n-- > 0;)
-        if (!(all[n]->trigger->type & TRIGGER_ROW))
+        if (!(all[n]->trigger->type & TRIGGER_ROW) || all[n]->trigger->old_table ||
+            all[n]->trigger->new_table)
             return true;
     return false;
 }
@@ -754,7 +755,7 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
 {
     struct writing w = {.p = p, .rel = p->b->rels[q->target_rel], .make = make, .err = err};
     struct columns returned = {.p = p};
-    w.fires = has_statement_triggers(p, w.rel->object);
+    w.fires = has_statement_wide_triggers(p, w.rel->object);
     for (uint32_t i = 0; i < w.rel->n_columns; i++) {
         if (w.rel->columns[i].attnum == REL_TABLEOID)
             w.oid = rel_column_expr(p->b, w.rel, i);

@@ -109,8 +109,10 @@ static int emit_chosen(struct planner *p, const struct cat_object *table, uint8_
                                        .enabled = t->enabled,
                                        .rank = (uint8_t)rank_name(all[i]->name),
                                        .has_tables = t->old_table || t->new_table};
-        if (!(t->type & events) || t->enabled == 'D' ||
-            choice == (t->type & TRIGGER_ROW ? FIRE_STATEMENT : FIRE_ROWS))
+        /* The statement's target also collects the transition tables of row triggers. */
+        bool is_chosen = t->type & TRIGGER_ROW ? choice != FIRE_STATEMENT || trigger.has_tables
+                                               : choice != FIRE_ROWS;
+        if (!(t->type & events) || t->enabled == 'D' || !is_chosen)
             continue;
         /* Like a BEFORE trigger, an INSTEAD OF trigger sees each row and may change or skip it. */
         if (t->type & TRIGGER_INSTEAD)
