@@ -713,6 +713,10 @@ static void print_named_arg(struct printer *p, const void *node)
 static void print_type_cast(struct printer *p, const void *node)
 {
     const struct ast_type_cast *c = node;
+    if (ast_print_is_xml_cast(c)) {
+        print_xml_cast(p, c);
+        return;
+    }
     print_primary(p, c->arg);
     print_clause(p, "::", c->type);
 }

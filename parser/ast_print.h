@@ -32,5 +32,8 @@ bool ast_is_infix_call(const struct ast_func_call *call);
 const char *ast_print_name(struct arena *arena, const char *name);
 /* A string literal: '...' or E'...'. */
 const char *ast_print_literal(struct arena *arena, const char *text);
+/* Returns whether XMLSERIALIZE implies the cast. It is printed in that form, because an explicit
+ * cast would truncate a value that is too long. */
+bool ast_print_is_xml_cast(const struct ast_type_cast *cast);
 
 #endif

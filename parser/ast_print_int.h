@@ -48,6 +48,7 @@ void print_key(struct printer *p, const struct ast_node *key);
 void print_keys(struct printer *p, const struct ast_list *keys);
 
 /* The table of each file: tag -> printer, NULL when it is another file's. */
+void print_xml_cast(struct printer *p, const struct ast_type_cast *cast);
 bool print_xml_form(struct printer *p, const struct ast_func_call *c); /* false: it is none */
 void print_xml_table(struct printer *p, const void *node);
 void print_xml_column(struct printer *p, const void *node);

@@ -45,6 +45,31 @@ static void print_root(struct printer *p, const struct ast_list *args)
                                            : ", STANDALONE NO");
 }
 
+static void print_xml_operand(struct printer *p, const struct ast_list *args)
+{
+    print_clause(p, ast_to(a_const, args->items[1])->ival ? "DOCUMENT " : "CONTENT ",
+                 args->items[0]);
+}
+
+bool ast_print_is_xml_cast(const struct ast_type_cast *cast)
+{
+    if (!ast_is(func_call, cast->arg) || cast->node.at != cast->arg->at)
+        return false;
+
+    const struct ast_func_call *call = ast_to(func_call, cast->arg);
+    return call->form == AST_FORM_SQL &&
+           strcmp(ast_string_at(call->name, call->name->count - 1), "xmlserialize") == 0;
+}
+
+void print_xml_cast(struct printer *p, const struct ast_type_cast *cast)
+{
+    const struct ast_list *args = ast_to(func_call, cast->arg)->args;
+    print_text(p, "XMLSERIALIZE(");
+    print_xml_operand(p, args);
+    print_clause(p, " AS ", cast->type);
+    print_text(p, args->count > 2 ? " INDENT)" : ")");
+}
+
 bool print_xml_form(struct printer *p, const struct ast_func_call *c)
 {
     const char *name = ast_string_at(c->name, c->name->count - 1);
@@ -71,8 +96,7 @@ bool print_xml_form(struct printer *p, const struct ast_func_call *c)
         print_list(p, args, ", ");
     } else {
         print_text(p, name[3] == 'p' ? "XMLPARSE(" : "XMLSERIALIZE(");
-        print_clause(p, ast_to(a_const, args->items[1])->ival ? "DOCUMENT " : "CONTENT ",
-                     args->items[0]);
+        print_xml_operand(p, args);
         print_text(p, name[3] == 'p' ? "" : args->count > 2 ? " AS text INDENT" : " AS text");
     }
     print_text(p, ")");

@@ -2,6 +2,7 @@
  * is printed by the output function of its type, and a cast that does nothing is removed. */
 #include <string.h>
 
+#include "parser/ast_print.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_type.h"
 #include "planner/bind/coerce_user.h"
@@ -147,6 +148,8 @@ static int write_explicit_cast(struct canonical *c, const struct tree_place *pla
     int32_t typmod;
     if (read_type(c, cast, &type, &typmod))
         return c->err->code;
+    if (ast_print_is_xml_cast(cast))
+        return 0;
     *place->slot = cast->arg;
     if (!arg) { /* The cast of an ARRAY constructor has been applied to its elements. */
         bool is_empty = is_empty_array(cast->arg);
