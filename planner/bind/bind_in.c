@@ -4,6 +4,7 @@
 
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/stored_context.h"
 
 /* ---- expanding comparisons of a string literal in stored expressions ---- */
 
@@ -161,6 +162,30 @@ static bool has_user_defined_operator(struct binder *b, const char *name, struct
     return false;
 }
 
+/* Converts the items without columns to their common type with items[0], if there are several.
+ * PostgreSQL chooses their operator for that type. */
+static int unify_items(struct binder *b, struct expr **items, uint32_t n, struct err *err)
+{
+    struct expr **listed = arena_array(b->arena, struct expr *, n);
+    uint32_t count = 0, type;
+    for (uint32_t i = 0; i < n; i++)
+        if (i == 0 || !(expr_traits(items[i]) & EXPR_HAS_COLUMN))
+            listed[count++] = items[i];
+
+    if (count < 3 || coerce_common(b, listed, count, "IN", &type, NULL) != 0)
+        return 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!coerce_possible(listed[i]->type, type, COERCE_IMPLICIT))
+            return 0;
+
+    for (uint32_t i = 1; i < n; i++) {
+        bool needs_cast = items[i]->type != type && !(expr_traits(items[i]) & EXPR_HAS_COLUMN);
+        if (needs_cast && coerce_to(b, items[i], type, -1, COERCE_IMPLICIT, &items[i], err))
+            return err->code;
+    }
+    return 0;
+}
+
 /* Binds IN with a user-defined operator. Nothing can be assumed about such an operator, so it is
  * called for each item, and NOT IN calls <> instead of negating =. */
 static int in_one_by_one(struct binder *b, const struct ast_a_expr *e, struct expr **items,
@@ -191,7 +216,11 @@ int bind_in(struct binder *b, struct scope *s, const struct ast_a_expr *e, struc
     int rc = bind_list(b, s, e->args, &items, &n, err);
     if (rc)
         return rc;
-    if (has_user_defined_operator(b, negated ? "<>" : "=", items, n))
+    const char *name = negated ? "<>" : "=";
+    bool may_be_users = has_user_defined_operator(b, name, items, n);
+    if (may_be_users && !bind_must_keep_results(b) && unify_items(b, items, n, err))
+        return err->code;
+    if (may_be_users && has_user_defined_operator(b, name, items, n))
         return in_one_by_one(b, e, items, n, out, err);
     struct expr **listed = arena_array(b->arena, struct expr *, n), *list;
     struct expr **terms = arena_array(b->arena, struct expr *, n);

@@ -80,8 +80,8 @@ enum user_oper_mode { USER_OPER_ALLOWED, USER_OPER_REJECTED };
 int resolve_implied_oper(struct binder *b, const char *name, enum user_oper_mode users,
                          struct expr *left, struct expr *right, const struct ast_node *at,
                          struct expr **out, struct err *err) MUST_CHECK;
-/* Returns true if a user-defined operator `name` takes exactly the types of `left` and `right`, so
- * that resolve_implied_oper would choose it. */
+/* Returns true if a user-defined operator `name` fits `left` and `right` best, so that
+ * resolve_implied_oper would choose it. */
 bool resolve_has_user_defined_oper(struct binder *b, const char *name, struct expr *left,
                                    struct expr *right);
 

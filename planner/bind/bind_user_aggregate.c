@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/collate.h"
 #include "planner/bind/resolve_int.h"
+#include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_type.h"
 
 enum { AGG_ARRAY_AGG = 2335 };
@@ -13,6 +15,17 @@ const struct func_info *bind_collecting_aggregate(struct binder *b, struct expr 
     *row = expr_new(b->arena, EXPR_ROW, TYPE_RECORD, -1, n);
     memcpy((void *)(*row)->args, args, n * sizeof(struct expr *));
     return func_info(AGG_ARRAY_AGG);
+}
+
+/* Returns the collation of an aggregate's arguments, or 0 if they have none or conflict. */
+static uint32_t find_collation(struct binder *b, struct expr *const *args, uint32_t n)
+{
+    struct collate_state common = {0};
+    struct err conflict;
+    for (uint32_t i = 0; i < n; i++)
+        if (collate_expr(b, args[i], &conflict) || collate_merge(b, &common, args[i], &conflict))
+            return 0;
+    return common.derivation > COLLATE_NONE ? common.oid : 0;
 }
 
 int bind_fold(struct binder *b, const struct stored_func *aggregate,
@@ -29,6 +42,8 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
         b->view, resolve_polymorphic(aggregate->info.args, args, n, f->state_type), NULL);
     for (uint32_t i = 0; i < n; i++)
         call.types[i + 1] = args[i]->type;
+    if (f->has_full_types && !bind_must_keep_results(b))
+        call.collation = find_collation(b, args, n);
     if (bind_stores(b))
         bind_pin_routine(b, aggregate, written);
     struct datum bytes = routine_call_encode(&call, b->arena);
@@ -54,6 +69,9 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
         rows->args = (struct expr **)arena_memdup(b->arena, (const void *)all, sizeof all);
         rows->n_args = sizeof all / sizeof(struct expr *);
     }
-    *out = fold;
+
+    if (call.collation && collate_expr(b, fold, err))
+        return err->code;
+    *out = collate_declared(b, fold, call.collation);
     return 0;
 }

@@ -11,6 +11,7 @@
 
 #include "base/cluster_version.h"
 #include "planner/bind/bind_version.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/database.h"
@@ -294,13 +295,17 @@ static bool matters(const struct binder *b, uint32_t collation, bool equality_on
                          : collation_is_icu(collation);
 }
 
-/* Returns true if one of the operands is not a string, and their collation is waived. */
+/* Returns true if one of the operands is not a string, and the text keeps ignoring their waived
+ * collation. */
 static bool stay_unwrapped(struct binder *b, struct expr *const *operands, uint32_t n,
                            uint32_t collation)
 {
-    for (uint32_t i = 0; !orders_rows(collation) && i < n; i++)
-        if (!collator_takes(collate_bare(operands[i])->type))
+    for (uint32_t i = 0; !orders_rows(collation) && i < n; i++) {
+        uint32_t type = collate_bare(operands[i])->type;
+        bool is_nested = type == TYPE_CITEXT || collator_nested_is_string_array(type);
+        if (is_nested ? bind_must_keep_results(b) : !collator_takes(type))
             return collate_is_waived(b, operands, n, collation);
+    }
     return false;
 }
 
@@ -342,6 +347,16 @@ static bool need_field_collations(struct binder *b, struct expr *const *operands
     return false;
 }
 
+static bool need_field_order(struct binder *b, struct expr *const *operands, uint32_t n)
+{
+    /* The server's own statements rely on the order of stored keys. */
+    bool keeps_order = bind_must_keep_results(b) || b->view->is_trusted;
+    for (uint32_t i = 0; !keeps_order && i < n; i++)
+        if (collate_row_has_order(b, operands[i]))
+            return n != 2 || !are_dissimilar(b, operands[0], operands[1]);
+    return need_field_collations(b, operands, n);
+}
+
 uint32_t collate_equality_of(const struct binder *b, const struct expr *e)
 {
     if (collate_row_is_nondeterministic(b, e))
@@ -353,7 +368,7 @@ uint32_t collate_equality_of(const struct binder *b, const struct expr *e)
 static uint32_t order_of(struct binder *b, struct expr *const *operands, uint32_t n,
                          uint32_t collation)
 {
-    if (need_field_collations(b, operands, n) && !database_locale_of(b->view).rules.order)
+    if (need_field_order(b, operands, n) && !database_locale_of(b->view).rules.order)
         return COLLATION_FIELDS;
     if (!b->has_locale || !n || (n == 2 && are_dissimilar(b, operands[0], operands[1])))
         return collation;
@@ -534,6 +549,10 @@ static int search_collated(struct binder *b, struct expr *e, const char *name, u
                                            "replace",
                                            "split_part",
                                            "string_to_array"};
+    bool is_waived = collate_is_waived(b, e->args, e->n_args, collation);
+    if (is_waived && bind_must_keep_results(b))
+        return 0;
+
     for (uint32_t i = 0; e->op == EXPR_FUNC && i < sizeof searches / sizeof *searches; i++) {
         if (!is_among(name, searches[i]) || extension_has(e->func))
             continue;
@@ -547,7 +566,7 @@ static int search_collated(struct binder *b, struct expr *e, const char *name, u
         require_version(b, KV_LEVEL_LIVE_DATA, collation);
         return 0;
     }
-    return reject_nondeterministic(b, e, "patterns and substring searches", err);
+    return is_waived ? 0 : reject_nondeterministic(b, e, "patterns and substring searches", err);
 }
 
 static int apply_to_call(struct binder *b, struct expr *e, const struct func_info *f, enum use use,
@@ -564,9 +583,7 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
         return pick_collated(b, e, collation, err);
     }
     if (loose && (use == USE_SEARCHES || use == USE_FOLDS))
-        return collate_is_waived(b, e->args, e->n_args, collation)
-                   ? 0
-                   : search_collated(b, e, f->name, collation, err);
+        return search_collated(b, e, f->name, collation, err);
     if (use == USE_FOLDS && e->op == EXPR_FUNC) {
         for (uint32_t i = 0; i < e->n_args; i++)
             e->args[i] = change_case(b, e->args[i], collation, COLLATOR_LOWER);
@@ -590,7 +607,7 @@ static int hash_keys(struct binder *b, struct expr *e, struct err *err)
     for (struct expr **arg = e->args; arg < e->args + e->n_args; arg++) {
         uint32_t collation = (*arg)->collation;
         if (!collation_is_nondeterministic(b->view, collation) ||
-            stay_unwrapped(b, arg, 1, collation))
+            (!collator_takes((*arg)->type) && collate_is_waived(b, arg, 1, collation)))
             continue;
         if (!collator_takes((*arg)->type))
             return reject_nondeterministic(b, e, "hashing arrays", err);
@@ -757,7 +774,8 @@ static int apply_locale(struct binder *b, struct expr *e, const struct func_info
     if (use == USE_CASE || use == USE_FOLDS)
         return apply_letters(b, e, f, use, collation ? collation : COLLATION_DEFAULT, err);
     uint32_t order = order_of(b, e->args, e->n_args, collation);
-    if (!orders_rows(order))
+    bool is_inequality = e->oper && strcmp(oper_info(e->oper)->name, "<>") == 0;
+    if (!orders_rows(order) || is_inequality)
         return 0;
     if (!f)
         return pick_collated(b, e, order, err);
@@ -839,6 +857,25 @@ static int apply_to_fields(struct binder *b, struct expr *e, const struct func_i
     return equates ? apply_comparison(b, e, COLLATION_FIELDS, err) : apply_locale(b, e, f, 0, err);
 }
 
+/* Returns whether apply_letters rewrites the ILIKE or ILIKE ANY in `e`. */
+static bool folds_by_icu(const struct binder *b, const struct expr *e, uint32_t collation)
+{
+    return collation_is_icu(collation) && !matters(b, collation, true) &&
+           (b->has_locale || (e->op == EXPR_ANY_ARRAY && !bind_must_keep_results(b)));
+}
+
+/* Returns whether `e` has the arguments of a call that apply_to_support_call rewrites. */
+static bool may_compare_by_icu(const struct binder *b, const struct expr *e, uint32_t collation)
+{
+    if (!collation_is_icu(collation) || e->op != EXPR_FUNC || e->n_args != 2)
+        return false;
+
+    uint32_t type = e->args[0]->type;
+    if (bind_must_keep_results(b))
+        return b->has_locale && !matters(b, collation, true) && collator_takes(type);
+    return collator_takes(type) || type == TYPE_CITEXT || collator_nested_is_string_array(type);
+}
+
 /* Rewrites the node `e` if its result depends on a collation. `in` is the merged collation of its
  * arguments. */
 static int apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
@@ -865,16 +902,15 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
     if (e->agg && f && strcmp(f->name, "cairn_sorted_value") == 0 && matters(b, in.oid, true) &&
         !stay_unwrapped(b, e->args, 1, in.oid))
         return pick_collated(b, e, in.oid, err);
-    if (b->has_locale && in.derivation <= COLLATE_NONE)
+    if (in.derivation <= COLLATE_NONE &&
+        (b->has_locale || ((f || orders) && need_field_order(b, e->args, e->n_args))))
         return apply_locale(b, e, f, 0, err);
     if (b->has_locale && in.oid && !collation_is_icu(in.oid))
         return apply_locale(b, e, f, in.oid, err);
-    if (b->has_locale && f && in.oid && !matters(b, in.oid, true)) {
-        if (use == USE_FOLDS)
-            return apply_letters(b, e, f, use, in.oid, err);
-        if (!use && e->op == EXPR_FUNC && e->n_args == 2 && collator_takes(e->args[0]->type))
-            return apply_to_support_call(b, e, f->name, in.oid, err);
-    }
+    if (use == USE_FOLDS && folds_by_icu(b, e, in.oid))
+        return apply_letters(b, e, f, use, in.oid, err);
+    if (f && !use && may_compare_by_icu(b, e, in.oid))
+        return apply_to_support_call(b, e, f->name, in.oid, err);
     if (in.derivation <= COLLATE_NONE || !(orders || equates || use))
         return 0;
     if (!in.oid)
@@ -974,6 +1010,7 @@ int collate_expr(struct binder *b, struct expr *e, struct err *err)
     if (!b->collates) {
         uint32_t declared = declared_collation(b, e);
         b->collates = (declared && declared != own_collation(e->type)) ||
+                      (type_is_user(e->type) && collate_row_has_order(b, e)) ||
                       (type_is_user(e->type) && collate_row_is_nondeterministic(b, e)) ||
                       (e->op == EXPR_FUNC && e->func == FUNC_PG_COLLATION_FOR);
     }

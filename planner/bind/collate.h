@@ -110,6 +110,8 @@ void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n
                           uint32_t collation);
 /* Returns true if `e` is a row or an array of rows whose equality needs COLLATION_FIELDS. */
 bool collate_row_is_nondeterministic(const struct binder *b, const struct expr *e);
+/* Returns true if `e` is a row or an array of rows that an ICU collation of a field orders. */
+bool collate_row_has_order(const struct binder *b, const struct expr *e);
 /* Returns true for an expression of a table, for text that must agree with one, and for a routine
  * from before cluster version 13. A collation with REACH_QUERIES does not reach them. */
 bool collate_is_table_text(const struct binder *b);

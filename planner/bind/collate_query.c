@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "planner/bind/collate.h"
+#include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
+#include "types/type/collator_nested.h"
 
 /* ---- wrapping a query in another ---- */
 
@@ -121,8 +123,9 @@ static int key_column_of_arms(struct binder *b, struct query *q, uint32_t c, str
     struct expr *column = q->targets[c].expr,
                 **keys = arena_array(b->arena, struct expr *, q->n_arms);
     uint32_t collation = collate_equality_of(b, column);
-    if (column->collation && !collator_takes(column->type) &&
-        is_waived_in_arms(b, q, c, column->collation))
+    bool has_key = collator_takes(column->type) ||
+                   (collator_nested_is_string_array(column->type) && !bind_must_keep_results(b));
+    if (column->collation && !has_key && is_waived_in_arms(b, q, c, column->collation))
         return 0;
     for (uint32_t i = 0; i < q->n_arms; i++) {
         struct expr **e = &q->arms[i]->targets[c].expr;

@@ -1,6 +1,7 @@
 /* collate_row.c: finds the collations of the fields of rows that are compared. */
 #include "planner/bind/collate.h"
 #include "planner/bind/variable.h"
+#include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
@@ -83,6 +84,18 @@ bool collate_row_is_nondeterministic(const struct binder *b, const struct expr *
         return false;
     enum collation_reach reach = find_reach(b, e, 0, &budget);
     return reach == REACH_ALL || (reach && !collate_is_table_text(b) && !b->opt->variables);
+}
+
+bool collate_row_has_order(const struct binder *b, const struct expr *e)
+{
+    bool is_row = type_is_record(e->type) || type_is_record(array_element_type(e->type));
+    if (!is_row)
+        return false;
+
+    struct buf fields = {0};
+    bool has_rules = put_field(b, e, 0, &fields) && memchr(fields.data, ':', fields.len);
+    buf_done(&fields);
+    return has_rules && (is_anonymous(e->type) || catalog_type_is_ordered(b->view, e->type));
 }
 
 struct search {

@@ -9,6 +9,7 @@
 #include "planner/bind/bind_version.h"
 #include "planner/bind/coerce_parent.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
@@ -217,21 +218,9 @@ static bool fits_as_parents(const struct binder *b, const struct candidate *c,
     return converted && fits(b, c, converted, n);
 }
 
-/* Narrows `choice` to one, or leaves 0 (none fits) or several (ambiguous). */
-void resolve_select(const struct binder *b, struct choice *choice, const uint32_t *types,
-                    uint32_t n)
+static void narrow_to_best(struct choice *choice, const uint32_t *types, uint32_t n)
 {
-    uint32_t kept = 0;
     bool unknowns = false;
-    bool has_casts = b->casts || catalog_view_next(b->view, CLASS_CAST, &(uint64_t){0});
-    for (uint32_t c = 0; c < choice->n; c++)
-        if (fits(has_casts ? b : NULL, &choice->items[c], types, n))
-            choice->items[kept++] = choice->items[c];
-    /* This comes last, so that no call that a released version resolves becomes ambiguous. */
-    for (uint32_t c = 0, count = kept ? 0 : choice->n; c < count; c++)
-        if (fits_as_parents(b, &choice->items[c], types, n))
-            choice->items[kept++] = choice->items[c];
-    choice->n = kept;
     for (uint32_t i = 0; i < n; i++)
         unknowns |= types[i] == TYPE_UNKNOWN;
     if (choice->n > 1)
@@ -244,11 +233,47 @@ void resolve_select(const struct binder *b, struct choice *choice, const uint32_
         choose_as_known(choice, types, n);
 }
 
+/* Narrows `choice` to one, or leaves 0 (none fits) or several (ambiguous). */
+void resolve_select(const struct binder *b, struct choice *choice, const uint32_t *types,
+                    uint32_t n)
+{
+    const struct binder *casts =
+        b->casts || catalog_view_next(b->view, CLASS_CAST, &(uint64_t){0}) ? b : NULL;
+    bool has_row = false;
+    for (uint32_t i = 0; i < n; i++)
+        has_row |= type_is_named_row(types[i]);
+
+    /* The first `direct` candidates need no conversion of a row to its parent's type. */
+    uint32_t kept = 0, direct = 0;
+    for (uint32_t c = 0; c < choice->n; c++) {
+        struct candidate candidate = choice->items[c];
+        if (fits(casts, &candidate, types, n)) {
+            choice->items[kept++] = choice->items[direct];
+            choice->items[direct++] = candidate;
+        } else if (has_row && fits_as_parents(b, &candidate, types, n)) {
+            choice->items[kept++] = candidate;
+        }
+    }
+    choice->n = direct && (b->view_depth || bind_must_keep_results(b)) ? direct : kept;
+
+    size_t direct_bytes = direct * sizeof *choice->items;
+    const struct candidate *preferred =
+        direct && direct < choice->n ? arena_memdup(b->arena, choice->items, direct_bytes) : NULL;
+    narrow_to_best(choice, types, n);
+    if (choice->n == 1 || !preferred)
+        return;
+
+    /* No call that a released version resolves may become ambiguous. */
+    memcpy(choice->items, preferred, direct_bytes);
+    choice->n = direct;
+    narrow_to_best(choice, types, n);
+}
+
 /* ---- operators ---- */
 
 static const char *last_name(const struct ast_list *name)
 {
-    return ast_string_at(name, ast_count(name) - 1);
+    return ast_string_at(name, name->count - 1);
 }
 
 static const struct oper_info *exact_oper(const char *name, uint32_t left, uint32_t right)
@@ -296,6 +321,13 @@ static const struct oper_info *choose_oper(struct binder *b, const char *schema,
     resolve_select(b, choice, given, left ? 2 : 1);
     *ambiguous = choice->n > 1;
     return choice->n == 1 ? choice->items[0].oper : NULL;
+}
+
+const struct oper_info *resolve_find_compiled_oper(struct binder *b, const char *name,
+                                                   uint32_t left, uint32_t right)
+{
+    bool ambiguous;
+    return choose_oper(b, NULL, name, left, right, &ambiguous);
 }
 
 static int report_no_oper(struct binder *b, const char *name, struct expr *left, struct expr *right,
@@ -424,7 +456,7 @@ int resolve_compiled_oper(struct binder *b, const struct ast_list *name, struct 
                           struct expr *right, const struct ast_node *at, struct expr **out,
                           struct err *err)
 {
-    const char *schema = ast_count(name) > 1 ? ast_string_at(name, ast_count(name) - 2) : NULL;
+    const char *schema = name->count > 1 ? ast_string_at(name, name->count - 2) : NULL;
     if (schema && !has_operator(b, schema, last_name(name))) {
         err_set(err, ERR_UNDEFINED_FUNCTION, "operator does not exist: %s.%s", schema,
                 last_name(name));

@@ -827,11 +827,18 @@ static bool means_compiled(const struct binder *b, const struct ast_list *name,
     return ast_count(name) == 1 && (b->view_depth || (b->view->is_trusted && is_own));
 }
 
+/* Returns whether a user-defined operator that IN, BETWEEN, CASE or LIKE implies competes with the
+ * built-in ones even if it needs a conversion. Stored text could not record that choice. */
+static bool may_imply_inexact(const struct binder *b)
+{
+    return !bind_stores(b) && !bind_must_keep_results(b) && !b->view->is_trusted;
+}
+
 /* A user-defined operator is chosen if it fits better than the built-in ones, or hides the one that
  * fits. Then *oper is that operator and `args` has its arguments. Otherwise *out is the call of a
  * built-in operator. */
 static int choose_operator(struct binder *b, const struct ast_list *name, struct expr *left,
-                           struct expr *right, const struct ast_node *at,
+                           struct expr *right, const struct ast_node *at, bool may_imply,
                            const struct cat_object **oper, struct call_args *args,
                            struct expr **out, struct err *err)
 {
@@ -854,7 +861,8 @@ static int choose_operator(struct binder *b, const struct ast_list *name, struct
         is_users = true;
     }
     bool is_written = ast_is(a_expr, at) && ast_to(a_expr, at)->kind == AST_EXPR_OP;
-    if (!rc && !is_users && is_written && !means_compiled(b, name, at) && !b->view->is_trusted)
+    bool competes = is_written ? !b->view->is_trusted : may_imply && may_imply_inexact(b);
+    if (!rc && !is_users && competes && !means_compiled(b, name, at))
         is_users = fits_better(b, all, oper_info((*out)->oper), types, args->n);
     if (rc ? rc != ERR_UNDEFINED_FUNCTION : !is_users)
         return rc;
@@ -899,11 +907,12 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
         (assume_text(b, &left, err) || assume_text(b, &right, err)))
         return err->code;
     uint32_t left_type = left ? left->type : 0, right_type = right->type;
-    int rc = choose_operator(b, name, left, right, at, &oper, &args, out, err);
+    struct ast_a_expr *e = ast_is(a_expr, at) ? (struct ast_a_expr *)at : NULL;
+    bool is_like = e && (e->kind == AST_EXPR_LIKE || e->kind == AST_EXPR_ILIKE);
+    int rc = choose_operator(b, name, left, right, at, is_like, &oper, &args, out, err);
     if (rc || !oper)
         return rc;
-    struct ast_a_expr *e = ast_is(a_expr, at) ? (struct ast_a_expr *)at : NULL;
-    if (!e || (e->kind != AST_EXPR_OP && e->kind != AST_EXPR_LIKE && e->kind != AST_EXPR_ILIKE))
+    if (!e || (e->kind != AST_EXPR_OP && !is_like))
         return refuse_operator(b, at, err);
     if (bind_stores(b) && e->kind != AST_EXPR_OP && ast_count(e->args) > 2)
         return refuse_operator(b, at, err); /* with ESCAPE it could not be named */
@@ -919,7 +928,12 @@ bool resolve_has_user_defined_oper(struct binder *b, const char *name, struct ex
 {
     const struct stored_func *all = b->view_depth ? NULL : bind_find_routines(b, NULL, name);
     struct expr *both[2] = {left, right};
-    return all && has_exact(b, all, &(struct call_args){.items = both, .n = 2});
+    if (all && has_exact(b, all, &(struct call_args){.items = both, .n = 2}))
+        return true;
+
+    uint32_t types[] = {left->type, right->type};
+    return all && may_imply_inexact(b) &&
+           fits_better(b, all, resolve_find_compiled_oper(b, name, types[0], types[1]), types, 2);
 }
 
 int resolve_implied_oper(struct binder *b, const char *name, enum user_oper_mode users,
@@ -930,8 +944,8 @@ int resolve_implied_oper(struct binder *b, const char *name, enum user_oper_mode
         return resolve_oper_name(b, name, left, right, at, out, err);
     const struct cat_object *oper;
     struct call_args args;
-    int rc = choose_operator(b, ast_name_list(b->arena, NULL, name), left, right, at, &oper, &args,
-                             out, err);
+    int rc = choose_operator(b, ast_name_list(b->arena, NULL, name), left, right, at,
+                             users == USER_OPER_ALLOWED, &oper, &args, out, err);
     if (rc || !oper)
         return rc;
     if (users == USER_OPER_REJECTED || bind_stores(b))

@@ -32,6 +32,9 @@ struct choice {
 /* Narrows `choice` to one, or leaves 0 (none fits) or several (ambiguous). */
 void resolve_select(const struct binder *b, struct choice *choice, const uint32_t *types,
                     uint32_t n);
+/* Returns the built-in operator that fits the types best, or NULL. */
+const struct oper_info *resolve_find_compiled_oper(struct binder *b, const char *name,
+                                                   uint32_t left, uint32_t right);
 /* The plan is void when the extension goes that this OID is of, if it is of one. */
 static inline void bind_use_extension(struct binder *b, uint32_t oid)
 {

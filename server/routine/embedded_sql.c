@@ -162,7 +162,10 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
     variables->routine_owner = f->routine->object ? f->routine->object->owner : 0;
     variables->is_of_older_routine = frame_is_older(f);
-    variables->is_of_standard_body = f->routine->object && f->routine->object->function->sql_body;
+    const struct cat_function *function = f->routine->object ? f->routine->object->function : NULL;
+    variables->is_of_standard_body = function && function->sql_body;
+    variables->is_of_immutable_function =
+        function && function->kind == 'f' && function->volatility == 'i';
     if (body_casts(f))
         variables->stored_casts = arena_strdup(&pr->arena, body_casts(f));
     variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
