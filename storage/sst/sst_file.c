@@ -803,6 +803,21 @@ static int verify_blocks(struct task *task, struct sst_file *f, struct sst_index
     return 0;
 }
 
+/* Reads do not use the header, but a replica that receives the file refuses a corrupt one. */
+static int verify_header(struct task *task, struct sst_file *f, struct err *err)
+{
+    uint8_t header[SST_HEADER_BYTES];
+    size_t got = 0;
+    if (sst_file_pread(task, f, header, sizeof header, 0, &got, err))
+        return err->code;
+
+    uint64_t uid;
+    uint32_t generation;
+    bool is_intact = got == sizeof header && sst_header_read(header, &uid, &generation) &&
+                     uid == f->uid && generation == f->generation;
+    return is_intact ? 0 : damaged(f, 0, err);
+}
+
 /* What the cache may hold is read again: it is the disk that is asked. */
 static int verify_frame(struct task *task, struct sst_file *f, struct err *err)
 {
@@ -827,6 +842,8 @@ int sst_file_verify(struct task *task, struct sst_file *f, struct arena *arena,
 {
     struct sst_index *index = NULL;
     int code = verify_frame(task, f, err);
+    if (!code)
+        code = verify_header(task, f, err);
     if (!code)
         code = sst_file_index_uncached(task, f, NULL, &index, err);
     if (code)

@@ -253,8 +253,8 @@ static void body_damage(struct task *task, void *arg)
     size_t got_bytes;
     rt_ok(sst_file_pread(task, b.file, data, b.info.size_bytes, 0, &got_bytes, &err), &err);
     uint32_t refused = 0;
-    for (int round = 0; round < 300; round++) {
-        uint64_t at = prng_below(&p, b.info.size_bytes);
+    for (int round = 0; round < 300 + SST_HEADER_BYTES; round++) {
+        uint64_t at = round < 300 ? prng_below(&p, b.info.size_bytes) : (uint64_t)round - 300;
         overwrite(task, at, (uint8_t)(data[at] ^ 1 << prng_below(&p, 8)));
         struct built again = {.store = sst_store_create(1 << 20, 4)};
         again.file = sst_file_create(again.store, "f.sst", b.info.size_bytes, 99, 3);
@@ -270,14 +270,15 @@ static void body_damage(struct task *task, void *arg)
         int code = sst_file_verify(task, again.file, &again.arena, &info, &err);
         rt_check(code == 0 || code == ERR_DATA_CORRUPTED);
         rt_check(!bad || code != 0);
+        rt_check(at >= SST_HEADER_BYTES || code != 0);
         refused += code != 0;
         overwrite(task, at, data[at]);
         sst_file_unref(again.file, task->env);
         sst_store_destroy(task, again.store);
         arena_done(&again.arena);
     }
-    /* What no checksum covers is the file header (checked on ingest) and padding. */
-    rt_check(refused > 250);
+    /* What no checksum covers is padding. */
+    rt_check(refused > 250 + SST_HEADER_BYTES);
     /* Another uid or generation is another file. */
     struct built other = {.store = sst_store_create(1 << 20, 4)};
     other.file = sst_file_create(other.store, "f.sst", b.info.size_bytes, 98, 3);
