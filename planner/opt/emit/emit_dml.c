@@ -389,7 +389,8 @@ static int add_keys_to(struct planner *p, const struct rel *rel, const struct ca
                 continue;
             bool follows_move = contains(p, above, rel->left_within);
             char action = command == PLAN_DELETE && !follows_move ? c->on_delete : c->on_update;
-            if ((rel->left_within && !follows_move) || (of_partitions && action != 'r'))
+            bool leaves_ancestor = rel->left_within && !follows_move && above->oid != self->oid;
+            if (leaves_ancestor || (of_partitions && action != 'r'))
                 action = 'a';
             if (is_pruned && (action == 'a' || action == 'r')) {
                 bind_use(p->b, other->oid, KV_ROW_SHARE);
