@@ -17,4 +17,12 @@ uint64_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
 /* Sets how long a request waits for a lock, and returns the previous limit. 0 means no limit. */
 uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns);
 
+/* Counts rows that the running statement is going to lock in an order of its own. It yields in a
+ * cycle only if there are several (kv_yield.h). */
+void kv_yield_count_rows(struct kv_txn *txn, uint32_t count);
+/* Returns whether the running statement can be repeated, and has not yielded yet. */
+bool kv_yield_is_unused(const struct kv_txn *txn);
+/* Returns the error with which such a statement yields without a cycle. */
+MUST_CHECK int kv_yield_now(struct kv_txn *txn, struct err *err);
+
 #endif

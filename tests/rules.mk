@@ -30,7 +30,7 @@ PROTOCOLS += relay closed_port handoff reference
 PROTOCOLS += switchover
 PROTOCOLS += tablespace foreign
 PROTOCOLS += standby cron
-PROTOCOLS += delegate advisory_home advisory_family
+PROTOCOLS += delegate advisory_home advisory_family yield
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)

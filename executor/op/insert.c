@@ -266,6 +266,15 @@ static bool locks_out_of_order(const struct insert_op *ins)
     return tablet_count > 1 && !ins->bulk;
 }
 
+/* Returns whether such an index keeps a batch from waiting in the order of its rows. */
+static bool has_reading_index(const struct target *t)
+{
+    for (uint32_t i = 0; i < t->n_indexes; i++)
+        if (t->indexes[i].ops->reads_index)
+            return true;
+    return false;
+}
+
 /* Acts as write_in_order, but sets *is_blocked instead of waiting for a running transaction. The
  * caller must then roll the batch back. */
 static int write_tentatively(struct insert_op *ins, struct batch *rows, bool *live,
@@ -784,6 +793,8 @@ static int run_insert(struct insert_op *ins, struct err *err)
         if (!single && should_extend(ins, in))
             in = short_batch_extend(ins->op.child[0], in);
         ins->bulk &= x->wrote || is_worth_bulk(ins, in);
+        if (ins->target.indexes[0].schema->n_shards > 1 || has_reading_index(&ins->target))
+            kv_yield_count_rows(x->env.txn, batch_count(in));
         rc = take_input(ins, updates && !single ? &upsert : NULL, in, err);
         batch_destroy(in);
         if (rc)

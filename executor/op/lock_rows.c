@@ -59,6 +59,7 @@ static int lock_partition(struct lock_op *l, uint32_t r, struct batch *rows, boo
                            ((const int64_t *)oids->data)[i] == l->plans[r]->partition;
     if (!memchr(own, true, rows->n_rows))
         return 0;
+    kv_yield_count_rows(l->op.x->env.txn, rows->n_rows);
     int rc = relock_rows(&l->rels[r], rows, kept, changed, err);
     for (uint32_t i = 0; i < rows->n_rows; i++)
         live[i] &= !own[i] || kept[i];

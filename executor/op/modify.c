@@ -196,14 +196,15 @@ static int follow_table(struct modify_op *m, struct batch *old, struct batch *ne
 
 struct write_call {
     struct modify_op *m;
-    struct batch *old, *new_rows;
+    struct lock_backoff rows;
+    struct batch *new_rows;
     uint8_t *results;
 };
 
 static int call_write(void *arg, struct err *err)
 {
     const struct write_call *c = arg;
-    return target_write_unchanged(&c->m->target, keys_of(c->m, c->old), c->old->n_rows, c->new_rows,
+    return target_write_unchanged(&c->m->target, c->rows.keys, c->rows.count, c->new_rows,
                                   c->results, err);
 }
 
@@ -222,10 +223,8 @@ static int write_at_once(struct modify_op *m, struct batch *rows, bool *live, st
         memcpy(results, m->deleted, old->n_rows);
         m->deleted += old->n_rows;
     } else if (rc == 0) {
-        struct write_call call = {m, old, new_rows, results};
-        struct lock_backoff keys = {&m->lock, keys_of(m, old), old->n_rows};
-        rc = m->lock.backs_off ? lock_backoff_run(keys, call_write, &call, err)
-                               : call_write(&call, err);
+        struct write_call call = {m, {&m->lock, keys_of(m, old), old->n_rows}, new_rows, results};
+        rc = lock_backoff_run(call.rows, call_write, &call, err);
     }
     for (uint32_t i = 0, k = 0; rc == 0 && i < rows->n_rows; i++) {
         if (!live[i])
@@ -517,7 +516,8 @@ static int delete_together(struct modify_op *m, struct batch **batches, uint32_t
     uint8_t *results = arena_alloc(&arena, rows);
     for (uint32_t b = 0, at = 0; b < n; at += batches[b++]->n_rows)
         memcpy(keys + at, keys_of(m, batches[b]), batches[b]->n_rows * sizeof *keys);
-    int rc = target_write_unchanged(&m->target, keys, rows, NULL, results, err);
+    struct write_call call = {m, {&m->lock, keys, rows}, NULL, results};
+    int rc = lock_backoff_run(call.rows, call_write, &call, err);
     m->deleted = results;
     for (uint32_t b = 0; rc == 0 && b < n; b++)
         rc = modify_batch(m, batches[b], err);
@@ -557,14 +557,14 @@ static void list_keys(const struct modify_op *m, const struct batch *rows, struc
             buf_put(keys, &keys_of(m, rows)[i], sizeof(struct bytes_view));
 }
 
-/* Keeps the statement from holding rows of other tablets while it waits (transactions.md, W9). A
- * written batch cannot be taken back, so several batches are locked before the first is written. */
+/* Keeps the statement from holding rows of other tablets while it waits (transactions.md, W9). */
 static int prepare_backoff(struct modify_op *m, const struct batch *first, struct err *err)
 {
     const struct batch_list *rest = &m->in.memory;
-    m->lock.backs_off = batch_queue_is_empty(&m->in);
+    bool is_only = batch_queue_is_empty(&m->in);
+    m->lock.backoff = is_only ? LOCK_BACKOFF_REQUEST : LOCK_BACKOFF_NONE;
     bool is_mode_known = !m->plan->key_changes;
-    if (m->lock.backs_off || m->lock.schema->n_shards < 2 || m->in.file || !is_mode_known)
+    if (is_only || m->lock.schema->n_shards < 2 || m->in.file || !is_mode_known)
         return 0;
 
     int64_t row_count = first->n_rows;
@@ -579,7 +579,7 @@ static int prepare_backoff(struct modify_op *m, const struct batch *first, struc
         list_keys(m, rest->batches[i], &keys);
     struct lock_backoff rows = {&m->lock, (const struct bytes_view *)keys.data,
                                 (uint32_t)(keys.len / sizeof(struct bytes_view))};
-    int rc = lock_backoff_lock_ahead(rows, err);
+    int rc = lock_backoff_prepare(rows, m->target.triggers != NULL, &m->lock.backoff, err);
     buf_done(&keys);
     return rc;
 }

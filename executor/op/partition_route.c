@@ -9,6 +9,7 @@
 #include "executor/write/capture.h"
 #include "executor/write/write_int.h"
 #include "executor/write/writers.h"
+#include "storage/kv_lock_order.h"
 #include "types/type/type.h"
 
 struct route_op {
@@ -136,6 +137,8 @@ static int write_batch(struct route_op *r, struct batch *in, struct err *err)
     uint16_t *sel = arena_array(in->arena, uint16_t, n + 1);
     bool *done = arena_array(in->arena, bool, n + 1), in_order = r->order >= PLAN_ROUTE_RUNS;
     int rc = 0;
+    if (!in_order)
+        kv_yield_count_rows(x->env.txn, n);
     vec_flatten(oids, in->sel, in->n_sel, in->arena);
     for (uint32_t first = 0; !rc && first < n; first++) {
         if (done[first])

@@ -119,18 +119,33 @@ static int lock_all(struct lock_backoff rows, uint64_t wait_ns, struct err *err)
     return 0;
 }
 
-int lock_backoff_lock_ahead(struct lock_backoff rows, struct err *err)
+int lock_backoff_prepare(struct lock_backoff rows, bool has_triggers, uint8_t *scope,
+                         struct err *err)
 {
-    return may_wait_out_of_order(rows) ? lock_all(rows, LOCK_ORDER_WAIT_NS_FIRST, err) : 0;
+    if (!may_wait_out_of_order(rows))
+        return 0;
+
+    const struct exec *x = rows.lock->x;
+    bool may_have_effects =
+        has_triggers || x->plan->head->flags & (PLAN_VOLATILE | PLAN_CALLS_STABLE);
+    if (may_have_effects || !kv_yield_is_unused(x->env.txn))
+        return lock_all(rows, LOCK_ORDER_WAIT_NS_FIRST, err);
+    *scope = LOCK_BACKOFF_STATEMENT;
+    return 0;
 }
 
 int lock_backoff_run(struct lock_backoff rows, int (*request)(void *arg, struct err *err),
                      void *arg, struct err *err)
 {
-    if (!may_wait_out_of_order(rows))
+    struct exec *x = rows.lock->x;
+    if (rows.lock->schema->n_shards > 1)
+        kv_yield_count_rows(x->env.txn, rows.count);
+
+    bool may_yield = rows.lock->backoff == LOCK_BACKOFF_STATEMENT && kv_yield_is_unused(x->env.txn);
+    bool may_repeat = rows.lock->backoff == LOCK_BACKOFF_REQUEST && may_wait_out_of_order(rows);
+    if (!may_yield && !may_repeat)
         return request(arg, err);
 
-    struct exec *x = rows.lock->x;
     uint32_t since = begin_attempt(x);
     uint64_t timeout_ns = kv_exchange_lock_timeout(x->env.txn, LOCK_ORDER_WAIT_NS_FIRST);
     int rc = request(arg, err);
@@ -139,6 +154,8 @@ int lock_backoff_run(struct lock_backoff rows, int (*request)(void *arg, struct 
         return rc;
 
     err_clear(err);
+    if (may_yield)
+        return kv_yield_now(x->env.txn, err);
     if (undo_attempt(x, since, err) || lock_all(rows, 0, err))
         return err->code;
     return request(arg, err);

@@ -10,6 +10,13 @@
 
 #include "executor/write/lock_recheck.h"
 
+/* What is rolled back if a request is blocked. */
+enum lock_backoff_scope {
+    LOCK_BACKOFF_NONE,
+    LOCK_BACKOFF_REQUEST,   /* The request has all rows of the statement. */
+    LOCK_BACKOFF_STATEMENT, /* The statement yields, and its next attempt locks ahead. */
+};
+
 struct lock_backoff {
     const struct relock *lock;
     const struct bytes_view *keys;
@@ -17,11 +24,13 @@ struct lock_backoff {
 };
 
 /* Calls `request`, which locks or writes the rows and has no other effect if it fails. If it is
- * blocked, it is rolled back, and called again after backing off. */
+ * blocked, backs off as relock.backoff says, and may call it again. */
 MUST_CHECK int lock_backoff_run(struct lock_backoff rows,
                                 int (*request)(void *arg, struct err *err), void *arg,
                                 struct err *err);
-/* Locks rows that several requests are going to write. Does nothing if they are in one tablet. */
-MUST_CHECK int lock_backoff_lock_ahead(struct lock_backoff rows, struct err *err);
+/* Prepares for several requests that are going to write the rows. Sets *scope if the statement can
+ * be repeated unnoticed, and otherwise locks the rows. Does nothing if they are in one tablet. */
+MUST_CHECK int lock_backoff_prepare(struct lock_backoff rows, bool has_triggers, uint8_t *scope,
+                                    struct err *err);
 
 #endif

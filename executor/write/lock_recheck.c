@@ -150,7 +150,7 @@ static int call_lock(void *arg, struct err *err)
 static int request_locks(const struct relock *l, struct lock_call call, struct err *err)
 {
     struct lock_backoff rows = {l, call.request->keys, call.request->n_rows};
-    return l->backs_off ? lock_backoff_run(rows, call_lock, &call, err) : call_lock(&call, err);
+    return lock_backoff_run(rows, call_lock, &call, err);
 }
 
 int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed_out,

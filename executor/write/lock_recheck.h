@@ -25,7 +25,7 @@ struct relock {
     const uint32_t *keys;
     uint32_t n_keys;
     uint32_t ctid_suffix; /* See plan_lock_rel.ctid_suffix. */
-    bool backs_off;       /* The batch has all rows of an UPDATE or DELETE (lock_backoff.h). */
+    uint8_t backoff;      /* An enum lock_backoff_scope. */
 };
 
 struct relock_step {

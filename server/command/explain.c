@@ -236,7 +236,9 @@ static int discard_rows(struct portal *p, struct explain_summary *summary, struc
         struct session *s = p->host.session;
         p->caller = s->running; /* STABLE functions find the statement's snapshot there. */
         s->running = p;
+        struct kv_yield *outer = kv_yield_exchange(s->txn.kv, &s->retry_point->yield);
         int rc = exec_next(p->exec, BATCH_ROWS, &batch, err);
+        kv_yield_exchange(s->txn.kv, outer);
         s->running = p->caller;
         if (rc || !batch)
             return rc;
@@ -296,6 +298,7 @@ static int run_discarding(struct task *task, struct session *s, struct portal *p
 {
     struct retry_point point;
     retry_point_init(&point, s);
+    point.portal = p;
     /* A STABLE function may call one that writes, which needs current data. */
     p->snapshot.must_be_current = p->plan && p->plan->flags & PLAN_CALLS_STABLE;
     int rc = portal_open(task, s, p, true, err);

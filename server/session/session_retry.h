@@ -8,6 +8,7 @@
 #define CAIRN_SERVER_SESSION_SESSION_RETRY_H
 
 #include "server/session/session.h"
+#include "storage/kv_yield.h"
 
 struct retry_point {
     struct retry_point *outer;
@@ -29,6 +30,9 @@ struct retry_point {
 
     /* These counters only show what an attempt has done. */
     uint64_t catalog_stamp, sequence_calls, slot_changes;
+
+    const struct portal *portal; /* The statement that may yield to this point, or NULL. */
+    struct kv_yield yield;
 };
 
 /* Records an irreversible change of an object that was created when session.retry_clock was

@@ -39,6 +39,20 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
     return 0;
 }
 
+void kv_yield_count_rows(struct kv_txn *txn, uint32_t count)
+{
+}
+
+bool kv_yield_is_unused(const struct kv_txn *txn)
+{
+    return false;
+}
+
+int kv_yield_now(struct kv_txn *txn, struct err *err)
+{
+    return err_set(err, ERR_INTERNAL_ERROR, "a statement without a session cannot yield");
+}
+
 uint64_t kv_count_ranges(struct kv_txn *txn, uint32_t count)
 {
     return count;

@@ -525,6 +525,7 @@ static void advance_retry_point(struct copy_in *c, bool continues_bulk_load)
 {
     retry_point_done(&c->point, c->s);
     retry_point_init(&c->point, c->s);
+    c->point.portal = c->portal;
     c->point.is_barred = continues_bulk_load;
     if (!continues_bulk_load)
         (void)kv_savepoint(c->s->txn.kv);
@@ -736,6 +737,7 @@ static int run_copy_in(struct task *task, struct utility_run *u, struct copy_in 
     p->failed_row = &c->failed_row;
 
     retry_point_init(&c->point, u->s);
+    c->point.portal = p;
     int rc = run_plan(task, u, c, stmt, err);
     while (rc && prepare_retry(c, err))
         rc = run_plan(task, u, c, stmt, err);

@@ -503,6 +503,21 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
 enum { WITHHELD_STEP_ROWS = 256 };
 
 /* The next rows, at most `most` and what a batch holds; NULL: it has given all. */
+/* Computes the next rows. Meanwhile, the statement can yield if it has a retry point. */
+static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, struct batch **out,
+                        struct err *err)
+{
+    struct kv_txn *txn = s->txn.kv;
+    if (!txn || !s->retry_point || s->retry_point->portal != p)
+        return auto_explain_next(p, rows_max, out, err);
+
+    struct kv_yield *outer = kv_yield_exchange(txn, &s->retry_point->yield);
+    int rc = auto_explain_next(p, rows_max, out, err);
+    if (s->txn.kv == txn)
+        kv_yield_exchange(txn, outer);
+    return rc;
+}
+
 static int pull(struct task *task, struct portal *p, uint64_t most, struct batch **out,
                 struct err *err)
 {
@@ -520,7 +535,7 @@ static int pull(struct task *task, struct portal *p, uint64_t most, struct batch
     p->computes = p->pinned = true;
     p->caller = s->running;
     s->running = p;
-    int rc = auto_explain_next(p, most < BATCH_ROWS ? (uint32_t)most : BATCH_ROWS, out, err);
+    int rc = compute_rows(s, p, most < BATCH_ROWS ? (uint32_t)most : BATCH_ROWS, out, err);
     if (!rc && p->snapshot.is_unconfirmed)
         rc = portal_confirm_batch(task, s, p, out, err);
     if (rc)
@@ -837,6 +852,7 @@ static int run_attempts(struct task *task, struct session *s, struct portal *p,
         p->position = 0;
     p->is_sent_to_client = target->to_client;
     p->output_mark = point->output;
+    point->portal = fresh ? p : NULL;
     for (int attempt = 0;; attempt++) {
         enum kv_retry retry = KV_RETRY_NONE;
         p->is_retried = attempt > 0;

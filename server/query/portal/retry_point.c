@@ -29,6 +29,14 @@ static uint32_t peek_next_seq(const struct session *s)
     return (s->txn.kv ? kv_txn_seq(s->txn.kv) : 0) + 1;
 }
 
+static bool can_repeat(const struct kv_yield *yield)
+{
+    const struct session *s = yield->session;
+    const struct retry_point *point = s->retry_point;
+    return &point->yield == yield && !point->portal->position &&
+           retry_point_admits(point, s, KV_RETRY_GATE, NULL);
+}
+
 void retry_point_init(struct retry_point *point, struct session *s)
 {
     *point = (struct retry_point){
@@ -44,6 +52,7 @@ void retry_point_init(struct retry_point *point, struct session *s)
         .catalog_stamp = catalog_overlay_stamp(s->txn.overlay),
         .sequence_calls = sequence_call_count(s),
         .slot_changes = s->replication.slot_changes,
+        .yield = {.can_repeat = can_repeat, .session = s},
     };
     savepoint_init(&point->savepoint, s, peek_next_seq(s));
     s->retry_point = point;
@@ -255,6 +264,8 @@ int retry_point_restore(struct task *task, struct retry_point *point, struct ses
         if (err->code != ERR_SERIALIZATION_FAILURE || !retry_point_admits(point, s, retry, err))
             return err->code;
     }
+    if (s->txn.kv && kv_yield_pause(task, s->txn.kv, &point->yield, err))
+        return err->code;
     if (retry == KV_RETRY_SCHEMA) {
         s->view_state.stamp++;
         if (node_catalog_load(task, s->node, err))

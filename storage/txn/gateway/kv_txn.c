@@ -14,6 +14,7 @@
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
 #include "storage/txn/gateway/kv_sampler.h"
+#include "storage/txn/recovery/txn_yield.h"
 #include "storage/txn/route/nearest_replica.h"
 
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
@@ -241,7 +242,7 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     if (!code && result->status != TXN_OK)
         code = err_set(err, ERR_SYSTEM_ERROR, "group %u did not answer", group);
     if (code == ERR_DEADLOCK_DETECTED)
-        txn_fail_deadlock(txn, err);
+        code = txn_yield_fail_request(txn, err);
     if (code && !txn->retry) /* of requests in parallel the first to fail says why */
         kv_txn_fail(txn, result->retry);
     return code;

@@ -306,6 +306,7 @@ struct kv_txn {
     uint64_t new_tablet_bytes;    /* Reserved for the tablets that its commit will create. */
     uint64_t family;              /* See kv_advisory_join_family. */
     uint64_t range_count;         /* See kv_count_ranges. */
+    struct kv_yield *yield;       /* That of the running statement, or NULL (kv_yield.h). */
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */

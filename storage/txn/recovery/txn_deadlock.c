@@ -14,12 +14,17 @@
  * A soft edge leads to somebody who only came first, and waits for the same thing. Where a circle
  * has one, nobody is ended: who stands behind that other is told to pass him.
  *
+ * No transaction is ended either if a statement in the cycle can yield (kv_yield.h). Such a
+ * statement searches before its deadlock_timeout.
+ *
  *     id := gateway, boot epoch (u32) number (u64)        member := id, started (u64)
  *     wait := since, due (u64) process (u32) what (sized)
  *     EDGES   waiter id, group (u32), n (u8), member x n, since (u64)
- *     PROBE   target id, n (u8), member x n, look (u64), wait x n, soft (u8) x n
+ *     PROBE   target id, n (u8), member x n, look (u64), wait x n, soft (u8) x n,
+ *             remedy (u8) x n
  *     KILL    id, passes (u8). Nodes of the first version end the youngest of a circle by the id
- *             alone, in its name
+ *             alone, in its name. KILL_YIELDS is followed by since (u64) and the ids of the
+ *             transactions before and after it in the cycle
  *     GATEWAY id -> known (u8), committing (u8)
  *             A byte after the id, which earlier releases ignore, asks for the outcome. While its
  *             resolves are queued, the answer continues with outcome (u8), epoch (u32), ts (u64)
@@ -27,7 +32,9 @@
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/txn/recovery/txn_recovery.h"
+#include "storage/txn/recovery/txn_yield.h"
 #include "storage/txn/route/txn_route.h"
 
 enum {
@@ -37,6 +44,7 @@ enum {
     WHAT_MAX_LEN = 96,
     LOOKS_MAX = 8, /* circles found in vain before a transaction gives way all the same */
 };
+enum { KILL_YIELDS = 2 }; /* A value of `passes`. */
 #define PAUSE_FIRST_US UINT64_C(100000)
 #define PAUSE_LAST_US UINT64_C(3200000)
 
@@ -49,6 +57,7 @@ struct step {
     uint32_t what_len;
     const char *what;
     bool soft; /* the next one only came before it */
+    uint8_t remedy; /* An enum txn_remedy. */
 };
 
 struct path {
@@ -162,17 +171,20 @@ static struct txn_edge *begin_wait(struct kv_txn *txn, struct txn_wait *wait, hl
     return wait->edges;
 }
 
-static struct step step_of(const struct kv_txn *txn, const struct txn_wait *wait)
+static struct step step_of(const struct kv_txn *txn, const struct txn_wait *wait,
+                           const struct kv_txn_id *waiter)
 {
+    hlc_time since = txn_yield_wait_start(txn, wait);
     return (struct step){
         .txn = {txn->id, txn->started},
-        .since = wait->since,
-        .due_us = hlc_micros(wait->since) +
+        .since = since,
+        .due_us = hlc_micros(since) +
                   (wait->hope == KV_WAIT_LIKELY_DEADLOCK ? 0 : txn->options.deadlock_ns / 1000),
         .process = txn->options.client ? txn->options.client->process : 0,
         .what = wait->what,
         .what_len = wait->what ? (uint32_t)strlen(wait->what) : 0,
         .soft = wait->hope == KV_WAIT_IN_QUEUE,
+        .remedy = (uint8_t)txn_yield_remedy(txn, wait, waiter),
     };
 }
 
@@ -196,6 +208,8 @@ static void send_probe(struct kv *kv, struct core *core, const struct kv_txn_id 
     }
     for (uint32_t i = 0; i < path->n; i++)
         buf_put_u8(&message, path->steps[i].soft);
+    for (uint32_t i = 0; i < path->n && store_level(kv->store) >= LOCK_YIELD_LEVEL; i++)
+        buf_put_u8(&message, path->steps[i].remedy);
     send_bytes(kv, core, target->gateway, TXN_METHOD_PROBE, &message);
 }
 
@@ -219,6 +233,8 @@ static bool take_path(struct buf_reader *in, struct path *path)
     }
     for (uint32_t i = 0; i < path->n && buf_reader_left(in); i++) /* older nodes do not say */
         path->steps[i].soft = buf_take_u8(in);
+    for (uint32_t i = 0; i < path->n && buf_reader_left(in); i++)
+        path->steps[i].remedy = buf_take_u8(in);
     return !in->bad;
 }
 
@@ -228,10 +244,13 @@ static void look(struct kv *kv, struct core *core, const struct kv_txn *txn, str
     hlc_time now = hlc_now(kv->hlc);
     uint64_t now_us = hlc_micros(now);
     struct path path = {.look = now, .n = 1};
-    path.steps[0] = step_of(txn, wait);
-    if (now_us < path.steps[0].due_us || now_us < wait->look_us)
+    path.steps[0] = step_of(txn, wait, NULL);
+    bool is_early = now_us < path.steps[0].due_us;
+    if ((is_early && !path.steps[0].remedy) || now_us < wait->look_us)
         return;
     wait->look_us = now_us + wait->pause_us;
+    if (is_early && wait->look_us > path.steps[0].due_us)
+        wait->look_us = path.steps[0].due_us;
     wait->pause_us = wait->pause_us < PAUSE_LAST_US ? 2 * wait->pause_us : PAUSE_LAST_US;
     for (uint32_t i = 0; i < wait->n; i++)
         send_probe(kv, core, &wait->edges[i].txn, &path);
@@ -365,14 +384,50 @@ static bool let_pass(struct kv *kv, struct task *task, const struct path *path)
     return true;
 }
 
+/* All searches choose the same step of a cycle, and the oldest transaction is the last to yield. */
+static bool yields_before(const struct step *a, const struct step *b)
+{
+    if (a->remedy != b->remedy)
+        return a->remedy > b->remedy;
+    return a->txn.started != b->txn.started ? a->txn.started > b->txn.started : is_before(b, a);
+}
+
+/* Asks a statement to break the cycle (transactions.md, W10). Returns false if none can. */
+static bool ask_to_yield(struct kv *kv, struct task *task, const struct path *path)
+{
+    uint32_t best = 0;
+    bool has_object_lock = false;
+    for (uint32_t i = 0; i < path->n; i++) {
+        has_object_lock |= path->steps[i].soft || path->steps[i].what_len;
+        if (yields_before(&path->steps[i], &path->steps[best]))
+            best = i;
+    }
+    const struct step *step = &path->steps[best];
+    if (!step->remedy || (step->remedy == TXN_CAN_YIELD && has_object_lock))
+        return false;
+
+    struct buf message = {0};
+    put_id(&message, &step->txn.txn);
+    buf_put_u8(&message, KILL_YIELDS);
+    buf_put_le64(&message, step->since);
+    put_id(&message, &path->steps[best ? best - 1 : path->n - 1].txn.txn);
+    put_id(&message, &path->steps[best + 1 < path->n ? best + 1 : 0].txn.txn);
+    send_bytes(kv, task_core(task), step->txn.txn.gateway, TXN_METHOD_KILL, &message);
+    return true;
+}
+
 /* A search is back where it began. */
-static void close_circle(struct kv *kv, struct task *task, struct kv_txn *txn,
-                         const struct path *path)
+static void close_circle(struct kv *kv, struct task *task, struct kv_txn *txn, struct path *path)
 {
     for (uint32_t i = 0; i <= txn->n_parts; i++) {
         struct txn_wait *wait = wait_at(txn, i);
-        if (!wait->n || (path->look && wait->since != path->steps[0].since))
+        if (!wait->n || (path->look && txn_yield_wait_start(txn, wait) != path->steps[0].since))
             continue;
+        const struct kv_txn_id *waiter = &path->steps[path->n - 1].txn.txn;
+        path->steps[0].remedy = (uint8_t)txn_yield_remedy(txn, wait, waiter);
+        bool is_early = hlc_micros(path->look) < path->steps[0].due_us;
+        if (ask_to_yield(kv, task, path) || is_early)
+            return;
         if (path->look && find_victim(path) && ++wait->found < LOOKS_MAX)
             return;
         if (let_pass(kv, task, path))
@@ -407,7 +462,7 @@ static void follow_waits(struct kv *kv, struct core *core, struct kv_txn *txn, s
 {
     for (uint32_t i = 0; i <= txn->n_parts; i++) {
         const struct txn_wait *wait = wait_at(txn, i);
-        path->steps[path->n - 1] = step_of(txn, wait);
+        path->steps[path->n - 1] = step_of(txn, wait, &path->steps[path->n - 2].txn.txn);
         for (uint32_t e = 0; e < wait->n; e++)
             follow_edge(kv, core, &wait->edges[e], path);
     }
@@ -434,13 +489,31 @@ static void take_probe(struct kv *kv, struct task *task, struct buf_reader *in)
         follow_waits(kv, task_core(task), t, &path);
 }
 
+static void take_yield(struct kv *kv, struct task *task, struct kv_txn *txn, struct buf_reader *in)
+{
+    struct kv_txn_id waiter, blocker;
+    hlc_time since = buf_take_le64(in);
+    take_id(in, &waiter);
+    take_id(in, &blocker);
+    for (uint32_t i = 0; !in->bad && i <= txn->n_parts; i++) {
+        const struct txn_wait *wait = wait_at(txn, i);
+        bool is_meant = txn_yield_wait_start(txn, wait) == since;
+        if (is_meant && txn_yield_apply(txn, wait, &waiter, &blocker)) {
+            end_waits(kv, task, txn);
+            return;
+        }
+    }
+}
+
 static void take_kill(struct kv *kv, struct task *task, struct buf_reader *in)
 {
     struct kv_txn_id id;
     take_id(in, &id);
     struct kv_txn *txn = find_txn(kv, task_core(task), &id);
-    bool passes = buf_reader_left(in) && buf_take_u8(in);
-    if (txn && passes)
+    uint8_t passes = buf_reader_left(in) ? buf_take_u8(in) : 0;
+    if (txn && passes == KILL_YIELDS)
+        take_yield(kv, task, txn, in);
+    else if (txn && passes)
         txn->passes = txn->outside.n && txn->outside.hope == KV_WAIT_IN_QUEUE;
     else if (txn)
         end_waits(kv, task, txn);

@@ -32,4 +32,10 @@ contend 'SELECT FROM t WHERE id <= 600 ORDER BY id FOR UPDATE'
 contend 'SELECT FROM t WHERE id <= 12 ORDER BY id FOR UPDATE' \
     "$(seq -f 'SELECT FROM t WHERE id = %g FOR UPDATE;' 12 | xargs)"
 check 'every update counts' $((24 * 2530)) "$(sql "$URL" -c 'SELECT sum(v) FROM t')"
+
+# Only a statement that cannot be repeated unnoticed locks its rows before it writes them.
+count_trips() { sql "$URL" -c "EXPLAIN ANALYZE UPDATE t SET v = $1" | sed -n 's/^Round Trips: //p'; }
+ahead=$(count_trips 'v + random()') plain=$(count_trips 'v + 1')
+[ $((plain + 2)) -le "$ahead" ]
+round_is "an UPDATE takes $plain round trips, and $ahead if it locks ahead" $?
 end_rounds
