@@ -7,35 +7,52 @@
  * binary tree over all 64-bit positions. A writer takes exclusive locks on the tree nodes that make
  * up its range, and shared locks on their ancestors. Overlapping ranges conflict in at least one
  * node. Disjoint ranges, such as bookings of one room for consecutive hours, do not block each
- * other.
+ * other. A large write locks one range around those of its rows.
+ *
+ * The nodes of a tree of networks are their prefixes, and the elements of arrays are children of
+ * the root. A lock on the root is always sufficient, and other operators take it.
  */
 #include <string.h>
 
 #include "base/config/optimization.h"
 #include "base/hash.h"
+#include "base/runtime/compute.h"
 #include "executor/item_key.h"
 #include "executor/write/exclusion.h"
+#include "storage/kv_key_lock.h"
+#include "storage/kv_lock_order.h"
 #include "storage/kv_write_many.h"
 #include "types/index/index_class.h"
+#include "types/type/array.h"
+#include "types/type/module/inet.h"
 
 enum {
     LEVELS = 64,
+    HULLS_MAX = 8,          /* A large write in more trees locks their roots. */
+    PART_LOCKS_MAX = 16384, /* So does a batch with more prefixes or elements. */
+};
+
+/* The smallest range that contains the ranges of a large write in one tree. */
+struct hull {
+    uint64_t values, low, high;
 };
 
 struct lock_plan {
     const struct target_index *index;
     struct item_list own, shared;
     struct buf key;
-    uint64_t values;   /* The hash of the current row's values that are compared with =. */
-    bool is_escalated; /* Each row locks the root of its tree. */
+    uint64_t values;    /* The hash of the current row's values that are compared with =. */
+    bool is_escalated;  /* Ranges are collected in `hulls`. */
+    bool is_too_costly; /* Each row must lock the root of its tree instead. */
+    uint32_t hull_count;
+    struct hull hulls[HULLS_MAX];
+    uint64_t prefixes[2 * LEVELS]; /* The last node of each depth that a network has shared. */
 };
 
-/* Adds the lock key for one tree node, in the key format of an inverted index. The node covers the
- * positions whose first `depth` bits equal those of `place`. */
-static void add_node(struct lock_plan *l, struct item_list *to, uint32_t depth, uint64_t place)
+/* Adds the lock key for one tree node, in the key format of an inverted index. */
+static void add_key(struct lock_plan *l, struct item_list *to, uint64_t hash)
 {
     enum { NO_KEY = 0xff };
-    uint64_t hash = hash_combine(hash_combine(l->values, depth), depth ? place >> (64 - depth) : 0);
     uint8_t bytes[8];
     for (int i = 0; i < 8; i++)
         bytes[i] = (uint8_t)(hash >> (8 * i));
@@ -45,6 +62,12 @@ static void add_node(struct lock_plan *l, struct item_list *to, uint32_t depth, 
     for (uint32_t k = 1; k < l->index->plan->key.n; k++)
         key_put_null(&l->key, l->index->parts[k]);
     item_list_push(to, view_copy(to->arena, l->key.data, (uint32_t)l->key.len));
+}
+
+/* The node covers the positions whose first `depth` bits equal those of `place`. */
+static void add_node(struct lock_plan *l, struct item_list *to, uint32_t depth, uint64_t place)
+{
+    add_key(l, to, hash_combine(hash_combine(l->values, depth), depth ? place >> (64 - depth) : 0));
 }
 
 static void add_range(struct lock_plan *l, uint32_t depth, uint64_t first, uint64_t low,
@@ -61,25 +84,134 @@ static void add_range(struct lock_plan *l, uint32_t depth, uint64_t first, uint6
     add_range(l, depth + 1, first | UINT64_C(1) << (LEVELS - 1 - depth), low, high);
 }
 
-static void plan_inverted(struct lock_plan *l, const struct index_input *in, uint32_t row)
+static void extend_hull(struct lock_plan *l, uint64_t low, uint64_t high)
 {
-    const struct exclusion *e = l->index->exclusion;
-    uint64_t low = 0, high = UINT64_MAX;
-    bool whole = true;
-    l->values = 0;
+    for (struct hull *hull = l->hulls; hull < l->hulls + l->hull_count; hull++) {
+        if (hull->values != l->values)
+            continue;
+        hull->low = low < hull->low ? low : hull->low;
+        hull->high = high > hull->high ? high : hull->high;
+        return;
+    }
+
+    l->is_too_costly = l->hull_count == HULLS_MAX;
+    if (!l->is_too_costly)
+        l->hulls[l->hull_count++] = (struct hull){l->values, low, high};
+}
+
+static void add_network(struct lock_plan *l, const struct datum *value)
+{
+    struct inet ip = inet_load(value);
+    uint64_t node = hash_bytes(&ip.size, sizeof ip.size, l->values);
+    for (uint32_t depth = 0; depth < ip.bits && depth < 2 * LEVELS; depth++) {
+        if (l->prefixes[depth] != node)
+            add_key(l, &l->shared, node);
+        l->prefixes[depth] = node;
+
+        uint8_t bit = ip.address[depth / 8] >> (7 - depth % 8) & 1;
+        node = hash_bytes(&bit, sizeof bit, node);
+    }
+    add_key(l, &l->own, node);
+}
+
+static int add_elements(struct lock_plan *l, const struct datum *value, struct err *err)
+{
+    struct array array;
+    if (bug_if(!array_open(&value->u.bytes, &array), err))
+        return err->code;
+
+    struct datum element;
+    while (l->own.n <= PART_LOCKS_MAX && array_next(&array, &element)) {
+        if (!element.null)
+            add_key(l, &l->own, hash_combine(l->values, (uint32_t)element.u.i32));
+        compute_tick(1);
+    }
+    return 0;
+}
+
+static bool is_network(const struct plan_exclusion_key *key)
+{
+    return item_support_of(key->class_oid) == &item_support_inet;
+}
+
+/* Returns the key that selects the nodes of a tree, or the number of keys if none can. */
+static uint32_t find_tree_key(const struct exclusion *e, const struct plan *bytes)
+{
+    uint32_t found = e->plan->keys.n;
     for (uint32_t k = 0; k < e->plan->keys.n; k++) {
         const struct plan_exclusion_key *key = e->keys[k];
-        struct datum value = vec_datum(&in->exprs[k], row);
-        if (key->kind == PLAN_EXCLUDE_EQUAL) {
-            struct bytes_view bytes = type_key_bytes(key->type_oid, &value, l->own.arena).u.bytes;
-            l->values = hash_bytes(view_data(&bytes), bytes.len, l->values);
-        } else if (key->kind == PLAN_EXCLUDE_OVERLAP && whole && !l->is_escalated) {
-            if (!item_range_places(key->type_oid, &value, l->own.arena, &low, &high))
-                return;
-            whole = false;
-        }
+        if (key->kind == PLAN_EXCLUDE_OVERLAP)
+            return k;
+        bool has_parts = is_network(key) || key->type_oid == TYPE_INT4_ARRAY;
+        if (has_parts && strcmp(plan_str(bytes, key->oper), "&&") == 0)
+            found = k;
     }
-    add_range(l, 0, 0, low, high);
+    return found;
+}
+
+static int add_value(struct lock_plan *l, const struct plan_exclusion_key *key, struct datum value,
+                     struct err *err)
+{
+    if (key->kind == PLAN_EXCLUDE_OVERLAP) {
+        uint64_t low, high;
+        if (!item_range_places(key->type_oid, &value, l->own.arena, &low, &high))
+            return 0;
+        if (l->is_escalated)
+            extend_hull(l, low, high);
+        else
+            add_range(l, 0, 0, low, high);
+        return 0;
+    }
+
+    add_node(l, &l->shared, 0, 0);
+    if (is_network(key))
+        add_network(l, &value);
+    else if (add_elements(l, &value, err))
+        return err->code;
+    l->is_too_costly = l->own.n + l->shared.n > PART_LOCKS_MAX;
+    return 0;
+}
+
+static uint64_t hash_equal_values(struct lock_plan *l, const struct index_input *in, uint32_t row)
+{
+    const struct exclusion *e = l->index->exclusion;
+    uint64_t hash = 0;
+    for (uint32_t k = 0; k < e->plan->keys.n; k++) {
+        const struct plan_exclusion_key *key = e->keys[k];
+        if (key->kind != PLAN_EXCLUDE_EQUAL)
+            continue;
+        struct datum value = vec_datum(&in->exprs[k], row);
+        struct bytes_view bytes = type_key_bytes(key->type_oid, &value, l->own.arena).u.bytes;
+        hash = hash_bytes(view_data(&bytes), bytes.len, hash);
+    }
+    return hash;
+}
+
+static int plan_inverted(struct lock_plan *l, const struct index_input *in, uint32_t tree_key,
+                         struct err *err)
+{
+    const struct exclusion *e = l->index->exclusion;
+    bool locks_roots = tree_key == e->plan->keys.n;
+    for (uint32_t i = 0; !locks_roots && i < in->n; i++) {
+        l->values = hash_equal_values(l, in, in->rows[i]);
+        if (add_value(l, e->keys[tree_key], vec_datum(&in->exprs[tree_key], in->rows[i]), err) ||
+            compute_check(LEVELS, err))
+            return err->code;
+        locks_roots = l->is_too_costly;
+    }
+
+    if (locks_roots)
+        l->own.n = l->shared.n = l->hull_count = 0;
+    for (uint32_t i = 0; locks_roots && i < in->n; i++) {
+        l->values = hash_equal_values(l, in, in->rows[i]);
+        add_node(l, &l->own, 0, 0);
+    }
+
+    for (uint32_t i = 0; i < l->hull_count; i++) {
+        l->values = l->hulls[i].values;
+        add_range(l, 0, 0, l->hulls[i].low, l->hulls[i].high);
+    }
+    return 0;
 }
 
 static int plan_ordered(struct lock_plan *l, const struct index_input *in, uint32_t row,
@@ -160,14 +292,21 @@ int exclusion_lock(struct target *t, uint32_t index, const struct index_input *i
                    struct arena *arena, struct err *err)
 {
     struct lock_plan l = {.index = &t->indexes[index], .own.arena = arena, .shared.arena = arena};
-    l.is_escalated = l.index->plan->items.n && must_escalate(t->x->env.txn, in->n);
+    const struct exclusion *e = l.index->exclusion;
+    struct kv_txn *txn = t->x->env.txn;
+    kv_yield_count_rows(txn, in->n);
+
     int rc = 0;
-    for (uint32_t i = 0; i < in->n && !rc; i++) {
-        if (l.index->plan->items.n)
-            plan_inverted(&l, in, in->rows[i]);
-        else
+    if (l.index->plan->items.n) {
+        bool is_shared = kv_may_have_other_writers(txn, l.index->schema);
+        uint32_t tree_key = is_shared ? find_tree_key(e, &t->x->plan->plan) : e->plan->keys.n;
+        l.is_escalated = must_escalate(txn, in->n);
+        rc = plan_inverted(&l, in, tree_key, err);
+    } else {
+        for (uint32_t i = 0; i < in->n && !rc; i++)
             rc = plan_ordered(&l, in, in->rows[i], err);
     }
+
     buf_done(&l.key);
     item_list_sort(&l.own);
     item_list_sort(&l.shared);
