@@ -28,6 +28,17 @@ static uint32_t find_collation(struct binder *b, struct expr *const *args, uint3
     return common.derivation > COLLATE_NONE ? common.oid : 0;
 }
 
+/* DISTINCT compares all arguments of array_agg, but a state's type need not have an equality. */
+static struct expr *make_comparable(struct binder *b, struct expr *state)
+{
+    if (state->type == TYPE_NUMERIC || type_storage(state->type, -1).kind != PHYS_BYTES)
+        return state;
+
+    struct expr *bytes = expr_new(b->arena, EXPR_RELABEL, TYPE_BYTEA, -1, 1);
+    bytes->args[0] = state;
+    return bytes;
+}
+
 int bind_fold(struct binder *b, const struct stored_func *aggregate,
               const struct ast_func_call *written, struct expr *const *args, struct expr **out,
               struct err *err)
@@ -60,15 +71,12 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
                   COERCE_EXPLICIT, &fold->args[2], err))
         return err->code;
 
-    /* These arguments let the executor fold early (executor/aggregate/agg_fold.h). DISTINCT would
-     * compare them, and the state's type need not have an equality. */
-    struct expr *rows = fold->args[1];
-    if (!rows->agg->distinct) {
-        struct expr *all[] = {rows->args[0], expr_clone(b->arena, fold->args[0]),
-                              expr_clone(b->arena, fold->args[2])};
-        rows->args = (struct expr **)arena_memdup(b->arena, (const void *)all, sizeof all);
-        rows->n_args = sizeof all / sizeof(struct expr *);
-    }
+    /* These arguments let the executor fold early (executor/aggregate/agg_fold.h). */
+    struct expr *rows = fold->args[1], *state = expr_clone(b->arena, fold->args[2]);
+    struct expr *all[] = {rows->args[0], expr_clone(b->arena, fold->args[0]),
+                          rows->agg->distinct ? make_comparable(b, state) : state};
+    rows->args = (struct expr **)arena_memdup(b->arena, (const void *)all, sizeof all);
+    rows->n_args = sizeof all / sizeof(struct expr *);
 
     if (call.collation && collate_expr(b, fold, err))
         return err->code;
