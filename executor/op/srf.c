@@ -232,8 +232,8 @@ static int next_from_pages(struct generator *g, struct arena *arena, struct datu
     return 0;
 }
 
-/* Returns whether a call may deliver pages. A user-defined function does so as the argument of
- * unnest. */
+/* Returns whether a call may deliver pages through the host. A user-defined function does so as the
+ * argument of unnest. */
 static bool may_deliver_pages(uint32_t func, const struct program *args)
 {
     return func == SRF_UNNEST ? args->traits & EXPR_WAITS
@@ -241,7 +241,7 @@ static bool may_deliver_pages(uint32_t func, const struct program *args)
 }
 
 /* A null argument gives no rows, except to a kernel that is not strict. */
-static int start_generator(struct exec *x, struct generator *g, uint32_t func,
+static int start_generator(struct srf_receiver *receiver, struct generator *g, uint32_t func,
                            const struct datum *args, uint32_t n, struct err *err)
 {
     json_rows_close(&g->json);
@@ -268,8 +268,9 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
     default:
         g->from_kernel = func_rows_is(func);
         if (g->from_kernel) {
-            int rc = func_rows_open(&g->array, func, x->expr_env.env, x->env.host, args, n,
-                                    &g->arena, err);
+            const struct exec *x = receiver->x;
+            int rc = func_rows_open(&g->array, func, x->expr_env.env, x->env.host, &receiver->base,
+                                    args, n, &g->arena, err);
             g->running = rc == 0;
             return rc;
         }
@@ -390,7 +391,8 @@ static int start_function(struct function_op *f, struct err *err)
     for (uint32_t k = 0; rc == 0 && k < f->plan->args.n && k < 8; k++)
         rc = program_scalar(f->op.x, &f->args[k], &scratch, &args[k], err);
     if (rc == 0)
-        rc = start_generator(f->op.x, &f->generator, f->plan->func_oid, args, f->plan->args.n, err);
+        rc = start_generator(&receiver, &f->generator, f->plan->func_oid, args, f->plan->args.n,
+                             err);
     arena_done(&scratch);
     f->started = true;
     f->ordinal = 0;
@@ -556,7 +558,7 @@ static int open_row(struct project_set_op *p, struct err *err)
                 values[k] = vec_datum(&v, 0);
         }
         if (!rc)
-            rc = start_generator(x, &p->generators[c], func, values, p->n_args[c], err);
+            rc = start_generator(&receiver, &p->generators[c], func, values, p->n_args[c], err);
         if (srf_pages_end(&receiver, rc, &p->generators[c].pages, err))
             return err->code;
     }

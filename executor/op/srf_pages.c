@@ -27,18 +27,18 @@ static int add_page(struct host_pages *base, const struct datum *page, struct er
 
 void srf_pages_begin(struct srf_receiver *receiver, struct exec *x, bool may_wait)
 {
-    *receiver = (struct srf_receiver){.base = {add_page}};
+    *receiver = (struct srf_receiver){.base = {add_page}, .x = x};
     if (!may_wait || !x->env.host)
         return;
 
-    receiver->x = x;
+    receiver->is_in_host = true;
     receiver->outer = x->env.host->pages;
     x->env.host->pages = &receiver->base;
 }
 
 int srf_pages_end(struct srf_receiver *receiver, int rc, struct srf_pages **pages, struct err *err)
 {
-    if (receiver->x)
+    if (receiver->is_in_host)
         receiver->x->env.host->pages = receiver->outer;
 
     srf_pages_destroy(*pages);

@@ -13,14 +13,15 @@ struct srf_pages;
 /* Receives the pages that are delivered between srf_pages_begin and srf_pages_end. */
 struct srf_receiver {
     struct host_pages base;
-    struct exec *x;           /* NULL if no pages are expected. */
+    struct exec *x;
+    bool is_in_host;          /* The host refers to `base`. */
     struct host_pages *outer; /* The receiver of a call whose argument contains this call. */
     struct batch_queue queue;
     int failure; /* The error with which a page was lost, or 0. */
 };
 
-/* Starts to receive pages if `may_wait` is set. Calls that never wait may run on several cores,
- * which share the host. */
+/* Starts to receive pages, also through the host if `may_wait` is set. Calls that never wait may
+ * run on several cores, which share the host. */
 void srf_pages_begin(struct srf_receiver *receiver, struct exec *x, bool may_wait);
 /* Stops receiving, and returns `rc` or the error with which a page was lost. Replaces *pages, which
  * becomes NULL if there are none. The caller destroys them also after an error. */

@@ -27,11 +27,6 @@ enum host_func {
     HOST_FUNC_COUNT
 };
 
-/* Takes arrays with the first rows of a set-returning function whose result may be large. */
-struct host_pages {
-    int (*add)(struct host_pages *pages, const struct datum *page, struct err *err);
-};
-
 struct expr_host {
     struct type_env env; /* time zone, output styles, reg* names, now_us = transaction start */
     int64_t stmt_now_us; /* statement start, us since 2000-01-01 UTC */

@@ -149,6 +149,11 @@ enum opclass_strategy oper_strategy(uint32_t oper);
 
 struct func_state; /* what one kernel keeps between batches */
 
+/* Takes arrays with the first rows of a set-returning function whose result may be large. */
+struct host_pages {
+    int (*add)(struct host_pages *pages, const struct datum *page, struct err *err);
+};
+
 struct func_call {
     const struct func_info *info;
     const struct vec *args;
@@ -166,6 +171,7 @@ struct func_call {
     struct expr_host *host; /* NULL in folding */
     struct task *task;      /* NULL unless FUNC_WAITS */
     uint32_t failed;
+    struct host_pages *pages; /* Takes the first rows of a set (func_rows.h), unless NULL. */
 };
 
 struct func_state {

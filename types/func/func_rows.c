@@ -16,8 +16,8 @@ bool func_rows_takes_nulls(uint32_t func)
 }
 
 int func_rows_open(struct array *rows, uint32_t func, const struct type_env *env,
-                   struct expr_host *host, const struct datum *args, uint32_t n,
-                   struct arena *arena, struct err *err)
+                   struct expr_host *host, struct host_pages *pages, const struct datum *args,
+                   uint32_t n, struct arena *arena, struct err *err)
 {
     const struct func_info *f = func_info(func);
     struct vec *vecs = arena_array(arena, struct vec, n + 1), out;
@@ -36,6 +36,7 @@ int func_rows_open(struct array *rows, uint32_t func, const struct type_env *env
                              .keep = arena,
                              .state = &state,
                              .host = host,
+                             .pages = pages,
                              .env = env ? env : &type_env_default};
     int rc = f->kernel(&call, err);
     if (state && state->done)

@@ -17,10 +17,10 @@ bool func_rows_is(uint32_t func);
 /* Returns whether the function has a set-returning kernel that is not strict. */
 bool func_rows_takes_nulls(uint32_t func);
 /* Calls the set-returning function `func` and opens `rows` on its result, which is allocated in
- * `arena`. No argument may be NULL. */
+ * `arena`. No argument may be NULL. A kernel with FUNC_HOST may first pass rows to `pages`. */
 int func_rows_open(struct array *rows, uint32_t func, const struct type_env *env,
-                   struct expr_host *host, const struct datum *args, uint32_t n,
-                   struct arena *arena, struct err *err) MUST_CHECK;
+                   struct expr_host *host, struct host_pages *pages, const struct datum *args,
+                   uint32_t n, struct arena *arena, struct err *err) MUST_CHECK;
 /* Stores the column values of the next row in `out`, copying them into `arena`. Returns false when
  * there are no more rows. */
 bool func_rows_next(struct array *rows, struct arena *arena, struct datum *out);

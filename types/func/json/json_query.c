@@ -1,6 +1,7 @@
 /* json_query.c: evaluates JSON_EXISTS, JSON_VALUE, JSON_QUERY and JSON_TABLE. */
 #include "types/func/json/json_query.h"
 
+#include "base/config/optimization.h"
 #include "types/func/input_error.h"
 #include "types/func/json/json_path.h"
 #include "types/func/json/kern_json.h"
@@ -267,8 +268,23 @@ ROW_KERNEL(json_query)
 struct table {
     struct evaluation *all;
     uint32_t count;
-    struct array_builder rows;
+    struct arena *arenas; /* Each path in `all` has one for the values of its current item. */
+    struct host_pages *pages;
+    struct array_builder rows; /* The rows that have not been passed to `pages`. */
+    uint64_t row_count;
 };
+
+static int deliver_page(struct table *t, struct err *err)
+{
+    struct arena arena;
+    arena_init(&arena, t->arenas->account);
+    struct datum page = array_end(&t->rows, &arena);
+    array_begin(&t->rows, TYPE_BYTEA);
+
+    int rc = t->pages->add(t->pages, &page, err);
+    arena_done(&arena);
+    return rc;
+}
 
 static int add_row(struct table *t, struct err *err)
 {
@@ -277,9 +293,14 @@ static int add_row(struct table *t, struct err *err)
         return err->code;
     struct datum row = datum_bytes(text->data, (uint32_t)text->len);
     array_add(&t->rows, &row);
-    return compute_check(t->count, err)
-               ? err->code
-               : type_check_room(t->all->search.arena, t->rows.bytes.len, err);
+    t->row_count++;
+    if (compute_check(t->count, err) ||
+        type_check_room(t->all->search.arena, t->rows.bytes.len, err))
+        return err->code;
+
+    enum { PAGE_BYTES_MIN = 256 };
+    bool is_full = t->rows.bytes.len >= PAGE_BYTES_MIN + (size_t)OPTIMIZATION(spill_buffer_bytes);
+    return is_full && t->pages ? deliver_page(t, err) : 0;
 }
 
 /* Adds the rows of the path at index `at`. An item whose nested paths find nothing still has one
@@ -292,18 +313,20 @@ static int add_rows(struct table *t, uint32_t at, struct err *err)
     if (rc)
         return path_error_is_soft(rc) && q->on_error != JSON_GIVES_ERROR ? 0 : rc;
     for (size_t item = 0; !rc && item < items.n; item++) {
-        uint32_t rows_before = t->rows.n;
+        uint64_t rows_before = t->row_count;
+        arena_reset(&t->arenas[at]);
         for (uint32_t i = at + 1; !rc && i < q->end;) {
             struct evaluation *e = &t->all[i];
             bool is_nested = e->query.kind == JSON_QUERY_ROWS;
             e->search.root = items.at[item].value;
+            e->search.arena = &t->arenas[at];
             if (e->query.kind == JSON_QUERY_ORDINALITY)
                 e->value = make_int((int32_t)item + 1);
             else
                 rc = is_nested ? add_rows(t, i, err) : evaluate(e, err);
             i = is_nested ? e->query.end : i + 1;
         }
-        if (!rc && t->rows.n == rows_before)
+        if (!rc && t->row_count == rows_before)
             rc = add_row(t, err);
     }
     for (uint32_t i = at; i < q->end; i++)
@@ -333,18 +356,23 @@ ROW_KERNEL(json_table)
     struct evaluation first = {.text = r->text};
     struct buf_reader in = buf_reader_of(row_data(r, 4), row_len(r, 4));
     int rc = init_evaluation(&first, r, err);
-    struct table t = {.all = arena_array(r->arena, struct evaluation, first.query.end + 1)};
+    struct table t = {.all = arena_array(r->arena, struct evaluation, first.query.end + 1),
+                      .arenas = arena_array(r->arena, struct arena, first.query.end + 1),
+                      .pages = r->call->pages};
     for (; !rc && t.count < first.query.end; t.count++) {
         t.all[t.count] = first;
+        arena_init(&t.arenas[t.count], r->arena->account);
         rc = read_query(&t.all[t.count], &in, err);
     }
     if (rc)
         return rc;
     array_begin(&t.rows, TYPE_BYTEA); /* func_rows_next would take records apart. */
     rc = add_rows(&t, 0, err);
-    for (uint32_t i = 0; i < t.count; i++)
+    for (uint32_t i = 0; i < t.count; i++) {
         for (uint32_t k = 0; k < t.all[i].search.path->n_regexes; k++)
             regex_close(t.all[i].search.regexes[k]);
+        arena_done(&t.arenas[i]);
+    }
     if (!rc)
         err_clear(err);
     return give_array(r, &t.rows, rc);
