@@ -56,13 +56,29 @@ void compute_tick(uint32_t units)
         t->unasked = task;
 }
 
-void compute_offload(void (*work)(struct task *task, void *arg), void *arg)
+bool compute_may_offload(void)
 {
+    const struct task *task = computing(stack_thread());
+    return task && task->core;
+}
+
+int compute_offload(const struct compute_job *job, struct err *err)
+{
+    enum { POLL_NS = 10 * 1000 * 1000 };
+    static _Atomic bool has_unbounded_job;
     struct task *task = computing(stack_thread());
-    if (task)
-        job_run(task, work, arg);
-    else
-        work(NULL, arg);
+    if (!task) {
+        job->run(NULL, job->arg);
+        return 0;
+    }
+
+    while (job->is_unbounded && atomic_exchange(&has_unbounded_job, true))
+        if (task_sleep(task, POLL_NS, err))
+            return err->code;
+    job_run_interruptible(task, job->run, job->interrupt, job->arg);
+    if (job->is_unbounded)
+        atomic_store(&has_unbounded_job, false);
+    return task_check(task, err);
 }
 
 /* Is it time to look for a cancellation? */

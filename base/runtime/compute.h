@@ -70,9 +70,22 @@ MUST_CHECK int compute_copy_check(void *to, const void *from, size_t len, struct
 struct buf compute_buf(void);
 /* datum_copy that gives way. */
 struct datum compute_copy_datum(const struct datum *d, struct arena *arena);
-/* Runs work that cannot yield on a worker thread, if the running fiber may be interrupted, and
- * otherwise directly. It cannot be canceled, so it must be bounded. Its task may be NULL. */
-void compute_offload(void (*work)(struct task *task, void *arg), void *arg);
+
+/* Work that cannot yield, such as a call of a library. */
+struct compute_job {
+    void (*run)(struct task *task, void *arg); /* The task may be NULL. */
+    void (*interrupt)(void *arg); /* Makes `run` end soon, from another thread. It may be NULL. */
+    void *arg;
+    /* Unbounded jobs run one at a time, which leaves the other worker threads to storage. They
+     * require `interrupt` and compute_may_offload. */
+    bool is_unbounded;
+};
+
+/* Returns true if the caller is a fiber that may be interrupted. */
+bool compute_may_offload(void);
+/* Runs the job on a worker thread if compute_may_offload holds, and otherwise directly. Fails like
+ * compute_check, in which case the job may not have run. */
+MUST_CHECK int compute_offload(const struct compute_job *job, struct err *err);
 
 /* From now on the running fiber may be interrupted in code that computes. Returns what held before,
  * for compute_close. `task` may be NULL or a job's. */

@@ -75,6 +75,11 @@ static void run_stoppable(struct task *task, void *arg)
 
 void job_run_cancelable(struct task *task, job_fn *fn, void *arg)
 {
+    job_run_interruptible(task, fn, NULL, arg);
+}
+
+void job_run_interruptible(struct task *task, job_fn *fn, void (*interrupt)(void *arg), void *arg)
+{
     if (!task->core) {
         fn(task, arg);
         return;
@@ -89,6 +94,8 @@ void job_run_cancelable(struct task *task, job_fn *fn, void *arg)
     int code = task_cancel_error(task, &err);
     job.stop.message = task->cancel_code ? task->cancel_message : task->deadline_message;
     atomic_store_explicit(&job.stop.code, code, memory_order_release);
+    if (interrupt)
+        interrupt(arg);
     while (!job.done)
         task_park_always(task);
 }

@@ -245,6 +245,9 @@ void job_run(struct task *task, job_fn *fn, void *arg);
 /* The same; when the waiting fiber is cancelled or its time is over, task_check and compute_check
  * say so in the job. Still returns only after fn did. */
 void job_run_cancelable(struct task *task, job_fn *fn, void *arg);
+/* Acts as job_run_cancelable for code that makes no checks. After a cancellation, the waiting fiber
+ * calls `interrupt` once, unless it is NULL. `fn` need not be running at that time. */
+void job_run_interruptible(struct task *task, job_fn *fn, void (*interrupt)(void *arg), void *arg);
 /* Fire and forget, from any thread. */
 static inline void job_post(struct env *env, job_fn *fn, void *arg)
 {

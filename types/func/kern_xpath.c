@@ -1,18 +1,19 @@
 /* XPath 1.0 functions implemented with libxml2: xpath, xpath_exists and XMLTABLE. */
 #include <libxml/xpath.h>
 #include <libxml/xpathInternals.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/stack.h"
 #include "types/func/kern_row.h"
 #include "types/type/module/xml.h"
 #include "types/type/module/xml_library.h"
 
-/* Limits on one XPath evaluation. libxml2 cannot yield within an expression, so the number of steps
- * is capped. After CORE_STEPS, it starts again on a worker thread, with a limit that grows with the
- * document. STACK_BYTES is enough stack for the library to reach its own recursion limit. */
-enum { CORE_STEPS = 200000, WORKER_STEPS = 50000000, STEPS_PER_BYTE = 8 };
+/* An evaluation that cannot be canceled takes at most UNCANCELED_STEPS, and STEPS_PER_BYTE for each
+ * byte of the document. STACK_BYTES lets the library reach its own recursion limit. */
+enum { UNCANCELED_STEPS = 50000000, STEPS_PER_BYTE = 8 };
 enum { PATH_BYTES_MAX = 16 << 10, STACK_BYTES = 4 << 20 };
 
 struct search {
@@ -64,17 +65,28 @@ struct attempt {
     int rc;
 };
 
-static int run_attempt(void *arg)
+static void begin_attempt(struct attempt *attempt, unsigned long steps_max)
 {
-    struct attempt *attempt = arg;
     xmlXPathContext *context = attempt->search->context;
     context->node = attempt->node;
     context->depth = 0;
     context->opCount = 0;
-    context->opLimit = attempt->steps_max;
+    context->opLimit = attempt->steps_max = steps_max;
+}
+
+static int run_attempt(void *arg)
+{
+    struct attempt *attempt = arg;
     xmlSetGenericErrorFunc(NULL, ignore_message); /* The handler is set per thread. */
-    attempt->found = xmlXPathEval(attempt->path, context);
+    attempt->found = xmlXPathEval(attempt->path, attempt->search->context);
     return 0;
+}
+
+/* libxml2 has no callback for cancellation, but reads its limit again at every step. */
+static void interrupt_attempt(void *arg)
+{
+    const struct attempt *attempt = arg;
+    __atomic_store_n(&attempt->search->context->opLimit, 1, __ATOMIC_RELAXED);
 }
 
 static void run_on_worker(struct task *task, void *arg)
@@ -88,6 +100,37 @@ static bool is_exhausted(const struct attempt *attempt)
     return !attempt->found && attempt->search->context->opCount >= attempt->steps_max;
 }
 
+static int offload_attempt(struct attempt *attempt, unsigned long steps_max)
+{
+    struct compute_job job = {run_on_worker, interrupt_attempt, attempt, steps_max == ULONG_MAX};
+    begin_attempt(attempt, steps_max);
+    int rc = compute_offload(&job, attempt->search->err);
+    return rc ? rc : attempt->rc;
+}
+
+/* libxml2 cannot yield. An expression that exhausts its steps therefore starts again, first on a
+ * worker thread and then without a limit. */
+static int run_attempts(struct attempt *attempt)
+{
+    struct search *s = attempt->search;
+    unsigned long document_steps = (unsigned long)row_len(s->r, 1) * STEPS_PER_BYTE;
+    unsigned long direct_steps = UNCANCELED_STEPS + document_steps;
+    if (compute_may_offload() && (unsigned long)OPTIMIZATION(xpath_worker_steps) < direct_steps)
+        direct_steps = (unsigned long)OPTIMIZATION(xpath_worker_steps);
+
+    begin_attempt(attempt, direct_steps);
+    run_attempt(attempt);
+    if (!is_exhausted(attempt))
+        return compute_check((uint32_t)(s->context->opCount / 8 + 10), s->err);
+    if (!compute_may_offload())
+        return err_set(s->err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "XPath expression takes more than %lu steps", direct_steps);
+
+    unsigned long worker_steps = (unsigned long)OPTIMIZATION(xpath_concurrent_steps);
+    int rc = offload_attempt(attempt, worker_steps + document_steps);
+    return !rc && is_exhausted(attempt) ? offload_attempt(attempt, ULONG_MAX) : rc;
+}
+
 /* Evaluates the XPath expression `path` with `at` as the context node. On failure, sets s->err and
  * returns NULL. */
 static xmlXPathObject *evaluate(struct search *s, const struct datum *path, xmlNode *at)
@@ -97,22 +140,13 @@ static xmlXPathObject *evaluate(struct search *s, const struct datum *path, xmlN
                 "an XPath expression must have 1 to %d bytes", PATH_BYTES_MAX);
         return NULL;
     }
-    if (compute_check((uint32_t)(s->context->opCount / 8 + 10), s->err))
+
+    struct attempt attempt = {s, text_of(s, path), at};
+    if (run_attempts(&attempt)) {
+        xmlXPathFreeObject(attempt.found);
         return NULL;
-
-    struct attempt attempt = {s, text_of(s, path), at, CORE_STEPS};
-    run_attempt(&attempt);
-    if (is_exhausted(&attempt)) {
-        if (compute_check(CORE_STEPS / 8, s->err))
-            return NULL;
-        attempt.steps_max = WORKER_STEPS + (unsigned long)row_len(s->r, 1) * STEPS_PER_BYTE;
-        compute_offload(run_on_worker, &attempt);
     }
-
-    if (is_exhausted(&attempt))
-        err_set(s->err, ERR_PROGRAM_LIMIT_EXCEEDED, "XPath expression takes more than %lu steps",
-                attempt.steps_max);
-    else if (!attempt.found && !attempt.rc)
+    if (!attempt.found)
         err_set(s->err, ERR_DATA_EXCEPTION, "invalid XPath expression");
     return attempt.found;
 }

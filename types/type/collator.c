@@ -20,6 +20,7 @@
 
 enum {
     UNITS_FEW = 256,
+    PIECE_UNITS = 32768, /* A fiber may yield after this many UTF-8 or UTF-16 units. */
     GROWTH_MAX = 3 /* The largest factor by which case conversion grows a text, in UTF-16 units. */
 };
 
@@ -302,6 +303,7 @@ struct units {
 static void units_init(struct units *u, size_t capacity)
 {
     u->at = capacity <= UNITS_FEW ? u->few : mem_alloc(capacity * sizeof(UChar));
+    mem_tag(BUDGET_STATEMENTS, u->at, capacity * sizeof(UChar));
     u->capacity = (int32_t)capacity;
     u->n = 0;
 }
@@ -312,18 +314,69 @@ static void units_done(struct units *u)
         free(u->at);
 }
 
+/* Fails unless a result of `bytes` is a valid value, and the node has room for `copies` of it. */
+static int check_room(size_t bytes, uint32_t copies, struct err *err)
+{
+    if (type_check_size(bytes, err) || compute_reserve(bytes * copies, err))
+        return err->code;
+    return mem_budget_check(BUDGET_STATEMENTS, bytes * copies, "a long text in ICU", err);
+}
+
+/* The caller calls units_done even after an error. */
 static int units_read(struct units *u, const uint8_t *text, uint32_t len, struct err *err)
 {
-    UErrorCode status = U_ZERO_ERROR;
-    units_init(u, len <= COLLATOR_TEXT_MAX ? len + 1 : 0);
-    mem_tag(BUDGET_STATEMENTS, u->at, len <= COLLATOR_TEXT_MAX ? len : 0);
-    if (len > COLLATOR_TEXT_MAX)
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                       "a string of %u bytes is too long for an ICU collation (the maximum is %d)",
-                       len, COLLATOR_TEXT_MAX);
-    u_strFromUTF8(u->at, u->capacity, &u->n, (const char *)text, (int32_t)len, &status);
-    return U_FAILURE(status) ? report(status, "read a string", err)
-                             : compute_check(len / 8 + 1, err);
+    int rc = len > COLLATOR_TEXT_MAX ? check_room(len, sizeof(UChar), err) : 0;
+    units_init(u, rc ? 0 : len + 1);
+    for (const uint8_t *end = text + len; !rc && text < end;) {
+        UErrorCode status = U_ZERO_ERROR;
+        size_t left = (size_t)(end - text);
+        int32_t piece = left > PIECE_UNITS ? PIECE_UNITS : (int32_t)left, count = 0;
+        while (text + piece < end && U8_IS_TRAIL(text[piece]))
+            piece++;
+
+        u_strFromUTF8(u->at + u->n, u->capacity - u->n, &count, (const char *)text, piece, &status);
+        u->n += count;
+        text += piece;
+        rc = U_FAILURE(status) ? report(status, "read a string", err)
+                               : compute_check((uint32_t)piece / 8 + 1, err);
+    }
+    return rc;
+}
+
+/* Returns the length of the piece that starts at `from`. It does not divide a surrogate pair. */
+static int32_t units_piece(const struct units *u, int32_t from)
+{
+    if (u->n - from <= PIECE_UNITS)
+        return u->n - from;
+    return PIECE_UNITS - U16_IS_TRAIL(u->at[from + PIECE_UNITS]);
+}
+
+static int units_write(const struct units *u, struct buf *out, struct err *err)
+{
+    for (int32_t from = 0, count; from < u->n; from += count) {
+        if (from && compute_check(PIECE_UNITS / 8, err))
+            return err->code;
+        count = units_piece(u, from);
+
+        UErrorCode status = U_ZERO_ERROR;
+        int32_t room = 3 * count + 1, len = 0;
+        buf_reserve(out, (size_t)room);
+        u_strToUTF8((char *)out->data + out->len, room, &len, u->at + from, count, &status);
+        if (U_FAILURE(status))
+            return report(status, "write a string", err);
+        out->len += (size_t)len;
+    }
+    return 0;
+}
+
+/* ICU cannot yield within a text, so it processes a long one on a worker thread. */
+static int call_icu(const struct units *text, void (*run)(struct task *task, void *arg), void *arg,
+                    struct err *err)
+{
+    if (text->n >= OPTIMIZATION(icu_worker_units))
+        return compute_offload(&(struct compute_job){.run = run, .arg = arg}, err);
+    run(NULL, arg);
+    return 0;
 }
 
 /* ---- keys ---- */
@@ -336,6 +389,37 @@ static uint32_t counted_length(uint32_t type, const struct bytes_view *text)
     return len;
 }
 
+struct key_call {
+    const struct collator *collator;
+    const struct units *text;
+    uint8_t *key;
+    int32_t room, len; /* The length includes the terminating zero byte. */
+};
+
+static void make_key(struct task *task, void *arg)
+{
+    struct key_call *call = arg;
+    call->len = call->collator->library->ucol_getSortKey(call->collator->icu, call->text->at,
+                                                         call->text->n, call->key, call->room);
+}
+
+/* Estimates call->room from the keys of the text's pieces, and fails if the key would be too large.
+ * A key can be many times longer than its text, and ICU counts its bytes in 32 bits. */
+static int measure_key(struct key_call *call, struct err *err)
+{
+    enum { KEY_COPIES = 3 }; /* ICU buffers the levels, and the caller copies the key. */
+    const struct collator *c = call->collator;
+    size_t bytes = 0;
+    for (int32_t from = 0, count; from < call->text->n; from += count) {
+        count = units_piece(call->text, from);
+        bytes += (size_t)c->library->ucol_getSortKey(c->icu, call->text->at + from, count, NULL, 0);
+        if (compute_check(PIECE_UNITS / 8, err))
+            return err->code;
+    }
+    call->room = (int32_t)bytes;
+    return check_room(bytes, KEY_COPIES, err);
+}
+
 static int put_icu_key(const struct collator *c, const struct bytes_view *text, uint32_t len,
                        struct buf *out, struct err *err)
 {
@@ -345,14 +429,21 @@ static int put_icu_key(const struct collator *c, const struct bytes_view *text, 
                         ? utf8_cut(view_data(text), len, COLLATOR_TEXT_MAX)
                         : len;
     int rc = units_read(&u, view_data(text), (uint32_t)sorted, err);
-    for (int32_t room = 2 * u.n + 32, need = 0; !rc; room = need) {
-        buf_reserve(out, (size_t)room);
+    struct key_call call = {c, &u};
+    if (sorted <= COLLATOR_TEXT_MAX)
+        call.room = 2 * u.n + 32;
+    else if (!rc)
+        rc = measure_key(&call, err);
+
+    for (; !rc; call.room = call.len) {
+        buf_reserve(out, (size_t)call.room);
         mem_tag_buf(BUDGET_STATEMENTS, out);
-        need = c->library->ucol_getSortKey(c->icu, u.at, u.n, out->data + out->len, room);
-        if (need == 0)
+        call.key = out->data + out->len;
+        rc = call_icu(&u, make_key, &call, err);
+        if (!rc && call.len == 0)
             rc = report(U_INTERNAL_PROGRAM_ERROR, "create a sort key", err);
-        if (need <= room) {
-            out->len += (size_t)need; /* The length includes the terminating zero byte. */
+        if (call.len <= call.room) {
+            out->len += (size_t)call.len;
             break;
         }
     }
@@ -511,36 +602,55 @@ const struct type_module collated_form = {.in = collated_in,
 
 /* ---- case conversion ---- */
 
+struct case_call {
+    const struct icu_library *library;
+    const char *rules;
+    enum collator_case to;
+    struct units *from, *made;
+    UErrorCode status;
+};
+
+static void convert_case(struct task *task, void *arg)
+{
+    struct case_call *call = arg;
+    const struct icu_library *library = call->library;
+    struct units *from = call->from, *made = call->made;
+    char locale[COLLATOR_RULES_MAX];
+    read_locale(call->rules, locale);
+    bool has_dotless_i = strcspn(locale, "-_@") == 2 &&
+                         (strncmp(locale, "tr", 2) == 0 || strncmp(locale, "az", 2) == 0);
+
+    if (call->to == COLLATOR_TITLE)
+        made->n = library->u_strToTitle(made->at, made->capacity, from->at, from->n, NULL, locale,
+                                        &call->status);
+    else if (call->to == COLLATOR_FOLD)
+        made->n = library->u_strFoldCase(
+            made->at, made->capacity, from->at, from->n,
+            has_dotless_i ? U_FOLD_CASE_EXCLUDE_SPECIAL_I : U_FOLD_CASE_DEFAULT, &call->status);
+    else
+        made->n = (call->to == COLLATOR_LOWER ? library->u_strToLower : library->u_strToUpper)(
+            made->at, made->capacity, from->at, from->n, locale, &call->status);
+}
+
 static int put_icu_case(const struct icu_library *library, const char *rules, enum collator_case to,
                         const struct bytes_view *text, struct buf *out, struct err *err)
 {
     struct units from, made;
-    UErrorCode status = U_ZERO_ERROR;
-    char locale[COLLATOR_RULES_MAX];
-    read_locale(rules, locale);
-    bool has_dotless_i = strcspn(locale, "-_@") == 2 &&
-                         (strncmp(locale, "tr", 2) == 0 || strncmp(locale, "az", 2) == 0);
     int rc = units_read(&from, view_data(text), text->len, err);
-    units_init(&made, (size_t)from.n * GROWTH_MAX + 1);
-    if (!rc && to == COLLATOR_TITLE)
-        made.n =
-            library->u_strToTitle(made.at, made.capacity, from.at, from.n, NULL, locale, &status);
-    else if (!rc && to == COLLATOR_FOLD)
-        made.n = library->u_strFoldCase(
-            made.at, made.capacity, from.at, from.n,
-            has_dotless_i ? U_FOLD_CASE_EXCLUDE_SPECIAL_I : U_FOLD_CASE_DEFAULT, &status);
-    else if (!rc)
-        made.n = (to == COLLATOR_LOWER ? library->u_strToLower : library->u_strToUpper)(
-            made.at, made.capacity, from.at, from.n, locale, &status);
-    if (!rc && U_SUCCESS(status)) {
-        int32_t room = 3 * made.n + 1, len = 0;
-        buf_reserve(out, (size_t)room);
-        u_strToUTF8((char *)out->data + out->len, room, &len, made.at, made.n, &status);
-        out->len += U_SUCCESS(status) ? (size_t)len : 0;
-    }
+    size_t capacity = (size_t)from.n * GROWTH_MAX + 1;
+    if (!rc && text->len > COLLATOR_TEXT_MAX)
+        rc = check_room(capacity, sizeof(UChar), err);
+    units_init(&made, rc ? 0 : capacity);
+
+    struct case_call call = {library, rules, to, &from, &made, U_ZERO_ERROR};
+    if (!rc)
+        rc = call_icu(&from, convert_case, &call, err);
+    if (!rc)
+        rc = U_FAILURE(call.status) ? report(call.status, "change the case of a string", err)
+                                    : units_write(&made, out, err);
     units_done(&from);
     units_done(&made);
-    return rc ? rc : U_FAILURE(status) ? report(status, "change the case of a string", err) : 0;
+    return rc;
 }
 
 static int put_ascii_case(enum collator_case to, const struct bytes_view *text, struct buf *out,
@@ -627,8 +737,10 @@ int collator_put_case(const char *rules, enum collator_case to, const struct byt
     const uint8_t *at = view_data(text);
     uint32_t left = text->len;
     /* A very long text is cut at spaces, because the case of a letter can depend on its word. */
-    while (rules[0] == 'l' && left > COLLATOR_TEXT_MAX) {
+    while (left > COLLATOR_TEXT_MAX) {
         const uint8_t *space = memrchr(at + 1, ' ', COLLATOR_TEXT_MAX);
+        if (!space && rules[0] != 'l')
+            break;
         size_t len = space ? (size_t)(space - at) : utf8_cut(at, left, COLLATOR_TEXT_MAX);
         struct bytes_view piece = view_of(at, (uint32_t)len);
         if (put_icu_case(library, rules, to, &piece, out, err))

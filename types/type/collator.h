@@ -20,16 +20,16 @@
  * COLLATOR_LIBRARY_MARK and the name of an ICU library (icu_library.h). Other rules stand for the
  * system's library.
  *
- * The rules of a database's locale start with 'l'. They are deterministic, have no limit on the
- * length of a text, and also order citext and the values that contain text (collator_nested.h).
+ * The rules of a database's locale start with 'l'. They are deterministic, and also order citext
+ * and the values that contain text (collator_nested.h).
  */
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_H
 #define CAIRN_TYPES_TYPE_COLLATOR_H
 
 #include "types/type/type_module.h"
 
-/* ICU cannot be interrupted within one text, so texts longer than COLLATOR_TEXT_MAX fail with
- * program_limit_exceeded (54000). */
+/* The sort key of a database's locale covers this many bytes of a text. Case conversion works on
+ * pieces of this size. */
 enum { COLLATOR_TEXT_MAX = 4 << 20 };
 /* The sizes of rules without and with the name of a library. */
 enum { COLLATOR_DEFINITION_MAX = 256, COLLATOR_RULES_MAX = 280 };

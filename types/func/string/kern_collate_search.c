@@ -30,10 +30,13 @@ static int begin_search(struct kern_row *r, struct search *s, struct err *err)
                          row_len(r, ARG_TEXT)};
     if (!s->collator)
         return err->code;
-    if (s->len > COLLATOR_TEXT_MAX)
+
+    /* A comparison cannot yield, and it ends with the shorter string. */
+    uint32_t pattern_len = r->arg[ARG_PATTERN].null ? 0 : row_len(r, ARG_PATTERN);
+    if (s->len > COLLATOR_TEXT_MAX && pattern_len > COLLATOR_TEXT_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                       "a string of %u bytes is too long for an ICU collation (the maximum is %d)",
-                       s->len, COLLATOR_TEXT_MAX);
+                       "a pattern of %u bytes is too long for an ICU collation (the maximum is %d)",
+                       pattern_len, COLLATOR_TEXT_MAX);
     return 0;
 }
 
@@ -102,7 +105,7 @@ static uint32_t find_horizon(struct search *s, uint32_t from, const uint8_t *pat
         s->primary_bytes_max = measure_primary(s, pattern, len) + slack;
     uint32_t start = s->horizon_from = align(s, (size_t)from + STRIDE_BYTES);
     for (size_t width = s->primary_bytes_max + STRIDE_BYTES;; width *= 2) {
-        s->horizon = align(s, start + width);
+        s->horizon = width > COLLATOR_TEXT_MAX ? s->len : align(s, start + width);
         if (s->horizon == s->len ||
             measure_primary(s, s->text + start, s->horizon - start) > s->primary_bytes_max)
             return s->horizon;
@@ -124,6 +127,16 @@ static int read_literal(const uint8_t **at, const uint8_t *end, struct buf *out,
     return compute_check(1, err);
 }
 
+static void fill(bool *flags, bool value, size_t count)
+{
+    enum { PIECE_BYTES = 256 * 1024 };
+    for (; count > PIECE_BYTES; flags += PIECE_BYTES, count -= PIECE_BYTES) {
+        memset(flags, value, PIECE_BYTES);
+        compute_tick(COMPUTE_BYTES(PIECE_BYTES));
+    }
+    memset(flags, value, count);
+}
+
 /* Tracks the positions of the text at which the pattern so far can end, so nothing backtracks. */
 ROW_KERNEL(collated_like)
 {
@@ -131,13 +144,16 @@ ROW_KERNEL(collated_like)
     if (begin_search(r, &s, err))
         return err->code;
     const uint8_t *at = row_data(r, ARG_PATTERN), *end = at + row_len(r, ARG_PATTERN);
-    bool *reached = arena_array(r->arena, bool, s.len + 2),
-         *next = arena_array(r->arena, bool, s.len + 2);
-    for (reached[0] = true; at < end && !compute_over(1); memcpy(reached, next, s.len + 1)) {
+    bool *reached = form_zeros(r->arena, s.len + 2, err);
+    bool *next = reached ? form_zeros(r->arena, s.len + 2, err) : NULL;
+    if (!next)
+        return err->code;
+
+    for (reached[0] = true; at < end && !compute_over(1); compute_copy(reached, next, s.len + 1)) {
         int wildcard = *at == '%' || *at == '_' ? *at++ : 0;
         if (!wildcard && read_literal(&at, end, r->text, err))
             return err->code;
-        memset(next, 0, s.len + 1);
+        fill(next, false, s.len + 1);
         /* Before a %, only the earliest end of a match matters. */
         uint32_t last = s.len;
         s.horizon_from = 0;
@@ -145,7 +161,7 @@ ROW_KERNEL(collated_like)
             if (!reached[from])
                 continue;
             if (wildcard == '%') {
-                memset(next + from, true, s.len + 1 - from);
+                fill(next + from, true, s.len + 1 - from);
                 break;
             }
             if (wildcard)
