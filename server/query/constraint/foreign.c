@@ -50,6 +50,7 @@ struct foreign_wait {
     uint32_t n;
     const uint32_t *types;
     const struct datum *key;
+    bool *is_gone; /* Unless NULL, it is set if a search finds no referencing row. */
 };
 
 struct key {
@@ -356,6 +357,8 @@ static int settle_one(struct task *task, struct session *s, const struct foreign
     /* Somebody may be about to delete the row that points at a removed key. */
     rc = any_row(task, s, k, false, w, w->reverse ? " LIMIT 1 FOR KEY SHARE" : " LIMIT 1", &any,
                  err);
+    if (w->is_gone)
+        *w->is_gone = !any;
     if (rc || !any)
         return rc;
     if (seen && !w->reverse && s->txn.isolation != KV_READ_COMMITTED)
@@ -520,13 +523,14 @@ static struct foreign_wait describe_reference(const struct reference *reference)
 }
 
 int foreign_settle_reference(struct task *task, struct session *s,
-                             const struct reference *reference, struct err *err)
+                             const struct reference *reference, bool *is_gone, struct err *err)
 {
     struct key k;
     if (!find_due_key(s, reference, &k))
         return 0;
 
     struct foreign_wait w = describe_reference(reference);
+    w.is_gone = is_gone;
     bool reads_latest = s->txn.reads_latest;
     s->txn.reads_latest = true;
     int rc = settle_held(task, s, &w, &k, err);

@@ -13,9 +13,11 @@ int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event
 const struct cat_constraint *foreign_find(struct session *s, uint32_t child_oid,
                                           uint32_t constraint_oid);
 /* Checks one reference with queries. Fails with foreign_key_violation (23503) if the referenced row
- * is missing and a row still has the reference. */
+ * is missing and a row still has the reference. Sets *is_gone if it has searched for such a row and
+ * found none. */
 MUST_CHECK int foreign_settle_reference(struct task *task, struct session *s,
-                                        const struct reference *reference, struct err *err);
+                                        const struct reference *reference, bool *is_gone,
+                                        struct err *err);
 /* Returns whether the transaction may have updated or deleted the row of a reference. */
 bool foreign_may_be_gone(const struct session *s, const struct reference *reference);
 /* Estimates how many rows a search for that row scans. The result is 0 if there is an index. */

@@ -216,32 +216,62 @@ static int avoid_needless_wait(struct task *task, struct session *s, struct refe
     return foreign_confirm_gone(task, s, &reference, 1, err);
 }
 
+/* Confirms the references after `gone` and before `end` that have its constraint and are gone too.
+ * Without an index, each of them would otherwise need its own scan of the referencing table. */
+static int confirm_later_gone(struct task *task, struct session *s, struct reference *gone,
+                              const struct reference *end, struct err *err)
+{
+    struct buf later = {0};
+    for (struct reference *next = gone + 1; next < end; next++)
+        if (next->types == gone->types && !next->is_confirmed)
+            buf_put(&later, (const void *)&next, sizeof(struct reference *));
+
+    uint32_t count = (uint32_t)(later.len / sizeof(struct reference *));
+    int rc = 0;
+    if (count > 1 && foreign_count_searched_rows(s, gone))
+        rc = foreign_confirm_gone(task, s, (struct reference **)later.data, count, err);
+    buf_done(&later);
+    return rc;
+}
+
 static int check_alone(struct task *task, struct session *s, struct reference *reference,
-                       struct err *err)
+                       const struct reference *end, struct err *err)
 {
     if (foreign_may_be_gone(s, reference) && avoid_needless_wait(task, s, reference, err))
         return err->code;
     if (!reference->is_confirmed && lock_rows(task, s, reference, 1, UINT64_MAX, err))
         return err->code;
-    return reference->is_confirmed ? 0 : foreign_settle_reference(task, s, reference, err);
+
+    bool is_gone = false;
+    if (!reference->is_confirmed && foreign_settle_reference(task, s, reference, &is_gone, err))
+        return err->code;
+    return is_gone ? confirm_later_gone(task, s, reference, end, err) : 0;
+}
+
+/* Checks `count` references of an array that ends at `end`. It may confirm later ones too. */
+static int check_range(struct task *task, struct session *s, struct reference *references,
+                       uint32_t count, const struct reference *end, struct err *err)
+{
+    task_tick(task, count);
+    count = drop_confirmed(references, count);
+    if (task_check(task, err) || (count && reference_check_try(task, s, references, count, err)))
+        return err->code;
+
+    uint32_t left = drop_confirmed(references, count);
+    if (left <= 1)
+        return left ? check_alone(task, s, references, end, err) : 0;
+
+    /* Halving finds the first locked row with few requests, and locks no later row before it. */
+    uint32_t half = left / 2;
+    if (check_range(task, s, references, half, end, err))
+        return err->code;
+    return check_range(task, s, references + half, left - half, end, err);
 }
 
 int reference_check_all(struct task *task, struct session *s, struct reference *references,
                         uint32_t count, struct err *err)
 {
-    task_tick(task, count);
-    if (task_check(task, err) || reference_check_try(task, s, references, count, err))
-        return err->code;
-
-    uint32_t left = drop_confirmed(references, count);
-    if (left <= 1)
-        return left ? check_alone(task, s, references, err) : 0;
-
-    /* Halving finds the first locked row with few requests, and locks no later row before it. */
-    uint32_t half = left / 2;
-    if (reference_check_all(task, s, references, half, err))
-        return err->code;
-    return reference_check_all(task, s, references + half, left - half, err);
+    return count ? check_range(task, s, references, count, references + count, err) : 0;
 }
 
 /* ---- references whose rows are gone ---- */
