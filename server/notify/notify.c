@@ -256,14 +256,17 @@ bool notify_is_waiting(const struct session *s)
            subscriber_has_news(s->notify->subscriber);
 }
 
-int notify_next(struct session *s, struct notification *out, bool *got, struct err *err)
+int notify_next(struct task *task, struct session *s, struct notification *out, bool *got,
+                struct err *err)
 {
     struct subscriber *l = s->notify && !s->txn.settings ? s->notify->subscriber : NULL;
     int rc = 0;
     *got = false;
-    while (l && !(rc = subscriber_next(l, out, got, err)) && *got)
+    while (l && !(rc = subscriber_next(l, out, got, err)) && *got) {
         /* Skip notifications for channels that the session has left since they were queued. */
         if (hashmap_get(&l->channels, out->channel, strlen(out->channel)))
             break;
+        task_tick(task, 1 + TASK_BYTES(strlen(out->payload)));
+    }
     return rc;
 }

@@ -69,6 +69,7 @@ bool notify_is_waiting(const struct session *s);
 /* Takes the session's next notification, or sets *got to false if none is waiting. *out is valid
  * until the next call or until the fiber waits. An error means that notifications were lost, and
  * the caller must close the connection. */
-int notify_next(struct session *s, struct notification *out, bool *got, struct err *err) MUST_CHECK;
+int notify_next(struct task *task, struct session *s, struct notification *out, bool *got,
+                struct err *err) MUST_CHECK;
 
 #endif

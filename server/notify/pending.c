@@ -8,11 +8,14 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 
-static uint64_t held_bytes_max(void)
+/* The first RESERVED_BYTES of the queue do not depend on what slow listeners hold. The budget has
+ * already been charged for `bytes`. The caller must hold h->lock. */
+static bool has_room(const struct held *h, size_t bytes)
 {
-    enum { BYTES_MAX = 128 << 20 };
-    uint64_t share = mem_budget_share(BUDGET_NOTIFICATIONS);
-    return share < BYTES_MAX ? share : BYTES_MAX;
+    enum { RESERVED_BYTES = 128 << 20 };
+    uint64_t total = h->bytes + bytes;
+    return total <= mem_budget_share(BUDGET_NOTIFICATIONS) &&
+           (total <= RESERVED_BYTES || mem_budget_has_room(BUDGET_NOTIFICATIONS, 0));
 }
 
 struct held_copy {
@@ -23,7 +26,7 @@ struct held_copy {
 struct held_txn {
     struct list_node link;
     struct notes notes;
-    uint8_t *data;
+    struct notify_message *message;
     size_t bytes; /* The total memory that this entry uses. */
     uint64_t number;
     mono_ns since;
@@ -48,7 +51,7 @@ void notify_pending_init(struct held *h, struct runtime *runtime)
 
 static void free_txn(struct held_txn *t)
 {
-    mem_budget_free(BUDGET_NOTIFICATIONS, t->data);
+    notify_message_unref(t->message);
     mem_budget_free(BUDGET_NOTIFICATIONS, t);
 }
 
@@ -79,14 +82,14 @@ int notify_pending_add(struct held *h, const uint8_t *data, size_t len, bool is_
 {
     size_t own = sizeof(struct held_txn) + h->runtime->core_count * sizeof(struct held_copy);
     struct held_txn *t = mem_budget_zalloc(BUDGET_NOTIFICATIONS, 1, own);
-    t->data = memcpy(mem_budget_alloc(BUDGET_NOTIFICATIONS, len + 1), data, len);
+    t->message = notify_message_create(data, len);
     t->bytes = own + len;
     t->since = now;
     t->is_early = is_early;
-    int rc = notify_codec_decode(t->data, len, &t->notes, err);
+    int rc = notify_codec_decode(t->message->data, len, &t->notes, err);
     lock_take(&h->lock);
     bool is_new = !rc && !find_txn(h, &t->notes.id);
-    bool fits = h->bytes + t->bytes <= held_bytes_max();
+    bool fits = has_room(h, t->bytes);
     if (is_new && fits) {
         h->bytes += t->bytes;
         t->number = ++h->last_number;
@@ -122,7 +125,7 @@ static void deliver_inbox(struct task *task, void *arg)
         struct held_txn *t = container_of(at, struct held_copy, link)->txn;
         core->giving = t->number;
         lock_give(&h->lock);
-        subscribers_give(task, &core->subscribers, t->notes, t->in_doubt);
+        subscribers_give(task, &core->subscribers, t->message, t->notes, t->in_doubt);
         wait_queue_wake_all(&core->changed);
         lock_take(&h->lock);
         if (--t->n_left == 0)
@@ -245,5 +248,5 @@ double notify_pending_usage(struct held *h)
     lock_take(&h->lock);
     uint64_t bytes = h->bytes;
     lock_give(&h->lock);
-    return (double)bytes / (double)held_bytes_max();
+    return (double)bytes / (double)mem_budget_share(BUDGET_NOTIFICATIONS);
 }

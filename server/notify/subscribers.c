@@ -2,13 +2,14 @@
 #include "server/notify/subscribers.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/mem_budget.h"
 
-enum { WAITING_BYTES_MAX = 64 << 20 };
 enum { MAP_ENTRIES_BYTES = 128 }; /* A subscription is in two hash maps. */
 
 struct channel_key {
@@ -27,6 +28,28 @@ struct subscription {
     struct channel *channel;
     struct subscriber *subscriber;
 };
+
+/* Consecutive notifications of one message that wait for a subscriber. */
+struct run {
+    struct list_node link;
+    struct notify_message *message; /* The run holds a reference. */
+    const char *at, *end;
+    uint32_t pid;
+};
+
+struct notify_message *notify_message_create(const uint8_t *data, size_t len)
+{
+    struct notify_message *message = mem_budget_alloc(BUDGET_NOTIFICATIONS, sizeof *message + len);
+    atomic_init(&message->ref_count, 1);
+    memcpy(message->data, data, len);
+    return message;
+}
+
+void notify_message_unref(struct notify_message *message)
+{
+    if (atomic_fetch_sub(&message->ref_count, 1) == 1)
+        mem_budget_free(BUDGET_NOTIFICATIONS, message);
+}
 
 static struct channel_key make_key(uint32_t db_oid, const char *name)
 {
@@ -64,6 +87,7 @@ struct subscriber *subscriber_create(struct subscribers *of, struct session *s, 
     l->of = of;
     l->since_us = since_us;
     hashmap_init(&l->channels);
+    list_init(&l->runs);
     list_push_back(&of->all, &l->link);
     return l;
 }
@@ -82,10 +106,24 @@ static void drop_waiting(struct subscriber *l)
     l->taken = 0;
 }
 
+static void drop_run(struct subscriber *l, struct run *run)
+{
+    list_remove(&run->link);
+    l->run_count--;
+    notify_message_unref(run->message);
+    mem_budget_free(BUDGET_NOTIFICATIONS, run);
+}
+
+static void drop_queue(struct subscriber *l)
+{
+    drop_waiting(l);
+    list_each_safe(struct run, run, &l->runs, link) drop_run(l, run);
+}
+
 void subscriber_destroy(struct subscriber *l)
 {
     subscriber_remove(l, NULL);
-    drop_waiting(l);
+    drop_queue(l);
     hashmap_done(&l->channels);
     list_remove(&l->link);
     free(l);
@@ -154,24 +192,55 @@ void subscriber_lose(struct subscriber *l)
     wake_client(l);
 }
 
-static void give(struct subscriber *l, uint32_t pid, const char *channel, const char *payload)
+/* Copies the only notification of `note`. Returns false if it does not fit into l->waiting. */
+static bool add_copy(struct subscriber *l, const struct run *note)
 {
-    size_t bytes = sizeof pid + strlen(channel) + strlen(payload) + 2;
+    size_t len = (size_t)(note->end - note->at), bytes = sizeof note->pid + len;
+    bool is_full =
+        l->run_count || l->waiting.len + bytes > (size_t)OPTIMIZATION(listener_copy_bytes);
+    if (is_full || !mem_charge(&l->session->account, bytes))
+        return false;
+
+    int64_t spare = spare_bytes(l);
+    buf_put_le32(&l->waiting, note->pid);
+    buf_put(&l->waiting, note->at, len);
+    mem_budget_add(BUDGET_NOTIFICATIONS, spare_bytes(l) - spare);
+    return true;
+}
+
+/* Queues `note` without copying it. Returns false if the node cannot keep its message. */
+static bool add_run(struct subscriber *l, const struct run *note)
+{
+    enum { RUNS_MAX = 1 << 19 }; /* drop_queue frees them without yielding. */
+    struct run *last = l->run_count ? container_of(list_last(&l->runs), struct run, link) : NULL;
+    if (last && last->end == note->at) {
+        last->end = note->end;
+        return true;
+    }
+    if (l->run_count == RUNS_MAX || !mem_budget_has_room(BUDGET_NOTIFICATIONS, sizeof *note))
+        return false;
+
+    struct run *run = mem_budget_alloc(BUDGET_NOTIFICATIONS, sizeof *run);
+    *run = *note;
+    atomic_fetch_add(&run->message->ref_count, 1);
+    list_push_back(&l->runs, &run->link);
+    l->run_count++;
+    return true;
+}
+
+static void give(struct subscriber *l, const struct run *note)
+{
     if (l->state != SUBSCRIBER_WHOLE)
         return;
-    if (l->waiting.len + bytes <= WAITING_BYTES_MAX && mem_charge(&l->session->account, bytes)) {
-        int64_t spare = spare_bytes(l);
-        buf_put_le32(&l->waiting, pid);
-        notify_codec_add(&l->waiting, channel, payload);
-        mem_budget_add(BUDGET_NOTIFICATIONS, spare_bytes(l) - spare);
-    } else {
+    if (!add_copy(l, note) && !add_run(l, note)) {
         l->state = SUBSCRIBER_FULL;
-        drop_waiting(l);
+        drop_queue(l);
     }
     wake_client(l);
 }
 
-void subscribers_give(struct task *task, struct subscribers *all, struct notes notes, bool in_doubt)
+void subscribers_give(struct task *task, struct subscribers *all, struct notify_message *message,
+                      struct notes notes, bool in_doubt)
 {
     const char *channel, *payload;
     while (notify_codec_next(&notes, &channel, &payload)) {
@@ -179,12 +248,14 @@ void subscribers_give(struct task *task, struct subscribers *all, struct notes n
         struct channel *c = hashmap_get(&all->channels, key.bytes, key.len);
         uint32_t units = 1;
         if (c) {
+            struct run note = {
+                .message = message, .at = channel, .end = notes.at, .pid = notes.pid};
             list_each(struct subscription, sub, &c->subscriptions, link)
             {
                 if (in_doubt)
                     subscriber_lose(sub->subscriber);
                 else
-                    give(sub->subscriber, notes.pid, channel, payload);
+                    give(sub->subscriber, &note);
                 units += 1 + TASK_BYTES((size_t)(notes.at - channel));
             }
         }
@@ -194,7 +265,7 @@ void subscribers_give(struct task *task, struct subscribers *all, struct notes n
 
 bool subscriber_has_news(const struct subscriber *l)
 {
-    return l->taken < l->waiting.len || l->state != SUBSCRIBER_WHOLE;
+    return l->taken < l->waiting.len || l->run_count || l->state != SUBSCRIBER_WHOLE;
 }
 
 static int report_loss(const struct subscriber *l, struct err *err)
@@ -209,12 +280,29 @@ static int report_loss(const struct subscriber *l, struct err *err)
                     "Reconnect, run LISTEN again, and check for changes that you may have missed.");
 }
 
+/* A run is freed by the call after its last notification, because *out points into its message. */
+static bool take_from_runs(struct subscriber *l, struct notification *out)
+{
+    list_each_safe(struct run, run, &l->runs, link)
+    {
+        struct notes rest = {.at = run->at, .end = run->end};
+        if (notify_codec_next(&rest, &out->channel, &out->payload)) {
+            out->pid = run->pid;
+            run->at = rest.at;
+            return true;
+        }
+        drop_run(l, run);
+    }
+    return false;
+}
+
 int subscriber_next(struct subscriber *l, struct notification *out, bool *got, struct err *err)
 {
     *got = l->taken < l->waiting.len;
     if (!*got) {
         drop_waiting(l);
-        return l->state == SUBSCRIBER_WHOLE ? 0 : report_loss(l, err);
+        *got = take_from_runs(l, out);
+        return *got || l->state == SUBSCRIBER_WHOLE ? 0 : report_loss(l, err);
     }
     const char *first = (const char *)l->waiting.data;
     struct notes rest = {.at = first + l->taken + sizeof out->pid, .end = first + l->waiting.len};

@@ -1,10 +1,20 @@
 /* subscribers.h: the listening sessions of one core, indexed by channel, and the notifications
- * queued for each. Only that core may access these structures. */
+ * queued for each. Only that core may access them. */
 #ifndef CAIRN_SERVER_NOTIFY_SUBSCRIBERS_H
 #define CAIRN_SERVER_NOTIFY_SUBSCRIBERS_H
 
 #include "server/notify/notify.h"
 #include "server/notify/notify_codec.h"
+
+/* The bytes of a received message. All cores share them, and BUDGET_NOTIFICATIONS is charged. */
+struct notify_message {
+    _Atomic uint32_t ref_count;
+    uint8_t data[];
+};
+
+/* Copies `data`. The caller has the only reference. */
+struct notify_message *notify_message_create(const uint8_t *data, size_t len);
+void notify_message_unref(struct notify_message *message);
 
 struct subscribers {
     struct hashmap channels; /* The channels, keyed by database and channel name. */
@@ -24,15 +34,18 @@ struct subscriber {
     struct buf waiting;
     size_t taken; /* The number of bytes of `waiting` that have been delivered. */
     enum { SUBSCRIBER_WHOLE, SUBSCRIBER_FULL, SUBSCRIBER_MISSED } state;
+    /* The notifications that follow a full `waiting`. They stay in their messages. */
+    struct list runs;
+    uint32_t run_count;
 };
 
 void subscribers_init(struct subscribers *all);
 void subscribers_done(struct subscribers *all);
 /* Queues a transaction's notifications for this core's subscribers. If `in_doubt` is true, it is
  * unknown whether the transaction committed, so every subscriber that would receive one is
- * disconnected instead. */
-void subscribers_give(struct task *task, struct subscribers *all, struct notes notes,
-                      bool in_doubt);
+ * disconnected instead. `notes` points into `message`. */
+void subscribers_give(struct task *task, struct subscribers *all, struct notify_message *message,
+                      struct notes notes, bool in_doubt);
 
 struct subscriber *subscriber_create(struct subscribers *of, struct session *s, uint64_t since_us);
 void subscriber_destroy(struct subscriber *l);

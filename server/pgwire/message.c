@@ -121,10 +121,11 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
 
 void message_notifications(struct pg_conn *c)
 {
+    enum { UNSENT_BYTES_MAX = 16 << 20 };
     struct notification note;
     bool got;
     while (!c->ending) {
-        c->ending = notify_next(c->session, &note, &got, &c->end_error) != 0;
+        c->ending = notify_next(c->task, c->session, &note, &got, &c->end_error) != 0;
         if (c->ending || !got)
             return;
         size_t at = message_begin(c, 'A');
@@ -134,6 +135,11 @@ void message_notifications(struct pg_conn *c)
         message_end(c, at);
         conn_track_buffers(c);
         task_tick(c->task, 1 + TASK_BYTES(c->out.len - at));
+
+        /* If the wait fails, the other notifications stay queued. */
+        struct err ignored;
+        if (c->out.len >= UNSENT_BYTES_MAX && conn_flush(c->task, c, &ignored))
+            return;
     }
 }
 

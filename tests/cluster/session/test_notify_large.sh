@@ -11,4 +11,9 @@ check 'without a listener' 2600 "$(sql "$(node_url 1)" -f "$DIR/send")"
 check 'the sender listens' "$all" "$(sql "$(node_url 1)" -c 'LISTEN c' -f "$DIR/send" | numbers)"
 check 'another node listens' "$all" "$(sql "$(node_url 2)" -c 'LISTEN c' \
     -c "\\! psql -X -q -f $DIR/send $(node_url 1)" -c SELECT | numbers)"
+
+# A listener copies only 64 MB. The other channel divides the rest into several runs.
+check 'more than a listener copies' "$(seq 8800 | grep -v '00$' | cksum)" "$(sql "$(node_url 1)" -c 'LISTEN c' \
+    -c "SELECT count(pg_notify(CASE n % 100 WHEN 0 THEN 'd' ELSE 'c' END, n || repeat(' ', 7900)))
+        FROM generate_series(1, 8800) n" | cut -c 1-80 | numbers)"
 end_rounds
