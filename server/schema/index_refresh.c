@@ -11,11 +11,17 @@
 #include "server/session/session_role.h"
 
 /* The statement is instant in PostgreSQL, so it must not block an application for long. */
-enum { REFRESH_BYTES_MAX = 64 << 20 };
+enum { REFRESH_BYTES_MAX = 64 << 20, REFRESH_MS_MAX = 60 * 1000, NS_PER_MS = 1000 * 1000 };
+/* A lock wait ends before the default deadlock_timeout of a transaction that waits behind it. Once
+ * a wait has failed, the others are short. */
+enum { LOCK_WAIT_MS = 900, SHORT_LOCK_WAIT_MS = 10 };
+/* A move of the table withdraws its lock request within this time (online_copy.c). */
+enum { MOVE_YIELD_MS = 500 };
 
 struct refresh {
     struct ddl *d;
-    uint64_t bytes_left;
+    uint64_t bytes_left, lock_wait_ms;
+    mono_ns deadline;
     const struct cat_object *table;
     const struct cat_index *index;
     bool is_rebuilt;
@@ -41,9 +47,33 @@ static int compare(const struct refresh *r, bool *differs, struct err *err)
     bool *wanted = arena_array(r->d->arena, bool, relation->n_indexes);
     wanted[position] = true;
 
+    /* The new definition may be volatile, and the client has not asked to call it. */
+    struct session_txn *txn = &r->d->s->txn;
+    bool was_read_only = txn->read_only;
     struct table_verification found = {0};
+    txn->read_only = true;
     int rc = ddl_verify_indexes(r->d, r->table, wanted, &found, err);
+    txn->read_only = was_read_only;
+
     *differs = !rc && index_has_mismatch(&found.indexes[position]);
+    return rc;
+}
+
+/* A deadlock with a move of the table ends by itself, so the request is repeated once. */
+static int lock_and_rebuild(const struct refresh *r, struct err *err)
+{
+    struct ddl *d = r->d;
+    struct session_savepoint before;
+    ddl_rewrite_mark(d, &before);
+
+    int rc = ddl_reindex_one(d, r->table->oid, r->index->oid, err);
+    if (rc == ERR_DEADLOCK_DETECTED && r->lock_wait_ms >= MOVE_YIELD_MS) {
+        err_clear(err);
+        rc = ddl_rewrite_undo(d, &before, err);
+        rc = rc ? rc : task_sleep(d->task, (uint64_t)MOVE_YIELD_MS * NS_PER_MS, err);
+        rc = rc ? rc : ddl_reindex_one(d, r->table->oid, r->index->oid, err);
+    }
+    savepoint_done(&before);
     return rc;
 }
 
@@ -58,7 +88,7 @@ static int rebuild_as_writer(struct refresh *r, struct err *err)
     if (!rc)
         rc = compare(r, &differs, err);
     if (differs)
-        rc = ddl_reindex_one(r->d, r->table->oid, r->index->oid, err);
+        rc = lock_and_rebuild(r, err);
     rc = writer_settings_leave(&settings, r->d, rc, err);
     r->is_rebuilt = differs && !rc;
     return rc;
@@ -67,6 +97,9 @@ static int rebuild_as_writer(struct refresh *r, struct err *err)
 static int rebuild_if_outdated(struct refresh *r, struct err *err)
 {
     struct ddl *d = r->d;
+    if (task_check(d->task, err))
+        return err->code;
+
     /* The owner of a function must not be able to run it as another role at will. */
     if (!session_acts_as(d->s, r->table->owner))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "another role owns its table");
@@ -92,6 +125,42 @@ static int rebuild_if_outdated(struct refresh *r, struct err *err)
     return rebuild_as_writer(r, err);
 }
 
+/* A limited lock wait is also the victim of any deadlock that it closes. */
+static int rebuild_within_limits(struct refresh *r, struct err *err)
+{
+    struct task *task = r->d->task;
+    struct session *s = r->d->s;
+    mono_ns deadline = task->deadline;
+    enum err_code code = (enum err_code)task->deadline_code;
+    const char *message = task->deadline_message;
+    uint64_t patience_ms = object_locks_need(s)->patience_ms;
+
+    task_deadline_set(task, r->deadline, ERR_QUERY_CANCELED, "the work takes too long");
+    object_locks_need(s)->patience_ms = r->lock_wait_ms;
+    (void)session_kv(s);
+    int rc = rebuild_if_outdated(r, err);
+
+    task_deadline_set(task, deadline, code, message);
+    object_locks_need(s)->patience_ms = patience_ms;
+    (void)session_kv(s);
+
+    if (rc != ERR_LOCK_NOT_AVAILABLE && rc != ERR_DEADLOCK_DETECTED)
+        return rc;
+    if (r->lock_wait_ms > SHORT_LOCK_WAIT_MS)
+        r->lock_wait_ms = SHORT_LOCK_WAIT_MS;
+    return err_set(err, ERR_OBJECT_IN_USE, "another transaction uses its table");
+}
+
+static bool fails_statement(const struct refresh *r, int rc)
+{
+    struct err ignored;
+    if (task_check(r->d->task, &ignored))
+        return true;
+
+    /* Functions such as those of PostGIS report bad input as an internal error. */
+    return rc != ERR_QUERY_CANCELED && rc != ERR_INTERNAL_ERROR && ddl_verify_is_fatal(rc);
+}
+
 static void warn_outdated(const struct refresh *r, const struct err *reason)
 {
     struct err warning;
@@ -110,8 +179,8 @@ static int refresh_index(struct refresh *r, struct err *err)
     ddl_rewrite_mark(r->d, &before);
     r->is_rebuilt = false;
 
-    int rc = rebuild_if_outdated(r, err);
-    if (rc && !ddl_verify_is_fatal(rc)) {
+    int rc = rebuild_within_limits(r, err);
+    if (rc && !fails_statement(r, rc)) {
         if (find_index(r, oid))
             warn_outdated(r, err);
         err_clear(err);
@@ -125,6 +194,15 @@ static int refresh_index(struct refresh *r, struct err *err)
     return rc ? rc : session_view_refresh(r->d->task, r->d->s, err);
 }
 
+/* The refresh may use half of the time that statement_timeout leaves. */
+static mono_ns choose_deadline(const struct task *task)
+{
+    mono_ns now = env_mono_ns(task->env);
+    uint64_t half_ns = task->deadline > now ? (task->deadline - now) / 2 : 0;
+    uint64_t limit_ns = (uint64_t)REFRESH_MS_MAX * NS_PER_MS;
+    return now + (half_ns < limit_ns ? half_ns : limit_ns);
+}
+
 int index_refresh_run(struct ddl *d, struct err *err)
 {
     /* Routines that the session has compiled must notice the new definition. */
@@ -132,7 +210,11 @@ int index_refresh_run(struct ddl *d, struct err *err)
         return err->code;
 
     struct ddl_oids indexes = index_uses_find(d, catalog_view_object(d->view, d->redefined_oid));
-    struct refresh r = {d, REFRESH_BYTES_MAX};
+    struct refresh r = {d, REFRESH_BYTES_MAX, LOCK_WAIT_MS, choose_deadline(d->task)};
+    uint64_t timeout_ms = (uint64_t)d->s->settings->s.lock_timeout;
+    if (timeout_ms && timeout_ms < r.lock_wait_ms)
+        r.lock_wait_ms = timeout_ms;
+
     for (uint32_t i = 0; i < indexes.count; i++)
         if (find_index(&r, indexes.items[i]) && refresh_index(&r, err))
             return err->code;

@@ -25,6 +25,13 @@ q 'CREATE ROLE author; GRANT ALL ON SCHEMA a TO author; ALTER FUNCTION a.base OW
 check "another role's table" 1 "$(q "SET ROLE author; $(define a.base i)" | grep -c 'WARNING.*another role')"
 check 'an unchanged definition' '' "$(q "SET ROLE author; $(define a.base i)")"
 
+q "$(define odd i); CREATE TABLE one AS SELECT 1 i; CREATE INDEX ON one (odd(i)); CREATE SEQUENCE calls"
+warns() { check "$1" WARNING "$(q "$2" | grep -o -E 'WARNING|ERROR')"; }
+warns 'a slow function' "SET statement_timeout = '6s'; $(define odd 'length(pg_sleep(600)::text)')"
+warns 'an internal error' "$(define odd i | sed 's/RETURN i/RAISE internal_error/')"
+warns 'a function that writes' "$(define odd "nextval(''calls'')")"
+check 'it has had no effect' 1 "$(q "SELECT nextval('calls')")"
+
 q "$(define wide i); CREATE TABLE large AS SELECT generate_series(1, 200000) i"
 for value in 1 2 3 4 5 6; do q "CREATE INDEX ON large (wide(i)) WHERE i = $value"; done
 check 'too much data' 1 "$(q "$(define wide 'i + 0')" | grep -c -m 1 'WARNING.*too much data')"
