@@ -100,7 +100,7 @@ static struct planner_variables *describe_params(struct binder *b, const struct 
     const struct cat_function *f = catalog_view_object(b->view, call.oid)->function;
     all->routine_owner = catalog_view_object(b->view, call.oid)->owner;
     all->is_of_older_routine = !f->has_full_types;
-    all->is_of_immutable_function = f->volatility == 'i';
+    all->keeps_results = f->volatility == 'i' || call.keeps_results;
     all->is_of_standard_body = f->sql_body;
     all->stored_casts = stored_tree_body_casts(f);
     all->n = all->is_of_older_routine ? 0 : call.n_params;

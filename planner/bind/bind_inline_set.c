@@ -140,7 +140,7 @@ static struct planner_variables name_arguments(const struct inlining *in, struct
         .items = arena_array(arena, struct planner_variable, 3 * in->argument_count + 1),
         .prefer_column = true,
         .routine_owner = in->function->owner,
-        .is_of_immutable_function = in->function->function->volatility == 'i',
+        .keeps_results = in->function->function->volatility == 'i' || bind_must_keep_results(in->b),
         .arguments = in->arguments};
     struct ast_node **numbered = arena_array(arena, struct ast_node *, in->argument_count + 1);
     const struct cat_param *param = in->function->function->params;

@@ -9,6 +9,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/resolve_int.h"
+#include "planner/bind/stored_context.h"
 #include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/extension_seal.h"
 #include "types/stored/stored_name.h"
@@ -134,8 +135,10 @@ static int encode_call(struct binder *b, struct routine_call *call, struct expr 
     for (uint32_t i = 1; i < e->n_args; i++)
         if (collate_expr(b, e->args[i], err) || collate_merge(b, &common, e->args[i], err))
             return err->code;
-    bool takes_one = catalog_view_object(b->view, call->oid)->function->has_full_types;
-    call->collation = takes_one && common.derivation > COLLATE_NONE ? common.oid : 0;
+
+    const struct cat_function *f = catalog_view_object(b->view, call->oid)->function;
+    call->collation = f->has_full_types && common.derivation > COLLATE_NONE ? common.oid : 0;
+    call->keeps_results = f->volatility != 'i' && bind_must_keep_results(b);
     struct datum bytes = routine_call_encode(call, b->arena);
     e->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
     return 0;

@@ -106,7 +106,7 @@ void bound_body_declare(struct planner_options *options, const struct cat_object
                                    .prefer_column = true,
                                    .routine_owner = routine->owner,
                                    .is_of_older_routine = !f->has_full_types,
-                                   .is_of_immutable_function = f->volatility == 'i',
+                                   .keeps_results = f->volatility == 'i',
                                    .stored_casts = stored_tree_body_casts(f),
                                    .is_of_definition = true};
     for (uint32_t i = 0; i < f->n_params; i++)

@@ -65,7 +65,7 @@ static inline bool bind_must_keep_results(const struct binder *b)
     const struct planner_variables *variables = b->opt->variables;
     if (b->bound_table || b->infers_index)
         return true;
-    return variables ? variables->is_of_older_routine || variables->is_of_immutable_function
+    return variables ? variables->is_of_older_routine || variables->keeps_results
                      : b->opt->validates_rows;
 }
 

@@ -46,7 +46,7 @@ struct planner_variables {
     /* The casts of a body that is stored text (stored_tree_body_casts), or NULL. */
     const char *stored_casts;
     bool is_of_definition; /* True while a body is bound in order to be stored or verified. */
-    bool is_of_immutable_function;
+    bool keeps_results;    /* The function is IMMUTABLE, or has routine_call.keeps_results. */
 };
 
 /* Returns true if the text being bound is the body of a routine without has_full_types, and not a

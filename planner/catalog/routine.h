@@ -159,6 +159,9 @@ struct routine_call {
     uint32_t n_columns;
     struct routine_column *columns;
     uint32_t collation; /* The common collation of the arguments, or 0 for the default. */
+    /* The function is not IMMUTABLE, but stored data may depend on this call of it. Its body is
+     * bound as its caller is (bind_must_keep_results). */
+    bool keeps_results;
 };
 
 struct datum routine_call_encode(const struct routine_call *call, struct arena *arena);

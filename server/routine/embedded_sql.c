@@ -164,8 +164,8 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
     variables->is_of_older_routine = frame_is_older(f);
     const struct cat_function *function = f->routine->object ? f->routine->object->function : NULL;
     variables->is_of_standard_body = function && function->sql_body;
-    variables->is_of_immutable_function =
-        function && function->kind == 'f' && function->volatility == 'i';
+    bool is_immutable = function && function->kind == 'f' && function->volatility == 'i';
+    variables->keeps_results = is_immutable || f->routine->call.keeps_results;
     if (body_casts(f))
         variables->stored_casts = arena_strdup(&pr->arena, body_casts(f));
     variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
