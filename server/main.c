@@ -27,7 +27,7 @@
 #include "base/os/env_uv_shell.h"
 #include "base/os/mem_trim.h"
 #include "server/config/config.h"
-#include "server/job/job_crash.h"
+#include "server/job/job.h"
 #include "server/node/demo_network.h"
 #include "server/node/library_memory.h"
 #include "server/node/memory_defense.h"

@@ -244,6 +244,13 @@ bool job_node_stop_core(struct sql_node *node, struct core *core);
 void job_node_close(struct sql_node *node);
 void job_node_put_metrics(const struct sql_node *node, struct buf *out);
 
+/* Registers the RPC handler, and reads what an earlier crash has left in the store's directory. */
+MUST_CHECK int job_crash_open(struct task *task, struct sql_node *node, const char *directory,
+                              struct err *err);
+/* These two are members of struct crash_config (base/os/crash_handler.h). */
+uint64_t job_crash_find(struct task *root);
+void job_crash_announce(struct core *core, uint64_t id);
+
 /* Runs a new job in the background, if the transaction that created it has committed. */
 void job_node_start(struct sql_node *node, uint64_t id);
 

@@ -7,13 +7,7 @@
 
 #include "server/session/sql_node.h"
 
-/* Registers the RPC handler, and reads what an earlier crash has left in the store's directory. */
-MUST_CHECK int job_crash_open(struct task *task, struct sql_node *node, const char *directory,
-                              struct err *err);
+/* The functions that the node calls are in job.h. */
 bool job_crash_is_known(const struct sql_node *node, uint64_t id);
-
-/* These two are members of struct crash_config (base/os/crash_handler.h). */
-uint64_t job_crash_find(struct task *root);
-void job_crash_announce(struct core *core, uint64_t id);
 
 #endif

@@ -21,7 +21,6 @@
 #include "server/config/config.h"
 #include "server/http/http.h"
 #include "server/job/job.h"
-#include "server/job/job_crash.h"
 #include "server/maintenance/maintenance.h"
 #include "server/monitor/gather.h"
 #include "server/monitor/history/history_fetch.h"
@@ -261,6 +260,19 @@ static int open_directory(struct task *task, struct node *node, struct err *err)
     return rc ? rc : spill_space_open(task, &node->sql.spill, temp, err);
 }
 
+static void serve_monitoring(struct sql_node *sql)
+{
+    activity_serve(sql);
+    gather_serve(sql);
+    link_view_serve(sql);
+    memory_report_serve(sql);
+    ledger_create(sql);
+    journal_create(sql);
+    history_fetch_serve(sql);
+    learned_sync_serve(sql);
+    reset_serve(sql);
+}
+
 static int open_rpc(struct task *task, struct node *node, struct err *err)
 {
     const struct settings *set = &node->sql.defaults->s;
@@ -303,15 +315,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
         rc = ddl_node_init(&node->sql, err);
     }
     node->ddl_ready = !rc;
-    activity_serve(&node->sql);
-    gather_serve(&node->sql);
-    link_view_serve(&node->sql);
-    memory_report_serve(&node->sql);
-    ledger_create(&node->sql);
-    journal_create(&node->sql);
-    history_fetch_serve(&node->sql);
-    learned_sync_serve(&node->sql);
-    reset_serve(&node->sql);
+    serve_monitoring(&node->sql);
     forward_serve(&node->sql);
     pgwire_serve_handoffs(&node->sql);
     role_call_serve(&node->sql);
