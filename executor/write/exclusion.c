@@ -9,6 +9,7 @@
 #include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/write/exclusion_batch.h"
+#include "storage/kv_key_lock.h"
 #include "types/index/index_class.h"
 #include "types/type/module/range.h"
 
@@ -339,26 +340,65 @@ static int drop_rows_without_conflict(struct check *c, struct err *err)
     return rc;
 }
 
-/* Waits for any transaction that is deleting or updating the conflicting row, by briefly locking
- * the row. Sets *stays if the row is still there unchanged. */
-static int wait_for_other(struct check *c, bool *stays, struct err *err)
+/* Locks a row and releases it again. */
+static int touch_row(struct check *c, const struct bytes_view *key, enum kv_wait wait,
+                     uint8_t *result, struct err *err)
 {
     struct exec *x = c->t->x;
-    struct bytes_view key = vec_datum(&c->other->cols[c->t->n_row], 0).u.bytes;
     struct kv_lock_request request = {.schema = c->t->indexes[0].schema,
                                       .read = &c->read,
                                       .mode = KV_LOCK_SHARE,
+                                      .wait = (uint8_t)wait,
                                       .n_rows = 1,
-                                      .keys = &key};
+                                      .keys = key};
     struct batch *changed = NULL;
-    uint8_t result = KV_ROW_OK;
     uint32_t since = kv_savepoint(x->env.txn);
-    int rc = kv_lock(x->env.task, x->env.txn, &request, &result, &changed, err);
+    int rc = kv_lock(x->env.task, x->env.txn, &request, result, &changed, err);
     if (!rc)
         kv_unlock_since(x->env.task, x->env.txn, since);
     batch_destroy(changed);
-    *stays = result == KV_ROW_OK;
     return rc;
+}
+
+/* Searches again, because the row may have been updated just before it was locked. */
+static int confirm_other(struct check *c, bool *stays, struct err *err)
+{
+    struct batch *former = c->other;
+    c->other = NULL;
+    int rc = refresh_snapshot(c, err) ? (int)err->code : find_other(c, c->row, err);
+
+    *stays = false;
+    if (!rc && c->other) {
+        struct bytes_view before = vec_datum(&former->cols[c->t->n_row], 0).u.bytes;
+        struct bytes_view after = vec_datum(&c->other->cols[c->t->n_row], 0).u.bytes;
+        *stays = view_equal(&before, &after);
+    }
+    batch_destroy(former);
+    return rc;
+}
+
+/* Waits for a transaction that is deleting or updating the conflicting row, but not for one that
+ * has only locked it. Sets *stays if the conflict is final. */
+static int wait_for_other(struct check *c, bool *stays, struct err *err)
+{
+    const struct exec_env *env = &c->t->x->env;
+    struct bytes_view key = vec_datum(&c->other->cols[c->t->n_row], 0).u.bytes;
+    uint8_t result = KV_ROW_OK;
+    if (touch_row(c, &key, KV_SKIP_LOCKED, &result, err))
+        return err->code;
+
+    if (result == KV_ROW_SKIPPED) {
+        struct kv_key_list list = {
+            .schema = c->t->indexes[0].schema, .n_keys = 1, .keys = &key, .results = &result};
+        if (kv_find_writers(env->task, env->txn, &list, &c->arena, err))
+            return err->code;
+        if (result == KV_ROW_OK)
+            return confirm_other(c, stays, err);
+        if (touch_row(c, &key, KV_WAIT, &result, err))
+            return err->code;
+    }
+    *stays = result == KV_ROW_OK;
+    return 0;
 }
 
 static int check_row(struct check *c, uint32_t row, struct err *err)

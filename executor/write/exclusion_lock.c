@@ -250,6 +250,16 @@ static int lock_keys(struct exec *x, struct kv_lock_request request, const struc
     return rc;
 }
 
+/* Two writers can each take a lock that the other needs next, and give way to each other forever.
+ * A pause of up to twice the length of an attempt breaks that symmetry. */
+static int pause_randomly(struct task *task, mono_ns attempt_start, struct err *err)
+{
+    enum { SPAN_NS_MIN = 2 * 1000 * 1000, SPAN_NS_MAX = 500 * 1000 * 1000 };
+    uint64_t span_ns = SPAN_NS_MIN + 2 * (env_mono_ns(task->env) - attempt_start), random;
+    env_random(task->env, &random, sizeof random);
+    return task_sleep(task, random % (span_ns < SPAN_NS_MAX ? span_ns : SPAN_NS_MAX), err);
+}
+
 /* Takes all locks in `l`. If there are shared locks and a key is busy, releases the locks taken so
  * far, waits for that key and starts over. A waiting writer thus holds none of its other locks, so
  * two transactions that write one row each cannot deadlock. */
@@ -261,7 +271,8 @@ static int lock_all(struct exec *x, const struct lock_plan *l, struct err *err)
     uint32_t since = kv_savepoint(x->env.txn);
     const struct bytes_view *busy = NULL;
     read.isolation = KV_READ_COMMITTED;
-    for (;;) {
+    for (bool is_first = true;; is_first = false) {
+        mono_ns start = env_mono_ns(x->env.task->env);
         request.wait = l->shared.n ? KV_SKIP_LOCKED : KV_WAIT;
         request.mode = KV_LOCK_SHARE;
         int rc = lock_keys(x, request, &l->shared, &busy, err);
@@ -271,7 +282,11 @@ static int lock_all(struct exec *x, const struct lock_plan *l, struct err *err)
         }
         if (rc || !busy)
             return rc;
+
         kv_unlock_since(x->env.task, x->env.txn, since);
+        if (!is_first && pause_randomly(x->env.task, start, err))
+            return err->code;
+
         struct item_list one = {.items = (struct bytes_view *)busy, .n = 1};
         request.wait = KV_WAIT;
         if ((rc = lock_keys(x, request, &one, &busy, err)) || (rc = task_check(x->env.task, err)))
