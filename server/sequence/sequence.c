@@ -13,6 +13,7 @@
 #include "server/lock/object_lock.h"
 #include "server/sequence/sequence_delegate.h"
 #include "server/sequence/sequence_lease.h"
+#include "server/session/session_forward.h"
 #include "server/session/session_retry.h"
 #include "storage/tablet/store.h"
 
@@ -54,6 +55,7 @@ struct session_sequences {
     uint32_t n_loans;
     uint64_t n_calls; /* of nextval */
     bool is_lost; /* a loan of this transaction was */
+    uint64_t peeked_at; /* session.retry_clock when the position of any sequence was last read. */
 };
 
 static struct seq_memory *find_memory(struct session *s, uint32_t oid)
@@ -594,6 +596,20 @@ static int set_value(struct task *task, struct sequence_row *row, const struct c
     return change_row(task, &row->update, after, err);
 }
 
+/* Work that has seen the position of a sequence and then sets it cannot be repeated, because it
+ * would see the new position. This also holds for the origin of a session that was handed off. */
+static int bar_observers(struct task *task, struct session *s, uint32_t oid, struct err *err)
+{
+    const struct seq_memory *m = find_memory(s, oid);
+    uint64_t seen_at = s->sequences ? s->sequences->peeked_at : 0;
+    if (m && m->drawn_at > seen_at)
+        seen_at = m->drawn_at;
+
+    for (struct retry_point *p = s->retry_point; p; p = p->outer)
+        p->is_barred |= p->number <= seen_at;
+    return seen_at ? session_announce_effect(task, s, err) : 0;
+}
+
 int sequence_setval(struct task *task, struct session *s, const struct catalog_view *view,
                     uint32_t oid, int64_t value, bool is_called, struct err *err)
 {
@@ -614,16 +630,14 @@ int sequence_setval(struct task *task, struct session *s, const struct catalog_v
         return rc;
     end_loan(task, s, find_memory(s, oid));
     init_row(&row, s, now, changer);
-    rc = set_value(task, &row, now, value, is_called, err);
+    rc = bar_observers(task, s, oid, err);
+    rc = rc ? rc : set_value(task, &row, now, value, is_called, err);
     cat_object_unref(now);
     struct seq_memory *m = is_called ? need_memory(s, oid) : find_memory(s, oid);
     if (!rc && m) {
         m->n_ahead = 0;
         if (is_called)
             set_currval(s, m, value);
-        /* A repeated nextval would draw from the new position, to which setval then returns. */
-        for (struct retry_point *p = s->retry_point; p; p = p->outer)
-            p->is_barred |= p->number <= m->drawn_at;
     }
     return rc;
 }
@@ -644,6 +658,10 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
     struct sequence_row row;
     struct datum values[2];
     bool found;
+    if (!s->sequences)
+        s->sequences = mem_zalloc(1, sizeof *s->sequences);
+    s->sequences->peeked_at = s->retry_clock;
+
     end_loan(task, s, find_memory(s, obj->oid));
     init_row(&row, s, obj, changer_of(s, view, obj));
     /* The lock is for the end of another's loan. Who has it for long is no borrower. */

@@ -124,6 +124,30 @@ static void check_faults(struct forward_scene *f)
         cluster_work_fail(f->w->work, "only %lld sessions were handed off", (long long)handoffs);
 }
 
+static void reset_link(struct sim *sim, void *arg)
+{
+    const struct forward_scene *f = arg;
+    sim_net_reset(sim, f->origin->i, f->leader->i);
+}
+
+/* The origin must not repeat a statement that has read a sequence and then moved it. */
+static void check_setval(struct forward_scene *f, const char *position)
+{
+    forward_scene_must(f, &f->near, "DROP SEQUENCE IF EXISTS moved; CREATE SEQUENCE moved");
+    int64_t handoffs = handoff_scene_count(f);
+    sim_after(f->w->sim, SIM_SECOND, reset_link, f);
+    sql_run(f->task, &f->far, "INSERT INTO total VALUES (linger(setval('moved', %s + 100)))",
+            position);
+    if (handoff_scene_count(f) == handoffs)
+        cluster_work_fail(f->w->work, "the call of setval was not handed off");
+
+    forward_scene_pause(f, 2500 * SIM_MS);
+    forward_scene_take_places(f);
+    forward_scene_must(f, &f->near, "SELECT last_value FROM moved");
+    if (sql_number(&f->near, 0) != 101)
+        cluster_work_fail(f->w->work, "setval of %s left %s", position, sql_cell(&f->near, 0));
+}
+
 void handoff_scene_run(struct forward_scene *f)
 {
     for (uint32_t from = 0; from < f->w->n; from++)
@@ -133,8 +157,15 @@ void handoff_scene_run(struct forward_scene *f)
     if (store_node_is_distant(f->origin->node->store, store_node_id(f->leader->node->store)))
         cluster_work_fail(f->w->work, "a short delay has made a near node distant");
     forward_scene_pause(f, 30 * SIM_SECOND);
-    if (f->w->config->calm)
+    if (f->w->config->calm) {
         handoff_check_behavior(f);
-    else
-        check_faults(f);
+        return;
+    }
+
+    check_faults(f);
+    forward_scene_must(f, &f->near,
+                       "CREATE FUNCTION linger(n bigint) RETURNS bigint LANGUAGE plpgsql AS "
+                       "'BEGIN PERFORM pg_sleep(2); RETURN n; END'");
+    check_setval(f, "nextval('moved')");
+    check_setval(f, "(SELECT last_value FROM moved)");
 }
