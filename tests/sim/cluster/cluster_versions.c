@@ -62,6 +62,11 @@ void versions_watch(struct world *w)
     if (w->result->finalised && !is_due && !w->config->members)
         cluster_work_fail(w->work, "finalised, though node %u was never upgraded",
                           w->holdout->i + 1);
+    /* An operator is most likely to finalize too early while the last old node is down. */
+    bool tempts =
+        !is_due && !w->config->members && w->holdout->ready && prng_chance(sim_prng(w->sim), 0.1);
+    if (tempts)
+        world_stop(w, w->holdout->i, 3 * SIM_SECOND);
     if (w->result->finalised || is_due)
         upgrade(w, &w->machines[prng_below(sim_prng(w->sim), w->n)]);
 }
