@@ -138,8 +138,7 @@ int lock_backoff_run(struct lock_backoff rows, int (*request)(void *arg, struct 
                      void *arg, struct err *err)
 {
     struct exec *x = rows.lock->x;
-    if (rows.lock->schema->n_shards > 1)
-        kv_yield_count_rows(x->env.txn, rows.count);
+    kv_yield_count_rows(x->env.txn, rows.count);
 
     bool may_yield = rows.lock->backoff == LOCK_BACKOFF_STATEMENT && kv_yield_is_unused(x->env.txn);
     bool may_repeat = rows.lock->backoff == LOCK_BACKOFF_REQUEST && may_wait_out_of_order(rows);

@@ -11,6 +11,7 @@
 #include "storage/kv_advisory.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_fence.h"
+#include "storage/kv_lock_order.h"
 #include "storage/tablet/store.h"
 
 struct advisory_lock {
@@ -126,6 +127,7 @@ static int lock_in_group(struct task *task, struct session *s, struct kv_txn *tx
     struct advisory_wish waits = *wish;
     waits.since_us = env_wall_us(s->node->env);
     s->advisory_wish = &waits;
+    kv_yield_count_rows(txn, 1); /* A locking SELECT has taken its row first, unlike PostgreSQL. */
     for (int attempt = 0; attempt < 2 && !rc && result == KV_ROW_GONE; attempt++) {
         struct batch *changed = NULL;
         if (attempt)

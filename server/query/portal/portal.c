@@ -502,7 +502,6 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
 
 enum { WITHHELD_STEP_ROWS = 256 };
 
-/* The next rows, at most `most` and what a batch holds; NULL: it has given all. */
 /* Computes the next rows. Meanwhile, the statement can yield if it has a retry point. */
 static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, struct batch **out,
                         struct err *err)
@@ -512,12 +511,17 @@ static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, 
         return auto_explain_next(p, rows_max, out, err);
 
     struct kv_yield *outer = kv_yield_exchange(txn, &s->retry_point->yield);
+    bool has_caller_locked = outer && outer->row_count && outer->can_repeat(outer);
+    if (has_caller_locked) /* Only the calling statement can release all locks of both. */
+        kv_yield_exchange(txn, outer);
+
     int rc = auto_explain_next(p, rows_max, out, err);
     if (s->txn.kv == txn)
         kv_yield_exchange(txn, outer);
     return rc;
 }
 
+/* The next rows, at most `most` and what a batch holds; NULL: it has given all. */
 static int pull(struct task *task, struct portal *p, uint64_t most, struct batch **out,
                 struct err *err)
 {

@@ -32,9 +32,17 @@ static uint32_t peek_next_seq(const struct session *s)
 static bool can_repeat(const struct kv_yield *yield)
 {
     const struct session *s = yield->session;
-    const struct retry_point *point = s->retry_point;
-    return &point->yield == yield && !point->portal->position &&
-           retry_point_admits(point, s, KV_RETRY_GATE, NULL);
+    const struct retry_point *point = container_of(yield, const struct retry_point, yield);
+    return !point->portal->position && retry_point_admits(point, s, KV_RETRY_GATE, NULL);
+}
+
+/* The wait of a nested statement can make the statement around it yield. */
+static bool is_inside_yielding(const struct retry_point *point)
+{
+    for (const struct retry_point *outer = point->outer; outer; outer = outer->outer)
+        if (outer->yield.state == KV_YIELD_ASKED)
+            return can_repeat(&outer->yield);
+    return false;
 }
 
 void retry_point_init(struct retry_point *point, struct session *s)
@@ -146,6 +154,8 @@ bool retry_point_admits(const struct retry_point *point, const struct session *s
 {
     if (retry == KV_RETRY_NONE || point->retry_count >= point->retries_max)
         return false;
+    if (retry == KV_RETRY_GATE && is_inside_yielding(point))
+        return false;
 
     bool is_barred = point->is_barred || point->slot_changes != s->replication.slot_changes;
     if (is_barred && err)
@@ -240,10 +250,12 @@ static int undo_attempt(struct task *task, struct retry_point *point, struct ses
         restart_transaction(task, point, s);
 
     enum savepoint_locks locks = SAVEPOINT_KEEP_LOCKS;
-    if (retry == KV_RETRY_TXN)
-        locks = SAVEPOINT_RELEASE_LOCKS;
-    else if (retry == KV_RETRY_GATE)
+    /* The next attempt would call nextval outside the transaction, and wait for its lock (S23). */
+    bool has_changed_sequence = s->txn.sequences != point->savepoint.sequences;
+    if (retry == KV_RETRY_GATE)
         locks = SAVEPOINT_YIELD_LOCKS;
+    else if (retry == KV_RETRY_TXN || has_changed_sequence)
+        locks = SAVEPOINT_RELEASE_LOCKS;
     if (savepoint_roll_back(task, s, &point->savepoint, locks, err))
         return err->code;
 

@@ -7,4 +7,4 @@ FIXED_LEADERS=1 OPTIMIZATIONS=sorted_lock_rows=eager start_cluster "$1"
 files=$(dirname "$0")/../../sql/isolation
 "$1/tests/sql/iso" --tablets 6 --url "$URLS" "$files/write/sorted_inserts.iso" \
     "$files/write/sorted_updates.iso" "$files/transaction/sorted_locks_changed.iso" \
-    "$files/write/sorted_yield.iso" "$(dirname "$0")/sorted_vectors.iso"
+    "$files/write/sorted_yield.iso" "$files/write/early_locks.iso" "$(dirname "$0")/sorted_vectors.iso"
