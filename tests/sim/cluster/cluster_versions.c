@@ -63,9 +63,8 @@ void versions_watch(struct world *w)
         cluster_work_fail(w->work, "finalised, though node %u was never upgraded",
                           w->holdout->i + 1);
     /* An operator is most likely to finalize too early while the last old node is down. */
-    bool tempts =
-        !is_due && !w->config->members && w->holdout->ready && prng_chance(sim_prng(w->sim), 0.1);
-    if (tempts)
+    bool stays_down = !is_due && !w->config->members && w->config->seed % 2;
+    if (stays_down && w->holdout->ready)
         world_stop(w, w->holdout->i, 3 * SIM_SECOND);
     if (w->result->finalised || is_due)
         upgrade(w, &w->machines[prng_below(sim_prng(w->sim), w->n)]);
