@@ -443,6 +443,8 @@ static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, str
         l->pending = NULL;
         return 0;
     }
+    if (op->x->plan->head->command != PLAN_SELECT) /* It locks beside the rows that are written. */
+        kv_yield_count_rows(op->x->env.txn, 1);
     int rc = l->locked ? 0 : lock_next(l, rows_max, err);
     if (rc || !l->locked)
         return rc;

@@ -466,6 +466,8 @@ static int read_input(struct modify_op *m, struct err *err)
     m->is_watching = m->filled = true;
     int rc = m->target.triggers ? triggers_begin(&m->target, &m->writes_each, err) : 0;
     m->writes_each |= x->sees_writes;
+    if (m->plan->role.shares)
+        kv_yield_count_rows(x->env.txn, 1); /* The scan of another part may wait for a row. */
     m->streams = m->writes_each && m->op.child[0]->in_turn;
     target_limit_announcements(&m->target, m->set, m->plan->set.n);
     for (const struct relock_step *step = m->recheck; step; step = step->next)

@@ -512,8 +512,10 @@ static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, 
 
     struct kv_yield *outer = kv_yield_exchange(txn, &s->retry_point->yield);
     bool has_caller_locked = outer && outer->row_count && outer->can_repeat(outer);
-    if (has_caller_locked) /* Only the calling statement can release all locks of both. */
+    if (has_caller_locked) { /* Only the calling statement can release all locks of both. */
+        outer->row_count++;
         kv_yield_exchange(txn, outer);
+    }
 
     int rc = auto_explain_next(p, rows_max, out, err);
     if (s->txn.kv == txn)
