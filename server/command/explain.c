@@ -236,7 +236,7 @@ static int discard_rows(struct portal *p, struct explain_summary *summary, struc
         struct session *s = p->host.session;
         p->caller = s->running; /* STABLE functions find the statement's snapshot there. */
         s->running = p;
-        struct kv_yield *outer = kv_yield_exchange(s->txn.kv, &s->retry_point->yield);
+        struct kv_yield *outer = retry_point_allow_yield(s->retry_point, s->txn.kv);
         int rc = exec_next(p->exec, BATCH_ROWS, &batch, err);
         kv_yield_exchange(s->txn.kv, outer);
         s->running = p->caller;

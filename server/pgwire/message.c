@@ -185,6 +185,7 @@ static void client_complete(struct session_client *client, const char *tag)
 static void client_suspended(struct session_client *client)
 {
     put_empty(conn_of(client), 's');
+    buf_reset(&conn_of(client)->sent_description);
 }
 
 static void client_empty(struct session_client *client)
@@ -200,7 +201,7 @@ static void client_error(struct session_client *client, const struct err *err, c
 static int client_drain(struct task *task, struct session_client *client, struct err *err)
 {
     struct pg_conn *c = conn_of(client);
-    return c->out.len >= FLUSH_BYTES ? conn_flush(task, c, err) : 0;
+    return c->out.len >= FLUSH_BYTES ? notice_flush(task, c, err) : 0;
 }
 
 static uint64_t client_mark(struct session_client *client)

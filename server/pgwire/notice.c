@@ -10,6 +10,8 @@
 
 #include "base/config/optimization.h"
 #include "server/pgwire/pgwire_int.h"
+#include "server/query/portal/portal.h"
+#include "server/session/session_retry.h"
 
 static size_t message_size(const struct pg_conn *c, size_t at)
 {
@@ -66,6 +68,42 @@ bool notice_rewind(struct pg_conn *c, size_t at)
     if (at < c->notice_end)
         c->notice_end = at;
     return true;
+}
+
+/* Returns the running statement whose result can still be taken back, or NULL. */
+static struct portal *find_repeatable(const struct pg_conn *c)
+{
+    for (const struct retry_point *point = c->session->retry_point; point; point = point->outer) {
+        const struct portal *p = point->portal;
+        if (p && p->is_sent_to_client && p->output_mark >= c->flushed)
+            return (struct portal *)p;
+    }
+    return NULL;
+}
+
+int notice_flush(struct task *task, struct pg_conn *c, struct err *err)
+{
+    struct portal *p = find_repeatable(c);
+    if (!p)
+        return conn_flush(task, c, err);
+
+    struct buf description = {0};
+    size_t at = p->output_mark - c->flushed;
+    for (; at < c->out.len && strchr("NT", c->out.data[at]); at += message_size(c, at))
+        if (c->out.data[at] == 'T')
+            buf_put(&description, c->out.data + at, message_size(c, at));
+    bool has_result = at < c->out.len;
+
+    int rc = conn_flush(task, c, err);
+    if (!rc && !has_result) {
+        p->output_mark = c->flushed + c->out.len;
+        if (description.len) {
+            buf_reset(&c->sent_description);
+            buf_put(&c->sent_description, description.data, description.len);
+        }
+    }
+    buf_done(&description);
+    return rc;
 }
 
 void notice_drop_repeated_description(struct pg_conn *c, size_t at)

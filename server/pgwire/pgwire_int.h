@@ -160,6 +160,8 @@ void notice_send_soon(struct pg_conn *c);
 /* Takes back the output from offset `at` on, so that the statement can be retried. Returns false
  * and changes nothing if the client has received a part of the result. */
 bool notice_rewind(struct pg_conn *c, size_t at);
+/* Acts as conn_flush, but a statement that has produced no row can still be retried. */
+MUST_CHECK int notice_flush(struct task *task, struct pg_conn *c, struct err *err);
 /* Removes the RowDescription at offset `at` if the client has it from an earlier attempt. */
 void notice_drop_repeated_description(struct pg_conn *c, size_t at);
 

@@ -510,13 +510,7 @@ static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, 
     if (!txn || !s->retry_point || s->retry_point->portal != p)
         return auto_explain_next(p, rows_max, out, err);
 
-    struct kv_yield *outer = kv_yield_exchange(txn, &s->retry_point->yield);
-    bool has_caller_locked = outer && outer->row_count && outer->can_repeat(outer);
-    if (has_caller_locked) { /* Only the calling statement can release all locks of both. */
-        outer->row_count++;
-        kv_yield_exchange(txn, outer);
-    }
-
+    struct kv_yield *outer = retry_point_allow_yield(s->retry_point, txn);
     int rc = auto_explain_next(p, rows_max, out, err);
     if (s->txn.kv == txn)
         kv_yield_exchange(txn, outer);
@@ -868,10 +862,12 @@ static int run_attempts(struct task *task, struct session *s, struct portal *p,
         else if (!attempt)
             retry = retry_point_force(point, s, p, target->to_client);
 
+        /* The portal's mark moves past sent notices, which a forced retry must not repeat. */
+        uint64_t mark = rc ? p->output_mark : point->output;
         point->is_barred |= !fresh || (!target->to_client && target->each && target->rows);
         if (!retry_point_admits(point, s, retry, rc ? err : NULL) ||
             (rc && !portal_prepare_snapshot_retry(s, p, retry, attempt, rc)) ||
-            (target->to_client && !s->client->ops->rewind(s->client, point->output)))
+            (target->to_client && !s->client->ops->rewind(s->client, mark)))
             return rc && retry ? (int)err->code : rc;
 
         portal_release_run(task, p);

@@ -66,6 +66,17 @@ void retry_point_init(struct retry_point *point, struct session *s)
     s->retry_point = point;
 }
 
+struct kv_yield *retry_point_allow_yield(struct retry_point *point, struct kv_txn *txn)
+{
+    struct kv_yield *outer = kv_yield_exchange(txn, &point->yield);
+    bool has_caller_locked = outer && outer->row_count && outer->can_repeat(outer);
+    if (has_caller_locked) { /* Only the calling statement can release all locks of both. */
+        outer->row_count++;
+        kv_yield_exchange(txn, outer);
+    }
+    return outer;
+}
+
 static bool may_read_temporary(const struct session *s, const struct portal *p)
 {
     for (uint32_t i = 0; p->plan && p->state <= PORTAL_OPEN && i < p->plan->n_depends; i++)

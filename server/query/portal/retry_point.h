@@ -19,6 +19,9 @@
 void retry_point_init(struct retry_point *point, struct session *s);
 /* Pops the innermost point. */
 void retry_point_done(struct retry_point *point, struct session *s);
+/* Lets the point's statement, or a calling one that has locked rows, yield (kv_yield.h). The caller
+ * ends this by passing the result to kv_yield_exchange. */
+struct kv_yield *retry_point_allow_yield(struct retry_point *point, struct kv_txn *txn);
 
 /* Returns the kind of retry that could overcome the error of an attempt. `can_replan` says whether
  * the next attempt would make its own plans. */
