@@ -250,7 +250,7 @@ static int lock_keys(struct exec *x, struct kv_lock_request request, const struc
     return rc;
 }
 
-/* Two writers can each take a lock that the other needs next, and give way to each other forever.
+/* Two writers can each take a lock that the other needs next, and both start over forever.
  * A pause of up to twice the length of an attempt breaks that symmetry. */
 static int pause_randomly(struct task *task, mono_ns attempt_start, struct err *err)
 {
