@@ -103,13 +103,13 @@ static void check_slow_links(struct forward_scene *f)
     set_links(f, 30, RATE);
     forward_scene_must(f, &f->far, "SELECT pg_advisory_lock(2)"); /* Its commits now expire. */
     check_many_writers(f);
-    /* A spill of less than 4 MiB would be copied during the next load (transactions.md, B10). */
+    /* Each group gets over 4 MiB, because a smaller spill is sent twice (transactions.md, B10). */
     check_load(f, "INSERT INTO files VALUES (0, repeat('x', 5000000))", UINT64_C(5) * MB);
     check_load(f, "INSERT INTO files VALUES (1, repeat('x', 17000000))", UINT64_C(17) * MB);
     check_load(f, "CREATE TABLE loaded AS SELECT repeat('x', 10000) FROM generate_series(1, 800)",
                UINT64_C(8) * MB);
-    check_load(f, "INSERT INTO spread SELECT generate_series(1, 800), repeat('x', 10000)",
-               UINT64_C(8) * MB);
+    check_load(f, "INSERT INTO spread SELECT generate_series(1, 1500), repeat('x', 10000)",
+               UINT64_C(15) * MB);
 }
 
 /* A follower that applies nothing must stop its leader's entries, but not the group. */
