@@ -261,7 +261,7 @@ sim-many: $(SIMULATORS)
 	@failed=; for sim in $^; do $$sim --seeds 1..$(N) || failed="$$failed $$sim"; done; \
 		[ -z "$$failed" ] || { echo "failed:$$failed"; exit 1; }
 sim-bugs: $(SIMULATORS)
-	@tests/sim/bugs.sh $(B)
+	@tests/run.sh --bugs $(B)
 .PHONY: asan tsan sim-many sim-bugs
 
 -include $(shell find $(B)/obj -name '*.d' 2>/dev/null)

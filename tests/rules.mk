@@ -354,6 +354,6 @@ $(B)/tests/fuzz/fuzz_pgoutput: $(B)/obj/tests/fuzz/fuzz_pgoutput.o $(B)/lib/libb
 FUZZERS := $(patsubst tests/fuzz/%.c,$(B)/tests/fuzz/%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))
 FUZZ_RUNS ?= 20000
 .PHONY: fuzz fuzz-run
-fuzz: ; @$(MAKE) --no-print-directory VARIANT=asan fuzz-run
+fuzz: ; @$(MAKE) --no-print-directory -j"$$(nproc)" VARIANT=asan fuzz-run
 fuzz-run: $(FUZZERS)
-	@tests/fuzz/run_all.sh $(FUZZ_RUNS) $^
+	@FUZZ_RUNS=$(FUZZ_RUNS) TEST_TIMEOUT=$${TEST_TIMEOUT:-$$((300 + $(FUZZ_RUNS) / 20))} tests/run.sh --fuzz $(B)

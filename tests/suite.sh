@@ -370,6 +370,22 @@ list_fresh() {
     shared fresh/fuzz env SEED="$FRESH_SEED" tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
 }
 
+# ---- make sim-bugs and make fuzz ----
+
+list_bugs() {
+    suite 'injected bugs'
+    for part in $(seq 8); do
+        background "sim/bugs:all_$part" env PART="$part/8" tests/sim/bugs.sh "$B"
+    done
+}
+
+list_fuzz() {
+    suite fuzzers
+    for fuzzer in "$B"/tests/fuzz/fuzz_*; do
+        background "fuzz/${fuzzer##*/}" tests/fuzz/run_all.sh "${FUZZ_RUNS:?}" "$fuzzer"
+    done
+}
+
 # ---- make upgrade-test ----
 
 list_upgrade() {

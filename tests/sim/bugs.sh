@@ -6,15 +6,21 @@
 #   tests/sim/bugs.sh BUILD_DIR named    only the classic bugs of distributed databases;
 #                                        part of make test-long
 #
+# PART=I/N selects the Ith of N parts of the bugs.
 # It ends with "N passed, N failed", which counts the detected and the missed bugs.
 set -u
 B=${1:?usage: tests/sim/bugs.sh BUILD_DIR [named]}/tests/sim
 found=0
 missed=0
+listed=0
+: "${PART:=1/1}"
 
 # hunt WHAT COMMAND... runs a command that exits with 0 if it detected the bug. An unknown name of a
 # bug is a miss.
 hunt() {
+    listed=$((listed + 1))
+    [ $((listed % ${PART#*/} + 1)) -eq "${PART%/*}" ] || return 0
+
     what=$1
     shift
     if out=$("$@" 2>&1) && ! echo "$out" | grep -q '^0 of 0 '; then
