@@ -541,7 +541,9 @@ static int run_dynamic(struct frame *f, const struct pl_query *query, struct sin
 
 int run_text(struct frame *f, const char *text, struct sink *sink, struct err *err)
 {
-    struct dynamic d = {.text = text, .types = (uint32_t[2]){0}, .values = (struct datum[2]){{0}}};
+    uint32_t types[TRANSITION_PARAMS_MAX] = {0};
+    struct datum values[TRANSITION_PARAMS_MAX] = {{0}};
+    struct dynamic d = {.text = text, .types = types, .values = values};
     arena_init(&d.arena, &f->s->account);
     int rc = parse_dynamic(f, &d, err);
     if (!rc)
