@@ -27,6 +27,7 @@ struct draw {
 static struct draw draws[DRAWS_MAX];
 static uint32_t draw_count, rolled_back_count;
 static uint64_t drawn_hash;
+static bool has_held_draw;
 
 static struct draw *reuse_draw(struct session *s, uint32_t oid)
 {
@@ -52,8 +53,16 @@ int gapless_nextval(struct task *task, struct session *s, const struct catalog_v
                     uint32_t oid, uint32_t n_ahead, int64_t *value, struct err *err)
 {
     /* A sequence that the transaction has created or altered may roll back by itself. */
-    if (!s->txn.kv || !catalog_find(view->catalog, oid) || sequence_is_held(s, oid))
+    if (!s->txn.kv || !catalog_find(view->catalog, oid))
         return real_nextval(task, s, view, oid, n_ahead, value, err);
+    if (sequence_is_held(s, oid)) {
+        if (real_nextval(task, s, view, oid, n_ahead, value, err))
+            return err->code;
+        if (!has_held_draw) /* The first value shows a gap from before the change. */
+            drawn_hash += hash_u64((uint64_t)*value, 1);
+        has_held_draw = true;
+        return 0;
+    }
 
     struct draw *draw = reuse_draw(s, oid);
     if (draw) {
@@ -95,4 +104,5 @@ void gapless_end_step(struct observation *seen)
     seen->drawn_hash = drawn_hash;
     seen->kept_draws = draw_count - rolled_back_count;
     drawn_hash = draw_count = rolled_back_count = 0;
+    has_held_draw = false;
 }
