@@ -34,6 +34,15 @@ static int convert_row(struct frame *f, const struct row *row, const struct shap
     return 0;
 }
 
+/* Returns whether a named row type still has this shape, and the routine has seen no other. */
+static bool is_only_shape(struct frame *f, const struct shape *shape)
+{
+    for (const struct shape *seen = f->shapes; seen; seen = seen->next)
+        if (seen->type == shape->type && seen != shape)
+            return false;
+    return shape_of_type(f, shape->type) == shape;
+}
+
 /* Unpacks a record. If it has the named row type of `shape`, its fields get their domains. */
 static int unpack(struct frame *f, const struct value *record, const struct shape *shape,
                   struct row *out, struct err *err)
@@ -44,7 +53,7 @@ static int unpack(struct frame *f, const struct value *record, const struct shap
                    shape->n == out->n;
     for (uint32_t i = 0; is_same && i < out->n; i++)
         is_same = out->columns[i].type == shape->columns[i].type;
-    if (is_same && f->typed_key)
+    if (is_same && (f->typed_key || is_only_shape(f, shape)))
         out->columns = shape->columns;
     return 0;
 }
