@@ -50,6 +50,14 @@ static bool is_literal(int code)
 
 void pl_scan(struct pl_reader *r)
 {
+    /* The scanner accepts a zero byte in a comment or a literal, but the SQL statements are copied
+     * out of the body as C strings. */
+    if (memchr(r->scan.text, 0, r->scan.len)) {
+        err_set(r->err, ERR_CHARACTER_NOT_IN_REPERTOIRE,
+                "invalid byte sequence for encoding \"UTF8\": 0x00");
+        r->failed = true;
+    }
+
     uint32_t capacity = 0, line = 1, counted = 0;
     for (int code = 1; code;) {
         struct pl_token token = {0};
