@@ -13,6 +13,20 @@
 
 #include "base/mem.h"
 
+/* By default, a sanitizer ends the process instead of letting an allocation fail. */
+#if defined(__SANITIZE_ADDRESS__)
+#define SANITIZER_OPTIONS __asan_default_options
+#elif defined(__SANITIZE_THREAD__)
+#define SANITIZER_OPTIONS __tsan_default_options
+#endif
+#ifdef SANITIZER_OPTIONS
+const char *SANITIZER_OPTIONS(void);
+const char *SANITIZER_OPTIONS(void)
+{
+    return "allocator_may_return_null=1";
+}
+#endif
+
 static void test_taken(void **state)
 {
     uint64_t *a = mem_zalloc(100, sizeof *a);
@@ -53,16 +67,16 @@ static int run_out(size_t count, size_t bytes, char *said, size_t size)
         _exit(0);
     }
     close(ends[1]);
+    assert_int_equal(waitpid(child, &status, 0), child);
     ssize_t n = read(ends[0], said, size - 1);
     said[n > 0 ? n : 0] = 0;
     close(ends[0]);
-    assert_int_equal(waitpid(child, &status, 0), child);
     return WIFSIGNALED(status) ? WTERMSIG(status) : 0;
 }
 
 static void test_refused(void **state)
 {
-    char said[200];
+    char said[1000];
     assert_int_equal(run_out(1, SIZE_MAX / 2, said, sizeof said), SIGABRT);
     assert_non_null(strstr(said, "cairn: out of memory"));
     /* The total size overflows size_t. */
