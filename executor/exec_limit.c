@@ -129,6 +129,14 @@ static int stop(struct exec_limit *limit, struct err *err)
     return err_set(err, ERR_QUERY_CANCELED, "%s", message);
 }
 
+int exec_limit_forbid_restart(struct exec *x, struct err *err)
+{
+    if (exec_limit_exceeded_ns(x))
+        return stop(x->limit, err);
+    exec_limit_lift(x);
+    return 0;
+}
+
 static int review(struct exec *x, struct err *err)
 {
     struct exec_limit *limit = x->limit;
@@ -190,7 +198,7 @@ void exec_limit_pause(struct exec *x)
 int exec_limit_end(struct exec *x, int rc, struct err *err)
 {
     struct exec_limit *limit = x->limit;
-    if (x != limit->owner || limit->has_ended)
+    if (x != limit->owner || (limit->has_ended && !limit->watchdog))
         return rc;
     limit->has_ended = !limit->budget.review;
     if (limit->watchdog) {
@@ -198,6 +206,7 @@ int exec_limit_end(struct exec *x, int rc, struct err *err)
             task_cancel_clear(limit->task);
         task_cancel(limit->watchdog, ERR_QUERY_CANCELED, message);
         task_join(limit->task, limit->watchdog);
+        limit->watchdog = NULL;
         task_deadline_set(limit->task, limit->deadline, (enum err_code)limit->deadline_code,
                           limit->deadline_message);
     }

@@ -38,6 +38,8 @@ uint64_t exec_limit_left_ns(const struct exec *x);
 /* Notes that at least `used_ns` of the budget are used, and starts a review if one is due. */
 int exec_limit_raise_used(struct exec *x, uint64_t used_ns, struct err *err) MUST_CHECK;
 void exec_limit_lift(struct exec *x);
+/* Lifts the limits before work that must not be repeated. Fails if one is exceeded already. */
+int exec_limit_forbid_restart(struct exec *x, struct err *err) MUST_CHECK;
 /* Returns the CPU limit if the execution has exceeded one of its limits, and otherwise 0. */
 uint64_t exec_limit_exceeded_ns(const struct exec *x);
 

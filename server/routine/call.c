@@ -5,6 +5,7 @@
 
 #include "base/runtime/compute.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "executor/exec_limit.h"
 #include "server/routine/embedded_sql.h"
 #include "server/routine/extra_checks.h"
 #include "server/routine/row_xmin.h"
@@ -213,6 +214,11 @@ int routine_call_kernel(struct func_call *call, struct err *err)
     struct datum which = vec_datum(&call->args[0], 0);
     if (!which.u.bytes.len)
         return transition_table_deliver(caller, call, err);
+
+    /* The plan does not list a routine behind a view, an operator or a domain (portal_budget.h). */
+    struct exec *statement = s->running ? s->running->exec : NULL;
+    if (statement && exec_limit_forbid_restart(statement, err))
+        return err->code;
 
     run.pages = call->host->pages;
     bool computes = compute_hold(call->task);

@@ -38,4 +38,19 @@ check 'a forced retry sees the writes of its transaction' 119990 "$(q "BEGIN; DE
 check 'and has happened' $((before + 1)) "$(abandoned)"
 check 'a timeout still applies' 'ERROR:  canceling statement due to statement timeout' \
     "$(q "SET statement_timeout = 100; $join OR a.k + b.k = 7")"
+
+stop_cluster
+OPTIMIZATIONS=plan_budget_retry=retry start_cluster "$BUILD"
+# A restart takes back unsent output, so the notices are too long for the buffer.
+q "CREATE FUNCTION loud(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql
+       AS 'BEGIN RAISE NOTICE ''called %'', repeat(''x'', 100000); RETURN n; END';
+   CREATE VIEW hidden AS SELECT loud(id) AS n FROM t WHERE id < 3;
+   CREATE OPERATOR !!! (RIGHTARG = int, FUNCTION = loud);
+   CREATE DOMAIN checked AS int CHECK (loud(VALUE) >= 0)"
+for rows in 'TABLE hidden' 'SELECT !!! id FROM t WHERE id < 3' 'SELECT id::checked FROM t WHERE id < 3' \
+    "SELECT (('{' || id || '}')::checked[])[1] FROM t WHERE id < 3"; do
+    query="WITH c (n) AS MATERIALIZED ($rows) SELECT count(*) FROM c JOIN t ON t.v = c.n JOIN t u ON u.id = t.id;"
+    check "no restart repeats the notices of $rows" 90 \
+        "$(yes "$query" | head -n 30 | sql "$(node_url 1)" 2>&1 | grep -c 'NOTICE:  called')"
+done
 end_rounds
