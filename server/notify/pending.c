@@ -218,7 +218,8 @@ void notify_pending_await(struct task *task, struct held *h, const struct subscr
         follows_early |= t->is_early;
         /* A session of this node records its outcome here before it answers its client. */
         bool may_be_answered = t->ended ? !t->aborted : t->is_early && t->notes.id.gateway != self;
-        if (follows_early && may_be_answered && concerns(t, l))
+        bool is_listeners_own = l && t->notes.id.gateway == self && t->notes.pid == l->session->pid;
+        if ((follows_early || is_listeners_own) && may_be_answered && concerns(t, l))
             last = t->number;
     }
     h->waiter_count++;

@@ -45,8 +45,8 @@ void notify_pending_end(struct task *task, struct held *h, const struct kv_txn_i
                         enum notify_outcome outcome);
 /* Waits until the task's core has delivered the queued transactions that their senders may have
  * reported as committed, and that concern the subscriber `l`. If `l` is NULL, all concern it.
- * Only those from the first with `is_early` (relay.h) up to `own`, which may be NULL, count. `self`
- * is this node. The wait ends if the task is canceled. */
+ * Only those from the first with `is_early` (relay.h) up to `own`, which may be NULL, count, and
+ * those that `l` has sent itself. `self` is this node. The wait ends if the task is canceled. */
 void notify_pending_await(struct task *task, struct held *h, const struct subscriber *l,
                           const struct kv_txn_id *own, node_id self);
 /* Returns the ID and arrival time of the transaction at the head of the queue, which all others
