@@ -358,7 +358,9 @@ static void check_load(struct forward_scene *f)
         leader_requests += store_take_request_count(at_leader, PLACE_DATA_GROUP_FIRST);
         origin_requests += store_take_request_count(at_origin, PLACE_DATA_GROUP_FIRST);
     }
-    expect(f, origin_requests >= 30 && !leader_requests, "it counts for the wrong node", HARMLESS);
+    /* The leader's periodic cleanup of finished transactions counts for the leader. */
+    expect(f, origin_requests >= 30 && leader_requests <= 1, "it counts for the wrong node",
+           HARMLESS);
     forward_scene_pause(f, SIM_SECOND);
     f->leader->node->runtime->cores[0]->stats.busy_ns += 2 * SIM_SECOND;
     expect(f, !compare(f, send_text, HARMLESS), "a saturated leader ran it", HARMLESS);

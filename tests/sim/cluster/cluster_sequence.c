@@ -109,18 +109,21 @@ static void run_caller(struct task *task, void *arg)
     sql_done(&cl->c);
 }
 
-/* Each statement is repeated until it succeeds, so that all nodes know the objects afterwards. */
+/* As in PostgreSQL, a statement can collide with its earlier attempt, whose outcome is unknown. The
+ * last one must succeed, so that all nodes know the objects afterward. */
 static void create_objects(struct task *task, struct cluster_work *w)
 {
     struct sql_client c = {.answer_ns = 15 * SIM_SECOND};
     char text[200];
-    work_insist(task, w, &c, "CREATE SEQUENCE IF NOT EXISTS numbers", "23505");
+    work_insist(task, w, &c, "CREATE SEQUENCE IF NOT EXISTS numbers", "42P07");
     (void)snprintf(text, sizeof text,
                    "CREATE OR REPLACE FUNCTION many_numbers() RETURNS SETOF bigint "
                    "LANGUAGE plpgsql AS $$ BEGIN FOR i IN 1..%d LOOP "
                    "RETURN NEXT nextval('numbers'); END LOOP; END $$",
                    LOOP_CALLS);
-    work_insist(task, w, &c, text, "23505");
+    work_insist(task, w, &c, text, "42723");
+    if (strcmp(c.sqlstate, "42723") == 0)
+        work_insist(task, w, &c, text, "");
     sql_done(&c);
 }
 
