@@ -1,7 +1,7 @@
 #!/bin/sh
 # run.sh runs the tests, prints the count of each suite, and ends with "N passed, N failed".
 #
-#   tests/run.sh [LIST] BUILD_DIR [PATTERN...]
+#   tests/run.sh [LIST...] BUILD_DIR [PATTERN...]
 #
 # With patterns, only the tests whose name contains one of them run. LIST is --short (make test),
 # --long (make test-long, which consists of --static and --slow), --lint (make lint), --share (a part
@@ -26,16 +26,20 @@
 # retry after a failure. The summary repeats and counts these lines, and cmocka's skipped cases.
 set -u
 USAGE='usage: tests/run.sh [--short | --long | --static | --slow | --lint | --share | --fresh | --upgrade |
-                     --bugs | --fuzz | --sanitizers | --coverage | --subsystem NAME] BUILD_DIR [PATTERN...]'
-LISTS='short long'
-case ${1:-} in
---short | --long | --static | --slow | --lint | --share | --fresh | --upgrade | --bugs | --fuzz | \
-    --sanitizers | --coverage)
-    LISTS=${1#--} && shift
-    ;;
---subsystem) LISTS=subsystem SUBSYSTEM=${2:?$USAGE} && shift 2 ;;
--*) echo "$USAGE" >&2 && exit 2 ;;
-esac
+                     --bugs | --fuzz | --sanitizers | --coverage | --subsystem NAME]... BUILD_DIR [PATTERN...]'
+LISTS=
+while :; do
+    case ${1:-} in
+    --short | --long | --static | --slow | --lint | --share | --fresh | --upgrade | --bugs | --fuzz | \
+        --sanitizers | --coverage)
+        LISTS="${LISTS:+$LISTS }${1#--}" && shift
+        ;;
+    --subsystem) LISTS="${LISTS:+$LISTS }subsystem" SUBSYSTEM=${2:?$USAGE} && shift 2 ;;
+    -*) echo "$USAGE" >&2 && exit 2 ;;
+    *) break ;;
+    esac
+done
+: "${LISTS:=short long}"
 # shellcheck disable=SC2034 # The lists use B.
 B=${1:?$USAGE}
 shift
