@@ -11,7 +11,7 @@ sysconfdir = $(if $(filter /usr /usr/,$(prefix)),,$(prefix))/etc
 unitdir = $(prefix)/lib/systemd/system
 
 INSTALLED_PROGRAMS := cairnd cairnctl cairnsql
-INSTALLED_TEXTS := README.md CONTRIBUTING.md SECURITY.md LICENSE deploy/packages.txt
+INSTALLED_TEXTS := README.md CONTRIBUTING.md SECURITY.md LICENSE NOTICE deploy/packages.txt
 BUILT_PROGRAMS := $(addprefix $(B)/,$(INSTALLED_PROGRAMS))
 SOURCE_DATE_EPOCH ?= $(or $(word 2,$(SOURCE_STAMP)),$(shell date +%s))
 # The time of the commit makes a later build sort after an earlier one.

@@ -24,6 +24,8 @@ make -s install DESTDIR="$DIR" prefix=/opt/cairn >"$DIR/out" 2>&1
 check 'an insecure one stays so' 1 "$(grep -c '^Environment="CAIRN_OPTIONS=--insecure"$' "$unit")"
 test -s "$DIR/opt/cairn/share/doc/cairn/packages.txt" && test -s "$DIR/opt/cairn/lib/sysusers.d/cairn.conf"
 round_is 'what a second machine needs' "$?"
+cmp -s NOTICE "$DIR/opt/cairn/share/doc/cairn/NOTICE"
+round_is 'the notices of other works' "$?"
 
 share=$DIR/opt/cairn/share
 for program in cairnd cairnctl cairnsql; do
