@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/runtime/compute.h"
-#include "planner/catalog/deparse/routine_def.h"
 #include "executor/exec_limit.h"
+#include "planner/catalog/deparse/routine_def.h"
 #include "server/routine/embedded_sql.h"
 #include "server/routine/extra_checks.h"
 #include "server/routine/row_xmin.h"
