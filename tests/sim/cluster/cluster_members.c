@@ -2,6 +2,7 @@
  * cluster. */
 #include "tests/sim/cluster/cluster_members.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "storage/placement/membership_plan.h"
@@ -142,6 +143,25 @@ uint32_t members_settled(const struct store *store)
                    node_set_is_empty(store_nodes_leaving(store)) &&
                    !store_groups_moving(store, &held);
     return settled ? node_set_count(store_nodes(store)) : 0;
+}
+
+uint32_t members_find_empty_voter(const struct store *store, uint64_t *filled_groups)
+{
+    assert(store_group_count(store) < 64);
+    for (uint32_t id = 1; id <= store_group_count(store); id++) {
+        const struct group *group = store_find(store, id)->group;
+        if (!group || !group->raft || group->stopped)
+            continue;
+
+        struct raft_status status;
+        raft_status(group->raft, &status);
+        bool has_deleted_log = *filled_groups >> id & 1 && !status.last;
+        if (has_deleted_log && status.quarantine == RAFT_HEALTHY)
+            return id;
+        if (group->applied)
+            *filled_groups |= UINT64_C(1) << id;
+    }
+    return 0;
 }
 
 /* Returns whether every group that could survive the loss of a zone is placed accordingly. */

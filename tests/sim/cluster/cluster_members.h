@@ -25,6 +25,9 @@ uint32_t members_settled(const struct store *store);
 /* Returns true if this node has its fair share of data replicas and no tablets of groups that moved
  * away, and if there are enough groups and all accept tablets. */
 bool members_have_share(const struct store *store);
+/* Returns a group whose replica has deleted its log and may still vote (resharding.md, P4), or 0.
+ * Between calls, *filled_groups has a bit for each group that has had data in this store. */
+uint32_t members_find_empty_voter(const struct store *store, uint64_t *filled_groups);
 /* Returns the region of the machine with this index, in a run with policies. */
 const char *members_region(uint32_t machine);
 /* Returns whether the tablespace's policy is met, its leaders are in their first region, and the

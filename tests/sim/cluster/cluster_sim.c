@@ -142,6 +142,7 @@ static uint64_t choose_spill_bytes(const struct cluster_config *config)
 static void boot(struct world *w, uint32_t i)
 {
     struct machine *m = &w->machines[i];
+    m->filled_groups = 0;
     if (m->has_left)
         wipe(m);
     uint32_t level = versions_choose(w, m);
@@ -464,6 +465,18 @@ static void slow_down(struct world *w)
     stall_leader(w);
 }
 
+static void watch_members(struct world *w)
+{
+    for (struct machine *m = w->machines; m < w->machines + w->n; m++) {
+        if (!m->node || !m->ready || m->stopping)
+            continue;
+        uint32_t group = members_find_empty_voter(m->node->store, &m->filled_groups);
+        if (group)
+            cluster_work_fail(w->work, "node %u may vote in group %u without its log", m->i + 1,
+                              group);
+    }
+}
+
 static void run_load(struct world *w, uint32_t ms)
 {
     struct prng *prng = sim_prng(w->sim);
@@ -488,6 +501,8 @@ static void run_load(struct world *w, uint32_t ms)
             leaders_move_any(w);
         if (w->frail && prng_chance(prng, 0.3))
             damage_disk(w);
+        if (w->config->members)
+            watch_members(w);
         versions_watch(w);
     }
     heal(w);

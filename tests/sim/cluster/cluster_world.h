@@ -19,6 +19,7 @@ struct machine {
     char sql[24], rpc[24], http[24];
     bool ready, stopping;
     bool founds, has_left;
+    uint64_t filled_groups; /* The state of members_find_empty_voter, since the node started. */
 };
 
 struct world {
