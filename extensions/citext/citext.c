@@ -34,4 +34,5 @@ static void citext_key_append(const struct bytes_view *v, struct buf *out)
 const struct type_module citext_form = {.in = citext_in,
                                         .out = form_out_text,
                                         .compare = citext_compare,
-                                        .key_append = citext_key_append};
+                                        .key_append = citext_key_append,
+                                        .is_folded_text = true};

@@ -197,8 +197,12 @@ static void hstore_key_append(const struct bytes_view *v, struct buf *out)
     jsonb_key_append(jsonb_of(v), out);
 }
 
+enum { FUNC_HSTORE_ASSIGN = 8446 };
+
 const struct type_module hstore_form = {.in = hstore_in,
                                         .out = hstore_out,
                                         .recv = hstore_recv,
                                         .send = hstore_send,
-                                        .key_append = hstore_key_append};
+                                        .key_append = hstore_key_append,
+                                        .is_jsonb = true,
+                                        .key_assignment = FUNC_HSTORE_ASSIGN};

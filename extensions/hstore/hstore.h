@@ -9,6 +9,8 @@
 #include "types/type/jsonb.h"
 #include "types/type/type_module.h"
 
+enum { TYPE_HSTORE = 8351 };
+
 /* Collects key/value pairs in any order. If a key occurs more than once, the first pair is kept. */
 struct hstore_builder {
     struct arena *arena;

@@ -6,6 +6,7 @@
 #include "planner/bind/bound_write.h"
 #include "types/type/array.h"
 #include "types/type/shape_assign.h"
+#include "types/type/type_module.h"
 
 enum { FUNC_ARRAY_ASSIGN = 12962, FUNC_ARRAY_ASSIGN_SLICE = 12963, FUNC_JSONB_ASSIGN = 12964 };
 enum { STEPS_MAX = 32 };
@@ -52,10 +53,10 @@ static int find_items(struct binder *b, const struct cat_column *whole, struct s
                    ? err_set(err, ERR_DATATYPE_MISMATCH, "jsonb subscript does not support slices")
                    : 0;
     }
-    if (whole->type_oid == TYPE_HSTORE) {
+    if (type_key_assignment(whole->type_oid)) {
         catalog_type_declare(b->view, TYPE_TEXT, -1, &step->part);
         return step->is_slice || step->end > step->first + 1
-                   ? err_set(err, ERR_FEATURE_NOT_SUPPORTED, "hstore allows only one subscript")
+                   ? type_refuse_subscripts(whole->type_oid, err)
                    : 0;
     }
     if (shape_assign_part_type(whole->type_oid)) {
@@ -232,19 +233,18 @@ static int assign_items(struct binder *b, const struct assignment *a, const stru
     return rc;
 }
 
-static int assign_hstore(struct binder *b, const struct assignment *a, const struct step *step,
-                         struct expr *old, struct expr **out, struct err *err)
+static int assign_key(struct binder *b, const struct assignment *a, const struct step *step,
+                      struct expr *old, struct expr **out, struct err *err)
 {
-    enum { FUNC_HSTORE_ASSIGN = 8446 };
     const struct ast_node *key = ast_to(a_indices, step->list->items[step->first])->upper;
     const struct type_env env = {.has_older_nodes = b->opt->has_older_nodes};
     struct expr *args[3] = {old};
-    if (type_env_check_upgraded(&env, "assignment to an hstore subscript", err) ||
+    if (type_env_check_upgraded(&env, "assignment to a text subscript", err) ||
         bind_expr(b, a->scope, key, &args[2], err) ||
         coerce_to(b, args[2], TYPE_TEXT, -1, COERCE_ASSIGNMENT, &args[2], err) ||
         make_part(b, a, step, old, &args[1], err))
         return err->code;
-    *out = expr_call(b->arena, FUNC_HSTORE_ASSIGN, TYPE_HSTORE, args, 3);
+    *out = expr_call(b->arena, type_key_assignment(old->type), old->type, args, 3);
     return 0;
 }
 
@@ -256,8 +256,8 @@ static int assign_step(struct binder *b, const struct assignment *a, const struc
         return make_part(b, a, step, old, out, err)
                    ? err->code
                    : assign_jsonb(b, a->scope, step, old, *out, out, err);
-    if (old->type == TYPE_HSTORE)
-        return assign_hstore(b, a, step, old, out, err);
+    if (type_key_assignment(old->type))
+        return assign_key(b, a, step, old, out, err);
     if (!type_is_named_row(old->type))
         return assign_items(b, a, step, old, out, err);
     uint32_t n = bind_record_fields(b, old, &fields);

@@ -20,6 +20,7 @@
 #include "planner/catalog/stored_tree.h"
 #include "types/func/type_family.h"
 #include "types/type/array.h"
+#include "types/type/type_module.h"
 
 static int bind_node(struct binder *b, struct scope *s, const struct ast_node *node,
                      struct expr **out, struct err *err);
@@ -706,7 +707,7 @@ static const char *shape_part_of(uint32_t type)
     return type == TYPE_POINT ? "cairn_point_coordinate" : NULL;
 }
 
-/* h['key'] of an hstore; p[0] of a point, a box, a segment or a line. */
+/* h['key'] of a type with keys; p[0] of a point, a box, a segment or a line. */
 static int bind_keyed_part(struct binder *b, struct scope *s, const struct ast_a_indices *x,
                            struct expr **e, struct err *err)
 {
@@ -771,7 +772,7 @@ static int bind_indirection(struct binder *b, struct scope *s, const struct ast_
             rc = bind_jsonb_part(b, s, x, e, &e, err);
             continue;
         }
-        if ((e->type == TYPE_HSTORE || shape_part_of(e->type)) && !x->is_slice) {
+        if ((type_key_assignment(e->type) || shape_part_of(e->type)) && !x->is_slice) {
             rc = bind_keyed_part(b, s, x, &e, err);
             continue;
         }

@@ -3,6 +3,7 @@
 #include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
 #include "types/type/shape_assign.h"
+#include "types/type/type_module.h"
 
 /* One end of a slice; left out: beyond any array's. */
 static int bind_subscript(struct binder *b, struct scope *s, const struct ast_node *node,
@@ -30,8 +31,8 @@ int bind_subscripts(struct binder *b, struct scope *s, const struct ast_a_indire
          *end < ast_count(a->indirection) && ast_is(a_indices, a->indirection->items[*end]);
          (*end)++)
         slice |= ast_to(a_indices, a->indirection->items[*end])->is_slice;
-    if ((*e)->type == TYPE_HSTORE)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "hstore allows only one subscript");
+    if (type_key_assignment((*e)->type))
+        return type_refuse_subscripts((*e)->type, err);
     if (slice && shape_assign_part_type((*e)->type))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "slices of fixed-length arrays not implemented");

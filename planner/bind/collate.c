@@ -271,7 +271,7 @@ struct expr *collate_bare(struct expr *text)
 
 int collate_wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
 {
-    bool is_nested = orders_rows(collation) || (*e)->type == TYPE_CITEXT
+    bool is_nested = orders_rows(collation) || type_is_folded_text((*e)->type)
                          ? collator_nested_takes((*e)->type)
                          : collator_nested_is_string_array((*e)->type);
     struct expr *text = is_nested ? *e : collate_bare(*e);
@@ -282,8 +282,9 @@ int collate_wrap(struct binder *b, struct expr **e, uint32_t collation, struct e
         return bind_expr_error(b, *e, err);
     }
     if (is_nested && !orders_rows(collation))
-        require_version(b, (*e)->type == TYPE_CITEXT ? COLLATION_REACH_LEVEL : KV_LEVEL_LIVE_DATA,
-                        collation);
+        require_version(
+            b, type_is_folded_text((*e)->type) ? COLLATION_REACH_LEVEL : KV_LEVEL_LIVE_DATA,
+            collation);
     *e = make_call(b, FUNC_COLLATED, TYPE_COLLATED, text, collation, 2);
     (*e)->index = collation;
     return 0;
@@ -302,7 +303,7 @@ static bool stay_unwrapped(struct binder *b, struct expr *const *operands, uint3
 {
     for (uint32_t i = 0; !orders_rows(collation) && i < n; i++) {
         uint32_t type = collate_bare(operands[i])->type;
-        bool is_nested = type == TYPE_CITEXT || collator_nested_is_string_array(type);
+        bool is_nested = type_is_folded_text(type) || collator_nested_is_string_array(type);
         if (is_nested ? bind_must_keep_results(b) : !collator_takes(type))
             return collate_is_waived(b, operands, n, collation);
     }
@@ -361,7 +362,7 @@ uint32_t collate_equality_of(const struct binder *b, const struct expr *e)
 {
     if (collate_row_is_nondeterministic(b, e))
         return COLLATION_FIELDS;
-    return e->type != TYPE_CITEXT && matters(b, e->collation, true) ? e->collation : 0;
+    return !type_is_folded_text(e->type) && matters(b, e->collation, true) ? e->collation : 0;
 }
 
 /* Returns the collation that orders operands whose merged collation is `collation`. */
@@ -421,9 +422,7 @@ struct expr *collate_original(struct binder *b, struct expr *value, const struct
     if (value->op == EXPR_FUNC && value->func == FUNC_COLLATED)
         return value->args[0];
     if (value->op != EXPR_CONST || value->value.null)
-        return collator_takes(like->type) || like->type == TYPE_CITEXT
-                   ? collate_text_of(b, value, like)
-                   : NULL;
+        return collator_is_string(like->type) ? collate_text_of(b, value, like) : NULL;
     struct datum original = value->value;
     original.u.bytes = collated_text(&value->value.u.bytes);
     bool is_text = like->type == TYPE_VARCHAR || like->type == TYPE_NAME;
@@ -519,7 +518,7 @@ static int apply_comparison(struct binder *b, struct expr *e, uint32_t collation
 {
     const char *name = oper_info(e->oper)->name;
     bool equates = is_among(name, "= <>");
-    if (!matters(b, collation, equates) || (equates && e->args[0]->type == TYPE_CITEXT))
+    if (!matters(b, collation, equates) || (equates && type_is_folded_text(e->args[0]->type)))
         return 0;
     bool takes_items = e->op == EXPR_ANY_ARRAY && collator_takes(collate_bare(e->args[0])->type);
     if (!takes_items && stay_unwrapped(b, e->args, e->n_args, collation))
@@ -873,7 +872,7 @@ static bool may_compare_by_icu(const struct binder *b, const struct expr *e, uin
     uint32_t type = e->args[0]->type;
     if (bind_must_keep_results(b))
         return b->has_locale && !matters(b, collation, true) && collator_takes(type);
-    return collator_takes(type) || type == TYPE_CITEXT || collator_nested_is_string_array(type);
+    return collator_is_string(type) || collator_nested_is_string_array(type);
 }
 
 /* Rewrites the node `e` if its result depends on a collation. `in` is the merged collation of its
@@ -919,7 +918,7 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
         (collation_builtin_letters(b->view, in.oid) ||
          (!collation_is_icu(in.oid) && strcmp(f->name, "casefold") == 0)))
         return apply_letters(b, e, f, use, in.oid, err);
-    if (!matters(b, in.oid, equates) || (equates && e->args[0]->type == TYPE_CITEXT))
+    if (!matters(b, in.oid, equates) || (equates && type_is_folded_text(e->args[0]->type)))
         return 0;
     if (use)
         return apply_to_call(b, e, f, use, in.oid, err);

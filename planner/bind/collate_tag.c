@@ -47,10 +47,10 @@ const char *collate_regex_rules(const struct binder *b, uint32_t collation)
 
 static bool takes_regex(const struct func_info *f)
 {
-    if (f->args[1] == TYPE_CITEXT &&
+    if (type_is_folded_text(f->args[1]) &&
         (strcmp(f->name, "replace") == 0 || strcmp(f->name, "split_part") == 0))
         return true;
-    return (f->args[1] == TYPE_TEXT || f->args[1] == TYPE_CITEXT) &&
+    return (f->args[1] == TYPE_TEXT || type_is_folded_text(f->args[1])) &&
            (strstr(f->name, "regex") || f->oid == FUNC_SUBSTRING_REGEX ||
             f->oid == FUNC_SUBSTRING_SIMILAR);
 }

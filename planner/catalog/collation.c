@@ -438,7 +438,7 @@ void collation_resolve_key(const struct catalog_view *v, const struct cat_index 
                            struct cat_key_part *key)
 {
     uint32_t type = key->type_oid;
-    bool is_string = collator_takes(type) || type == TYPE_CITEXT;
+    bool is_string = collator_is_string(type);
     if ((!index->method || index->method == INDEX_BTREE) && !has_pattern_class(key) &&
         (is_string || (!index->primary && !type_is_record(element_or_self(type)))))
         key->collation = collation_of_order(v, type, key->collation);

@@ -6,6 +6,7 @@
 #include "base/encoding/row.h"
 #include "planner/catalog/collation.h"
 #include "types/type/type.h"
+#include "types/type/type_module.h"
 
 const struct cat_index *phys_primary(const struct cat_relation *r)
 {
@@ -178,8 +179,8 @@ static void choose_hash(const struct cat_relation *r, const struct phys_part *pa
         return;
     for (uint16_t i = 0; i < s->n_key; i++) {
         bool is_row_id = parts[i].attnum == CATALOG_ROWID;
-        bool has_text = parts[i].collation == COLLATION_DATABASE &&
-                        (collator_takes(parts[i].type) || parts[i].type == TYPE_CITEXT);
+        bool has_text =
+            parts[i].collation == COLLATION_DATABASE && collator_is_string(parts[i].type);
         if (parts[i].tie || (parts[i].collation && !has_text) ||
             (!is_row_id && parts[i].attnum != r->distribution_column))
             continue;

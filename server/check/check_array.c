@@ -53,7 +53,7 @@ static int check_column(struct check *c, const struct cat_column *column, struct
     /* An ICU collation may also ignore case. */
     bool is_text =
         (element == TYPE_TEXT || element == TYPE_VARCHAR) && !collation_is_icu(column->collation);
-    if (column->dropped || (!is_text && element != TYPE_BPCHAR && element != TYPE_CITEXT))
+    if (column->dropped || (!is_text && element != TYPE_BPCHAR && !type_is_folded_text(element)))
         return 0;
     const char *name = check_quote(c, column->name);
     const char *condition = is_text ? test_ignores_case(c, name) : test_recorded_type(c, name);

@@ -9,6 +9,7 @@
 #include "types/func/kern_row.h"
 #include "types/type/array_assign.h"
 #include "types/type/shape_assign.h"
+#include "types/type/type_module.h"
 
 static int convert(struct frame *f, struct value *value, uint32_t type, int32_t typmod,
                    uint32_t domain, struct err *err);
@@ -219,7 +220,7 @@ static int replace_part(const struct update *u, const struct pl_step *rest, uint
                         const struct datum place[2])
 {
     struct frame *f = u->f;
-    uint32_t type = u->whole->type == TYPE_HSTORE ? TYPE_TEXT : u->whole->type;
+    uint32_t type = type_key_assignment(u->whole->type) ? TYPE_TEXT : u->whole->type;
     struct value part = {null_of(type), type, u->whole->typmod};
     if (update(f, &part, rest, u->value, u->err))
         return u->err->code;
@@ -301,15 +302,14 @@ static int update_json(const struct update *u)
     return rc ? rc : replace_part(u, step, FUNC_JSONB_ASSIGN, place);
 }
 
-static int update_hstore(const struct update *u)
+static int update_key(const struct update *u)
 {
-    enum { FUNC_HSTORE_ASSIGN = 8446 };
     const struct pl_step *rest = u->step->next;
     struct datum place[2] = {0};
     if (u->step->is_slice || (rest && !rest->field))
-        return err_set(u->err, ERR_FEATURE_NOT_SUPPORTED, "hstore allows only one subscript");
+        return type_refuse_subscripts(u->whole->type, u->err);
     int rc = evaluate_as(u->f, u->step->subscript, TYPE_TEXT, &place[0], u->err);
-    return rc ? rc : replace_part(u, rest, FUNC_HSTORE_ASSIGN, place);
+    return rc ? rc : replace_part(u, rest, type_key_assignment(u->whole->type), place);
 }
 
 static int update_element(const struct update *u)
@@ -324,8 +324,8 @@ static int update_element(const struct update *u)
     if (shape_assign_part_type(whole->type)) /* As in PostgreSQL, a null value stays null. */
         return whole->datum.null ? 0
                                  : session_unsupported(u->err, "a slice of a fixed-length array");
-    if (whole->type == TYPE_HSTORE)
-        return update_hstore(u);
+    if (type_key_assignment(whole->type))
+        return update_key(u);
     if (whole->type == TYPE_JSONB)
         return update_json(u);
     if (!type)

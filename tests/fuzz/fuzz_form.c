@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "extensions/cube/cube.h"
+#include "extensions/hstore/hstore.h"
 #include "extensions/intarray/intarray.h"
 #include "extensions/ltree/ltree.h"
 #include "extensions/postgis/sphere/globe.h"

@@ -6,6 +6,7 @@
 #include "types/type/array.h"
 #include "types/type/extension.h"
 #include "types/type/module/range.h"
+#include "types/type/type_module.h"
 
 #define TRUTHS " on off true false yes no 1 0 "
 
@@ -145,7 +146,7 @@ bool item_class_accepts(const struct item_class *class, uint32_t type)
     if (class->type == TYPE_ANYRANGE || class->type == TYPE_ANYMULTIRANGE)
         return type == (class->type == TYPE_ANYRANGE ? range.range : range.multirange);
     return class->type == type ||
-           (class->type == TYPE_TEXT && (type == TYPE_VARCHAR || type == TYPE_CITEXT)) ||
+           (class->type == TYPE_TEXT && (type == TYPE_VARCHAR || type_is_folded_text(type))) ||
            (class->type == TYPE_BIT && type == TYPE_VARBIT) ||
            (class->type == TYPE_INET && type == TYPE_CIDR);
 }

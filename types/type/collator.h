@@ -20,8 +20,8 @@
  * COLLATOR_LIBRARY_MARK and the name of an ICU library (icu_library.h). Other rules stand for the
  * system's library.
  *
- * The rules of a database's locale start with 'l'. They are deterministic, and also order citext
- * and the values that contain text (collator_nested.h).
+ * The rules of a database's locale start with 'l'. They are deterministic, and also order folded
+ * text and the values that contain text (collator_nested.h).
  */
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_H
 #define CAIRN_TYPES_TYPE_COLLATOR_H
@@ -121,6 +121,11 @@ int collator_put_case(const char *rules, enum collator_case to, const struct byt
 static inline bool collator_takes(uint32_t type)
 {
     return type == TYPE_TEXT || type == TYPE_VARCHAR || type == TYPE_BPCHAR || type == TYPE_NAME;
+}
+
+static inline bool collator_is_string(uint32_t type)
+{
+    return collator_takes(type) || type_is_folded_text(type);
 }
 
 /* The COLLATION_ICU bit is set in the OID of every ICU collation. All other collations use byte

@@ -9,7 +9,6 @@
 #include "types/type/icu_library.h"
 #include "types/type/jsonb.h"
 #include "types/type/record.h"
-#include "types/type/scalar/text.h"
 #include "types/type/user_type.h"
 
 enum { MARK_END, MARK_VALUE = 2, MARK_NULL };
@@ -25,14 +24,14 @@ struct writer {
 static bool has_string_bounds(uint32_t type)
 {
     uint32_t subtype = type % USER_TYPE_FIRST;
-    return type_is_user_range(type) && (collator_takes(subtype) || subtype == TYPE_CITEXT);
+    return type_is_user_range(type) && collator_is_string(subtype);
 }
 
 bool collator_nested_takes(uint32_t type)
 {
     uint32_t element = array_element_type(type);
     type = element ? element : type;
-    return collator_takes(element) || type == TYPE_CITEXT || type == TYPE_JSONB ||
+    return collator_takes(element) || type_is_folded_text(type) || type == TYPE_JSONB ||
            type_is_record(type) || has_string_bounds(type);
 }
 
@@ -159,14 +158,15 @@ static void put_value(struct writer *w, uint32_t type, const struct bytes_view *
     }
 }
 
-static int put_citext(const struct collator *c, const struct bytes_view *value, struct buf *out,
-                      struct err *err)
+static int put_folded(const struct collator *c, uint32_t type, const struct bytes_view *value,
+                      struct buf *out, struct err *err)
 {
-    struct buf lower = compute_buf();
-    text_lower(view_data(value), value->len, &lower);
-    struct bytes_view text = lower.len ? view_of(lower.data, (uint32_t)lower.len) : view_of("", 0);
+    struct buf folded = compute_buf();
+    type_module(type)->key_append(value, &folded);
+    struct bytes_view text =
+        folded.len ? view_of(folded.data, (uint32_t)folded.len) : view_of("", 0);
     int rc = collator_put_key(c, TYPE_TEXT, &text, out, err);
-    buf_done(&lower);
+    buf_done(&folded);
     return type_module_outcome(rc, err);
 }
 
@@ -175,8 +175,8 @@ int collator_nested_put_key(const struct collator *c, uint32_t type, const struc
 {
     if (bug_if(!collator_nested_takes(type), err))
         return err->code;
-    if (type == TYPE_CITEXT)
-        return put_citext(c, value, out, err);
+    if (type_is_folded_text(type))
+        return put_folded(c, type, value, out, err);
     struct writer w = {
         .collator = c, .field = c->fields ? c->fields : "", .key = compute_buf(), .err = err};
     put_value(&w, type, value);

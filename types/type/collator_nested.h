@@ -1,7 +1,7 @@
-/* collator_nested.h: the collation keys of citext, arrays, rows, ranges and jsonb under a
+/* collator_nested.h: the collation keys of folded text, arrays, rows, ranges and jsonb under a
  * database's locale, and those of arrays of strings under a named collation.
  *
- * The key of a citext is that of its text in lower case. The key of any other value is its
+ * Folded text (type_module.h) has the key of its folded form. The key of any other value is its
  * ordinary key (type_key_append), in which each string is replaced by its collation key and a
  * zero byte. The bytes 0 and 1 are then written as 1 1 and 1 2, and a zero byte ends the key. It
  * thus has the form of a sort key with an empty tie break (collator.h). Indexes store these
@@ -19,8 +19,8 @@
 
 #include "types/type/collator.h"
 
-/* Returns true for citext, jsonb, rows and ranges of strings, and for arrays of these types and of
- * strings. */
+/* Returns true for folded text, jsonb, rows and ranges of strings, and for arrays of these types
+ * and of strings. */
 bool collator_nested_takes(uint32_t type);
 /* Returns true for arrays of strings, which a named collation can order too. */
 bool collator_nested_is_string_array(uint32_t type);

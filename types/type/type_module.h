@@ -60,6 +60,13 @@ struct type_module {
     /* Only ranges have this function. It appends a key whose bounds `put` writes to `out`. */
     void (*key_append_with)(const struct bytes_view *v, type_module_put *put, void *ctx,
                             struct buf *out);
+    /* Values are stored as text, and compare like the text that `key_append` makes of them. A
+     * collation orders that text, but does not affect equality. */
+    bool is_folded_text;
+    bool is_jsonb; /* Values are stored as jsonb, and to_json shows them as such. */
+    /* If this is set, a value takes one text subscript, which the operator -> reads as text. It is
+     * the OID of the function that assigns to it, from the value, the new part and the key. */
+    uint32_t key_assignment;
 };
 
 /* Returns the module that implements `type`, or NULL if the type is not implemented by a module. */
@@ -67,6 +74,13 @@ const struct type_module *type_module(uint32_t type);
 
 /* Returns the modifier functions of a type, or of the elements of an array type, or NULL. */
 const struct type_modifier *type_module_modifier(uint32_t type);
+
+/* These functions return the member of that name in the type's module, or 0 if it has no module. */
+bool type_is_folded_text(uint32_t type);
+uint32_t type_key_assignment(uint32_t type);
+/* Fails with feature_not_supported (0A000), for a slice or a second subscript of a type with a
+ * `key_assignment`. */
+MUST_CHECK int type_refuse_subscripts(uint32_t type, struct err *err);
 
 /* Compares two values of a type that has `key_append`. Returns a negative, zero or positive result.
  */

@@ -16,6 +16,24 @@ const struct type_modifier *type_module_modifier(uint32_t type)
     return module ? module->modifier : NULL;
 }
 
+bool type_is_folded_text(uint32_t type)
+{
+    const struct type_module *module = type_module(type);
+    return module && module->is_folded_text;
+}
+
+uint32_t type_key_assignment(uint32_t type)
+{
+    const struct type_module *module = type_module(type);
+    return module ? module->key_assignment : 0;
+}
+
+int type_refuse_subscripts(uint32_t type, struct err *err)
+{
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s allows only one subscript",
+                   type_info(type)->name);
+}
+
 const struct type_module *type_module(uint32_t type)
 {
     switch (type) {

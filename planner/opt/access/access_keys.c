@@ -11,6 +11,7 @@
 #include "planner/opt/node/box_terms.h"
 #include "planner/plan/plan_index.h"
 #include "types/type/array.h"
+#include "types/type/type_module.h"
 
 enum { DEPTH_MAX = 6, PARTS_MAX = 64, UNIONS_MAX = 4 };
 
@@ -70,14 +71,14 @@ static bool fit_operand(struct planner *p, struct psearch *s)
     return s->operand && !finds_all(p, way, s);
 }
 
-/* Returns whether `e` is the indexed expression. A citext key also matches its cast to text, which
+/* Returns whether `e` is the indexed expression. Folded text also matches its cast to text, which
  * has the same trigrams. */
 static bool is_key(const struct psearch *s, const struct expr *e)
 {
     const struct expr *key = expr_bare(s->subject);
     e = expr_bare(e);
     return expr_equal(e, key) ||
-           (e->op == EXPR_RELABEL && key->type == TYPE_CITEXT &&
+           (e->op == EXPR_RELABEL && type_is_folded_text(key->type) &&
             index_item_class(s->index, s->key) && expr_equal(e->args[0], key));
 }
 

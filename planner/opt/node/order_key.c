@@ -20,7 +20,7 @@ bool order_key_follows(const struct expr *key, const struct expr *e)
     return expr_equal(key, e) || expr_equal(order_key_value(key), e);
 }
 
-/* A cast to citext changes the order, although it does not change the bytes. */
+/* A cast to folded text changes the order, although it does not change the bytes. */
 static struct expr *drop_casts(struct expr *value)
 {
     return collator_takes(value->type) ? collate_bare(value) : value;

@@ -9,6 +9,7 @@
 #include "server/session/session_role.h"
 #include "storage/kv_cluster_version.h"
 #include "types/func/builtin_version.h"
+#include "types/type/type_module.h"
 
 static int read_types(struct ddl *d, const struct ast_type_cast *pair, struct cast_info *out,
                       struct err *err)
@@ -50,7 +51,7 @@ const struct ddl_class ddl_class_cast = {.find = find_cast};
 
 static bool is_text(uint32_t type)
 {
-    return type == TYPE_TEXT || type == TYPE_VARCHAR || type == TYPE_CITEXT;
+    return type == TYPE_TEXT || type == TYPE_VARCHAR || type_is_folded_text(type);
 }
 
 static uint32_t base_of(const struct ddl *d, uint32_t type)

@@ -15,6 +15,8 @@
 #include "types/type/datetime/datetime.h"
 #include "types/type/numeric/numeric_vec.h"
 
+enum { TYPE_CITEXT = 8201 };
+
 struct sample {
     uint32_t type;
     int32_t typmod;

@@ -18,6 +18,12 @@ static bool has_own_json(uint32_t type)
     return extension_has(type) && type_module(type) && type_module(type)->put_json;
 }
 
+static bool is_jsonb(uint32_t type)
+{
+    const struct type_module *module = type_module(type);
+    return module ? module->is_jsonb : type == TYPE_JSONB;
+}
+
 static enum shape shape_of(uint32_t type)
 {
     switch (type_is_record(type) ? TYPE_RECORD : type) {
@@ -36,14 +42,13 @@ static enum shape shape_of(uint32_t type)
         return SHAPE_TIME;
     case TYPE_JSON:
     case TYPE_JSONB:
-    case TYPE_HSTORE: /* its values are jsonb's */
         return SHAPE_JSON;
     case TYPE_RECORD:
         return SHAPE_ROW;
     default:
-        return array_element_type(type) ? SHAPE_ARRAY
-               : has_own_json(type)     ? SHAPE_JSON
-                                        : SHAPE_TEXT;
+        return array_element_type(type)               ? SHAPE_ARRAY
+               : has_own_json(type) || is_jsonb(type) ? SHAPE_JSON
+                                                      : SHAPE_TEXT;
     }
 }
 
@@ -101,7 +106,7 @@ static int put_plain(const struct type_env *env, uint32_t type, const struct dat
         return put_time(env, type, d, out, err);
     if (has_own_json(type))
         return type_module(type)->put_json(d, out, err);
-    return type_out(env, type == TYPE_HSTORE ? TYPE_JSONB : type, d, out, err);
+    return type_out(env, is_jsonb(type) ? TYPE_JSONB : type, d, out, err);
 }
 
 /* NaN and the infinities are no numbers to JSON. */
@@ -317,7 +322,7 @@ int json_add_value(const struct type_env *env, uint32_t type, const struct datum
         return rc;
     if (d->null) {
         jsonb_build_add(b, &v);
-    } else if (type == TYPE_JSONB || type == TYPE_HSTORE) {
+    } else if (is_jsonb(type)) {
         add_node(b, &d->u.bytes);
     } else if (type == TYPE_JSON) {
         rc = jsonb_build_text(b, view_data(&d->u.bytes), d->u.bytes.len, err);

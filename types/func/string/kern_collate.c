@@ -39,7 +39,7 @@ const struct collator *kern_collate_open(struct kern_row *r, uint32_t type, stru
         return &site->collator;
     bool has_fields = row_len(r, 1) && row_data(r, 1)[0] == '(';
     bool is_of_database = has_fields || (row_len(r, 1) && row_data(r, 1)[0] == 'l');
-    if (!collator_takes(type) && type != TYPE_CITEXT && !collator_nested_is_string_array(type) &&
+    if (!collator_is_string(type) && !collator_nested_is_string_array(type) &&
         !(is_of_database && collator_nested_takes(type))) {
         err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
                 type_name(type, r->arena));

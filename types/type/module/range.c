@@ -33,14 +33,9 @@ struct range_type range_type_of(uint32_t type)
     return (struct range_type){0};
 }
 
-static bool is_string(uint32_t type)
-{
-    return collator_takes(type) || type == TYPE_CITEXT;
-}
-
 bool range_has_strings(uint32_t type)
 {
-    return type_is_user_range(type) && is_string(range_type_of(type).subtype);
+    return type_is_user_range(type) && collator_is_string(range_type_of(type).subtype);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -84,7 +79,7 @@ void range_bound_set_string(struct range_bound *b, const uint8_t *text, size_t l
 
 static void take_bound(struct range_reader *reader, bool is_absent, struct range_bound *out)
 {
-    if (is_absent || reader->kind != PHYS_BYTES || !is_string(reader->subtype)) {
+    if (is_absent || reader->kind != PHYS_BYTES || !collator_is_string(reader->subtype)) {
         out->value = is_absent ? datum_null(PHYS_BYTES) : take_value(reader);
         return;
     }

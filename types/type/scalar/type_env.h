@@ -12,9 +12,6 @@ enum type_oid {
 #define TYPE(NAME, oid, ...) TYPE_##NAME = oid,
 #include "types/type/scalar/type.def"
 #undef TYPE
-    /* The core has rules for these types of extensions (extensions/README.md). */
-    TYPE_CITEXT = 8201,
-    TYPE_HSTORE = 8351,
 };
 
 struct tz; /* Defined in tz.h. */
