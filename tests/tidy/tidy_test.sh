@@ -18,9 +18,9 @@ cp -R "$HERE/bad" "$W/bad"
     echo "int long_one(int x)"; echo "{"
     awk 'BEGIN { for (i = 0; i < 71; i++) print "    x++;" }'
     echo "}"
-    awk 'BEGIN { for (i = 0; i < 927; i++) print "" }'
+    awk 'BEGIN { for (i = 0; i < 927; i++) print "#undef X\n" }'
 } >"$W/bad/raft/long.c"
-{ echo "/* long.h: too long */"; awk 'BEGIN { for (i = 0; i < 401; i++) print "" }'; } >"$W/bad/raft/long.h"
+{ echo "/* long.h: too long */"; awk 'BEGIN { for (i = 0; i < 401; i++) print "#undef X\n" }'; } >"$W/bad/raft/long.h"
 # Create a dependency cycle of eleven files.
 for i in 0 1 2 3 4 5 6 7 8 9 10; do
     { echo "int ring_$i(int x)"; echo "{"; echo "    return ring_$(((i + 1) % 11))(x);"; echo "}"; } >"$W/bad/raft/ring_$i.c"

@@ -15,13 +15,13 @@ static int count_columns(const char *line)
     return n;
 }
 
-/* Counts the lines from `first` up to but excluding `end`, except those that hold only a comment.
- * Comments do not count, so that a size limit is never a reason to shorten one. */
+/* Counts the lines of code from `first` up to but excluding `end`. Comments and blank lines do not
+ * count, so that a size limit is never a reason to remove them. */
 static int count_lines(const struct source *s, int first, int end)
 {
     int n = 0;
     for (int i = first; i < end; i++)
-        n += !s->line[i][0] || s->code_line[i][strspn(s->code_line[i], " ")];
+        n += s->code_line[i][strspn(s->code_line[i], " ")] != '\0';
     return n;
 }
 
