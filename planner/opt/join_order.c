@@ -390,7 +390,13 @@ static int search_orders(struct planner *p, struct group *g, struct unit *out, s
         g->units[i].inner_plans = arena_new(p->arena, struct inner_plan *);
     int rc =
         g->n_units <= DP_MAX && OPTIMIZATION(join_order_search) ? order_by_dp(p, g, out, err) : 0;
-    return rc || out->node ? rc : order_greedily(p, g, out, err);
+    if (rc || out->node)
+        return rc;
+
+    /* The greedy search consumes its inputs, and limit_price_of_marks may search them again. */
+    struct group copy = *g;
+    copy.units = arena_memdup(p->arena, g->units, g->n_units * sizeof *g->units);
+    return order_greedily(p, &copy, out, err);
 }
 
 /* Under SERIALIZABLE, the search accepts a slower plan that reads fewer rows (price_marks). That
