@@ -236,6 +236,8 @@ list_simulations() {
     simulation kv_stack kv_stack --seeds 1..10
     simulation cluster cluster --seeds 1..8
     simulation cluster_everything cluster --seeds 1..10 --everything
+    simulation cluster_drawn cluster --seeds 1..6 --changes all --optimizations drawn
+    simulation cluster_drawn_lists cluster --seeds 7..12 --lists --optimizations drawn
     simulation cluster_resharding cluster --seeds 1..2 --changes tablets
     simulation cluster_big cluster --seeds 1..3 --big --everything
     simulation cluster_stop_fetching cluster --seeds 852..852 --everything --ms 3000

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
+
 enum mode { MODE_NORMAL, MODE_EAGER, MODE_OFF, MODE_RETRY, MODE_COUNT };
 
 static const struct optimization_info table[OPTIMIZATION_COUNT] = {
@@ -95,6 +97,16 @@ static int apply_value(const struct optimization_info *info, const char *text, s
     return err_hint(err, "Use normal, eager, off or retry.");
 }
 
+/* Gives each entry a pseudorandom mode. The mode depends only on the seed and the entry's name, so a
+ * seed keeps its meaning when other entries are added or retired. */
+static void draw_modes(const char *seed, size_t len, int64_t *values)
+{
+    for (int i = 0; i < OPTIMIZATION_COUNT; i++) {
+        uint64_t hash = hash_bytes(table[i].name, strlen(table[i].name), hash_bytes(seed, len, 0));
+        apply_mode(&table[i], (enum mode)(hash % MODE_COUNT), &values[i]);
+    }
+}
+
 static int apply_item(const char *text, size_t len, int64_t *values, struct err *err)
 {
     enum mode mode = find_mode(text, len);
@@ -105,6 +117,10 @@ static int apply_item(const char *text, size_t len, int64_t *values, struct err 
     }
     const char *equals = memchr(text, '=', len);
     size_t name_len = equals ? (size_t)(equals - text) : len;
+    if (equals && is_word(text, name_len, "seed")) {
+        draw_modes(equals + 1, len - name_len - 1, values);
+        return 0;
+    }
     for (int i = 0; equals && i < OPTIMIZATION_COUNT; i++)
         if (is_word(text, name_len, table[i].name))
             return apply_value(&table[i], equals + 1, len - name_len - 1, &values[i], err);
@@ -113,8 +129,8 @@ static int apply_item(const char *text, size_t len, int64_t *values, struct err 
             return 0;
     err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid item \"%.*s\" in debug_optimizations",
             (int)len, text);
-    return err_hint(err, "An item is normal, eager, off, retry, or NAME=VALUE with a name from "
-                         "cairn_optimizations().");
+    return err_hint(err, "An item is normal, eager, off, retry, seed=N, or NAME=VALUE with a name "
+                         "from cairn_optimizations().");
 }
 
 int optimization_configure(const char *text, struct err *err)

@@ -77,7 +77,8 @@ const char *optimization_kind_name(enum optimization_kind kind);
 
 /* Sets all values from a comma-separated list, which is applied from left to right on top of the
  * normal values. An item is a mode (normal, eager, off or retry) or NAME=VALUE, where the value is
- * a mode or a number. Fails with invalid_parameter_value (22023) and then changes nothing. */
+ * a mode or a number. The item seed=N draws a mode for each entry. Fails with
+ * invalid_parameter_value (22023) and then changes nothing. */
 MUST_CHECK int optimization_configure(const char *text, struct err *err);
 
 #endif

@@ -211,7 +211,7 @@ static void run_record(struct runner *r, const struct slt_record *record)
         r->stay = true;
         break;
     case SLT_SKIP:
-        r->skips = r->mode && strstr(r->mode, record->options);
+        r->skips = r->mode && (strstr(r->mode, record->options) || strstr(r->mode, "seed="));
         break;
     case SLT_RESUME:
         r->skips = false;

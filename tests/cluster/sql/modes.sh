@@ -26,7 +26,7 @@ add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/tempo
 # Two transcripts show row estimates and the predicate locks of a plan, which a mode may change. Two
 # others show that a rewrite and a wait are avoided, which is what the mode "off" disables.
 excluded='analyze|serializable_index'
-case $2 in off*) excluded="$excluded|catalog_only_change|overlapping_index_builds" ;; esac
+case $2 in off* | seed=*) excluded="$excluded|catalog_only_change|overlapping_index_builds" ;; esac
 # shellcheck disable=SC2046
 add_results "$1/tests/sql/iso" --url "$URLS" $(isolation_files | grep -Ev "/($excluded)\.iso")
 end_rounds

@@ -175,7 +175,7 @@ static void print_totals(const struct cluster_config *config, const struct clust
 struct orders {
     unsigned long long from, to;
     double patience;
-    bool twice, regions;
+    bool twice, regions, draws_optimizations;
     const char *scale, *high_numbers;
     struct cluster_config config;
 };
@@ -192,7 +192,8 @@ static bool take_value(struct orders *o, const char *name, const char *value)
         return change_parse(value, &o->config.changes);
     if (!strcmp(name, "--optimizations")) {
         struct err err;
-        return !optimization_configure(value, &err);
+        o->draws_optimizations = !strcmp(value, "drawn");
+        return o->draws_optimizations || !optimization_configure(value, &err);
     }
     if (!strcmp(name, "--seconds"))
         o->patience = atof(value);
@@ -258,6 +259,15 @@ static bool take_flag(struct orders *o, const char *name)
     return change_parse("all", &c->changes);
 }
 
+static void draw_optimizations(unsigned long long seed)
+{
+    char text[32];
+    struct err err;
+    snprintf(text, sizeof text, "seed=%llu", seed);
+    if (optimization_configure(text, &err))
+        abort();
+}
+
 int main(int argc, char **argv)
 {
     struct orders o = {.from = 1, .to = 10, .patience = 1e9};
@@ -280,6 +290,8 @@ int main(int argc, char **argv)
     for (config->seed = o.from; config->seed <= o.to && seconds() - start < o.patience;
          config->seed++) {
         done++;
+        if (o.draws_optimizations)
+            draw_optimizations(config->seed);
         run_seed(config, o.twice || config->seed % 50 == 0, &one);
         if (one.failed)
             printf("seed %llu: %s\n", (unsigned long long)config->seed, one.what);

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -39,6 +40,18 @@ static void test_later_items_override_earlier_ones(void **state)
     assert_true(OPTIMIZATION_IS_FORCED(index_scan));
 }
 
+static void test_seeds_draw_each_entry_independently(void **state)
+{
+    unsigned combinations = 0;
+    for (int seed = 0; seed < 200; seed++) {
+        char text[16];
+        snprintf(text, sizeof text, "seed=%d", seed);
+        configure(text);
+        combinations |= 1U << (3 * OPTIMIZATION(minmax_index) + OPTIMIZATION(index_scan));
+    }
+    assert_int_equal(combinations, (1U << 9) - 1);
+}
+
 static void test_an_invalid_list_changes_nothing(void **state)
 {
     static const char *const lists[] = {
@@ -67,6 +80,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_modes_move_their_kinds),
         cmocka_unit_test(test_later_items_override_earlier_ones),
+        cmocka_unit_test(test_seeds_draw_each_entry_independently),
         cmocka_unit_test(test_an_invalid_list_changes_nothing),
         cmocka_unit_test(test_a_retired_name_changes_nothing),
     };
