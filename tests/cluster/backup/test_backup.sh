@@ -5,7 +5,6 @@
 HERE=$(dirname "$0")/backups
 start_cluster "$1"
 BAK=$DIR/backup
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 look() { sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1; }
 as_of() { sed -n 's/.*"as_of":"\([^"]*\)".*/\1/p' | tail -n 1; }
 # Prints a point in time after all past commits and before all future ones, even if a new leader's

@@ -43,7 +43,7 @@ ends 0 '500 rows, keys and indexes; no defaults, checks or foreign keys' restore
 check 'the rows' "$SUM" "$(sum_of wide)"
 q 'ALTER TABLE wide ADD c int, ADD d text'
 check 'new columns are empty' '0|0' "$(q 'SELECT count(c), count(d) FROM wide')"
-check 'the rows can be flushed' '' "$(q 'VACUUM FULL wide')"
+check_silent 'the rows can be flushed' q 'VACUUM FULL wide'
 
 # ---- two archives whose directories have the same name ----
 start_archive first 0.05

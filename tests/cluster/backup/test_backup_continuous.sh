@@ -51,7 +51,7 @@ SUM=$(sum_of dropped)
 sql "$OTHER" -c 'INSERT INTO inner_table VALUES (42)'
 for statement in 'DROP TABLE dropped' 'TRUNCATE truncated' 'ALTER TABLE narrowed DROP note' 'VACUUM FULL narrowed' \
     'ALTER TABLE rewritten ALTER n TYPE text USING 0' 'ALTER TABLE resharded SET (tablets = 2)' 'DROP DATABASE other'; do
-    check "$statement" '' "$(q "$statement")"
+    check_silent "$statement" q "$statement"
 done
 check 'the kept rows and columns are invisible' '0|(1,1)' "$(q 'SELECT (SELECT count(*) FROM truncated), t FROM narrowed t WHERE id = 1')"
 # Without the archive's session, only its hold keeps the history.

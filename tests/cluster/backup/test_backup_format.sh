@@ -3,7 +3,6 @@
 . "$(dirname "$0")/../support/common.sh"
 HERE=$(dirname "$0")/backups
 NODES=1 start_cluster "$1"
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 LAST_MOMENT='2026-12-29 01:40:01.837506+00'
 
 cp -r "$HERE/format-3" "$DIR/longer"

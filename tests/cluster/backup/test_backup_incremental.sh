@@ -6,7 +6,6 @@
 : "${ROWS:=60000}"
 NODES=1 start_cluster "$1"
 BAK=$DIR/backup
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 sums() { q "SELECT count(*), sum(hashtext(id || pad)) FROM big UNION ALL SELECT count(*), sum(id) FROM many ORDER BY 1"; }
 # The count of this shell includes its children that have ended.
 bytes_read() { awk '/^rchar/ { n += $2 } END { printf "%.0f\n", n }' "/proc/$(node_pid 1)/io" "/proc/$$/io"; }
@@ -50,7 +49,7 @@ host all all all trust
 local all all trust'
 for setting in "statement_timeout = '77min'" "lock_timeout = '77s'" "login_maps = 'corp group:guests visitor'" \
     "login_rules = '$RULES'" "backup_schedule = 'to=$DIR/scheduled pace=100'" "revoked_certificates = '12345'"; do
-    check "$setting" '' "$(q "ALTER SYSTEM SET $setting")"
+    check_silent "$setting" q "ALTER SYSTEM SET $setting"
 done
 ends 0 'whole as of' backup create "$BAK"
 VISITORS='host all ann,bob all ldap ldapurl="ldap://127.0.0.1/o=a,c=b" ldapbinddn=cn=r'
@@ -81,7 +80,7 @@ new_cluster
 ends 0 'setting "login_rules" was not restored' restore "$DIR/strict"
 check 'the warning has the rules without their secrets' "$VISITORS ldapbindpasswd=\"...\"" "$(grep 'ldap\|hush' "$DIR/said")"
 check 'the client is not locked out' 77min "$(q 'SHOW statement_timeout')"
-check 'the cluster accepts writes' '' "$(q 'DROP TABLE many')"
+check_silent 'the cluster accepts writes' q 'DROP TABLE many'
 new_cluster
 ends 0 'restored as of' restore "$BAK" --no-settings
 check 'no setting has come back' 0 "$(q 'SHOW statement_timeout')"

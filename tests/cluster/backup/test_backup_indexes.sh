@@ -37,7 +37,7 @@ check 'the new chain has format 4' 4 "$(od -An -j 8 -N 1 -t u1 "$(newest_chain)/
 
 for statement in 'DROP INDEX doomed' 'CREATE INDEX CONCURRENTLY late ON kinds (id)' 'REINDEX INDEX CONCURRENTLY late' \
     'REINDEX TABLE kinds'; do
-    check "$statement" '' "$(q "$statement")"
+    check_silent "$statement" q "$statement"
 done
 
 # The job waits while the archive stands still, and its table keeps changing.

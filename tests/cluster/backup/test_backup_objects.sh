@@ -4,7 +4,6 @@
 HERE=$(dirname "$0")/backups
 NODES=1 start_cluster "$1"
 BAK=$DIR/backup
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 look() {
     sql "$(node_url 1)" -f "$HERE/objects_look.sql" 2>&1
     pg_dump "$(node_url 1)" 2>&1 | grep -v 'restrict '
@@ -23,9 +22,7 @@ check 'what is looked at' '23505 23514 2BP01 23P01 23505 23514 2BP01 44000 55000
 check 'and dumped' 1 "$(grep -c '^CREATE TRIGGER noted' "$DIR/before")"
 
 # Create and drop temporary tables during archiving, and leave one in place.
-mkfifo "$DIR/session"
-sql "$(node_url 1)" <"$DIR/session" &
-exec 3>"$DIR/session"
+feed 3 sql "$(node_url 1)"
 echo "CREATE TEMP TABLE scratch AS SELECT generate_series(1, 1000) i; SELECT 1 \g $DIR/made" >&3
 eventually test -s "$DIR/made"
 : >"$DIR/rounds"

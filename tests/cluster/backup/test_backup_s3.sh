@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../support/common.sh"
 NODES=1 start_cluster "$1"
 STORE=$DIR/store
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 sum_of() { q "SELECT count(*), md5(string_agg(id || md5(noise), '' ORDER BY id)) FROM $1"; }
 has_lines() { [ "$(wc -l <"$DIR/beside")" -ge "$1" ]; }
 await_rounds() { eventually has_lines $(($(wc -l <"$DIR/beside") + $1)); }
@@ -86,7 +85,7 @@ rm "$STORE/flaky"
 
 objects=$STORE/vault/$NAME
 check 'it went in parts' 1 "$(find "$objects" -size +8M | wc -l)"
-check 'no lock and no parts are left' '' "$(find "$STORE" -name lock -o -path '*/uploads/*')"
+check_silent 'no lock and no parts are left' find "$STORE" -name lock -o -path '*/uploads/*'
 ends 0 'every byte' backup verify "$objects"
 cp -r "$(dirname "$0")/backups/format-1" "$STORE/vault/copied"
 ends 0 'every byte' backup verify s3://vault/copied
@@ -141,7 +140,7 @@ ends 5 'killed: somebody' backup create s3://vault/killed
 q 'DROP TABLE big, big2'
 touch -d '19 seconds ago' "$STORE/vault/killed/lock"
 ends 0 'whole as of' backup create s3://vault/killed --wait
-check 'its parts are given up' '' "$(ls "$STORE/uploads")"
+check_silent 'its parts are given up' ls "$STORE/uploads"
 
 kill -TERM "$BUCKET_PID"
 wait "$BUCKET_PID" 2>/dev/null

@@ -31,11 +31,9 @@ on 2 "BEGIN; INSERT INTO t VALUES (50); PREPARE TRANSACTION 'open'"
 check 'a prepared transaction' '55006: cannot demote the cluster while transaction "open" is prepared' "$(demote)"
 on 2 "ROLLBACK PREPARED 'open'"
 
-mkfifo "$DIR/statements"
 told=0
 echo 'done 0' >"$DIR/session"
-psql -XqAt -v VERBOSITY=sqlstate "$(node_url 3)" <"$DIR/statements" >>"$DIR/session" 2>&1 &
-exec 8>"$DIR/statements"
+feed 8 psql -XqAt -v VERBOSITY=sqlstate "$(node_url 3)" >>"$DIR/session" 2>&1
 tell 'BEGIN; INSERT INTO t VALUES (60);'
 check 'the demotion' '' "$(demote)"
 check 'it can be repeated' '' "$(demote)"

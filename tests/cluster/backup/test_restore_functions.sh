@@ -18,7 +18,7 @@ start_cluster "$1"
 ends 0 'restored as of' restore "$DIR/backup"
 check 'warnings' 5 "$(grep -c 'in database "doubtful" was restored as invalid' "$DIR/said")"
 for database in cairn shop; do
-    check "invalid indexes in $database" '' "$(invalid_in $database)"
+    check_silent "invalid indexes in $database" invalid_in $database
     check "the check of $database" '[]' "$(problems_in $database)"
     ends 0 'findings: 0, skipped: 0' check --database $database
 done
@@ -35,7 +35,7 @@ check 'REINDEX with the right settings' '' "$(ask doubtful "SET search_path = ap
     DROP INDEX dropped; DELETE FROM t WHERE x = 'Bb'; REINDEX TABLE t")$(invalid_in doubtful)"
 
 ends 0 ': 2 rows' restore "$DIR/backup" --table app.member --as public.before
-check 'the indexes of a single table' '' "$(invalid_in cairn)"
+check_silent 'the indexes of a single table' invalid_in cairn
 
 # repair DATABASE CHANGE: the change damages one index, and the command that the check prints repairs it.
 repair() {

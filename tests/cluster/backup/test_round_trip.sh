@@ -12,8 +12,6 @@ BROKEN_INDEX='large_grant privileges_indirect text_search_config'
 # differently, or prints an equivalent definition differently.
 NOT_RELOADED='access_matrix function inherit privileges_rivals shown_expressions view_columns view_join_alias'
 
-database_url() { node_url 1 | sed "s|/cairn\$|/$1|"; }
-
 # describe NAME writes the dump of each database to $DIR/NAME.dumps. It writes the same text with
 # sorted rows, and whatever cairn_check() reports, to $DIR/NAME.text.
 describe() {

@@ -37,9 +37,7 @@ at 5 0 'applied up to' standby follow "$DEST" --key "$KEY" --wait
 
 # ---- the follower dies within a step ----
 # A query holds the step at its table lock, after the step has begun its transaction.
-mkfifo "$DIR/input"
-sql "$(node_url 1)" <"$DIR/input" >/dev/null 2>&1 &
-exec 8>"$DIR/input"
+feed 8 sql "$(node_url 1)" >/dev/null 2>&1
 echo 'BEGIN; SELECT count(*) FROM b;' >&8
 eventually holds 1 "SELECT count(*) = 1 FROM pg_stat_activity WHERE state = 'idle in transaction'"
 on 4 'ALTER TABLE b ADD extra int; UPDATE a SET n = 1; UPDATE b SET n = 1'

@@ -44,9 +44,7 @@ at 2 0 "the cluster is a standby of $DIR/east" status --wait
 at 2 5 'this cluster is a standby' standby demote
 check 'the metrics' 'cairn_cluster_role 1 cairn_standby_failing 0' \
     "$(curl -s "http://$(node_http 2)/metrics" | grep -E '^cairn_(cluster_role|standby_failing)' | xargs)"
-mkfifo "$DIR/statements"
-sql "$(node_url 3)" <"$DIR/statements" >"$DIR/session" 2>&1 &
-exec 8>"$DIR/statements"
+feed 8 sql "$(node_url 3)" >"$DIR/session" 2>&1
 echo "BEGIN ISOLATION LEVEL REPEATABLE READ; DECLARE c CURSOR FOR SELECT n FROM items ORDER BY id; FETCH c;" >&8
 eventually test -s "$DIR/session"
 on 4 'UPDATE items SET n = -n'

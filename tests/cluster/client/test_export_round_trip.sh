@@ -3,7 +3,6 @@
 . "$(dirname "$0")/../support/common.sh"
 use_ram_disk
 NODES=1 start_cluster "$1"
-ask() { sql "$(node_url 1)" -c "$1" 2>&1; }
 tool() { "$BUILD/cairnctl" "$@" --url "$(node_http 1)" 2>"$DIR/said"; }
 digest() { echo "(SELECT count(*) || ' ' || coalesce(md5(string_agg(r::text, '' ORDER BY r::text)), '') FROM $1 r)"; }
 returns() { # TABLE COPY EXTENSION [OPTION...]; the comparisons run together at the end.
@@ -25,7 +24,7 @@ writes "('x', 1), ('Total', 1)" '"a",b\nx,"1"\nTotal,1'
 writes "(1, NULL), (NULL, '25/03/2024')" 'a,"b"\n"1",\n,25/03/2024'
 writes "(now(), 1), (NULL, NULL) OFFSET 1" '"a",b\n,'
 
-ask 'CREATE TABLE empty (a int); CREATE TABLE empty_lz4 (a int)'
+q 'CREATE TABLE empty (a int); CREATE TABLE empty_lz4 (a int)'
 returns empty empty_lz4 jsonl.lz4
 tool export missing "$DIR/missing.csv.lz4"
 check 'a failure before the first byte' 5 $?
@@ -34,21 +33,21 @@ check 'a failure before the first byte' 5 $?
 number=0
 for last in "NULL, NULL, NULL, NULL" "'Total', 1, '1', 'x'" "'x', 1.5, '1', 'x'" "'x', 1, 'NA', 'x'"; do
     number=$((number + 1))
-    ask "CREATE VIEW long$number AS SELECT 'x' AS a, i::numeric AS b, i::text AS c, repeat('x', 9000) AS d
+    q "CREATE VIEW long$number AS SELECT 'x' AS a, i::numeric AS b, i::text AS c, repeat('x', 9000) AS d
         FROM generate_series(1, 480) i UNION ALL SELECT $last"
     returns "long$number" "long${number}_csv" csv
 done
-ask "CREATE VIEW indented AS SELECT repeat('x', 9000) AS a, 'y' AS b FROM generate_series(1, 480)
+q "CREATE VIEW indented AS SELECT repeat('x', 9000) AS a, 'y' AS b FROM generate_series(1, 480)
     UNION ALL SELECT '', 'Total'"
 returns indented indented_csv csv
-ask "CREATE VIEW footed AS SELECT repeat('x', 9000) AS a, i AS b FROM generate_series(1, 480) i
+q "CREATE VIEW footed AS SELECT repeat('x', 9000) AS a, i AS b FROM generate_series(1, 480) i
     UNION ALL SELECT 'Total', 7 UNION ALL SELECT 'Source: survey', NULL"
 returns footed footed_csv csv
-ask "CREATE VIEW summed (a, b) AS VALUES ('x', 1), ('y', 2), ('Total', 3), ('Draft', NULL)"
+q "CREATE VIEW summed (a, b) AS VALUES ('x', 1), ('y', 2), ('Total', 3), ('Draft', NULL)"
 returns summed summed_csv csv
 
 # ---- random tables ----
-ask "CREATE EXTENSION hstore; CREATE EXTENSION vector; CREATE TYPE mood AS ENUM ('NA', 'Total', '1');
+q "CREATE EXTENSION hstore; CREATE EXTENSION vector; CREATE TYPE mood AS ENUM ('NA', 'Total', '1');
     CREATE TYPE pair AS (n int, m int); CREATE TYPE item AS (t text, a int[], j jsonb, h hstore);
     CREATE DOMAIN amounts AS numeric[]"
 # A line has a type and its values. Text has several lines, so that whole columns look alike.

@@ -147,7 +147,7 @@ gives 0 Imported import "$DIR/bytes.parquet" --types b=text,u=text
 check 'binary values in text columns' '(é,d41d8cd9-8f00-b204-e980-0998ecf8427e)' "$(rows bytes)"
 gives 5 --overwrite export kinds "$DIR/again.parquet"
 gives 5 'division by zero' export --query 'SELECT 1 / (i + 1) FROM kinds' "$DIR/failed.csv"
-check 'a failed export leaves no file' '' "$(find "$DIR" -maxdepth 1 -name 'failed*')"
+check_silent 'a failed export leaves no file' find "$DIR" -maxdepth 1 -name 'failed*'
 check 'formulas' "$(printf "\357\273\277'@a,b\r\n'=1+1,-1\r")" \
     "$(at 1 export --query "SELECT '=1+1' AS \"@a\", -1 AS b;" - --spreadsheet)"
 end_rounds

@@ -181,5 +181,5 @@ check 'a changed table stops the import' '5 1' "$? $(grep -c 'public.t has chang
 IMPORT_PID=
 stop_cluster
 imports 1 'no slot or publication' --database third --abandon
-check 'the source can be cleaned while Cairn is down' '' "$(traces)"
+check_silent 'the source can be cleaned while Cairn is down' traces
 end_rounds

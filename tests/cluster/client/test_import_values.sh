@@ -2,14 +2,13 @@
 # A file import changes no value silently on thin evidence, rejects only bad rows, and reads its own exports.
 . "$(dirname "$0")/../support/common.sh"
 NODES=1 start_cluster "$1"
-ask() { sql "$(node_url 1)" -c "$1" 2>&1; }
 says() { check "the output for t$number" "$1" "$(grep -o -m 1 -F -e "$1" "$DIR/said" || cat "$DIR/said")"; }
 tool() { "$BUILD/cairnctl" "$@" --url "$(node_http 1)" >"$DIR/said" 2>&1; }
-rows() { ask "SELECT string_agg(r::text, '' ORDER BY r::text) FROM $1 r" | tr -d '"'; }
+rows() { q "SELECT string_agg(r::text, '' ORDER BY r::text) FROM $1 r" | tr -d '"'; }
 number=0
 next() { # [COLUMNS]
     number=$((number + 1))
-    [ -z "${1:-}" ] || ask "CREATE TABLE t$number ($1)"
+    [ -z "${1:-}" ] || q "CREATE TABLE t$number ($1)"
 }
 imports() { # STATUS CONTENT OPTION...
     wanted_status=$1
@@ -33,7 +32,7 @@ guesses() { # COLUMNS ROWS CONTENT
 counts() { # COUNT CONTENT
     next
     imports 0 "$2"
-    check "the row count of t$number" "$1" "$(ask "SELECT count(*) FROM t$number")"
+    check "the row count of t$number" "$1" "$(q "SELECT count(*) FROM t$number")"
 }
 warns() { # CONTENT; every line below the header is loaded.
     counts "$(printf '%b' "$1" | sed 1d | grep -c .)" "$1"
@@ -147,7 +146,7 @@ stops '' 'whether line 1 has' 'Staff list, spring\nBy Ash, Elm\nname,city\nAsh,L
 loads '' '(Ash,Leeds)(Elm,York)' 'name, city\n\nAsh, Leeds\n\nElm, York\n'
 
 # ---- exports ----
-ask "CREATE EXTENSION hstore; CREATE TYPE item AS (t text, n int[], h hstore, j jsonb);
+q "CREATE EXTENSION hstore; CREATE TYPE item AS (t text, n int[], h hstore, j jsonb);
     CREATE TABLE part (bins text, day text, kg numeric, price money, during tstzrange, boxes box[] DEFAULT '{(1,1),(0,0);NULL}',
         items item[] DEFAULT ARRAY[('a,b', '{{1},{NULL}}', 'k=>v,n=>NULL', '[1]')::item, NULL, ('', NULL, '', NULL)::item]);
     INSERT INTO part SELECT i || ',2', '25/03/2024', 1.250, -1234.5, '[2024-01-01,infinity)' FROM generate_series(1, 3) i"
@@ -159,9 +158,9 @@ for extension in csv tsv jsonl parquet; do
 done
 for extension in csv jsonl; do
     tool import "$DIR/part.$extension" --into "$extension"
-    check "a new table from $extension" '1,2|25/03/2024|1.250' "$(ask "SELECT min(bins), min(day), min(kg) FROM $extension")"
+    check "a new table from $extension" '1,2|25/03/2024|1.250' "$(q "SELECT min(bins), min(day), min(kg) FROM $extension")"
 done
-ask "CREATE TABLE edge (label text, j jsonb, a int[], js jsonb[]);
+q "CREATE TABLE edge (label text, j jsonb, a int[], js jsonb[]);
     INSERT INTO edge VALUES ('x', NULL, '{1}', '{{1},{2}}'), ('Total', 'null', '[0:1]={1,2}', ARRAY['null'::jsonb, NULL])"
 for extension in csv jsonl; do
     next 'LIKE edge'
@@ -180,7 +179,7 @@ for values in '(NULL, NULL), (NULL, 1), (true, 2), (NULL, NULL)' "(NULL, NULL), 
         tool export --query "$query" "$DIR/t$number.$extension"
         tool import "$DIR/t$number.$extension"
         check "$values through $extension" "$(rows "$query")" "$(rows "t$number")"
-        check "the types of t$number" '' "$(ask "$query EXCEPT TABLE t$number")"
+        check_silent "the types of t$number" q "$query EXCEPT TABLE t$number"
     done
 done
 loads 'a int, b int' '(1,2)' 'a,b\n1,2\n,\n'
@@ -189,7 +188,7 @@ loads 'a int' '' '' --format jsonl
 tool export --query "SELECT * FROM (VALUES (NULL), ('')) v (\"a,b\")" "$DIR/empty.csv"
 says --keep-empty-rows
 tool import "$DIR/empty.csv" --keep-empty-rows
-check 'NULL and the empty string' '2|1' "$(ask 'SELECT count(*), count(a_b) FROM empty')"
+check 'NULL and the empty string' '2|1' "$(q 'SELECT count(*), count(a_b) FROM empty')"
 loads '' '()(1)' '"a"\n1\nNA\n'
 stops '' 'whether line 1 has' '"Ash",1,2\n"Elm",3,4\n'
 stops '' 'row of totals' 'id,"unit price"\nx,1\nTotal,1\n'
@@ -197,13 +196,13 @@ stops '' 'row of totals' 'id,"unit price"\nx,1\nTotal,1\n'
 # ---- names, years and encodings ----
 loads '' '(1,2)' 'xmin,ymin\n1,2\n'
 imports 0 'ymin,xmin\n4,3\n'
-check 'the name of a system column' 4 "$(ask "SELECT sum(xmin_) FROM t$number")"
+check 'the name of a system column' 4 "$(q "SELECT sum(xmin_) FROM t$number")"
 loads '' '(2018-07-15)' 'a\n7/15/18\n'
 stops '' '1970 to 2069' 'a\n7/15/54\n'
 stops '' ambiguous 'a\n15/07/18\n'
 days=$(seq -f %02g/04/21 30)
 counts 31 "a\n$days\n01/05/21"
-check 'daily dates with short years' 2021-05-01 "$(ask "SELECT max(a) FROM t$number")"
+check 'daily dates with short years' 2021-05-01 "$(q "SELECT max(a) FROM t$number")"
 stops '' ambiguous "a\n$days"
 stops '' ambiguous "a\n$(seq -f %02g/04/01 26)\n$(seq -f %02g/05/01 26)"
 loads '' '(x,1,2,3)' 'land,2019,2020,2021\nx,1,2,3\n'
@@ -234,7 +233,7 @@ loads '' "($words)" "$(recoded CP1252 "a\n$words")"
 stops '' 'does not settle' "$(recoded CP1250 'a\nthe list of the names of the people in the town has Kovač in it')"
 
 # ---- headers of several rows, totals, notes and uneven rows ----
-columns() { ask "SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 't$number'::regclass AND attnum > 0"; }
+columns() { q "SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 't$number'::regclass AND attnum > 0"; }
 body='x,1,2,3\ny,4,5,6\nz,7,8,9\n' loaded='(x,1,2,3)(y,4,5,6)(z,7,8,9)'
 joins() { # NAMES HEADER
     loads '' "$loaded" "$2\n$body"
@@ -275,7 +274,7 @@ for row in 's,2,2,0' ',2,0,0' 'total recall,0,0,1'; do
     for content in "$flags\n$row" "$row\n$flags"; do
         next
         imports 0 "a,b,c,d\n$content"
-        check "a chance sum in t$number" 13 "$(ask "SELECT count(*) FROM t$number")"
+        check "a chance sum in t$number" 13 "$(q "SELECT count(*) FROM t$number")"
     done
 done
 stops '' 'line 4 looks like a row of totals' 'name,id\nShell,1\nEni,2\nTotal,3'
@@ -343,7 +342,7 @@ loads '' '(1,t)' 'id,"ok"\n1, TRUE\n'
 loads '' '(1,a)(2,b)' 'id,"name"\n1,a,\n2,b,\n'
 tool export --query "SELECT * FROM (VALUES (' =1'), (NULL)) v (a)" "$DIR/guarded.csv" --spreadsheet
 tool import "$DIR/guarded.csv"
-check 'the mark of an export with a formula' 2 "$(ask 'SELECT count(*) FROM guarded')"
+check 'the mark of an export with a formula' 2 "$(q 'SELECT count(*) FROM guarded')"
 
 # ---- workbooks; openpyxl and xlwt wrote all but defined.xlsx, which has only the parts that are read ----
 BOOKS=$(dirname "$0")/workbooks
@@ -352,9 +351,9 @@ for extension in xlsx xls; do
     says 'Skipping the hidden sheet "Secret"'
     check "the cells of $extension" '(1,Zoë Z
 Lee,1.234,2024-02-29,2024-01-02 03:04:05,t,00501,12)(2,東京😀,-0.5,1999-12-31,,f,10001,1,5)' "$(rows shop_orders)"
-    check 'a header of two rows' 3 "$(ask 'SELECT sum(id) FROM shop_orders')"
-    check 'long text' 2 "$(ask "SELECT count(*) FROM shop_long WHERE text = repeat(substr('éя', n::int, 1), 9000)")"
-    ask 'DROP TABLE shop_orders, shop_long'
+    check 'a header of two rows' 3 "$(q 'SELECT sum(id) FROM shop_orders')"
+    check 'long text' 2 "$(q "SELECT count(*) FROM shop_long WHERE text = repeat(substr('éя', n::int, 1), 9000)")"
+    q 'DROP TABLE shop_orders, shop_long'
 done
 tool import "$BOOKS/shop.xlsx" --from secret
 says 'line 3 looks like a row of totals'
@@ -375,15 +374,15 @@ tool import "$BOOKS/layout.xlsx"
 check 'a repeated header stops only its sheet' 3 "$?"
 says 'skipping sheet "Twice": line 3'
 says 'Skipping lines 12 to 13, which have the totals'
-check 'totals in two rows' 55 "$(ask 'SELECT sum(n) FROM layout_pivot')"
+check 'totals in two rows' 55 "$(q 'SELECT sum(n) FROM layout_pivot')"
 check 'notes' '(x,1)(y,2)(z,)' "$(rows layout_notes)"
 check 'tables side by side' '(x,1)(y,2) (rate,0.5)' "$(rows layout_side_a1_b3) $(rows layout_side_d1_e1)"
 check 'stacked tables' '(x,1)(y,2) (z,3)' "$(rows layout_stack_a1_b3) $(rows layout_stack_a5_b6)"
 check 'an empty column as spacing' '(x,1,2,3)' "$(rows layout_spaced)"
-check 'a total without a label' 55 "$(ask 'SELECT sum(n) FROM layout_bare')"
+check 'a total without a label' 55 "$(q 'SELECT sum(n) FROM layout_bare')"
 check 'a summary below a table' '(max,6)(min,2)' "$(rows layout_stats_a6_b7)"
 check 'the caption of a pivot table, and a detached note' '(x,1,2)(y,2,3)' "$(rows layout_cross)"
-check 'times' 'time without time zone|interval|36:00:00' "$(ask 'SELECT pg_typeof(a), pg_typeof(b), b FROM layout_times')"
+check 'times' 'time without time zone|interval|36:00:00' "$(q 'SELECT pg_typeof(a), pg_typeof(b), b FROM layout_times')"
 tool import "$BOOKS/layout.xlsx" --from 'Twice!A3:B4' --into ranged
 check 'a range' '(y,2)' "$(rows ranged)"
 tool import "$BOOKS/layout.xlsx" --from 'Stack!A2:A6' --into legend
@@ -393,31 +392,31 @@ warns 'a,n\nx,1\ny,2\nx,4\nTotal x,5\nTotal y,2\n'
 for extension in xlsx xls; do
     tool import "$BOOKS/legends.$extension"
     check "the rows of the sheets of text in $extension" '4 4 4 3 3 3 3 3' "$(for sheet in plain striped keys bold filled frozen words shapes; do
-        ask "SELECT count(*) FROM legends_$sheet; DROP TABLE legends_$sheet"
+        q "SELECT count(*) FROM legends_$sheet; DROP TABLE legends_$sheet"
     done | xargs)"
 done
-check 'print titles, a filter and a defined table' '3|3|3' "$(ask 'SELECT (SELECT count(age) FROM legends_printed),
+check 'print titles, a filter and a defined table' '3|3|3' "$(q 'SELECT (SELECT count(age) FROM legends_printed),
     (SELECT count(age) FROM legends_filter), (SELECT count(age) FROM legends_table)')"
 check 'a bold header with numbers' '(x,1,2)' "$(rows legends_numbers)"
 next 'age text, years_since_birth text'
 tool import "$BOOKS/legends.xlsx" --from Plain --into "t$number"
-check 'the names of an existing table' 3 "$(ask "SELECT count(age) FROM t$number")"
+check 'the names of an existing table' 3 "$(q "SELECT count(age) FROM t$number")"
 loads '' '(w,0.1234)(x,1.5)(y,2)(z,3)' 'w,0.1234\nx,1.5\ny,2\nz,3\n'
 loads '' '(A,100)(B,150)(C,200)(D,250)' 'A,100\nB,150\nC,200\nD,250\n'
 stops '' 'whether line 1 has' '0,1,2\n0,1,1\n1,0,2\n2,2,0\n'
 loads '' '(1,2,)(3,4,)(5,6,)(7,8,9)' 'a,b,c\n1,2\n3,4\n5,6\n7,8,9\n'
 stops '' 'expected 3 fields' 'a,b,c\n1,2,3\n4,5,6\n7,8,9\n1,2\n'
 loads '' '(x,1,2)(y,3,4)' '"a"\t"b"\n"x"\t1\t2\n"y"\t3\t4\n'
-check 'the names of rows' 4 "$(ask "SELECT sum(a) FROM t$number")"
+check 'the names of rows' 4 "$(q "SELECT sum(a) FROM t$number")"
 loads '' '(1,1.5)(2,50.256.625)' 'a;b\n1;1.5\n2;50.256.625\n'
-check 'groups of columns, and labeled notes' '2|4|8' "$(ask 'SELECT count(*), sum(north_min), sum(south_min) FROM legends_groups')"
+check 'groups of columns, and labeled notes' '2|4|8' "$(q 'SELECT count(*), sum(north_min), sum(south_min) FROM legends_groups')"
 loads '' '(0.5,1.5,2)' '0,1,2\n0.5,1.5,2\n'
 loads '' '(x,1,0.5)' 'land,2019 (r),2020\nx,1,0.5\n'
-check 'a row of units' 6 "$(ask 'SELECT sum(depth) FROM legends_units')"
+check 'a row of units' 6 "$(q 'SELECT sum(depth) FROM legends_units')"
 loads '' '(x,1)(y,2)' 'Bonds by region, in 2018\n\nland,usd\nx,1\ny,2\n,\nSource: a survey\n'
 loads '' '(0,w)(1,x)(2,y)(3,z)' '0,w\n1,x\n2,y\n3,z\n'
 loads '' "$(seq -f '(x,A%g)' 100 110 | tr -d '\n')" "$(seq -f 'x,A%g' 100 110)"
-check 'placeholders above a header' 3 "$(ask 'SELECT sum(n) FROM legends_placeholders')"
+check 'placeholders above a header' 3 "$(q 'SELECT sum(n) FROM legends_placeholders')"
 stops '' 'whether line 1 has' 'nm,400.25\n1,1.5\n2,2\n3,3\n'
 tool import "$BOOKS/footers.xlsx"
 check 'sheets whose first or last row is unclear' 3 $?
@@ -426,17 +425,17 @@ says 'skipping sheet "Bare": line 4'
 says 'skipping sheet "Withheld": line 2'
 says 'From line 14, rows with a single text are loaded as data'
 for expected in named:12 rounded:12 label:2 mark:12 long:12 sentences:12 lone:13 goals:13 film:13 words:12; do
-    check "the rows of a sheet" "$expected" "$(ask "SELECT '${expected%:*}:' || count(*) FROM footers_${expected%:*}")"
+    check "the rows of a sheet" "$expected" "$(q "SELECT '${expected%:*}:' || count(*) FROM footers_${expected%:*}")"
 done
-check 'two words continue the header of a sheet' 198 "$(ask 'SELECT sum(b_depth) FROM footers_words')"
+check 'two words continue the header of a sheet' 198 "$(q 'SELECT sum(b_depth) FROM footers_words')"
 tool import "$BOOKS/headings.xlsx"
 check 'sheets with further headings' 0 $?
-check 'labeled rows of a header' '3|12' "$(ask 'SELECT count(site), sum(depth) FROM headings_labeled')"
+check 'labeled rows of a header' '3|12' "$(q 'SELECT count(site), sum(depth) FROM headings_labeled')"
 check 'the heading of notes' '(x,1,2)(y,4,5)(z,7,9)' "$(rows headings_cited)"
-check 'a longer heading of notes' 3 "$(ask 'SELECT count(*) FROM headings_noted')"
-check 'two sums of five rows' 15 "$(ask 'SELECT sum(depth) FROM headings_summed')"
+check 'a longer heading of notes' 3 "$(q 'SELECT count(*) FROM headings_noted')"
+check 'two sums of five rows' 15 "$(q 'SELECT sum(depth) FROM headings_summed')"
 check 'a second bold header' '(x,1,2)(y,4,5) (z,7,9)' "$(rows headings_bold_a1_c3) $(rows headings_bold_a4_c5)"
-check 'words in regular type' 4 "$(ask 'SELECT count(*) FROM headings_regular')"
+check 'words in regular type' 4 "$(q 'SELECT count(*) FROM headings_regular')"
 loads '' '(1,2.5)(2,3)' 'Year;Inf\n1;2.5\n2;3\n'
 stops '' 'whether line 1 has' 'x;Inf\ny;2.5\nz;3\n'
 for first in x,failed,Inf name,failed,NaN name,-,Inf; do
@@ -444,25 +443,25 @@ for first in x,failed,Inf name,failed,NaN name,-,Inf; do
 done
 tool import "$BOOKS/sparse.xlsx"
 for sheet in payable funds bold; do
-    check "the rows without numbers in the sheet $sheet" 5 "$(ask "SELECT count(*) FROM sparse_$sheet")"
+    check "the rows without numbers in the sheet $sheet" 5 "$(q "SELECT count(*) FROM sparse_$sheet")"
 done
 tool import "$BOOKS/pivot.xlsx"
 check 'pivot tables with and without totals' '(x,1)(y,3) (x,1)(y,3)(z,2)' "$(rows pivot_means) $(rows pivot_open)"
 check 'the header of a pivot table of text' '(x)(y)' "$(rows pivot_list)"
 tool import "$BOOKS/pivot.xlsx" --from Means --into all_means --skip-lines none
-check 'the totals of a pivot table on request' 3 "$(ask 'SELECT count(*) FROM all_means')"
+check 'the totals of a pivot table on request' 3 "$(q 'SELECT count(*) FROM all_means')"
 tool import "$BOOKS/defined.xlsx"
 check 'sheets with defined tables' 0 $?
-check 'details above and below a defined table' '2|3' "$(ask 'SELECT count(item), sum(n) FROM defined_report')"
+check 'details above and below a defined table' '2|3' "$(q 'SELECT count(item), sum(n) FROM defined_report')"
 says 'Skipping lines 6 to 6, which are below the data'
 check 'the totals row of a defined table' '(x,1)(y,3)' "$(rows defined_mean)"
 check 'adjacent defined tables' '(x,1)(y,2) (z,3) (w,4)' "$(rows defined_three_a1_b3) $(rows defined_three_c1_d2) $(rows defined_three_a4_b5)"
-check 'an empty row in a defined table' 4 "$(ask 'SELECT count(*) FROM defined_gap')"
+check 'an empty row in a defined table' 4 "$(q 'SELECT count(*) FROM defined_gap')"
 check 'codes and hours' '(005011234,00501,30:00:00,2023-03-15 12:00:00,5)(100011234,021341234,06:00:00,2023-03-15 18:00:00,1200)' \
     "$(rows defined_formats)"
 says 'the formulas in Formulas!B2:B3 may never have been calculated, and 2 of their 2'
 tool import "$BOOKS/defined.xlsx" --from Report --into whole_report --skip-lines none
-check 'the rows below a defined table on request' 3 "$(ask 'SELECT count(item) FROM whole_report')"
+check 'the rows below a defined table on request' 3 "$(q 'SELECT count(item) FROM whole_report')"
 tool import "$BOOKS/formula.xlsx"
 says 'row 2, column 1 has no stored result'
 head -c 9000 "$BOOKS/shop.xls" >"$DIR/cut.xls"
@@ -474,14 +473,14 @@ NESTED=$(dirname "$0")/parquet/nested.parquet
 tool import "$NESTED"
 check 'nested values' '{}|[]|{"n": null, "tags": []}|{}
 {"a\"b",NULL,"NULL"}|[[1, 2], [3, null]]|{"n": 1, "tags": ["x"]}|{"k": 1.5}
-|||' "$(ask 'SELECT * FROM nested ORDER BY list')"
-ask 'CREATE TYPE tagged AS (n int, tags text[])'
+|||' "$(q 'SELECT * FROM nested ORDER BY list')"
+q 'CREATE TYPE tagged AS (n int, tags text[])'
 next 'list jsonb, matrix int[], item tagged, pairs hstore'
 tool import "$NESTED" --into "t$number"
 check 'nested values in other types' '["a\"b", null, "NULL"]|{{1,2},{3,NULL}}|(1,{x})|"k"=>"1.5"' \
-    "$(ask "SELECT * FROM t$number WHERE (item).n = 1")"
+    "$(q "SELECT * FROM t$number WHERE (item).n = 1")"
 tool import "$DIR/part.parquet" --into typed
-check 'the types of an export' 'numeric|money|item[]' "$(ask 'SELECT pg_typeof(kg), pg_typeof(price), pg_typeof(items) FROM typed LIMIT 1')"
+check 'the types of an export' 'numeric|money|item[]' "$(q 'SELECT pg_typeof(kg), pg_typeof(price), pg_typeof(items) FROM typed LIMIT 1')"
 check 'the values of an export' "$(rows part)" "$(rows typed)"
 
 # ---- several files and tables ----
@@ -500,18 +499,18 @@ says 'may.csv: line 3'
 check 'all files are one transaction' '(1,2)' "$(rows april)"
 cp "$NESTED" "$DIR/lake/year=2024/city=a%20b"
 tool import "$DIR/lake" --into lake
-check 'columns from folders' '6072|a b' "$(ask 'SELECT sum(year), min(city) FROM lake')"
+check 'columns from folders' '6072|a b' "$(q 'SELECT sum(year), min(city) FROM lake')"
 ln -s missing "$DIR/lake/link.parquet"
 tool import "$DIR/lake" --into lake
 says 'link.parquet: could not open'
 tool import "${NESTED%/*}/untyped.parquet" "${NESTED%/*}/typed.parquet" --into merged
 check 'a file without values leaves the type open' 'date|text[]|bigint[]|2' \
-    "$(ask 'SELECT pg_typeof(day), pg_typeof(tags), pg_typeof(sizes), count(*) FROM merged GROUP BY 1, 2, 3')"
+    "$(q 'SELECT pg_typeof(day), pg_typeof(tags), pg_typeof(sizes), count(*) FROM merged GROUP BY 1, 2, 3')"
 sqlite3 "$DIR/music.db" 'CREATE TABLE album (artist int); CREATE TABLE artist (id integer PRIMARY KEY AUTOINCREMENT);
     INSERT INTO artist VALUES (1), (7); DELETE FROM artist WHERE id = 7; INSERT INTO album VALUES (1)'
 tool import "$DIR/music.db"
-check 'a generated key' 8 "$(ask 'INSERT INTO artist DEFAULT VALUES RETURNING id')"
-ask 'TRUNCATE album, artist; ALTER TABLE album ADD FOREIGN KEY (artist) REFERENCES artist'
+check 'a generated key' 8 "$(q 'INSERT INTO artist DEFAULT VALUES RETURNING id')"
+q 'TRUNCATE album, artist; ALTER TABLE album ADD FOREIGN KEY (artist) REFERENCES artist'
 tool import "$DIR/music.db"
 check 'parents are loaded first' '(1)' "$(rows album)"
 
@@ -531,7 +530,7 @@ next "id int PRIMARY KEY CHECK (id <> 8), boss int REFERENCES t$((number + 1)), 
 imports 3 "id,boss,mate\n1,4,\n2,04,\n3,99,\n1,,\n5,4,6\n6,,5\n7,8,\n8,,7\n9,3,\n4,100,
 $(awk 'BEGIN { for (i = 100; i < 4300; i++) print i "," i + 1 "," }')\n4300,4300,\n" --rejects "$DIR/orphans"
 check 'only bad rows are rejected' 'line 4 5 8 9 10' "$(cut -d , -f 2 "$DIR/orphans" | sort -n | xargs)"
-check 'the others are loaded' 4206 "$(ask "SELECT count(*) FROM t$number")"
+check 'the others are loaded' 4206 "$(q "SELECT count(*) FROM t$number")"
 
 # ---- memory; a sanitizer's runtime cannot start under such a limit ----
 if ! grep -qaE '__[at]san_init' "$BUILD/cairnctl"; then

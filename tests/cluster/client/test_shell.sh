@@ -174,7 +174,7 @@ press Enter
 sees 'the line names the blocker' "Running for .*lock of session $(cat "$DIR/holder")"
 press C-c
 sees 'Ctrl-C cancels' "canceling statement.*$prompt"
-check 'the rest of the paste is discarded' '' "$(sql "$url" -c "SELECT to_regclass('skipped')")"
+check_silent 'the rest of the paste is discarded' sql "$url" -c "SELECT to_regclass('skipped')"
 
 press C-d
 has_ended() { ! terminal has-session; }

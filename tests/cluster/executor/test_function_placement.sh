@@ -25,7 +25,7 @@ run_calls() {
 
 NODES=1 CORES=2 start_cluster "$1"
 sql "$(node_url 1)" -v tablets=2 -f tests/cluster/executor/function_placement.sql || exit 1
-check 'types without a sample' '' "$(sql "$(node_url 1)" -c 'TABLE type_without_sample')"
+check_silent 'types without a sample' sql "$(node_url 1)" -c 'TABLE type_without_sample'
 PGCLIENTENCODING=LATIN1 psql -XAt "$(node_url 1)" -c "SELECT 'SELECT ' || expression || ' FROM sample;' FROM call ORDER BY 1" >"$DIR/calls"
 run_calls gateway 1 0 Project
 run_calls worker 1 1 'Lanes: 2.*(scan, project)'

@@ -17,7 +17,7 @@ check 'the view needs a privilege' 'ERROR:  42501' "$(echo 'SET ROLE app; TABLE 
 
 check 'prepared transactions are bounded' 'ERROR:  53200' "$(seq 60 | sed "s/.*/BEGIN; INSERT INTO t \
     SELECT & * 1000 + g, repeat('x', 1000) FROM generate_series(1, 900) g; PREPARE TRANSACTION 'p&';/" | first_error)"
-check 'other transactions still write' '' "$(q "INSERT INTO t SELECT -g, repeat('x', 1000) FROM generate_series(1, 900) g")"
+check_silent 'other transactions still write' q "INSERT INTO t SELECT -g, repeat('x', 1000) FROM generate_series(1, 900) g"
 check 'prepared transactions can end' '' \
     "$(q "SELECT format('ROLLBACK PREPARED %L;', gid) FROM pg_prepared_xacts" | first_error)"
 eventually is_small locks
@@ -43,7 +43,7 @@ check 'definitions are bounded' 'ERROR:  53200' "$(seq 1000 | sed "s/.*/SELECT f
 restart() { stop_node 1 && start_node 1 -c "process_mem_limit=$1"; }
 restart 76MB
 eventually sql "$url" -c 'DROP FUNCTION IF EXISTS many.f1'
-check 'DROP is not canceled' '' "$(q "DROP FUNCTION $(seq -s , -f many.f%g 2 40)")"
+check_silent 'DROP is not canceled' q "DROP FUNCTION $(seq -s , -f many.f%g 2 40)"
 restart 128MB
 eventually sql "$url" -c 'SELECT 1'
 check 'DROP works' '' "$(echo 'DROP SCHEMA many CASCADE' | first_error)"

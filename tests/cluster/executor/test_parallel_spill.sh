@@ -108,5 +108,5 @@ check "an index serves few runs of a subquery" 1 "$(ask "EXPLAIN $(correlated 'a
 check_absent "a parallel join replaces many runs" SubPlan ask "EXPLAIN $(correlated 'a < 1700')"
 check "a LEFT JOIN hashes groups instead of rows" 2 "$(ask "EXPLAIN
     SELECT x.b, count(y.a) FROM skewed x LEFT JOIN t y ON y.b = x.b GROUP BY 1" | grep -c Aggregate)"
-check "no temporary file is left" '' "$(find "$DIR" -path '*/temp/*' -type f)"
+check_silent "no temporary file is left" find "$DIR" -path '*/temp/*' -type f
 end_rounds

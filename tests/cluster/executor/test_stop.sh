@@ -13,10 +13,7 @@ for round in $(seq "${ROUNDS:-1}"); do
     wait_healthy
     leader=$(leader_of large)
     reader=$((leader % 3 + 1))
-    mkfifo "$DIR/slow"
-    psql -X -q -A -t "$(node_url $reader)" <"$DIR/slow" >"$DIR/read" 2>&1 &
-    exec 3>"$DIR/slow"
-    rm "$DIR/slow"
+    feed 3 psql -X -q -A -t "$(node_url $reader)" >"$DIR/read" 2>&1
     echo 'BEGIN; DECLARE slow CURSOR FOR SELECT id, text FROM large WHERE length(text) > 9; FETCH slow;' >&3
     until grep -q '^[0-9]' "$DIR/read"; do
         sleep 0.05

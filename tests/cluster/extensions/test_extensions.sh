@@ -24,7 +24,7 @@ mkdir -p "$root$PGBIN" && cp "$PGBIN/postgres" "$root$PGBIN" &&
     as_postgres "$PGBIN/pg_ctl" -s -D "$POSTGRES_DIR" -l "$POSTGRES_DIR/log" -p "$root$PGBIN/postgres" restart || exit 1
 
 url() { node_url "$1" | sed "s#[^/]*\$#$2#"; }
-q() { sql "$(node_url 2)" -c "$1" 2>&1; }
+AT=2
 play() { psql -X -A -t -e -v VERBOSITY=sqlstate "$1" <"$SCRIPTS/$2.sql" 2>&1; }
 # compare WHAT URL SCRIPT: the script prints at URL what it prints in PostgreSQL.
 compare() {
@@ -110,7 +110,7 @@ for target in "$(url 1 loaded)" "${SOURCE%/*}/loaded"; do
     check 'the dump loads' 0 $?
     compare "a dump in $target" "$target" list
 done
-check 'DROP DATABASE' '' "$(q 'DROP DATABASE loaded')"
+check_silent 'DROP DATABASE' q 'DROP DATABASE loaded'
 ends 5 'which configures the extension shop' import "${SOURCE%/*}/origin" --database postgres --dry-run
 q 'CREATE DATABASE twin TEMPLATE origin'
 compare 'a template' "$(url 3 twin)" list
@@ -130,7 +130,7 @@ start_cluster "$1"
 ends 0 'restored as of' restore "$DIR/backup"
 compare 'a backup' "$(url 2 origin)" list
 ends 0 'left out: the membership in extension "tools"' restore "$DIR/backup" --table counter --as counter2 --complete
-check 'a restored table is no member' '' "$(q 'DROP TABLE counter2')"
+check_silent 'a restored table is no member' q 'DROP TABLE counter2'
 ends 0 'restored' restore "$DIR/backup" --database origin --as again
 compare 'one database of a backup' "$(url 3 again)" list
 compare 'DROP' "$(url 2 again)" drop

@@ -126,10 +126,8 @@ far "CREATE FUNCTION far.await_gate() RETURNS trigger LANGUAGE plpgsql AS
     CREATE CONSTRAINT TRIGGER await_gate AFTER INSERT ON far.log INITIALLY DEFERRED FOR EACH ROW
     WHEN (NEW.n < 0) EXECUTE FUNCTION far.await_gate()"
 WAITERS="FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
-mkfifo "$DIR/gate"
-sql "$SOURCE" <"$DIR/gate" >/dev/null &
+feed 3 sql "$SOURCE" >/dev/null
 gate=$!
-exec 3>"$DIR/gate"
 start_commit() {
     echo 'SELECT pg_advisory_lock(1);' >&3
     eventually holds "count(*) = 1 FROM pg_locks WHERE locktype = 'advisory' AND granted"

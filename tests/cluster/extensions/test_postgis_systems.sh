@@ -9,7 +9,7 @@ q() { psql -XAtq -v VERBOSITY=sqlstate "$(node_url "$1")" -c "$2" 2>&1; }
 row() { echo "INSERT INTO spatial_ref_sys (srid, proj4text) VALUES ($1, '+proj=eqc +x_0=$2')"; }
 east() { echo "SELECT ST_X(ST_Transform(ST_Point(0, 0, 4326), $1))"; }
 
-check 'the extension' '' "$(q 1 'CREATE EXTENSION postgis')"
+check_silent 'the extension' q 1 'CREATE EXTENSION postgis'
 check 'a system in its own transaction' 5 "$(q 1 "BEGIN; $(row 77 5); $(east 77); ROLLBACK")"
 check 'after a rollback' 'ERROR:  XX000' "$(q 1 "$(east 77)")"
 q 1 "$(row 77 7)" >"$DIR/first" &

@@ -60,10 +60,8 @@ stop_writers() {
 }
 # The session reads descriptor 8, and keeps one snapshot.
 open_snapshot() {
-    rm -f "$DIR/input" "$DIR/old" && mkfifo "$DIR/input"
-    sql "$1" >"$DIR/old" 2>&1 <"$DIR/input" &
+    feed 8 sql "$1" >"$DIR/old" 2>&1
     session=$!
-    exec 8>"$DIR/input"
     echo 'BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE missed;' >&8
     eventually test -s "$DIR/old"
 }

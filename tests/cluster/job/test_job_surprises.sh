@@ -21,7 +21,7 @@ while_paused() {
     job_start 1 "$1" 10
     q "SELECT cairn_job_pause($JOB)" >/dev/null
     job_await_state "$JOB" paused
-    check "$2" '' "$(q "BEGIN; $2; COMMIT")"
+    check_silent "$2" q "BEGIN; $2; COMMIT"
     q "SELECT cairn_job_resume($JOB)" "SELECT cairn_job_wait($JOB)" >/dev/null
 }
 

@@ -56,7 +56,7 @@ for action in pause resume cancel result; do
 done
 check 'pause' pausing "$(as owner "SELECT cairn_job_pause($JOB)")"
 job_await_state "$JOB" paused
-check 'a paused job holds no lock' '' "$(q 'BEGIN; LOCK t NOWAIT; COMMIT')"
+check_silent 'a paused job holds no lock' q 'BEGIN; LOCK t NOWAIT; COMMIT'
 # The resumed scan must not mix rows from before and after this.
 q "UPDATE t SET v = v || 'x', id = -id WHERE id > $ROWS - 100"
 check 'resume' running "$(as owner "SELECT cairn_job_resume($JOB)")"

@@ -11,9 +11,7 @@ has_ended_with() { grep -q "table_not_spread.* err=$1" "$DIR"/nodes/*.log; }
 
 sql "$A" -c 'CREATE DATABASE shop' || exit 1
 sql "$SHOP" -c 'CREATE TABLE a (v text)' -c 'CREATE TABLE b (v text)' -c 'CREATE TABLE c (v text)' || exit 1
-mkfifo "$DIR/user"
-sql "$SHOP" <"$DIR/user" >"$DIR/user.out" 2>&1 &
-exec 3>"$DIR/user"
+feed 3 sql "$SHOP" >"$DIR/user.out" 2>&1
 echo "BEGIN; LOCK a, b, c IN ROW EXCLUSIVE MODE; SELECT 'locked';" >&3
 eventually grep -q locked "$DIR/user.out"
 for table in a b c; do

@@ -4,8 +4,7 @@
 . "$(dirname "$0")/../support/common.sh"
 SETTINGS='history_interval = 50' start_cluster "$1"
 
-ask() { sql "$(node_url "${2:-1}")" -c "$1" 2>&1; }
-holds() { [ "$(ask "SELECT $1")" = t ]; }
+holds() { [ "$(q "SELECT $1")" = t ]; }
 as_app() { yes "$3;" | head -n "$2" | sql "$(node_url "$1")?user=app" 2>&1; } # NODE COUNT SQL
 over_http() { # NODE SQL CURL_OPTION...
     url=http://$(node_http "$1")/api/v1/sql text=$2
@@ -22,10 +21,10 @@ raises() {
 stage() { "$1" >/dev/null; insight "$2" "$3"; }
 is_gone() { holds "count(*) = 0 FROM cairn_insights WHERE $1"; }
 
-ask 'CREATE TABLE orders (id int PRIMARY KEY, "Customer" int, note text, shop int);
+q 'CREATE TABLE orders (id int PRIMARY KEY, "Customer" int, note text, shop int);
      CREATE INDEX by_hash ON orders (md5(note)); CREATE INDEX by_shop ON orders (shop);
      CREATE ROLE app LOGIN; GRANT ALL ON orders TO app'
-ask "INSERT INTO orders SELECT i, i, repeat('x', 1000) || i, i FROM generate_series(1, 10000) i; ANALYZE orders"
+q "INSERT INTO orders SELECT i, i, repeat('x', 1000) || i, i FROM generate_series(1, 10000) i; ANALYZE orders"
 has_denial() { as_app 1 1 "TABLE $1" | grep -c 'permission denied'; }
 check 'the views need a privilege' '1 1' "$(has_denial cairn_insights) $(has_denial cairn_statement_history)"
 
@@ -41,14 +40,14 @@ for round in $(seq 32); do
     printf '%s\n' '\connect - app'
 done | sql "$(node_url 2)?user=app"
 # Steps are later merged into ones of 1.5 seconds. The unusual work must not share one with these.
-ask 'SELECT pg_sleep(1.6)' >/dev/null
+q 'SELECT pg_sleep(1.6)' >/dev/null
 # Another node has never seen this role, but the cluster has.
 as_app 3 1 'SELECT 1' >/dev/null
 eventually holds "sum(calls) = 321 $of_app"
-check 'steady work raises no alarm about the role' '' "$(insight "subject = 'app'" summary)"
+check_silent 'steady work raises no alarm about the role' insight "subject = 'app'" summary
 
 raises look_up "kind = 'unused_index'" subject public.by_shop
-ask 'SELECT id FROM orders WHERE shop = 1' 3 >/dev/null
+q 'SELECT id FROM orders WHERE shop = 1' 3 >/dev/null
 eventually is_gone "kind = 'unused_index'"
 
 export_rows() { as_app 3 1 "$(yes 'SELECT sum(id + "Customer") FROM orders' | head -n 20 | paste -sd '|' | sed 's/|/ UNION ALL /g')"; }
@@ -65,10 +64,10 @@ as_app 3 10 "SELECT id FROM orders WHERE left(note, 1) = 'y'"
 by_customer() { as_app 3 10 'SELECT id FROM orders WHERE "Customer" IN (5, 9995)'; }
 raises by_customer "kind = 'missing_index'" "substring(advice FROM 'CREATE.*')" \
     'CREATE INDEX CONCURRENTLY ON public.orders ("Customer");'
-check 'the advice runs' '' "$(ask "$(cat "$DIR/said")")"
+check 'the advice runs' '' "$(q "$(cat "$DIR/said")")"
 eventually is_gone "kind = 'missing_index'"
 
-ask 'DROP INDEX by_hash'
+q 'DROP INDEX by_hash'
 raises look_up "kind = 'statement_slower' AND subject LIKE '%md5%' AND summary LIKE '%plan changed.'" \
     "evidence->'rows_read_per_call_now'" 10000
 
@@ -83,9 +82,9 @@ for view in hour day week; do
     eventually holds "count(DISTINCT node_id) = 3 AND max(latency_p99_ms) > 0 FROM cairn_history_$view
                       WHERE cpu_percent > 0 AND memory_bytes > 0 AND disk_free_bytes <= disk_total_bytes"
 done
-stopped=$(ask 'SELECT now()')
+stopped=$(q 'SELECT now()')
 stop_node 2
-warns() { ask 'SELECT count(*) FROM cairn_history_week' | grep -q 'node 2 did not send'; }
+warns() { q 'SELECT count(*) FROM cairn_history_week' | grep -q 'node 2 did not send'; }
 eventually warns
 start_node 2
 eventually holds "sum(statements_per_second * seconds) >= 320 FROM cairn_history_week

@@ -160,7 +160,7 @@ is_inferred() {
 eventually is_inferred
 sql "$A" -c 'INSERT INTO receipt SELECT NULL, 1, 1 FROM generate_series(1, 20)'
 check_spread 'an inferred family' '5 1' shop till sale receipt
-check 'it has no options' '' "$(options_of sale)"
+check_silent 'it has no options' options_of sale
 sql "$A" -c 'ALTER TABLE till SET (tablets = 2)' -c 'ALTER TABLE receipt ADD id serial PRIMARY KEY'
 check 'it does not restrict DDL' 'sale shop' "$(ask 'SELECT member FROM cairn_colocated_tables ORDER BY member::text')"
 

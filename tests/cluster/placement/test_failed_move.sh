@@ -16,10 +16,8 @@ fill fixed 2000
 fill a.held 600
 
 # An open transaction keeps the move from ending until it is canceled.
-mkfifo "$DIR/holder"
-sql "$A" <"$DIR/holder" >/dev/null &
+feed 8 sql "$A" >/dev/null
 STARTED="$STARTED $!"
-exec 8>"$DIR/holder"
 echo 'BEGIN; SELECT FROM a.held LIMIT 1;' >&8
 eventually is_true "count(*) = 1 FROM pg_stat_activity WHERE state = 'idle in transaction' AND query ~ 'held'"
 sql "$A" -c "ALTER SYSTEM SET tablet_size_max = '400kB'" -c 'SELECT pg_reload_conf()' >/dev/null

@@ -21,10 +21,8 @@ INSERT INTO shop SELECT i, repeat(md5(i::text), 10) FROM generate_series(1, 1000
 SQL
 
 # An open transaction keeps the copy of the member from ending.
-mkfifo "$DIR/holder"
-sql "$A" <"$DIR/holder" >/dev/null &
+feed 8 sql "$A" >/dev/null
 STARTED="$STARTED $!"
-exec 8>"$DIR/holder"
 echo 'BEGIN; SELECT FROM sale;' >&8
 eventually is_true "count(*) = 1 FROM pg_stat_activity WHERE state = 'idle in transaction' AND query ~ 'sale'"
 set_size_max 128kB

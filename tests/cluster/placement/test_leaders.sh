@@ -28,10 +28,8 @@ stop_load
 check_load none
 round_is 'no statement failed while the leader followed the clients' $?
 
-mkfifo "$DIR/input"
-sql "$(node_url $gateway)" <"$DIR/input" >"$DIR/output" 2>&1 &
+feed 8 sql "$(node_url $gateway)" >"$DIR/output" 2>&1
 session=$!
-exec 8>"$DIR/input"
 echo "BEGIN; INSERT INTO tally VALUES (9, 9) RETURNING 'locked';" >&8
 eventually grep -q locked "$DIR/output"
 preferred=$((gateway % 3 + 1))

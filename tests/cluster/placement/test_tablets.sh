@@ -35,9 +35,7 @@ sql "$A" -c BEGIN -c 'INSERT INTO item VALUES (-1)' -c 'ALTER TABLE item SET (ta
 check 'rows of the same transaction' '3 2' "$(tablets_of item) $(sql "$B" -c 'SELECT count(*) FROM item WHERE id < 0')"
 
 # Resharding waits for an open transaction that uses the table, without blocking other sessions.
-mkfifo "$DIR/user"
-sql "$B" <"$DIR/user" >"$DIR/user.out" &
-exec 3>"$DIR/user"
+feed 3 sql "$B" >"$DIR/user.out"
 echo 'BEGIN; DELETE FROM item WHERE id = -1 RETURNING id;' >&3
 eventually grep -q 1 "$DIR/user.out"
 check 'lock_timeout' 'ERROR:  55P03' "$(state_of "$A" -c "SET lock_timeout = 50" -c 'ALTER TABLE item SET (tablets = 6)')"
@@ -103,7 +101,7 @@ has_grown() { [ "$(tablets_of acked)" -gt 16 ]; }
 eventually has_grown
 stop_load
 check 'what was ordered stays' '8 6' "$(tablets_of spread) $(tablets_of item)"
-check 'what has grown has no option' '' "$(sql "$B" -c "SELECT reloptions FROM pg_class WHERE relname = 'acked'")"
+check_silent 'what has grown has no option' sql "$B" -c "SELECT reloptions FROM pg_class WHERE relname = 'acked'"
 check 'in all groups' 3 "$(status tablet ls acked --plain | cut -f 4 | sort -u | wc -l)"
 check_load
 round_is 'what clients were told' $?

@@ -4,7 +4,6 @@
 . "$(dirname "$0")/../support/common.sh"
 export NODES="${NODES:-1}" OPTIMIZATIONS=plan_budget_us=off
 start_cluster "$1"
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 abandoned() { cat "$DIR"/nodes/*.log | grep -c plan_abandoned; }
 # The index on k finds a low bound at once. For a high bound, it leads to almost the whole table.
 # The checksum makes the high bounds slower with any plan, so that the index is tried for them.

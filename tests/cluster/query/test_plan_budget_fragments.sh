@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../support/common.sh"
 export CORES=2 OPTIMIZATIONS=plan_budget_us=eager,plan_budget_percent=0,lookup_join_switch=off
 start_cluster "$1"
-q() { sql "$(node_url "${2:-1}")" -c "$1" 2>&1; }
 has() { q "$2" "$3" | grep -c "$1"; }
 
 for tablets in 1 6; do

@@ -3,7 +3,6 @@
 . "$(dirname "$0")/../support/common.sh"
 export NODES="${NODES:-1}"
 FIXED_PLANS=1 start_cluster "$1"
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 plan() { sql "$(node_url "$NODES")" -c "EXPLAIN $1" | grep -v Lookup | grep -o 'using [a-z0-9_]*\|Plan Choice.*' | xargs; }
 pins() { q "SELECT count(*) FROM cairn_stat_plan_changes WHERE status = 'pinned'"; }
 plain() { echo "SELECT sum(v) FROM shown WHERE k < $1"; }

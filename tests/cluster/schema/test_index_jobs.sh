@@ -12,7 +12,6 @@ small=job_checkpoint_ms=1,backfill_request_bytes=4096,backfill_round_rows=4096,i
 [ "$ROWS" -lt 100000 ] || small=
 OPTIMIZATIONS=${OPTIMIZATIONS:-$small} start_cluster "$1"
 
-q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 indexes() { q "SELECT count(*) FILTER (WHERE indisvalid), count(*) FROM pg_index WHERE indrelid = 't'::regclass"; }
 verify() { check "$1" 0 "$(status check t >"$DIR/check" 2>&1 && echo 0 || cat "$DIR/check")"; }
 
@@ -52,7 +51,7 @@ CREATE UNIQUE INDEX CONCURRENTLY t_text ON t ((u::text) DESC) WHERE n % 2 = 0
 REINDEX INDEX CONCURRENTLY t_u
 END
 while read -r statement; do
-    check "$statement" '' "$(q "$statement")"
+    check_silent "$statement" q "$statement"
     [ "$ROWS" -ge 100000 ] || verify 'the indexes match beside the writers'
 done <"$DIR/builds"
 kill -ALRM "$LOAD_PID" # This ends pgbench as its time limit would.

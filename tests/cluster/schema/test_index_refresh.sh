@@ -13,17 +13,17 @@ for tenant in a b; do
         CREATE TABLE t (i int PRIMARY KEY) WITH (tablets = 3); CREATE UNIQUE INDEX ON t (key(i));
         INSERT INTO t SELECT generate_series(1, 100)"
 done
-check 'equal results leave no lock' '' "$(q "$(define a.base 'i + 0'); $locked")"
+check_silent 'equal results leave no lock' q "$(define a.base 'i + 0'); $locked"
 check 'another tenant is left alone' t "$(q "SET search_path = a; $(define base -i); $locked" 2)"
-check 'a change under another search path' '' "$(q "$(define b.base 'i * 2')" 3)"
+check_silent 'a change under another search path' q "$(define b.base 'i * 2')" 3
 check 'the indexes are current' 0 "$(q "BEGIN; $faults; COMMIT")"
 
 check 'duplicates' 1 "$(q "$(define a.base 1)" 2 | grep -c 'WARNING.*could not create unique index')"
-check 'the failed build has kept the entries' '' "$(q "$(define a.base -i); $locked")"
+check_silent 'the failed build has kept the entries' q "$(define a.base -i); $locked"
 
 q 'CREATE ROLE author; GRANT ALL ON SCHEMA a TO author; ALTER FUNCTION a.base OWNER TO author'
 check "another role's table" 1 "$(q "SET ROLE author; $(define a.base i)" | grep -c 'WARNING.*another role')"
-check 'an unchanged definition' '' "$(q "SET ROLE author; $(define a.base i)")"
+check_silent 'an unchanged definition' q "SET ROLE author; $(define a.base i)"
 
 q "$(define odd i); CREATE TABLE one AS SELECT 1 i; CREATE INDEX ON one (odd(i)); CREATE SEQUENCE calls"
 warns() { check "$1" WARNING "$(q "$2" | grep -o -E 'WARNING|ERROR')"; }

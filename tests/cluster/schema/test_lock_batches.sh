@@ -20,7 +20,7 @@ list() { each "$1" | paste -sd, -; }
 # Every table would cost at least one sync or round trip without batches.
 is_batched() {
     trips=$(metric sql_round_trips) syncs=$(metric log_syncs)
-    check "$1 succeeds" '' "$(q "SET client_min_messages = warning; $2")"
+    check_silent "$1 succeeds" q "SET client_min_messages = warning; $2"
     trips=$(($(metric sql_round_trips) - trips)) syncs=$(($(metric log_syncs) - syncs))
     check "$1 takes few round trips ($trips) and syncs ($syncs)" 1 \
         $((trips < TABLES / 2 && syncs < TABLES / 2))
@@ -59,10 +59,8 @@ check "a single lock writes few bytes ($bytes)" 1 $((bytes < 600))
 # While the statement waits for a table, it holds the earlier ones and none of the later ones.
 is_waiting() { [ "$(q "SELECT count(*) > 0 FROM pg_stat_activity WHERE query LIKE '$1%' AND wait_event_type = 'Lock'")" = t ]; }
 for mode in 'ACCESS SHARE' 'SHARE UPDATE EXCLUSIVE'; do
-    rm -f "$DIR/in" "$DIR/out" && mkfifo "$DIR/in"
-    sql "$(node_url $((node % 3 + 1)))" <"$DIR/in" >"$DIR/out" 2>&1 &
+    feed 8 sql "$(node_url $((node % 3 + 1)))" >"$DIR/out" 2>&1
     holder=$!
-    exec 8>"$DIR/in"
     echo "BEGIN; LOCK p20 IN $mode MODE; SELECT 'locked';" >&8
     eventually grep . "$DIR/out"
     q "ALTER TABLE p ADD \"$mode\" int" >"$DIR/alter" &
@@ -76,10 +74,8 @@ done
 # A table that loses its name while the statement waits for an earlier one is not locked.
 for statement in 'LOCK x, y' 'LOCK x, y IN ROW SHARE MODE' 'TRUNCATE x, y' 'DROP TABLE x, y'; do
     q 'CREATE TABLE x (); CREATE TABLE y ()'
-    rm -f "$DIR/in" "$DIR/out" && mkfifo "$DIR/in"
-    sql "$(node_url $((node % 3 + 1)))" <"$DIR/in" >"$DIR/out" 2>&1 &
+    feed 8 sql "$(node_url $((node % 3 + 1)))" >"$DIR/out" 2>&1
     holder=$!
-    exec 8>"$DIR/in"
     echo "BEGIN; LOCK x; SELECT 'locked';" >&8
     eventually grep . "$DIR/out"
     q "BEGIN; $statement; SELECT count(*) FROM pg_locks
@@ -95,5 +91,5 @@ done
 check 'the catalog and the tablets agree' true "$(q "SELECT cairn_check()::json->>'ok'")"
 is_batched 'DROP TABLE' 'DROP TABLE p'
 is_batched 'DROP SCHEMA' 'DROP SCHEMA s CASCADE'
-check 'the names are free' '' "$(q 'CREATE SCHEMA s; CREATE TABLE s.t7 (id int PRIMARY KEY); CREATE TABLE p7 ()')"
+check_silent 'the names are free' q 'CREATE SCHEMA s; CREATE TABLE s.t7 (id int PRIMARY KEY); CREATE TABLE p7 ()'
 end_rounds

@@ -10,10 +10,8 @@ start_cluster "$1"
 q() { sql -v VERBOSITY=terse "$(node_url 1)" -c "SET statement_timeout = '60s'" -c "${2:-}" -c "$1" 2>&1; }
 holds() { [ "$(q "SELECT EXISTS ($1)")" = t ]; }
 open_session() {
-    rm -f "$DIR/in" "$DIR/out" && mkfifo "$DIR/in"
-    sql "$(node_url 3)" <"$DIR/in" >"$DIR/out" 2>&1 &
+    feed 8 sql "$(node_url 3)" >"$DIR/out" 2>&1
     session=$!
-    exec 8>"$DIR/in"
     echo "BEGIN; $1; SELECT pg_backend_pid();" >&8
     eventually grep . "$DIR/out"
     user=$(cat "$DIR/out")
@@ -54,7 +52,7 @@ for change in 'TRUNCATE t' 'DROP TABLE t' 'ALTER TABLE t ADD z int' 'ALTER TABLE
     'CREATE INDEX CONCURRENTLY ON t (v)' 'ALTER TABLE t ADD FOREIGN KEY (v) REFERENCES parent'; do
     check "$change waits" 'ERROR:  canceling statement due to lock timeout' "$(q "$change" 'SET lock_timeout = 50')"
 done
-check 'a writer waits for neither' '' "$(q 'UPDATE t SET v = v WHERE id = 1' 'SET lock_timeout = 1')"
+check_silent 'a writer waits for neither' q 'UPDATE t SET v = v WHERE id = 1' 'SET lock_timeout = 1'
 close_session ''
 end_alter 'the rewrite comes first'
 wait "$index"

@@ -12,10 +12,8 @@ fresh() {
 }
 is_waiting() { q "SELECT 1 FROM pg_locks WHERE mode = 'AccessExclusiveLock' AND NOT granted" | grep 1; }
 open_session() {
-    rm -f "$DIR/in" && mkfifo "$DIR/in"
-    sql -v ON_ERROR_STOP=0 -v VERBOSITY=sqlstate "$(node_url 3)" <"$DIR/in" >"$DIR/out" 2>&1 &
+    feed 8 sql -v ON_ERROR_STOP=0 -v VERBOSITY=sqlstate "$(node_url 3)" >"$DIR/out" 2>&1
     session=$!
-    exec 8>"$DIR/in"
     echo "$1; SELECT 'ready';" >&8
     eventually grep ready "$DIR/out"
 }

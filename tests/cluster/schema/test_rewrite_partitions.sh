@@ -12,10 +12,8 @@ q() { sql "$(node_url 1)" -c "$1" 2>&1 | without_progress; }
 syncs() { metric_sum 1 log_syncs_total; }
 waits_for() { [ "$(q "SELECT count(*) FROM cairn_jobs WHERE phase LIKE 'waiting for process %table \"$1\"'")" = 1 ]; }
 open_session() {
-    rm -f "$DIR/in" "$DIR/out" && mkfifo "$DIR/in"
-    sql "$(node_url 3)" <"$DIR/in" >"$DIR/out" 2>&1 &
+    feed 8 sql "$(node_url 3)" >"$DIR/out" 2>&1
     session=$!
-    exec 8>"$DIR/in"
     echo "BEGIN; $1;" >&8
     eventually grep . "$DIR/out"
 }
@@ -32,7 +30,7 @@ open_session 'SELECT v FROM t20'
 sql "$(node_url 2)" -c 'ALTER TABLE t ALTER id TYPE bigint, ADD s serial' >"$DIR/alter" 2>&1 &
 alter=$!
 eventually waits_for t20
-check 'no other partition stays locked' '' "$(q 'SET lock_timeout = 5000; UPDATE t SET v = 1 WHERE k IN (19, 21)')"
+check_silent 'no other partition stays locked' q 'SET lock_timeout = 5000; UPDATE t SET v = 1 WHERE k IN (19, 21)'
 before=$(syncs)
 close_session 'UPDATE t20 SET v = 1'
 count=$(($(syncs) - before))

@@ -144,7 +144,7 @@ hold() {
 }
 fresh
 hold
-check 'a writer does not wait' '' "$(q 'SET lock_timeout = 1' 'UPDATE t SET v = 0 WHERE v = 100')"
+check_silent 'a writer does not wait' q 'SET lock_timeout = 1' 'UPDATE t SET v = 0 WHERE v = 100'
 check 'the job cannot pause' 'ERROR: 0A000 canceling' "$(q "SELECT cairn_job_pause($JOB)" "SELECT cairn_job_cancel($JOB)")"
 wait $client
 check 'its statement is canceled' 'ERROR: 57014' "$(cat "$DIR/client")"

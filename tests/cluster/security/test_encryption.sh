@@ -8,7 +8,6 @@
 OPTIMIZATIONS=paged_block_bytes=eager,partitioned_index_bytes=eager,index_part_bytes=eager,prefetch_lookups=eager,learning_table_rows=1,plan_trial_rows=eager,learning_warmup_rows=1,learning_execution_rows=1 start_cluster "$1"
 KEY=$DIR/key
 new_key() { od -An -tx1 -N32 /dev/urandom | tr -d ' \n' && echo; }
-q() { sql "$(node_url "${AT:-1}")" -c "$1" 2>&1; }
 marked() { grep -r -a -l -F MARKER "$@" | wc -l; }
 # The marker is in the keys, which the manifest also stores, and in values that do not compress.
 fill() { q "INSERT INTO t SELECT 'MARKER' || i, md5(i::text) || 'MARKER' FROM generate_series($1, $2) i"; }

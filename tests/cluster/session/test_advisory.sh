@@ -9,11 +9,8 @@ start_cluster "$1"
 
 # Opens a persistent session. `say N TEXT` sends it a statement and prints the one-line result.
 open_session() {
-    mkfifo "$DIR/in"
     : >"$DIR/out"
-    psql -X -q -A -t "$(node_url "$1")" <"$DIR/in" >"$DIR/out" 2>&1 &
-    exec 3>"$DIR/in"
-    rm "$DIR/in"
+    feed 3 psql -X -q -A -t "$(node_url "$1")" >"$DIR/out" 2>&1
 }
 close_session() { exec 3>&-; }
 say() {

@@ -11,10 +11,7 @@ check "PostgreSQL's answers" "0 failed" "$(sed -n '$s/.*passed, //p' "$DIR/slt")
 
 # NODE: opens a session, to which `say TEXT` sends statements and prints psql's output
 open_session() {
-    rm -f "$DIR/in"
-    mkfifo "$DIR/in"
-    psql -X -q -A -t "$(node_url "$1")" <"$DIR/in" >>"$DIR/out" 2>&1 &
-    exec 3>"$DIR/in"
+    feed 3 psql -X -q -A -t "$(node_url "$1")" >>"$DIR/out" 2>&1
 }
 say() {
     : >"$DIR/out"

@@ -50,10 +50,8 @@ wait $holder $waiter
 check "the waiter is served afterwards" 4800000 "$(cat "$DIR/served")"
 
 # The statement that has the memory waits for a row lock of the transaction that needs memory.
-mkfifo "$DIR/input"
-sql "$url" <"$DIR/input" >"$DIR/locker" 2>&1 &
+feed 3 sql "$url" >"$DIR/locker" 2>&1
 locker=$!
-exec 3>"$DIR/input"
 echo "BEGIN; UPDATE t SET h = h WHERE id = 2; SET application_name = locker;" >&3
 eventually is_in_state "application_name = 'locker'"
 sql "$url" -c "DO \$\$ $hold UPDATE t SET h = left(v, 3) WHERE id = 2; END \$\$" 3>&- &

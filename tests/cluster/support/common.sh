@@ -17,6 +17,8 @@
 #   check_load [ALLOWED]       verifies the recorded outcomes through each node
 #   check NAME WANTED GOT      counts a comparison as passed or failed
 #   check_absent NAME PATTERN COMMAND...   checks that the command succeeds and prints no such line
+#   check_silent NAME COMMAND...           checks that the command succeeds and prints nothing
+#   sql, q, feed               run SQL, and keep a session open (sessions.sh)
 #   round_is WHAT STATUS       counts a round; `end_rounds` prints the totals and exits
 #   skip REASON                ends a script that cannot run, or cannot go on, on this machine
 #   note_leaders, may_retry WHAT   allow a retry only if a node has logged a change of leader
@@ -38,6 +40,7 @@
 # All nodes stop when the script exits. The script fails if an assertion failed in a node, even
 # during shutdown. BUILD_DIR may be build/asan or build/tsan, and a sanitizer report fails it too.
 set -u
+. tests/cluster/support/sessions.sh
 export TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp ${TSAN_OPTIONS:-}"
 # Some scripts preload clock.so, which AddressSanitizer refuses by default.
 export ASAN_OPTIONS="verify_asan_link_order=0 ${ASAN_OPTIONS:-}"
@@ -171,9 +174,6 @@ node_pid() { of_node "$1" pid; }
 node_url() { of_node "$1" sql; }
 node_http() { of_node "$1" http; }
 node_store() { of_node "$1" store; }
-sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
-# Removes the notices that cairn_check() sends only on a slow machine.
-without_progress() { sed '/^NOTICE:  checking /d'; }
 
 kill_node() { kill -KILL "$(node_pid "$1")"; }
 stop_node() {
@@ -313,6 +313,9 @@ check_absent() { # NAME EXTENDED_PATTERN COMMAND...
     else
         check "$absent_name" 'exit status 0' "exit status $?: $(tail -n 3 "$DIR/check_absent.out")"
     fi
+}
+check_silent() { # NAME COMMAND...
+    check "$1" '' "$(shift; "$@" || echo "exit status $?")"
 }
 ends() { # STATUS TEXT ARGUMENT...: checks that cairnctl exits with STATUS and prints TEXT
     want=$1 text=$2

@@ -2,12 +2,10 @@
 # findings.sh contains the functions that the tests of cairnctl check share. Source it after
 # common.sh.
 #
-#   q SQL                     runs SQL on node $AT (default 1), in database $DB (default cairn)
 #   findings [ARG...]         prints "KIND OBJECT, ..." for the findings of cairnctl check
 #   repair_all                runs the repair commands of the last `findings`, and expects a clean check afterwards
 #   preload_icu BUILD ICU     sets LD_PRELOAD to other_icu.c with the setting ICU
 #   start_with_icu BUILD ICU  starts one node that has lost all other libraries, and moves its databases to this one
-q() { sql "$(node_url "${AT:-1}" | sed "s#/[^/]*\$#/${DB:-cairn}#")" -c "$1" 2>&1; }
 findings() {
     status check --plain --quiet "$@" >"$DIR/findings" 2>&1
     awk -F '\t' '{ printf "%s%s %s", (NR > 1 ? ", " : ""), $1, $4 }' "$DIR/findings"

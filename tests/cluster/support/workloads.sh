@@ -90,7 +90,7 @@ check_workloads() {
     round_is "$(tail -n 1 "$DIR/lists")" $lists_status
     echo "$(count_lines run_tpcc) TPC-C transactions, $(count_lines draw_values) values of each sequence"
     for n in 1 2 3; do
-        check "TPC-C's consistency through node $n" '' "$(tpcc_violations "$(node_url $n)")"
+        check_silent "TPC-C's consistency through node $n" tpcc_violations "$(node_url $n)"
         check "the order of the values through node $n" '' "$(cut -d '|' -f 1 "$DIR/draw_values.$n" | sort -n -c 2>&1)"
     done
     check 'repeated values' '' "$(repeated_values 1)"

@@ -9,15 +9,13 @@ ready() { q "SELECT string_agg(k::text, ' ' ORDER BY k) FROM outbox WHERE x < pg
 
 AT=2 q "BEGIN; INSERT INTO outbox VALUES (1); PREPARE TRANSACTION 'first'"
 q 'INSERT INTO outbox VALUES (2)'
-check 'a prepared transaction holds back later ones' '' "$(ready)"
+check_silent 'a prepared transaction holds back later ones' ready
 AT=3 q "COMMIT PREPARED 'first'"
 check 'until it commits' '1 2' "$(ready)"
 
 # This transaction has an ID but no locks, so only the check at its commit can stop it.
-mkfifo "$DIR/commands"
-sql "$(node_url 3)" <"$DIR/commands" >"$DIR/late" 2>&1 &
+feed 5 sql "$(node_url 3)" >"$DIR/late" 2>&1
 late=$!
-exec 5>"$DIR/commands"
 echo 'BEGIN; SELECT pg_current_xact_id();' >&5
 eventually test -s "$DIR/late"
 q 'INSERT INTO outbox VALUES (3)'

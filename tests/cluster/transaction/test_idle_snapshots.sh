@@ -9,10 +9,8 @@ is_kept() { [ "$(age)" -ge 2 ]; }
 is_released() { [ "$(age)" -eq 0 ]; }
 
 sql "$url" -c 'CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 5000)'
-mkfifo "$DIR/statements"
-sql "$url" <"$DIR/statements" >"$DIR/answers" &
+feed 8 sql "$url" >"$DIR/answers"
 client=$!
-exec 8>"$DIR/statements"
 
 echo 'BEGIN; DELETE FROM t WHERE id = 1; DECLARE c CURSOR FOR SELECT id FROM t ORDER BY id; FETCH c;' >&8
 eventually is_kept

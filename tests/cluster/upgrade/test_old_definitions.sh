@@ -42,11 +42,11 @@ is_unchanged 'after the upgrade'
 check 'the forms that an older node can read' 't t t t' "$(has_older_forms)"
 check 'finalizing' 0 "$(ctl upgrade finalize --wait | cut -c 1)"
 check 'the newer forms' 'f f f f' "$(has_older_forms)"
-check 'a later cast' '' "$(q "CREATE FUNCTION face(mood) RETURNS text RETURN '?'; CREATE CAST (mood AS text) WITH FUNCTION face")"
+check_silent 'a later cast' q "CREATE FUNCTION face(mood) RETURNS text RETURN '?'; CREATE CAST (mood AS text) WITH FUNCTION face"
 is_unchanged 'after finalizing'
 check 'findings' '' "$(findings)"
 check_absent 'printing' "$(printf '[\001\002]')" pg_dump -s "$url"
-check 'copying' '' "$(q 'CREATE DATABASE copied TEMPLATE cairn')"
+check_silent 'copying' q 'CREATE DATABASE copied TEMPLATE cairn'
 database=copied
 is_unchanged 'in a copy of the database'
 end_rounds

@@ -4,7 +4,6 @@
 . "$(dirname "$0")/../support/common.sh"
 use_ram_disk
 NODES=1 start_cluster "$1"
-ask() { sql "$(node_url 1)" -c "$1" 2>&1; }
 sql "$(node_url 1)" <<'SQL' || exit 1
 CREATE TABLE card (id int PRIMARY KEY, a int UNIQUE, b int, c int, amount numeric, EXCLUDE USING gist (int4range(c, c + 2) WITH &&));
 CREATE UNIQUE INDEX ON card (abs(b)) WHERE b > 0;
@@ -29,7 +28,7 @@ END $$;
 SELECT FROM pg_create_logical_replication_slot('feed', 'test_decoding');
 SQL
 while read -r splits change; do
-    check "$change" "$splits|t" "$(ask "UPDATE card SET $change" && ask 'SELECT * FROM replay()')"
+    check "$change" "$splits|t" "$(q "UPDATE card SET $change" && q 'SELECT * FROM replay()')"
 done <<'END'
 0 a = a + 1
 0 a = a - 1
@@ -44,11 +43,11 @@ done <<'END'
 END
 for seed in $(seq "${SEEDS:-5}"); do
     shuffled() { echo "rank() OVER (ORDER BY md5('$seed$1' || id))"; }
-    check "seed $seed" t "$(ask "UPDATE card SET a = nullif(x % 41, $seed), b = y - $seed % 3 * 15, c = z * (2 + $seed % 4)
+    check "seed $seed" t "$(q "UPDATE card SET a = nullif(x % 41, $seed), b = y - $seed % 3 * 15, c = z * (2 + $seed % 4)
         FROM (SELECT id, $(shuffled a) x, $(shuffled b) y, $(shuffled c) z FROM card) s WHERE s.id = card.id" &&
-        ask 'SELECT is_equal FROM replay()')"
+        q 'SELECT is_equal FROM replay()')"
 done
-ask "SET statement_mem_limit = '16MB'; UPDATE long SET place = place + 1"
-check 'a chain that spills' 20000 "$(ask "SELECT count(*) FROM pg_logical_slot_get_changes('feed', NULL, NULL) WITH ORDINALITY
+q "SET statement_mem_limit = '16MB'; UPDATE long SET place = place + 1"
+check 'a chain that spills' 20000 "$(q "SELECT count(*) FROM pg_logical_slot_get_changes('feed', NULL, NULL) WITH ORDINALITY
     WHERE starts_with(data, 'table public.long: UPDATE: id[integer]:' || 20002 - ordinality || ' ')")"
 end_rounds
