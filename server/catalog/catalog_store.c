@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/runtime/task.h"
 #include "planner/catalog/cluster_setting.h"
+#include "planner/catalog/relation_part.h"
 #include "storage/kv_table_lock.h"
 
 /* ---- one row --------------------------------------------------------------------------------- */
@@ -181,10 +182,7 @@ static bool has_name(const struct cat_object *obj, uint32_t namespace_oid, const
         return false;
     if (strcmp(obj->name, name) == 0)
         return true;
-    for (uint32_t i = 0; obj->relation && i < obj->relation->n_indexes; i++)
-        if (strcmp(obj->relation->indexes[i].name, name) == 0)
-            return true;
-    return false;
+    return cat_index_named(obj, name) != NULL;
 }
 
 /* Names of `of` that `other` has not: added or removed. */

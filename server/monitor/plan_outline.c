@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/json_writer.h"
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/plan/plan_foreign.h"
 #include "planner/plan/plan_index.h"
 #include "planner/plan/plan_op.h"
@@ -97,11 +98,7 @@ static plan_off find_fragment(const struct plan *plan, uint32_t number)
 
 static const struct cat_index *find_index(const struct builder *b, uint32_t table_oid, uint32_t oid)
 {
-    const struct cat_object *table = oid ? catalog_view_object(b->view, table_oid) : NULL;
-    for (uint32_t i = 0; table && i < table->relation->n_indexes; i++)
-        if (table->relation->indexes[i].oid == oid)
-            return &table->relation->indexes[i];
-    return NULL;
+    return oid ? cat_index_by_oid(catalog_view_object(b->view, table_oid), oid) : NULL;
 }
 
 static bool is_secondary(const struct builder *b, uint32_t table_oid, uint32_t index_oid)

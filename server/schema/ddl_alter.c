@@ -282,19 +282,8 @@ static int add_column(struct ddl *d, const struct cat_object *old,
 
 static bool constraint_uses(const struct cat_constraint *c, int32_t attnum)
 {
-    for (uint32_t i = 0; i < c->n_columns; i++)
-        if (c->columns[i] == attnum)
-            return true;
-    return bound_uses(c->check_expr, attnum);
-}
-
-static void remove_constraint(struct cat_relation *r, uint32_t oid)
-{
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < r->n_constraints; i++)
-        if (r->constraints[i].oid != oid)
-            r->constraints[n++] = r->constraints[i];
-    r->n_constraints = n;
+    return cat_attnums_contain(c->columns, c->n_columns, attnum) ||
+           bound_uses(c->check_expr, attnum);
 }
 
 /* Takes out the indexes and constraints of a column (attnum) or of a constraint. */
@@ -312,7 +301,7 @@ static int remove_parts(struct ddl *d, struct cat_object *table, int32_t attnum,
                 return rc;
         }
         if (gone && attnum && r->indexes[i].constraint_oid)
-            remove_constraint(r, r->indexes[i].constraint_oid);
+            cat_constraint_remove(r->constraints, &r->n_constraints, r->indexes[i].constraint_oid);
         if (!gone)
             r->indexes[n++] = r->indexes[i];
     }
@@ -505,15 +494,6 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
     return rc || !parent ? rc : ddl_reference(d, parent, oid, true, err);
 }
 
-static const struct cat_constraint *find_constraint(const struct cat_object *table,
-                                                    const char *name)
-{
-    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
-        if (strcmp(table->relation->constraints[i].name, name) == 0)
-            return &table->relation->constraints[i];
-    return NULL;
-}
-
 static int drop_constraint(struct ddl *d, const struct cat_object *old,
                            const struct ast_alter_table_cmd *cmd, struct err *err);
 
@@ -583,7 +563,7 @@ static bool refers_otherwise(const struct cat_object *table, uint32_t parent, ui
 static int drop_constraint(struct ddl *d, const struct cat_object *old,
                            const struct ast_alter_table_cmd *cmd, struct err *err)
 {
-    const struct cat_constraint *c = find_constraint(old, cmd->name);
+    const struct cat_constraint *c = cat_constraint_named(old, cmd->name);
     if (!c && cmd->missing_ok) {
         session_notice(d->s, "NOTICE", ERR_OK,
                        "constraint \"%s\" of relation \"%s\" does not exist, skipping", cmd->name,
@@ -603,13 +583,13 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
     if (rc)
         return rc;
     old = catalog_view_object(d->view, oid);
-    c = find_constraint(old, cmd->name);
+    c = cat_constraint_named(old, cmd->name);
     uint32_t parent =
         c->kind == 'f' && !refers_otherwise(old, c->ref_table, c->oid) ? c->ref_table : 0;
     if (c->kind == 'f')
         rc = ddl_lock_object(d, c->ref_table, KV_ACCESS_EXCLUSIVE, err);
     old = catalog_view_object(d->view, oid);
-    c = find_constraint(old, cmd->name);
+    c = cat_constraint_named(old, cmd->name);
     if (rc || bug_if(!c, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(old);
@@ -630,7 +610,7 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
 static int validate_constraint(struct ddl *d, const struct cat_object *old,
                                const struct ast_alter_table_cmd *cmd, struct err *err)
 {
-    const struct cat_constraint *c = find_constraint(old, cmd->name);
+    const struct cat_constraint *c = cat_constraint_named(old, cmd->name);
     if (!c)
         return err_set(err, ERR_UNDEFINED_OBJECT,
                        "constraint \"%s\" of relation \"%s\" does not exist", cmd->name, old->name);
@@ -644,7 +624,7 @@ static int validate_constraint(struct ddl *d, const struct cat_object *old,
     if (rc)
         return rc;
     struct cat_object *copy = cat_object_copy(old);
-    ((struct cat_constraint *)find_constraint(copy, cmd->name))->validated = true;
+    ((struct cat_constraint *)cat_constraint_named(copy, cmd->name))->validated = true;
     return ddl_put(d, old, copy, err);
 }
 

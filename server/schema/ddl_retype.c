@@ -69,14 +69,6 @@ int ddl_take_storages(struct cat_object *table, const struct cat_object *twin, s
     return rc;
 }
 
-static bool has_column(const int32_t *columns, uint32_t n, int32_t attnum)
-{
-    for (uint32_t i = 0; i < n; i++)
-        if (columns[i] == attnum)
-            return true;
-    return false;
-}
-
 /* Foreign keys of another table, or of the same, that point at the column. */
 static int check_pointing(struct ddl *d, uint32_t child_oid, uint32_t oid, int32_t attnum,
                           struct err *err)
@@ -89,7 +81,7 @@ static int check_pointing(struct ddl *d, uint32_t child_oid, uint32_t oid, int32
     for (uint32_t i = 0; i < child->relation->n_constraints && !rc; i++) {
         const struct cat_constraint *c = &child->relation->constraints[i];
         if (c->kind == 'f' && c->ref_table == oid &&
-            has_column(c->ref_columns, c->n_ref_columns, attnum))
+            cat_attnums_contain(c->ref_columns, c->n_ref_columns, attnum))
             rc = ddl_recheck_foreign_key(d, child, c, err);
     }
     cat_object_unref(child);
@@ -105,9 +97,9 @@ static int check_constraints(struct ddl *d, uint32_t oid, int32_t attnum, bool w
     for (uint32_t i = 0; i < r->n_constraints && !rc; i++) {
         const struct cat_constraint *c = &r->constraints[i];
         if (with_checks && c->kind == 'c' && c->validated &&
-            has_column(c->columns, c->n_columns, attnum))
+            cat_attnums_contain(c->columns, c->n_columns, attnum))
             rc = ddl_validate_check(d, table, c, err);
-        else if (c->kind == 'f' && has_column(c->columns, c->n_columns, attnum))
+        else if (c->kind == 'f' && cat_attnums_contain(c->columns, c->n_columns, attnum))
             rc = ddl_recheck_foreign_key(d, table, c, err);
     }
     for (uint32_t i = 0; i < r->n_referenced_by && !rc; i++)
@@ -186,7 +178,7 @@ static bool points_at(const struct cat_object *child, uint32_t oid, int32_t attn
     for (uint32_t i = 0; child && i < child->relation->n_constraints; i++) {
         const struct cat_constraint *c = &child->relation->constraints[i];
         if (c->kind == 'f' && c->ref_table == oid &&
-            has_column(c->ref_columns, c->n_ref_columns, attnum))
+            cat_attnums_contain(c->ref_columns, c->n_ref_columns, attnum))
             return true;
     }
     return false;
@@ -199,7 +191,7 @@ int ddl_lock_other_ends(struct ddl *d, const struct cat_object *table, int32_t a
     int rc = 0;
     for (uint32_t i = 0; i < r->n_constraints && !rc; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        if (c->kind == 'f' && has_column(c->columns, c->n_columns, attnum))
+        if (c->kind == 'f' && cat_attnums_contain(c->columns, c->n_columns, attnum))
             rc = ddl_lock_object(d, c->ref_table, KV_ACCESS_EXCLUSIVE, err);
     }
     for (uint32_t i = 0; i < r->n_referenced_by && !rc; i++)

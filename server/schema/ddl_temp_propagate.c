@@ -153,21 +153,13 @@ static int follow_fields(struct ddl *d, const struct cat_object *table,
     return 0;
 }
 
-static bool has_attnum(const int32_t *attnums, uint32_t n, int32_t attnum)
-{
-    for (uint32_t i = 0; i < n; i++)
-        if (attnums[i] == attnum)
-            return true;
-    return false;
-}
-
 static bool reads_column(const struct cat_object *obj, int32_t attnum)
 {
     const struct cat_trigger *t = obj->trigger;
     if (t)
-        return has_attnum(t->columns, t->n_columns, attnum) || bound_uses(t->when, attnum);
+        return cat_attnums_contain(t->columns, t->n_columns, attnum) || bound_uses(t->when, attnum);
     if (obj->policy)
-        return has_attnum(obj->policy->columns, obj->policy->n_columns, attnum);
+        return cat_attnums_contain(obj->policy->columns, obj->policy->n_columns, attnum);
     if (obj->class_oid != CLASS_COLUMN_GROUP)
         return false;
     struct column_group group = column_group_of(obj);

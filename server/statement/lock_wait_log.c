@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "planner/catalog/relation_part.h"
 #include "server/lock/object_lock.h"
 #include "server/monitor/gather.h"
 #include "server/monitor/lock_graph.h"
@@ -54,28 +55,14 @@ static const struct stat_record *find_edge(const struct record_set *locks, uint3
     return NULL;
 }
 
-/* Returns the table whose rows or index entries are in `storage`, or NULL. */
-static const struct cat_object *find_table(const struct catalog *catalog, uint64_t storage)
-{
-    const struct cat_object *object;
-    for (uint64_t at = 0; storage && (object = catalog_next(catalog, &at));) {
-        if (object->relation && object->relation->storage == storage)
-            return object;
-        for (uint32_t i = 0; object->relation && i < object->relation->n_indexes; i++)
-            if (object->relation->indexes[i].storage == storage)
-                return object;
-    }
-    return NULL;
-}
-
 /* Uses PostgreSQL's words. `edge` is NULL if the lock's node did not answer. */
 static void describe_lock(struct watched_wait *w, const struct stat_record *edge)
 {
     const struct session *s = w->session;
     const struct cat_object *table =
-        s->awaits.oid
-            ? catalog_find(s->view.catalog, s->awaits.oid)
-            : find_table(s->view.catalog, edge ? (uint64_t)edge->values[EDGE_STORAGE] : 0);
+        s->awaits.oid ? catalog_find(s->view.catalog, s->awaits.oid)
+                      : catalog_find_by_storage(s->view.catalog,
+                                                edge ? (uint64_t)edge->values[EDGE_STORAGE] : 0);
     if (s->awaits.oid)
         snprintf(w->lock, sizeof w->lock, "%s on relation %u of database %u",
                  object_mode_name(s->awaits.mode), s->awaits.oid, s->db_oid);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/runtime/hlc.h"
+#include "planner/catalog/relation_part.h"
 #include "server/catalog/icu/icu_need.h"
 #include "server/catalog/node_catalog.h"
 #include "server/security/login.h"
@@ -204,15 +205,8 @@ static void list_disk(struct task *task, struct sql_node *node, struct troubles 
 /* Whose rows a storage holds. */
 static const char *table_of(const struct catalog *catalog, uint64_t storage)
 {
-    const struct cat_object *obj;
-    for (uint64_t at = 0; catalog && (obj = catalog_next(catalog, &at));) {
-        bool own = obj->relation && obj->relation->storage == storage;
-        for (uint32_t i = 0; obj->relation && !own && i < obj->relation->n_indexes; i++)
-            own = obj->relation->indexes[i].storage == storage;
-        if (own)
-            return obj->name;
-    }
-    return "a system table";
+    const struct cat_object *table = catalog ? catalog_find_by_storage(catalog, storage) : NULL;
+    return table ? table->name : "a system table";
 }
 
 static void list_damage(struct task *task, struct sql_node *node, struct troubles *t)

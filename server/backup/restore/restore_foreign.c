@@ -3,6 +3,7 @@
 
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/relation_part.h"
 #include "server/backup/restore/restore_match.h"
 #include "server/schema/common/ddl_class.h"
 
@@ -40,20 +41,12 @@ static bool translate_columns(struct restore_plan *p, const struct planned_key *
     return true;
 }
 
-static struct cat_constraint *find_named(const struct cat_object *table, const char *name)
-{
-    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
-        if (strcmp(table->relation->constraints[i].name, name) == 0)
-            return &table->relation->constraints[i];
-    return NULL;
-}
-
 /* A child that was restored before its parent references the renamed original. Its key is replaced,
  * so that the order of the two restores does not matter. */
 static const char *check_existing_child(struct restore_plan *p, const struct planned_key *planned,
                                         const struct cat_object *child)
 {
-    const struct cat_constraint *own = find_named(child, planned->key->name);
+    const struct cat_constraint *own = cat_constraint_named(child, planned->key->name);
     const struct cat_object *renamed = restore_match_original(p, planned->saved[PARENT]);
     bool has_partitions = is_partitioned(child) || is_partition(child);
     if (!own)
@@ -144,7 +137,8 @@ static int create_key(struct restore_plan *p, const struct planned_key *planned,
     bool is_incoming = child_oid == planned->existing_oid;
     const struct cat_object *child = catalog_view_object(d->view, child_oid);
     struct cat_object *borrowing = cat_object_copy(child);
-    struct cat_constraint *replaced = is_incoming ? find_named(borrowing, key.name) : NULL;
+    struct cat_constraint *replaced =
+        is_incoming ? cat_constraint_named(borrowing, key.name) : NULL;
     uint32_t old_parent_oid = replaced ? replaced->ref_table : 0;
     *(replaced ? replaced : ddl_append_constraint(borrowing)) = key;
     ddl_put_part_comment(borrowing, key.oid,

@@ -8,6 +8,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/distribution.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule_policy.h"
 #include "server/backup/restore/restore_foreign.h"
@@ -183,7 +184,6 @@ static void leave_out_computed_indexes(struct restore_plan *p, struct cat_object
     struct cat_relation *r = table->relation;
     for (uint32_t i = r->n_indexes; i-- > 0;) {
         const struct cat_index *x = &r->indexes[i];
-        uint32_t kept = 0;
         if (!(x->predicate || index_has_expressions(x)) ||
             !(p->converts || likely_schemas_are_needed(p->d, table, likely_schemas_part_of(x))))
             continue;
@@ -191,10 +191,7 @@ static void leave_out_computed_indexes(struct restore_plan *p, struct cat_object
                           "index \"%s\" was not restored: it uses user-defined functions or types, "
                           "and the role that owned the table does not exist",
                           x->name);
-        for (uint32_t k = 0; k < r->n_constraints; k++)
-            if (r->constraints[k].oid != x->constraint_oid)
-                r->constraints[kept++] = r->constraints[k];
-        r->n_constraints = kept;
+        cat_constraint_remove(r->constraints, &r->n_constraints, x->constraint_oid);
         r->n_indexes--;
         memmove(&r->indexes[i], &r->indexes[i + 1], (r->n_indexes - i) * sizeof *x);
     }

@@ -3,6 +3,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/relation_part.h"
 #include "server/backup/restore/restore_locale.h"
 #include "server/backup/restore/restore_match.h"
 
@@ -63,10 +64,9 @@ static bool is_replaced(const struct restore_plan *p, const struct cat_object *s
 static uint32_t find_index(const struct cat_object *here, const struct cat_object *saved,
                            const struct cat_index *old)
 {
-    for (uint32_t i = 0; here && i < here->relation->n_indexes; i++)
-        if (strcmp(here->relation->indexes[i].name, old->name) == 0)
-            return here->relation->indexes[i].oid;
-    const struct cat_index *alike = here ? partition_match_index(saved, old, here) : NULL;
+    const struct cat_index *alike = cat_index_named(here, old->name);
+    if (here && !alike)
+        alike = partition_match_index(saved, old, here);
     return alike ? alike->oid : 0;
 }
 

@@ -94,10 +94,7 @@ static int alter_table(const struct catalog_row *row, const char *before, const 
 static struct cat_constraint *find_constraint(const struct catalog_row *row,
                                               const struct cat_object *table)
 {
-    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
-        if (strcmp(table->relation->constraints[i].name, row->keys[1]) == 0)
-            return &table->relation->constraints[i];
-    return NULL;
+    return cat_constraint_named(table, row->keys[1]);
 }
 
 static int set_validated(const struct catalog_row *row, struct err *err)

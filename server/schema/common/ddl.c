@@ -173,18 +173,8 @@ bool ddl_name_taken(const struct ddl *d, uint32_t namespace_oid, const char *nam
 
 static bool has_own_name(const struct cat_object *self, const char *name)
 {
-    if (!self)
-        return false;
-    if (strcmp(self->name, name) == 0)
-        return true;
-    for (uint32_t i = 0; i < self->relation->n_indexes; i++)
-        if (self->relation->indexes[i].name && strcmp(self->relation->indexes[i].name, name) == 0)
-            return true;
-    for (uint32_t i = 0; i < self->relation->n_constraints; i++)
-        if (self->relation->constraints[i].name &&
-            strcmp(self->relation->constraints[i].name, name) == 0)
-            return true;
-    return false;
+    return self && (strcmp(self->name, name) == 0 || cat_index_named(self, name) ||
+                    cat_constraint_named(self, name));
 }
 
 /* Returns true if a table of the schema other than `self` has a constraint of this name. The copies
@@ -558,18 +548,11 @@ int ddl_refuse_index(struct ddl *d, const struct ast_range_var *rv, struct err *
 static bool has_part(const struct cat_object *obj, uint32_t part)
 {
     const struct cat_relation *r = obj->relation;
-    for (uint32_t i = 0; obj->type && i < obj->type->n_constraints; i++)
-        if (obj->type->constraints[i].oid == part)
-            return true;
+    if (cat_constraint_by_oid(obj, part) || cat_index_by_oid(obj, part))
+        return true;
     if (!r)
         return false;
     const struct cat_column *c = part < CATALOG_OID_FIRST ? cat_column_at(r, (int32_t)part) : NULL;
-    for (uint32_t i = 0; i < r->n_indexes; i++)
-        if (r->indexes[i].oid == part)
-            return true;
-    for (uint32_t i = 0; i < r->n_constraints; i++)
-        if (r->constraints[i].oid == part)
-            return true;
     return part == ROW_TYPE_COMMENT_PART || (c && !c->dropped);
 }
 

@@ -25,6 +25,7 @@
 #ifndef CAIRN_SERVER_SCHEMA_COMMON_DDL_INT_H
 #define CAIRN_SERVER_SCHEMA_COMMON_DDL_INT_H
 
+#include "planner/catalog/relation_part.h"
 #include "server/builtin/host.h"
 #include "server/catalog/catalog_store.h"
 #include "server/lock/object_lock.h"

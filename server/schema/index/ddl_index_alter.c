@@ -14,17 +14,10 @@ static void store_target(struct ddl *d, struct cat_object *table, struct cat_ind
     enum { TARGET_MAX = 10000 };
     if (d->s->node->store && store_level(d->s->node->store) < KV_LEVEL_LIVE_DATA)
         return;
-    const char *name = arena_printf(d->arena, SCOPE_STATISTICS "%u=", column);
-    const char **options = arena_array(table->arena, const char *, x->n_options + 1);
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < x->n_options; i++)
-        if (!scoped_option_in(x->options[i], name))
-            options[count++] = x->options[i];
-    if (target >= 0)
-        options[count++] = arena_printf(table->arena, "%s%d", name,
-                                        target < TARGET_MAX ? (int)target : TARGET_MAX);
-    x->options = options;
-    x->n_options = count;
+    const char *name = arena_printf(d->arena, SCOPE_STATISTICS "%u", column);
+    const char *value =
+        arena_printf(d->arena, "%d", target < TARGET_MAX ? (int)target : TARGET_MAX);
+    cat_option_set(&x->options, &x->n_options, name, target < 0 ? NULL : value, table->arena);
 }
 
 static int set_statistics(struct ddl *d, struct cat_object *table, struct cat_index *x,

@@ -42,16 +42,6 @@ static int read_value(struct ddl *d, const struct index_option *o, const struct 
     return 0;
 }
 
-static void forget_option(struct cat_index *x, const char *name)
-{
-    size_t len = strlen(name);
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < x->n_options; i++)
-        if (strncmp(x->options[i], name, len) != 0 || x->options[i][len] != '=')
-            x->options[n++] = x->options[i];
-    x->n_options = n;
-}
-
 static int add_option(struct ddl *d, struct cat_object *table, struct cat_index *x,
                       const struct ast_def_elem *e, struct err *err)
 {
@@ -62,11 +52,7 @@ static int add_option(struct ddl *d, struct cat_object *table, struct cat_index 
     int rc = read_value(d, o, e, &value, err);
     if (rc)
         return rc;
-    const char **grown = arena_array(table->arena, const char *, x->n_options + 1);
-    if (x->n_options)
-        memcpy(grown, x->options, x->n_options * sizeof *grown);
-    grown[x->n_options++] = arena_printf(table->arena, "%s=%s", o->name, value);
-    x->options = grown;
+    cat_option_set(&x->options, &x->n_options, o->name, value, table->arena);
     return 0;
 }
 
@@ -76,7 +62,7 @@ int ddl_index_set_options(struct ddl *d, struct cat_object *table, struct cat_in
     int rc = 0;
     for (uint32_t i = 0; i < ast_count(options) && !rc; i++) {
         const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
-        forget_option(x, e->name);
+        cat_option_set(&x->options, &x->n_options, e->name, NULL, table->arena);
         rc = reset ? 0 : add_option(d, table, x, e, err);
     }
     return rc;

@@ -15,14 +15,6 @@ static const struct cat_object *now(const struct ddl *d, uint32_t oid)
     return catalog_view_object(d->view, oid);
 }
 
-static struct cat_constraint *constraint_named(const struct cat_object *table, const char *name)
-{
-    for (uint32_t i = 0; name && i < table->relation->n_constraints; i++)
-        if (strcmp(table->relation->constraints[i].name, name) == 0)
-            return &table->relation->constraints[i];
-    return NULL;
-}
-
 /* ---- checks for becoming a child ---- */
 
 int ddl_inherit_check_type(const struct cat_column *above, const struct cat_object *table,
@@ -76,7 +68,7 @@ int ddl_inherit_check_column(const struct cat_column *above, const struct cat_ob
 static int check_check(const struct cat_object *parent, const struct cat_constraint *c,
                        const struct cat_object *table, bool is_new, struct err *err)
 {
-    const struct cat_constraint *own = constraint_named(table, c->name);
+    const struct cat_constraint *own = cat_constraint_named(table, c->name);
     if (!own || own->kind != 'c')
         return err_set(err, ERR_DATATYPE_MISMATCH, "child table is missing constraint \"%s\"",
                        c->name);
@@ -199,10 +191,7 @@ int ddl_inherit_mark_new(struct ddl *d, const struct cat_object *before, struct 
         changed = r->columns[i].inherited = true;
     for (struct cat_constraint *c = r->constraints; c && c < r->constraints + r->n_constraints;
          c++) {
-        bool is_new = inherit_passes(c);
-        for (uint32_t k = 0; k < before->relation->n_constraints; k++)
-            is_new &= before->relation->constraints[k].oid != c->oid;
-        if (is_new)
+        if (inherit_passes(c) && !cat_constraint_by_oid(before, c->oid))
             changed = c->inherited = true;
     }
     return put_if(d, changed, table, copy, err);
@@ -324,7 +313,7 @@ static int check_kept(const struct cat_object *parent, const struct cat_object *
          c && c < r->constraints + r->n_constraints; c++) {
         if (!inherit_passes(c))
             continue;
-        if (!constraint_named(table, c->name))
+        if (!cat_constraint_named(table, c->name))
             return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                            "cannot drop or rename inherited constraint \"%s\" of relation \"%s\"",
                            c->name, table->name);
@@ -375,7 +364,7 @@ static int enforce_check(struct ddl *d, const struct cat_object *table, struct c
 static int mark_check_local(struct ddl *d, const struct cat_object *table,
                             const struct ast_constraint *said, struct err *err)
 {
-    const struct cat_constraint *had = constraint_named(table, said->name);
+    const struct cat_constraint *had = cat_constraint_named(table, said->name);
     const char *bound;
     struct expr *tree;
     if (bind_table_expr(&d->po, ast_copy(d->arena, said->expr), table, TYPE_BOOL, "CHECK", d->arena,
@@ -398,7 +387,7 @@ static int mark_check_local(struct ddl *d, const struct cat_object *table,
     session_notice(d->s, "NOTICE", ERR_OK, "merging constraint \"%s\" with inherited definition",
                    had->name);
     struct cat_object *copy = cat_object_copy(table);
-    struct cat_constraint *own = constraint_named(copy, said->name);
+    struct cat_constraint *own = cat_constraint_named(copy, said->name);
     assert(own);
     own->inherited = false;
     int rc = own->not_enforced && !said->not_enforced
@@ -410,7 +399,7 @@ static int mark_check_local(struct ddl *d, const struct cat_object *table,
 int ddl_inherit_add_check(struct ddl *d, const struct cat_object *table,
                           const struct ast_constraint *said, bool *merged, struct err *err)
 {
-    const struct cat_constraint *had = constraint_named(table, said->name);
+    const struct cat_constraint *had = cat_constraint_named(table, said->name);
     *merged = said->kind == AST_CONSTR_CHECK && had && had->inherited;
     return *merged ? mark_check_local(d, table, said, err) : 0;
 }

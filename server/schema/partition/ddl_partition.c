@@ -106,20 +106,18 @@ int ddl_partition_add_own(struct ddl *d, struct ast_list **elements, const struc
 static void take_tablets(struct ddl *d, const struct cat_object *parent,
                          struct ast_create_stmt *stmt)
 {
-    if (ddl_find_option(stmt->options, "tablets") ||
+    const struct cat_relation *r = parent->relation;
+    const char *tablets = cat_option_value(r->options, r->n_options, "tablets");
+    if (!tablets || ddl_find_option(stmt->options, "tablets") ||
         ddl_find_option(stmt->options, "colocate_with"))
         return;
-    for (uint32_t i = 0; i < parent->relation->n_options; i++) {
-        const char *option = parent->relation->options[i];
-        if (strncmp(option, "tablets=", strlen("tablets=")) != 0)
-            continue;
-        struct ast_a_const *number = ast_new(d->arena, a_const);
-        struct ast_def_elem *e = make_option(d, "tablets");
-        number->kind = AST_CONST_STRING;
-        number->text = option + strlen("tablets=");
-        e->arg = &number->node;
-        stmt->options = ast_list_add(d->arena, stmt->options, e);
-    }
+
+    struct ast_a_const *number = ast_new(d->arena, a_const);
+    struct ast_def_elem *e = make_option(d, "tablets");
+    number->kind = AST_CONST_STRING;
+    number->text = tablets;
+    e->arg = &number->node;
+    stmt->options = ast_list_add(d->arena, stmt->options, e);
 }
 
 /* Expands PARTITION OF into the parent's columns, checks and keys. Locks the parent and returns it
@@ -207,11 +205,8 @@ static const struct ast_range_var *changed_by(const struct ast_node *stmt)
 /* Returns the kind of the table's constraint that the command drops, or 0. */
 static char dropped_kind(const struct cat_object *table, const struct ast_alter_table_cmd *cmd)
 {
-    const struct cat_relation *r = table->relation;
-    for (uint32_t i = 0; cmd->kind == AST_AT_DROP_CONSTRAINT && i < r->n_constraints; i++)
-        if (strcmp(r->constraints[i].name, cmd->name) == 0)
-            return r->constraints[i].kind;
-    return 0;
+    const struct cat_constraint *c = cat_constraint_named(table, cmd->name);
+    return c && cmd->kind == AST_AT_DROP_CONSTRAINT ? c->kind : 0;
 }
 
 static bool drops_constraint(const struct cat_object *table, const struct ast_node *stmt)

@@ -105,30 +105,6 @@ static void begin_alter(const struct propagation *f, const char *what, struct bu
 
 /* ---- indexes and constraints ---- */
 
-static const struct cat_constraint *constraint_of(const struct cat_object *table, uint32_t oid)
-{
-    for (uint32_t i = 0; table && i < table->relation->n_constraints; i++)
-        if (table->relation->constraints[i].oid == oid)
-            return &table->relation->constraints[i];
-    return NULL;
-}
-
-static bool has_index(const struct cat_object *table, uint32_t oid)
-{
-    for (uint32_t i = 0; table && i < table->relation->n_indexes; i++)
-        if (table->relation->indexes[i].oid == oid)
-            return true;
-    return false;
-}
-
-static bool has_constraint_named(const struct cat_object *table, const char *name)
-{
-    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
-        if (strcmp(table->relation->constraints[i].name, name) == 0)
-            return true;
-    return false;
-}
-
 static int add_constraint(const struct propagation *f, const struct cat_constraint *c,
                           struct err *err);
 
@@ -138,7 +114,7 @@ static int add_constraint(const struct propagation *f, const struct cat_constrai
 static int keep_constraint(const struct propagation *f, const struct cat_constraint *was,
                            const struct cat_constraint *own, struct err *err)
 {
-    const struct cat_constraint *is = constraint_of(f->new, was->oid);
+    const struct cat_constraint *is = cat_constraint_by_oid(f->new, was->oid);
     bool renamed = is && is->kind == 'c' && strcmp(is->name, was->name) != 0;
     struct buf sql = {0};
     if (is && is->kind == 'f' &&
@@ -187,7 +163,7 @@ static int propagate_existing_parts(const struct propagation *f, struct err *err
             rc = keep_constraint(f, &r->constraints[i], own, err);
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++) {
-        bool goes = !f->inherit_is_child && !x->constraint_oid && !has_index(f->new, x->oid);
+        bool goes = !f->inherit_is_child && !x->constraint_oid && !cat_index_by_oid(f->new, x->oid);
         const struct cat_index *own = goes ? partition_match_index(f->old, x, table) : NULL;
         struct buf sql = {0};
         if (!own)
@@ -206,7 +182,7 @@ static int add_constraint(const struct propagation *f, const struct cat_constrai
 {
     struct buf sql = {0};
     begin_alter(f, "ADD", &sql);
-    if (c->kind == 'c' || (c->kind == 'f' && !has_constraint_named(partition_now(f), c->name))) {
+    if (c->kind == 'c' || (c->kind == 'f' && !cat_constraint_named(partition_now(f), c->name))) {
         buf_put_text(&sql, "CONSTRAINT ");
         system_def_name(&sql, c->name);
         buf_put_text(&sql, " ");
@@ -271,14 +247,14 @@ static int add_new_parts(const struct propagation *f, struct err *err)
                  : ddl_foreign_table_check_parent(partition_now(f), f->new, false, err);
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        if (constraint_of(f->old, c->oid) || (f->inherit_is_child && !inherit_passes(c)))
+        if (cat_constraint_by_oid(f->old, c->oid) || (f->inherit_is_child && !inherit_passes(c)))
             continue;
         const struct cat_constraint *own = partition_match_constraint(f->new, c, partition_now(f));
         own = own || !f->old ? own : find_conflicting_key(f, c);
         rc = own ? adopt_constraint(f, c, own, err) : add_constraint(f, c, err);
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++)
-        if (!f->inherit_is_child && !x->constraint_oid && !has_index(f->old, x->oid) &&
+        if (!f->inherit_is_child && !x->constraint_oid && !cat_index_by_oid(f->old, x->oid) &&
             !is_foreign_table(partition_now(f)) &&
             !partition_match_index(f->new, x, partition_now(f)))
             rc = add_index(f, x, err);
@@ -592,7 +568,7 @@ int ddl_partition_check_kept(struct ddl *d, const struct cat_object *old, struct
     for (uint32_t i = 0; i < r->n_constraints; i++) {
         const struct cat_constraint *own =
             partition_match_constraint(parent, &r->constraints[i], old);
-        const struct cat_constraint *is = own ? constraint_of(new, own->oid) : NULL;
+        const struct cat_constraint *is = own ? cat_constraint_by_oid(new, own->oid) : NULL;
         if (is && (is->not_enforced != own->not_enforced || is->deferrable != own->deferrable ||
                    is->initially_deferred != own->initially_deferred))
             return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -601,7 +577,8 @@ int ddl_partition_check_kept(struct ddl *d, const struct cat_object *old, struct
         if (own && !partition_match_constraint(parent, &r->constraints[i], new))
             return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                            "cannot %s inherited constraint \"%s\" of relation \"%s\"",
-                           constraint_of(new, own->oid) ? "rename" : "drop", own->name, old->name);
+                           cat_constraint_by_oid(new, own->oid) ? "rename" : "drop", own->name,
+                           old->name);
     }
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *own = partition_match_index(parent, &r->indexes[i], old);

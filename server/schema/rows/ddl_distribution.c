@@ -171,7 +171,6 @@ static int drop_tablets_option(struct cat_object *table, const struct cat_object
                                bool is_named, struct err *err)
 {
     struct cat_relation *r = table->relation;
-    uint32_t n = 0;
     if (is_named) {
         err_set(
             err, ERR_INVALID_PARAMETER_VALUE,
@@ -180,10 +179,7 @@ static int drop_tablets_option(struct cat_object *table, const struct cat_object
         return err_hint(err, "Set it on table \"%s\" to reshard all co-located tables.",
                         root->name);
     }
-    for (uint32_t i = 0; i < r->n_options; i++)
-        if (strncmp(r->options[i], "tablets=", strlen("tablets=")) != 0)
-            r->options[n++] = r->options[i];
-    r->n_options = n;
+    cat_option_set(&r->options, &r->n_options, "tablets", NULL, table->arena);
     return 0;
 }
 

@@ -72,11 +72,8 @@ bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)
 
 uint16_t ddl_tablets_requested(const struct cat_relation *r)
 {
-    static const char name[] = "tablets=";
-    for (uint32_t i = 0; i < r->n_options; i++)
-        if (strncmp(r->options[i], name, sizeof name - 1) == 0)
-            return (uint16_t)strtoul(r->options[i] + sizeof name - 1, NULL, 10);
-    return 0;
+    const char *value = cat_option_value(r->options, r->n_options, "tablets");
+    return value ? (uint16_t)strtoul(value, NULL, 10) : 0;
 }
 
 uint32_t ddl_count_groups(const struct kv_schema *schema)

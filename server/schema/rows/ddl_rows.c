@@ -99,11 +99,8 @@ static int create_table_storage(struct ddl *d, struct cat_object *table, uint16_
 
 static int64_t option_number(const struct cat_relation *r, const char *name)
 {
-    size_t len = strlen(name);
-    for (uint32_t i = 0; i < r->n_options; i++)
-        if (strncmp(r->options[i], name, len) == 0 && r->options[i][len] == '=')
-            return strtoll(r->options[i] + len + 1, NULL, 10);
-    return 0;
+    const char *value = cat_option_value(r->options, r->n_options, name);
+    return value ? strtoll(value, NULL, 10) : 0;
 }
 
 static int create_storages(struct ddl *d, struct cat_object *table, enum filling how,

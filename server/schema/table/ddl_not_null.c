@@ -12,9 +12,7 @@ int ddl_not_null_check_name(const struct catalog_view *view, const struct cat_ob
                             const char *name, struct err *err)
 {
     bool is_taken = view ? not_null_visible(view, table, name) : not_null_named(table, name);
-    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
-        is_taken |= strcmp(table->relation->constraints[i].name, name) == 0;
-    if (!is_taken)
+    if (!is_taken && !cat_constraint_named(table, name))
         return 0;
     return err_set(err, ERR_DUPLICATE_OBJECT,
                    "constraint \"%s\" for relation \"%s\" already exists", name, table->name);

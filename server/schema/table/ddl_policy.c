@@ -155,10 +155,7 @@ int ddl_switch_row_security(struct ddl *d, const struct cat_object *table,
 
 static bool reads_column(const struct cat_policy *policy, int32_t attnum)
 {
-    for (uint32_t i = 0; i < policy->n_columns; i++)
-        if (policy->columns[i] == attnum)
-            return true;
-    return false;
+    return cat_attnums_contain(policy->columns, policy->n_columns, attnum);
 }
 
 int ddl_free_column_of_policies(struct ddl *d, const struct cat_object *table,

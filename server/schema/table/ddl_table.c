@@ -322,22 +322,8 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
                                            : "true";
     if (strcmp(e->name, "reference") == 0 && ddl_table_option_reference(d, table, e, &text, err))
         return err->code;
-    const char **grown = arena_array(table->arena, const char *, r->n_options + 1);
-    if (r->n_options)
-        memcpy(grown, r->options, r->n_options * sizeof *grown);
-    grown[r->n_options++] = arena_printf(table->arena, "%s=%s", name_option(d, e), text);
-    r->options = grown;
+    cat_option_set(&r->options, &r->n_options, name_option(d, e), text, table->arena);
     return 0;
-}
-
-static void forget_option(struct cat_relation *r, const char *name)
-{
-    size_t len = strlen(name);
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < r->n_options; i++)
-        if (strncmp(r->options[i], name, len) != 0 || r->options[i][len] != '=')
-            r->options[n++] = r->options[i];
-    r->n_options = n;
 }
 
 int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_list *options,
@@ -346,7 +332,8 @@ int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_li
     int rc = ddl_table_option_check(d, options, reset, err);
     for (uint32_t i = 0; i < ast_count(options) && !rc; i++) {
         const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
-        forget_option(table->relation, name_option(d, e));
+        cat_option_set(&table->relation->options, &table->relation->n_options, name_option(d, e),
+                       NULL, table->arena);
         if (!reset)
             rc = add_option(d, table, e, err);
     }

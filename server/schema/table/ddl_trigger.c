@@ -83,10 +83,9 @@ static int read_columns(struct ddl *d, const struct cat_object *table, const str
         const struct cat_column *c;
         if (ddl_find_column(d, table, ast_string_at(names, i), &c, err))
             return err->code;
-        for (uint32_t k = 0; k < i; k++)
-            if (t->columns[k] == c->attnum)
-                return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
-                               c->name);
+        if (cat_attnums_contain(t->columns, i, c->attnum))
+            return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
+                           c->name);
         t->columns[t->n_columns++] = c->attnum;
     }
     return 0;
@@ -277,10 +276,7 @@ int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
 
 static bool uses_column(const struct cat_trigger *t, int32_t attnum)
 {
-    for (uint32_t i = 0; i < t->n_columns; i++)
-        if (t->columns[i] == attnum)
-            return true;
-    return bound_uses(t->when, attnum);
+    return cat_attnums_contain(t->columns, t->n_columns, attnum) || bound_uses(t->when, attnum);
 }
 
 int ddl_free_column_of_triggers(struct ddl *d, const struct cat_object *table,

@@ -8,25 +8,10 @@
 
 #define CHECK_OPTION "check_option"
 
-static bool is_called(const char *option, const char *name)
-{
-    size_t len = strlen(name);
-    return strncmp(option, name, len) == 0 && option[len] == '=';
-}
-
 /* Sets the option `name` of `view`, or removes it if `value` is NULL. */
 static void set_option(struct cat_object *view, const char *name, const char *value)
 {
-    struct cat_relation *r = view->relation;
-    const char **options = arena_array(view->arena, const char *, r->n_options + 1);
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < r->n_options; i++)
-        if (!is_called(r->options[i], name))
-            options[n++] = r->options[i];
-    if (value)
-        options[n++] = arena_printf(view->arena, "%s=%s", name, value);
-    r->options = options;
-    r->n_options = n;
+    cat_option_set(&view->relation->options, &view->relation->n_options, name, value, view->arena);
 }
 
 /* Returns the entry of the NULL-terminated list `words` that equals `text`, ignoring case, or NULL
@@ -61,10 +46,7 @@ static int read_option(struct ddl *d, const struct ast_def_elem *e, const char *
 
 static bool has_check_option(const struct cat_relation *r)
 {
-    for (uint32_t i = 0; i < r->n_options; i++)
-        if (is_called(r->options[i], CHECK_OPTION))
-            return true;
-    return false;
+    return cat_option_value(r->options, r->n_options, CHECK_OPTION) != NULL;
 }
 
 static int set_options(struct ddl *d, struct cat_object *view, const struct ast_list *options,

@@ -14,14 +14,6 @@ enum { DOMAINS_DEEP_MAX = 32 };
 
 /* ---- constraints ---- */
 
-static struct cat_constraint *find_check(const struct cat_object *domain, const char *name)
-{
-    for (uint32_t i = 0; i < domain->type->n_constraints; i++)
-        if (strcmp(domain->type->constraints[i].name, name) == 0)
-            return &domain->type->constraints[i];
-    return NULL;
-}
-
 static int refuse_missing(const struct cat_object *domain, const char *name, struct err *err)
 {
     return err_set(err, ERR_UNDEFINED_OBJECT, "constraint \"%s\" of domain \"%s\" does not exist",
@@ -30,7 +22,7 @@ static int refuse_missing(const struct cat_object *domain, const char *name, str
 
 static int check_unused(const struct cat_object *domain, const char *name, struct err *err)
 {
-    if (!find_check(domain, name))
+    if (!cat_constraint_named(domain, name))
         return 0;
     return err_set(err, ERR_DUPLICATE_OBJECT, "constraint \"%s\" for domain \"%s\" already exists",
                    name, domain->name);
@@ -53,7 +45,7 @@ static const char *choose_name(struct ddl *d, const struct cat_object *domain)
         const char *end = i ? arena_printf(d->arena, "_check%u", i) : "_check";
         int len = (int)utf8_cut(domain->name, strlen(domain->name), 63 - strlen(end));
         const char *name = arena_printf(d->arena, "%.*s%s", len, domain->name, end);
-        if (!find_check(domain, name))
+        if (!cat_constraint_named(domain, name))
             return name;
     }
 }
@@ -329,19 +321,14 @@ int ddl_drop_domain_constraint(struct ddl *d, const struct cat_object *domain, u
                                struct err *err)
 {
     struct cat_object *copy = cat_object_copy(domain);
-    struct cat_type *t = copy->type;
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < t->n_constraints; i++)
-        if (t->constraints[i].oid != oid)
-            t->constraints[kept++] = t->constraints[i];
-    t->n_constraints = kept;
+    cat_constraint_remove(copy->type->constraints, &copy->type->n_constraints, oid);
     return ddl_put(d, domain, copy, err);
 }
 
 static int drop_check(struct ddl *d, const struct cat_object *domain,
                       const struct ast_alter_domain_stmt *stmt, struct err *err)
 {
-    const struct cat_constraint *c = find_check(domain, stmt->constraint);
+    const struct cat_constraint *c = cat_constraint_named(domain, stmt->constraint);
     if (c)
         return ddl_drop_domain_constraint(d, domain, c->oid, err);
     if (not_null_visible(d->view, domain, stmt->constraint))
@@ -374,7 +361,7 @@ static int change_domain(struct ddl *d, const struct cat_object *old, struct cat
         new_constraint.check = added.check_expr;
         new_constraint.validates = added.validated;
     } else {
-        struct cat_constraint *c = find_check(copy, stmt->constraint);
+        struct cat_constraint *c = cat_constraint_named(copy, stmt->constraint);
         if (!c)
             return refuse_missing(old, stmt->constraint, err);
         new_constraint.check = c->check_expr;
@@ -402,7 +389,7 @@ static int find_named_check(struct ddl *d, const struct ast_node *domain, const 
                             const struct cat_object **out, struct err *err)
 {
     int rc = ddl_find_object(d, AST_OBJ_DOMAIN, domain, KV_SHARE_UPDATE_EXCLUSIVE, false, out, err);
-    if (rc || find_check(*out, name) || not_null_named(*out, name))
+    if (rc || cat_constraint_named(*out, name) || not_null_named(*out, name))
         return rc;
     return err_set(err, ERR_UNDEFINED_OBJECT, "constraint \"%s\" for domain %s does not exist",
                    name, ddl_type_name(d, (*out)->oid));
@@ -417,7 +404,7 @@ int ddl_rename_domain_constraint(struct ddl *d, const struct ast_rename_stmt *st
     if (rc)
         return rc;
     struct cat_object *copy = cat_object_copy(old);
-    struct cat_constraint *c = find_check(copy, stmt->sub_name);
+    struct cat_constraint *c = cat_constraint_named(copy, stmt->sub_name);
     if (c) {
         c->name = arena_strdup(copy->arena, stmt->new_name);
         sort_checks(copy->type);
@@ -438,7 +425,7 @@ int ddl_comment_domain_constraint(struct ddl *d, const struct ast_comment_stmt *
     int rc = find_named_check(d, ddl_name_node(d, domain), name, &old, err);
     if (rc)
         return rc;
-    const struct cat_constraint *c = find_check(old, name);
+    const struct cat_constraint *c = cat_constraint_named(old, name);
     struct cat_object *copy = cat_object_copy(old);
     if (c)
         ddl_put_part_comment(copy, c->oid, stmt->text);
