@@ -13,6 +13,7 @@
 #include "planner/catalog/relkind.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_batch.h"
+#include "server/schema/common/ddl_class.h"
 #include "server/schema/common/ddl_column_name.h"
 #include "server/schema/common/ddl_deferral.h"
 #include "server/schema/common/ddl_virtual.h"
@@ -235,11 +236,7 @@ static int put_new_column(struct ddl *d, const struct cat_object *old, struct ca
         rc = set_one_value(d, old, table, c, err);
     if (!rc)
         rc = ddl_alter_storage(d, old, table, err);
-    if (rc) {
-        cat_object_unref(table);
-        return rc;
-    }
-    return ddl_put(d, old, table, err);
+    return ddl_put_unless(rc, d, old, table, err);
 }
 
 static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_constraint *c,
@@ -394,11 +391,7 @@ static int set_identity(struct ddl *d, const struct cat_object *old,
         mine->identity = 0;
         mine->sequence_oid = 0;
     }
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    rc = ddl_put(d, old, copy, err);
+    rc = ddl_put_unless(rc, d, old, copy, err);
     return rc || add ? rc : ddl_drop_owned(d, oid, attnum, NULL, false, err);
 }
 
@@ -486,11 +479,7 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
     if (!rc && (con->kind == 'c' || con->kind == 'f'))
         rc = ddl_oblige_writers(d, old, copy, err);
     uint32_t parent = con && con->kind == 'f' && con->ref_table != oid ? con->ref_table : 0;
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    rc = ddl_put(d, old, copy, err);
+    rc = ddl_put_unless(rc, d, old, copy, err);
     return rc || !parent ? rc : ddl_reference(d, parent, oid, true, err);
 }
 
@@ -599,11 +588,7 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
         copy->relation->hidden_rowid = true;
         rc = ddl_rekey(d, old, copy, err);
     }
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    rc = ddl_put(d, old, copy, err);
+    rc = ddl_put_unless(rc, d, old, copy, err);
     return rc || !parent ? rc : ddl_reference(d, parent, oid, false, err);
 }
 
@@ -643,14 +628,9 @@ static int cut_generated(struct ddl *d, uint32_t oid, int32_t attnum, const char
         const struct cat_column *c = &table->relation->columns[i];
         if (!bound_uses(c->generated_expr, attnum))
             continue;
-        if (!cascade) {
-            err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                    "cannot drop %s because other objects depend on it", what);
-            err_detail(err, "column %s of table %s depends on %s", c->name, table->name, what);
-            return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
-        }
-        session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to column %s of table %s", c->name,
-                       table->name);
+        const char *column = arena_printf(d->arena, "column %s of table %s", c->name, table->name);
+        if (ddl_cascade_to(d, column, what, cascade, err))
+            return err->code;
         struct ast_alter_table_cmd *cmd = ast_new(d->arena, alter_table_cmd);
         cmd->kind = AST_AT_DROP_COLUMN;
         cmd->name = arena_strdup(d->arena, c->name);
@@ -770,11 +750,7 @@ static int set_options(struct ddl *d, const struct cat_object *old,
         rc = ddl_distribution_set(d, copy, cmd->options, reset, err);
     if (!rc)
         rc = ddl_reshard(d, old, copy, cmd->options, err);
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    return ddl_put(d, old, copy, err);
+    return ddl_put_unless(rc, d, old, copy, err);
 }
 
 static int change_table(struct ddl *d, const struct cat_object *old,

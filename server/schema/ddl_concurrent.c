@@ -236,11 +236,7 @@ static int make_ready(struct ddl *d, struct err *err)
     mine->valid = true;
     mine->schema->version++;
     rc = kv_storage_alter(d->task, d->txn, mine->schema, err);
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    rc = ddl_put(d, table, copy, err);
+    rc = ddl_put_unless(rc, d, table, copy, err);
     if (!rc)
         b->step = BUILD_DONE;
     return rc;

@@ -235,9 +235,5 @@ int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "cannot disallow connections for current database");
     struct cat_object *copy = cat_object_copy(old);
-    if (store_attributes(d, copy, attributes, err)) {
-        cat_object_unref(copy);
-        return err->code;
-    }
-    return ddl_put(d, old, copy, err);
+    return ddl_put_unless(store_attributes(d, copy, attributes, err), d, old, copy, err);
 }

@@ -13,6 +13,7 @@
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/common/ddl_class.h"
+#include "server/schema/common/ddl_deferral.h"
 #include "server/schema/common/ddl_membership.h"
 #include "server/schema/ddl_view_prune.h"
 #include "server/schema/foreign/ddl_foreign_truncate.h"
@@ -23,34 +24,6 @@
 #include "server/session/ddl_event.h"
 #include "storage/kv_temp.h"
 #include "types/stored/stored_text.h"
-
-struct oid_list {
-    uint32_t n, capacity;
-    uint32_t *oids;
-};
-
-static bool has_oid(const struct oid_list *l, uint32_t oid)
-{
-    for (uint32_t i = 0; i < l->n; i++)
-        if (l->oids[i] == oid)
-            return true;
-    return false;
-}
-
-static void add_oid(struct ddl *d, struct oid_list *l, uint32_t oid)
-{
-    if (has_oid(l, oid))
-        return;
-    if (l->n == l->capacity) {
-        uint32_t capacity = l->capacity ? l->capacity * 2 : 16;
-        uint32_t *grown = arena_array(d->arena, uint32_t, capacity);
-        if (l->n)
-            memcpy(grown, l->oids, l->n * sizeof *grown);
-        l->oids = grown;
-        l->capacity = capacity;
-    }
-    l->oids[l->n++] = oid;
-}
 
 /* ---- one relation ---- */
 
@@ -135,10 +108,10 @@ struct lost_part {
 };
 
 struct drop_plan {
-    struct oid_list drop;  /* dependants last */
-    struct oid_list asked; /* named by the user, or owned by what is */
+    struct ddl_oids drop;  /* dependants last */
+    struct ddl_oids asked; /* named by the user, or owned by what is */
     uint32_t n_named;      /* the first of both lists */
-    struct oid_list loses; /* stay, without the foreign keys and defaults that hang on what goes */
+    struct ddl_oids loses; /* stay, without the foreign keys and defaults that hang on what goes */
     struct lost_part *parts;
     struct buf detail; /* what stands in the way */
     uint32_t n_in_the_way;
@@ -197,21 +170,23 @@ static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct c
         bool inside = other->namespace_oid == obj->oid;
         const struct cat_object *holder = find_holder(d, other->oid);
         if (other->class_oid == CLASS_EXTENSION_MEMBER) {
-            add_oid(d, &p->drop, parent); /* ddl_put removes the membership with the member. */
+            ddl_oids_add(&p->drop, parent,
+                         d->arena); /* ddl_put removes the membership with the member. */
         } else if (holder) {
-            if (!has_oid(&p->drop, holder->oid) &&
+            if (!ddl_oids_has(&p->drop, holder->oid) &&
                 (parent == obj->oid || inside || needs_whole(d, other, used_as))) {
                 note_dependant(d, p, ddl_describe(d, holder), obj);
-                add_oid(d, &p->drop, holder->oid);
+                ddl_oids_add(&p->drop, holder->oid, d->arena);
             }
         } else if (parent == obj->oid || obj->class_oid == CLASS_PUBLICATION ||
-                   (parent && has_oid(&p->asked, parent))) {
-            add_oid(d, &p->drop, other->oid);
-            add_oid(d, &p->asked, other->oid);
-        } else if (!has_oid(&p->drop, other->oid) && (inside || needs_whole(d, other, used_as))) {
+                   (parent && ddl_oids_has(&p->asked, parent))) {
+            ddl_oids_add(&p->drop, other->oid, d->arena);
+            ddl_oids_add(&p->asked, other->oid, d->arena);
+        } else if (!ddl_oids_has(&p->drop, other->oid) &&
+                   (inside || needs_whole(d, other, used_as))) {
             if (!inside || !parent || (other->relation && !sequence))
                 note_dependant(d, p, ddl_describe(d, other), obj);
-            add_oid(d, &p->drop, other->oid);
+            ddl_oids_add(&p->drop, other->oid, d->arena);
         }
     }
 }
@@ -235,14 +210,14 @@ static void note_parts(struct ddl *d, struct drop_plan *p, const struct cat_obje
         if (other->class_oid == CLASS_EXTENSION_MEMBER)
             continue;
         struct cat_use *uses;
-        uint32_t n = has_oid(&p->drop, other->oid) ? 0 : cat_uses_list(other, d->arena, &uses);
+        uint32_t n = ddl_oids_has(&p->drop, other->oid) ? 0 : cat_uses_list(other, d->arena, &uses);
         for (uint32_t i = 0; i < n; i++) {
             if (uses[i].oid != used_as || is_lost(p, other->oid, &uses[i]))
                 continue;
             struct lost_part *part = arena_new(d->arena, struct lost_part);
             *part = (struct lost_part){p->parts, other->oid, uses[i]};
             p->parts = part;
-            add_oid(d, &p->loses, other->oid);
+            ddl_oids_add(&p->loses, other->oid, d->arena);
             note_dependant(d, p, ddl_describe_part(d, other, &uses[i]), obj);
         }
     }
@@ -252,13 +227,13 @@ static void note_foreign_keys(struct ddl *d, struct drop_plan *p, const struct c
 {
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_constraints; i++)
         if (obj->relation->constraints[i].kind == 'f')
-            add_oid(d, &p->loses, obj->relation->constraints[i].ref_table);
+            ddl_oids_add(&p->loses, obj->relation->constraints[i].ref_table, d->arena);
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_referenced_by; i++) {
         const struct cat_object *child =
             catalog_view_object(d->view, obj->relation->referenced_by[i]);
-        if (!child || has_oid(&p->drop, child->oid))
+        if (!child || ddl_oids_has(&p->drop, child->oid))
             continue;
-        add_oid(d, &p->loses, child->oid);
+        ddl_oids_add(&p->loses, child->oid, d->arena);
         for (uint32_t k = 0; k < child->relation->n_constraints; k++) {
             const struct cat_constraint *c = &child->relation->constraints[k];
             if (c->kind == 'f' && c->ref_table == obj->oid)
@@ -274,20 +249,20 @@ static void note_foreign_keys(struct ddl *d, struct drop_plan *p, const struct c
 static void note_keys_above(struct ddl *d, struct drop_plan *p, const struct cat_object *obj)
 {
     for (const struct cat_object *up = partition_parent(d->view, obj);
-         up && !has_oid(&p->drop, up->oid); up = partition_parent(d->view, up)) {
+         up && !ddl_oids_has(&p->drop, up->oid); up = partition_parent(d->view, up)) {
         for (uint32_t i = 0; i < up->relation->n_referenced_by; i++) {
             const struct cat_object *child =
                 catalog_view_object(d->view, up->relation->referenced_by[i]);
             for (uint32_t k = 0; child && k < child->relation->n_constraints; k++) {
                 const struct cat_constraint *c = &child->relation->constraints[k];
                 struct cat_use use = {CAT_CONSTRAINT, c->oid};
-                if (c->kind != 'f' || c->ref_table != up->oid || has_oid(&p->drop, child->oid) ||
-                    is_lost(p, child->oid, &use))
+                if (c->kind != 'f' || c->ref_table != up->oid ||
+                    ddl_oids_has(&p->drop, child->oid) || is_lost(p, child->oid, &use))
                     continue;
                 struct lost_part *part = arena_new(d->arena, struct lost_part);
                 *part = (struct lost_part){p->parts, child->oid, use};
                 p->parts = part;
-                add_oid(d, &p->loses, child->oid);
+                ddl_oids_add(&p->loses, child->oid, d->arena);
                 note_dependant(d, p, ddl_describe_part(d, child, &use), obj);
             }
         }
@@ -320,12 +295,12 @@ static void note_defaults(struct ddl *d, struct drop_plan *p, const struct cat_o
     if (!obj->relation)
         return;
     while ((table = catalog_view_next_user(d->view, obj->oid, &at))) {
-        for (uint32_t i = 0; i < table->relation->n_columns && !has_oid(&p->drop, table->oid);
+        for (uint32_t i = 0; i < table->relation->n_columns && !ddl_oids_has(&p->drop, table->oid);
              i++) {
             const struct cat_column *c = &table->relation->columns[i];
             if (!draws_from(c, obj->oid) || (table->oid == p->table_oid && c->attnum == p->attnum))
                 continue;
-            add_oid(d, &p->loses, table->oid);
+            ddl_oids_add(&p->loses, table->oid, d->arena);
             if (goes_with_column(d, p, table, c))
                 continue;
             note_dependant(d, p,
@@ -336,15 +311,15 @@ static void note_defaults(struct ddl *d, struct drop_plan *p, const struct cat_o
     }
 }
 
-static int lock_all(struct ddl *d, const struct oid_list *l, struct err *err)
+static int lock_all(struct ddl *d, const struct ddl_oids *l, struct err *err)
 {
-    return ddl_batch_lock(d, l->oids, l->n, KV_ACCESS_EXCLUSIVE, err);
+    return ddl_batch_lock(d, l->items, l->count, KV_ACCESS_EXCLUSIVE, err);
 }
 
 static int run_drops(struct ddl *d, const struct drop_plan *p, struct err *err)
 {
-    for (uint32_t i = p->drop.n; i-- > 0;) {
-        const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);
+    for (uint32_t i = p->drop.count; i-- > 0;) {
+        const struct cat_object *obj = catalog_view_object(d->view, p->drop.items[i]);
         if (!obj)
             continue;
         bool is_relation = obj->relation;
@@ -396,17 +371,17 @@ static void add_tied(struct ddl *d, struct drop_plan *p, const struct cat_object
         struct lost_part *part = arena_new(d->arena, struct lost_part);
         *part = (struct lost_part){p->parts, obj->oid, {CAT_INDEX, index->oid}};
         p->parts = part;
-        add_oid(d, &p->loses, obj->oid);
+        ddl_oids_add(&p->loses, obj->oid, d->arena);
         if (index->constraint_oid) {
             part->use = (struct cat_use){CAT_CONSTRAINT, index->constraint_oid};
             note_dependant(d, p, ddl_describe_part(d, obj, &part->use), extension);
         }
     } else if (!holder) {
-        add_oid(d, &p->drop, obj->oid);
-        add_oid(d, &p->asked, obj->oid);
-    } else if (!has_oid(&p->drop, holder->oid)) {
+        ddl_oids_add(&p->drop, obj->oid, d->arena);
+        ddl_oids_add(&p->asked, obj->oid, d->arena);
+    } else if (!ddl_oids_has(&p->drop, holder->oid)) {
         note_dependant(d, p, ddl_describe(d, holder), extension);
-        add_oid(d, &p->drop, holder->oid);
+        ddl_oids_add(&p->drop, holder->oid, d->arena);
     }
 }
 
@@ -463,13 +438,13 @@ static void add_all_tied(struct ddl *d, struct drop_plan *p, const struct cat_ob
 
 static void find_dependants(struct ddl *d, struct drop_plan *p)
 {
-    p->drop.n = p->asked.n = p->n_named;
-    p->loses.n = p->n_in_the_way = 0;
+    p->drop.count = p->asked.count = p->n_named;
+    p->loses.count = p->n_in_the_way = 0;
     p->parts = NULL;
     p->required = NULL;
     buf_reset(&p->detail);
-    for (uint32_t i = 0; i < p->drop.n; i++) {
-        const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);
+    for (uint32_t i = 0; i < p->drop.count; i++) {
+        const struct cat_object *obj = catalog_view_object(d->view, p->drop.items[i]);
         if (obj && obj->class_oid == CLASS_EXTENSION)
             add_all_tied(d, p, obj);
         if (obj)
@@ -477,8 +452,8 @@ static void find_dependants(struct ddl *d, struct drop_plan *p)
         if (obj && cat_extension_number(obj))
             add_dependants_of(d, p, obj, cat_extension_number(obj));
     }
-    for (uint32_t i = 0; i < p->drop.n; i++) {
-        const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);
+    for (uint32_t i = 0; i < p->drop.count; i++) {
+        const struct cat_object *obj = catalog_view_object(d->view, p->drop.items[i]);
         if (!obj)
             continue;
         note_foreign_keys(d, p, obj);
@@ -490,7 +465,7 @@ static void find_dependants(struct ddl *d, struct drop_plan *p)
 
 static int refuse_dependants(struct ddl *d, struct drop_plan *p, struct err *err)
 {
-    const struct cat_object *first = catalog_view_object(d->view, p->asked.oids[0]);
+    const struct cat_object *first = catalog_view_object(d->view, p->asked.items[0]);
     if (p->n_named == 1 || p->what)
         err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                 "cannot drop %s because other objects depend on it",
@@ -520,12 +495,12 @@ static int check_identity(struct ddl *d, uint32_t oid, struct err *err)
 static int check_members(struct ddl *d, const struct drop_plan *p, struct err *err)
 {
     for (uint32_t i = 0; i < p->n_named; i++) {
-        const struct cat_object *holder = find_holder(d, p->asked.oids[i]);
-        if (!holder || has_oid(&p->asked, holder->oid))
+        const struct cat_object *holder = find_holder(d, p->asked.items[i]);
+        if (!holder || ddl_oids_has(&p->asked, holder->oid))
             continue;
         const char *extension = ddl_describe(d, holder);
         err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST, "cannot drop %s because %s requires it",
-                ddl_describe(d, catalog_view_object(d->view, p->asked.oids[i])), extension);
+                ddl_describe(d, catalog_view_object(d->view, p->asked.items[i])), extension);
         return err_hint(err, "You can drop %s instead.", extension);
     }
     return 0;
@@ -536,10 +511,10 @@ static int check_members(struct ddl *d, const struct drop_plan *p, struct err *e
 static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
 {
     uint32_t n_locks;
-    p->n_named = p->asked.n;
-    ddl_event_note_named(ddl_event_of(d->s, d->result), p->asked.oids, p->n_named);
+    p->n_named = p->asked.count;
+    ddl_event_note_named(ddl_event_of(d->s, d->result), p->asked.items, p->n_named);
     for (uint32_t i = 0; i < p->n_named && !p->table_oid; i++) {
-        int rc = check_identity(d, p->asked.oids[i], err);
+        int rc = check_identity(d, p->asked.items[i], err);
         if (rc)
             return rc;
     }
@@ -549,7 +524,7 @@ static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
         n_locks = object_lock_count(d->s);
         for (bool is_outdated = true; is_outdated;) {
             find_dependants(d, p);
-            if (ddl_view_prune(d, p->drop.oids, p->drop.n, &is_outdated, err))
+            if (ddl_view_prune(d, p->drop.items, p->drop.count, &is_outdated, err))
                 return err->code;
         }
         if (p->required)
@@ -578,10 +553,10 @@ int ddl_drop_owned(struct ddl *d, uint32_t table_oid, int32_t attnum, const char
     const struct cat_object *seq;
     int rc;
     while (!(rc = ddl_next_owned(d, table_oid, attnum, &at, &seq, err)) && seq) {
-        add_oid(d, &p.drop, seq->oid);
-        add_oid(d, &p.asked, seq->oid);
+        ddl_oids_add(&p.drop, seq->oid, d->arena);
+        ddl_oids_add(&p.asked, seq->oid, d->arena);
     }
-    if (!rc && p.drop.n)
+    if (!rc && p.drop.count)
         rc = finish_plan(d, &p, err);
     buf_done(&p.detail);
     return rc;
@@ -596,8 +571,8 @@ int ddl_drop_all(struct ddl *d, const uint32_t *oids, uint32_t n, bool cascade, 
 {
     struct drop_plan p = {.cascade = cascade};
     for (uint32_t i = 0; i < n; i++) {
-        add_oid(d, &p.drop, oids[i]);
-        add_oid(d, &p.asked, oids[i]);
+        ddl_oids_add(&p.drop, oids[i], d->arena);
+        ddl_oids_add(&p.asked, oids[i], d->arena);
     }
     int rc = finish_plan(d, &p, err);
     buf_done(&p.detail);
@@ -724,8 +699,8 @@ static int plan_relation(struct ddl *d, struct drop_plan *p, const struct ast_ra
         if (rc || !oid)
             return rc;
     } while (oid != locked);
-    add_oid(d, &p->drop, oid);
-    add_oid(d, &p->asked, oid);
+    ddl_oids_add(&p->drop, oid, d->arena);
+    ddl_oids_add(&p->asked, oid, d->arena);
     return 0;
 }
 
@@ -744,8 +719,8 @@ static int plan_schema(struct ddl *d, struct drop_plan *p, const char *name, boo
     }
     if (rc)
         return rc;
-    add_oid(d, &p->drop, obj->oid);
-    add_oid(d, &p->asked, obj->oid);
+    ddl_oids_add(&p->drop, obj->oid, d->arena);
+    ddl_oids_add(&p->asked, obj->oid, d->arena);
     return 0;
 }
 
@@ -756,8 +731,8 @@ static int plan_object(struct ddl *d, struct drop_plan *p, const struct ast_drop
     int rc = ddl_find_object(d, stmt->kind, name, KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;
-    add_oid(d, &p->drop, obj->oid);
-    add_oid(d, &p->asked, obj->oid);
+    ddl_oids_add(&p->drop, obj->oid, d->arena);
+    ddl_oids_add(&p->asked, obj->oid, d->arena);
     return 0;
 }
 
@@ -833,7 +808,7 @@ int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
                 rc = session_unsupported(err, arena_printf(d->arena, "DROP %s", kind));
         }
     }
-    if (!rc && p.drop.n)
+    if (!rc && p.drop.count)
         rc = finish_plan(d, &p, err);
     buf_done(&p.detail);
     return rc;
@@ -847,22 +822,18 @@ static int truncate_one(struct ddl *d, const struct cat_object *table, struct er
     int rc = ddl_create_storages(d, copy, false, err);
     if (!rc)
         rc = ddl_drop_storages(d, table, err);
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    return ddl_put(d, table, copy, err);
+    return ddl_put_unless(rc, d, table, copy, err);
 }
 
-static int check_references(struct ddl *d, struct oid_list *tables, bool cascade, struct err *err)
+static int check_references(struct ddl *d, struct ddl_oids *tables, bool cascade, struct err *err)
 {
-    for (uint32_t i = 0; i < tables->n; i++) {
-        for (const struct cat_object *t = catalog_view_object(d->view, tables->oids[i]); t;
+    for (uint32_t i = 0; i < tables->count; i++) {
+        for (const struct cat_object *t = catalog_view_object(d->view, tables->items[i]); t;
              t = partition_parent(d->view, t))
             for (uint32_t k = 0; k < t->relation->n_referenced_by; k++) {
                 const struct cat_object *child =
                     catalog_view_object(d->view, t->relation->referenced_by[k]);
-                if (!child || has_oid(tables, child->oid))
+                if (!child || ddl_oids_has(tables, child->oid))
                     continue;
                 if (!cascade) {
                     err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -876,7 +847,7 @@ static int check_references(struct ddl *d, struct oid_list *tables, bool cascade
                     return err->code;
                 session_notice(d->s, "NOTICE", ERR_OK, "truncate cascades to table \"%s\"",
                                child->name);
-                add_oid(d, tables, child->oid);
+                ddl_oids_add(tables, child->oid, d->arena);
             }
     }
     return 0;
@@ -903,26 +874,26 @@ static int restart_owned(struct ddl *d, uint32_t table_oid, struct err *err)
     return rc;
 }
 
-static int truncate_all(struct ddl *d, const struct oid_list *tables, bool restarts_identity,
+static int truncate_all(struct ddl *d, const struct ddl_oids *tables, bool restarts_identity,
                         struct err *err)
 {
     enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CREATIONS);
     int rc = 0;
-    for (uint32_t i = 0; i < tables->n && !rc; i++) {
-        const struct cat_object *table = catalog_view_object(d->view, tables->oids[i]);
+    for (uint32_t i = 0; i < tables->count && !rc; i++) {
+        const struct cat_object *table = catalog_view_object(d->view, tables->items[i]);
         if (table)
             rc = d->s->above->check_unused(d->s, table, "TRUNCATE", err);
         if (table && !rc && !table->relation->is_foreign)
             rc = truncate_one(d, table, err);
         if (table && !rc && restarts_identity)
-            rc = restart_owned(d, tables->oids[i], err);
+            rc = restart_owned(d, tables->items[i], err);
     }
     return ddl_batch_end_changes(d, outer, rc, err);
 }
 
 int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err *err)
 {
-    struct oid_list tables = {0};
+    struct ddl_oids tables = {0};
     if (ddl_batch_lock_named(d, stmt->relations, KV_ACCESS_EXCLUSIVE, ddl_needs_of,
                              &(struct ddl_oids){0}, err))
         return err->code;
@@ -933,7 +904,7 @@ int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err
             ddl_find_for(d, rv, "rf", KV_ACCESS_EXCLUSIVE, false, ddl_needs_of(d, rv), &table, err);
         if (rc)
             return rc;
-        add_oid(d, &tables, table->oid);
+        ddl_oids_add(&tables, table->oid, d->arena);
     }
     int rc;
     uint32_t n_locks;
@@ -943,15 +914,15 @@ int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err
         if (!rc)
             rc = lock_all(d, &tables, err);
     } while (!rc && object_lock_count(d->s) != n_locks);
-    for (uint32_t i = 0; i < tables.n && !rc; i++)
-        rc = ddl_fire_truncate(d, tables.oids[i], true, err);
+    for (uint32_t i = 0; i < tables.count && !rc; i++)
+        rc = ddl_fire_truncate(d, tables.items[i], true, err);
     if (!rc)
         rc = truncate_all(d, &tables, stmt->restart_identity, err);
     if (!rc)
-        rc = ddl_foreign_truncate(d, stmt, tables.oids, tables.n, err);
+        rc = ddl_foreign_truncate(d, stmt, tables.items, tables.count, err);
     if (!rc)
-        rc = ddl_capture_truncate(d, stmt, tables.oids, tables.n, err);
-    for (uint32_t i = 0; i < tables.n && !rc; i++)
-        rc = ddl_fire_truncate(d, tables.oids[i], false, err);
+        rc = ddl_capture_truncate(d, stmt, tables.items, tables.count, err);
+    for (uint32_t i = 0; i < tables.count && !rc; i++)
+        rc = ddl_fire_truncate(d, tables.items[i], false, err);
     return rc;
 }

@@ -137,11 +137,7 @@ int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *
     uint32_t oid = old->oid;
     bool is_deferred = !is_foreign_table(old) && ddl_defer_rewrite(d, old, values, n);
     int rc = is_deferred ? 0 : replace_rows(d, old, take_new, values, n, err);
-    if (rc) {
-        cat_object_unref(take_new);
-        return rc;
-    }
-    rc = ddl_put(d, old, take_new, err);
+    rc = ddl_put_unless(rc, d, old, take_new, err);
     for (uint32_t i = 0; i < n && !rc; i++)
         if (values[i].retyped)
             rc = check_constraints(d, oid, values[i].attnum, false, err);

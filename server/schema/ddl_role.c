@@ -188,11 +188,7 @@ int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct
     if (!rc && oid == OID_ROLE_CAIRN && !copy->role->superuser)
         rc = err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                      "the cluster's first role must remain a superuser");
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    rc = ddl_put(d, old, copy, err);
+    rc = ddl_put_unless(rc, d, old, copy, err);
     return rc ? rc : role_grant_apply_options(d, oid, stmt->options, err);
 }
 

@@ -253,13 +253,8 @@ int ddl_drop_views(struct ddl *d, const struct cat_object *table, int32_t part, 
             rc = ddl_lock_object(d, locked, KV_ACCESS_EXCLUSIVE, err);
             continue;
         }
-        if (!cascade) {
-            err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                    "cannot drop %s because other objects depend on it", what);
-            err_detail(err, "%s depends on %s", ddl_describe(d, view), what);
-            return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
-        }
-        session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to %s", ddl_describe(d, view));
+        if (ddl_cascade_to(d, ddl_describe(d, view), what, cascade, err))
+            return err->code;
         rc = ddl_drop_cascading(d, view->oid, err);
     }
     return rc;

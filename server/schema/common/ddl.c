@@ -359,7 +359,7 @@ void ddl_remember_own(struct ddl *d, uint32_t oid)
     t->own[t->n_own++] = (struct ddl_own){oid, d->seq};
 }
 
-static bool is_stored_so(const struct cat_object *stored, const struct cat_object *known)
+bool ddl_is_stored_as(const struct cat_object *stored, const struct cat_object *known)
 {
     struct buf a = {0}, b = {0};
     if (stored)
@@ -391,7 +391,7 @@ int ddl_own(struct ddl *d, uint32_t oid, struct err *err)
             catalog_store_lock(d->task, d->s->node->kv, d->txn, known->db_oid, oid, &stored, err);
         if (rc)
             return rc;
-        bool same = is_stored_so(stored, known);
+        bool same = ddl_is_stored_as(stored, known);
         cat_object_unref(stored);
         if (same) {
             ddl_remember_own(d, oid);

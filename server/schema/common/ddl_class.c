@@ -186,3 +186,24 @@ int ddl_report_missing_on_table(struct ddl *d, const char *noun, const char *nam
                    noun, name, table->name);
     return 0;
 }
+
+int ddl_free_column_of(struct ddl *d, const struct cat_object *user, const char *usage,
+                       const struct cat_object *table, const struct cat_column *column, bool drops,
+                       bool cascade, struct err *err)
+{
+    const char *name = ddl_describe(d, user);
+    if (!drops) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s", usage);
+        return err_detail(err, "%s depends on column \"%s\"", name, column->name);
+    }
+
+    const char *used =
+        arena_printf(d->arena, "column %s of %s", column->name, ddl_describe(d, table));
+    return ddl_cascade_to(d, name, used, cascade, err) ? err->code : ddl_put(d, user, NULL, err);
+}
+
+int ddl_invalidate_plans(struct ddl *d, uint32_t oid, struct err *err)
+{
+    const struct cat_object *relation = catalog_view_object(d->view, oid);
+    return relation ? ddl_put(d, relation, cat_object_copy(relation), err) : 0;
+}

@@ -80,4 +80,18 @@ int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_obje
 /* Returns whether two relations have the same column names and types. */
 bool ddl_has_same_row(const struct cat_relation *a, const struct cat_relation *b);
 
+/* Handles a trigger, policy or publication entry `user` of a column. If the column is dropped, it
+ * acts as ddl_cascade_to and drops `user`. Otherwise the column's type is to change, which fails
+ * with feature_not_supported (0A000) and a message that ends in `usage`. */
+int ddl_free_column_of(struct ddl *d, const struct cat_object *user, const char *usage,
+                       const struct cat_object *table, const struct cat_column *column, bool drops,
+                       bool cascade, struct err *err) MUST_CHECK;
+
+/* Stores a new version of the relation, if it exists. Cached plans track the versions of relations,
+ * but not their triggers, rules and policies. */
+int ddl_invalidate_plans(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
+
+/* Returns whether two objects have the same stored form. `stored` may be NULL. */
+bool ddl_is_stored_as(const struct cat_object *stored, const struct cat_object *known);
+
 #endif

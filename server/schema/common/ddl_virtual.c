@@ -90,8 +90,8 @@ int ddl_virtual_check_kinds(const char *column, bool is_parent_virtual, bool is_
                       is_child_virtual ? "VIRTUAL" : "STORED");
 }
 
-static const struct ast_constraint *find_clause(const struct ast_column_def *def,
-                                                enum ast_constraint_kind kind)
+struct ast_constraint *ddl_find_clause(const struct ast_column_def *def,
+                                       enum ast_constraint_kind kind)
 {
     for (uint32_t i = 0; i < ast_count(def->constraints); i++)
         if (ast_to(constraint, def->constraints->items[i])->kind == kind)
@@ -102,10 +102,10 @@ static const struct ast_constraint *find_clause(const struct ast_column_def *def
 int ddl_virtual_check_override(const struct ast_column_def *inherited,
                                const struct ast_column_def *own, struct err *err)
 {
-    const struct ast_constraint *above = find_clause(inherited, AST_CONSTR_GENERATED);
-    const struct ast_constraint *below = find_clause(own, AST_CONSTR_GENERATED);
-    bool has_default = find_clause(own, AST_CONSTR_DEFAULT);
-    if (above && (has_default || find_clause(own, AST_CONSTR_IDENTITY)))
+    const struct ast_constraint *above = ddl_find_clause(inherited, AST_CONSTR_GENERATED);
+    const struct ast_constraint *below = ddl_find_clause(own, AST_CONSTR_GENERATED);
+    bool has_default = ddl_find_clause(own, AST_CONSTR_DEFAULT);
+    if (above && (has_default || ddl_find_clause(own, AST_CONSTR_IDENTITY)))
         return err_set(err, ERR_INVALID_COLUMN_DEFINITION,
                        "column \"%s\" inherits from generated column but specifies %s", own->name,
                        has_default ? "default" : "identity");

@@ -18,4 +18,8 @@ MUST_CHECK int ddl_virtual_check_kinds(const char *column, bool is_parent_virtua
 MUST_CHECK int ddl_virtual_check_override(const struct ast_column_def *inherited,
                                           const struct ast_column_def *own, struct err *err);
 
+/* Returns the first constraint of this kind in a column's definition, or NULL. */
+struct ast_constraint *ddl_find_clause(const struct ast_column_def *def,
+                                       enum ast_constraint_kind kind);
+
 #endif

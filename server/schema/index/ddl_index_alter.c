@@ -87,8 +87,5 @@ int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
             rc = ddl_index_set_options(d, copy, &copy->relation->indexes[at], cmd->options,
                                        cmd->kind == AST_AT_RESET_OPTIONS, err);
     }
-    if (!rc)
-        return ddl_put(d, table, copy, err);
-    cat_object_unref(copy);
-    return rc;
+    return ddl_put_unless(rc, d, table, copy, err);
 }

@@ -64,11 +64,7 @@ static int mend_table(struct ddl *d, const struct cat_object *old, const struct 
         if (!tablet_index_fits(all, r, &r->indexes[i], d->arena, &trust))
             rc = rebuild_index(d, copy, &r->indexes[i], err);
     }
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    return ddl_put(d, old, copy, err);
+    return ddl_put_unless(rc, d, old, copy, err);
 }
 
 /* Looks until the table fits or surely does not. Something locks the table: it stays as it is. */
@@ -242,11 +238,7 @@ static int rebuild_wrong(struct ddl *d, uint32_t table_oid, struct rebuilding *b
     struct cat_object *copy = cat_object_copy(old);
     rc = phys_primary(old->relation) && b->chosen[0] ? rebuild_all(d, old, copy, b, err)
                                                      : rebuild_secondary(d, old, copy, b, err);
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    return ddl_put(d, old, copy, err);
+    return ddl_put_unless(rc, d, old, copy, err);
 }
 
 int ddl_reindex_one(struct ddl *d, uint32_t table_oid, uint32_t index_oid, struct err *err)
@@ -269,11 +261,7 @@ static int begin_build(struct ddl *d, uint32_t table_oid, uint32_t index, struct
     rc = kv_storage_drop(d->task, d->txn, x->schema, err);
     if (!rc)
         rc = ddl_build_index(d, old, copy, x, err);
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    rc = ddl_put(d, old, copy, err);
+    rc = ddl_put_unless(rc, d, old, copy, err);
     if (!rc)
         d->result->build =
             (struct index_build){.step = BUILD_DRAIN, .table = table_oid, .index = index};

@@ -35,15 +35,6 @@ static struct ast_column_def *find_column(const struct ast_list *columns, const 
     return NULL;
 }
 
-static struct ast_constraint *find_clause(const struct ast_column_def *def,
-                                          enum ast_constraint_kind kind)
-{
-    for (uint32_t i = 0; i < ast_count(def->constraints); i++)
-        if (ast_to(constraint, def->constraints->items[i])->kind == kind)
-            return ast_to(constraint, def->constraints->items[i]);
-    return NULL;
-}
-
 /* Returns whether a CHECK constraint called `name` is among the table elements or their column
  * constraints. */
 static bool has_check(const struct ast_list *elements, const char *name)
@@ -60,7 +51,7 @@ static bool has_check(const struct ast_list *elements, const char *name)
 
 static void take_clause(struct ddl *d, struct ast_column_def *def, struct ast_constraint *clause)
 {
-    if (clause && !find_clause(def, clause->kind))
+    if (clause && !ddl_find_clause(def, clause->kind))
         def->constraints = ast_list_add(d->arena, def->constraints, clause);
 }
 
@@ -75,8 +66,8 @@ static int check_types(struct ddl *d, const struct ast_column_def *a,
         strcmp(a->storage, b->storage) != 0)
         return err_set(err, ERR_DATATYPE_MISMATCH, "column \"%s\" has a storage parameter conflict",
                        a->name);
-    if (find_clause(a, AST_CONSTR_NOT_NULL) && find_clause(b, AST_CONSTR_NOT_NULL) &&
-        find_clause(b, AST_CONSTR_NOT_NULL)->no_inherit)
+    if (ddl_find_clause(a, AST_CONSTR_NOT_NULL) && ddl_find_clause(b, AST_CONSTR_NOT_NULL) &&
+        ddl_find_clause(b, AST_CONSTR_NOT_NULL)->no_inherit)
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "cannot define not-null constraint with NO INHERIT on column \"%s\"",
                        a->name);
@@ -96,18 +87,18 @@ static int merge_inherited(struct merging *m, struct ast_column_def *def,
                            const struct ast_column_def *more, struct err *err)
 {
     struct arena *arena = m->d->arena;
-    struct ast_constraint *had = find_clause(def, AST_CONSTR_DEFAULT);
-    struct ast_constraint *other = find_clause(more, AST_CONSTR_DEFAULT);
+    struct ast_constraint *had = ddl_find_clause(def, AST_CONSTR_DEFAULT);
+    struct ast_constraint *other = ddl_find_clause(more, AST_CONSTR_DEFAULT);
     session_notice(m->d->s, "NOTICE", ERR_OK,
                    "merging multiple inherited definitions of column \"%s\"", def->name);
     if (check_types(m->d, def, more, err))
         return err->code;
-    if (!find_clause(def, AST_CONSTR_GENERATED) != !find_clause(more, AST_CONSTR_GENERATED))
+    if (!ddl_find_clause(def, AST_CONSTR_GENERATED) != !ddl_find_clause(more, AST_CONSTR_GENERATED))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "inherited column \"%s\" has a generation conflict", def->name);
-    if (find_clause(def, AST_CONSTR_GENERATED)) {
-        had = find_clause(def, AST_CONSTR_GENERATED);
-        other = find_clause(more, AST_CONSTR_GENERATED);
+    if (ddl_find_clause(def, AST_CONSTR_GENERATED)) {
+        had = ddl_find_clause(def, AST_CONSTR_GENERATED);
+        other = ddl_find_clause(more, AST_CONSTR_GENERATED);
     }
     /* As in released versions, DEFAULT NULL yields to the default of another parent. */
     const char *first = had ? ast_print(arena, had->expr) : "NULL";
@@ -117,7 +108,7 @@ static int merge_inherited(struct merging *m, struct ast_column_def *def,
     else if (had && strcmp(second, "NULL") != 0 && strcmp(first, second) != 0)
         m->conflicting = ast_list_add(arena, m->conflicting, ast_new_string(arena, def->name));
     take_clause(m->d, def, other);
-    take_clause(m->d, def, find_clause(more, AST_CONSTR_NOT_NULL));
+    take_clause(m->d, def, ddl_find_clause(more, AST_CONSTR_NOT_NULL));
     return 0;
 }
 
@@ -163,9 +154,10 @@ static int merge_own(struct merging *m, struct ast_column_def *def,
                      const struct ast_column_def *own, struct err *err)
 {
     struct ast_column_def above = *def;
-    struct ast_constraint *generated = find_clause(&above, AST_CONSTR_GENERATED);
-    bool said = find_clause(own, AST_CONSTR_GENERATED) || find_clause(own, AST_CONSTR_DEFAULT) ||
-                find_clause(own, AST_CONSTR_IDENTITY);
+    struct ast_constraint *generated = ddl_find_clause(&above, AST_CONSTR_GENERATED);
+    bool said = ddl_find_clause(own, AST_CONSTR_GENERATED) ||
+                ddl_find_clause(own, AST_CONSTR_DEFAULT) ||
+                ddl_find_clause(own, AST_CONSTR_IDENTITY);
     session_notice(m->d->s, "NOTICE", ERR_OK, "merging column \"%s\" with inherited definition",
                    def->name);
     if (check_types(m->d, def, own, err))
@@ -181,9 +173,9 @@ static int merge_own(struct merging *m, struct ast_column_def *def,
             def->constraints =
                 ast_list_add(m->d->arena, def->constraints, own->constraints->items[i]);
     take_clause(m->d, def, generated);
-    take_clause(m->d, def, find_clause(&above, AST_CONSTR_NOT_NULL));
+    take_clause(m->d, def, ddl_find_clause(&above, AST_CONSTR_NOT_NULL));
     if (!said && !ddl_is_serial(own->type))
-        take_clause(m->d, def, find_clause(&above, AST_CONSTR_DEFAULT));
+        take_clause(m->d, def, ddl_find_clause(&above, AST_CONSTR_DEFAULT));
     return 0;
 }
 
@@ -207,8 +199,8 @@ static int add_own(struct merging *m, const struct ast_list *own, struct err *er
     for (uint32_t i = 0; i < ast_count(m->conflicting); i++) {
         const struct ast_column_def *def = find_column(own, ast_string_at(m->conflicting, i));
         const char *name = ast_string_at(m->conflicting, i);
-        bool is_generated = find_clause(find_column(m->columns, name), AST_CONSTR_GENERATED);
-        if (def && find_clause(def, is_generated ? AST_CONSTR_GENERATED : AST_CONSTR_DEFAULT))
+        bool is_generated = ddl_find_clause(find_column(m->columns, name), AST_CONSTR_GENERATED);
+        if (def && ddl_find_clause(def, is_generated ? AST_CONSTR_GENERATED : AST_CONSTR_DEFAULT))
             continue;
         err_set(err, ERR_INVALID_COLUMN_DEFINITION, "column \"%s\" inherits conflicting %s", name,
                 is_generated ? "generation expressions" : "default values");

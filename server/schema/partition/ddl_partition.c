@@ -150,10 +150,7 @@ static int put_key(struct ddl *d, const struct cat_object *table,
                    const struct ast_partition_spec *spec, struct err *err)
 {
     struct cat_object *copy = cat_object_copy(table);
-    if (!ddl_partition_set_key(d, copy, spec, err))
-        return ddl_put(d, table, copy, err);
-    cat_object_unref(copy);
-    return err->code;
+    return ddl_put_unless(ddl_partition_set_key(d, copy, spec, err), d, table, copy, err);
 }
 
 static int create_table(struct ddl *d, ddl_command *command, const struct ast_create_stmt *stmt,

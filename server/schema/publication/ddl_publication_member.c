@@ -306,15 +306,8 @@ int ddl_publication_free_column(struct ddl *d, const struct cat_object *table,
         if (!publication_lists_column(member, column->attnum) &&
             !bound_uses(publication_filter(member), column->attnum))
             continue;
-        const char *user = ddl_describe(d, member);
-        if (!drops) {
-            err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                    "cannot alter type of a column used by a publication WHERE clause");
-            return err_detail(err, "%s depends on column \"%s\"", user, column->name);
-        }
-        const char *used =
-            arena_printf(d->arena, "column %s of %s", column->name, ddl_describe(d, table));
-        if (ddl_cascade_to(d, user, used, cascade, err) || ddl_put(d, member, NULL, err))
+        if (ddl_free_column_of(d, member, "by a publication WHERE clause", table, column, drops,
+                               cascade, err))
             return err->code;
     }
     return 0;

@@ -627,11 +627,7 @@ int ddl_reference(struct ddl *d, uint32_t parent_oid, uint32_t child_oid, bool a
     r->referenced_by = list;
     r->n_referenced_by = n;
     int rc = add ? ddl_oblige_writers(d, parent, copy, err) : 0;
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    rc = ddl_put(d, parent, copy, err);
+    rc = ddl_put_unless(rc, d, parent, copy, err);
     return rc || !add ? rc : ddl_partition_referenced(d, parent_oid, err);
 }
 

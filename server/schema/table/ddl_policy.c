@@ -26,8 +26,7 @@ static int touch_table(struct ddl *d, const struct cat_object *obj, struct err *
     const struct cat_object *table = catalog_view_object(d->view, obj->parent_oid);
     if (!table || ddl_lock_object(d, table->oid, KV_ACCESS_EXCLUSIVE, err))
         return table ? err->code : 0;
-    table = catalog_view_object(d->view, obj->parent_oid);
-    return table ? ddl_put(d, table, cat_object_copy(table), err) : 0;
+    return ddl_invalidate_plans(d, obj->parent_oid, err);
 }
 
 /* ---- CREATE and ALTER ---- */
@@ -132,10 +131,7 @@ int ddl_define_policy(struct ddl *d, const struct ast_policy_stmt *stmt, struct 
     if (stmt->is_alter && !old)
         return ddl_report_missing_on_table(d, "policy", stmt->name, table, false, err);
     struct cat_object *obj = old ? cat_object_copy(old) : make_policy(d, stmt, table->oid);
-    if (!define(d, stmt, table, obj, err))
-        return ddl_put(d, old, obj, err);
-    cat_object_unref(obj);
-    return err->code;
+    return ddl_put_unless(define(d, stmt, table, obj, err), d, old, obj, err);
 }
 
 /* ---- ALTER TABLE ---- */
@@ -168,15 +164,8 @@ int ddl_free_column_of_policies(struct ddl *d, const struct cat_object *table,
          i < n; i++) {
         if (!reads_column(all[i]->policy, column->attnum))
             continue;
-        const char *policy = ddl_describe(d, all[i]);
-        const char *what =
-            arena_printf(d->arena, "column %s of %s", column->name, ddl_describe(d, table));
-        if (!drops) {
-            err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                    "cannot alter type of a column used in a policy definition");
-            return err_detail(err, "%s depends on column \"%s\"", policy, column->name);
-        }
-        if (ddl_cascade_to(d, policy, what, cascade, err) || ddl_put(d, all[i], NULL, err))
+        if (ddl_free_column_of(d, all[i], "in a policy definition", table, column, drops, cascade,
+                               err))
             return err->code;
     }
     return 0;

@@ -5,21 +5,13 @@
 #include "planner/bind/bind_rule.h"
 #include "storage/kv_cluster_version.h"
 
-/* Stores a new version of the relation, which invalidates plans that were made with the old rules.
- */
-static int touch_relation(struct ddl *d, uint32_t oid, struct err *err)
-{
-    const struct cat_object *relation = catalog_view_object(d->view, oid);
-    return relation ? ddl_put(d, relation, cat_object_copy(relation), err) : 0;
-}
-
 static int before_drop(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     if (!catalog_view_object(d->view, obj->parent_oid))
         return 0;
     return ddl_lock_object(d, obj->parent_oid, KV_ACCESS_EXCLUSIVE, err)
                ? err->code
-               : touch_relation(d, obj->parent_oid, err);
+               : ddl_invalidate_plans(d, obj->parent_oid, err);
 }
 
 static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t relation_oid,
@@ -91,11 +83,8 @@ int ddl_create_rule(struct ddl *d, const struct ast_rule_stmt *stmt, struct err 
         obj->comment = old->comment ? arena_strdup(obj->arena, old->comment) : NULL;
     }
     if (!rc)
-        rc = touch_relation(d, relation->oid, err);
-    if (!rc)
-        return ddl_put(d, old, obj, err);
-    cat_object_unref(obj);
-    return rc;
+        rc = ddl_invalidate_plans(d, relation->oid, err);
+    return ddl_put_unless(rc, d, old, obj, err);
 }
 
 /* ---- ALTER TABLE ---- */
@@ -111,7 +100,7 @@ int ddl_switch_rule(struct ddl *d, const struct cat_object *table,
                           : !cmd->name2                    ? 'O'
                           : cmd->name2[0] == 'a'           ? 'A'
                                                            : 'R';
-    return ddl_put(d, old, copy, err) ? err->code : touch_relation(d, table->oid, err);
+    return ddl_put(d, old, copy, err) ? err->code : ddl_invalidate_plans(d, table->oid, err);
 }
 
 static int drop_or_refuse(struct ddl *d, const struct cat_object *rule, const char *dropped,

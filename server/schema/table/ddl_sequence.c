@@ -274,11 +274,7 @@ static int put_sequence(struct ddl *d, struct cat_object *obj, const struct seq_
     const struct cat_sequence *q = obj->relation->sequence;
     uint32_t oid = obj->oid;
     int rc = o->restart_at ? check_restart(q, o->restart, err) : 0;
-    if (rc) {
-        cat_object_unref(obj);
-        return rc;
-    }
-    rc = ddl_put(d, NULL, obj, err);
+    rc = ddl_put_unless(rc, d, NULL, obj, err);
     if (!rc && o->restart_at)
         rc = sequence_restart(d->task, d->s, catalog_view_object(d->view, oid), o->restart, err);
     return rc;
@@ -376,11 +372,7 @@ static int alter_sequence(struct ddl *d, const struct cat_object *obj,
         rc = check_restart(q, next, err);
     if (!rc && o.has_restart)
         rc = sequence_restart(d->task, d->s, obj, next, err);
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    return ddl_put(d, obj, copy, err);
+    return ddl_put_unless(rc, d, obj, copy, err);
 }
 
 int ddl_alter_sequence(struct ddl *d, const struct ast_alter_seq_stmt *stmt, struct err *err)

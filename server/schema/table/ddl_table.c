@@ -483,11 +483,7 @@ static int finish_table(struct ddl *d, struct cat_object *table, const struct as
     }
     if (!rc)
         rc = add_to_parents(d, table, err);
-    if (rc) {
-        cat_object_unref(table);
-        return rc;
-    }
-    return ddl_put(d, NULL, table, err);
+    return ddl_put_unless(rc, d, NULL, table, err);
 }
 
 int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct err *err)

@@ -17,14 +17,6 @@ static int refuse(struct err *err, enum err_code code, const char *message)
     return err_set(err, code, "%s", message);
 }
 
-/* Stores a new version of the table, which invalidates plans that would not fire the new trigger.
- */
-static int touch_table(struct ddl *d, uint32_t oid, struct err *err)
-{
-    const struct cat_object *table = catalog_view_object(d->view, oid);
-    return table ? ddl_put(d, table, cat_object_copy(table), err) : 0;
-}
-
 /* ---- CREATE ---- */
 
 static int check_on_view(struct ddl *d, const struct ast_create_trigger_stmt *stmt,
@@ -227,11 +219,8 @@ int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt
     if (!rc && !old)
         rc = ddl_oid_in(d, table->namespace_oid, &obj->oid, err);
     if (!rc)
-        rc = touch_table(d, table->oid, err);
-    if (!rc)
-        return ddl_put(d, old, obj, err);
-    cat_object_unref(obj);
-    return rc;
+        rc = ddl_invalidate_plans(d, table->oid, err);
+    return ddl_put_unless(rc, d, old, obj, err);
 }
 
 /* ---- ALTER TABLE ---- */
@@ -288,15 +277,8 @@ int ddl_free_column_of_triggers(struct ddl *d, const struct cat_object *table,
     for (uint32_t i = 0; i < n; i++) {
         if (!uses_column(all[i]->trigger, column->attnum))
             continue;
-        const char *trigger = ddl_describe(d, all[i]);
-        if (!drops) {
-            refuse(err, ERR_FEATURE_NOT_SUPPORTED,
-                   "cannot alter type of a column used in a trigger definition");
-            return err_detail(err, "%s depends on column \"%s\"", trigger, column->name);
-        }
-        const char *what =
-            arena_printf(d->arena, "column %s of %s", column->name, ddl_describe(d, table));
-        if (ddl_cascade_to(d, trigger, what, cascade, err) || ddl_put(d, all[i], NULL, err))
+        if (ddl_free_column_of(d, all[i], "in a trigger definition", table, column, drops, cascade,
+                               err))
             return err->code;
     }
     return 0;

@@ -55,10 +55,7 @@ static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t name
 static int finish(struct ddl *d, int rc, const struct cat_object *old, struct cat_object *take_new,
                   struct err *err)
 {
-    if (!rc)
-        return ddl_put(d, old, take_new, err);
-    cat_object_unref(take_new);
-    return rc;
+    return ddl_put_unless(rc, d, old, take_new, err);
 }
 
 /* ---- dictionaries ---- */

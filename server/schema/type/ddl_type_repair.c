@@ -6,6 +6,7 @@
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/collation.h"
+#include "server/schema/common/ddl_class.h"
 #include "server/schema/rows/ddl_backfill.h"
 #include "server/schema/type/ddl_type.h"
 #include "types/type/module/range.h"
@@ -95,17 +96,6 @@ struct renumbering {
     struct intmap affected; /* The objects to replace, keyed by their old OIDs. */
 };
 
-static bool is_equal(const struct cat_object *a, const struct cat_object *b)
-{
-    struct buf x = {0}, y = {0};
-    cat_object_encode(a, &x);
-    cat_object_encode(b, &y);
-    bool equal = x.len == y.len && memcmp(x.data, y.data, x.len) == 0;
-    buf_done(&x);
-    buf_done(&y);
-    return equal;
-}
-
 /* Adds `obj` to r->affected if the new OIDs change it. Renumbering also drops statistics, so the
  * result is compared with a renumbering that maps nothing instead of with `obj`. */
 static int note_if_changed(struct renumbering *r, const struct cat_object *obj, struct err *err)
@@ -117,7 +107,7 @@ static int note_if_changed(struct renumbering *r, const struct cat_object *obj, 
     int rc = cat_renumber(&none, obj, &same, err);
     if (!rc)
         rc = cat_renumber(&r->numbers, obj, &changed, err);
-    if (!rc && !is_equal(same, changed))
+    if (!rc && !ddl_is_stored_as(same, changed))
         intmap_put(&r->affected, obj->oid, (void *)obj);
     cat_object_unref(same);
     cat_object_unref(changed);
