@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "base/mem_tag.h"
@@ -421,4 +422,11 @@ char *arena_printf(struct arena *arena, const char *fmt, ...)
         vsnprintf(out, (size_t)n + 1, fmt, again);
     va_end(again);
     return out;
+}
+
+char *arena_take_text(struct arena *arena, struct buf *take_text)
+{
+    char *text = arena_strdup(arena, buf_text(take_text));
+    buf_done(take_text);
+    return text;
 }

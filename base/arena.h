@@ -24,6 +24,8 @@
 
 #include "base/err.h"
 
+struct buf;
+
 /* The memory that the top accounts of several cores share. */
 struct mem_pool {
     _Atomic uint64_t used_bytes; /* Less what admit_queue.h exempts. It lags a little. */
@@ -88,6 +90,8 @@ char *arena_strdup(struct arena *arena, const char *text);
 char *arena_strndup(struct arena *arena, const char *text, size_t len); /* always NUL-terminated */
 void *arena_memdup(struct arena *arena, const void *data, size_t len);
 char *arena_printf(struct arena *arena, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Returns a copy of the text in `take_text`, and releases that buffer. */
+char *arena_take_text(struct arena *arena, struct buf *take_text);
 
 #define arena_new(arena, type) ((type *)arena_zalloc((arena), sizeof(type)))
 #define arena_array(arena, type, count)                                                            \

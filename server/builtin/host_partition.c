@@ -81,13 +81,7 @@ static bool add_level(struct host_answer *a, struct member m, int32_t depth, int
         oid_datum(parent_of(a, m)),
         {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = !is_partitioned(m.table)},
         {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = level}};
-    struct buf record = {0};
-    record_begin(&record, WIDTH);
-    for (uint32_t i = 0; i < WIDTH; i++)
-        record_add(&record, types[i], "", 0, &values[i]);
-    struct datum row = datum_bytes(record.data, (uint32_t)record.len);
-    array_add(rows, &row);
-    buf_done(&record);
+    record_add_to_array(rows, types, NULL, values, WIDTH);
     return true;
 }
 

@@ -291,15 +291,8 @@ static void add_exploded(struct array_builder *rows, const struct acl_item *item
     struct datum word = datum_bytes(name, (uint32_t)strlen(name));
     struct datum grantable = {
         .kind = PHYS_BOOL, .dec_scale = -1, .u.b = item->grantable & privilege};
-    struct buf row = {0};
-    record_begin(&row, 4);
-    record_add(&row, TYPE_OID, "", 0, &grantor);
-    record_add(&row, TYPE_OID, "", 0, &grantee);
-    record_add(&row, TYPE_TEXT, "", 0, &word);
-    record_add(&row, TYPE_BOOL, "", 0, &grantable);
-    struct datum value = datum_bytes(row.data, (uint32_t)row.len);
-    array_add(rows, &value);
-    buf_done(&row);
+    static const uint32_t types[] = {TYPE_OID, TYPE_OID, TYPE_TEXT, TYPE_BOOL};
+    record_add_to_array(rows, types, NULL, (struct datum[]){grantor, grantee, word, grantable}, 4);
 }
 
 static int answer_explode(struct host_answer *a, struct err *err)

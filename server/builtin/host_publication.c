@@ -49,13 +49,8 @@ static void add_row(struct host_answer *a, const struct published *published, bo
         datum_i64(published->publication->oid), datum_i64(published->table->oid),
         list_columns(a, published),
         filter ? datum_bytes(filter, (uint32_t)strlen(filter)) : datum_null(PHYS_BYTES)};
-    struct buf record = {0};
-    record_begin(&record, WIDTH - !has_publication);
-    for (uint32_t i = !has_publication; i < WIDTH; i++)
-        record_add(&record, types[i], names[i], (uint32_t)strlen(names[i]), &values[i]);
-    struct datum row = datum_bytes(record.data, (uint32_t)record.len);
-    array_add(rows, &row);
-    buf_done(&record);
+    uint32_t first = !has_publication;
+    record_add_to_array(rows, types + first, names + first, values + first, WIDTH - first);
 }
 
 static int add_publication(struct host_answer *a, const struct datum *name, struct intmap *chosen,

@@ -92,17 +92,11 @@ static int answer_checkpoint(struct host_answer *a, struct err *err)
 
 static void add_file(struct array_builder *rows, const char *name, const struct file_stat *stat)
 {
-    struct buf row = {0};
+    static const uint32_t types[] = {TYPE_TEXT, TYPE_INT8, TYPE_TIMESTAMPTZ};
     struct datum text = datum_bytes(name, (uint32_t)strlen(name));
     struct datum size = datum_i64((int64_t)stat->size_bytes);
     struct datum modified = datum_i64((int64_t)(stat->modified_us - SQL_EPOCH_US));
-    record_begin(&row, 3);
-    record_add(&row, TYPE_TEXT, "", 0, &text);
-    record_add(&row, TYPE_INT8, "", 0, &size);
-    record_add(&row, TYPE_TIMESTAMPTZ, "", 0, &modified);
-    struct datum record = datum_bytes(row.data, (uint32_t)row.len);
-    array_add(rows, &record);
-    buf_done(&row);
+    record_add_to_array(rows, types, NULL, (struct datum[]){text, size, modified}, 3);
 }
 
 /* Lists the files in `directory`. NULL stands for a directory that Cairn does not have. */

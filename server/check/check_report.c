@@ -88,9 +88,7 @@ void check_put_result(const struct check *c, struct buf *json)
 
 const char *check_take_text(struct check *c, struct buf *take_text)
 {
-    const char *text = arena_strdup(c->d.arena, buf_text(take_text));
-    buf_done(take_text);
-    return text;
+    return arena_take_text(c->d.arena, take_text);
 }
 
 const char *check_quote(struct check *c, const char *name)

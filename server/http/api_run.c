@@ -87,8 +87,7 @@ static int convert_array(struct task *task, struct arena *arena, const char **te
     int rc = api_body_convert_array(*text, &literal, err);
     compute_close(task, computes);
     if (!rc)
-        *text = arena_strdup(arena, buf_text(&literal));
-    buf_done(&literal);
+        *text = arena_take_text(arena, &literal);
     return rc;
 }
 

@@ -49,9 +49,7 @@ static char *take_quoted(struct scanner *in)
         buf_put_u8(&text, (uint8_t)*in->at);
     in->is_bad |= !*in->at;
     in->at += *in->at != 0;
-    char *copy = arena_strdup(in->arena, buf_text(&text));
-    buf_done(&text);
-    return copy;
+    return arena_take_text(in->arena, &text);
 }
 
 static char *take_lowercase(struct scanner *in, size_t len)

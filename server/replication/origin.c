@@ -332,13 +332,7 @@ static void add_status(struct array_builder *rows, const struct request *r)
     const struct datum values[WIDTH] = {datum_i64(r->definition->number),
                                         datum_bytes(name, (uint32_t)strlen(name)),
                                         datum_i64((int64_t)r->lsn), datum_null(PHYS_INT64)};
-    struct buf record = {0};
-    record_begin(&record, WIDTH);
-    for (int i = 0; i < WIDTH; i++)
-        record_add(&record, types[i], "", 0, &values[i]);
-    struct datum row = datum_bytes(record.data, (uint32_t)record.len);
-    array_add(rows, &row);
-    buf_done(&record);
+    record_add_to_array(rows, types, NULL, values, WIDTH);
 }
 
 static int answer_status(struct host_answer *a, struct err *err)

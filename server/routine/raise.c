@@ -68,8 +68,7 @@ static int format_message(struct frame *f, const struct pl_stmt *stmt, const cha
             item = item->next;
         }
     }
-    *out = arena_strdup(&f->scratch, buf_text(&text));
-    buf_done(&text);
+    *out = arena_take_text(&f->scratch, &text);
     return rc;
 }
 

@@ -184,8 +184,7 @@ static int find_row_value(struct ddl *d, const struct cat_column *c, const char 
     if (rc || !(expr_traits(tree) & EXPR_HAS_VOLATILE))
         return rc;
     rc = system_def_expr(d->view, default_of(d, c), 0, &text, err);
-    *sql = arena_strdup(d->arena, buf_text(&text));
-    buf_done(&text);
+    *sql = arena_take_text(d->arena, &text);
     return rc;
 }
 

@@ -48,8 +48,7 @@ static int read_share(struct ddl *d, const struct ast_variable_set_stmt *set,
     if (set->kind != AST_SET_VALUE)
         return set->kind == AST_SET_CURRENT ? tenant_setting_refuse(info->name, err) : 0;
     int rc = d->s->above->setting_text(d->s, set, &text, err);
-    *value = arena_strdup(d->arena, buf_text(&text));
-    buf_done(&text);
+    *value = arena_take_text(d->arena, &text);
     if (rc || setting_check(info, *value, plain, err))
         return err->code;
     return kv_level_known(d->task, d->s->node->kv, TENANT_LEVEL,

@@ -104,8 +104,7 @@ static int unfold_recursion(struct ddl *d, const struct ast_view_stmt **stmt, st
                ast_print_name(d->arena, plain->relation->name), buf_text(&names),
                ast_print(d->arena, plain->query), buf_text(&names),
                ast_print_name(d->arena, plain->relation->name));
-    const char *text = arena_strdup(d->arena, buf_text(&sql));
-    buf_done(&sql);
+    const char *text = arena_take_text(d->arena, &sql);
     buf_done(&names);
     int rc = parse_sql(text, strlen(text), d->arena, NULL, &parsed, err);
     if (rc)

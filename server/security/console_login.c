@@ -19,13 +19,6 @@ enum { RANDOM_BYTES = 32, RANDOM_LEN = 43, REDIRECT_URI_BYTES_MAX = 2000 };
 
 /* ---- encodings ---- */
 
-static const char *take_text(struct buf *text, struct arena *arena)
-{
-    const char *copy = arena_strdup(arena, buf_text(text));
-    buf_done(text);
-    return copy;
-}
-
 static const char *encode_base64url(const uint8_t *data, size_t len, struct arena *arena)
 {
     struct buf text = {0};
@@ -35,7 +28,7 @@ static const char *encode_base64url(const uint8_t *data, size_t len, struct aren
     for (size_t i = 0; i < text.len; i++)
         if (text.data[i] == '+' || text.data[i] == '/')
             text.data[i] = text.data[i] == '+' ? '-' : '_';
-    return take_text(&text, arena);
+    return arena_take_text(arena, &text);
 }
 
 static const char *escape(const char *value, struct arena *arena)
@@ -43,7 +36,7 @@ static const char *escape(const char *value, struct arena *arena)
     struct buf text = {0};
     for (; *value; value++)
         buf_printf(&text, strchr(URL_SAFE ".~", *value) ? "%c" : "%%%02X", (uint8_t)*value);
-    return take_text(&text, arena);
+    return arena_take_text(arena, &text);
 }
 
 static const char *add_query(const char *url, const char *query, struct arena *arena)
@@ -166,7 +159,7 @@ static const char *make_authorization(const char *id, const char *secret, struct
     struct buf text = {0};
     buf_put_text(&text, "Basic ");
     base64_put(&text, pair, strlen(pair));
-    return take_text(&text, arena);
+    return arena_take_text(arena, &text);
 }
 
 static int request_id_token(struct console_login *step, const struct rule *client, const char *code,

@@ -628,8 +628,7 @@ static int encode_password(struct task *task, struct session *s, const char *tex
         env_random(task->env, job.salt, sizeof job.salt);
     job_run(task, make_verifier, &job);
     scram_verifier_format(&job.verifier, &stored);
-    *out = arena_strdup(arena, buf_text(&stored));
-    buf_done(&stored);
+    *out = arena_take_text(arena, &stored);
     return 0;
 }
 

@@ -69,9 +69,7 @@ static const char *list_publications(struct publisher *p, char quote)
     for (uint32_t i = 0; i < p->publications.count; i++)
         buf_printf(&list, "%s%s", i ? "," : "",
                    subscription_quote(&p->arena, quote, p->publications.names[i]));
-    const char *text = arena_strdup(&p->arena, buf_text(&list));
-    buf_done(&list);
-    return text;
+    return arena_take_text(&p->arena, &list);
 }
 
 int publisher_check_publications(struct publisher *p, struct session *s, struct err *err)

@@ -243,3 +243,18 @@ void record_key_append(const struct bytes_view *v, struct buf *out)
         type_key_append(out, f.type, false, false, &f.value);
     buf_put_u8(out, 0);
 }
+
+void record_add_to_array(struct array_builder *rows, const uint32_t *types,
+                         const char *const *names, const struct datum *values, uint32_t count)
+{
+    struct buf record = {0};
+    record_begin(&record, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const char *name = names ? names[i] : "";
+        record_add(&record, types[i], name, (uint32_t)strlen(name), &values[i]);
+    }
+
+    struct datum row = datum_bytes(record.data, (uint32_t)record.len);
+    array_add(rows, &row);
+    buf_done(&record);
+}

@@ -19,6 +19,8 @@
 
 #include "types/type/type.h"
 
+struct array_builder;
+
 enum { RECORD_DEPTH_MAX = 100 };
 
 struct record {
@@ -54,5 +56,9 @@ int record_compare_checked(const struct bytes_view *a, const struct bytes_view *
 /* For sorting: gives any two rows an order. */
 int record_compare(const struct bytes_view *a, const struct bytes_view *b);
 void record_key_append(const struct bytes_view *v, struct buf *out);
+
+/* Appends a record of `count` fields to an array. `names` is NULL if the fields have no names. */
+void record_add_to_array(struct array_builder *rows, const uint32_t *types,
+                         const char *const *names, const struct datum *values, uint32_t count);
 
 #endif

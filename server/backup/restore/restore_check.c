@@ -122,9 +122,7 @@ static const char *format_type(const struct check *c, uint32_t type, int32_t typ
         stored_name_put(&name, type);
     else
         type_format(type, typmod, &name);
-    const char *text = arena_strdup(c->d->arena, buf_text(&name));
-    buf_done(&name);
-    return text;
+    return arena_take_text(c->d->arena, &name);
 }
 
 /* Casts the values of a column to the type `through`, and from there to `type`. */

@@ -169,8 +169,7 @@ static const char *convert_constant(void *ctx, uint32_t type, bool is_array, con
         cat_convert_value(&p->conversion, type, &value, p->d->arena, c->err) ||
         type_out(&type_env_stored, type, &value, &text, c->err))
         c->rc = c->err->code;
-    contents = arena_strdup(p->d->arena, buf_text(&text));
-    buf_done(&text);
+    contents = arena_take_text(p->d->arena, &text);
     return contents;
 }
 

@@ -219,9 +219,7 @@ const char *ddl_join_names(struct ddl *d, const struct cat_object *table, const 
         buf_put_text(&out, i ? "_" : "");
         buf_put_text(&out, c ? c->name : "expr");
     }
-    const char *text = arena_strdup(d->arena, buf_text(&out));
-    buf_done(&out);
-    return text;
+    return arena_take_text(d->arena, &out);
 }
 
 static int report_no_relation(struct ddl *d, const struct ast_range_var *rv, bool missing_ok,

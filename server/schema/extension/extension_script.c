@@ -63,8 +63,7 @@ static int replace_all(struct ddl *d, const char **text, const char *placeholder
         }
     }
     buf_put_text(&out, rest);
-    *text = arena_strdup(d->arena, buf_text(&out));
-    buf_done(&out);
+    *text = arena_take_text(d->arena, &out);
     return 0;
 }
 
@@ -220,8 +219,7 @@ static int run_with_settings(struct ddl *d, const char *file_name, const char *t
     for (size_t i = 0; i < OVERRIDE_COUNT; i++) {
         struct buf value = {0};
         (void)session_settings_show(d->s->settings, setting_names[i], &value, NULL);
-        outside[i] = arena_strdup(d->arena, buf_text(&value));
-        buf_done(&value);
+        outside[i] = arena_take_text(d->arena, &value);
     }
     const char *level = strcmp(outside[2], "error") == 0 ? "error" : "warning";
     int rc = set_all(d->s, (const char *const[]){path, "off", level, "on"}, err);

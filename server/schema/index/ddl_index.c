@@ -127,8 +127,7 @@ int ddl_copy_index(struct ddl *d, const struct cat_object *from, const struct ca
     struct cat_index *copy;
     struct buf sql = {0};
     int rc = system_def_index(d->view, from, x, 0, true, &sql, err);
-    const char *text = arena_strdup(d->arena, buf_text(&sql));
-    buf_done(&sql);
+    const char *text = arena_take_text(d->arena, &sql);
     if (!rc)
         rc = parse_sql(text, strlen(text), d->arena, NULL, &parsed, err);
     if (rc)

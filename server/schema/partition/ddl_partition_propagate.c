@@ -81,8 +81,7 @@ static int run(const struct propagation *f, const struct ast_node *stmt, struct 
 static int parse_one(struct ddl *d, struct buf *sql, struct ast_node **out, struct err *err)
 {
     struct parse_result parsed;
-    const char *text = arena_strdup(d->arena, buf_text(sql));
-    buf_done(sql);
+    const char *text = arena_take_text(d->arena, sql);
     int rc = parse_sql(text, strlen(text), d->arena, NULL, &parsed, err);
     if (!rc)
         *out = parsed.statements[0].node;

@@ -151,8 +151,7 @@ static int read_elements(struct ddl *d, const struct ast_table_like *like, uint3
     buf_put_text(&sql, "CREATE TABLE t (");
     rc = put_elements(d, from, like, &sql, err);
     buf_put_text(&sql, ")");
-    const char *text = arena_strdup(d->arena, buf_text(&sql));
-    buf_done(&sql);
+    const char *text = arena_take_text(d->arena, &sql);
     if (!rc)
         rc = parse_sql(text, strlen(text), d->arena, NULL, &parsed, err);
     if (!rc)

@@ -111,9 +111,7 @@ static const char *name_type(const struct request *r, uint32_t type)
 {
     struct buf text = {0};
     catalog_type_format(r->d->view, type, -1, &text);
-    const char *name = arena_strdup(r->d->arena, buf_text(&text));
-    buf_done(&text);
-    return name;
+    return arena_take_text(r->d->arena, &text);
 }
 
 static uint32_t get_type(const struct request *r, uint32_t position)

@@ -138,8 +138,7 @@ int ddl_enum_remove_label(struct ddl *d, const struct cat_object *type, uint32_t
                        err))
         return err->code;
     stored_name_put_label(&marker, r.label->place);
-    r.marker = arena_strdup(d->arena, buf_text(&marker));
-    buf_done(&marker);
+    r.marker = arena_take_text(d->arena, &marker);
     r.unique_name = arena_printf(d->arena, "removed-%u-%u-label", type->oid, r.label->oid);
     r.holder_count = catalog_type_holders(d->view, type, d->arena, &r.holders);
     struct cat_object *copy = cat_object_copy(type);

@@ -16,9 +16,7 @@ const char *ddl_type_name(struct ddl *d, uint32_t type)
 {
     struct buf text = {0};
     (void)catalog_type_format(d->view, type, TYPMOD_UNASKED, &text);
-    const char *name = arena_strdup(d->arena, buf_text(&text));
-    buf_done(&text);
-    return name;
+    return arena_take_text(d->arena, &text);
 }
 
 /* ---- new types ---- */

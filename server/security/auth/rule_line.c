@@ -67,8 +67,7 @@ static struct rule_word *take_word(struct rule_line *l)
         }
     }
     word->to = l->rest;
-    word->text = arena_strdup(l->arena, buf_text(&text));
-    buf_done(&text);
+    word->text = arena_take_text(l->arena, &text);
     return *word->text && !is_in_quotes ? word : NULL;
 }
 
@@ -151,7 +150,5 @@ const char *rule_line_hide_secrets(const char *text, struct arena *arena)
                 put_unless_secret(w, &out);
                 buf_put_text(&out, w->next ? "," : i + 1 < l.n_fields ? " " : "\n");
             }
-    const char *result = arena_strdup(arena, buf_text(&out));
-    buf_done(&out);
-    return result;
+    return arena_take_text(arena, &out);
 }
