@@ -206,19 +206,40 @@ static int put_origin(struct call *c, struct err *err)
     return rc;
 }
 
+/* Sets c->ts to `ts`, or to the current time if `ts` is 0. Keeps the history since *floor, which
+ * defaults to c->ts. */
+static int choose_timestamp(struct call *c, hlc_time ts, bool needs_all, hlc_time *floor,
+                            struct err *err)
+{
+    hlc_time now = 0;
+    buf_reset(&c->unavailable);
+    if (needs_all ? find_now(c, &now, err)
+                  : kv_history_now(c->task, c->keeper, &now, &c->unavailable, err))
+        return err->code;
+
+    c->ts = ts ? ts : now;
+    *floor = *floor ? *floor : c->ts;
+    if (c->ts > now || *floor > c->ts)
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "the cluster's clock is earlier than the latest time in the backup");
+    kv_history_keep(c->keeper, *floor);
+    return 0;
+}
+
 static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
 {
     struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
-    hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in), now = 0;
+    hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in);
     bool has_indexes = request == BACKUP_ASK_OPEN_INDEXED;
     bool is_held = has_indexes || request == BACKUP_ASK_OPEN_HELD;
     bool needs_all =
         request == BACKUP_ASK_OPEN_HELD ? !buf_take_u8(in) : request != BACKUP_ASK_OPEN_AVAILABLE;
     bool is_partial = !needs_all && buf_take_u8(in);
-    if (in->bad || c->restore || (is_held && !allows_holds(c)) ||
-        (has_indexes && !allows_indexes(c)) ||
-        (!needs_all && store_level(c->s->node->store) < BACKUP_PARTIAL_LEVEL))
+    bool is_allowed = (!is_held || allows_holds(c)) && (!has_indexes || allows_indexes(c)) &&
+                      (needs_all || store_level(c->s->node->store) >= BACKUP_PARTIAL_LEVEL);
+    if (in->bad || c->restore || !is_allowed)
         return refuse_request(err);
+
     if (!c->keeper)
         c->keeper = kv_txn_begin(c->s->node->kv, &options);
     kv_history_keep(c->keeper, floor ? floor : ts);
@@ -230,16 +251,9 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
         return err->code;
     intmap_done(&c->staged);
     intmap_init(&c->staged);
-    buf_reset(&c->unavailable);
-    if (needs_all ? find_now(c, &now, err)
-                  : kv_history_now(c->task, c->keeper, &now, &c->unavailable, err))
+    if (choose_timestamp(c, ts, needs_all, &floor, err))
         return err->code;
-    c->ts = ts ? ts : now;
-    floor = floor ? floor : c->ts;
-    if (c->ts > now || floor > c->ts)
-        return err_set(err, ERR_SERIALIZATION_FAILURE,
-                       "the cluster's clock is earlier than the latest time in the backup");
-    kv_history_keep(c->keeper, floor);
+
     buf_reset(&c->passed_over);
     if (is_partial)
         buf_put(&c->passed_over, c->unavailable.data, c->unavailable.len);
@@ -249,6 +263,7 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
     if (backup_sources_read(c->task, &c->sources, &wanted, err))
         return err->code;
     c->has_origins = store_level(c->s->node->store) >= BACKUP_ORIGINS_LEVEL;
+
     buf_put_le64(&c->answer, c->ts);
     buf_put_le64(&c->answer, c->sources.from);
     if (!needs_all)

@@ -52,46 +52,56 @@ static int count_names(struct ast_node *node, void *arg)
     return 0;
 }
 
+/* Returns the slot of NEW's or OLD's system column `name`, or NULL for any other reference. */
+static struct slot *find_system_field(struct frame *f, uint32_t var, const char *name)
+{
+    uint32_t row = var - f->routine->pl.first_trigger_var;
+    if (!f->routine->is_trigger || row > PL_TG_OLD)
+        return NULL;
+    if (strcmp(name, "xmin") == 0)
+        return &f->row_xmins[row];
+    return strcmp(name, "tableoid") == 0 ? &f->row_tableoids[row] : NULL;
+}
+
 /* Turns a reference to a routine's variable into a parameter of the embedded SQL. A reference to an
  * unassigned record or to a missing field is an error only if the binder resolves the name to this
  * variable. It still becomes a parameter, so that the SQL is prepared again when the record
  * changes. */
-static void add_variable(struct variable_search *variable_search, const struct ast_list *names,
-                         uint32_t var, const char *field_name, bool needs_shape)
+static void add_variable(struct variable_search *search, const struct ast_list *names, uint32_t var,
+                         const char *field_name, bool needs_shape)
 {
-    struct prepared *pr = variable_search->site->prepared;
-    struct slot *slot = &variable_search->f->slots[var];
+    struct prepared *pr = search->site->prepared;
+    struct slot *slot = &search->f->slots[var];
     int32_t field = field_name ? shape_field(slot->shape, field_name) : -1;
-    uint32_t trigger_row = var - variable_search->f->routine->pl.first_trigger_var;
-    bool is_xmin = field_name && strcmp(field_name, "xmin") == 0;
-    if (field_name && field < 0 && variable_search->f->routine->is_trigger &&
-        trigger_row <= PL_TG_OLD && (strcmp(field_name, "tableoid") == 0 || is_xmin)) {
-        slot = is_xmin ? &variable_search->f->row_xmins[trigger_row]
-                       : &variable_search->f->row_tableoids[trigger_row];
+    struct slot *system_field =
+        field_name && field < 0 ? find_system_field(search->f, var, field_name) : NULL;
+    if (system_field) {
+        slot = system_field;
         field_name = NULL;
         needs_shape = false;
     }
-    uint32_t param = field < 0 && var < variable_search->highest ? var : variable_search->highest;
-    const struct site_param *params = variable_search->site->params;
-    while (param >= variable_search->highest && param < pr->n_types &&
+
+    uint32_t param = field < 0 && var < search->highest ? var : search->highest;
+    const struct site_param *params = search->site->params;
+    while (param >= search->highest && param < pr->n_types &&
            (params[param].slot != slot || params[param].field != field))
         param++;
     pr->n_types += param == pr->n_types;
     const struct slot *part = field < 0 ? slot : &slot->fields[field];
     const struct value *value = &part->value;
     pr->types[param] = value->type;
-    variable_search->site->params[param] =
+    search->site->params[param] =
         (struct site_param){slot, field, var, slot->value.type, slot->shape, slot->fields};
-    struct planner_variable *v =
-        &variable_search->variables->items[variable_search->variables->n++];
+
+    struct planner_variable *v = &search->variables->items[search->variables->n++];
     *v = (struct planner_variable){.names = names, .param = param, .typmod = value->typmod};
     /* A row variable is not checked against its domain, so it must not pass for a value of it. */
     v->domain = part->is_row ? 0 : part->domain;
     v->collation = field < 0 ? slot->collation : slot->shape->columns[field].collation;
-    if (variable_search->variables->is_of_older_routine) {
+    if (search->variables->is_of_older_routine) {
         v->domain = 0;
         /* Only CREATE OR REPLACE can have given such a routine an ICU collation in a DECLARE. */
-        if (!variable_search->f->routine->pl.vars[var].collation || !collation_is_icu(v->collation))
+        if (!search->f->routine->pl.vars[var].collation || !collation_is_icu(v->collation))
             v->collation = 0;
     }
     if (field < 0 && slot->shape) {
@@ -100,7 +110,7 @@ static void add_variable(struct variable_search *variable_search, const struct a
     }
     if ((field_name && field < 0) || (needs_shape && !slot->shape)) {
         struct err *problem = arena_new(&pr->arena, struct err);
-        refuse_field(variable_search->f, var, field_name, problem);
+        refuse_field(search->f, var, field_name, problem);
         v->problem = problem;
     }
 }

@@ -113,27 +113,42 @@ static void complete_for_empty(struct ddl *d, struct database_locale *locale)
         locale->library = ddl_choose_library(d);
 }
 
+/* Fills r->values, and returns one bit for each option that has a value. */
+static uint32_t read_values(struct request *r, const struct ast_list *options)
+{
+    uint32_t given = 0;
+    for (uint32_t i = 0; i < ast_count(options); i++) {
+        const struct ast_def_elem *option = ast_to(def_elem, options->items[i]);
+        for (int k = 0; k < OPTION_COUNT; k++)
+            if (strcmp(option->name, option_names[k]) == 0 &&
+                (r->values[k] = option_value(option, r->arena)))
+                given |= 1u << k;
+    }
+    return given;
+}
+
+static const char *choose_provider(const struct request *r)
+{
+    if (r->values[PROVIDER])
+        return r->values[PROVIDER];
+    if (r->locale.builtin && !r->values[LOCALE])
+        return "builtin";
+    return r->locale.icu_locale ? "icu" : "libc";
+}
+
 void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
                                const struct cat_object *template, const struct ast_list *options,
                                struct unused_options *unused)
 {
     struct database_locale inherited = database_locale_get(template);
     struct request r = {.arena = d->arena, .locale = inherited};
-    uint32_t given = 0, ignored = 0;
-    for (uint32_t i = 0; i < ast_count(options); i++) {
-        const struct ast_def_elem *option = ast_to(def_elem, options->items[i]);
-        for (int k = 0; k < OPTION_COUNT; k++)
-            if (strcmp(option->name, option_names[k]) == 0 &&
-                (r.values[k] = option_value(option, d->arena)))
-                given |= 1u << k;
-    }
-    const char *provider = inherited.icu_locale ? "icu" : "libc";
-    provider = inherited.builtin && !r.values[LOCALE] ? "builtin" : provider;
-    provider = r.values[PROVIDER] ? r.values[PROVIDER] : provider;
+    uint32_t given = read_values(&r, options), ignored = 0;
+    const char *provider = choose_provider(&r);
     ignored |= strcasecmp(provider, "icu") != 0 ? 1u << ICU_LOCALE | 1u << RULES : 0;
     ignored |= strcasecmp(provider, "builtin") != 0 ? 1u << BUILTIN_LOCALE : 0;
     if (given)
         read_locale(&r, provider);
+
     bool differs = !r.obstacle && !database_locale_is_alike(&r.locale, &inherited);
     bool may_store = store_level(d->s->node->store) >= DATABASE_LOCALE_LEVEL;
     if (differs && template && has_tables(d, template))
@@ -142,12 +157,14 @@ void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
         r.obstacle = "a database can have a locale only after the upgrade has been finalized";
     if (!r.obstacle && !(template && has_tables(d, template)))
         complete_for_empty(d, &r.locale);
+
     if (r.values[VERSION])
         r.locale.version = r.values[VERSION];
     else if (differs || !r.locale.version)
         r.locale.version = database_locale_actual_version(&r.locale, d->arena);
     ignored |= may_store ? 0 : 1u << VERSION;
     database_locale_set(database, r.obstacle || !may_store ? &inherited : &r.locale);
+
     if (r.obstacle)
         session_notice(d->s, "NOTICE", ERR_OK, "%s", r.obstacle);
     for (int k = 0; k < OPTION_COUNT; k++)

@@ -107,6 +107,22 @@ static void begin_alter(const struct propagation *f, const char *what, struct bu
 static int add_constraint(const struct propagation *f, const struct cat_constraint *c,
                           struct err *err);
 
+/* Drops the partition's constraint `own`, whose parent constraint is gone, unless it must stay. */
+static int drop_inherited(const struct propagation *f, const struct cat_constraint *was,
+                          const struct cat_constraint *own, struct err *err)
+{
+    if (f->keeps_checks && was->kind == 'c')
+        return 0;
+    if (f->inherit_is_child &&
+        (!own->inherited || inherit_count_constraint(f->d->view, partition_now(f), own)))
+        return 0;
+
+    struct buf sql = {0};
+    begin_alter(f, "DROP CONSTRAINT", &sql);
+    system_def_name(&sql, own->name);
+    return run_text(f, &sql, err);
+}
+
 /* Updates the partition's constraint `own` after its parent's constraint `was` has been dropped,
  * renamed, validated or given another deferrability. Only check constraints are renamed, because
  * they must have the same name as in the parent. */
@@ -114,9 +130,11 @@ static int keep_constraint(const struct propagation *f, const struct cat_constra
                            const struct cat_constraint *own, struct err *err)
 {
     const struct cat_constraint *is = cat_constraint_by_oid(f->new, was->oid);
-    bool renamed = is && is->kind == 'c' && strcmp(is->name, was->name) != 0;
+    if (!is)
+        return drop_inherited(f, was, own, err);
+
     struct buf sql = {0};
-    if (is && is->kind == 'f' &&
+    if (is->kind == 'f' &&
         (is->deferrable != own->deferrable || is->initially_deferred != own->initially_deferred ||
          is->not_enforced != own->not_enforced)) {
         begin_alter(f, "ALTER CONSTRAINT", &sql);
@@ -126,20 +144,14 @@ static int keep_constraint(const struct propagation *f, const struct cat_constra
         buf_put_text(&sql, is->not_enforced ? " NOT ENFORCED" : " ENFORCED");
         return run_text(f, &sql, err);
     }
-    if (f->keeps_checks && was->kind == 'c' && !is)
-        return 0;
-    if (is && own->not_enforced && !is->not_enforced)
+    if (own->not_enforced && !is->not_enforced)
         return add_constraint(f, is, err);
-    if (f->inherit_is_child && !is &&
-        (!own->inherited || inherit_count_constraint(f->d->view, partition_now(f), own)))
+
+    bool renamed = is->kind == 'c' && strcmp(is->name, was->name) != 0;
+    bool validated = is->validated && !own->validated && (is->kind == 'c' || is->kind == 'f');
+    if (!renamed && !validated)
         return 0;
-    if (is && !renamed && (!is->validated || own->validated || !strchr("cf", is->kind)))
-        return 0;
-    begin_alter(f,
-                !is       ? "DROP CONSTRAINT"
-                : renamed ? "RENAME CONSTRAINT"
-                          : "VALIDATE CONSTRAINT",
-                &sql);
+    begin_alter(f, renamed ? "RENAME CONSTRAINT" : "VALIDATE CONSTRAINT", &sql);
     system_def_name(&sql, own->name);
     if (renamed) {
         buf_put_text(&sql, " TO ");

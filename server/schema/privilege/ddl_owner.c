@@ -1,6 +1,7 @@
 /* ddl_owner.c: ALTER ... OWNER TO for all kinds of objects. */
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/foreign.h"
+#include "planner/catalog/object_class.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/publication/ddl_publication_member.h"
 
@@ -50,6 +51,23 @@ static int put_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner
     return ddl_put(d, obj, copy, err);
 }
 
+/* Fails if only a superuser may own the object, and `owner` is none. */
+static int check_superuser_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner,
+                                 struct err *err)
+{
+    const struct cat_object *role = catalog_view_object(d->view, owner);
+    bool is_trigger = obj->class_oid == CLASS_EVENT_TRIGGER;
+    bool needs_superuser =
+        is_trigger || obj->class_oid == CLASS_SUBSCRIPTION || obj->class_oid == CLASS_FDW;
+    if (!needs_superuser || (role && role->role->superuser))
+        return 0;
+
+    const char *noun = object_class_find(obj->class_oid)->noun;
+    err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to change owner of %s \"%s\"", noun,
+            obj->name);
+    return err_hint(err, "The owner of %s %s must be a superuser.", is_trigger ? "an" : "a", noun);
+}
+
 int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint32_t owner,
                                struct err *err)
 {
@@ -58,27 +76,14 @@ int ddl_change_owner_unchecked(struct ddl *d, const struct cat_object *obj, uint
         sequence ? catalog_view_object(d->view, sequence->owner_table) : NULL;
     if (owner == obj->owner)
         return 0;
-    const struct cat_object *role = catalog_view_object(d->view, owner);
-    if (obj->class_oid == CLASS_EVENT_TRIGGER && !(role && role->role->superuser)) {
-        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
-                "permission denied to change owner of event trigger \"%s\"", obj->name);
-        return err_hint(err, "The owner of an event trigger must be a superuser.");
-    }
-    if (obj->class_oid == CLASS_SUBSCRIPTION && !(role && role->role->superuser)) {
-        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
-                "permission denied to change owner of subscription \"%s\"", obj->name);
-        return err_hint(err, "The owner of a subscription must be a superuser.");
-    }
-    if (obj->class_oid == CLASS_FDW && !(role && role->role->superuser)) {
-        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
-                "permission denied to change owner of foreign-data wrapper \"%s\"", obj->name);
-        return err_hint(err, "The owner of a foreign-data wrapper must be a superuser.");
-    }
+    if (check_superuser_owner(d, obj, owner, err))
+        return err->code;
     if (part && part->owner != owner) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot change owner of sequence \"%s\"",
                 obj->name);
         return err_detail(err, "Sequence \"%s\" is linked to table \"%s\".", obj->name, part->name);
     }
+
     uint32_t oid = obj->oid;
     int rc = 0;
     if (owner != OID_ROLE_CAIRN && owner < CATALOG_OID_FIRST)

@@ -153,6 +153,22 @@ int ddl_operator_set_hints(struct ddl *d, uint32_t oid, const struct ast_list *a
     return 0;
 }
 
+/* Fails if the operator's operands or result do not allow the attribute `name`. */
+static int check_hint_applies(const struct cat_object *oper, const char *name, struct err *err)
+{
+    bool is_commutator = strcmp(name, "commutator") == 0, is_negator = strcmp(name, "negator") == 0;
+    bool lacks_operand = !is_negator && oper->function->n_params != 2;
+    if (!lacks_operand && (is_commutator || oper->function->result == TYPE_BOOL))
+        return 0;
+
+    return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "only %s operators can %s",
+                   lacks_operand ? "binary" : "boolean",
+                   is_commutator                 ? "have commutators"
+                   : is_negator                  ? "have negators"
+                   : strcmp(name, "hashes") == 0 ? "hash"
+                                                 : "merge join");
+}
+
 static int check_hint(const struct cat_object *oper, const struct ast_list *attributes,
                       const struct ast_def_elem *e, struct err *err)
 {
@@ -165,6 +181,7 @@ static int check_hint(const struct cat_object *oper, const struct ast_list *attr
                    ? 0
                    : session_unsupported(err, "ALTER OPERATOR with a selectivity estimator");
     }
+
     if (!is_commutator && !is_negator)
         value = option_is_on(attributes, e->name) ? "true" : NULL;
     else if (!e->arg)
@@ -177,15 +194,7 @@ static int check_hint(const struct cat_object *oper, const struct ast_list *attr
                        e->name);
     if (value && is_negator && !schema && strcmp(value, oper->name) == 0)
         return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "operator cannot be its own negator");
-    bool lacks_operand = !is_negator && oper->function->n_params != 2;
-    if (value && (lacks_operand || (!is_commutator && oper->function->result != TYPE_BOOL)))
-        return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "only %s operators can %s",
-                       lacks_operand ? "binary" : "boolean",
-                       is_commutator                    ? "have commutators"
-                       : is_negator                     ? "have negators"
-                       : strcmp(e->name, "hashes") == 0 ? "hash"
-                                                        : "merge join");
-    return 0;
+    return value ? check_hint_applies(oper, e->name, err) : 0;
 }
 
 int ddl_operator_alter(struct ddl *d, const struct cat_object *oper,
