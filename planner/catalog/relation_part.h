@@ -4,6 +4,15 @@
 
 #include "planner/catalog/catalog.h"
 
+/* The values of cat_constraint.kind, which are those of pg_constraint.contype. */
+enum {
+    CONTYPE_CHECK = 'c',
+    CONTYPE_FOREIGN = 'f',
+    CONTYPE_PRIMARY = 'p',
+    CONTYPE_UNIQUE = 'u',
+    CONTYPE_EXCLUSION = 'x',
+};
+
 /* These searches return NULL if there is no such part, or if `object` is NULL or of a class without
  * such parts. Relations and domains have constraints. A part that has no name yet is skipped. */
 struct cat_constraint *cat_constraint_named(const struct cat_object *object, const char *name);

@@ -4,6 +4,7 @@
 #include "planner/canonical/canonical.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/relation_part.h"
 #include "server/check/check_sweep.h"
 #include "server/query/constraint/foreign.h"
 #include "server/query/constraint/foreign_period.h"
@@ -112,7 +113,7 @@ static int print_violation(struct check *c, enum check_text form,
                            const struct cat_constraint *constraint, const char **condition,
                            struct err *err)
 {
-    bool is_key = constraint->kind == 'f';
+    bool is_key = constraint->kind == CONTYPE_FOREIGN;
     struct buf text = {0};
     buf_put_text(&text, is_key ? "" : "NOT (");
     int rc = is_key
@@ -126,7 +127,7 @@ static int print_violation(struct check *c, enum check_text form,
 static int check_one(struct check *c, const void *subject, struct err *err)
 {
     const struct cat_constraint *constraint = subject;
-    bool is_key = constraint->kind == 'f';
+    bool is_key = constraint->kind == CONTYPE_FOREIGN;
     const char *condition;
     uint64_t count = 0;
     check_progress(c, "constraint %s", constraint->name);
@@ -230,7 +231,8 @@ int check_constraints(struct check *c, struct err *err)
     const struct cat_relation *r = c->table->relation;
     for (uint32_t i = 0; i < r->n_constraints; i++) {
         const struct cat_constraint *k = &r->constraints[i];
-        if ((k->kind == 'c' || k->kind == 'f') && k->validated && run_step(c, i, err))
+        if ((k->kind == CONTYPE_CHECK || k->kind == CONTYPE_FOREIGN) && k->validated &&
+            run_step(c, i, err))
             return err->code;
     }
     return is_partition(c->table) ? run_step(c, r->n_constraints, err) : 0;

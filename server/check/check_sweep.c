@@ -8,6 +8,7 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
+#include "planner/catalog/relation_part.h"
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/rows/likely_schemas.h"
 #include "storage/kv_stage.h"
@@ -54,9 +55,10 @@ static void put_queries(struct check *c, struct buf *plan)
     bool has_arrays = false;
     for (uint32_t i = 0; i < r->n_constraints; i++) {
         const struct cat_constraint *k = &r->constraints[i];
-        bool is_divided = k->kind == 'c'
-                              ? is_long || likely_schemas_are_needed(&c->d, c->table, k->oid)
-                              : k->kind == 'f' && is_long && refers_to_primary_key(c, k);
+        bool is_divided =
+            k->kind == CONTYPE_CHECK
+                ? is_long || likely_schemas_are_needed(&c->d, c->table, k->oid)
+                : k->kind == CONTYPE_FOREIGN && is_long && refers_to_primary_key(c, k);
         if (k->validated && is_divided)
             put_subject(plan, SWEEP_CONSTRAINT, i);
     }

@@ -9,6 +9,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
+#include "planner/catalog/relation_part.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/reshard_statement.h"
 #include "server/schema/rows/ddl_reshard.h"
@@ -103,7 +104,8 @@ static void add_table(struct move_survey *s, struct kv *kv, uint32_t index, stru
     for (const struct cat_constraint *c = r->constraints; c < r->constraints + r->n_constraints;
          c++) {
         struct move_foreign_key key = {
-            index, index_of(s, c->kind == 'f' ? catalog_find(s->catalog, c->ref_table) : NULL)};
+            index, index_of(s, c->kind == CONTYPE_FOREIGN ? catalog_find(s->catalog, c->ref_table)
+                                                          : NULL)};
         if (key.parent != MOVE_NO_TABLE)
             buf_put(keys, &key, sizeof key);
     }

@@ -3,6 +3,7 @@
 
 #include "base/utf8.h"
 #include "planner/catalog/object_class.h"
+#include "planner/catalog/relation_part.h"
 #include "server/backup/restore/restore_match.h"
 #include "server/schema/index/ddl_index.h"
 
@@ -140,7 +141,10 @@ static void name_indexes(struct naming *n, struct cat_object *table)
         struct cat_constraint *c = NULL;
         for (uint32_t k = 0; k < r->n_constraints; k++)
             c = r->constraints[k].oid == x->constraint_oid ? &r->constraints[k] : c;
-        const char *label = x->primary ? "pkey" : !c ? "idx" : c->kind == 'x' ? "excl" : "key";
+        const char *label = x->primary                     ? "pkey"
+                            : !c                           ? "idx"
+                            : c->kind == CONTYPE_EXCLUSION ? "excl"
+                                                           : "key";
         const char *wish = n->p->request->scope == RESTORE_BARE_TABLE
                                ? ddl_name_index(n->d, &unindexed, x, label)
                                : derive_name(n, x->name);

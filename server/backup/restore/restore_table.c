@@ -99,9 +99,9 @@ static void trim_column(struct selection *s, const struct cat_object *table, str
 static bool keeps_constraint(struct selection *s, const struct cat_object *saved,
                              const struct cat_constraint *c)
 {
-    if (c->kind == 'c')
+    if (c->kind == CONTYPE_CHECK)
         return !leaves_out(s, saved, "check constraint", c->name, bind_text(s, c->check_expr));
-    if (c->kind != 'f')
+    if (c->kind != CONTYPE_FOREIGN)
         return true;
     if (leaves_out(s, saved, "foreign key", c->name, NULL))
         return false;
@@ -122,9 +122,9 @@ static void trim_referencing(struct selection *s, struct cat_object *table)
         }
         for (uint32_t k = 0; child && child->relation && k < child->relation->n_constraints; k++) {
             const struct cat_constraint *c = &child->relation->constraints[k];
-            if (c->kind == 'f' && c->ref_table == table->oid && s->is_in_place)
+            if (c->kind == CONTYPE_FOREIGN && c->ref_table == table->oid && s->is_in_place)
                 restore_foreign_plan(s->p, child, c);
-            else if (c->kind == 'f' && c->ref_table == table->oid)
+            else if (c->kind == CONTYPE_FOREIGN && c->ref_table == table->oid)
                 restore_plan_note(s->p,
                                   "left out: foreign key \"%s\" of \"%s\", because the referenced "
                                   "table has a new name",

@@ -4,6 +4,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/routine.h"
 #include "server/backup/restore/restore_match.h"
 #include "server/schema/common/ddl_class.h"
@@ -45,7 +46,8 @@ static void use_constraints(struct restore_plan *p, const struct cat_relation *h
     for (uint32_t i = 0; i < saved->n_constraints; i++) {
         for (uint32_t k = 0; k < here->n_constraints; k++) {
             const struct cat_constraint *old = &saved->constraints[i], *c = &here->constraints[k];
-            if (c->kind == old->kind && (c->kind == 'p' || strcmp(c->name, old->name) == 0))
+            if (c->kind == old->kind &&
+                (c->kind == CONTYPE_PRIMARY || strcmp(c->name, old->name) == 0))
                 cat_numbers_put(&p->numbers, old->oid, c->oid);
         }
     }

@@ -11,6 +11,7 @@
 #include "planner/bind/bind_dml.h"
 #include "planner/catalog/declared_size.h"
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/relkind.h"
 #include "server/schema/type/ddl_type.h"
 #include "storage/kv_cluster_version.h"
@@ -105,7 +106,7 @@ static int set_validated(const struct catalog_row *row, struct err *err)
     if (!table)
         return err->code;
     const struct cat_constraint *c = find_constraint(row, table);
-    if (!c || (c->kind != 'f' && c->kind != 'c'))
+    if (!c || (c->kind != CONTYPE_FOREIGN && c->kind != CONTYPE_CHECK))
         return refuse(row, "Only foreign keys and check constraints can be marked as not valid.",
                       err);
     struct cat_object *copy = cat_object_copy(table);
@@ -119,7 +120,7 @@ static int set_timing(const struct catalog_row *row, struct err *err)
     if (!table)
         return err->code;
     const struct cat_constraint *c = find_constraint(row, table);
-    if (!c || c->kind != 'f')
+    if (!c || c->kind != CONTYPE_FOREIGN)
         return refuse(row, "Only the timing of a foreign key can be changed.", err);
     bool sets_deferred = strcmp(row->action->column, "condeferred") == 0;
     if (is_true(row) == (sets_deferred ? c->initially_deferred : c->deferrable))

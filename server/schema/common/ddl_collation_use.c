@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/routine.h"
 #include "server/catalog/icu/icu_service.h"
 #include "storage/kv_cluster_version.h"
@@ -332,7 +333,7 @@ int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err
             check_nondeterministic_keys(d, &r->indexes[i], err))
             return err->code;
     for (uint32_t i = 0; !rc && r && i < r->n_constraints; i++)
-        if (r->constraints[i].kind == 'f')
+        if (r->constraints[i].kind == CONTYPE_FOREIGN)
             rc = check_foreign_key(d, obj, &r->constraints[i], err);
     return rc;
 }

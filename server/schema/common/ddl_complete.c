@@ -3,6 +3,7 @@
 
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/not_null.h"
+#include "planner/catalog/relation_part.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
@@ -14,7 +15,8 @@ static bool has_newer_constraint(const struct cat_object *obj)
     const struct cat_relation *r = obj->relation;
     for (uint32_t i = 0; r && i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        if (c->not_enforced || c->has_period || (c->kind == 'x' && r->partition_key.n))
+        if (c->not_enforced || c->has_period ||
+            (c->kind == CONTYPE_EXCLUSION && r->partition_key.n))
             return true;
     }
     return false;
@@ -44,7 +46,7 @@ void ddl_complete_copied_keys(const struct ddl *d, const struct cat_object *old,
     for (uint32_t i = old ? old->relation->n_constraints : 0; i < obj->relation->n_constraints;
          i++) {
         struct cat_constraint *c = &obj->relation->constraints[i];
-        c->inherited |= c->kind != 'c' && partition_match_constraint(obj, c, parent);
+        c->inherited |= c->kind != CONTYPE_CHECK && partition_match_constraint(obj, c, parent);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/not_null.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/routine.h"
 #include "server/schema/common/ddl_int.h"
 #include "storage/kv_cluster_version.h"
@@ -149,7 +150,7 @@ static int check_key(struct ddl *d, const struct cat_object *old, const struct c
                      const struct cat_index *x, struct err *err)
 {
     const struct cat_constraint *c = index_constraint(new->relation, x);
-    if (x->unique || x->primary || (c && (c->kind == 'x' || c->has_period)))
+    if (x->unique || x->primary || (c && (c->kind == CONTYPE_EXCLUSION || c->has_period)))
         return check_unique(new, x, err);
     if (!c || d->restores_all || (is_partitioned(old) && index_constraint(old->relation, x)))
         return 0;

@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/relation_part.h"
 #include "server/catalog/session_catalog.h"
 #include "server/query/portal/portal.h"
 #include "server/schema/common/ddl.h"
@@ -108,7 +109,7 @@ static int check_temp_references(const struct ddl *d, const struct cat_object *o
     for (uint32_t i = 0; i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
         const struct cat_object *parent =
-            c->kind == 'f' ? catalog_view_object(d->view, c->ref_table) : NULL;
+            c->kind == CONTYPE_FOREIGN ? catalog_view_object(d->view, c->ref_table) : NULL;
         const char *kind = temporary ? "temporary" : "permanent";
         if (parent && temp_is_schema(d->view, parent->namespace_oid) != temporary)
             return err_set(err, ERR_INVALID_TABLE_DEFINITION,

@@ -7,6 +7,7 @@
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/publication/publication.h"
+#include "planner/catalog/relation_part.h"
 #include "server/schema/common/ddl_builtin.h"
 #include "server/schema/common/ddl_class.h"
 #include "server/schema/common/ddl_membership.h"
@@ -97,7 +98,7 @@ static bool copies_expressions(const struct collector *c, const struct ast_table
                     ((defaults && column->default_expr) || (generated && column->generated_expr));
     }
     for (uint32_t i = 0; source && checks && i < source->relation->n_constraints; i++)
-        is_found |= source->relation->constraints[i].kind == 'c';
+        is_found |= source->relation->constraints[i].kind == CONTYPE_CHECK;
     return is_found;
 }
 
@@ -121,7 +122,7 @@ static void add_create_table(struct collector *c, const struct ast_create_stmt *
             add_relation(c, "CREATE INDEX", r->indexes[i].oid);
     for (uint32_t i = 0; i < r->n_constraints; i++)
         has_foreign_key |=
-            r->constraints[i].kind == 'f' &&
+            r->constraints[i].kind == CONTYPE_FOREIGN &&
             (!parent || !partition_match_constraint(table, &r->constraints[i], parent));
     if (has_foreign_key)
         add_relation(c, "ALTER TABLE", table->oid);

@@ -9,6 +9,7 @@
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/publication/publication.h"
+#include "planner/catalog/relation_part.h"
 #include "server/schema/event/event_collect.h"
 #include "server/session/ddl_event.h"
 
@@ -108,8 +109,8 @@ static void compare_constraint(struct collector *c, const struct cat_constraint 
     for (uint32_t i = 0; i < constraint->n_columns; i++)
         lost_column |= is_column_gone(c, constraint->columns[i]);
     bool is_normal =
-        constraint->kind == 'c' ||
-        (constraint->kind == 'f' && (!lost_column || is_gone(c, constraint->ref_table)));
+        constraint->kind == CONTYPE_CHECK || (constraint->kind == CONTYPE_FOREIGN &&
+                                              (!lost_column || is_gone(c, constraint->ref_table)));
     add_row(c, (struct object_address){CLASS_CONSTRAINT, constraint->oid, 0}, is_named,
             !is_named && is_normal);
 }

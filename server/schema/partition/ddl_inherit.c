@@ -6,6 +6,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/not_null.h"
+#include "planner/catalog/relation_part.h"
 #include "server/schema/common/ddl_virtual.h"
 #include "storage/kv_cluster_version.h"
 #include "types/stored/stored_text.h"
@@ -69,7 +70,7 @@ static int check_check(const struct cat_object *parent, const struct cat_constra
                        const struct cat_object *table, bool is_new, struct err *err)
 {
     const struct cat_constraint *own = cat_constraint_named(table, c->name);
-    if (!own || own->kind != 'c')
+    if (!own || own->kind != CONTYPE_CHECK)
         return err_set(err, ERR_DATATYPE_MISMATCH, "child table is missing constraint \"%s\"",
                        c->name);
     if (!partition_match_constraint(parent, c, table))

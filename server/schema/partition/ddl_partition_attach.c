@@ -2,6 +2,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/not_null.h"
+#include "planner/catalog/relation_part.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/common/ddl_complete.h"
 #include "server/schema/common/ddl_shared_sequence.h"
@@ -88,7 +89,7 @@ static int check_checks(const struct cat_object *parent, const struct cat_object
 {
     for (uint32_t i = 0; i < parent->relation->n_constraints; i++) {
         const struct cat_constraint *c = &parent->relation->constraints[i];
-        if (c->kind == 'c' && !partition_match_constraint(parent, c, table))
+        if (c->kind == CONTYPE_CHECK && !partition_match_constraint(parent, c, table))
             return err_set(err, ERR_DATATYPE_MISMATCH, "child table is missing constraint \"%s\"",
                            c->name);
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/relation_part.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/foreign/ddl_foreign_table.h"
 #include "server/schema/partition/ddl_inherit.h"
@@ -111,7 +112,7 @@ static int add_constraint(const struct propagation *f, const struct cat_constrai
 static int drop_inherited(const struct propagation *f, const struct cat_constraint *was,
                           const struct cat_constraint *own, struct err *err)
 {
-    if (f->keeps_checks && was->kind == 'c')
+    if (f->keeps_checks && was->kind == CONTYPE_CHECK)
         return 0;
     if (f->inherit_is_child &&
         (!own->inherited || inherit_count_constraint(f->d->view, partition_now(f), own)))
@@ -134,7 +135,7 @@ static int keep_constraint(const struct propagation *f, const struct cat_constra
         return drop_inherited(f, was, own, err);
 
     struct buf sql = {0};
-    if (is->kind == 'f' &&
+    if (is->kind == CONTYPE_FOREIGN &&
         (is->deferrable != own->deferrable || is->initially_deferred != own->initially_deferred ||
          is->not_enforced != own->not_enforced)) {
         begin_alter(f, "ALTER CONSTRAINT", &sql);
@@ -147,8 +148,9 @@ static int keep_constraint(const struct propagation *f, const struct cat_constra
     if (own->not_enforced && !is->not_enforced)
         return add_constraint(f, is, err);
 
-    bool renamed = is->kind == 'c' && strcmp(is->name, was->name) != 0;
-    bool validated = is->validated && !own->validated && (is->kind == 'c' || is->kind == 'f');
+    bool renamed = is->kind == CONTYPE_CHECK && strcmp(is->name, was->name) != 0;
+    bool validated = is->validated && !own->validated &&
+                     (is->kind == CONTYPE_CHECK || is->kind == CONTYPE_FOREIGN);
     if (!renamed && !validated)
         return 0;
     begin_alter(f, renamed ? "RENAME CONSTRAINT" : "VALIDATE CONSTRAINT", &sql);
@@ -193,7 +195,8 @@ static int add_constraint(const struct propagation *f, const struct cat_constrai
 {
     struct buf sql = {0};
     begin_alter(f, "ADD", &sql);
-    if (c->kind == 'c' || (c->kind == 'f' && !cat_constraint_named(partition_now(f), c->name))) {
+    if (c->kind == CONTYPE_CHECK ||
+        (c->kind == CONTYPE_FOREIGN && !cat_constraint_named(partition_now(f), c->name))) {
         buf_put_text(&sql, "CONSTRAINT ");
         system_def_name(&sql, c->name);
         buf_put_text(&sql, " ");
@@ -224,7 +227,7 @@ static const struct cat_constraint *find_conflicting_key(const struct propagatio
                                                          const struct cat_constraint *c)
 {
     const struct cat_relation *r = partition_now(f)->relation;
-    for (uint32_t i = 0; c->kind == 'f' && i < r->n_constraints; i++) {
+    for (uint32_t i = 0; c->kind == CONTYPE_FOREIGN && i < r->n_constraints; i++) {
         const struct cat_constraint *own = &r->constraints[i];
         bool conflicts = own->not_enforced != c->not_enforced && own->ref_table == c->ref_table &&
                          own->n_columns == c->n_columns;
@@ -242,12 +245,14 @@ static const struct cat_constraint *find_conflicting_key(const struct propagatio
 static int adopt_constraint(const struct propagation *f, const struct cat_constraint *c,
                             const struct cat_constraint *own, struct err *err)
 {
-    if (own->not_enforced != c->not_enforced && (c->kind == 'f' || own->not_enforced))
+    if (own->not_enforced != c->not_enforced && (c->kind == CONTYPE_FOREIGN || own->not_enforced))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "constraint \"%s\" enforceability conflicts with constraint \"%s\" on "
                        "relation \"%s\"",
                        c->name, own->name, partition_now(f)->name);
-    return c->kind == 'f' && f->d->view->pg_version >= PG_18 ? keep_constraint(f, c, own, err) : 0;
+    return c->kind == CONTYPE_FOREIGN && f->d->view->pg_version >= PG_18
+               ? keep_constraint(f, c, own, err)
+               : 0;
 }
 
 static int add_new_parts(const struct propagation *f, struct err *err)

@@ -12,6 +12,7 @@
 #include "parser/parser.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/relation_part.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"
 #include "types/type/collator.h"
@@ -170,7 +171,7 @@ static struct facts read_constraints(struct ddl *d, const struct cat_object *tab
         const struct cat_constraint *c = &r->constraints[i];
         struct buf sql = {0};
         struct err ignored;
-        if (c->kind == 'c' && c->validated &&
+        if (c->kind == CONTYPE_CHECK && c->validated &&
             !system_def_expr(d->view, c->check_expr, table->oid, &sql, &ignored))
             add_constraint(d, table, arena_strdup(d->arena, buf_text(&sql)), &all);
         buf_done(&sql);

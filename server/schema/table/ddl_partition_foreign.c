@@ -3,6 +3,7 @@
  * ancestors. */
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/relation_part.h"
 #include "server/query/constraint/foreign.h"
 #include "server/schema/common/ddl_batch.h"
 #include "server/schema/common/ddl_int.h"
@@ -78,7 +79,7 @@ int ddl_partition_check_unreferenced(struct ddl *d, const struct cat_object *par
                 catalog_view_object(d->view, up->relation->referenced_by[i]);
             for (uint32_t k = 0; child && k < child->relation->n_constraints; k++) {
                 const struct cat_constraint *c = &child->relation->constraints[k];
-                if (c->kind == 'f' && !c->not_enforced && c->ref_table == up->oid &&
+                if (c->kind == CONTYPE_FOREIGN && !c->not_enforced && c->ref_table == up->oid &&
                     check_key(d, child, c, up, partition, err))
                     return err->code;
             }

@@ -7,6 +7,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/not_null.h"
+#include "planner/catalog/relation_part.h"
 #include "server/schema/type/ddl_type.h"
 #include "types/stored/stored_name.h"
 
@@ -83,7 +84,7 @@ static int add_check(struct ddl *d, struct cat_object *domain, const struct ast_
     if (con->no_inherit)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "check constraints for domains cannot be marked NO INHERIT");
-    *added = (struct cat_constraint){.kind = 'c', .validated = !con->not_valid};
+    *added = (struct cat_constraint){.kind = CONTYPE_CHECK, .validated = !con->not_valid};
     int rc = check_unused(domain, name, err);
     if (!rc)
         rc = bind_domain_expr(&d->po, con->expr, &t->base, d->arena, &bound, err);
