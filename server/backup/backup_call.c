@@ -417,8 +417,7 @@ static int serve_note(struct call *c, struct buf_reader *in, struct err *err)
 static bool needs_final_round(const struct call *c)
 {
     struct cluster_role role;
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(c->s->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(c->s->node->catalog, NULL);
     cluster_role_read(catalog, &role);
     catalog_unref(catalog);
     return (role.kind == CLUSTER_DEMOTED && role.final_ts && !c->sources.is_final) ||

@@ -20,8 +20,7 @@ struct spawning {
 static void choose_login(struct task *task, struct sql_node *node, struct arena *arena,
                          const char **role_name, const char **database_name)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     const struct cat_object *role = NULL, *database = NULL, *obj;
     for (uint64_t at = 0; (obj = catalog_next(catalog, &at)); task_tick(task, 1)) {
         if (obj->class_oid == CLASS_ROLE && obj->role->superuser && obj->role->login &&

@@ -476,8 +476,7 @@ static void validate_keys(struct restore_call *c, const struct buf *unchecked)
 /* Names the committed tables that are not valid under their new ICU library. */
 static void validate_tables(struct restore_call *c, const struct buf *doubtful)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(c->s->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(c->s->node->catalog, NULL);
     for (size_t at = 0; at < doubtful->len && !task_is_cancelled(c->task); at += 4) {
         const struct cat_object *table = catalog_find(catalog, load_le32(doubtful->data + at));
         const struct icu_need *need = table ? icu_need_list(c->task, catalog) : NULL;

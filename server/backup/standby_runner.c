@@ -25,8 +25,7 @@ static bool is_chosen(const struct sql_node *node)
  * Unless `source` is NULL, it receives the declaration of the source. */
 static uint64_t find_duty(struct sql_node *node, struct buf *source)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     struct cluster_role role;
     cluster_role_read(catalog, &role);
     uint64_t duty = *role.access ? hash_bytes(role.access, strlen(role.access), role.epoch) | 1 : 0;

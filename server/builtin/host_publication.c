@@ -144,8 +144,7 @@ static int commit_message(struct task *task, struct host_answer *a, hlc_time *co
 /* The statement's own catalog may be older than a slot that did not wait for it. */
 static bool has_slot(struct session *s)
 {
-    uint64_t number;
-    struct catalog *newest = session_catalog_get(s, &number);
+    struct catalog *newest = session_catalog_get(s, NULL);
     const struct cat_object *database = catalog_find(newest, s->db_oid);
     bool is_captured = database && database_attributes_get(database).capture != CAPTURE_NONE;
     catalog_unref(newest);

@@ -28,8 +28,7 @@ static uint32_t fields_of(void *ctx, uint32_t type, struct arena *arena, struct 
 static bool put_late_label(void *ctx, uint32_t type, int64_t place, struct buf *out)
 {
     const struct session_host *h = ctx;
-    uint64_t number;
-    struct catalog *newest = node_catalog_get(h->session->node->catalog, &number);
+    struct catalog *newest = node_catalog_get(h->session->node->catalog, NULL);
     const struct cat_object *obj = newest ? catalog_find(newest, type) : NULL;
     const struct user_label *label =
         obj && obj->type ? user_label_at(&obj->type->labels, place) : NULL;

@@ -91,8 +91,7 @@ static void start_workers(struct task *task, struct leader_workers *workers,
 void leader_workers_tick(struct task *task, struct leader_workers *workers)
 {
     bool is_leader = leader_workers_may_run(workers->node);
-    uint64_t number = 0;
-    struct catalog *catalog = node_catalog_get(workers->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(workers->node->catalog, NULL);
     for (struct entry **link = &workers->entries, *e = NULL; (e = *link);) {
         const struct cat_object *obj = catalog_find(catalog, e->object->oid);
         bool is_over = e->kind->ends_itself

@@ -32,15 +32,15 @@ struct catalog *node_catalog_get(struct node_catalog *nc, uint64_t *number)
 {
     lock_take(&nc->lock);
     struct catalog *c = nc->current ? catalog_ref(nc->current) : NULL;
-    *number = nc->number;
+    if (number)
+        *number = nc->number;
     lock_give(&nc->lock);
     return c;
 }
 
 uint64_t node_catalog_generation(struct node_catalog *nc)
 {
-    uint64_t number;
-    struct catalog *current = node_catalog_get(nc, &number);
+    struct catalog *current = node_catalog_get(nc, NULL);
     struct cluster_role role;
     cluster_role_read(current, &role);
     catalog_unref(current);
@@ -58,8 +58,7 @@ static void swap_locked(struct node_catalog *nc, struct catalog *next)
 static bool read_tenant(void *nc, uint64_t id, enum tenant_scope scope,
                         struct tenant_config *config)
 {
-    uint64_t number;
-    struct catalog *current = node_catalog_get(nc, &number);
+    struct catalog *current = node_catalog_get(nc, NULL);
     bool is_found = current && tenant_setting_read(current, id, scope, config);
     catalog_unref(current);
     return is_found;
@@ -67,8 +66,7 @@ static bool read_tenant(void *nc, uint64_t id, enum tenant_scope scope,
 
 static void follow_settings(struct node_catalog *nc)
 {
-    uint64_t number;
-    struct catalog *current = node_catalog_get(nc, &number);
+    struct catalog *current = node_catalog_get(nc, NULL);
     if (current)
         node_settings_follow(nc->settings, current);
     tenant_registry_configure(nc->tenants, read_tenant, nc);

@@ -41,7 +41,7 @@ struct node_catalog {
 struct node_catalog *node_catalog_create(struct node_settings *settings,
                                          struct tenant_registry *tenants);
 void node_catalog_destroy(struct node_catalog *nc);
-/* A counted reference and its number. */
+/* Returns a counted reference, and sets *number to its number unless `number` is NULL. */
 struct catalog *node_catalog_get(struct node_catalog *nc, uint64_t *number);
 static inline uint64_t node_catalog_number(const struct node_catalog *nc)
 {

@@ -42,7 +42,8 @@ struct catalog *session_catalog_get(struct session *s, uint64_t *number)
         return node_catalog_get(s->node->catalog, number);
     if (session_catalog_number(s) == UINT64_MAX)
         make_whole(s);
-    *number = own->number;
+    if (number)
+        *number = own->number;
     return catalog_ref(own->whole);
 }
 

@@ -65,7 +65,7 @@ static inline uint64_t session_catalog_number(const struct session *s)
     return own->whole && own->node_number == number ? own->number : UINT64_MAX;
 }
 /* Returns a new reference to the newest catalog as the session sees it, including its temporary
- * objects, and sets *number to that catalog's version number. */
+ * objects, and sets *number to that catalog's version number unless `number` is NULL. */
 struct catalog *session_catalog_get(struct session *s, uint64_t *number);
 /* Returns the catalog that the session had when session_views_keep was called. The session's
  * private objects are consistent with that catalog. */

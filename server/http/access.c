@@ -86,9 +86,8 @@ void access_identify(const struct http_request *r, struct http_client *out)
 void access_audit_login(const struct http_request *r, const struct http_client *client,
                         const struct err *failure)
 {
-    uint64_t number;
     bool is_api = strncmp(r->head.path, "/api/", 5) == 0;
-    struct catalog *catalog = node_catalog_get(r->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(r->node->catalog, NULL);
     audit_login(r->node, catalog,
                 &(struct audit_login){.role = client->role,
                                       .database = is_api ? client->database : "",
@@ -101,8 +100,7 @@ void access_audit_login(const struct http_request *r, const struct http_client *
 
 static uint32_t find_role_oid(struct sql_node *node, const char *name)
 {
-    uint64_t number;
-    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
+    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, NULL)};
     const struct cat_object *role = catalog_view_named(&view, CLASS_ROLE, 0, name);
     uint32_t oid = role ? role->oid : 0;
     catalog_unref(view.catalog);
@@ -239,8 +237,7 @@ bool access_authenticate(struct task *task, const struct http_request *r,
 static int check_right(struct sql_node *node, const char *name, enum http_right right,
                        struct err *err)
 {
-    uint64_t number;
-    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
+    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, NULL)};
     const struct cat_object *role = catalog_view_named(&view, CLASS_ROLE, 0, name);
     bool may = role && role->role->login &&
                (right == HTTP_MAY_WATCH ? role_acts_as(&view, role->oid, ROLE_MONITOR)
@@ -305,9 +302,8 @@ void access_audit(const struct http_request *r, const char *command, const struc
         login_facts_collect(r->node, r->sock, &facts);
         snprintf(system_user, sizeof system_user, "uid %u", facts.peer.user);
     }
-    uint64_t number;
     bool has_catalog = atomic_load(&r->node->accepting);
-    struct catalog *catalog = has_catalog ? node_catalog_get(r->node->catalog, &number) : NULL;
+    struct catalog *catalog = has_catalog ? node_catalog_get(r->node->catalog, NULL) : NULL;
     audit_command(r->node, catalog,
                   &(struct audit_command){.command = command,
                                           .argument = *a->subject ? a->subject : r->head.query,

@@ -172,8 +172,7 @@ static int expire_if_abandoned(struct job_txn *t, const struct job_record *recor
 /* Sets *cause if this node's catalog lacks the database or the table of the job. */
 static bool is_orphaned(struct sql_node *node, const struct job_record *record, struct err *cause)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     bool has_database = catalog_find(catalog, record->db_oid) != NULL;
     bool has_table = !record->object_oid || catalog_find(catalog, record->object_oid);
     catalog_unref(catalog);

@@ -235,8 +235,7 @@ static int carry_out(struct task *task, struct run *run, struct balancer *balanc
 /* Appends the tablespaces as a u32 each, and returns their number. */
 static uint32_t list_tablespaces(struct sql_node *node, struct buf *out)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     const struct cat_object *obj;
     buf_put_le32(out, 0);
     for (uint64_t at = 0; (obj = catalog_next_of(catalog, CLASS_TABLESPACE, &at));)

@@ -205,8 +205,7 @@ static int reshard_if_due(struct task *task, struct resharder *g, struct catalog
 
 static int check_tables(struct task *task, struct resharder *g, struct err *err)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(g->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(g->node->catalog, NULL);
     struct buf oids = {0};
     int rc = 0;
     /* Small tables may have to follow one that was just resharded. */
@@ -221,7 +220,7 @@ static int check_tables(struct task *task, struct resharder *g, struct err *err)
             rc = reshard_if_due(task, g, catalog, obj, &is_stale, err);
         if (is_stale) {
             catalog_unref(catalog);
-            catalog = node_catalog_get(g->node->catalog, &number);
+            catalog = node_catalog_get(g->node->catalog, NULL);
         }
     }
     buf_done(&oids);

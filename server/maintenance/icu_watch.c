@@ -121,8 +121,7 @@ static void choose_for_ranges(const struct icu_need *need)
 
 static void follow_catalog(struct task *task, struct icu_watch *watch)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(watch->service.node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(watch->service.node->catalog, NULL);
     if (env_mono_ns(task->env) >= watch->retry_at)
         meet_all(task, watch, catalog);
     choose_for_ranges(icu_need_list(task, catalog));
@@ -146,8 +145,7 @@ struct icu_watch *icu_watch_create(struct sql_node *node)
 /* A database records no library before cluster version 14, but its indexes reveal it. */
 static void choose_default(struct task *task, struct icu_watch *watch)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(watch->service.node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(watch->service.node->catalog, NULL);
     const struct icu_need *need = icu_need_list(task, catalog);
     struct err ignored; /* meet_all tries again, and logs the error. */
     while (need && (need->library || !need->rules))

@@ -188,10 +188,9 @@ struct move_survey *move_survey_create(struct task *task, struct sql_node *node,
     struct balancer *balancer = controller_balancer(node->placement_controller);
     struct move_survey *s = mem_zalloc(1, sizeof *s);
     struct move_view *v = &s->view;
-    uint64_t number;
     arena_init(&s->arena, NULL);
     s->tablespace = tablespace;
-    s->catalog = node_catalog_get(node->catalog, &number);
+    s->catalog = node_catalog_get(node->catalog, NULL);
     v->groups = arena_array(&s->arena, struct move_group, KV_GROUP_FIRST + PLACE_DATA_GROUPS_MAX);
     add_tables(task, s, node->kv);
     v->group_end = KV_GROUP_FIRST + kv_data_group_count(node->kv);

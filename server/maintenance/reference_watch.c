@@ -6,8 +6,7 @@
 
 void reference_watch_tick(struct task *task, struct sql_node *node)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     const struct cat_object *table;
     struct buf schemas = {0};
     for (uint64_t at = 0; (table = catalog_next_by_trait(catalog, TRAIT_REFERENCE, &at));

@@ -10,8 +10,7 @@ enum { LOOK_MS = 50 };
 
 static bool has_changed(struct sql_node *node, const struct cat_object *table)
 {
-    uint64_t number;
-    struct catalog *now = node_catalog_get(node->catalog, &number);
+    struct catalog *now = node_catalog_get(node->catalog, NULL);
     const struct cat_object *obj = catalog_find(now, table->oid);
     bool changed = obj && obj->version != table->version;
     catalog_unref(now);
@@ -68,9 +67,8 @@ static int check_tables(struct task *task, struct sql_node *node, const struct c
 int ddl_check_storages(struct task *task, struct sql_node *node, uint32_t patience_ms, bool *behind,
                        struct err *err)
 {
-    uint64_t number;
     for (uint32_t waited_ms = 0;; waited_ms += LOOK_MS) {
-        struct catalog *catalog = node_catalog_get(node->catalog, &number);
+        struct catalog *catalog = node_catalog_get(node->catalog, NULL);
         int rc = check_tables(task, node, catalog, behind, err);
         catalog_unref(catalog);
         if (!rc && *behind && waited_ms < patience_ms)

@@ -264,9 +264,7 @@ void vector_watch_tick(struct task *task, struct vector_watch *watch)
 {
     if (sql_node_is_in_recovery(watch->node))
         return;
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(watch->node->catalog, &number),
-                   *old = watch->catalog;
+    struct catalog *catalog = node_catalog_get(watch->node->catalog, NULL), *old = watch->catalog;
     if (catalog != old)
         list_indexes(task, watch, catalog);
     watch->catalog = catalog;

@@ -334,10 +334,9 @@ int security_name(struct task *task, struct node *node, struct err *err)
 
 static void follow_revoked(struct task *task, struct node *node)
 {
-    uint64_t number;
     struct err err;
     bool changed;
-    struct catalog *catalog = node_catalog_get(node->sql.catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->sql.catalog, NULL);
     if (credentials_revoke(task, node->security->login.credentials, login_revoked(catalog),
                            &changed, &err))
         log_event(node->sql.log, LOG_ERROR, "revocation_not_kept", LOG_ERR(&err));

@@ -12,8 +12,7 @@
 
 static bool streams_txids(struct session *s)
 {
-    uint64_t number;
-    struct catalog *newest = session_catalog_get(s, &number);
+    struct catalog *newest = session_catalog_get(s, NULL);
     const struct cat_object *database = catalog_find(newest, s->db_oid);
     bool is_wanted = database && (database_attributes_get(database).capture & CAPTURE_FORMAT_2);
     catalog_unref(newest);

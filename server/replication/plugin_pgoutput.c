@@ -111,8 +111,7 @@ static int check_publications(struct plugin_context *c, const struct change_rela
                               struct err *err)
 {
     struct pgoutput *p = c->state;
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(c->s->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(c->s->node->catalog, NULL);
     struct catalog_view view = {.catalog = catalog, .db_oid = c->s->db_oid};
     int rc = 0;
     for (const struct plugin_option *n = p->publications; n && !rc; n = n->next) {

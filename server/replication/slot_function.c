@@ -25,8 +25,7 @@ int slot_function_current_lsn(struct task *task, struct sql_node *node, uint64_t
     int rc = slot_store_list(task, node, &slots, err);
     free(slots.items);
     if (!rc && slots.was_used) {
-        uint64_t number;
-        struct catalog *catalog = node_catalog_get(node->catalog, &number);
+        struct catalog *catalog = node_catalog_get(node->catalog, NULL);
         hlc_time ddl_ts = catalog_version(catalog);
         catalog_unref(catalog);
         rc = slot_capture_advance(task, node, ddl_ts, err);

@@ -102,8 +102,7 @@ static int remove_slot(struct slot *slot, const void *seen, struct err *err)
 
 static bool has_database(struct sql_node *node, const struct slot *slot)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     bool is_found = catalog_find(catalog, (uint32_t)slot->db_oid) != NULL;
     catalog_unref(catalog);
     return is_found;

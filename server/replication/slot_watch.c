@@ -194,8 +194,7 @@ static int report_slots(struct task *task, struct slot_watch *w, const struct sl
 static int adjust_capture(struct task *task, struct slot_watch *w, const struct slot_list *slots,
                           struct err *err)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(w->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(w->node->catalog, NULL);
     int rc = 0;
     for (size_t at = 0; !rc && at < w->capturing.len; at += sizeof(uint32_t)) {
         const struct cat_object *db = catalog_find(catalog, load_le32(w->capturing.data + at));

@@ -90,9 +90,8 @@ static const struct rule *skip_to_client(const struct rule *rule)
 static int find_client(struct sql_node *node, struct arena *arena, const struct rule **out,
                        struct err *err)
 {
-    uint64_t number;
     struct rule *rules = NULL;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     int rc = hba_parse(login_rules(catalog), arena, &rules, err);
     catalog_unref(catalog);
     *out = skip_to_client(rules);
@@ -314,8 +313,7 @@ static int list_roles(const struct console_login *step, const struct rule *clien
                       const struct login *login, struct jsonb claims, struct console_choice *out,
                       struct err *err)
 {
-    uint64_t number;
-    struct catalog_view view = {.catalog = node_catalog_get(step->node->catalog, &number)};
+    struct catalog_view view = {.catalog = node_catalog_get(step->node->catalog, NULL)};
     struct candidates candidates = {0};
     int rc = find_candidates(step, &view, client, claims, &out->identity, &candidates, err);
     const char **names = (const char **)candidates.names.data;

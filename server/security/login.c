@@ -192,8 +192,7 @@ int login_accept_identity(struct task *task, struct sql_node *node, struct login
                        "the authenticated name is longer than %zu bytes", sizeof f->identity - 1);
     snprintf(f->identity, sizeof f->identity, "%s", shown);
     f->is_mapped = true;
-    uint64_t number;
-    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
+    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, NULL)};
     struct policy policy = policy_of(&view);
     bool is_allowed;
     int rc = apply_map(task, &policy, login, identity, &is_allowed, err);
@@ -337,8 +336,7 @@ static int authenticate(struct task *task, struct sql_node *node, const struct p
 
 int login_begin(struct task *task, struct sql_node *node, struct login *login, struct err *err)
 {
-    uint64_t number;
-    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
+    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, NULL)};
     struct policy policy = policy_of(&view);
     int rc = authenticate(task, node, &policy, login, err);
     catalog_unref(view.catalog);

@@ -112,8 +112,7 @@ int token_login_verify(struct task *task, struct sql_node *node, struct login *l
 
 void token_login_guess_role(struct sql_node *node, const char *token, char *out, size_t size)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     struct rule *rules = NULL;
     struct arena arena;
     struct jwt jwt;

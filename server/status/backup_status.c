@@ -25,12 +25,11 @@ enum {
 
 struct backup_status *backup_status_get(struct sql_node *node)
 {
-    uint64_t number;
     struct err err;
     if (!node->backups)
         node->backups = mem_zalloc(1, sizeof *node->backups);
     struct backup_status *s = node->backups;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     const char *text = cluster_setting(catalog, "backup_schedule");
     uint64_t hash = text ? hash_bytes(text, strlen(text), 0) | 1 : 0;
     if (hash != s->schedule_hash) {

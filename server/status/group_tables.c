@@ -29,8 +29,7 @@ static const char *name_of(const struct catalog *catalog, uint32_t oid)
 
 void group_tables_put(struct task *task, struct sql_node *node, uint32_t group, struct buf *out)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     const struct cat_object *obj;
     struct buf schemas = {0};
     struct buf name = {0};
@@ -56,13 +55,12 @@ void group_tables_put(struct task *task, struct sql_node *node, uint32_t group, 
 int group_tables_repair(struct task *task, void *node, uint32_t group, struct err *err)
 {
     struct sql_node *sql = node;
-    uint64_t number;
     if (!atomic_load(&sql->accepting))
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is starting");
     /* Wait for the group first, so that the catalog is as recent as possible when it is used. */
     if (kv_ensure_tablets(task, sql->kv, group, NULL, 0, err) || node_catalog_load(task, sql, err))
         return err->code;
-    struct catalog *catalog = node_catalog_get(sql->catalog, &number);
+    struct catalog *catalog = node_catalog_get(sql->catalog, NULL);
     const struct cat_object *obj;
     struct buf schemas = {0};
     for (uint64_t at = 0; (obj = catalog_next(catalog, &at)); task_tick(task, 1))

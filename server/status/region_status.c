@@ -16,10 +16,9 @@ struct report {
 
 static void report_init(struct report *r, struct task *task, struct sql_node *node)
 {
-    uint64_t number;
     arena_init(&r->arena, NULL);
     r->survival = survival_of_store(task, node->store, &r->arena);
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     for (uint32_t i = 0; i < r->survival->tablespace_count; i++) {
         uint32_t oid = r->survival->tablespaces[i].tablespace;
         /* The membership record learns of a tablespace before its transaction commits. */

@@ -229,8 +229,7 @@ static void put_groups(struct task *task, struct sql_node *node, bool is_summary
     buf_put_text(out, ",\"groups\":[");
     if (store_status(task, node->store, arena, &groups, &n, &err))
         n = 0;
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     struct owners owners;
     if (!is_summary)
         list_owners(catalog, arena, &owners);

@@ -215,12 +215,11 @@ static void list_damage(struct task *task, struct sql_node *node, struct trouble
     struct lsm_node_stats tablets;
     struct store_group_status *groups;
     struct err err;
-    uint64_t number;
     size_t n;
     store_stats_get(node->store, &log, &tablets);
     if (!tablets.corrupt_blocks || store_status(task, node->store, t->arena, &groups, &n, &err))
         return;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     for (size_t i = 0; i < n; i++) {
         for (uint32_t k = 0; k < groups[i].n_tablets; k++) {
             const struct store_tablet_status *tablet = &groups[i].tablets[k];
@@ -259,8 +258,7 @@ static void list_replicas(struct task *task, struct sql_node *node, struct troub
 static void list_icu(struct task *task, struct sql_node *node, struct troubles *t)
 {
     char text[sizeof t->list->text];
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     if (icu_need_describe_unmet(task, catalog, text, sizeof text))
         snprintf(add(t, TROUBLE_ICU)->text, sizeof text, "%s", text);
     catalog_unref(catalog);

@@ -108,8 +108,7 @@ static void build_next_log(struct task *task, void *arg)
         entry->peak_rows = entry->rows;
         entry->peak_rows_per_call = entry->rows / entry->calls;
     }
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(h->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(h->node->catalog, NULL);
     for (size_t i = 0; i < usage_log_count(&h->tables.usage); i++) {
         const struct usage *entry = usage_log_at(&h->tables.usage, i);
         if (entry->kind < USAGE_INDEX_SCANS ||
@@ -123,8 +122,7 @@ static void build_next_log(struct task *task, void *arg)
 static void sample_usage(struct task *task, struct monitor_history *h, uint64_t from_us,
                          uint64_t time_us)
 {
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(h->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(h->node->catalog, NULL);
     struct usage_sampling sampling = {.from_us = from_us,
                                       .to_us = h->totals.wall_us,
                                       .time_us = time_us - time_us % h->interval_us,
@@ -264,9 +262,8 @@ static void run_writer(struct task *task, void *arg)
 /* Keeps the first sample from taking the restored counters for new work. */
 static void take_baseline(struct task *task, struct monitor_history *h)
 {
-    uint64_t number;
     struct usage_log ignored = {0};
-    struct catalog *catalog = node_catalog_get(h->node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(h->node->catalog, NULL);
     struct usage_sampling sampling = {.catalog = catalog, .out = &ignored, .is_baseline = true};
     for (uint32_t i = 0; i < h->node->runtime->core_count; i++) {
         sampling.sampler = &h->samplers[i];

@@ -143,8 +143,7 @@ int apply_session_open(struct task *task, struct sql_node *node,
         "extra_float_digits = 3;"
         " SET statement_timeout = 0; SET lock_timeout = 0;"
         " SET transaction_timeout = 0; SET log_statement = none";
-    uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     const struct cat_object *role = catalog_find(catalog, subscription->owner),
                             *database = catalog_find(catalog, subscription->db_oid);
     /* Defaults and triggers see the database's time zone and version, but no role that it sets. */

@@ -210,10 +210,9 @@ void tablespace_sync_run(struct task *task, void *arg)
         if (!store_leads_roster(w.node->store) || store_level(w.node->store) < REGION_LEVEL)
             continue;
         struct arena arena;
-        uint64_t number;
         arena_init(&arena, NULL);
         const struct cluster_survival *record = survival_of_store(task, w.node->store, &arena);
-        struct catalog *catalog = node_catalog_get(w.node->catalog, &number);
+        struct catalog *catalog = node_catalog_get(w.node->catalog, NULL);
         compare(task, &w, catalog, record);
         cluster_role_read(catalog, &role);
         if (role.kind == CLUSTER_PRIMARY)
