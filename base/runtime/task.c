@@ -200,6 +200,14 @@ void task_join(struct task *task, struct task *child)
     free_task(child);
 }
 
+void task_shut_down(struct task *task, struct task *child)
+{
+    if (!child)
+        return;
+    task_cancel(child, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
+    task_join(task, child);
+}
+
 void task_init_thread(struct task *task, struct env *env)
 {
     *task = (struct task){

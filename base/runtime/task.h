@@ -158,6 +158,8 @@ struct task *task_spawn_joinable(struct core *core, enum task_class cls, const c
                                  task_fn *fn, void *arg);
 /* Waits (not cancelable) until `child` ended, and frees it. */
 void task_join(struct task *task, struct task *child);
+/* Cancels a joinable fiber with admin_shutdown (57P01) and joins it. `child` may be NULL. */
+void task_shut_down(struct task *task, struct task *child);
 
 /* ---- waiting ---- */
 

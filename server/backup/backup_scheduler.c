@@ -340,11 +340,9 @@ void backup_scheduler_tick(struct task *task, struct backup_scheduler *b)
 
 void backup_scheduler_stop(struct task *task, struct backup_scheduler *b)
 {
-    if (b)
+    if (b) {
         standby_runner_stop(task, &b->follower);
-    if (b && b->fiber) {
-        task_cancel(b->fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-        task_join(task, b->fiber);
+        task_shut_down(task, b->fiber);
     }
     if (b && b->is_loaded && b->node->backups->is_unsaved)
         publish_events(task, b);

@@ -94,8 +94,5 @@ void standby_runner_tick(struct task *task, struct standby_runner *r)
 
 void standby_runner_stop(struct task *task, struct standby_runner *r)
 {
-    if (!r->fiber)
-        return;
-    task_cancel(r->fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    task_join(task, r->fiber);
+    task_shut_down(task, r->fiber);
 }

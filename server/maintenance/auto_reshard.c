@@ -242,7 +242,6 @@ void auto_reshard_run(struct task *task, void *arg)
             break;
         ms = !g.has_failed ? CHECK_MS : 2 * ms < CHECK_MS_MAX ? 2 * ms : CHECK_MS_MAX;
     }
-    task_cancel(watcher, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    task_join(task, watcher);
+    task_shut_down(task, watcher);
     auto_move_done(&mover);
 }

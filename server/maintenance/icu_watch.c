@@ -172,8 +172,7 @@ void icu_watch_stop(struct task *task, struct icu_watch *watch)
 {
     if (!watch || !watch->fiber)
         return;
-    task_cancel(watch->fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    task_join(task, watch->fiber);
+    task_shut_down(task, watch->fiber);
     watch->retry_at = 0;
     follow_catalog(task, watch);
 }

@@ -120,9 +120,6 @@ void temp_sweep_start(struct sql_node *node)
 void temp_sweep_stop(struct task *task, struct sql_node *node)
 {
     struct task *sweeper = node->sweeper;
-    if (!sweeper)
-        return;
     node->sweeper = NULL;
-    task_cancel(sweeper, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    task_join(task, sweeper);
+    task_shut_down(task, sweeper);
 }

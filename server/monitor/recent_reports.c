@@ -91,8 +91,7 @@ void recent_reports_close(struct task *task, struct recent_reports *r)
     struct task *writer = r->writer;
     r->writer = NULL;
     cond_broadcast(&r->changed);
-    task_cancel(writer, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    task_join(task, writer);
+    task_shut_down(task, writer);
 }
 
 void recent_reports_write(struct task *task, struct recent_reports *r, uint32_t kinds)

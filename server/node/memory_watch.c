@@ -121,7 +121,6 @@ void memory_watch_stop(struct task *task, struct memory_watch *watch)
 {
     if (!watch)
         return;
-    task_cancel(watch->task, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    task_join(task, watch->task);
+    task_shut_down(task, watch->task);
     free(watch);
 }

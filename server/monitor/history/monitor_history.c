@@ -273,12 +273,6 @@ static void take_baseline(struct task *task, struct monitor_history *h)
     buf_done(&ignored.entries);
 }
 
-static void stop_fiber(struct task *task, struct task *fiber)
-{
-    task_cancel(fiber, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    task_join(task, fiber);
-}
-
 void monitor_history_open(struct task *task, struct sql_node *node)
 {
     struct monitor_history *h = mem_zalloc(1, sizeof *h);
@@ -306,9 +300,9 @@ void monitor_history_close(struct task *task, struct sql_node *node)
     struct monitor_history *h = node->history;
     if (!h)
         return;
-    stop_fiber(task, h->watcher);
-    stop_fiber(task, h->writer);
-    stop_fiber(task, h->recorder);
+    task_shut_down(task, h->watcher);
+    task_shut_down(task, h->writer);
+    task_shut_down(task, h->recorder);
     journal_close(task, node);
     ledger_close(task, node);
     take_sample(task, h);

@@ -241,12 +241,8 @@ void ddl_node_start(struct sql_node *node, struct core *core)
 void ddl_node_stop(struct task *task, struct sql_node *node)
 {
     struct task *fibers[] = {node->ddl->watch, node->ddl->keep};
-    for (int i = 0; i < 2; i++) {
-        if (!fibers[i])
-            continue;
-        task_cancel(fibers[i], ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-        task_join(task, fibers[i]);
-    }
+    for (int i = 0; i < 2; i++)
+        task_shut_down(task, fibers[i]);
 }
 
 void ddl_node_done(struct sql_node *node)
