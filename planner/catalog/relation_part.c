@@ -1,4 +1,4 @@
-/* relation_part.c: finds the constraints, indexes and storage parameters of a relation. */
+/* relation_part.c: finds the columns, constraints, indexes and storage parameters of a relation. */
 #include "planner/catalog/relation_part.h"
 
 #include <string.h>
@@ -61,6 +61,16 @@ void cat_constraint_remove(struct cat_constraint *constraints, uint32_t *count, 
         if (constraints[i].oid != oid)
             constraints[kept++] = constraints[i];
     *count = kept;
+}
+
+int cat_column_require(const struct cat_object *table, const char *name,
+                       const struct cat_column **out, struct err *err)
+{
+    *out = cat_column_named(table->relation, name);
+    if (*out)
+        return 0;
+    return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
+                   name, table->name);
 }
 
 bool cat_attnums_contain(const int32_t *attnums, uint32_t count, int32_t attnum)

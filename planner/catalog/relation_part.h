@@ -1,4 +1,4 @@
-/* relation_part.h: finds the constraints, indexes and storage parameters of a relation. */
+/* relation_part.h: finds the columns, constraints, indexes and storage parameters of a relation. */
 #ifndef CAIRN_PLANNER_CATALOG_RELATION_PART_H
 #define CAIRN_PLANNER_CATALOG_RELATION_PART_H
 
@@ -23,6 +23,9 @@ const struct cat_index *cat_index_by_oid(const struct cat_object *object, uint32
 /* Removes the constraint `oid` from an array, if it is there. */
 void cat_constraint_remove(struct cat_constraint *constraints, uint32_t *count, uint32_t oid);
 
+/* Finds a column by its name, or fails with undefined_column (42703). */
+int cat_column_require(const struct cat_object *table, const char *name,
+                       const struct cat_column **out, struct err *err) MUST_CHECK;
 /* Returns whether an array of column numbers contains `attnum`. */
 bool cat_attnums_contain(const int32_t *attnums, uint32_t count, int32_t attnum);
 

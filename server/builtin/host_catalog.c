@@ -16,6 +16,7 @@
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/catalog/public_type.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/row_type_comment.h"
 #include "planner/catalog/text_search.h"
 #include "server/builtin/host_answer.h"
@@ -207,10 +208,9 @@ static int answer_serial(struct host_answer *a, struct err *err)
     int rc = host_relation_of(a, arg_text(a, 0), &table, &index_oid, err);
     if (rc)
         return rc;
-    const struct cat_column *c = cat_column_named(table->relation, arg_text(a, 1));
-    if (!c)
-        return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
-                       arg_text(a, 1), table->name);
+    const struct cat_column *c;
+    if (cat_column_require(table, arg_text(a, 1), &c, err))
+        return err->code;
     answer_null(a);
     while ((seq = catalog_view_next_user(a->view, table->oid, &at))) {
         const struct cat_sequence *q = seq->relation->sequence;

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/relation_part.h"
 #include "server/routine/routine_int.h"
 #include "types/type/record.h"
 
@@ -338,10 +339,9 @@ static int declare_as_column(struct frame *f, struct slot *slot, const struct as
         return err_set(err, ERR_SYNTAX_ERROR, "invalid type name \"%s%%TYPE\"", name);
     if (find_relation(f, names, names->count - 1, &table, err))
         return err->code;
-    const struct cat_column *c = cat_column_named(table->relation, name);
-    if (!c)
-        return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
-                       name, table->name);
+    const struct cat_column *c;
+    if (cat_column_require(table, name, &c, err))
+        return err->code;
     int rc = slot_declare(f, slot, c->type_oid, c->typmod, err);
     slot->domain = c->domain_oid;
     slot->collation = c->collation;

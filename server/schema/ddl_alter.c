@@ -317,7 +317,7 @@ static int set_default(struct ddl *d, const struct cat_object *old,
                        const struct ast_alter_table_cmd *cmd, struct err *err)
 {
     const struct cat_column *c;
-    int rc = ddl_find_column(d, old, cmd->name, &c, err);
+    int rc = cat_column_require(old, cmd->name, &c, err);
     if (rc)
         return rc;
     bool is_identity = partition_identity_source(d->view, old, c)->identity;
@@ -370,7 +370,7 @@ static int set_identity(struct ddl *d, const struct cat_object *old,
 {
     bool add = cmd->kind == AST_AT_ADD_IDENTITY;
     const struct cat_column *c;
-    int rc = ddl_find_column(d, old, cmd->name, &c, err);
+    int rc = cat_column_require(old, cmd->name, &c, err);
     if (rc)
         return rc;
     if (check_identity_owner(d, old, c, add ? "add identity to a" : "drop identity from a", err))
@@ -400,7 +400,7 @@ static int change_identity(struct ddl *d, const struct cat_object *old,
 {
     const struct cat_column *c;
     struct ast_list *rest = NULL;
-    int rc = ddl_find_column(d, old, cmd->name, &c, err);
+    int rc = cat_column_require(old, cmd->name, &c, err);
     if (!rc)
         rc = check_identity_owner(d, old, c, "change identity", err);
     if (rc || !c->identity)
@@ -699,7 +699,7 @@ static int drop_column(struct ddl *d, const struct cat_object *old,
                        old->name);
         return 0;
     }
-    int rc = ddl_find_column(d, old, cmd->name, &c, err);
+    int rc = cat_column_require(old, cmd->name, &c, err);
     if (rc)
         return rc;
     int32_t attnum = c->attnum;

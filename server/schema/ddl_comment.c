@@ -42,7 +42,7 @@ static int comment_column(struct ddl *d, const struct ast_comment_stmt *stmt, st
     const char *schema;
     int rc = find_table(d, stmt, "rvcmf", &table, err);
     if (!rc)
-        rc = ddl_find_column(d, table, ddl_last_name(stmt->object, &schema), &c, err);
+        rc = cat_column_require(table, ddl_last_name(stmt->object, &schema), &c, err);
     return rc ? rc : comment_part(d, table, (uint32_t)c->attnum, stmt->text, err);
 }
 

@@ -170,8 +170,8 @@ static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct c
         bool inside = other->namespace_oid == obj->oid;
         const struct cat_object *holder = find_holder(d, other->oid);
         if (other->class_oid == CLASS_EXTENSION_MEMBER) {
-            ddl_oids_add(&p->drop, parent,
-                         d->arena); /* ddl_put removes the membership with the member. */
+            /* ddl_put removes the membership with the member. */
+            ddl_oids_add(&p->drop, parent, d->arena);
         } else if (holder) {
             if (!ddl_oids_has(&p->drop, holder->oid) &&
                 (parent == obj->oid || inside || needs_whole(d, other, used_as))) {

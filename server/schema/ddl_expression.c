@@ -87,7 +87,7 @@ int ddl_expression_alter(struct ddl *d, const struct cat_object *old,
                          const struct ast_alter_table_cmd *cmd, struct err *err)
 {
     const struct cat_column *c;
-    if (ddl_find_column(d, old, cmd->name, &c, err))
+    if (cat_column_require(old, cmd->name, &c, err))
         return err->code;
     if (c->generated_expr)
         return cmd->expr ? set_expression(d, old, c, cmd->expr, err)

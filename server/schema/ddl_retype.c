@@ -237,7 +237,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     struct cat_column to = {0};
     uint32_t declared = 0;
     int32_t typmod = -1;
-    int rc = ddl_find_column(d, old, cmd->name, &c, err);
+    int rc = cat_column_require(old, cmd->name, &c, err);
     if (!rc && value_of(t->values, t->n, c->attnum))
         rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot alter type of column \"%s\" twice",
                      c->name);

@@ -1,10 +1,10 @@
 /* copy_columns.c: resolves the column list of a COPY statement and the options that name columns.
  */
+#include "planner/catalog/relation_part.h"
 #include "server/command/copy/copy_int.h"
 #include "types/charset/charset.h"
 
-static int add_column(const struct cat_object *table, const struct cat_column *col,
-                      struct copy_columns *out, struct err *err)
+static int add_column(const struct cat_column *col, struct copy_columns *out, struct err *err)
 {
     if (col->generated_expr) {
         err_set(err, ERR_INVALID_COLUMN_REFERENCE, "column \"%s\" is a generated column",
@@ -29,12 +29,10 @@ int copy_choose_columns(const struct cat_object *table, const struct ast_list *n
         if (!r->columns[i].dropped && !r->columns[i].generated_expr)
             out->columns[out->n++] = &r->columns[i];
     for (uint32_t i = 0; i < ast_count(names); i++) {
-        const struct cat_column *col = cat_column_named(r, ast_string_at(names, i));
-        if (!col)
-            return err_set(err, ERR_UNDEFINED_COLUMN,
-                           "column \"%s\" of relation \"%s\" does not exist",
-                           ast_string_at(names, i), table->name);
-        int rc = add_column(table, col, out, err);
+        const struct cat_column *col;
+        if (cat_column_require(table, ast_string_at(names, i), &col, err))
+            return err->code;
+        int rc = add_column(col, out, err);
         if (rc)
             return rc;
     }

@@ -239,8 +239,6 @@ int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_li
                     bool reset, struct err *err) MUST_CHECK;
 struct cat_index *ddl_append_index(struct cat_object *table, bool first);
 struct cat_constraint *ddl_append_constraint(struct cat_object *table);
-int ddl_find_column(struct ddl *d, const struct cat_object *table, const char *name,
-                    const struct cat_column **out, struct err *err) MUST_CHECK;
 /* Checks existing rows: CHECK and FOREIGN KEY constraints, NOT NULL. */
 int ddl_validate_check(struct ddl *d, const struct cat_object *table,
                        const struct cat_constraint *c, struct err *err) MUST_CHECK;

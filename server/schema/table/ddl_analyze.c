@@ -177,7 +177,7 @@ static int check_columns(struct ddl *d, const struct cat_object *table,
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "ANALYZE option must be specified when a column list is provided");
     for (uint32_t i = 0; i < ast_count(names); i++) {
-        if (ddl_find_column(d, table, ast_string_at(names, i), &c, err))
+        if (cat_column_require(table, ast_string_at(names, i), &c, err))
             return err->code;
         for (uint32_t k = 0; k < i; k++)
             if (strcmp(ast_string_at(names, k), c->name) == 0)

@@ -41,16 +41,6 @@ struct cat_constraint *ddl_append_constraint(struct cat_object *table)
     return c;
 }
 
-int ddl_find_column(struct ddl *d, const struct cat_object *table, const char *name,
-                    const struct cat_column **out, struct err *err)
-{
-    *out = cat_column_named(table->relation, name);
-    if (*out)
-        return 0;
-    return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
-                   name, table->name);
-}
-
 static int key_columns(struct ddl *d, const struct cat_object *table, const struct ast_list *names,
                        struct arena *arena, bool foreign, int32_t **out, struct err *err)
 {
@@ -639,7 +629,7 @@ int ddl_add_constraint(struct ddl *d, struct cat_object *table, const struct ast
         return err->code;
     switch (c->kind) {
     case AST_CONSTR_NOT_NULL:
-        if (ddl_find_column(d, table, ast_string_at(c->keys, 0), &column, err))
+        if (cat_column_require(table, ast_string_at(c->keys, 0), &column, err))
             return err->code;
         return ddl_not_null_declare(d, table, (struct cat_column *)column, c, err);
     case AST_CONSTR_PRIMARY:

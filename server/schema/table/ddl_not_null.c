@@ -188,7 +188,7 @@ static int add_constraint(struct ddl *d, const struct cat_object *table,
                                   .not_valid = clause->not_valid,
                                   .no_inherit = clause->no_inherit,
                                   .is_explicit = true};
-    if (ddl_find_column(d, table, ast_string_at(clause->keys, 0), &c, err))
+    if (cat_column_require(table, ast_string_at(clause->keys, 0), &c, err))
         return err->code;
     if (!not_null_is_enforced(c))
         return add_new(d, table, c, wanted, err);
@@ -278,7 +278,7 @@ int ddl_not_null_alter(struct ddl *d, const struct cat_object *table,
         return add_constraint(d, table, ast_to(constraint, cmd->def), err);
     if (cmd->kind != AST_AT_SET_NOT_NULL && cmd->kind != AST_AT_DROP_NOT_NULL)
         c = not_null_named(table, cmd->name);
-    else if (ddl_find_column(d, table, cmd->name, &c, err))
+    else if (cat_column_require(table, cmd->name, &c, err))
         return err->code;
     switch (cmd->kind) {
     case AST_AT_SET_NOT_NULL:

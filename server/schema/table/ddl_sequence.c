@@ -94,7 +94,7 @@ static int read_option(struct ddl *d, const struct ast_def_elem *e, struct cat_s
     return session_unsupported(err, arena_printf(d->arena, "sequence option \"%s\"", e->name));
 }
 
-static int check_sequence(const struct cat_sequence *q, bool has_min, bool has_max, struct err *err)
+static int check_sequence(const struct cat_sequence *q, struct err *err)
 {
     int64_t low, high;
     type_bounds(q->type_oid, &low, &high);
@@ -145,7 +145,7 @@ static int read_options(struct ddl *d, const struct ast_list *options, struct ca
         q->min = q->increment < 0 || (!fresh && o->has_type && was_low) ? low : 1;
     if (fresh && !o->has_start)
         q->start = q->increment > 0 ? q->min : q->max;
-    return check_sequence(q, o->has_min, o->has_max, err);
+    return check_sequence(q, err);
 }
 
 const struct cat_column *ddl_identity_of(struct ddl *d, const struct cat_object *sequence,
@@ -209,7 +209,7 @@ static int find_owner(struct ddl *d, const struct ast_list *names, uint32_t *tab
     const struct cat_column *column;
     int rc = ddl_find(d, rv, "rf", KV_ACCESS_SHARE, false, &table, err);
     if (!rc)
-        rc = ddl_find_column(d, table, ast_string_at(names, n - 1), &column, err);
+        rc = cat_column_require(table, ast_string_at(names, n - 1), &column, err);
     if (rc)
         return rc;
     *table_oid = table->oid;

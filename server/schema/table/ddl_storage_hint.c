@@ -47,7 +47,7 @@ int ddl_storage_hint_alter_column(struct ddl *d, const struct cat_object *table,
         return d->view->pg_version < PG_18 ? 0
                                            : err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                                                      "cannot refer to non-index column by number");
-    if (ddl_find_column(d, table, cmd->name, &c, err))
+    if (cat_column_require(table, cmd->name, &c, err))
         return err->code;
     if (cmd->options || table->relation->kind != 'r')
         return 0;

@@ -73,7 +73,7 @@ static int read_columns(struct ddl *d, const struct cat_object *table, const str
     t->columns = arena_array(obj->arena, int32_t, ast_count(names) + 1);
     for (uint32_t i = 0; i < ast_count(names); i++) {
         const struct cat_column *c;
-        if (ddl_find_column(d, table, ast_string_at(names, i), &c, err))
+        if (cat_column_require(table, ast_string_at(names, i), &c, err))
             return err->code;
         if (cat_attnums_contain(t->columns, i, c->attnum))
             return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" specified more than once",

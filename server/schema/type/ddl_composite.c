@@ -67,7 +67,7 @@ static int run_command(struct ddl *d, const struct cat_object *old,
                        old->name);
         return 0;
     }
-    if (cmd->kind != AST_AT_ADD_COLUMN && ddl_find_column(d, old, cmd->name, &c, err))
+    if (cmd->kind != AST_AT_ADD_COLUMN && cat_column_require(old, cmd->name, &c, err))
         return err->code;
     if (c && cmd->kind == AST_AT_DROP_COLUMN)
         return ddl_drop_attribute(d, old, c->attnum, err);
