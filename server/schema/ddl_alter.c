@@ -608,7 +608,7 @@ static int validate_constraint(struct ddl *d, const struct cat_object *old,
     if (rc)
         return rc;
     struct cat_object *copy = cat_object_copy(old);
-    ((struct cat_constraint *)cat_constraint_named(copy, cmd->name))->validated = true;
+    cat_constraint_named(copy, cmd->name)->validated = true;
     return ddl_put(d, old, copy, err);
 }
 

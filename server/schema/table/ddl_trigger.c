@@ -66,7 +66,7 @@ static int check_kind(const struct ast_create_trigger_stmt *stmt, const struct c
     return 0;
 }
 
-static int read_columns(struct ddl *d, const struct cat_object *table, const struct ast_list *names,
+static int read_columns(const struct cat_object *table, const struct ast_list *names,
                         struct cat_object *obj, struct err *err)
 {
     struct cat_trigger *t = obj->trigger;
@@ -95,7 +95,7 @@ static int read_events(struct ddl *d, const struct cat_object *table, const stru
         if (obj->trigger->type & event)
             return refuse(err, ERR_SYNTAX_ERROR, "duplicate trigger events specified");
         obj->trigger->type |= event;
-        if (e->arg && read_columns(d, table, ast_to(node_list, e->arg)->items, obj, err))
+        if (e->arg && read_columns(table, ast_to(node_list, e->arg)->items, obj, err))
             return err->code;
     }
     return 0;
