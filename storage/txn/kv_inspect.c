@@ -19,10 +19,10 @@ void kv_inspect_client(const struct kv_client *client, const struct kv_inspector
 {
     for (const struct kv_txn *txn = client->first; txn; txn = txn->next_of_client) {
         inspector->on_txn(inspector->ctx, client, &txn->id);
-        for (uint32_t i = 0; i < txn->outside.n; i++) {
+        for (uint32_t i = 0; i < txn->waits.outside.n; i++) {
             struct kv_lock_wait wait = {.waiter = txn->id,
-                                        .blocker = txn->outside.edges[i].txn,
-                                        .since_us = hlc_micros(txn->outside.since)};
+                                        .blocker = txn->waits.outside.edges[i].txn,
+                                        .since_us = hlc_micros(txn->waits.outside.since)};
             inspector->on_wait(inspector->ctx, &wait);
         }
     }

@@ -15,7 +15,7 @@ enum { ID_BYTES = 16, HOLDER_BYTES = ID_BYTES + 1 };
 void kv_advisory_join_family(struct kv_txn *txn, uint64_t family)
 {
     assert(!txn->n_parts);
-    txn->family = family;
+    txn->locks.family = family;
 }
 
 bool kv_advisory_may_try(struct kv *kv, uint32_t group)
@@ -31,7 +31,7 @@ int kv_advisory_try_session_lock(struct task *task, struct kv_txn *txn,
     struct txn_result result = {0};
     struct txn_call call;
     struct buf body = {0};
-    assert(!txn->n_parts && !txn->kept);
+    assert(!txn->n_parts && !txn->locks.kept);
     struct kv_part *part = kv_txn_part(txn, kv_group_of(txn->kv, schema, 0));
     buf_put_varint(&body, schema->id);
     buf_put_varint(&body, schema->version);
@@ -43,8 +43,9 @@ int kv_advisory_try_session_lock(struct task *task, struct kv_txn *txn,
     kv_txn_call_init(txn, part, TXN_OP_KEEP, part->group, &call);
     call.body = body.data;
     call.body_len = body.len;
-    txn->kept = true; /* An abort must now remove the lock from the log, in case it is there. */
-    txn->oldest_ts = 0;
+    txn->locks.kept =
+        true; /* An abort must now remove the lock from the log, in case it is there. */
+    txn->reads.oldest_ts = 0;
     int code = 0;
     do {
         code = txn_send(task, txn->kv, &call, true, &result, err);
@@ -52,7 +53,7 @@ int kv_advisory_try_session_lock(struct task *task, struct kv_txn *txn,
     if (!code && (result.status != TXN_OK || result.body.len != 1))
         code = err_set(err, ERR_SYSTEM_ERROR, "group %u did not answer", call.group);
     if (!code)
-        *is_taken = txn->kept = result.body.data[0] == KV_ROW_OK;
+        *is_taken = txn->locks.kept = result.body.data[0] == KV_ROW_OK;
     if (!code && *is_taken) {
         part->incarnation = result.incarnation;
         part->lock_epoch = result.lock_epoch;

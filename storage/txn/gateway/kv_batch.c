@@ -77,7 +77,7 @@ static int send_requests(struct task *task, struct group_request *requests, uint
     struct task_group children;
     if (count <= 1)
         return count ? send_request(task, requests, err) : 0;
-    requests->txn->asks_in_parallel = true;
+    requests->txn->waits.asks_in_parallel = true;
     task_group_init(&children, task_core(task));
     for (uint32_t i = 1; i < count; i++) {
         requests[i].children = &children;
@@ -87,7 +87,7 @@ static int send_requests(struct task *task, struct group_request *requests, uint
     if (code && code != ERR_QUERY_CANCELED)
         task_group_cancel(&children, (enum err_code)code, "another part of the statement failed");
     int child_code = task_group_wait(task, &children, code ? NULL : err);
-    requests->txn->asks_in_parallel = false;
+    requests->txn->waits.asks_in_parallel = false;
     return code ? code : child_code;
 }
 
@@ -120,9 +120,10 @@ void kv_operations_done(struct kv_operation *operations, uint32_t count)
 
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    if (txn && txn->serial && txn->serial->is_lazy && kv_serial_enroll_named(task, txn, err))
+    if (txn && txn->ssi.serial && txn->ssi.serial->is_lazy &&
+        kv_serial_enroll_named(task, txn, err))
         return err->code;
-    if (!txn || (!txn->postponed && !txn_buffer_bytes(txn)))
+    if (!txn || (!txn->writes.postponed && !txn_buffer_bytes(txn)))
         return 0;
     if (kv_postponed_send(task, txn, err))
         return err->code;
@@ -140,7 +141,7 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
 /* Returns whether the statement that began last writes to the table. */
 static bool statement_writes(const struct kv_txn *txn, storage_id table)
 {
-    struct buf_reader in = buf_reader_of(txn->named.data, txn->named.len);
+    struct buf_reader in = buf_reader_of(txn->statement.tables.data, txn->statement.tables.len);
     while (buf_reader_left(&in)) {
         storage_id named = buf_take_varint(&in);
         if (buf_take_u8(&in) == KV_ROW_EXCLUSIVE && named == table)
@@ -151,32 +152,33 @@ static bool statement_writes(const struct kv_txn *txn, storage_id table)
 
 void kv_forgo_announcements(struct kv_txn *txn)
 {
-    txn->unannounced_statement = txn->statements;
+    txn->statement.unannounced_statement = txn->statement.number;
 }
 
 uint64_t kv_count_ranges(struct kv_txn *txn, uint32_t count)
 {
-    return txn->range_count += count;
+    return txn->locks.range_count += count;
 }
 
 void kv_expect_further_waits(struct kv_txn *txn)
 {
-    txn->waiting_statement = txn->statements;
+    txn->statement.waiting_statement = txn->statement.number;
 }
 
 uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uint32_t group,
                        const struct kv_schema *table, uint8_t mode)
 {
-    if (read && read->read_seq <= txn->named_seq)
+    if (read && read->read_seq <= txn->statement.seq)
         return 0; /* An earlier statement, such as a cursor, is locking the rows. */
-    if (txn->unannounced_statement == txn->statements)
+    if (txn->statement.unannounced_statement == txn->statement.number)
         return 0;
-    bool may_buffer =
-        mode >= KV_LOCK_NO_KEY_UPDATE && OPTIMIZATION(buffered_writes) &&
-        kv_group_needs_message(txn->kv, group) && !txn->serializable && table->id == table->home &&
-        table->id >= PLACE_SYSTEM_STORAGES && !kv_txn_private(txn, table->id) &&
-        store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS && statement_writes(txn, table->id);
-    if (may_buffer && read && txn->waiting_statement == txn->statements &&
+    bool may_buffer = mode >= KV_LOCK_NO_KEY_UPDATE && OPTIMIZATION(buffered_writes) &&
+                      kv_group_needs_message(txn->kv, group) && !txn->ssi.is_requested &&
+                      table->id == table->home && table->id >= PLACE_SYSTEM_STORAGES &&
+                      !kv_txn_private(txn, table->id) &&
+                      store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
+                      statement_writes(txn, table->id);
+    if (may_buffer && read && txn->statement.waiting_statement == txn->statement.number &&
         store_level(txn->kv->store) >= LOCK_RECHECK_LEVEL)
         return TXN_CALL_FOR_WRITE | TXN_CALL_UNLESS_CHANGED;
     return may_buffer ? TXN_CALL_FOR_WRITE : 0;
@@ -202,11 +204,11 @@ void kv_note_locked_row(struct kv_txn *txn, uint32_t group, const struct kv_sche
                         uint8_t mode)
 {
     const struct kv_write_lock *lock = &kv_txn_part(txn, group)->write_lock;
-    txn->announced_rows += mode >= KV_LOCK_NO_KEY_UPDATE && lock->table == table->id &&
-                           lock->seq >= lock->unmarked_seq;
+    txn->writes.announced_rows += mode >= KV_LOCK_NO_KEY_UPDATE && lock->table == table->id &&
+                                  lock->seq >= lock->unmarked_seq;
 }
 
 int64_t kv_announced_rows(const struct kv_txn *txn)
 {
-    return txn ? txn->announced_rows : 0;
+    return txn ? txn->writes.announced_rows : 0;
 }

@@ -13,7 +13,7 @@
  * waited for the answer says so, and is not tried again. */
 static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    txn->doomed = true;
+    txn->commit.doomed = true;
     if (task_is_cancelled(task))
         return task_cancel_error(task, err);
     if (txn->options.deadline_ns && env_mono_ns(txn->kv->env) >= txn->options.deadline_ns)
@@ -27,17 +27,17 @@ static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
 static int send_with_receipt(struct task *task, struct kv_txn *txn, struct txn_call *call,
                              struct txn_result *result, struct err *err)
 {
-    uint32_t lane = (uint32_t)__builtin_ctz(~(uint32_t)txn->busy_bulk_lanes);
+    uint32_t lane = (uint32_t)__builtin_ctz(~(uint32_t)txn->created.busy_bulk_lanes);
     if (lane >= TXN_BULK_LANES || store_level(txn->kv->store) < LOCK_RECLAIM_LEVEL)
         return txn_send(task, txn->kv, call, false, result, err);
-    txn->busy_bulk_lanes |= 1u << lane;
-    call->session = TXN_RECEIPT(++txn->bulk_request_count, lane);
+    txn->created.busy_bulk_lanes |= 1u << lane;
+    call->session = TXN_RECEIPT(++txn->created.bulk_request_count, lane);
     int code = txn_send(task, txn->kv, call, false, result, err);
     while (!code && result->status == TXN_UNSURE && !task_is_cancelled(task)) {
         code = txn_send(task, txn->kv, call, true, result, err);
-        txn->doomed |= code != 0; /* The first attempt may still arrive. */
+        txn->commit.doomed |= code != 0; /* The first attempt may still arrive. */
     }
-    txn->busy_bulk_lanes &= ~(1u << lane);
+    txn->created.busy_bulk_lanes &= ~(1u << lane);
     return code;
 }
 
@@ -122,7 +122,8 @@ bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
 bool kv_bulk_built_index_since(const struct kv_txn *txn, uint32_t read_seq)
 {
     /* The list has the newest storage first. */
-    for (const struct kv_private *p = txn->privates; p && p->created_seq >= read_seq; p = p->next) {
+    for (const struct kv_private *p = txn->created.tables; p && p->created_seq >= read_seq;
+         p = p->next) {
         const struct kv_private *table = kv_txn_private(txn, p->schema->home);
         if (!table || table->created_seq < read_seq || (table->has_versions && !p->has_versions))
             return true;

@@ -11,8 +11,8 @@ enum { STAMPS_MAX = 32 };
 
 void kv_txn_declare(struct kv_txn *txn, bool read_only, bool deferrable)
 {
-    txn->only_reads = read_only;
-    txn->defers = read_only && deferrable;
+    txn->ssi.only_reads = read_only;
+    txn->ssi.defers = read_only && deferrable;
 }
 
 int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, struct err *err)
@@ -20,8 +20,8 @@ int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, st
     if (store_level(txn->kv->store) < KV_LEVEL_GRANTS &&
         kv_level_known(task, txn->kv, KV_LEVEL_GRANTS, "use SERIALIZABLE", err))
         return err->code;
-    if (!txn->serial)
-        txn->serial = arena_new(&txn->arena, struct kv_serial);
+    if (!txn->ssi.serial)
+        txn->ssi.serial = arena_new(&txn->arena, struct kv_serial);
     kv_serial_reserve(txn, n_groups);
     txn->options.isolation = KV_SERIALIZABLE;
     return 0;
@@ -29,7 +29,7 @@ int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, st
 
 void kv_serial_reserve(struct kv_txn *txn, uint32_t n_groups)
 {
-    struct kv_serial *serial = txn->serial;
+    struct kv_serial *serial = txn->ssi.serial;
     if (n_groups > serial->n_groups) {
         struct kv_enrollment *groups = arena_array(&txn->arena, struct kv_enrollment, n_groups + 1);
         for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
@@ -51,12 +51,12 @@ void kv_serial_use(struct kv_txn *txn, const struct kv_schema *schema)
         return;
     for (uint32_t shard = 0; schema->id >= PLACE_SYSTEM_STORAGES && shard < schema->n_shards;
          shard++)
-        use_group(txn->serial, kv_group_of(txn->kv, schema, shard));
+        use_group(txn->ssi.serial, kv_group_of(txn->kv, schema, shard));
 }
 
 void kv_serial_end(struct task *task, struct kv_txn *txn, bool committed, hlc_time commit_ts)
 {
-    const struct kv_serial *serial = txn->serial;
+    const struct kv_serial *serial = txn->ssi.serial;
     uint8_t body[16];
     store_le64(body, !committed ? 0 : commit_ts > serial->stamp ? commit_ts : serial->stamp);
     store_le64(body + 8, serial->out);
@@ -64,7 +64,7 @@ void kv_serial_end(struct task *task, struct kv_txn *txn, bool committed, hlc_ti
         if (serial->groups[group].ticket)
             txn_post(task, txn->kv, txn, &(struct kv_part){.group = group}, TXN_OP_END, body,
                      sizeof body);
-    txn->serial = NULL;
+    txn->ssi.serial = NULL;
     txn->options.isolation = KV_REPEATABLE_READ;
 }
 
@@ -76,9 +76,9 @@ static int send_serial_request(struct task *task, struct kv_txn *txn, uint8_t op
 {
     struct txn_call call;
     uint8_t body[25];
-    store_le64(body, txn->serial->groups[group].ticket);
-    store_le64(body + 8, txn->read_ts);
-    store_le64(body + 16, txn->serial->stamp);
+    store_le64(body, txn->ssi.serial->groups[group].ticket);
+    store_le64(body + 8, txn->snapshot.read_ts);
+    store_le64(body + 16, txn->ssi.serial->stamp);
     body[24] = read_only;
     kv_txn_call_init(txn, NULL, op, group, &call);
     call.body = body;
@@ -132,28 +132,29 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
     struct untracked_writers untracked_writers = {.first_unseen = SERIAL_NEVER};
     int code = 0;
     *again = false;
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->serial->n_groups; group++)
-        if (txn->serial->groups[group].is_skipped)
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->ssi.serial->n_groups; group++)
+        if (txn->ssi.serial->groups[group].is_skipped)
             untracked_writers.floor = SERIAL_NEVER; /* V12 */
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->serial->n_groups && !code && !*again;
-         group++) {
-        if (txn->serial->groups[group].is_skipped)
+    for (uint32_t group = PLACE_SYSTEM_GROUP;
+         group <= txn->ssi.serial->n_groups && !code && !*again; group++) {
+        if (txn->ssi.serial->groups[group].is_skipped)
             continue;
-        uint8_t verdict = txn->serial->groups[group].ticket ? SERIAL_WAIT : SERIAL_DONE;
+        uint8_t verdict = txn->ssi.serial->groups[group].ticket ? SERIAL_WAIT : SERIAL_DONE;
         while (!code && verdict == SERIAL_WAIT) {
             code = send_serial_request(task, txn, TXN_OP_DEFER, group, true, &result, err);
             verdict = code ? SERIAL_DONE : result.body.data[0];
             if (verdict == SERIAL_WAIT)
                 code = wait_for_writers(txn, &result.body, err);
         }
-        *again = verdict != SERIAL_DONE ||
-                 (!code && txn->serial->groups[group].ticket &&
-                  may_miss_untracked_writer(&untracked_writers, &result.body, txn->read_ts));
+        *again =
+            verdict != SERIAL_DONE ||
+            (!code && txn->ssi.serial->groups[group].ticket &&
+             may_miss_untracked_writer(&untracked_writers, &result.body, txn->snapshot.read_ts));
     }
     kv_txn_waits_for(txn, NULL, 0, NULL, KV_WAIT_FOR_HOLDERS);
     buf_done(&result.body);
     if (!code && !*again) {
-        txn->safe_snapshot = txn->serial;
+        txn->ssi.safe_snapshot = txn->ssi.serial;
         kv_serial_end(task, txn, false, 0);
     }
     return code;
@@ -209,7 +210,7 @@ static void run_certify_request(struct task *task, void *arg)
 
 static int certify_in_all(struct task *task, struct round *round, struct err *err)
 {
-    const struct kv_serial *serial = round->txn->serial;
+    const struct kv_serial *serial = round->txn->ssi.serial;
     struct certify_request requests[serial->n_groups];
     uint32_t n = 0;
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
@@ -228,14 +229,15 @@ static int certify_in_all(struct task *task, struct round *round, struct err *er
 
 int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    struct kv_serial *serial = txn->serial;
+    struct kv_serial *serial = txn->ssi.serial;
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].rows)
             use_group(serial, txn->parts[i].group);
-    for (uint32_t tries = 0; txn->read_ts && tries < STAMPS_MAX; tries++) {
-        struct round round = {
-            .txn = txn, .read_only = !txn->written && !txn->drops, .edges = SERIAL_NO_EDGES};
-        hlc_merge_trusted(txn->kv->hlc, txn->read_ts);
+    for (uint32_t tries = 0; txn->snapshot.read_ts && tries < STAMPS_MAX; tries++) {
+        struct round round = {.txn = txn,
+                              .read_only = !txn->writes.table_bits && !txn->commit.drops,
+                              .edges = SERIAL_NO_EDGES};
+        hlc_merge_trusted(txn->kv->hlc, txn->snapshot.read_ts);
         serial->stamp = hlc_now(txn->kv->hlc);
         int code = certify_in_all(task, &round, err);
         if (code)
@@ -243,9 +245,9 @@ int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err)
         if (round.again)
             continue;
         serial->out = round.edges.out;
-        if (serial_edges_are_dangerous(&round.edges, txn->read_ts, round.read_only))
+        if (serial_edges_are_dangerous(&round.edges, txn->snapshot.read_ts, round.read_only))
             break;
         return 0;
     }
-    return txn->read_ts ? txn_fail_dependencies(err) : 0;
+    return txn->snapshot.read_ts ? txn_fail_dependencies(err) : 0;
 }

@@ -34,7 +34,7 @@ int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups,
  * a remote plan fragment. The Raft groups that store the table or index are then included in the
  * conflict check before the commit. */
 void kv_serial_use(struct kv_txn *txn, const struct kv_schema *schema);
-/* Makes txn->serial->groups large enough for the group IDs up to `n_groups`. */
+/* Makes txn->ssi.serial->groups large enough for the group IDs up to `n_groups`. */
 void kv_serial_reserve(struct kv_txn *txn, uint32_t n_groups);
 
 /* Returns the enum serial_enroll_flags of the transaction. */
@@ -49,7 +49,7 @@ int kv_serial_enroll_statement(struct task *task, struct kv_txn *txn, struct err
 /* Enrolls in all noted groups, for the scans that run on other cores or nodes. */
 int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* Fails with system_error (58000) if the statement that begins uses a group that was skipped when
- * txn->safe_snapshot was checked. */
+ * txn->ssi.safe_snapshot was checked. */
 int kv_serial_check_skipped(const struct kv_txn *txn, struct err *err) MUST_CHECK;
 
 /* Waits until the snapshot of a READ ONLY DEFERRABLE transaction is known to be safe or unsafe

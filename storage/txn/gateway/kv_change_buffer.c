@@ -14,8 +14,8 @@
 
 enum kv_buffering kv_buffer_changes(struct kv_txn *txn, enum kv_buffering buffering)
 {
-    enum kv_buffering previous = txn->buffering;
-    txn->buffering = (uint8_t)buffering;
+    enum kv_buffering previous = txn->writes.buffering;
+    txn->writes.buffering = (uint8_t)buffering;
     return previous;
 }
 
@@ -28,15 +28,15 @@ int kv_send_changes(struct task *task, struct kv_txn *txn, struct err *err)
  */
 static bool may_buffer(struct kv_txn *txn, uint32_t group, enum kv_buffering needed)
 {
-    return txn->buffering >= needed && OPTIMIZATION(buffered_writes) && !txn->serializable &&
-           store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
+    return txn->writes.buffering >= needed && OPTIMIZATION(buffered_writes) &&
+           !txn->ssi.is_requested && store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
            kv_group_is_remote(txn->kv, group) && kv_txn_part(txn, group)->incarnation;
 }
 
 static int send_if_full(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    bool is_full =
-        txn->buffering && txn_buffer_bytes(txn) >= (size_t)OPTIMIZATION(buffered_change_bytes);
+    bool is_full = txn->writes.buffering &&
+                   txn_buffer_bytes(txn) >= (size_t)OPTIMIZATION(buffered_change_bytes);
     return is_full ? kv_flush_writes(task, txn, err) : 0;
 }
 

@@ -44,7 +44,7 @@ void kv_change_set_mark(struct kv_change_set *set, uint32_t seq)
 
 uint32_t kv_change_set_group(const struct kv_txn *txn)
 {
-    const struct kv_change_set *set = txn->change_set;
+    const struct kv_change_set *set = txn->writes.change_set;
     if (!set || !set->len)
         return 0;
     return set->group ? set->group : txn->anchor_group;
@@ -52,7 +52,7 @@ uint32_t kv_change_set_group(const struct kv_txn *txn)
 
 void kv_change_set_encode(const struct kv_txn *txn, struct buf *out)
 {
-    const struct kv_change_set *set = txn->change_set;
+    const struct kv_change_set *set = txn->writes.change_set;
     buf_put_le32(out, set->scope);
     buf_put_le64(out, set->len);
     buf_put_sized(out, set->chunks.data, set->chunks.len);
@@ -65,7 +65,8 @@ int kv_change_set_adopt(struct kv_txn *txn, uint32_t group, const struct bytes_v
     struct txn_change_set stored;
     if (!txn_change_set_decode(view_data(encoded), encoded->len, &stored))
         return err_set(err, ERR_DATA_CORRUPTED, "changes of a prepared transaction are malformed");
-    struct kv_change_set *set = txn->change_set = arena_new(&txn->arena, struct kv_change_set);
+    struct kv_change_set *set = txn->writes.change_set =
+        arena_new(&txn->arena, struct kv_change_set);
     set->scope = stored.scope;
     set->group = group;
     set->is_adopted = true;
@@ -77,7 +78,7 @@ int kv_change_set_adopt(struct kv_txn *txn, uint32_t group, const struct bytes_v
 
 void kv_change_set_roll_back(struct kv_txn *txn, uint32_t savepoint)
 {
-    struct kv_change_set *set = txn->change_set;
+    struct kv_change_set *set = txn->writes.change_set;
     for (const struct mark *mark; set && (mark = last_mark(set)) && mark->seq >= savepoint;) {
         kv_change_set_cut(set, mark->len);
         set->marks.len -= sizeof *mark;
@@ -86,9 +87,9 @@ void kv_change_set_roll_back(struct kv_txn *txn, uint32_t savepoint)
 
 void kv_change_set_done(struct kv_txn *txn)
 {
-    if (!txn->change_set)
+    if (!txn->writes.change_set)
         return;
-    buf_done(&txn->change_set->chunks);
-    buf_done(&txn->change_set->tail);
-    buf_done(&txn->change_set->marks);
+    buf_done(&txn->writes.change_set->chunks);
+    buf_done(&txn->writes.change_set->tail);
+    buf_done(&txn->writes.change_set->marks);
 }

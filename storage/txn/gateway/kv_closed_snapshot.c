@@ -11,7 +11,7 @@
 static bool list_tables(const struct kv_txn *txn, struct table_list *tables)
 {
     bool is_complete = true;
-    struct buf_reader in = buf_reader_of(txn->named.data, txn->named.len);
+    struct buf_reader in = buf_reader_of(txn->statement.tables.data, txn->statement.tables.len);
     tables->n = 0;
     while (buf_reader_left(&in)) {
         struct kv_schema table = {.home = buf_take_varint(&in)};
@@ -27,8 +27,9 @@ static bool may_close(const struct kv_txn *txn, const uint32_t *groups, uint32_t
 {
     struct kv *kv = txn->kv;
     bool is_remote = false;
-    if (count < 2 || txn->follower.start || txn->serializable || !OPTIMIZATION(closed_snapshots) ||
-        !OPTIMIZATION(follower_reads) || txn->options.isolation != KV_READ_COMMITTED)
+    if (count < 2 || txn->follower.start || txn->ssi.is_requested ||
+        !OPTIMIZATION(closed_snapshots) || !OPTIMIZATION(follower_reads) ||
+        txn->options.isolation != KV_READ_COMMITTED)
         return false;
     for (uint32_t i = 0; i < count; i++)
         is_remote |= groups[i] != PLACE_SYSTEM_GROUP && kv_group_is_remote(kv, groups[i]);
@@ -54,11 +55,11 @@ int kv_closed_snapshot_acquire(struct task *task, struct kv_txn *txn, const uint
     hlc_time now = hlc_now(txn->kv->hlc);
     start.choice = NULL;
     /* An earlier snapshot may have come from a clock that was too far ahead to be merged. */
-    start.wanted_ts = now > txn->read_ts ? now : txn->read_ts;
+    start.wanted_ts = now > txn->snapshot.read_ts ? now : txn->snapshot.read_ts;
     txn->follower.start = &start;
     int code = kv_txn_open_groups(task, txn, true, groups, count, are_all, err);
     txn->follower.start = NULL;
-    txn->follower.is_below_lock_checks = !code && txn->read_ts == start.wanted_ts;
+    txn->follower.is_below_lock_checks = !code && txn->snapshot.read_ts == start.wanted_ts;
     return code;
 }
 
@@ -75,11 +76,11 @@ bool kv_closed_snapshot_is_local(const struct kv_txn *txn, const struct kv_read 
 {
     struct table_list tables;
     bool is_remote = false;
-    if (txn->named_groups.len <= sizeof(uint32_t) || !OPTIMIZATION(closed_snapshots) ||
+    if (txn->statement.named_groups.len <= sizeof(uint32_t) || !OPTIMIZATION(closed_snapshots) ||
         (read->n_holds && !txn->follower.is_below_lock_checks) || !list_tables(txn, &tables))
         return false;
-    for (size_t at = 0; at < txn->named_groups.len; at += sizeof(uint32_t)) {
-        uint32_t group = load_le32(txn->named_groups.data + at);
+    for (size_t at = 0; at < txn->statement.named_groups.len; at += sizeof(uint32_t)) {
+        uint32_t group = load_le32(txn->statement.named_groups.data + at);
         if (!kv_group_is_remote(txn->kv, group))
             continue;
         is_remote = true;

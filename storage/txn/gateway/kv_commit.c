@@ -71,7 +71,7 @@ static void encode_body(const struct commit *c, const struct kv_part *part, stru
     bool at_anchor = part->group == c->anchor;
     bool files = part->group == kv_change_set_group(c->txn);
     assert(c->epoch && c->n && c->session);
-    buf_put_le32(body, (at_anchor ? TXN_AT_ANCHOR : 0) | (c->txn->drops ? TXN_FREES : 0) |
+    buf_put_le32(body, (at_anchor ? TXN_AT_ANCHOR : 0) | (c->txn->commit.drops ? TXN_FREES : 0) |
                            (part->gated ? TXN_GATES : 0) | (files ? TXN_CHANGE_SET : 0));
     uint32_t heard = atomic_load(&c->txn->kv->generations[part->group]);
     if (c->forces_stale && part == c->parts[c->n - 1])
@@ -401,7 +401,7 @@ static int end_commit(struct task *task, struct commit *c, hlc_time *commit_ts, 
     task_mask(task);
     release_locks(task, c->txn, c->outcome == TXN_COMMITTED ? c : NULL, false);
     task_unmask(task);
-    if (c->outcome != TXN_NONE && !c->txn->guard)
+    if (c->outcome != TXN_NONE && !c->txn->commit.guard)
         give_slot(c->txn->core, c->session);
     if (c->outcome != TXN_COMMITTED)
         return fail_commit(c, err);
@@ -424,7 +424,7 @@ static int send_writes_and_commit(struct task *task, struct commit *c, struct tx
     /* An expired COMMIT is sent again alone (R20). */
     uint16_t flags = txn_call_fence(txn, &call) ? TXN_CALL_EXPIRES : 0;
     encode_body(c, part, &commit_body);
-    buf_put(&body, txn->postponed->operations, txn->postponed->operations_len);
+    buf_put(&body, txn->writes.postponed->operations, txn->writes.postponed->operations_len);
     txn_operation_put(&body, &(struct txn_operation){.op = TXN_OP_COMMIT,
                                                      .flags = flags,
                                                      .body = commit_body.data,
@@ -458,7 +458,7 @@ static void settle_postponed(struct task *task, struct commit *c, int code,
     struct txn_answer answer;
     size_t len = 0;
     if (!code && result->status == TXN_OK)
-        code = kv_postponed_check(c->txn->postponed, &responses, &c->reason);
+        code = kv_postponed_check(c->txn->writes.postponed, &responses, &c->reason);
     if (code || result->status != TXN_OK) {
         kv_postponed_note_failure(c->txn);
         if (c->txn->kv->faults & TXN_FAULT_LOST_RESPONSE_ABORTS)
@@ -490,10 +490,10 @@ static void discount_wait(struct commit *c, uint64_t earlier_paused_us)
 
 void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
 {
-    if (!txn->postponed || txn->postponed->commit || txn->n_parts != 1 || txn->parts[0].request ||
-        kv_journal_watch_check(txn, NULL) || kv_txn_is_fenced(txn))
+    if (!txn->writes.postponed || txn->writes.postponed->commit || txn->n_parts != 1 ||
+        txn->parts[0].request || kv_journal_watch_check(txn, NULL) || kv_txn_is_fenced(txn))
         return;
-    struct commit *c = txn->postponed->commit = arena_new(&txn->arena, struct commit);
+    struct commit *c = txn->writes.postponed->commit = arena_new(&txn->arena, struct commit);
     struct txn_result result = {0};
     *c = (struct commit){.txn = txn,
                          .session = kv_take_slot(txn->core),
@@ -503,9 +503,10 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
                          .parts = &txn->parts,
                          .groups = &txn->anchor_group,
                          .forces_stale = OPTIMIZATION(commit_staged_again)};
-    assert(txn->anchor_group == txn->postponed->group && !txn->committing && !txn->serial);
-    assert(!txn->guard); /* This commit would not be confirmed (X3). */
-    txn->committing = true;
+    assert(txn->anchor_group == txn->writes.postponed->group && !txn->commit.has_begun &&
+           !txn->ssi.serial);
+    assert(!txn->commit.guard); /* This commit would not be confirmed (X3). */
+    txn->commit.has_begun = true;
     kv_clock_expect_commit(txn->core);
     c->sent_at = kv_send_time_now(txn->kv);
     uint64_t paused_us = store_paused_us(txn->kv->store);
@@ -532,8 +533,8 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     struct kv_core *core = txn->core;
     struct commit c = {.txn = txn, .epoch = 1, .forces_stale = OPTIMIZATION(commit_staged_again)};
     kv_send_postponed_commit(task, txn);
-    if (txn->postponed && txn->postponed->commit)
-        return end_commit(task, txn->postponed->commit, commit_ts, err);
+    if (txn->writes.postponed && txn->writes.postponed->commit)
+        return end_commit(task, txn->writes.postponed->commit, commit_ts, err);
     if (kv_journal_watch_check(txn, err) || kv_postponed_send(task, txn, err) ||
         kv_change_set_seal(task, txn, (size_t)OPTIMIZATION(journal_tail_bytes), err)) {
         release_locks(task, txn, NULL, false);
@@ -542,20 +543,21 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     if (!has_to_decide(txn)) /* locks alone leave nothing to decide */
         return release_locks(task, txn, NULL, true) ? 0 : fail_locks_lost(err);
     list_parts(&c);
-    if (!c.n || txn->doomed) {
+    if (!c.n || txn->commit.doomed) {
         release_locks(task, txn, NULL, false);
         return fail_locks_lost(err);
     }
-    assert(!txn->committing && is_listed(&c, c.anchor)); /* C3: the record is one of its parts */
+    assert(!txn->commit.has_begun &&
+           is_listed(&c, c.anchor)); /* C3: the record is one of its parts */
     struct kv_commit_ticket ticket = {.txn = txn->id, .anchor_group = c.anchor};
-    if ((txn->guard && txn->guard->confirm(task, txn->guard, &ticket, err)) ||
+    if ((txn->commit.guard && txn->commit.guard->confirm(task, txn->commit.guard, &ticket, err)) ||
         (kv_txn_is_fenced(txn) && kv_fence_refuse(err))) {
         release_locks(task, txn, NULL, false);
         return err->code;
     }
-    txn->committing = true;
+    txn->commit.has_begun = true;
     kv_clock_expect_commit(core);
-    c.session = txn->guard ? ticket.slot : kv_take_slot(core);
+    c.session = txn->commit.guard ? ticket.slot : kv_take_slot(core);
     c.deadline_ns = env_mono_ns(txn->kv->env) + TXN_COMMIT_NS;
     c.sent_at = kv_send_time_now(txn->kv);
     task_mask(task); /* once sent, its fate is waited for */
@@ -571,18 +573,19 @@ int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct
 {
     hlc_time ts = 0;
     /* Sealing can add a group, which must happen before the certification. */
-    int code = txn->serial ? kv_change_set_seal(task, txn, SIZE_MAX, err) : 0;
-    if (!code && txn->serial)
+    int code = txn->ssi.serial ? kv_change_set_seal(task, txn, SIZE_MAX, err) : 0;
+    if (!code && txn->ssi.serial)
         code = kv_serial_certify(task, txn, err);
     if (code) {
         kv_abort(task, txn);
     } else {
         code = commit(task, txn, &ts, err);
-        if (txn->serial && code != ERR_STATEMENT_COMPLETION_UNKNOWN) /* else upkeep ends it (V6) */
+        if (txn->ssi.serial &&
+            code != ERR_STATEMENT_COMPLETION_UNKNOWN) /* else upkeep ends it (V6) */
             kv_serial_end(task, txn, !code, ts);
         if (!code && ts)
             kv_clock_cover_commit(task, txn->core, ts);
-        if (txn->temps)
+        if (txn->writes.temps)
             kv_temp_end(txn, !code);
         kv_txn_free(txn);
     }
@@ -594,13 +597,13 @@ int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct
 void kv_abort(struct task *task, struct kv_txn *txn)
 {
     struct err err;
-    assert(!txn->committing); /* what was sent is for the logs to decide (O1) */
+    assert(!txn->commit.has_begun); /* what was sent is for the logs to decide (O1) */
     task_mask(task);
-    if (txn->serial)
+    if (txn->ssi.serial)
         kv_serial_end(task, txn, false, 0);
-    for (uint32_t i = 0; txn->kept && i < txn->n_parts; i++)
+    for (uint32_t i = 0; txn->locks.kept && i < txn->n_parts; i++)
         txn_drop_kept(txn->core, &txn->id, txn->parts[i].group);
-    for (struct kv_private *p = txn->privates; p; p = p->next)
+    for (struct kv_private *p = txn->created.tables; p; p = p->next)
         if (p->filling)
             (void)!kv_bulk_drop(task, txn, p,
                                 &err); /* what could not be told is found by the groups' upkeep */

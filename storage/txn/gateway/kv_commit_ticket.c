@@ -29,7 +29,7 @@ struct kv_txn_id kv_txn_reserve_id(struct kv *kv)
 
 void kv_txn_adopt_id(struct kv_txn *txn, const struct kv_txn_id *id)
 {
-    assert(!txn->statements && !txn->n_parts); /* No other node knows the old ID. */
+    assert(!txn->statement.number && !txn->n_parts); /* No other node knows the old ID. */
     assert(id->number >> TXN_CORE_SHIFT == txn->core->index);
     assert(!intmap_get(&txn->core->txns, id->number));
     intmap_remove(&txn->core->txns, txn->id.number);
@@ -39,7 +39,7 @@ void kv_txn_adopt_id(struct kv_txn *txn, const struct kv_txn_id *id)
 
 void kv_txn_set_guard(struct kv_txn *txn, struct kv_commit_guard *guard)
 {
-    txn->guard = guard;
+    txn->commit.guard = guard;
 }
 
 bool kv_ticket_covers(const struct kv *kv, const struct kv_commit_ticket *held,
@@ -93,9 +93,10 @@ void kv_txn_usage(const struct kv_txn *txn, struct kv_usage *out)
     out->n_groups = 0;
     for (uint32_t i = 0; i < txn->n_parts; i++)
         add_group(out, txn->parts[i].group, (uint32_t)txn->parts[i].request + 1);
-    for (size_t at = 0; at + sizeof(uint32_t) <= txn->named_groups.len; at += sizeof(uint32_t))
-        add_group(out, load_le32(txn->named_groups.data + at), 0);
+    for (size_t at = 0; at + sizeof(uint32_t) <= txn->statement.named_groups.len;
+         at += sizeof(uint32_t))
+        add_group(out, load_le32(txn->statement.named_groups.data + at), 0);
     /* Reads are not counted by group, so each group gets an equal share of the statements. */
     for (uint32_t i = 0; i < out->n_groups; i++)
-        out->requests[i] += (txn->statements + out->n_groups - 1) / out->n_groups;
+        out->requests[i] += (txn->statement.number + out->n_groups - 1) / out->n_groups;
 }

@@ -48,25 +48,25 @@ bool kv_may_defer_snapshot(const struct kv_txn *txn, const struct kv_schema *con
 
 void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
 {
-    assert(!txn->deferred_read && !read->n_opened);
-    if (read->read_ts == txn->read_ts)
-        txn->deferred_read = read;
+    assert(!txn->reads.deferred && !read->n_opened);
+    if (read->read_ts == txn->snapshot.read_ts)
+        txn->reads.deferred = read;
     /* The first statement's snapshot can be above this one if it came from a leader whose clock is
      * more than max_clock_offset ahead. */
-    if (read->read_ts < txn->oldest_ts)
-        txn->oldest_ts = read->read_ts;
+    if (read->read_ts < txn->reads.oldest_ts)
+        txn->reads.oldest_ts = read->read_ts;
 }
 
 void kv_snapshot_abandon(struct kv_txn *txn)
 {
-    txn->deferred_read = NULL;
+    txn->reads.deferred = NULL;
 }
 
 void kv_snapshot_publish(struct kv_txn *txn)
 {
-    assert(txn->deferred_read);
-    kv_txn_copy_snapshot(txn, txn->deferred_read);
-    txn->deferred_read = NULL;
+    assert(txn->reads.deferred);
+    kv_txn_copy_snapshot(txn, txn->reads.deferred);
+    txn->reads.deferred = NULL;
 }
 
 int kv_snapshot_acquire_from(struct task *task, struct kv_txn *txn, const uint32_t *groups,
@@ -80,13 +80,13 @@ int kv_snapshot_acquire_from(struct task *task, struct kv_txn *txn, const uint32
 
 int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    if (!txn->deferred_read)
+    if (!txn->reads.deferred)
         return 0;
     uint32_t groups[TXN_GROUP_ID_MAX];
-    uint32_t n = (uint32_t)(txn->named_groups.len / sizeof *groups);
+    uint32_t n = (uint32_t)(txn->statement.named_groups.len / sizeof *groups);
     assert(n <= TXN_GROUP_ID_MAX);
     for (uint32_t i = 0; i < n; i++)
-        groups[i] = load_le32(txn->named_groups.data + i * sizeof *groups);
+        groups[i] = load_le32(txn->statement.named_groups.data + i * sizeof *groups);
     return kv_snapshot_acquire_from(task, txn, groups, n, err);
 }
 
@@ -98,12 +98,12 @@ int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err)
 
 bool kv_snapshot_delegate(const struct kv_txn *txn, const struct kv_read *read, struct buf *out)
 {
-    if (txn->deferred_read != read || txn->named_groups.len != sizeof(uint32_t) ||
+    if (txn->reads.deferred != read || txn->statement.named_groups.len != sizeof(uint32_t) ||
         !OPTIMIZATION(snapshot_with_first_request))
         return false;
     if (out) {
-        buf_put(out, txn->named_groups.data, txn->named_groups.len);
-        buf_put(out, txn->named.data, txn->named.len);
+        buf_put(out, txn->statement.named_groups.data, txn->statement.named_groups.len);
+        buf_put(out, txn->statement.tables.data, txn->statement.tables.len);
     }
     return true;
 }
@@ -136,10 +136,10 @@ int kv_snapshot_serve(struct task *task, struct kv *kv, struct buf_reader reques
 int kv_snapshot_adopt(struct kv_txn *txn, struct buf_reader answer, struct err *err)
 {
     hlc_time read_ts = buf_take_le64(&answer);
-    if (answer.bad || !txn->deferred_read || read_ts < txn->deferred_read->read_ts)
+    if (answer.bad || !txn->reads.deferred || read_ts < txn->reads.deferred->read_ts)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "snapshot of a fragment is malformed");
     (void)!hlc_merge(txn->kv->hlc, read_ts);
-    kv_txn_adopt_snapshot(txn, load_le32(txn->named_groups.data), read_ts, answer.at,
+    kv_txn_adopt_snapshot(txn, load_le32(txn->statement.named_groups.data), read_ts, answer.at,
                           buf_reader_left(&answer));
     kv_snapshot_publish(txn);
     return 0;

@@ -7,8 +7,8 @@
 
 uint8_t kv_serial_enroll_flags(const struct kv_txn *txn)
 {
-    bool is_lazy = txn->serial->is_lazy && !txn->defers;
-    return (txn->only_reads ? SERIAL_ENROLL_READ_ONLY : 0) | (is_lazy ? SERIAL_ENROLL_LAZY : 0);
+    bool is_lazy = txn->ssi.serial->is_lazy && !txn->ssi.defers;
+    return (txn->ssi.only_reads ? SERIAL_ENROLL_READ_ONLY : 0) | (is_lazy ? SERIAL_ENROLL_LAZY : 0);
 }
 
 static int enroll_in(struct task *task, struct kv_txn *txn, uint32_t group, struct err *err)
@@ -25,7 +25,7 @@ static int enroll_in(struct task *task, struct kv_txn *txn, uint32_t group, stru
         return code;
     /* Another fiber may have enrolled meanwhile and taken predicate locks. If the leader has
      * changed since then, the first ticket must stay, so that certification notices their loss. */
-    struct kv_enrollment *enrollment = &txn->serial->groups[group];
+    struct kv_enrollment *enrollment = &txn->ssi.serial->groups[group];
     if (!enrollment->ticket)
         enrollment->ticket = result.incarnation;
     enrollment->used = true;
@@ -50,7 +50,7 @@ static void run_enroll_request(struct task *task, void *arg)
 int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
                      struct err *err)
 {
-    if (!txn->serial || !txn->serial->is_lazy || !txn->read_ts)
+    if (!txn->ssi.serial || !txn->ssi.serial->is_lazy || !txn->snapshot.read_ts)
         return 0;
     struct enroll_request requests[n < TXN_GROUP_ID_MAX ? n + 1 : TXN_GROUP_ID_MAX];
     bool is_listed[TXN_GROUP_ID_MAX + 1] = {[PLACE_SYSTEM_GROUP] = true}; /* V2 */
@@ -58,7 +58,7 @@ int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *grou
     uint32_t n_requests = 0;
     for (uint32_t i = 0; i < n; i++) {
         kv_serial_reserve(txn, groups[i]);
-        struct kv_enrollment *enrollment = &txn->serial->groups[groups[i]];
+        struct kv_enrollment *enrollment = &txn->ssi.serial->groups[groups[i]];
         if (!enrollment->ticket && !is_listed[groups[i]])
             requests[n_requests++] = (struct enroll_request){txn, groups[i], &children};
         enrollment->used |= enrollment->ticket && groups[i] != PLACE_SYSTEM_GROUP;
@@ -74,9 +74,9 @@ int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *grou
 
 static uint32_t list_named_groups(const struct kv_txn *txn, uint32_t *groups)
 {
-    uint32_t n = (uint32_t)(txn->named_groups.len / sizeof *groups);
+    uint32_t n = (uint32_t)(txn->statement.named_groups.len / sizeof *groups);
     for (uint32_t i = 0; i < n; i++)
-        groups[i] = load_le32(txn->named_groups.data + i * sizeof *groups);
+        groups[i] = load_le32(txn->statement.named_groups.data + i * sizeof *groups);
     return n;
 }
 
@@ -86,7 +86,7 @@ int kv_serial_enroll_statement(struct task *task, struct kv_txn *txn, struct err
     uint32_t n = list_named_groups(txn, groups);
     for (uint32_t i = 0; i < n; i++) {
         kv_serial_reserve(txn, groups[i]);
-        struct kv_enrollment *enrollment = &txn->serial->groups[groups[i]];
+        struct kv_enrollment *enrollment = &txn->ssi.serial->groups[groups[i]];
         enrollment->is_named |= groups[i] != PLACE_SYSTEM_GROUP;
         enrollment->used |= enrollment->is_named && enrollment->ticket;
     }
@@ -97,15 +97,15 @@ int kv_serial_enroll_statement(struct task *task, struct kv_txn *txn, struct err
 int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *err)
 {
     uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->serial->n_groups; group++)
-        if (txn->serial->groups[group].is_named)
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->ssi.serial->n_groups; group++)
+        if (txn->ssi.serial->groups[group].is_named)
             groups[n++] = group;
     return kv_serial_enroll(task, txn, groups, n, err);
 }
 
 int kv_serial_check_skipped(const struct kv_txn *txn, struct err *err)
 {
-    const struct kv_serial *serial = txn->safe_snapshot;
+    const struct kv_serial *serial = txn->ssi.safe_snapshot;
     uint32_t groups[TXN_GROUP_ID_MAX];
     uint32_t n = list_named_groups(txn, groups);
     for (uint32_t i = 0; i < n; i++) {

@@ -76,7 +76,7 @@ int kv_entries_load(struct task *task, struct kv_txn *txn, const struct kv_schem
     assert(!p->bulk_seq || p->bulk_seq == p->filling);
     if (!p->bulk_seq)
         p->bulk_seq = p->filling = txn->used_seq = ++txn->seq;
-    if (!txn->doomed)
+    if (!txn->commit.doomed)
         txn->retry = KV_RETRY_NONE;
     struct kv_bulk bulk = {.group = kv_group_of(txn->kv, schema, entries->shard),
                            .n = entries->count,

@@ -25,19 +25,21 @@ struct kv_exported {
 int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_export *out,
               struct err *err)
 {
-    struct kv_read read = {
-        .read_ts = txn->read_ts, .n_opened = txn->n_opened, .opened = txn->opened};
+    struct kv_read read = {.read_ts = txn->snapshot.read_ts,
+                           .n_opened = txn->snapshot.n_opened,
+                           .opened = txn->snapshot.opened};
     if (txn->options.isolation == KV_READ_COMMITTED && kv_read_all_groups(task, txn, &read, err))
         return err->code;
-    assert(read.read_ts && txn->oldest_ts && txn->oldest_ts <= read.read_ts);
-    struct kv_exported *e = txn->exported;
+    assert(read.read_ts && txn->reads.oldest_ts && txn->reads.oldest_ts <= read.read_ts);
+    struct kv_exported *e = txn->reads.exported;
     if (!e || e->ts != read.read_ts) {
         uint32_t n_groups =
             kv_read_is_opened(&read, KV_EVERY_GROUP) ? EXPORT_EVERY_GROUP : read.n_opened;
         e = arena_new(&txn->arena, struct kv_exported);
-        *e = (struct kv_exported){txn->exported, txn->exported ? txn->exported->number + 1 : 1,
-                                  realm, n_groups, read.read_ts};
-        txn->exported = e;
+        *e = (struct kv_exported){txn->reads.exported,
+                                  txn->reads.exported ? txn->reads.exported->number + 1 : 1, realm,
+                                  n_groups, read.read_ts};
+        txn->reads.exported = e;
     }
     *out = (struct kv_export){txn->id, e->number};
     return 0;
@@ -45,8 +47,8 @@ int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_e
 
 void kv_txn_release_snapshots(struct kv_txn *txn)
 {
-    if (txn->options.isolation == KV_READ_COMMITTED && !txn->exported && !txn->deferred_read)
-        txn->oldest_ts = 0;
+    if (txn->options.isolation == KV_READ_COMMITTED && !txn->reads.exported && !txn->reads.deferred)
+        txn->reads.oldest_ts = 0;
 }
 
 struct export_lookup {
@@ -60,7 +62,7 @@ static void look_up_export(struct task *task, void *arg)
 {
     const struct export_lookup *l = arg;
     const struct kv_txn *txn = intmap_get(&l->core->txns, l->txn_number);
-    const struct kv_exported *e = txn ? txn->exported : NULL;
+    const struct kv_exported *e = txn ? txn->reads.exported : NULL;
     while (e && e->number != l->number)
         e = e->older;
     if (!e)
@@ -102,12 +104,13 @@ static void install_snapshot(struct kv_txn *txn, hlc_time ts, uint32_t n_groups)
         kv_txn_set_opened(txn, opened, n_groups);
     }
     hlc_merge_trusted(txn->kv->hlc, ts);
-    txn->read_ts = ts;
-    txn->oldest_ts = txn->oldest_ts && txn->oldest_ts < ts ? txn->oldest_ts : ts;
-    txn->n_pending = 0;
+    txn->snapshot.read_ts = ts;
+    txn->reads.oldest_ts =
+        txn->reads.oldest_ts && txn->reads.oldest_ts < ts ? txn->reads.oldest_ts : ts;
+    txn->snapshot.n_pending = 0;
     /* Only a transaction's first statement may retry with a newer snapshot. Advance the statement
      * count so that no statement replaces the imported snapshot. */
-    txn->statements += 2;
+    txn->statement.number += 2;
 }
 
 int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exported,
@@ -120,7 +123,7 @@ int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exp
                             .cls = RPC_STATEMENT,
                             .msg = request,
                             .msg_len = sizeof request};
-    assert(txn->options.isolation == KV_REPEATABLE_READ && !txn->serializable);
+    assert(txn->options.isolation == KV_REPEATABLE_READ && !txn->ssi.is_requested);
     *result = KV_IMPORT_UNKNOWN;
     if (!call.to || call.to > TXN_NODES_MAX || !node_set_has(store_nodes(txn->kv->store), call.to))
         return 0;

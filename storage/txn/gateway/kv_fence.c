@@ -10,7 +10,7 @@ void kv_fence_set(struct kv *kv, bool is_up)
 
 void kv_txn_pass_fence(struct kv_txn *txn)
 {
-    txn->passes_fence = true;
+    txn->commit.passes_fence = true;
 }
 
 int kv_fence_refuse(struct err *err)
@@ -30,7 +30,8 @@ static void find_commit(struct task *task, void *arg)
     struct search *search = arg;
     list_each(struct kv_txn, txn, &search->core->active, link)
     {
-        search->is_found |= (txn->committing || txn->is_preparing) && !txn->passes_fence;
+        search->is_found |=
+            (txn->commit.has_begun || txn->commit.is_preparing) && !txn->commit.passes_fence;
     }
 }
 

@@ -21,7 +21,7 @@ static bool is_one_remote_stream(const struct kv_scan *scan)
 int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *err)
 {
     struct kv_txn *txn = scan->txn;
-    const struct kv_read *statement = txn->deferred_read;
+    const struct kv_read *statement = txn->reads.deferred;
     if (is_one_remote_stream(scan) && kv_follower_take_shard_lease(task, scan)) {
         kv_read_share(&scan->read, statement);
         return 0;
@@ -66,8 +66,8 @@ static void encode_request(const struct kv_stream *s, bool acquires, uint32_t ro
     const struct kv_scan *scan = s->scan;
     struct txn_first_scan_head head = {
         .acquires = acquires,
-        .tables = acquires ? scan->txn->named.data : NULL,
-        .tables_len = acquires ? scan->txn->named.len : 0,
+        .tables = acquires ? scan->txn->statement.tables.data : NULL,
+        .tables_len = acquires ? scan->txn->statement.tables.len : 0,
         .mode = scan->lock_ahead_mode,
         /* NOWAIT is left to kv_lock, whose caller knows how to report the error. */
         .wait = scan->lock_ahead_wait == KV_WAIT ? KV_WAIT : KV_SKIP_LOCKED,
@@ -137,7 +137,7 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
 
 static void keep_locks(const struct kv_scan *scan, const struct txn_first_scan_answer *answer)
 {
-    struct kv_locked_ahead *locked = &scan->txn->locked_ahead;
+    struct kv_locked_ahead *locked = &scan->txn->locks.ahead;
     buf_reset(&locked->bytes);
     buf_put(&locked->bytes, answer->keys, answer->keys_len);
     buf_put(&locked->bytes, answer->results, answer->results_len);
@@ -179,7 +179,7 @@ int kv_first_scan_send(struct task *task, struct kv_stream *s, uint32_t rows_max
     struct buf body = {0};
     assert(s->is_combined && !s->fetching);
     s->is_combined = false;
-    bool acquires = scan->deferred_read && scan->deferred_read == scan->txn->deferred_read;
+    bool acquires = scan->deferred_read && scan->deferred_read == scan->txn->reads.deferred;
     /* Another scan of the statement may have acquired the snapshot since this one was opened. */
     if (scan->deferred_read && !acquires)
         kv_read_share(&scan->read, scan->deferred_read);
@@ -212,7 +212,7 @@ static bool take_result(const struct kv_txn *txn, struct buf_reader *keys,
             buf_put_u8(answer, KV_ROW_OK);
         else
             buf_put(answer, start, (size_t)(results->at - start));
-        return result != KV_ROW_SKIPPED || txn->locked_ahead.wait == KV_SKIP_LOCKED;
+        return result != KV_ROW_SKIPPED || txn->locks.ahead.wait == KV_SKIP_LOCKED;
     }
     return false;
 }
@@ -220,7 +220,7 @@ static bool take_result(const struct kv_txn *txn, struct buf_reader *keys,
 bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *request,
                           const uint32_t *rows, uint32_t n, struct buf *answer)
 {
-    struct kv_locked_ahead *locked = &txn->locked_ahead;
+    struct kv_locked_ahead *locked = &txn->locks.ahead;
     /* A new statement, a savepoint and a rollback each advance the sequence number. */
     if (locked->key_at == locked->keys_end || locked->seq != txn->seq ||
         locked->storage != request->schema->id || locked->mode != request->mode ||

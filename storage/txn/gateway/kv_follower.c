@@ -11,10 +11,10 @@
 
 bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema)
 {
-    bool has_written = txn->written & kv_txn_table_bit(schema) &&
+    bool has_written = txn->writes.table_bits & kv_txn_table_bit(schema) &&
                        !(txn->kv->faults & TXN_FAULT_FOLLOWER_SKIPS_OWN_WRITES);
-    return schema->home >= PLACE_SYSTEM_STORAGES && !has_written && !txn->serializable &&
-           !txn->gates && !txn->privates;
+    return schema->home >= PLACE_SYSTEM_STORAGES && !has_written && !txn->ssi.is_requested &&
+           !txn->locks.tables && !txn->created.tables;
 }
 
 /* ---- current snapshots ---- */
@@ -70,7 +70,7 @@ bool kv_follower_choose(struct task *task, struct kv_txn *txn,
     if (!group || !kv_group_is_remote(txn->kv, group))
         return false;
     hlc_time ts = OPTIMIZATION(read_leases) ? use_leases(task, txn->kv, group, &tables) : 0;
-    if (ts && ts >= txn->read_ts_min) {
+    if (ts) {
         *choice = (struct kv_follower_choice){KV_FOLLOWER_LEASE, group, ts};
         return true;
     }
@@ -86,7 +86,7 @@ bool kv_follower_choose(struct task *task, struct kv_txn *txn,
 
 void kv_follower_allow_shard_lease(struct kv_txn *txn)
 {
-    bool spans_groups = txn->named_groups.len > sizeof(uint32_t);
+    bool spans_groups = txn->statement.named_groups.len > sizeof(uint32_t);
     txn->follower.may_lease_shard = spans_groups && OPTIMIZATION(read_leases);
 }
 
@@ -100,15 +100,15 @@ bool kv_follower_take_shard_lease(struct task *task, const struct kv_scan *scan)
         return false;
     uint32_t group = scan->streams[0].group;
     hlc_time ts = use_leases(task, txn->kv, group, &(struct table_list){1, {table->home}});
-    if (!ts || ts < txn->read_ts_min)
+    if (!ts)
         return false;
-    hlc_time provisional_ts = txn->read_ts;
-    txn->oldest_ts = ts < txn->oldest_ts ? ts : txn->oldest_ts;
+    hlc_time provisional_ts = txn->snapshot.read_ts;
+    txn->reads.oldest_ts = ts < txn->reads.oldest_ts ? ts : txn->reads.oldest_ts;
     txn->follower.closed_ts = ts;
     kv_txn_adopt_snapshot(txn, group, ts, NULL, 0);
     kv_snapshot_publish(txn);
-    if (txn->read_ts < provisional_ts) /* The transaction's timestamp never goes back. */
-        txn->read_ts = provisional_ts;
+    if (txn->snapshot.read_ts < provisional_ts) /* The transaction's timestamp never goes back. */
+        txn->snapshot.read_ts = provisional_ts;
     return true;
 }
 
@@ -214,10 +214,10 @@ bool kv_follower_choose_stale(struct task *task, struct kv_txn *txn,
     uint32_t n_groups = store_group_count(kv->store);
     bool is_read[TXN_GROUP_ID_MAX + 1] = {0};
     bool keeps_snapshot = txn->options.isolation != KV_READ_COMMITTED;
-    if (txn->serializable || txn->n_parts || !mark_groups(txn, statement, is_read, n_groups))
+    if (txn->ssi.is_requested || txn->n_parts || !mark_groups(txn, statement, is_read, n_groups))
         return false;
-    if (keeps_snapshot && txn->read_ts) {
-        if (txn->read_ts != txn->follower.stale_ts)
+    if (keeps_snapshot && txn->snapshot.read_ts) {
+        if (txn->snapshot.read_ts != txn->follower.stale_ts)
             return false;
         *choice = (struct kv_follower_choice){.kind = KV_FOLLOWER_STALE};
         return true;
@@ -225,7 +225,7 @@ bool kv_follower_choose_stale(struct task *task, struct kv_txn *txn,
     bool may_read_any = keeps_snapshot || statement->reads_other_tables;
     hlc_time ts =
         choose_stale_ts(task, kv, statement, is_read, n_groups, may_read_any, staleness_us);
-    if (!ts || ts < txn->read_ts_min || (ts == HLC_MAX && may_read_any))
+    if (!ts || (ts == HLC_MAX && may_read_any))
         return false;
     for (uint32_t group = 1; group <= n_groups; group++)
         if (is_read[group] && read_index_replica(kv, group) &&
@@ -254,10 +254,10 @@ bool kv_follower_take_snapshot(struct kv_txn *txn)
         txn->follower.start ? txn->follower.start->choice : NULL;
     if (!choice || !choice->ts)
         return false;
-    txn->read_ts = txn->follower.closed_ts = choice->ts;
-    if (!txn->oldest_ts || choice->ts < txn->oldest_ts)
-        txn->oldest_ts = choice->ts;
-    txn->n_pending = 0;
+    txn->snapshot.read_ts = txn->follower.closed_ts = choice->ts;
+    if (!txn->reads.oldest_ts || choice->ts < txn->reads.oldest_ts)
+        txn->reads.oldest_ts = choice->ts;
+    txn->snapshot.n_pending = 0;
     if (choice->kind == KV_FOLLOWER_LEASE) {
         set_opened(txn, choice->group, choice->group);
     } else {
@@ -298,7 +298,7 @@ int kv_stmt_begin_on_follower(struct task *task, struct kv_txn *txn,
     int code = kv_snapshot_acquire(task, txn, err);
     if (code)
         return code;
-    hlc_time earlier_ts = txn->read_ts;
+    hlc_time earlier_ts = txn->snapshot.read_ts;
     if (asks_leader)
         list_tables(txn, statement, &start.tables);
     txn->follower.start = asks_leader || choice->ts ? &start : NULL;
@@ -309,8 +309,8 @@ int kv_stmt_begin_on_follower(struct task *task, struct kv_txn *txn,
         return code;
     /* An enclosing statement that writes compares row versions with the transaction's timestamp,
      * which therefore must not go back. */
-    if (txn->read_ts < earlier_ts)
-        txn->read_ts = earlier_ts;
+    if (txn->snapshot.read_ts < earlier_ts)
+        txn->snapshot.read_ts = earlier_ts;
     *is_local = !asks_leader || (kv_read_is_opened(read, choice->group) &&
                                  is_closed(txn->kv, &start, read->read_ts));
     return 0;

@@ -19,7 +19,7 @@ static bool needs_lock_check(const struct kv_stream *s)
     const struct kv_txn *txn = s->scan->txn;
     const struct kv_read *read = &s->scan->read;
     if (read->isolation != KV_READ_COMMITTED || read->n_opened < 2 ||
-        (txn->follower.is_below_lock_checks && read->read_ts <= txn->read_ts))
+        (txn->follower.is_below_lock_checks && read->read_ts <= txn->snapshot.read_ts))
         return false;
     for (uint32_t i = 0; i < read->n_holds; i++)
         if (read->holds[i].group == s->group)

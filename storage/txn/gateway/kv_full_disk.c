@@ -5,5 +5,5 @@
 
 void kv_full_disk_use_reserve(struct kv_txn *txn)
 {
-    txn->drops = true;
+    txn->commit.drops = true;
 }

@@ -21,11 +21,11 @@ void kv_held_rows_add(struct kv_txn *txn, storage_id storage, const struct bytes
 {
     if (key->len > HELD_KEY_BYTES_MAX)
         return;
-    if (!txn->held_rows) {
-        txn->held_rows = arena_alloc(&txn->arena, sizeof *txn->held_rows);
-        txn->held_rows->count = txn->held_rows->next = 0;
+    if (!txn->locks.held_rows) {
+        txn->locks.held_rows = arena_alloc(&txn->arena, sizeof *txn->locks.held_rows);
+        txn->locks.held_rows->count = txn->locks.held_rows->next = 0;
     }
-    struct kv_held_rows *held = txn->held_rows;
+    struct kv_held_rows *held = txn->locks.held_rows;
     struct held_row *row = &held->rows[held->next];
     row->storage = storage;
     row->key_len = (uint8_t)key->len;
@@ -37,7 +37,7 @@ void kv_held_rows_add(struct kv_txn *txn, storage_id storage, const struct bytes
 bool kv_held_rows_contain(const struct kv_txn *txn, storage_id storage,
                           const struct bytes_view *key)
 {
-    const struct kv_held_rows *held = txn->held_rows;
+    const struct kv_held_rows *held = txn->locks.held_rows;
     if (!held || !OPTIMIZATION(foreign_key_held_parents))
         return false;
     for (uint32_t i = 0; i < held->count; i++) {
@@ -51,7 +51,7 @@ bool kv_held_rows_contain(const struct kv_txn *txn, storage_id storage,
 
 static void forget_storage(struct kv_txn *txn, storage_id storage)
 {
-    struct kv_held_rows *held = txn->held_rows;
+    struct kv_held_rows *held = txn->locks.held_rows;
     if (!held || (txn->kv->faults & TXN_FAULT_HELD_AFTER_DELETE))
         return;
     for (uint32_t i = 0; i < held->count; i++)
@@ -77,6 +77,6 @@ void kv_held_rows_note_write(struct kv_txn *txn, const struct kv_write *write,
 
 void kv_held_rows_clear(struct kv_txn *txn)
 {
-    if (txn->held_rows && !(txn->kv->faults & TXN_FAULT_HELD_AFTER_ROLLBACK))
-        txn->held_rows->count = txn->held_rows->next = 0;
+    if (txn->locks.held_rows && !(txn->kv->faults & TXN_FAULT_HELD_AFTER_ROLLBACK))
+        txn->locks.held_rows->count = txn->locks.held_rows->next = 0;
 }

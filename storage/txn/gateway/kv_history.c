@@ -8,7 +8,7 @@
 
 void kv_history_keep(struct kv_txn *txn, hlc_time floor)
 {
-    txn->oldest_ts = floor;
+    txn->reads.oldest_ts = floor;
 }
 
 int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,

@@ -10,13 +10,13 @@ struct watch {
 
 static struct watch *find_watch(const struct kv_txn *txn, storage_id table)
 {
-    return txn->watches.count ? intmap_get(&txn->watches, table) : NULL;
+    return txn->writes.watches.count ? intmap_get(&txn->writes.watches, table) : NULL;
 }
 
 void kv_journal_watch(struct kv_txn *txn, storage_id table)
 {
     if (!find_watch(txn, table))
-        intmap_put(&txn->watches, table, arena_new(&txn->arena, struct watch));
+        intmap_put(&txn->writes.watches, table, arena_new(&txn->arena, struct watch));
 }
 
 void kv_journal_account_for(struct kv_txn *txn, storage_id table)
@@ -38,8 +38,8 @@ void kv_journal_watch_count(struct kv_txn *txn, const struct kv_write *write,
 
 void kv_journal_watch_roll_back(struct kv_txn *txn, uint32_t savepoint)
 {
-    for (size_t i = 0; i < txn->watches.entry_count; i++) {
-        struct watch *watch = txn->watches.entries[i].value;
+    for (size_t i = 0; i < txn->writes.watches.entry_count; i++) {
+        struct watch *watch = txn->writes.watches.entries[i].value;
         if (watch->seq >= savepoint)
             watch->row_count = 0;
     }
@@ -47,12 +47,12 @@ void kv_journal_watch_roll_back(struct kv_txn *txn, uint32_t savepoint)
 
 int kv_journal_watch_check(const struct kv_txn *txn, struct err *err)
 {
-    for (size_t i = 0; i < txn->watches.entry_count; i++) {
-        const struct watch *watch = txn->watches.entries[i].value;
+    for (size_t i = 0; i < txn->writes.watches.entry_count; i++) {
+        const struct watch *watch = txn->writes.watches.entries[i].value;
         if (watch->row_count > 0)
             return err_set(err, ERR_INTERNAL_ERROR,
                            "rows of physical table %llu were written without being captured",
-                           (unsigned long long)txn->watches.entries[i].key);
+                           (unsigned long long)txn->writes.watches.entries[i].key);
     }
     return 0;
 }

@@ -10,7 +10,7 @@
 /* Chooses a data group in which the transaction holds locks, because they protect its chunks. */
 static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    struct kv_change_set *set = txn->change_set;
+    struct kv_change_set *set = txn->writes.change_set;
     if (kv_postponed_send(task, txn, err))
         return err->code;
     for (uint32_t i = 0; i < txn->n_parts && !set->group; i++)
@@ -30,7 +30,7 @@ static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
 
 static int store_tail(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    struct kv_change_set *set = txn->change_set;
+    struct kv_change_set *set = txn->writes.change_set;
     struct txn_command head = {.kind = TXN_CHUNK,
                                .txn = txn->id,
                                .session = (uint64_t)OPTIMIZATION(journal_segment_bytes),
@@ -59,12 +59,12 @@ static int store_tail(struct task *task, struct kv_txn *txn, struct err *err)
 static int append(struct task *task, struct kv_txn *txn, uint32_t scope, const void *record,
                   uint32_t len, struct err *err)
 {
-    if (!txn->change_set)
-        txn->change_set = arena_new(&txn->arena, struct kv_change_set);
-    struct kv_change_set *set = txn->change_set;
+    if (!txn->writes.change_set)
+        txn->writes.change_set = arena_new(&txn->arena, struct kv_change_set);
+    struct kv_change_set *set = txn->writes.change_set;
     size_t chunk_bytes = (size_t)OPTIMIZATION(journal_chunk_bytes);
     uint64_t start = set->len;
-    assert(len && !txn->committing && (!set->len || set->scope == scope));
+    assert(len && !txn->commit.has_begun && (!set->len || set->scope == scope));
     kv_change_set_mark(set, txn->seq);
     txn->retry = KV_RETRY_NONE;
     set->scope = scope;
@@ -98,24 +98,24 @@ int kv_journal_define(struct task *task, struct kv_txn *txn, uint32_t scope, uin
                       uint64_t hash, const void *record, uint32_t len, struct err *err)
 {
     uint32_t slot = key % KV_DEFINITION_SLOTS;
-    if (hash && txn->change_set && txn->change_set->definitions[slot] == hash)
+    if (hash && txn->writes.change_set && txn->writes.change_set->definitions[slot] == hash)
         return 0;
     if (kv_journal_append(task, txn, scope, record, len, err))
         return err->code;
-    txn->change_set->definitions[slot] = hash;
+    txn->writes.change_set->definitions[slot] = hash;
     return 0;
 }
 
 bool kv_journal_has_records(const struct kv_txn *txn)
 {
-    return txn->change_set && txn->change_set->len;
+    return txn->writes.change_set && txn->writes.change_set->len;
 }
 
 /* Stored chunks never change, so the record then becomes a chunk that is listed before them. */
 int kv_journal_prepend(struct task *task, struct kv_txn *txn, const void *record, uint32_t len,
                        struct err *err)
 {
-    struct kv_change_set *set = txn->change_set;
+    struct kv_change_set *set = txn->writes.change_set;
     struct buf rest = set->tail;
     size_t listed_bytes = set->chunks.len;
     set->tail = (struct buf){0};
@@ -139,13 +139,13 @@ int kv_journal_skip(struct task *task, struct kv_txn *txn, uint64_t lsn_count, s
 {
     enum { FILLER_SCOPE = 0 };
     int code = append(task, txn, FILLER_SCOPE, "", 1, err);
-    txn->change_set->len += code ? 0 : lsn_count;
+    txn->writes.change_set->len += code ? 0 : lsn_count;
     return code;
 }
 
 int kv_change_set_seal(struct task *task, struct kv_txn *txn, size_t tail_max, struct err *err)
 {
-    const struct kv_change_set *set = txn->change_set;
+    const struct kv_change_set *set = txn->writes.change_set;
     if (!set || !set->len || set->is_adopted)
         return 0;
     if (set->tail.len > tail_max ? store_tail(task, txn, err) : choose_group(task, txn, err))

@@ -38,7 +38,7 @@ bool kv_may_have_other_writers(const struct kv_txn *txn, const struct kv_schema 
 
 bool kv_may_lock_keys(const struct kv_txn *txn, const struct kv_schema *schema)
 {
-    return !txn->serializable && kv_may_have_other_writers(txn, schema) &&
+    return !txn->ssi.is_requested && kv_may_have_other_writers(txn, schema) &&
            store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS;
 }
 
@@ -223,7 +223,7 @@ static int send_requests(struct task *task, struct key_locking *locking, struct 
     struct group_request *first = locking->requests;
     if (!first || !first->next)
         return first ? send_request(task, first, err) : 0;
-    locking->txn->asks_in_parallel = true;
+    locking->txn->waits.asks_in_parallel = true;
     task_group_init(&locking->children, task_core(task));
     for (struct group_request *request = first->next; request; request = request->next)
         task_group_spawn(&locking->children, task->cls, "kv_key_lock", run_request, request);
@@ -232,7 +232,7 @@ static int send_requests(struct task *task, struct key_locking *locking, struct 
         task_group_cancel(&locking->children, (enum err_code)code,
                           "another part of the statement failed");
     int child_code = task_group_wait(task, &locking->children, code ? NULL : err);
-    locking->txn->asks_in_parallel = false;
+    locking->txn->waits.asks_in_parallel = false;
     return code ? code : child_code;
 }
 

@@ -24,7 +24,7 @@ bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapsh
     if (!is_for_every_table)
         return has_many_groups(request) && !kv_clock_is_far(txn->kv);
     if (request->group_count >= OPTIMIZATION(lazy_snapshot_groups) ||
-        (txn->serial && txn->serial->is_lazy))
+        (txn->ssi.serial && txn->ssi.serial->is_lazy))
         return true;
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= request->group_count; group++)
         if (!kv_group_has_leader(txn->kv, group))
@@ -35,7 +35,7 @@ bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapsh
 void kv_txn_set_every_group_opened(struct kv_txn *txn)
 {
     kv_txn_set_opened(txn, &(const uint32_t){KV_EVERY_GROUP}, 1);
-    txn->n_pending = 0;
+    txn->snapshot.n_pending = 0;
 }
 
 static void add_group(struct kv_snapshot_request *request, uint32_t group)
@@ -86,27 +86,28 @@ static void add_enrolling_groups(struct task *task, const struct kv_txn *txn,
                                  struct kv_snapshot_request *request)
 {
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= request->group_count; group++)
-        if (txn->defers ? kv_group_is_available(task, txn->kv, group)
-                        : txn->serial->groups[group].ticket != 0)
+        if (txn->ssi.defers ? kv_group_is_available(task, txn->kv, group)
+                            : txn->ssi.serial->groups[group].ticket != 0)
             add_group(request, group);
-    for (uint32_t group = PLACE_SYSTEM_GROUP; txn->defers && group <= request->group_count; group++)
-        txn->serial->groups[group].is_skipped = true;
+    for (uint32_t group = PLACE_SYSTEM_GROUP; txn->ssi.defers && group <= request->group_count;
+         group++)
+        txn->ssi.serial->groups[group].is_skipped = true;
     for (uint32_t i = 0; i < request->n_groups; i++)
-        txn->serial->groups[request->groups[i]].is_skipped = false;
+        txn->ssi.serial->groups[request->groups[i]].is_skipped = false;
 }
 
 int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
                              struct kv_snapshot_request *request, struct err *err)
 {
-    bool enrolls = request->begins_statement && txn->serial;
-    if (has_many_groups(request) && !(enrolls && txn->defers))
+    bool enrolls = request->begins_statement && txn->ssi.serial;
+    if (has_many_groups(request) && !(enrolls && txn->ssi.defers))
         choose_few_groups(txn, request);
     if (enrolls) {
-        txn->serial->is_lazy = true;
+        txn->ssi.serial->is_lazy = true;
         add_enrolling_groups(task, txn, request);
     }
     struct kv_clock_request clock = kv_clock_request_start(txn->core);
-    hlc_time earlier_ts = txn->read_ts, bound = 0;
+    hlc_time earlier_ts = txn->snapshot.read_ts, bound = 0;
     int code = kv_txn_open_groups(task, txn, request->begins_statement, request->groups,
                                   request->n_groups, true, err);
     if (code)
@@ -115,10 +116,11 @@ int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
         !(txn->kv->faults & TXN_FAULT_SNAPSHOT_UNBOUNDED))
         code = kv_clock_request_wait(task, txn, &clock, &bound, err);
     if (code) {
-        txn->read_ts = earlier_ts; /* A transaction must not continue with half a snapshot. */
+        txn->snapshot.read_ts =
+            earlier_ts; /* A transaction must not continue with half a snapshot. */
         return code;
     }
-    txn->read_ts = bound > txn->read_ts ? bound : txn->read_ts;
+    txn->snapshot.read_ts = bound > txn->snapshot.read_ts ? bound : txn->snapshot.read_ts;
     kv_txn_set_every_group_opened(txn);
     return 0;
 }
@@ -136,7 +138,8 @@ static bool are_pending_near(const struct kv_txn *txn, const struct kv_read *rea
 /* Returns whether the transaction's snapshot may still name an undecided transaction of `read`. */
 static bool is_any_pending(const struct kv_txn *txn, const struct kv_read *read)
 {
-    for (const struct kv_pending *now = txn->pending; now < txn->pending + txn->n_pending; now++)
+    for (const struct kv_pending *now = txn->snapshot.pending;
+         now < txn->snapshot.pending + txn->snapshot.n_pending; now++)
         for (uint32_t i = 0; i < read->n_pending; i++)
             if (!now->group || kv_txn_id_equal(&now->txn, &read->pending[i].txn))
                 return true;
@@ -155,7 +158,7 @@ static int outlast_pending(struct task *task, struct kv_txn *txn, const struct k
         if (kv_txn_open_groups(task, txn, begins_statement, read->opened, read->n_opened, false,
                                err))
             return err->code;
-        *is_final = !txn->n_pending || !is_any_pending(txn, read);
+        *is_final = !txn->snapshot.n_pending || !is_any_pending(txn, read);
         if (*is_final)
             return 0;
         if (task_sleep(task, pause_ns, err))
@@ -167,10 +170,11 @@ static int outlast_pending(struct task *task, struct kv_txn *txn, const struct k
 int kv_lazy_snapshot_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read,
                               bool begins_statement, struct err *err)
 {
-    assert(txn->options.isolation == KV_READ_COMMITTED && txn->read_ts >= read->read_ts);
+    assert(txn->options.isolation == KV_READ_COMMITTED && txn->snapshot.read_ts >= read->read_ts);
     if (store_level(txn->kv->store) < KV_LEVEL_SCALE_OUT) {
         int code = kv_read_all_groups(task, txn, read, err);
-        txn->read_ts = read->read_ts > txn->read_ts ? read->read_ts : txn->read_ts;
+        txn->snapshot.read_ts =
+            read->read_ts > txn->snapshot.read_ts ? read->read_ts : txn->snapshot.read_ts;
         return code;
     }
     struct kv_clock_request clock = kv_clock_request_start(txn->core);
@@ -180,13 +184,13 @@ int kv_lazy_snapshot_finalize(struct task *task, struct kv_txn *txn, struct kv_r
         outlast_pending(task, txn, read, begins_statement, &clock, &is_final, err))
         return err->code;
     if (is_final) {
-        txn->n_pending = 0;
+        txn->snapshot.n_pending = 0;
         kv_txn_copy_snapshot(txn, read);
         return 0;
     }
     if (kv_clock_request_wait(task, txn, &clock, &bound, err))
         return err->code;
-    txn->read_ts = bound > txn->read_ts ? bound : txn->read_ts;
+    txn->snapshot.read_ts = bound > txn->snapshot.read_ts ? bound : txn->snapshot.read_ts;
     kv_txn_set_every_group_opened(txn);
     kv_txn_copy_snapshot(txn, read);
     return 0;

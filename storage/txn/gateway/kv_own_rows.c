@@ -40,7 +40,8 @@ int kv_own_rows_find(struct task *task, struct kv_txn *txn, const struct kv_read
     bool owns_all = created && !created->has_versions;
     for (uint32_t i = 0; i < count; i++)
         are_own[i] = owns_all;
-    if (owns_all || !count || !read->has_writes || !(txn->written & kv_txn_table_bit(schema)))
+    if (owns_all || !count || !read->has_writes ||
+        !(txn->writes.table_bits & kv_txn_table_bit(schema)))
         return 0;
     if (kv_level_known(task, txn->kv, OWN_ROWS_LEVEL, "use xmin as a transaction ID", err))
         return err->code;

@@ -19,12 +19,12 @@ static uint64_t postponed_bytes_max(void)
 
 void kv_txn_expect_commit(struct kv_txn *txn)
 {
-    txn->expects_commit = true;
+    txn->writes.expects_commit = true;
 }
 
 bool kv_has_postponed_writes(const struct kv_txn *txn)
 {
-    return txn && txn->postponed;
+    return txn && txn->writes.postponed;
 }
 
 /* Returns the group of all rows of the writes, or 0 if they are in several groups. */
@@ -84,9 +84,10 @@ static bool has_failed_often(const struct kv_txn *txn)
 bool kv_may_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes,
                             uint32_t count)
 {
-    if (!txn->expects_commit || txn->statements != 1 || txn->n_parts || txn->temps ||
-        txn->options.isolation != KV_READ_COMMITTED || !OPTIMIZATION(commit_with_last_write) ||
-        !OPTIMIZATION(one_entry_commit) || has_failed_often(txn))
+    if (!txn->writes.expects_commit || txn->statement.number != 1 || txn->n_parts ||
+        txn->writes.temps || txn->options.isolation != KV_READ_COMMITTED ||
+        !OPTIMIZATION(commit_with_last_write) || !OPTIMIZATION(one_entry_commit) ||
+        has_failed_often(txn))
         return false;
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < count; i++)
@@ -100,7 +101,7 @@ void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes
 {
     struct kv_postponed *postponed = arena_new(&txn->arena, struct kv_postponed);
     struct buf operations = {0};
-    assert(!txn->postponed && !txn->n_parts);
+    assert(!txn->writes.postponed && !txn->n_parts);
     postponed->count = count;
     postponed->violations = arena_array(&txn->arena, const struct err *, count);
     postponed->row_counts = arena_array(&txn->arena, uint32_t, count);
@@ -130,7 +131,7 @@ void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes
     buf_done(&operations);
     kv_txn_part(txn, postponed->group)->rows = true;
     txn->used_seq = postponed->seq = txn->seq;
-    txn->postponed = postponed;
+    txn->writes.postponed = postponed;
 }
 
 int kv_postponed_check(const struct kv_postponed *postponed, struct buf_reader *responses,
@@ -163,18 +164,18 @@ int kv_postponed_fail(uint8_t retry, struct err *err)
 
 int kv_postponed_send(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    const struct kv_postponed *postponed = txn->postponed;
+    const struct kv_postponed *postponed = txn->writes.postponed;
     struct txn_result result = {0};
     if (!postponed)
         return 0;
-    txn->postponed = NULL;
+    txn->writes.postponed = NULL;
     struct buf body = {.data = postponed->operations, .len = postponed->operations_len};
     int code = kv_txn_request(task, txn, kv_txn_part(txn, postponed->group), TXN_OP_BATCH, 0, &body,
                               NULL, &result, err);
     struct buf_reader responses = buf_reader_of(result.body.data, result.body.len);
     code = code ? kv_postponed_fail(result.retry, err)
                 : kv_postponed_check(postponed, &responses, err);
-    txn->doomed |= code != 0; /* The statement that made the writes has reported success. */
+    txn->commit.doomed |= code != 0; /* The statement that made the writes has reported success. */
     buf_done(&result.body);
     return code;
 }

@@ -18,11 +18,11 @@ enum { FINISH_ATTEMPTS_MAX = 10, NOTED_TAIL_BYTES_MAX = 1024 };
 
 static int check_can_prepare(const struct kv_txn *txn, struct err *err)
 {
-    if (txn->serializable)
+    if (txn->ssi.is_requested)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "PREPARE of a SERIALIZABLE transaction is not supported");
     for (const struct kv_part *part = txn->parts; part < txn->parts + txn->n_parts; part++)
-        if (part->gated || txn->privates ||
+        if (part->gated || txn->created.tables ||
             (part->group == PLACE_SYSTEM_GROUP && part->incarnation))
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "PREPARE of a transaction that has changed the catalog, or holds table "
@@ -120,7 +120,7 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
                            struct bytes_view name, struct bytes_view note, struct err *err)
 {
     bool unsure = false;
-    txn->is_preparing = true;
+    txn->commit.is_preparing = true;
     int code = kv_txn_is_fenced(txn) ? kv_fence_refuse(err) : check_can_prepare(txn, err);
     if (!code)
         code = kv_journal_watch_check(txn, err);
@@ -130,7 +130,7 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
         code = lock_name(task, txn, names, name, err);
     if (!code) {
         txn->anchor_group = kv_group_of(txn->kv, names, 0);
-        txn->kept = true; /* From here on, an abort must be written to the Raft logs. */
+        txn->locks.kept = true; /* From here on, an abort must be written to the Raft logs. */
         task_mask(task);
         code = prepare_in_all_groups(task, txn, name, note, &unsure, err);
         task_unmask(task);
@@ -265,7 +265,7 @@ int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_opt
         struct kv_txn *finisher_txn = kv_txn_begin(kv, options);
         /* Snapshots find the transaction in the list until now, so any lease will do (R21). */
         kv_txn_require_lease(finisher_txn, UINT64_MAX);
-        finisher_txn->passes_fence = !commits;
+        finisher_txn->commit.passes_fence = !commits;
         err_clear(err);
         code = take_over_locks(task, finisher_txn, parked, commits, found, err);
         if (!code && commits && parked->journal_group)

@@ -29,7 +29,7 @@ bool kv_is_reference(struct kv *kv, const struct kv_schema *schema)
 /* A transaction that has made no request for locks in a group has no rows there. */
 bool kv_reference_may_read(const struct kv_txn *txn, const struct kv_schema *schema, uint32_t group)
 {
-    if (txn->serializable || txn->gates || txn->privates ||
+    if (txn->ssi.is_requested || txn->locks.tables || txn->created.tables ||
         !reference_set_has(&txn->kv->references, group, schema->home))
         return false;
     for (uint32_t i = 0; i < txn->n_parts; i++)
@@ -134,8 +134,8 @@ static bool is_listed(const struct kv_txn *txn, uint32_t group)
 bool kv_reference_is_local(const struct kv_txn *txn, bool is_short)
 {
     bool has_far_reference = false, are_others_near = true, are_others_here = true;
-    for (size_t at = 0; at < txn->named_groups.len; at += sizeof(uint32_t)) {
-        uint32_t group = load_le32(txn->named_groups.data + at);
+    for (size_t at = 0; at < txn->statement.named_groups.len; at += sizeof(uint32_t)) {
+        uint32_t group = load_le32(txn->statement.named_groups.data + at);
         if (is_listed(txn, group)) {
             has_far_reference |= txn_group_is_far(txn->kv, group);
         } else {

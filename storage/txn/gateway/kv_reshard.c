@@ -307,7 +307,7 @@ static uint32_t count_workers(const struct round *r)
 
 bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from)
 {
-    return !(txn->written & kv_txn_table_bit(from)) && !kv_txn_private(txn, from->id);
+    return !(txn->writes.table_bits & kv_txn_table_bit(from)) && !kv_txn_private(txn, from->id);
 }
 
 int kv_copy_create_target(struct task *task, struct kv_txn *txn, struct kv_schema *schema,
@@ -514,14 +514,14 @@ int kv_note_rewrite(struct task *task, struct kv_txn *txn, const struct kv_schem
     const struct kv_private *source = kv_txn_private(txn, from->id);
     struct kv_private *target = kv_txn_private(txn, to->id);
     struct kv_read latest;
-    assert(target && txn->read_ts);
+    assert(target && txn->snapshot.read_ts);
     if (source && !source->has_versions) {
         target->is_newer_than_snapshot = source->is_newer_than_snapshot;
         return 0;
     }
     if (kv_read_latest(task, txn, &from, 1, &latest, err))
         return err->code;
-    struct history_range range = {.known = txn->read_ts, .floor = txn->read_ts};
+    struct history_range range = {.known = txn->snapshot.read_ts, .floor = txn->snapshot.read_ts};
     range.ts = latest.read_ts > range.known ? latest.read_ts : range.known;
     for (uint16_t shard = 0; shard < from->n_shards && !target->is_newer_than_snapshot; shard++)
         if (find_change(task, txn, from, shard, &range, &target->is_newer_than_snapshot, err))

@@ -16,10 +16,10 @@
 
 uint32_t kv_savepoint(struct kv_txn *txn)
 {
-    bool idle = txn->n_void && txn->used_seq < txn->voided[txn->n_void - 1].to;
-    txn->last_savepoint = ++txn->seq;
+    bool idle = txn->undo.n_void && txn->used_seq < txn->undo.voided[txn->undo.n_void - 1].to;
+    txn->undo.last_savepoint = ++txn->seq;
     if (idle)
-        txn->idle_savepoint = txn->seq;
+        txn->undo.idle_savepoint = txn->seq;
     return txn->seq;
 }
 
@@ -32,15 +32,15 @@ uint32_t kv_savepoint(struct kv_txn *txn)
  */
 static int add_rolled_back_range(struct kv_txn *txn, uint32_t from, uint32_t to, struct err *err)
 {
-    uint32_t n = txn->n_void;
-    while (n && txn->voided[n - 1].from >= from)
+    uint32_t n = txn->undo.n_void;
+    while (n && txn->undo.voided[n - 1].from >= from)
         n--; /* Drop ranges that the new range contains. */
-    struct kv_seq_range *last = n ? &txn->voided[n - 1] : NULL;
+    struct kv_seq_range *last = n ? &txn->undo.voided[n - 1] : NULL;
     /* kv_read_is_void requires disjoint, ascending ranges. */
     assert(from < to && (!last || last->to < to));
-    if (last && (last->to >= from || txn->idle_savepoint == from)) {
+    if (last && (last->to >= from || txn->undo.idle_savepoint == from)) {
         last->to = to;
-        txn->n_void = (uint16_t)n;
+        txn->undo.n_void = (uint16_t)n;
         return 0;
     }
     if (n == UINT16_MAX) {
@@ -48,29 +48,29 @@ static int add_rolled_back_range(struct kv_txn *txn, uint32_t from, uint32_t to,
                 "cannot roll back to more than %u savepoints in one transaction", n);
         return err_hint(err, "Split the work into several transactions.");
     }
-    if (n == txn->cap_void) {
+    if (n == txn->undo.cap_void) {
         uint32_t cap = n ? n * 2 : 8;
         struct kv_seq_range *ranges = arena_array(&txn->arena, struct kv_seq_range, cap);
         if (n)
-            memcpy(ranges, txn->voided, n * sizeof *ranges);
-        txn->voided = ranges;
-        txn->cap_void = (uint16_t)(cap < UINT16_MAX ? cap : UINT16_MAX);
+            memcpy(ranges, txn->undo.voided, n * sizeof *ranges);
+        txn->undo.voided = ranges;
+        txn->undo.cap_void = (uint16_t)(cap < UINT16_MAX ? cap : UINT16_MAX);
     }
-    txn->voided[n] = (struct kv_seq_range){from, to};
-    txn->n_void = (uint16_t)(n + 1);
+    txn->undo.voided[n] = (struct kv_seq_range){from, to};
+    txn->undo.n_void = (uint16_t)(n + 1);
     return 0;
 }
 
 static void note_rolled_back(struct kv_txn *txn, uint32_t from, uint32_t to)
 {
-    const struct kv_seq_range *ranges = (const struct kv_seq_range *)txn->rolled_back.data;
-    size_t n = txn->rolled_back.len / sizeof *ranges;
+    const struct kv_seq_range *ranges = (const struct kv_seq_range *)txn->undo.rolled_back.data;
+    size_t n = txn->undo.rolled_back.len / sizeof *ranges;
     while (n && ranges[n - 1].to >= from) {
         n--;
         from = ranges[n].from < from ? ranges[n].from : from;
     }
-    txn->rolled_back.len = n * sizeof *ranges;
-    buf_put(&txn->rolled_back, &(struct kv_seq_range){from, to}, sizeof *ranges);
+    txn->undo.rolled_back.len = n * sizeof *ranges;
+    buf_put(&txn->undo.rolled_back, &(struct kv_seq_range){from, to}, sizeof *ranges);
 }
 
 uint32_t kv_txn_seq(const struct kv_txn *txn)
@@ -80,8 +80,8 @@ uint32_t kv_txn_seq(const struct kv_txn *txn)
 
 bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq)
 {
-    const struct kv_seq_range *ranges = (const struct kv_seq_range *)txn->rolled_back.data;
-    return kv_read_is_void(ranges, (uint32_t)(txn->rolled_back.len / sizeof *ranges), seq);
+    const struct kv_seq_range *ranges = (const struct kv_seq_range *)txn->undo.rolled_back.data;
+    return kv_read_is_void(ranges, (uint32_t)(txn->undo.rolled_back.len / sizeof *ranges), seq);
 }
 
 bool kv_txn_has_waited(const struct kv_txn *txn)
@@ -89,7 +89,7 @@ bool kv_txn_has_waited(const struct kv_txn *txn)
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].wait.since)
             return true;
-    return txn->outside.since != 0;
+    return txn->waits.outside.since != 0;
 }
 
 int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, struct err *err)
@@ -102,11 +102,11 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     txn_buffer_roll_back(txn, savepoint);
     kv_change_set_roll_back(txn, savepoint);
     kv_journal_watch_roll_back(txn, savepoint);
-    if (txn->postponed && txn->postponed->seq >= savepoint)
-        txn->postponed = NULL;
-    if (txn->temps)
+    if (txn->writes.postponed && txn->writes.postponed->seq >= savepoint)
+        txn->writes.postponed = NULL;
+    if (txn->writes.temps)
         kv_temp_roll_back(txn, savepoint);
-    struct kv_private **at = &txn->privates;
+    struct kv_private **at = &txn->created.tables;
     while (*at && !code) {
         struct kv_private *p = *at;
         if (p->created_seq >= savepoint && p->filling)
@@ -116,7 +116,7 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
         if (p->bulk_seq >= savepoint)
             p->bulk_seq = 0;
         if (p->created_seq >= savepoint) {
-            intmap_remove(&txn->privates_by_id, p->id);
+            intmap_remove(&txn->created.by_id, p->id);
             *at = p->next;
         } else {
             at = &p->next;
@@ -222,7 +222,7 @@ void kv_groups_unlock(struct task *task, struct kv_txn *txn, const uint32_t *gro
 
 void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
 {
-    assert(savepoint && !txn->committing);
+    assert(savepoint && !txn->commit.has_begun);
     kv_gates_forget(txn, savepoint);
     kv_held_rows_clear(txn);
     bool removed = txn->used_seq < savepoint ||
@@ -230,9 +230,9 @@ void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
     /* If no leader holds a write in the rolled-back range of sequence numbers, stop sending that
      * range with requests. Open reads began before the savepoint, so they do not include the range.
      */
-    if (removed && OPTIMIZATION(forget_rolled_back_ranges) && txn->n_void &&
-        txn->voided[txn->n_void - 1].from == savepoint)
-        txn->n_void--;
+    if (removed && OPTIMIZATION(forget_rolled_back_ranges) && txn->undo.n_void &&
+        txn->undo.voided[txn->undo.n_void - 1].from == savepoint)
+        txn->undo.n_void--;
     /* The locks of all sequence numbers so far may have been released, so new locks must use a new
      * number. */
     txn->seq++;
@@ -242,8 +242,8 @@ void kv_withdraw_announcements(struct task *task, struct kv_txn *txn, int64_t be
 {
     if (kv_announced_rows(txn) <= before)
         return;
-    txn->announced_rows = before;
-    if (txn->expects_commit && txn->statements == 1)
+    txn->writes.announced_rows = before;
+    if (txn->writes.expects_commit && txn->statement.number == 1)
         return; /* The locks are about to be released. */
     /* No lock has this sequence number, so the requests only carry the buffered writes and end the
      * marks. */

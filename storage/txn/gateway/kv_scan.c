@@ -183,7 +183,7 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     scan->with_key = spec->with_key || scan->merges || spec->lock;
     if (txn)
         txn->retry = KV_RETRY_NONE;
-    if (txn && txn->serial)
+    if (txn && txn->ssi.serial)
         kv_serial_use(txn, spec->schema);
     if (txn && txn->sample)
         kv_sampler_note_scan(txn, spec);
@@ -191,8 +191,8 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     scan->merges &= scan->n_streams > 1;
     for (uint32_t i = 0; scan->merges && i < scan->n_streams; i++)
         scan->streams[i].spec.peer_count = (uint16_t)(scan->n_streams - 1);
-    int code = txn && txn->deferred_read == read ? kv_first_scan_prepare(task, scan, err) : 0;
-    if (!code && txn && txn->serial && !kv_is_temp(spec->schema->id))
+    int code = txn && txn->reads.deferred == read ? kv_first_scan_prepare(task, scan, err) : 0;
+    if (!code && txn && txn->ssi.serial && !kv_is_temp(spec->schema->id))
         code = enroll_streams(task, scan, err);
     if (!code)
         code = kv_scan_request_read_indexes(task, scan, err);

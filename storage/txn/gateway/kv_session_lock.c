@@ -10,10 +10,10 @@ int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *e
 {
     struct txn_result result = {0};
     int code = 0;
-    assert(!txn->kept && !txn->committing);
-    txn->kept = true;
+    assert(!txn->locks.kept && !txn->commit.has_begun);
+    txn->locks.kept = true;
     /* The transaction will not read again, so it need not hold back garbage collection. */
-    txn->oldest_ts = 0;
+    txn->reads.oldest_ts = 0;
     for (uint32_t i = 0; i < txn->n_parts && !code; i++) {
         struct txn_call call;
         kv_txn_call_init(txn, &txn->parts[i], TXN_OP_KEEP, txn->parts[i].group, &call);
@@ -73,7 +73,7 @@ int kv_session_locks_check(struct task *task, struct kv_txn *const *txns, uint32
     for (uint32_t i = 0; i < n; i++) {
         held[i] = true;
         for (const struct kv_part *p = txns[i]->parts; p < txns[i]->parts + txns[i]->n_parts; p++)
-            if (txns[i]->kept || p->has_advisory_lock)
+            if (txns[i]->locks.kept || p->has_advisory_lock)
                 buf_put(&list, &(struct renewal){p->group, i, txns[i]->id.number},
                         sizeof(struct renewal));
     }

@@ -36,7 +36,7 @@ static uint32_t list_groups(struct kv_txn *txn, const struct kv_schema *schema, 
 
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
 {
-    const struct kv_held_table_lock *gate = intmap_get(&txn->table_locks_by_table, storage);
+    const struct kv_held_table_lock *gate = intmap_get(&txn->locks.by_table, storage);
     while (gate && !lock_tables_include(gate->mode, mode))
         gate = gate->other;
     return gate != NULL;
@@ -45,10 +45,10 @@ bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
 static void remember_table_lock(struct kv_txn *txn, storage_id table, uint8_t mode)
 {
     struct kv_held_table_lock *gate = arena_new(&txn->arena, struct kv_held_table_lock);
-    *gate = (struct kv_held_table_lock){txn->gates, intmap_get(&txn->table_locks_by_table, table),
+    *gate = (struct kv_held_table_lock){txn->locks.tables, intmap_get(&txn->locks.by_table, table),
                                         table, txn->seq, mode};
-    txn->gates = gate;
-    intmap_put(&txn->table_locks_by_table, table, gate);
+    txn->locks.tables = gate;
+    intmap_put(&txn->locks.by_table, table, gate);
 }
 
 static bool needs_table_lock(const struct kv_txn *txn, const struct kv_schema *schema, uint8_t mode)
@@ -233,7 +233,7 @@ int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv
     uint32_t groups[schema->n_shards];
     struct buf body = {0};
     bool strong = mode >= KV_SHARE_UPDATE_EXCLUSIVE;
-    assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
+    assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->commit.has_begun);
     txn->retry = KV_RETRY_NONE;
     if (!needs_table_lock(txn, schema, mode))
         return 0;
@@ -258,7 +258,7 @@ int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
                            uint8_t wait, struct err *err)
 {
     int code = 0;
-    assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
+    assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->commit.has_begun);
     txn->retry = KV_RETRY_NONE;
     if (!OPTIMIZATION(table_locks_together)) {
         for (uint32_t i = 0; i < n_schemas && !code; i++)
@@ -295,12 +295,14 @@ int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
 
 int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    struct buf_reader groups = buf_reader_of(txn->named_groups.data, txn->named_groups.len);
+    struct buf_reader groups =
+        buf_reader_of(txn->statement.named_groups.data, txn->statement.named_groups.len);
     int code = 0;
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
     while (!code && buf_reader_left(&groups))
-        code = check_weak_lock(task, txn, buf_take_le32(&groups), &txn->named, KV_WAIT, err);
+        code = check_weak_lock(task, txn, buf_take_le32(&groups), &txn->statement.tables, KV_WAIT,
+                               err);
     return code;
 }
 
@@ -321,11 +323,11 @@ int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_s
 
 void kv_gates_forget(struct kv_txn *txn, uint32_t since)
 {
-    for (struct kv_held_table_lock *gate; (gate = txn->gates) && gate->seq >= since;
-         txn->gates = gate->next) {
+    for (struct kv_held_table_lock *gate; (gate = txn->locks.tables) && gate->seq >= since;
+         txn->locks.tables = gate->next) {
         if (gate->other)
-            intmap_put(&txn->table_locks_by_table, gate->storage, gate->other);
+            intmap_put(&txn->locks.by_table, gate->storage, gate->other);
         else
-            intmap_remove(&txn->table_locks_by_table, gate->storage);
+            intmap_remove(&txn->locks.by_table, gate->storage);
     }
 }

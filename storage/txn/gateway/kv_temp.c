@@ -64,8 +64,8 @@ static void note_changed(struct kv_txn *txn, struct temp_storage *t)
     if (t->changed)
         return;
     t->changed = true;
-    t->next = txn->temps;
-    txn->temps = t;
+    t->next = txn->writes.temps;
+    txn->writes.temps = t;
 }
 
 int kv_temp_create(struct kv_txn *txn, struct kv_temps *temps, const struct kv_schema *schema,
@@ -85,7 +85,7 @@ int kv_temp_create(struct kv_txn *txn, struct kv_temps *temps, const struct kv_s
 
 bool kv_temp_built_index_since(const struct kv_txn *txn, uint32_t read_seq)
 {
-    for (const struct temp_storage *t = txn->temps; t; t = t->next) {
+    for (const struct temp_storage *t = txn->writes.temps; t; t = t->next) {
         const struct temp_storage *table =
             t->created_seq >= read_seq ? find_own(txn, temp_rows_home(&t->rows)) : NULL;
         if (table && table->created_seq < read_seq)
@@ -129,7 +129,7 @@ int kv_temp_write(struct task *task, struct kv_txn *txn, const struct kv_write *
 storage_id kv_temp_find_changed(const struct kv_txn *txn, uint64_t rows_min)
 {
     enum { CHANGED_SHARE = 8 };
-    for (const struct temp_storage *t = txn->temps; t; t = t->next)
+    for (const struct temp_storage *t = txn->writes.temps; t; t = t->next)
         if (!t->dropped_seq && t->written_rows > rows_min + t->size.rows_est / CHANGED_SHARE)
             return t->id;
     return 0;
@@ -155,7 +155,7 @@ int kv_temp_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_req
         bool skips = has && request->skips_rewritten;
         struct kv_seq_range later = {skips ? request->read->read_seq + 1 : 0, UINT32_MAX};
         if (skips && temp_rows_is_rewritten(task, &t->rows, &request->keys[i], later,
-                                            &txn->rolled_back, &skips, err))
+                                            &txn->undo.rolled_back, &skips, err))
             return err->code;
         results[i] = skips ? KV_ROW_SKIPPED : has ? KV_ROW_OK : KV_ROW_GONE;
         task_tick(task, 3);
@@ -172,7 +172,7 @@ int kv_temp_find_own(struct task *task, struct kv_txn *txn, storage_id id, uint3
 
     for (uint32_t i = 0; i < count; i++) {
         if (temp_rows_is_rewritten(task, &t->rows, &keys[i], (struct kv_seq_range){1, read_seq},
-                                   &txn->rolled_back, &are_own[i], err))
+                                   &txn->undo.rolled_back, &are_own[i], err))
             return err->code;
         task_tick(task, 3);
     }
@@ -195,7 +195,7 @@ static bool is_made_since(const struct temp_storage *t, uint32_t savepoint)
 
 void kv_temp_roll_back(struct kv_txn *txn, uint32_t savepoint)
 {
-    for (struct temp_storage **at = &txn->temps, *t; (t = *at);) {
+    for (struct temp_storage **at = &txn->writes.temps, *t; (t = *at);) {
         if (is_made_since(t, savepoint)) {
             destroy_listed(txn, at);
             continue;
@@ -209,7 +209,7 @@ void kv_temp_roll_back(struct kv_txn *txn, uint32_t savepoint)
 
 void kv_temp_forget_since(struct kv_txn *txn, uint32_t savepoint)
 {
-    for (struct temp_storage **at = &txn->temps, *t; (t = *at);) {
+    for (struct temp_storage **at = &txn->writes.temps, *t; (t = *at);) {
         if (t->dropped_seq && is_made_since(t, savepoint)) {
             destroy_listed(txn, at);
             continue;
@@ -223,12 +223,12 @@ void kv_temp_end(struct kv_txn *txn, bool committed)
 {
     if (!committed)
         kv_temp_roll_back(txn, 0);
-    for (struct temp_storage *t; (t = txn->temps);) {
+    for (struct temp_storage *t; (t = txn->writes.temps);) {
         if (t->dropped_seq) {
-            destroy_listed(txn, &txn->temps);
+            destroy_listed(txn, &txn->writes.temps);
             continue;
         }
-        txn->temps = t->next;
+        txn->writes.temps = t->next;
         t->changed = false;
         t->created_seq = 0;
         temp_rows_end(&t->rows);

@@ -22,9 +22,9 @@ struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
     struct kv_core *core = kv->cores[core_running()->index];
     struct kv_txn *txn = mem_budget_zalloc(BUDGET_WRITES, 1, sizeof *txn);
     arena_init(&txn->arena, mem_budget_for_arena(BUDGET_WRITES));
-    intmap_init(&txn->table_locks_by_table);
-    intmap_init(&txn->privates_by_id);
-    intmap_init(&txn->watches);
+    intmap_init(&txn->locks.by_table);
+    intmap_init(&txn->created.by_id);
+    intmap_init(&txn->writes.watches);
     txn->kv = kv;
     txn->core = core;
     txn->options = *options;
@@ -61,7 +61,7 @@ void kv_txn_free(struct kv_txn *txn)
     assert(txn->core->core == core_running());
     if (txn->sample)
         kv_sampler_end(txn);
-    if (txn->temps)
+    if (txn->writes.temps)
         kv_temp_end(txn, false);
     if (txn->link_of_client)
         *txn->link_of_client = txn->next_of_client;
@@ -69,17 +69,17 @@ void kv_txn_free(struct kv_txn *txn)
         txn->next_of_client->link_of_client = txn->link_of_client;
     intmap_remove(&txn->core->txns, txn->id.number);
     list_remove(&txn->link);
-    intmap_done(&txn->table_locks_by_table);
-    intmap_done(&txn->privates_by_id);
-    intmap_done(&txn->watches);
-    buf_done(&txn->locked_ahead.bytes);
+    intmap_done(&txn->locks.by_table);
+    intmap_done(&txn->created.by_id);
+    intmap_done(&txn->writes.watches);
+    buf_done(&txn->locks.ahead.bytes);
     kv_change_set_done(txn);
-    buf_done(&txn->rolled_back);
-    buf_done(&txn->named);
-    buf_done(&txn->named_groups);
+    buf_done(&txn->undo.rolled_back);
+    buf_done(&txn->statement.tables);
+    buf_done(&txn->statement.named_groups);
     buf_done(&txn->follower.references);
     arena_done(&txn->arena);
-    mem_budget_track(BUDGET_TABLETS, &txn->new_tablet_bytes, 0);
+    mem_budget_track(BUDGET_TABLETS, &txn->created.tablet_bytes, 0);
     mem_budget_free(BUDGET_WRITES, txn);
 }
 
@@ -93,7 +93,7 @@ bool kv_txn_wrote(const struct kv_txn *txn)
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].rows || txn->parts[i].incarnation || txn->parts[i].gated)
             return true;
-    return txn->temps || txn->change_set;
+    return txn->writes.temps || txn->writes.change_set;
 }
 
 enum kv_retry kv_txn_retry(const struct kv_txn *txn)
@@ -109,10 +109,10 @@ void kv_txn_set_deadline(struct kv_txn *txn, uint64_t deadline_ns, uint64_t lock
 
 bool kv_txn_set_isolation(struct kv_txn *txn, enum kv_isolation level)
 {
-    if (txn->statements)
+    if (txn->statement.number)
         return false;
-    txn->serializable = level == KV_SERIALIZABLE;
-    txn->options.isolation = txn->serializable ? KV_REPEATABLE_READ : level; /* kv_certify.h */
+    txn->ssi.is_requested = level == KV_SERIALIZABLE;
+    txn->options.isolation = txn->ssi.is_requested ? KV_REPEATABLE_READ : level; /* kv_certify.h */
     return true;
 }
 
@@ -124,10 +124,10 @@ void kv_txn_set_deadlock(struct kv_txn *txn, uint64_t deadlock_ns)
 void kv_txn_fail(struct kv_txn *txn, enum kv_retry retry)
 {
     if (retry == KV_RETRY_STATEMENT && txn->options.isolation != KV_READ_COMMITTED) {
-        if (txn->statements > 1)
+        if (txn->statement.number > 1)
             retry = KV_RETRY_TXN; /* the snapshot may not move any more */
         else
-            txn->read_ts = 0;
+            txn->snapshot.read_ts = 0;
     }
     txn->retry = retry;
 }
@@ -189,7 +189,7 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group)
 /* Requests for table locks and schema changes go to all their groups at once. */
 static bool is_only_wait(const struct kv_txn *txn, uint8_t op)
 {
-    return !txn->asks_in_parallel && (op == TXN_OP_WRITE || op == TXN_OP_LOCK ||
+    return !txn->waits.asks_in_parallel && (op == TXN_OP_WRITE || op == TXN_OP_LOCK ||
                                       op == TXN_OP_FIRST_SCAN || op == TXN_OP_BATCH);
 }
 
@@ -200,13 +200,13 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     struct txn_call call;
     uint32_t group = part->group;
     bool locks_rows = op != TXN_OP_GATE && op != TXN_OP_GATE_WAIT && op != TXN_OP_DRAIN;
-    if (txn->serial && locks_rows) {
+    if (txn->ssi.serial && locks_rows) {
         int enrolled = kv_serial_enroll(task, txn, &group, 1, err);
         if (enrolled)
             return enrolled;
         part = kv_txn_part(txn, group); /* Requests in parallel may have moved the array. */
     }
-    assert(!part->asking && !txn->committing); /* one request a group (L6) */
+    assert(!part->asking && !txn->commit.has_begun); /* one request a group (L6) */
     kv_txn_call_init(txn, part, op, group, &call);
     txn->used_seq = txn->seq;
     call.request = ++part->request;
@@ -250,7 +250,7 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
 
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id)
 {
-    return txn->privates ? intmap_get(&txn->privates_by_id, id) : NULL;
+    return txn->created.tables ? intmap_get(&txn->created.by_id, id) : NULL;
 }
 
 /* ---- statements ----------------------------------------------------------------------------- */
@@ -278,11 +278,11 @@ static int open_group(struct task *task, struct opening *o, struct err *err)
     kv_txn_call_init(o->txn, find_part(o->txn, o->group), TXN_OP_OPEN, o->group, &call);
     call.flags = o->is_below_commits ? TXN_CALL_BELOW_COMMITS : 0;
     if (o->names) {
-        call.body = o->txn->named.data;
-        call.body_len = o->txn->named.len;
+        call.body = o->txn->statement.tables.data;
+        call.body_len = o->txn->statement.tables.len;
     }
     struct buf body = {0};
-    bool enrolls = o->names && o->txn->serial;
+    bool enrolls = o->names && o->txn->ssi.serial;
     if (enrolls) {
         buf_put_u8(&body, kv_serial_enroll_flags(o->txn));
         buf_put(&body, call.body, call.body_len);
@@ -293,7 +293,7 @@ static int open_group(struct task *task, struct opening *o, struct err *err)
     int code = o->txn->follower.start ? kv_follower_open_group(task, o->txn, &call, &result, err)
                                       : txn_send(task, o->txn->kv, &call, true, &result, err);
     if (enrolls && !code)
-        o->txn->serial->groups[o->group].ticket = result.incarnation;
+        o->txn->ssi.serial->groups[o->group].ticket = result.incarnation;
     buf_done(&body);
     o->retry = code ? result.retry : KV_RETRY_NONE;
     o->clock = result.clock;
@@ -364,22 +364,22 @@ void kv_txn_set_opened(struct kv_txn *txn, const uint32_t *groups, uint32_t n)
 {
     enum { SEARCHED_LISTS_MAX = 256 };
     size_t bytes = n * sizeof *groups;
-    const struct kv_group_list *list = txn->group_lists;
-    txn->n_opened = (uint16_t)n;
+    const struct kv_group_list *list = txn->reads.group_lists;
+    txn->snapshot.n_opened = (uint16_t)n;
     if (!n)
         return;
     for (uint32_t i = 0; list && i < SEARCHED_LISTS_MAX; i++, list = list->older) {
         if (list->n == n && !memcmp(list->groups, groups, bytes)) {
-            txn->opened = list->groups;
+            txn->snapshot.opened = list->groups;
             return;
         }
     }
     struct kv_group_list *copy = arena_alloc(&txn->arena, sizeof *copy + bytes);
-    copy->older = txn->group_lists;
+    copy->older = txn->reads.group_lists;
     copy->n = n;
     memcpy(copy->groups, groups, bytes);
-    txn->group_lists = copy;
-    txn->opened = copy->groups;
+    txn->reads.group_lists = copy;
+    txn->snapshot.opened = copy->groups;
 }
 
 /* A commit acknowledged before now is at or below the largest clock, if all its groups were opened;
@@ -393,20 +393,20 @@ static void keep_opened(struct kv_txn *txn, const struct opening *openings, uint
     uint32_t opened[n + 1];
     struct kv_pending *pending =
         all || !max ? NULL : arena_array(&txn->arena, struct kv_pending, max);
-    txn->n_pending = 0;
-    txn->pending = pending;
+    txn->snapshot.n_pending = 0;
+    txn->snapshot.pending = pending;
     for (uint32_t i = 0; i < n; i++) {
         const struct buf *ids = &openings[i].pending;
         if (ids->len == 1 && !all) {
             /* The leader had too many to name, so its group does not count as opened. An entry
              * for no group, which leaders ignore, marks the snapshot as not final (R16). */
             assert(pending);
-            pending[txn->n_pending++] = (struct kv_pending){0};
+            pending[txn->snapshot.n_pending++] = (struct kv_pending){0};
             continue;
         }
         opened[n_opened++] = openings[i].group;
         for (size_t at = 0; at + 16 <= ids->len && !all; at += 16)
-            pending[txn->n_pending++] = (struct kv_pending){
+            pending[txn->snapshot.n_pending++] = (struct kv_pending){
                 openings[i].group,
                 {load_le32(ids->data + at), load_le32(ids->data + at + 4),
                  load_le64(ids->data + at + 8)},
@@ -477,13 +477,12 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const 
         for (uint32_t i = 0; i < n; i++)
             has_asked |= !openings[i].is_leased;
         hlc_time ts = has_asked ? 0 : hlc_now(txn->kv->hlc);
-        ts = ts > txn->read_ts_min ? ts : txn->read_ts_min;
         for (uint32_t i = 0; i < n; i++)
             ts = openings[i].clock > ts ? openings[i].clock : ts;
-        assert(ts && ts >= txn->read_ts_min);
-        txn->read_ts = ts;
-        if (!txn->oldest_ts || ts < txn->oldest_ts)
-            txn->oldest_ts = ts;
+        assert(ts);
+        txn->snapshot.read_ts = ts;
+        if (!txn->reads.oldest_ts || ts < txn->reads.oldest_ts)
+            txn->reads.oldest_ts = ts;
         keep_opened(txn, openings, n, all);
     }
     for (uint32_t i = 0; i < n; i++)
@@ -498,7 +497,7 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bo
     if (kv_follower_take_snapshot(txn))
         return 0;
     uint32_t max = count_groups(txn, schemas, n_schemas);
-    if (names && txn->serializable && kv_serial_begin(task, txn, max, err))
+    if (names && txn->ssi.is_requested && kv_serial_begin(task, txn, max, err))
         return err->code;
     uint32_t groups[max];
     bool all = whole || txn->options.isolation != KV_READ_COMMITTED;
@@ -516,27 +515,29 @@ void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
                            const uint8_t *pending, size_t pending_len)
 {
     struct opening opening = {.group = group};
-    if (kv_txn_precedes_commits(txn) && clock < txn->oldest_ts)
-        txn->oldest_ts = clock;
-    assert(txn->oldest_ts && clock >= txn->oldest_ts); /* Its row versions are protected. */
+    if (kv_txn_precedes_commits(txn) && clock < txn->reads.oldest_ts)
+        txn->reads.oldest_ts = clock;
+    assert(txn->reads.oldest_ts &&
+           clock >= txn->reads.oldest_ts); /* Its row versions are protected. */
     buf_put(&opening.pending, pending, pending_len);
-    txn->read_ts = clock;
+    txn->snapshot.read_ts = clock;
     keep_opened(txn, &opening, 1, false);
     buf_done(&opening.pending);
 }
 
 void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read)
 {
-    bool is_certain = txn->deferred_read && (txn->kv->faults & TXN_FAULT_UNASKED_GROUPS_CERTAIN);
-    read->read_ts = txn->read_ts;
+    bool is_certain = txn->reads.deferred && (txn->kv->faults & TXN_FAULT_UNASKED_GROUPS_CERTAIN);
+    read->read_ts = txn->snapshot.read_ts;
     /* In a group that was not asked, acknowledged commits are bounded only by the clock (R4). */
-    bool is_lowered = kv_txn_precedes_commits(txn) && txn->preceding_clock > txn->read_ts;
-    hlc_time clock = is_lowered ? txn->preceding_clock : txn->read_ts;
+    bool is_lowered =
+        kv_txn_precedes_commits(txn) && txn->statement.preceding_clock > txn->snapshot.read_ts;
+    hlc_time clock = is_lowered ? txn->statement.preceding_clock : txn->snapshot.read_ts;
     read->uncertain_limit = clock + hlc_make(is_certain ? 0 : txn->kv->offset_us, 0);
-    read->n_opened = txn->n_opened;
-    read->opened = txn->opened;
-    read->n_pending = txn->n_pending;
-    read->pending = txn->pending;
+    read->n_opened = txn->snapshot.n_opened;
+    read->opened = txn->snapshot.opened;
+    read->n_pending = txn->snapshot.n_pending;
+    read->pending = txn->snapshot.pending;
 }
 
 /* The locks as they are now; readings made before keep their own list. */
@@ -554,22 +555,24 @@ static void fill_holds(struct kv_txn *txn, struct kv_read *read)
         holds[n].lock_epoch = part->lock_epoch;
         holds[n++].incarnation = part->incarnation;
     }
-    txn->holds = keep_list(txn, txn->holds, txn->n_holds, holds, n, sizeof *holds);
-    txn->n_holds = n;
+    txn->reads.holds =
+        keep_list(txn, txn->reads.holds, txn->reads.n_holds, holds, n, sizeof *holds);
+    txn->reads.n_holds = n;
     read->has_writes = txn->n_parts > 0;
     read->n_holds = n;
-    read->holds = txn->holds;
+    read->holds = txn->reads.holds;
 }
 
 static void fill_read(struct kv_txn *txn, uint32_t read_seq, struct kv_read *read)
 {
-    assert(txn->read_ts && read_seq > txn->used_seq); /* R7: it sees what was written before it */
+    assert(txn->snapshot.read_ts &&
+           read_seq > txn->used_seq); /* R7: it sees what was written before it */
     *read = (struct kv_read){
         .txn = txn->id,
         .isolation = txn->options.isolation,
         .read_seq = read_seq,
-        .n_void = txn->n_void,
-        .voided = txn->voided,
+        .n_void = txn->undo.n_void,
+        .voided = txn->undo.voided,
         .deadline_ns = txn->options.deadline_ns,
         .class_ = txn->options.class_,
     };
@@ -584,9 +587,9 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
     uint32_t max = count_groups(txn, schemas, n_schemas);
     uint32_t groups[max];
     uint32_t n = list_groups(txn, false, schemas, n_schemas, NULL, groups, max);
-    txn->named_seq = txn->seq;
-    buf_reset(&txn->named);
-    buf_reset(&txn->named_groups);
+    txn->statement.seq = txn->seq;
+    buf_reset(&txn->statement.tables);
+    buf_reset(&txn->statement.named_groups);
     for (uint32_t i = 0; i < n_schemas; i++) {
         uint8_t mode = modes ? modes[i] & ~KV_ONLY_CHECKED : KV_ACCESS_SHARE;
         assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE);
@@ -595,11 +598,11 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
         if (i && schemas[i]->home == schemas[i - 1]->home &&
             (!modes || mode <= (modes[i - 1] & ~KV_ONLY_CHECKED)))
             continue;
-        buf_put_varint(&txn->named, schemas[i]->home);
-        buf_put_u8(&txn->named, mode);
+        buf_put_varint(&txn->statement.tables, schemas[i]->home);
+        buf_put_u8(&txn->statement.tables, mode);
     }
     for (uint32_t i = 0; i < n; i++)
-        buf_put_le32(&txn->named_groups, groups[i]);
+        buf_put_le32(&txn->statement.named_groups, groups[i]);
     kv_reference_name(txn, schemas, n_schemas, modes);
 }
 
@@ -629,11 +632,11 @@ static int enter_statement(struct task *task, struct kv_txn *txn,
 {
     txn->retry = KV_RETRY_NONE;
     int code = kv_snapshot_acquire(task, txn, err);
-    if (!code && txn->privates && modes) /* DDL names no modes, and reads the latest rows. */
+    if (!code && txn->created.tables && modes) /* DDL names no modes, and reads the latest rows. */
         code = check_rewritten(txn, schemas, n_schemas, err);
     if (code)
         return code;
-    txn->statements++;
+    txn->statement.number++;
     name_storages(txn, schemas, n_schemas, modes);
     return 0;
 }
@@ -645,21 +648,22 @@ static int begin_statement(struct task *task, struct kv_txn *txn, bool whole,
     int entered = enter_statement(task, txn, schemas, n_schemas, modes, err);
     if (entered)
         return entered;
-    for (bool again = txn->options.isolation == KV_READ_COMMITTED || !txn->read_ts; again;) {
+    for (bool again = txn->options.isolation == KV_READ_COMMITTED || !txn->snapshot.read_ts;
+         again;) {
         int code = choose_snapshot(task, txn, true, whole, schemas, n_schemas, modes, err);
         again = false;
-        if (!code && txn->serial && txn->defers)
+        if (!code && txn->ssi.serial && txn->ssi.defers)
             code = kv_serial_defer(task, txn, &again, err);
-        if (code && txn->serial)
-            txn->read_ts = 0; /* whoever goes on after the error has no snapshot yet */
+        if (code && txn->ssi.serial)
+            txn->snapshot.read_ts = 0; /* whoever goes on after the error has no snapshot yet */
         if (code)
             return code;
     }
-    if (txn->safe_snapshot && kv_serial_check_skipped(txn, err))
+    if (txn->ssi.safe_snapshot && kv_serial_check_skipped(txn, err))
         return err->code;
-    if (txn->serial && txn->serial->is_lazy && kv_serial_enroll_statement(task, txn, err))
+    if (txn->ssi.serial && txn->ssi.serial->is_lazy && kv_serial_enroll_statement(task, txn, err))
         return err->code;
-    for (uint32_t i = 0; txn->serial && i < n_schemas; i++)
+    for (uint32_t i = 0; txn->ssi.serial && i < n_schemas; i++)
         kv_serial_use(txn, schemas[i]);
     txn->seq++;
     fill_read(txn, txn->seq, read);
@@ -695,11 +699,11 @@ int kv_stmt_begin_provisional(struct task *task, struct kv_txn *txn,
 
 void kv_snapshot_precede_commits(struct kv_txn *txn)
 {
-    if (txn->options.isolation != KV_READ_COMMITTED || txn->deferred_read ||
+    if (txn->options.isolation != KV_READ_COMMITTED || txn->reads.deferred ||
         !OPTIMIZATION(snapshot_below_commits))
         return;
-    txn->preceding_statement = txn->statements + 1;
-    txn->preceding_clock = hlc_now(txn->kv->hlc);
+    txn->statement.preceding_statement = txn->statement.number + 1;
+    txn->statement.preceding_clock = hlc_now(txn->kv->hlc);
 }
 
 void kv_read_share(struct kv_read *read, const struct kv_read *whole)
@@ -730,21 +734,21 @@ static int read_latest(struct task *task, struct kv_txn *txn, bool whole,
                        const struct kv_schema *const *schemas, uint32_t n_schemas,
                        struct kv_read *read, struct err *err)
 {
-    hlc_time read_ts = txn->read_ts;
-    uint32_t n_opened = txn->n_opened, n_pending = txn->n_pending;
-    const uint32_t *opened = txn->opened;
-    const struct kv_pending *pending = txn->pending;
+    hlc_time read_ts = txn->snapshot.read_ts;
+    uint32_t n_opened = txn->snapshot.n_opened, n_pending = txn->snapshot.n_pending;
+    const uint32_t *opened = txn->snapshot.opened;
+    const struct kv_pending *pending = txn->snapshot.pending;
     int code = choose_snapshot(task, txn, false, whole, schemas, n_schemas, NULL, err);
     txn->seq++;
     if (!code)
         fill_read(txn, txn->seq, read);
     if (!code && must_finalize(txn, schemas, n_schemas, read))
         code = kv_lazy_snapshot_finalize(task, txn, read, false, err);
-    txn->read_ts = read_ts;
-    txn->n_opened = n_opened;
-    txn->n_pending = n_pending;
-    txn->opened = opened;
-    txn->pending = pending;
+    txn->snapshot.read_ts = read_ts;
+    txn->snapshot.n_opened = n_opened;
+    txn->snapshot.n_pending = n_pending;
+    txn->snapshot.opened = opened;
+    txn->snapshot.pending = pending;
     return code;
 }
 
@@ -764,7 +768,7 @@ struct kv_read kv_read_now(struct kv_txn *txn, const struct kv_read *read)
     struct kv_read now = *read;
     now.read_seq = ++txn->seq;
     fill_holds(txn, &now);
-    now.n_void = txn->n_void;
-    now.voided = txn->voided;
+    now.n_void = txn->undo.n_void;
+    now.voided = txn->undo.voided;
     return now;
 }

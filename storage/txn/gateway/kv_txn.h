@@ -37,7 +37,8 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const 
 /* Returns whether the current statement has asked for a snapshot below the commits in progress. */
 static inline bool kv_txn_precedes_commits(const struct kv_txn *txn)
 {
-    return txn->preceding_clock && txn->preceding_statement == txn->statements;
+    return txn->statement.preceding_clock &&
+           txn->statement.preceding_statement == txn->statement.number;
 }
 /* Sets the transaction's snapshot from one group's response to TXN_OP_OPEN. */
 void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
@@ -52,7 +53,8 @@ int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *re
 /* Returns whether the transaction must not commit writes (storage/kv_fence.h). */
 static inline bool kv_txn_is_fenced(const struct kv_txn *txn)
 {
-    return atomic_load_explicit(&txn->kv->is_fenced, memory_order_relaxed) && !txn->passes_fence;
+    return atomic_load_explicit(&txn->kv->is_fenced, memory_order_relaxed) &&
+           !txn->commit.passes_fence;
 }
 /* Fails with the error for such a transaction. */
 int kv_fence_refuse(struct err *err) MUST_CHECK;

@@ -167,7 +167,7 @@ static int do_shares(struct task *task, const struct share_work *work, const str
     struct share_call calls[shares->n];
     for (uint32_t s = 0; s < shares->n; s++) /* the array of parts may not move any more */
         (void)kv_txn_part(work->txn, shares->list[s].group);
-    work->txn->asks_in_parallel = true;
+    work->txn->waits.asks_in_parallel = true;
     task_group_init(&children, task_core(task));
     for (uint32_t s = 1; s < shares->n; s++) {
         calls[s] = (struct share_call){work, &shares->list[s], &children};
@@ -177,7 +177,7 @@ static int do_shares(struct task *task, const struct share_work *work, const str
     if (code && code != ERR_QUERY_CANCELED)
         task_group_cancel(&children, (enum err_code)code, "another part of the statement failed");
     int child_code = task_group_wait(task, &children, code ? NULL : err);
-    work->txn->asks_in_parallel = false;
+    work->txn->waits.asks_in_parallel = false;
     return code ? code : child_code;
 }
 
@@ -300,10 +300,10 @@ static void note_growth(const struct share_work *work)
 {
     enum { COLUMN_BYTES = 8 };
     const struct kv_write *write = work->write;
-    struct kv_growth *all = work->txn->growth, *growth = all;
+    struct kv_growth *all = work->txn->writes.growth, *growth = all;
     if (write->schema->id != write->schema->home || write->op == KV_PUT)
         return;
-    for (size_t i = 0; i < sizeof work->txn->growth / sizeof *all; i++)
+    for (size_t i = 0; i < sizeof work->txn->writes.growth / sizeof *all; i++)
         if (growth->table != write->schema->id &&
             (all[i].table == write->schema->id || all[i].rows < growth->rows))
             growth = &all[i];
@@ -325,8 +325,8 @@ void kv_uncommitted_est(const struct kv_txn *txn, const struct kv_schema *schema
 {
     enum { INDEX_ROW_BYTES = 24 };
     *rows = *bytes = 0;
-    for (size_t i = 0; txn && i < sizeof txn->growth / sizeof *txn->growth; i++) {
-        const struct kv_growth *growth = &txn->growth[i];
+    for (size_t i = 0; txn && i < sizeof txn->writes.growth / sizeof *txn->writes.growth; i++) {
+        const struct kv_growth *growth = &txn->writes.growth[i];
         if (growth->table != schema->home ||
             growth->rows < (uint64_t)OPTIMIZATION(own_rows_for_planning))
             continue;
@@ -376,7 +376,7 @@ void kv_write_note_start(struct kv_txn *txn, const struct kv_write *write)
     struct kv_private *p = kv_txn_private(txn, write->schema->id);
     if (p)
         p->plain_rows = true;
-    txn->written |= kv_txn_table_bit(write->schema);
+    txn->writes.table_bits |= kv_txn_table_bit(write->schema);
     if (txn->sample)
         kv_sampler_note_write(txn, write);
 }
@@ -440,7 +440,7 @@ bool kv_may_write_unchanged(const struct kv_txn *txn, const struct kv_read *read
 {
     return OPTIMIZATION(write_while_locking) && store_level(txn->kv->store) >= KV_LEVEL_GRANTS &&
            read->isolation == txn->options.isolation &&
-           (read->isolation == KV_READ_COMMITTED || read->read_ts == txn->read_ts);
+           (read->isolation == KV_READ_COMMITTED || read->read_ts == txn->snapshot.read_ts);
 }
 
 int kv_write_unchanged(struct task *task, struct kv_txn *txn, const struct kv_write *write,
@@ -638,12 +638,12 @@ static void reserve_tablets(struct kv_txn *txn, uint8_t op, const struct kv_sche
 {
     enum { TABLET_BYTES = 4096, SIBLING_BYTES = 24 }; /* A tablet's schema lists all others. */
     uint64_t count = schema->n_shards, bytes = count * (TABLET_BYTES + count * SIBLING_BYTES);
-    uint64_t total = txn->new_tablet_bytes;
+    uint64_t total = txn->created.tablet_bytes;
     if (op == LOCK_OP_CREATE)
         total += bytes;
     else if (op == LOCK_OP_DROP)
         total -= bytes < total ? bytes : total;
-    mem_budget_track(BUDGET_TABLETS, &txn->new_tablet_bytes, total);
+    mem_budget_track(BUDGET_TABLETS, &txn->created.tablet_bytes, total);
 }
 
 static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op,
@@ -697,7 +697,7 @@ int kv_storages_change(struct task *task, struct kv_txn *txn, uint8_t op, bool i
 int kv_storages_drop(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
                      uint32_t count, struct err *err)
 {
-    txn->drops = true;
+    txn->commit.drops = true;
     for (uint32_t i = 0; i < count; i++)
         if (kv_table_lock_acquire(task, txn, schemas[i], KV_ACCESS_EXCLUSIVE, KV_WAIT, err))
             return err->code;
@@ -743,9 +743,9 @@ struct kv_private *kv_txn_add_private(struct kv_txn *txn, const struct kv_schema
     p->id = schema->id;
     p->created_seq = txn->seq;
     p->schema = kv_schema_copy(schema, &txn->arena);
-    p->next = txn->privates;
-    txn->privates = p;
-    intmap_put(&txn->privates_by_id, p->id, p);
+    p->next = txn->created.tables;
+    txn->created.tables = p;
+    intmap_put(&txn->created.by_id, p->id, p);
     return p;
 }
 
@@ -793,7 +793,7 @@ int kv_storage_drop(struct task *task, struct kv_txn *txn, const struct kv_schem
         kv_temp_drop(txn, schema->id);
         return 0;
     }
-    txn->drops = true;
+    txn->commit.drops = true;
     int code = kv_table_lock_acquire(task, txn, schema, KV_ACCESS_EXCLUSIVE, KV_WAIT, err);
     return code ? code : change_storage(task, txn, LOCK_OP_DROP, LOCK_CREATES_EMPTY, schema, err);
 }
@@ -802,7 +802,7 @@ int kv_storage_drop_unused(struct task *task, struct kv_txn *txn, const struct k
                            struct err *err)
 {
     assert(schema->id != schema->home && !kv_is_temp(schema->id));
-    txn->drops = true;
+    txn->commit.drops = true;
     int code = kv_table_lock_acquire(task, txn, schema, KV_SHARE_UPDATE_EXCLUSIVE, KV_WAIT, err);
     return code ? code : change_storage(task, txn, LOCK_OP_DROP, LOCK_CREATES_EMPTY, schema, err);
 }
@@ -810,6 +810,6 @@ int kv_storage_drop_unused(struct task *task, struct kv_txn *txn, const struct k
 bool kv_storage_is_private(const struct kv_txn *txn, const struct kv_schema *schema)
 {
     const struct kv_private *p = kv_txn_private(txn, schema->id);
-    return p && !p->plain_rows && (!p->bulk_seq || txn->last_savepoint <= p->bulk_seq) &&
+    return p && !p->plain_rows && (!p->bulk_seq || txn->undo.last_savepoint <= p->bulk_seq) &&
            kv_version_form(schema->version) == kv_version_form(p->schema->version);
 }

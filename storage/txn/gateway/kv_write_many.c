@@ -115,7 +115,7 @@ static void note_announced_writes(const struct write_list *list, uint32_t statem
             const struct kv_write_share *share = &list->encoded[i].shares[s];
             const struct kv_write_lock *lock = &kv_txn_part(list->txn, share->group)->write_lock;
             if (lock->unmarked_seq < statement_seq && lock->seq >= statement_seq)
-                list->txn->announced_rows -= share->row_count;
+                list->txn->writes.announced_rows -= share->row_count;
         }
     }
 }

@@ -1,5 +1,5 @@
-/* kv_core.h: the in-memory transaction state of a node (struct kv), of each core (struct kv_core)
- * and of each transaction (struct kv_txn).
+/* kv_core.h: the in-memory transaction state of a node (struct kv) and of each core (struct
+ * kv_core).
  *
  * struct kv is initialized at startup, and afterwards only its atomic fields change. Each struct
  * kv_core is owned by one core. It holds the transactions that began there, the queues of outcomes
@@ -28,7 +28,7 @@
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/group/clock_state.h"
 #include "storage/txn/group/exported_snapshots.h"
-#include "storage/txn/group/kv_part.h"
+#include "storage/txn/group/kv_txn_state.h"
 #include "storage/txn/group/reference_set.h"
 #include "storage/txn/group/temp_storage.h"
 
@@ -64,7 +64,6 @@ enum {
     TXN_NODES_MAX = NODE_SET_MAX,
     TXN_ID_BATCH = 32,
     TXN_EDGES_MAX = 64, /* The maximum number of blocking transactions reported for one wait. */
-    TXN_RECENT_PROBES = 8,
 };
 
 #define TXN_MS UINT64_C(1000000)
@@ -131,182 +130,6 @@ struct kv {
     struct reference_set references;
     /* The task for which a single node has finalized its upgrade, until that is reported. */
     const struct task *_Atomic finalizer;
-};
-
-/* A strong table lock that was granted to the transaction. */
-struct kv_held_table_lock {
-    struct kv_held_table_lock *next;  /* The previously granted lock on any table. */
-    struct kv_held_table_lock *other; /* The previously granted lock on the same table. */
-    storage_id storage;
-    uint32_t seq;
-    uint8_t mode;
-};
-
-/* A physical table that the transaction has created, and that other transactions cannot see yet. */
-struct kv_private {
-    struct kv_private *next;
-    storage_id id;
-    uint32_t created_seq;
-    /* The sequence number of the table's bulk-loaded rows, or 0 if it has none. */
-    uint32_t bulk_seq;
-    /* The sequence number of the last bulk load, even if it was rolled back, or 0 if there was
-     * none. */
-    uint32_t filling;
-    /* Whether the table also has ordinary writes, which go through the lock table. */
-    bool plain_rows;
-    bool has_versions; /* Whether resharding fills it with row versions (kv_reshard.h). */
-    /* Whether it has rows that were committed after the transaction's snapshot, without their
-     * versions (resharding.md, T11). */
-    bool is_newer_than_snapshot;
-    const struct kv_schema *schema;
-};
-
-/* The rows that a transaction has inserted into a table, less those it has deleted. */
-struct kv_growth {
-    storage_id table;
-    uint64_t rows;
-    uint32_t row_bytes;
-};
-
-/* The results of the row locks that the last scan request took (storage/kv_lock_ahead.h). They
- * answer only a lock request with the same table, snapshot and options. */
-struct kv_locked_ahead {
-    /* The keys in the format of a TXN_OP_LOCK, followed from `keys_end` by the response to it. */
-    struct buf bytes;
-    size_t keys_end;
-    size_t key_at, result_at; /* The offsets of the first key and result that are still unused. */
-    storage_id storage;
-    hlc_time read_ts;
-    uint32_t seq; /* The transaction's sequence number when the rows were locked. */
-    uint8_t isolation, mode, wait;
-};
-
-/* The state of a transaction's follower reads (kv_follower.c, kv_follower_scan.c). */
-struct kv_follower_state {
-    const struct kv_follower_start *start; /* Set while a statement begins on a follower. */
-    hlc_time stale_ts;                     /* The last snapshot that was chosen as a stale one. */
-    hlc_time closed_ts; /* The last snapshot that was a replica's closed timestamp. */
-    /* The statement's tables in the groups in which it only reads reference tables, as an array of
-     * struct reference. */
-    struct buf references;
-    /* The number of scans at the snapshot `counted_ts` that went to a leader, hashed by group. */
-    hlc_time counted_ts;
-    uint8_t remote_scans[16];
-    bool may_lease_shard; /* See kv_follower_allow_shard_lease. */
-    /* Whether the last statement's snapshot is below the clocks at which its groups checked the
-     * transaction's locks (F10). */
-    bool is_below_lock_checks;
-};
-
-struct kv_txn {
-    struct kv *kv;
-    struct kv_core *core;
-    struct arena arena;
-    struct kv_txn_options options;
-    /* Whether the client requested SERIALIZABLE. The level in `options` may differ (kv_certify.h).
-     */
-    bool serializable;
-    bool only_reads, defers; /* READ ONLY and DEFERRABLE, as set by kv_txn_declare. */
-    /* The SERIALIZABLE state while the Raft leaders track the transaction's conflicts, or NULL. */
-    struct kv_serial *serial;
-    /* The last value of `serial` if a DEFERRABLE transaction has a safe snapshot, or NULL. */
-    const struct kv_serial *safe_snapshot;
-    struct kv_txn *next_of_client, **link_of_client;
-    struct kv_txn_id id;
-    enum kv_retry retry;
-    uint64_t started;
-    uint32_t seq;
-    uint32_t last_savepoint;
-    uint32_t used_seq; /* The last sequence number under which a row was written or locked. */
-    /* The last savepoint that followed a rollback with no write or lock in between. */
-    uint32_t idle_savepoint;
-    hlc_time read_ts;     /* The snapshot timestamp, or 0 if there is no snapshot yet. */
-    hlc_time read_ts_min; /* The minimum snapshot timestamp for a restarted statement. */
-    /* The oldest snapshot at which a statement, a portal or an importer may still read, or 0. */
-    hlc_time oldest_ts;
-    /* The provisional snapshot that the statement's first scan will replace, or NULL. */
-    struct kv_read *deferred_read;
-    struct kv_locked_ahead locked_ahead;
-    bool committing, is_preparing, passes_fence;
-    uint64_t lease_since_us;       /* From kv_txn_require_lease, or 0. */
-    struct kv_commit_guard *guard; /* It must confirm the commit (kv_commit_ticket.h), or NULL. */
-    /* Whether the transaction's locks may be in a Raft log, because kv_session_lock_persist or
-     * kv_prepare_transaction was called. */
-    bool kept;
-    bool drops; /* Whether the transaction drops physical tables. */
-    /* Set if a bulk load request with an unknown outcome may still reach a leader. The transaction
-     * can then only abort. */
-    bool doomed;
-    uint16_t busy_bulk_lanes; /* A bit for each bulk request in flight (txn_command.h). */
-    uint64_t bulk_request_count;
-    uint32_t statements; /* The number of statements begun so far. */
-    /* The wait outside the storage layer that kv_txn_waits_for has reported. */
-    struct txn_wait outside;
-    /* Whether the transaction was chosen as a deadlock victim during the `outside` wait. */
-    bool killed;
-    bool passes; /* Whether the transaction may jump the lock queue to resolve a deadlock. */
-    /* The text that describes the deadlock in which the transaction is the victim. */
-    const char *report;
-    /* The most recent deadlock searches that have visited this transaction. */
-    uint64_t looks[TXN_RECENT_PROBES];
-    uint32_t look_next;
-    /* The first Raft group in which the transaction took a lock, or 0 if it has no locks yet. That
-     * group's log records the transaction's outcome. */
-    uint32_t anchor_group;
-    bool expects_commit;            /* Whether kv_txn_expect_commit was called. */
-    struct kv_postponed *postponed; /* The writes that will be sent with COMMIT, or NULL. */
-    uint8_t buffering;              /* An enum kv_buffering. */
-    int64_t announced_rows;         /* See kv_announced_rows. */
-    /* The value of `statements` at the last call of kv_forgo_announcements. */
-    uint32_t unannounced_statement;
-    /* The value of `statements` at the last call of kv_expect_further_waits. */
-    uint32_t waiting_statement;
-    /* The value of `statements` during the statement of the last kv_snapshot_precede_commits, and
-     * the clock at that call. */
-    uint32_t preceding_statement;
-    hlc_time preceding_clock;
-    /* Whether row requests go to several groups at once, so that each of them may wait (L5). */
-    bool asks_in_parallel;
-    uint32_t n_parts, cap_parts;
-    struct kv_part *parts;
-    uint16_t n_void, cap_void;
-    /* The rolled-back sequence number ranges that leaders must skip, in ascending order. */
-    struct kv_seq_range *voided;
-    /* All rolled-back ranges, as an ascending array of struct kv_seq_range. */
-    struct buf rolled_back;
-    uint16_t n_opened;
-    const uint32_t *opened;
-    const struct kv_group_list *group_lists; /* The earlier values of `opened`, newest first. */
-    uint16_t n_pending;
-    const struct kv_pending *pending;
-    /* The number of `holds`, which list the locks that the last read relies on. */
-    uint16_t n_holds;
-    const struct kv_hold *holds;
-    struct kv_follower_state follower;
-    struct kv_exported *exported;     /* The most recently exported snapshot (kv_export.c). */
-    struct kv_change_set *change_set; /* The records for the change journal, or NULL. */
-    struct kv_private *privates;
-    struct temp_storage *temps; /* The list of temporary tables that the transaction has changed. */
-    /* A bit mask with the kv_txn_table_bit of each table that the transaction has written rows to.
-     */
-    uint64_t written;
-    struct kv_growth growth[8]; /* The tables to which the transaction has added the most rows. */
-    struct kv_held_rows *held_rows; /* Rows known to exist and to be locked, or NULL. */
-    struct kv_held_table_lock *gates;
-    /* Maps a table ID to the most recent struct kv_held_table_lock on that table. */
-    struct intmap table_locks_by_table;
-    struct intmap privates_by_id;
-    struct intmap watches; /* The tables of kv_journal_watch. */
-    /* The tables and lock modes of the last kv_stmt_begin, encoded as a TXN_OP_OPEN body. */
-    struct buf named;
-    uint32_t named_seq;           /* The sequence number just before that statement began. */
-    struct buf named_groups;      /* The Raft groups of the tables in `named`, as a u32 each. */
-    struct kv_txn_sample *sample; /* What it has used, or NULL if it is not sampled. */
-    struct list_node link;        /* The link in the core's `active` list of transactions. */
-    uint64_t new_tablet_bytes;    /* Reserved for the tablets that its commit will create. */
-    uint64_t family;              /* See kv_advisory_join_family. */
-    uint64_t range_count;         /* See kv_count_ranges. */
-    struct kv_yield *yield;       /* That of the running statement, or NULL (kv_yield.h). */
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */

@@ -150,7 +150,7 @@ static struct kv_txn *first_of_client(struct kv_txn *txn)
 /* The n-th thing the transaction waits for: one a group, and one outside of storage. */
 static struct txn_wait *wait_at(struct kv_txn *txn, uint32_t i)
 {
-    return i < txn->n_parts ? &txn->parts[i].wait : &txn->outside;
+    return i < txn->n_parts ? &txn->parts[i].wait : &txn->waits.outside;
 }
 
 /* The edges' memory is kept for the next wait. */
@@ -359,7 +359,7 @@ static void end_waits(struct kv *kv, struct task *task, struct kv_txn *txn)
 {
     uint8_t code[4];
     store_le32(code, TXN_CANCEL_DEADLOCK);
-    txn->killed |= txn->outside.n > 0;
+    txn->waits.killed |= txn->waits.outside.n > 0;
     for (uint32_t p = 0; p < txn->n_parts; p++) {
         if (!txn->parts[p].asking || !txn->parts[p].wait.n)
             continue;
@@ -432,7 +432,7 @@ static void close_circle(struct kv *kv, struct task *task, struct kv_txn *txn, s
             return;
         if (let_pass(kv, task, path))
             return;
-        txn->report = path->look ? describe(txn, path) : NULL;
+        txn->waits.report = path->look ? describe(txn, path) : NULL;
         end_waits(kv, task, txn);
         return;
     }
@@ -443,9 +443,9 @@ static bool has_passed(struct kv_txn *txn, const struct path *path)
 {
     uint64_t name = hash_bytes(&path->steps[0].txn.txn, sizeof(struct kv_txn_id), path->look);
     for (uint32_t i = 0; i < TXN_RECENT_PROBES; i++)
-        if (txn->looks[i] == name)
+        if (txn->waits.looks[i] == name)
             return true;
-    txn->looks[txn->look_next++ % TXN_RECENT_PROBES] = name;
+    txn->waits.looks[txn->waits.look_next++ % TXN_RECENT_PROBES] = name;
     return false;
 }
 
@@ -514,7 +514,7 @@ static void take_kill(struct kv *kv, struct task *task, struct buf_reader *in)
     if (txn && passes == KILL_YIELDS)
         take_yield(kv, task, txn, in);
     else if (txn && passes)
-        txn->passes = txn->outside.n && txn->outside.hope == KV_WAIT_IN_QUEUE;
+        txn->waits.passes = txn->waits.outside.n && txn->waits.outside.hope == KV_WAIT_IN_QUEUE;
     else if (txn)
         end_waits(kv, task, txn);
 }
@@ -524,7 +524,7 @@ static void take_kill(struct kv *kv, struct task *task, struct buf_reader *in)
 void kv_txn_waits_for(struct kv_txn *txn, const struct kv_txn_id *others, uint32_t n,
                       const char *what, enum kv_wait_kind hope)
 {
-    struct txn_wait *wait = &txn->outside;
+    struct txn_wait *wait = &txn->waits.outside;
     bool goes_on = wait->n > 0;
     struct txn_edge *edges =
         begin_wait(txn, wait, goes_on ? wait->since : hlc_now(txn->kv->hlc), n);
@@ -533,23 +533,23 @@ void kv_txn_waits_for(struct kv_txn *txn, const struct kv_txn_id *others, uint32
     if (!goes_on || !n)
         wait->what = what && n ? arena_strdup(&txn->arena, what) : NULL;
     wait->hope = (uint8_t)hope;
-    txn->killed &= n > 0;
-    txn->passes &= n > 0 && hope == KV_WAIT_IN_QUEUE;
+    txn->waits.killed &= n > 0;
+    txn->waits.passes &= n > 0 && hope == KV_WAIT_IN_QUEUE;
 }
 
 int kv_txn_victim(struct kv_txn *txn, struct err *err)
 {
-    if (txn->killed)
+    if (txn->waits.killed)
         return txn_fail_deadlock(txn, err);
-    if (txn->outside.n)
-        look(txn->kv, txn->core->core, txn, &txn->outside);
+    if (txn->waits.outside.n)
+        look(txn->kv, txn->core->core, txn, &txn->waits.outside);
     return 0;
 }
 
 bool kv_txn_may_jump_queue(struct kv_txn *txn)
 {
-    bool passes = txn->passes;
-    txn->passes = false;
+    bool passes = txn->waits.passes;
+    txn->waits.passes = false;
     return passes;
 }
 
@@ -557,9 +557,9 @@ int txn_fail_deadlock(const struct kv_txn *txn, struct err *err)
 {
     struct kv_client *client = txn->options.client;
     if (client && client->on_deadlock)
-        client->on_deadlock(client, txn->report ? txn->report : "");
+        client->on_deadlock(client, txn->waits.report ? txn->waits.report : "");
     err_set(err, ERR_DEADLOCK_DETECTED, "deadlock detected");
-    return txn->report ? err_detail(err, "%s", txn->report) : ERR_DEADLOCK_DETECTED;
+    return txn->waits.report ? err_detail(err, "%s", txn->waits.report) : ERR_DEADLOCK_DETECTED;
 }
 
 /* ---- messages ------------------------------------------------------------------------------- */
@@ -578,7 +578,7 @@ static void answer_state(struct delivery *d, struct core *core)
     take_id(&d->in, &id);
     const struct kv_txn *txn = find_txn(d->kv, core, &id);
     d->known = txn != NULL;
-    d->committing = txn && txn->committing;
+    d->committing = txn && txn->commit.has_begun;
     const struct txn_decided *decided = buf_reader_left(&d->in) && atomic_load(&d->kv->ready)
                                             ? txn_finish_find(d->kv->cores[core->index], &id)
                                             : NULL;
@@ -646,7 +646,7 @@ bool kv_client_waits(const struct kv_client *client)
         for (uint32_t i = 0; i < txn->n_parts; i++)
             if (txn->parts[i].asking && txn->parts[i].wait.n)
                 return true;
-        if (txn->outside.n)
+        if (txn->waits.outside.n)
             return true;
     }
     return false;

@@ -449,7 +449,8 @@ static hlc_time oldest_of_core(struct kv_core *core)
 {
     hlc_time oldest = exported_snapshots_oldest(&core->lent, env_mono_ns(core->kv->env));
     list_each(struct kv_txn, txn, &core->active,
-              link) if (txn->oldest_ts && txn->oldest_ts < oldest) oldest = txn->oldest_ts;
+              link) if (txn->reads.oldest_ts && txn->reads.oldest_ts < oldest) oldest =
+        txn->reads.oldest_ts;
     return oldest;
 }
 

@@ -15,20 +15,21 @@ enum { YIELDS_MAX = 32 };
 
 struct kv_yield *kv_yield_exchange(struct kv_txn *txn, struct kv_yield *yield)
 {
-    struct kv_yield *previous = txn->yield;
-    txn->yield = yield;
+    struct kv_yield *previous = txn->waits.yield;
+    txn->waits.yield = yield;
     return previous;
 }
 
 void kv_yield_count_rows(struct kv_txn *txn, uint32_t count)
 {
-    if (txn->yield)
-        txn->yield->row_count += count;
+    if (txn->waits.yield)
+        txn->waits.yield->row_count += count;
 }
 
 bool kv_yield_is_unused(const struct kv_txn *txn)
 {
-    return txn->yield && !txn->yield->count && txn->yield->can_repeat(txn->yield);
+    return txn->waits.yield && !txn->waits.yield->count &&
+           txn->waits.yield->can_repeat(txn->waits.yield);
 }
 
 static int request_retry(struct kv_txn *txn, struct err *err)
@@ -41,7 +42,7 @@ static int request_retry(struct kv_txn *txn, struct err *err)
 
 int kv_yield_now(struct kv_txn *txn, struct err *err)
 {
-    txn->yield->count++;
+    txn->waits.yield->count++;
     return request_retry(txn, err);
 }
 
@@ -66,10 +67,10 @@ static bool is_futile_for(const struct kv_yield *yield, const struct kv_txn_id *
 enum txn_remedy txn_yield_remedy(const struct kv_txn *txn, const struct txn_wait *wait,
                                  const struct kv_txn_id *waiter)
 {
-    const struct kv_yield *yield = txn->yield;
+    const struct kv_yield *yield = txn->waits.yield;
     if (!yield || !wait->n || store_level(txn->kv->store) < LOCK_YIELD_LEVEL)
         return TXN_NO_REMEDY;
-    if (wait == &txn->outside)
+    if (wait == &txn->waits.outside)
         return yield->state == KV_YIELD_PAUSED ? TXN_CAN_RESUME : TXN_NO_REMEDY;
 
     bool is_exhausted = yield->count >= YIELDS_MAX || yield->futile_count >= KV_FUTILE_YIELDS_MAX;
@@ -79,13 +80,14 @@ enum txn_remedy txn_yield_remedy(const struct kv_txn *txn, const struct txn_wait
 
 hlc_time txn_yield_wait_start(const struct kv_txn *txn, const struct txn_wait *wait)
 {
-    return repeats_futile_wait(txn->yield, wait) ? txn->yield->blocked_since : wait->since;
+    return repeats_futile_wait(txn->waits.yield, wait) ? txn->waits.yield->blocked_since
+                                                       : wait->since;
 }
 
 bool txn_yield_apply(struct kv_txn *txn, const struct txn_wait *wait,
                      const struct kv_txn_id *waiter, const struct kv_txn_id *blocker)
 {
-    struct kv_yield *yield = txn->yield;
+    struct kv_yield *yield = txn->waits.yield;
     enum txn_remedy remedy = txn_yield_remedy(txn, wait, waiter);
     if (remedy == TXN_CAN_RESUME) {
         yield->state = KV_YIELD_FUTILE;
@@ -102,7 +104,7 @@ bool txn_yield_apply(struct kv_txn *txn, const struct txn_wait *wait,
 
 int txn_yield_fail_request(struct kv_txn *txn, struct err *err)
 {
-    const struct kv_yield *yield = txn->yield;
+    const struct kv_yield *yield = txn->waits.yield;
     bool yields = yield && yield->state == KV_YIELD_ASKED && yield->can_repeat(yield);
     return yields ? request_retry(txn, err) : txn_fail_deadlock(txn, err);
 }

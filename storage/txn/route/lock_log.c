@@ -268,7 +268,7 @@ bool lock_log_is_stale(struct kv *kv, const struct txn_call *call, uint64_t term
 /* A statement that is repeated keeps the locks of its earlier attempts, but not their writes. */
 static void copy_operations(const struct lock_log *log, struct buf *out)
 {
-    const struct buf *rolled_back = &log->txn->rolled_back;
+    const struct buf *rolled_back = &log->txn->undo.rolled_back;
     const struct kv_seq_range *ranges = (const struct kv_seq_range *)rolled_back->data;
     uint32_t range_count = (uint32_t)(rolled_back->len / sizeof *ranges);
     struct buf_reader in = buf_reader_of(log->operations.data, log->operations.len);

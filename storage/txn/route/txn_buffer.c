@@ -18,7 +18,7 @@ struct kv_txn *txn_find_on_core(struct kv *kv, const struct kv_txn_id *id)
 void txn_buffer_add_operation(struct kv_txn *txn, struct kv_part *part, uint8_t op, uint16_t flags,
                               hlc_time read_ts, const struct buf *body)
 {
-    assert(part->incarnation && !txn->committing);
+    assert(part->incarnation && !txn->commit.has_begun);
     struct txn_operation write = {.op = op,
                                   .flags = flags,
                                   .number = ++part->buffered_count,
@@ -34,7 +34,8 @@ void txn_buffer_add_operation(struct kv_txn *txn, struct kv_part *part, uint8_t 
 
 void txn_buffer_add(struct kv_txn *txn, struct kv_part *part, const struct buf *body)
 {
-    txn_buffer_add_operation(txn, part, TXN_OP_WRITE, TXN_CALL_FOR_WRITE, txn->read_ts, body);
+    txn_buffer_add_operation(txn, part, TXN_OP_WRITE, TXN_CALL_FOR_WRITE, txn->snapshot.read_ts,
+                             body);
 }
 
 size_t txn_buffer_bytes(const struct kv_txn *txn)
@@ -121,8 +122,9 @@ uint64_t txn_buffer_attach(struct kv *kv, struct txn_call *call, struct buf *bod
     call->flags |= TXN_CALL_WITH_WRITES;
     call->body = body->data;
     call->body_len = body->len;
-    call->n_void = txn->n_void; /* The header of a scan has no rolled-back ranges of its own. */
-    call->voided = txn->voided;
+    call->n_void =
+        txn->undo.n_void; /* The header of a scan has no rolled-back ranges of its own. */
+    call->voided = txn->undo.voided;
     return part->buffered_count;
 }
 

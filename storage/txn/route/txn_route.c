@@ -445,7 +445,7 @@ int txn_send_command(struct task *task, struct kv *kv, uint32_t group, const str
 bool txn_call_fence(const struct kv_txn *txn, struct txn_call *call)
 {
     const struct kv_client *client = txn->options.client;
-    call->lease_since_us = txn->lease_since_us;
+    call->lease_since_us = txn->commit.lease_since_us;
     if (client && (client->locks_renewed_us || client->has_lost_lock))
         call->lock_holder = client;
     return call->lease_since_us || call->lock_holder;
@@ -463,16 +463,16 @@ void kv_txn_call_init(const struct kv_txn *txn, const struct kv_part *part, uint
         .seq = txn->seq,
         .txn = txn->id,
         .started = txn->started,
-        .read_ts = txn->read_ts,
+        .read_ts = txn->snapshot.read_ts,
         .deadline_ns = txn->options.deadline_ns,
         .lock_timeout_ns = txn->options.lock_timeout_ns,
-        .n_void = txn->n_void,
-        .voided = txn->voided,
+        .n_void = txn->undo.n_void,
+        .voided = txn->undo.voided,
     };
     if (op == TXN_OP_COMMIT || op == TXN_OP_PREPARE || op == TXN_OP_PARK)
         txn_call_fence(txn, call);
     if (op == TXN_OP_LOCK || op == TXN_OP_KEEP)
-        call->session = txn->family;
+        call->session = txn->locks.family;
     if (part) {
         call->lock_epoch = part->lock_epoch;
         call->incarnation = part->incarnation;
@@ -481,5 +481,5 @@ void kv_txn_call_init(const struct kv_txn *txn, const struct kv_part *part, uint
 
 void kv_txn_require_lease(struct kv_txn *txn, uint64_t since_us)
 {
-    txn->lease_since_us = since_us;
+    txn->commit.lease_since_us = since_us;
 }

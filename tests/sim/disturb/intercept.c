@@ -38,7 +38,7 @@ const struct kv_txn *intercept_find_txn(const struct kv_client *client, const st
 
 bool intercept_is_named(const struct kv_txn *txn, storage_id table)
 {
-    struct buf_reader in = buf_reader_of(txn->named.data, txn->named.len);
+    struct buf_reader in = buf_reader_of(txn->statement.tables.data, txn->statement.tables.len);
     for (; buf_reader_left(&in); buf_take_u8(&in))
         if (buf_take_varint(&in) == table)
             return true;
@@ -101,8 +101,7 @@ int intercept_txn_eval(struct task *task, struct txn_group *g, const struct txn_
 static bool may_restart(const struct kv_txn *txn, const struct kv_read *read, uint32_t group,
                         storage_id table)
 {
-    bool excludes_writers =
-        kv_txn_private(txn, table) || intmap_get(&txn->table_locks_by_table, table);
+    bool excludes_writers = kv_txn_private(txn, table) || intmap_get(&txn->locks.by_table, table);
     if (excludes_writers)
         return false;
 
