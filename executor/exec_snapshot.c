@@ -121,8 +121,7 @@ bool exec_has_final_snapshot(const struct exec *x)
 int exec_check_empty_insert(struct exec *x, const struct kv_schema *table, struct err *err)
 {
     struct kv_read unused;
-    if (x->wrote || x->read.n_opened || exec_plan_snapshot_use(x->plan) != KV_SNAPSHOT_UNUSED ||
-        !kv_may_defer_snapshot(x->env.txn, &table, 1, KV_SNAPSHOT_UNUSED))
+    if (x->wrote || x->read.n_opened || exec_plan_snapshot_use(x->plan) != KV_SNAPSHOT_UNUSED)
         return 0;
     return kv_stmt_begin(x->env.task, x->env.txn, &table, 1, &(uint8_t){KV_ROW_EXCLUSIVE}, &unused,
                          err);

@@ -203,6 +203,8 @@ static void put_summary(const struct explain_summary *s, bool timing, struct buf
         buf_printf(out, "output=%llukB  format=%s\n",
                    (unsigned long long)(s->output_bytes + 1023) / 1024, s->serialize);
     }
+    if (s->read_strategy)
+        buf_printf(out, "Read Strategy: %s\n", s->read_strategy);
     if (!s->execution)
         return;
     buf_printf(out, "Peak Memory: %llu kB\n", (unsigned long long)s->peak_kb);

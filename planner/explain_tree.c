@@ -377,6 +377,9 @@ void plan_explain_tree(const struct plan *plan, const struct plan_actual *actual
         put_text(&t, &output, "Format", summary->serialize, strlen(summary->serialize));
         close_group(&t, &output, "Serialization");
     }
+    if (summary->read_strategy)
+        put_text(&t, &query, "Read Strategy", summary->read_strategy,
+                 strlen(summary->read_strategy));
     if (summary->execution) {
         put_number(&t, &query, "Peak Memory", 0, (double)summary->peak_kb);
         if (summary->round_trips)

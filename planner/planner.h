@@ -59,6 +59,7 @@ struct explain_summary {
     double predicted_ms; /* The predicted time of the plan that is shown, or 0. */
     const struct explain_restart *restarts;
     uint32_t restart_count;
+    const char *read_strategy; /* Where the snapshot came from, or NULL if that is not shown. */
 };
 /* EXPLAIN's text: lines, or one document. actual: per operator id, NULL = estimates only. Lines
  * with costs and timing of a plan that ran also tell what each pipeline was predicted to take and

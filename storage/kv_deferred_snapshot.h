@@ -24,17 +24,6 @@ enum kv_snapshot_use {
     KV_SNAPSHOT_UNUSED,
 };
 
-/* Returns whether a statement on these tables should begin with kv_stmt_begin_provisional. That is
- * never the case if this node leads all their groups. */
-bool kv_may_defer_snapshot(const struct kv_txn *txn, const struct kv_schema *const *schemas,
-                           uint32_t n_schemas, enum kv_snapshot_use use);
-/* Acts as kv_stmt_begin, but sends no request and fills `read` with a provisional snapshot. A table
- * lock of another transaction is reported by the statement's first request instead. */
-int kv_stmt_begin_provisional(struct task *task, struct kv_txn *txn,
-                              const struct kv_schema *const *schemas, uint32_t n_schemas,
-                              const uint8_t *modes, struct kv_read *read,
-                              struct err *err) MUST_CHECK;
-
 /* Makes the first scan that is opened with the pointer `read` acquire the statement's snapshot and
  * store it in *read. `read` must hold a provisional snapshot, which stays in use if another
  * statement has begun since, and must outlive the scans that use it. The caller must call

@@ -12,13 +12,5 @@
 
 /* Tells the node which tables are reference tables. Its replicas then keep their leases. */
 void kv_set_references(struct kv *kv, const struct kv_schema *const *tables, size_t count);
-/* Returns whether `schema` is a reference table, or an index that is stored with one. */
-bool kv_is_reference(struct kv *kv, const struct kv_schema *schema);
-/* Returns whether leases are likely to save a statement the request to a group. It should then
- * begin with kv_stmt_begin, and neither on a follower nor with a provisional snapshot. */
-bool kv_reference_is_expected(struct kv_txn *txn, const struct kv_schema *const *schemas,
-                              uint32_t n_schemas, const uint8_t *modes);
-/* Returns whether such a statement, which has begun, should send no plan fragments. */
-bool kv_reference_is_local(const struct kv_txn *txn, bool is_short);
 
 #endif

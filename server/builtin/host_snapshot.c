@@ -203,7 +203,8 @@ int host_snapshot_current(struct task *task, const struct session_host *host, st
     struct session *s = host->session;
     struct kv_read read = host->read ? *host->read : (struct kv_read){0};
     /* The arguments of CALL and EXECUTE are evaluated without a snapshot. */
-    if (!read.read_ts && kv_stmt_begin_all_groups(task, session_kv(s), NULL, 0, NULL, &read, err))
+    struct kv_statement any_table = {.reads_other_tables = true};
+    if (!read.read_ts && kv_statement_begin(task, session_kv(s), &any_table, &read, NULL, err))
         return err->code;
     if ((!s->txn.txid_snapshot || s->txn.txid_snapshot->read_ts != read.read_ts) &&
         compute_or_restart(task, s, read.read_ts, arena, err))

@@ -20,7 +20,7 @@
 
 struct explain {
     struct explain_options show;
-    bool analyze, summary, cost_model, advise, sets, pin, unpin, generic_plan, memory;
+    bool analyze, summary, cost_model, advise, sets, pin, unpin, generic_plan, memory, snapshot;
     bool lists_candidates; /* ADVISE CANDIDATES */
     const char *assumed;   /* The argument of ASSUME, or NULL. */
     const char *serialize; /* "text", "binary" or NULL. */
@@ -161,6 +161,7 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
             : strcmp(e->name, "pin") == 0          ? read_pin(e, x, err)
             : strcmp(e->name, "serialize") == 0    ? read_serialize(e, x, err)
             : strcmp(e->name, "memory") == 0       ? read_switch(e, &x->memory, err)
+            : strcmp(e->name, "snapshot") == 0     ? read_switch(e, &x->snapshot, err)
             : strcmp(e->name, "generic_plan") == 0 ? read_switch(e, &x->generic_plan, err)
             : strcmp(e->name, "format") == 0
                 ? read_format(e, &x->show.format, err)
@@ -170,11 +171,12 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
         if (which < OPTIONS)
             given[which] = true;
     }
-    if (!on[ANALYZE] && (on[WAL] || on[TIMING] || x->serialize))
+    if (!on[ANALYZE] && (on[WAL] || on[TIMING] || x->serialize || x->snapshot))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "EXPLAIN option %s requires ANALYZE",
-                       on[WAL]      ? "WAL"
-                       : on[TIMING] ? "TIMING"
-                                    : "SERIALIZE");
+                       on[WAL]        ? "WAL"
+                       : on[TIMING]   ? "TIMING"
+                       : x->serialize ? "SERIALIZE"
+                                      : "SNAPSHOT");
     if (on[ANALYZE] && x->generic_plan)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used together");
@@ -331,6 +333,7 @@ static int run_for_actuals(struct task *task, struct session *s, struct portal *
     summary->execution = x->summary;
     summary->execution_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6;
     summary->round_trips = task->round_trips - earlier_round_trips;
+    summary->read_strategy = x->snapshot ? read_strategy_name(p->read_strategy) : NULL;
     summary->peak_kb = p->account.peak_bytes / 1024;
     const struct plan *bytes = exec_plan_bytes(p->plan->exec);
     summary->predicted_ms = x->show.costs ? (double)plan_guard_predict_us(bytes) / 1e3 : 0;

@@ -113,7 +113,8 @@ static int gather(struct copying *c, uint32_t db_oid, struct err *err)
     }
     int rc = ddl_use_read(d, oids, c->n, err);
     if (!rc)
-        rc = kv_stmt_begin_all_groups(d->task, d->txn, NULL, 0, NULL, &c->read, err);
+        rc = kv_statement_begin(d->task, d->txn, &(struct kv_statement){.reads_other_tables = true},
+                                &c->read, NULL, err);
     return rc || d->s->txn.isolation == KV_READ_COMMITTED
                ? rc
                : kv_read_latest(d->task, d->txn, NULL, 0, &c->read, err);

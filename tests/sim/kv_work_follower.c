@@ -5,7 +5,6 @@
  * Every snapshot must equal what the leaders have at the same timestamp, and a transaction must see
  * its own writes.
  */
-#include "storage/kv_follower.h"
 #include "tests/sim/kv_work_int.h"
 
 enum { CLOCK_OFFSET_MS = 250 };
@@ -48,14 +47,10 @@ static int begin_query(struct client *c, struct kv_txn *txn, const struct kv_row
                        uint64_t staleness_ms, struct kv_read *read)
 {
     const struct kv_schema *schemas[] = {&t->schema};
-    struct kv_follower_statement query = {.schemas = schemas, .n_schemas = 1};
-    struct kv_follower_choice choice;
-    bool is_local;
-    if (!(staleness_ms &&
-          kv_follower_choose_stale(c->task, txn, &query, staleness_ms * 1000, &choice)) &&
-        !kv_follower_choose(c->task, txn, &query, &choice))
-        return statement(c, txn, t, NULL, read);
-    return kv_stmt_begin_on_follower(c->task, txn, &query, &choice, read, &is_local, &c->err);
+    struct kv_statement query = {.schemas = schemas, .n_schemas = 1, .allows_follower = true};
+    if (staleness_ms)
+        query.stale = kv_find_stale_snapshot(c->task, txn, &query, staleness_ms * 1000);
+    return begin_described(c, txn, &query, read);
 }
 
 static int read_table(struct client *c, struct kv_txn *txn, const struct kv_read *read,

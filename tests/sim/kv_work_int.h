@@ -5,9 +5,9 @@
 
 #include "base/runtime/core.h"
 #include "base/runtime/env.h"
-#include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_journal.h"
 #include "storage/kv_statement_snapshot.h"
+#include "storage/txn/gateway/kv_txn.h"
 #include "tests/sim/kv_skew.h"
 #include "tests/sim/kv_work.h"
 
@@ -136,17 +136,29 @@ static inline struct kv_txn *begin(struct client *c, enum kv_isolation isolation
     return kv_txn_begin(c->kv, &options);
 }
 
+/* Begins a statement as the SQL layer does. */
+static inline int begin_described(struct client *c, struct kv_txn *txn,
+                                  const struct kv_statement *described, struct kv_read *read)
+{
+    struct kv_statement_start start;
+    int code = kv_statement_begin(c->task, txn, described, read, &start, &c->err);
+    while (code && kv_txn_retry(txn) == KV_RETRY_GATE) {
+        code = kv_table_lock_wait(c->task, txn, &c->err);
+        if (!code)
+            code = kv_statement_begin(c->task, txn, described, read, &start, &c->err);
+    }
+
+    if (!code && start.strategy == READ_FIRST_SCAN)
+        kv_snapshot_defer(txn, read);
+    kv_txn_check(txn);
+    return code;
+}
+
 static inline int statement(struct client *c, struct kv_txn *txn, const struct kv_rows_table *a,
                             const struct kv_rows_table *b, struct kv_read *read)
 {
     const struct kv_schema *schemas[] = {&a->schema, b ? &b->schema : NULL};
-    int code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
-    while (code && kv_txn_retry(txn) == KV_RETRY_GATE) {
-        code = kv_table_lock_wait(c->task, txn, &c->err);
-        if (!code)
-            code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
-    }
-    return code;
+    return begin_described(c, txn, &(struct kv_statement){schemas, .n_schemas = b ? 2 : 1}, read);
 }
 
 /* Returns whether the clients of this run combine snapshot acquisition and locks with scans. */
@@ -161,14 +173,10 @@ static inline int scanning_statement(struct client *c, struct kv_txn *txn,
                                      const struct kv_rows_table *table, struct kv_read *read)
 {
     const struct kv_schema *schema = &table->schema;
-    if (c->w->world.seed % 5 == 2)
-        kv_snapshot_precede_commits(txn);
-    if (!combines_scans(c) || !kv_may_defer_snapshot(txn, &schema, 1, KV_SNAPSHOT_FOR_ONE_SCAN))
-        return statement(c, txn, table, NULL, read);
-    int code = kv_stmt_begin_provisional(c->task, txn, &schema, 1, NULL, read, &c->err);
-    if (!code)
-        kv_snapshot_defer(txn, read);
-    return code;
+    struct kv_statement scan = {&schema, 1, .use = KV_SNAPSHOT_FOR_ONE_SCAN,
+                                .can_retry = combines_scans(c),
+                                .avoids_lock_waits = c->w->world.seed % 5 == 2};
+    return begin_described(c, txn, &scan, read);
 }
 
 #endif

@@ -5,12 +5,6 @@
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_lock_ahead.h"
 
-bool kv_may_defer_snapshot(const struct kv_txn *txn, const struct kv_schema *const *schemas,
-                           uint32_t n_schemas, enum kv_snapshot_use use)
-{
-    return false;
-}
-
 void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
 {
     assert(!"the in-memory store gives out no provisional snapshot");

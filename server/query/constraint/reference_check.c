@@ -8,9 +8,9 @@
 #include "server/monitor/counters.h"
 #include "server/query/constraint/foreign.h"
 #include "server/query/plan/plan_cache.h"
-#include "storage/kv_deferred_snapshot.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_retry.h"
+#include "storage/kv_statement_snapshot.h"
 
 /* One attempt to lock the rows of some references. */
 struct locking {
@@ -84,13 +84,10 @@ static int get_plan(struct locking *l, const struct reference *reference, struct
 /* Under READ COMMITTED, a check does not use the statement's snapshot. */
 static int begin_statement(struct locking *l, const struct cached_plan *plan, struct err *err)
 {
-    struct kv_txn *txn = session_kv(l->s);
-    uint32_t count;
-    const struct kv_schema *const *schemas = exec_plan_schemas(plan->exec, &count);
-    if (kv_may_defer_snapshot(txn, schemas, count, KV_SNAPSHOT_UNUSED))
-        return kv_stmt_begin_provisional(l->task, txn, schemas, count, plan->schema_locks, &l->read,
-                                         err);
-    return kv_stmt_begin(l->task, txn, schemas, count, plan->snapshot_modes, &l->read, err);
+    struct kv_statement statement = {
+        .modes = plan->snapshot_modes, .use = KV_SNAPSHOT_UNUSED, .can_retry = true};
+    statement.schemas = exec_plan_schemas(plan->exec, &statement.n_schemas);
+    return kv_statement_begin(l->task, session_kv(l->s), &statement, &l->read, NULL, err);
 }
 
 /* ---- locking ---- */

@@ -8,7 +8,7 @@
 
 #include "executor/batch_store.h"
 #include "server/query/plan/planning.h"
-#include "storage/kv_follower.h"
+#include "storage/kv_statement_snapshot.h"
 
 /* FAILED: has nothing more to give, even after a ROLLBACK TO that it outlives. */
 enum portal_state { PORTAL_NEW, PORTAL_OPEN, PORTAL_DONE, PORTAL_FAILED };
@@ -45,9 +45,10 @@ struct portal {
     struct mem_account account;
     struct session_host host;
     struct catalog_view view;           /* counted catalog; search path copied */
-    struct kv_follower_choice follower; /* See portal_follower.h. */
+    struct kv_stale_snapshot stale;     /* See portal_follower.h. */
     bool may_be_stale;                  /* max_read_staleness applies to the statement. */
     bool reads_locally;                 /* No part of the plan is sent to the leaders. */
+    uint8_t read_strategy;              /* The enum read_strategy of the last attempt. */
     struct kv_read read;
     /* Of a routine's: the read_seq of the statement whose writes it must not see, and the clock of
      * the client's statement. 0: its own. */

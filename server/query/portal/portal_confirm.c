@@ -29,8 +29,7 @@ static int confirm(struct task *task, struct session *s, const struct portal *p,
     if (!locks || catalog_lease_held_since(s->node, locks->since_us))
         return 0;
     /* A stale read must work on a node that is cut off. */
-    bool is_covered =
-        p->follower.kind == KV_FOLLOWER_STALE && catalog_lease_covers(s->node, p->read.read_ts);
+    bool is_covered = p->stale.is_found && catalog_lease_covers(s->node, p->read.read_ts);
     if (!is_covered && catalog_lease_hold(task, s->node, err))
         return err->code;
     if (store_is_unrevoked_since(s->node->store, locks->since_us))

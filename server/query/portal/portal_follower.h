@@ -1,4 +1,4 @@
-/* portal_follower.h: decides which statements read the replicas on their own node
+/* portal_follower.h: decides which statements may read an older snapshot
  * (transactions.md, F1 to F9). */
 #ifndef CAIRN_SERVER_QUERY_PORTAL_PORTAL_FOLLOWER_H
 #define CAIRN_SERVER_QUERY_PORTAL_PORTAL_FOLLOWER_H
@@ -9,7 +9,7 @@
  * may only describe the statement, which is planned again when it runs. */
 int portal_plan_for_description(struct task *task, struct session *s, struct prepared *pr,
                                 struct cached_plan **out, struct err *err) MUST_CHECK;
-/* Resets p->follower for the portal's plan. Returns true if the statement will read an older
+/* Sets p->stale for the portal's plan. Returns true if the statement will read an older
  * snapshot under max_read_staleness. */
 bool portal_choose_stale(struct task *task, struct session *s, struct portal *p);
 /* Calls `plan` and then portal_choose_stale. Only a stale read without volatile functions may keep
@@ -18,12 +18,5 @@ int portal_plan_and_choose_stale(struct task *task, struct session *s, struct po
                                  int (*plan)(struct task *, struct session *, struct portal *,
                                              struct err *),
                                  struct err *err) MUST_CHECK;
-/* Must follow portal_choose_stale. Returns whether the statement is to begin with
- * portal_begin_on_follower instead of kv_stmt_begin. */
-bool portal_choose_follower(struct session *s, struct portal *p);
-int portal_begin_on_follower(struct task *task, struct session *s, struct portal *p,
-                             struct err *err) MUST_CHECK;
-/* Follows kv_stmt_begin_provisional for a plan that consists of one scan. */
-void portal_allow_shard_lease(struct session *s, const struct portal *p);
 
 #endif

@@ -1,12 +1,9 @@
-/* portal_snapshot.c: chooses the snapshot with which a portal's statement reads. */
+/* portal_snapshot.c: begins a portal's statement. read_strategy.c chooses its snapshot. */
 #include "server/query/portal/portal_snapshot.h"
 
 #include "base/config/optimization.h"
 #include "executor/exec_snapshot.h"
-#include "server/query/portal/portal_follower.h"
 #include "server/session/session_standby.h"
-#include "storage/kv_closed_snapshot.h"
-#include "storage/kv_reference.h"
 #include "storage/kv_retry.h"
 #include "storage/kv_statement_snapshot.h"
 
@@ -44,7 +41,7 @@ static int refuse_stale_input(struct session *s, struct portal *writer, struct e
 {
     bool is_stale = false;
     for (const struct portal *caller = s->running; caller; caller = caller->caller)
-        is_stale |= caller->follower.kind == KV_FOLLOWER_STALE;
+        is_stale |= caller->stale.is_found;
     if (!is_stale || session_stays_read_only(s))
         return 0;
     writer->snapshot.caller_restarts = true;
@@ -83,84 +80,68 @@ static bool is_short(const struct cached_plan *plan)
                (float)(plan->command == PLAN_SELECT ? 1 : WRITE_FACTOR);
 }
 
-/* Begins a statement of a STABLE routine. Without `shared`, it is the routine's first statement. */
-static int begin_in_routine(struct task *task, struct session *s, struct portal *p,
-                            const struct kv_read *shared, struct err *err)
+bool portal_is_plain_query(const struct session *s, const struct portal *p)
 {
-    uint32_t n;
-    const struct kv_schema *const *schemas = exec_plan_schemas(p->plan->exec, &n);
-    const uint8_t *modes = p->plan->schema_locks;
-    /* As under REPEATABLE READ, the scans themselves check the table locks. */
-    bool asks_nothing = shared && p->plan->flags & PLAN_READ_ONLY &&
-                        kv_may_defer_snapshot(session_kv(s), schemas, n, KV_SNAPSHOT_UNUSED);
-    int rc = p->follower.kind == KV_FOLLOWER_STALE ? portal_begin_on_follower(task, s, p, err)
-             : asks_nothing
-                 ? kv_stmt_begin_provisional(task, session_kv(s), schemas, n, modes, &p->read, err)
-             : shared
-                 ? kv_stmt_begin(task, session_kv(s), schemas, n, modes, &p->read, err)
-                 : kv_stmt_begin_all_groups(task, session_kv(s), schemas, n, modes, &p->read, err);
-    if (!rc && shared)
-        kv_read_share(&p->read, shared);
-    else if (!rc)
-        *p->snapshot.of_routine = p->read;
-    return rc;
+    return p->plan->command == PLAN_SELECT && p->plan->flags & PLAN_READ_ONLY &&
+           !s->txn.reads_latest && !s->txn.ddl;
+}
+
+struct kv_statement portal_describe_statement(const struct session *s, const struct portal *p,
+                                              bool can_retry)
+{
+    const struct cached_plan *plan = p->plan;
+    uint32_t n_schemas;
+    const struct kv_schema *const *schemas = exec_plan_schemas(plan->exec, &n_schemas);
+
+    /* The first statement of a STABLE routine that reads a table takes the snapshot for all. */
+    bool serves_routine = p->snapshot.of_routine && n_schemas;
+    bool is_in_stable_routine = p->read_seq || p->snapshot.of_routine;
+    bool is_volatile = plan->flags & PLAN_VOLATILE;
+
+    return (struct kv_statement){
+        .schemas = schemas,
+        .n_schemas = n_schemas,
+        .modes = plan->snapshot_modes,
+        .shared = find_shared(s, p),
+        .stale = p->stale,
+        .use = exec_plan_snapshot_use(plan->exec),
+        .reads_other_tables = plan->flags & PLAN_CALLS_STABLE || serves_routine,
+        .reads_latest = s->txn.reads_latest,
+        .is_read_only = plan->flags & PLAN_READ_ONLY,
+        .allows_follower = portal_is_plain_query(s, p) && !is_volatile && !is_in_stable_routine,
+        .is_nested = s->running != NULL,
+        .loads_rows = p->source != NULL,
+        .can_retry = can_retry,
+        .needs_final = needs_final_snapshot(p, can_retry),
+        .avoids_lock_waits = plan->flags & PLAN_AVOIDS_LOCK_WAITS,
+        .is_short = is_short(plan),
+    };
 }
 
 int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
                          bool *is_provisional, struct err *err)
 {
-    struct kv_txn *kv = session_kv(s);
-    uint32_t n;
-    const struct kv_schema *const *schemas = exec_plan_schemas(p->plan->exec, &n);
-    const uint8_t *modes = p->plan->schema_locks;
-    const struct kv_read *shared = find_shared(s, p);
-    bool can_retry = *is_provisional, calls_stable = p->plan->flags & PLAN_CALLS_STABLE;
-    bool is_read_committed = s->txn.isolation == KV_READ_COMMITTED;
-    p->snapshot.is_shared = shared != NULL;
-    p->snapshot.may_restart = *is_provisional = false;
-    if (n && s->txn.isolation == KV_SERIALIZABLE && refuse_standby(s, err))
-        return err->code;
-    if (s->running && !(p->plan->flags & PLAN_READ_ONLY) && refuse_stale_input(s, p, err))
-        return err->code;
-    if (shared || (p->snapshot.of_routine && is_read_committed && (n || calls_stable)))
-        return begin_in_routine(task, s, p, shared, err);
+    struct kv_txn *txn = session_kv(s);
+    struct kv_statement statement = portal_describe_statement(s, p, *is_provisional);
+    p->snapshot.is_shared = statement.shared != NULL;
 
-    enum kv_snapshot_use use = exec_plan_snapshot_use(p->plan->exec);
-    bool scans = is_read_committed && n && use != KV_SNAPSHOT_UNUSED && !p->source;
-    bool finalizes = scans && needs_final_snapshot(p, can_retry);
-    bool uses_references = scans && !calls_stable && p->follower.kind != KV_FOLLOWER_STALE &&
-                           kv_reference_is_expected(kv, schemas, n, modes);
-    bool uses_follower = !uses_references && portal_choose_follower(s, p);
-    if (p->plan->flags & PLAN_AVOIDS_LOCK_WAITS)
-        kv_snapshot_precede_commits(kv);
-    if (can_retry && !finalizes && !uses_follower && !uses_references &&
-        kv_may_defer_snapshot(kv, schemas, n, use)) {
-        *is_provisional = true;
-        p->snapshot.may_restart = scans;
-        if (kv_stmt_begin_provisional(task, kv, schemas, n, modes, &p->read, err))
-            return err->code;
-        if (use == KV_SNAPSHOT_FOR_ONE_SCAN)
-            portal_allow_shard_lease(s, p);
-        return 0;
-    }
-    int rc = uses_follower ? portal_begin_on_follower(task, s, p, err)
-             : calls_stable
-                 ? kv_stmt_begin_all_groups(task, kv, schemas, n, modes, &p->read, err)
-                 : kv_stmt_begin(task, kv, schemas, n, p->plan->snapshot_modes, &p->read, err);
-    if (rc)
-        return rc;
-    if (s->txn.reads_latest && !is_read_committed)
-        return kv_read_latest(task, kv, schemas, n, &p->read, err);
-    bool stays_near = uses_references && kv_reference_is_local(kv, is_short(p->plan));
-    if (finalizes && !kv_read_is_final(&p->read)) {
-        p->reads_locally = stays_near; /* Only their leases close the later timestamp. */
-        return kv_read_finalize(task, kv, &p->read, err);
-    }
-    if (!uses_follower)
-        p->reads_locally =
-            stays_near || (is_short(p->plan) && kv_closed_snapshot_is_local(kv, &p->read));
-    p->snapshot.may_restart = scans && !finalizes && !calls_stable &&
-                              (!kv_read_is_final(&p->read) || OPTIMIZATION(snapshot_not_final));
+    if (statement.n_schemas && s->txn.isolation == KV_SERIALIZABLE && refuse_standby(s, err))
+        return err->code;
+    if (statement.is_nested && !statement.is_read_only && refuse_stale_input(s, p, err))
+        return err->code;
+
+    struct kv_statement_start start;
+    if (kv_statement_begin(task, txn, &statement, &p->read, &start, err))
+        return err->code;
+    p->read_strategy = (uint8_t)start.strategy;
+    p->reads_locally = start.reads_locally;
+    p->snapshot.may_restart = start.may_restart;
+    *is_provisional = start.strategy == READ_FIRST_SCAN || start.strategy == READ_WRITE_ONLY;
+
+    /* The routine's later statements share this snapshot. */
+    bool is_new_for_all = statement.reads_other_tables && !statement.shared;
+    if (p->snapshot.of_routine && is_new_for_all && s->txn.isolation == KV_READ_COMMITTED)
+        *p->snapshot.of_routine = p->read;
     return 0;
 }
 

@@ -1,10 +1,15 @@
-/* portal_snapshot.h: chooses the snapshot with which a portal's statement reads
+/* portal_snapshot.h: describes a portal's statement, so that the gateway can choose its snapshot
  * (transactions.md, R16 to R18). */
 #ifndef CAIRN_SERVER_QUERY_PORTAL_PORTAL_SNAPSHOT_H
 #define CAIRN_SERVER_QUERY_PORTAL_PORTAL_SNAPSHOT_H
 
 #include "server/query/portal/portal.h"
 
+/* Returns whether the statement is a query that neither locks rows nor needs the latest ones. */
+bool portal_is_plain_query(const struct session *s, const struct portal *p);
+/* Returns everything about the planned statement that decides its enum read_strategy. */
+struct kv_statement portal_describe_statement(const struct session *s, const struct portal *p,
+                                              bool can_retry);
 /* Begins the portal's statement in the storage layer and fills p->read. The caller sets
  * *is_provisional if the statement will run at once and can be retried. The flag stays set only if
  * the snapshot is provisional, and the caller must then call exec_defer_snapshot. Fails with

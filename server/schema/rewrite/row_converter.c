@@ -91,7 +91,8 @@ static int take_snapshot(struct row_converter *c, const struct kv_schema *source
         !(plan_head(exec_plan_bytes(c->plan))->flags & PLAN_CALLS_STABLE))
         return ddl_read_latest(d, source, &c->read, err);
     d->s->txn.command_read = &c->read;
-    return kv_stmt_begin_all_groups(d->task, d->txn, &source, 1, NULL, &c->read, err);
+    struct kv_statement statement = {&source, 1, .reads_other_tables = true};
+    return kv_statement_begin(d->task, d->txn, &statement, &c->read, NULL, err);
 }
 
 static int copy_rows(struct row_converter *c, struct err *err)

@@ -14,6 +14,7 @@
 #ifndef CAIRN_STORAGE_TXN_KV_READ_H
 #define CAIRN_STORAGE_TXN_KV_READ_H
 
+#include "base/buf.h"
 #include "storage/kv.h"
 
 /* As the only element of kv_read.opened, this stands for all groups (transactions.md, R12). It
@@ -50,6 +51,20 @@ static inline const struct kv_hold *kv_read_hold(const struct kv_read *read, uin
 static inline bool kv_txn_id_equal(const struct kv_txn_id *a, const struct kv_txn_id *b)
 {
     return a->number == b->number && a->gateway == b->gateway && a->boot_epoch == b->boot_epoch;
+}
+/* Messages and log entries encode an ID in these 16 bytes. */
+static inline void kv_txn_id_put(struct buf *out, const struct kv_txn_id *id)
+{
+    buf_put_le32(out, id->gateway);
+    buf_put_le32(out, id->boot_epoch);
+    buf_put_le64(out, id->number);
+}
+static inline struct kv_txn_id kv_txn_id_take(struct buf_reader *in)
+{
+    struct kv_txn_id id = {.gateway = buf_take_le32(in)};
+    id.boot_epoch = buf_take_le32(in);
+    id.number = buf_take_le64(in);
+    return id;
 }
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_advisory.h"
-#include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 #define POLL_NS (50 * TXN_MS)

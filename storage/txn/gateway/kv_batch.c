@@ -5,7 +5,7 @@
 #include "base/config/optimization.h"
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_certify.h"
-#include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/route/txn_buffer.h"
 
 /* ---- combined requests ---- */
@@ -152,7 +152,7 @@ static bool statement_writes(const struct kv_txn *txn, storage_id table)
 
 void kv_forgo_announcements(struct kv_txn *txn)
 {
-    txn->statement.unannounced_statement = txn->statement.number;
+    txn->statement.forgoes_announcements = true;
 }
 
 uint64_t kv_count_ranges(struct kv_txn *txn, uint32_t count)
@@ -162,7 +162,7 @@ uint64_t kv_count_ranges(struct kv_txn *txn, uint32_t count)
 
 void kv_expect_further_waits(struct kv_txn *txn)
 {
-    txn->statement.waiting_statement = txn->statement.number;
+    txn->statement.expects_further_waits = true;
 }
 
 uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uint32_t group,
@@ -170,7 +170,7 @@ uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uin
 {
     if (read && read->read_seq <= txn->statement.seq)
         return 0; /* An earlier statement, such as a cursor, is locking the rows. */
-    if (txn->statement.unannounced_statement == txn->statement.number)
+    if (txn->statement.forgoes_announcements)
         return 0;
     bool may_buffer = mode >= KV_LOCK_NO_KEY_UPDATE && OPTIMIZATION(buffered_writes) &&
                       kv_group_needs_message(txn->kv, group) && !txn->ssi.is_requested &&
@@ -178,7 +178,7 @@ uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uin
                       !kv_txn_private(txn, table->id) &&
                       store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
                       statement_writes(txn, table->id);
-    if (may_buffer && read && txn->statement.waiting_statement == txn->statement.number &&
+    if (may_buffer && read && txn->statement.expects_further_waits &&
         store_level(txn->kv->store) >= LOCK_RECHECK_LEVEL)
         return TXN_CALL_FOR_WRITE | TXN_CALL_UNLESS_CHANGED;
     return may_buffer ? TXN_CALL_FOR_WRITE : 0;

@@ -44,13 +44,8 @@ uint8_t kv_serial_enroll_flags(const struct kv_txn *txn);
  * reads and writes of a transaction that has not enrolled. */
 int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
                      struct err *err) MUST_CHECK;
-/* Notes the groups of the statement that begins, and enrolls in them if they are few. */
-int kv_serial_enroll_statement(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* Enrolls in all noted groups, for the scans that run on other cores or nodes. */
 int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
-/* Fails with system_error (58000) if the statement that begins uses a group that was skipped when
- * txn->ssi.safe_snapshot was checked. */
-int kv_serial_check_skipped(const struct kv_txn *txn, struct err *err) MUST_CHECK;
 
 /* Waits until the snapshot of a READ ONLY DEFERRABLE transaction is known to be safe or unsafe
  * (transactions.md, V9). Sets *again if the transaction needs a new snapshot. Otherwise the
@@ -62,5 +57,10 @@ int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err) MU
 /* Notifies the leaders that the transaction has ended, without waiting for them (transactions.md,
  * V6). `commit_ts` is 0 if the transaction wrote nothing. */
 void kv_serial_end(struct task *task, struct kv_txn *txn, bool committed, hlc_time commit_ts);
+
+/* Registers the groups of a statement that has its snapshot. Fails if one is unavailable. */
+int kv_serial_begin_statement(struct task *task, struct kv_txn *txn,
+                              const struct kv_schema *const *schemas, uint32_t n_schemas,
+                              struct err *err) MUST_CHECK;
 
 #endif

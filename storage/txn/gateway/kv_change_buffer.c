@@ -8,7 +8,6 @@
 #include "base/config/optimization.h"
 #include "storage/kv_table_lock.h"
 #include "storage/txn/gateway/kv_batch.h"
-#include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/route/txn_buffer.h"
 

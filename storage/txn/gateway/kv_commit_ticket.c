@@ -93,9 +93,8 @@ void kv_txn_usage(const struct kv_txn *txn, struct kv_usage *out)
     out->n_groups = 0;
     for (uint32_t i = 0; i < txn->n_parts; i++)
         add_group(out, txn->parts[i].group, (uint32_t)txn->parts[i].request + 1);
-    for (size_t at = 0; at + sizeof(uint32_t) <= txn->statement.named_groups.len;
-         at += sizeof(uint32_t))
-        add_group(out, load_le32(txn->statement.named_groups.data + at), 0);
+    for (uint32_t i = 0; i < txn->statement.n_groups; i++)
+        add_group(out, txn->statement.groups[i], 0);
     /* Reads are not counted by group, so each group gets an equal share of the statements. */
     for (uint32_t i = 0; i < out->n_groups; i++)
         out->requests[i] += (txn->statement.number + out->n_groups - 1) / out->n_groups;

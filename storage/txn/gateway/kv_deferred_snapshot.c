@@ -1,50 +1,12 @@
-/* kv_deferred_snapshot.c: decides whether a statement's snapshot is deferred, and acquires it with
- * separate requests where a scan cannot carry it (storage/kv_deferred_snapshot.h). */
+/* kv_deferred_snapshot.c: acquires a deferred snapshot with separate
+ * requests where a scan cannot carry it (storage/kv_deferred_snapshot.h). */
 #include <assert.h>
 
-#include "base/config/optimization.h"
 #include "storage/kv_deferred_snapshot.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_first_scan.h"
-
-bool kv_group_is_remote(struct kv *kv, uint32_t group)
-{
-    const struct txn_group *g = txn_local_group(kv, group);
-    return !g || !g->leading;
-}
-
-bool kv_group_needs_message(struct kv *kv, uint32_t group)
-{
-    return kv_group_is_remote(kv, group) ||
-           (OPTIMIZATION(combined_core_requests) && !txn_group_is_here(txn_local_group(kv, group)));
-}
-
-bool kv_may_defer_snapshot(const struct kv_txn *txn, const struct kv_schema *const *schemas,
-                           uint32_t n_schemas, enum kv_snapshot_use use)
-{
-    if (use == KV_SNAPSHOT_AT_START || txn->options.isolation != KV_READ_COMMITTED ||
-        store_level(txn->kv->store) < KV_LEVEL_ROUND_TRIPS)
-        return false;
-    uint32_t last = 0;
-    bool is_remote = false, is_spread = false;
-    for (uint32_t i = 0; i < n_schemas; i++) {
-        uint32_t n_shards = kv_is_temp(schemas[i]->id) ? 0 : schemas[i]->n_shards;
-        for (uint32_t shard = 0; shard < n_shards && !(is_remote && is_spread); shard++) {
-            uint32_t group = kv_group_of(txn->kv, schemas[i], shard);
-            is_remote |= group != last && kv_group_is_remote(txn->kv, group);
-            is_spread |= last && group != last;
-            last = group;
-        }
-    }
-    if (!is_remote)
-        return false;
-    if (use == KV_SNAPSHOT_UNUSED || !is_spread)
-        return OPTIMIZATION(snapshot_with_first_request);
-    /* A later scan in a group that was not asked would restart for every recent commit (R4). */
-    return use == KV_SNAPSHOT_FOR_ONE_SCAN && OPTIMIZATION(open_needed_groups);
-}
 
 void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
 {
@@ -72,7 +34,8 @@ void kv_snapshot_publish(struct kv_txn *txn)
 int kv_snapshot_acquire_from(struct task *task, struct kv_txn *txn, const uint32_t *groups,
                              uint32_t n_groups, struct err *err)
 {
-    int code = kv_closed_snapshot_acquire(task, txn, groups, n_groups, false, err);
+    struct kv_open_request request = {groups, n_groups, .begins_statement = true};
+    int code = kv_follower_open_closed(task, txn, request, err);
     if (!code)
         kv_snapshot_publish(txn);
     return code;
@@ -82,12 +45,7 @@ int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err)
 {
     if (!txn->reads.deferred)
         return 0;
-    uint32_t groups[TXN_GROUP_ID_MAX];
-    uint32_t n = (uint32_t)(txn->statement.named_groups.len / sizeof *groups);
-    assert(n <= TXN_GROUP_ID_MAX);
-    for (uint32_t i = 0; i < n; i++)
-        groups[i] = load_le32(txn->statement.named_groups.data + i * sizeof *groups);
-    return kv_snapshot_acquire_from(task, txn, groups, n, err);
+    return kv_snapshot_acquire_from(task, txn, txn->statement.groups, txn->statement.n_groups, err);
 }
 
 /* ---- plan fragments on other nodes ----
@@ -98,11 +56,10 @@ int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err)
 
 bool kv_snapshot_delegate(const struct kv_txn *txn, const struct kv_read *read, struct buf *out)
 {
-    if (txn->reads.deferred != read || txn->statement.named_groups.len != sizeof(uint32_t) ||
-        !OPTIMIZATION(snapshot_with_first_request))
+    if (txn->reads.deferred != read || txn->statement.n_groups != 1)
         return false;
     if (out) {
-        buf_put(out, txn->statement.named_groups.data, txn->statement.named_groups.len);
+        buf_put_le32(out, txn->statement.groups[0]);
         buf_put(out, txn->statement.tables.data, txn->statement.tables.len);
     }
     return true;
@@ -139,7 +96,7 @@ int kv_snapshot_adopt(struct kv_txn *txn, struct buf_reader answer, struct err *
     if (answer.bad || !txn->reads.deferred || read_ts < txn->reads.deferred->read_ts)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "snapshot of a fragment is malformed");
     (void)!hlc_merge(txn->kv->hlc, read_ts);
-    kv_txn_adopt_snapshot(txn, load_le32(txn->statement.named_groups.data), read_ts, answer.at,
+    kv_txn_adopt_snapshot(txn, txn->statement.groups[0], read_ts, answer.at,
                           buf_reader_left(&answer));
     kv_snapshot_publish(txn);
     return 0;

@@ -72,18 +72,11 @@ int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *grou
     return task_group_wait(task, &children, err);
 }
 
-static uint32_t list_named_groups(const struct kv_txn *txn, uint32_t *groups)
+/* Notes the groups of the statement that begins, and enrolls in them if they are few. */
+static int enroll_statement(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    uint32_t n = (uint32_t)(txn->statement.named_groups.len / sizeof *groups);
-    for (uint32_t i = 0; i < n; i++)
-        groups[i] = load_le32(txn->statement.named_groups.data + i * sizeof *groups);
-    return n;
-}
-
-int kv_serial_enroll_statement(struct task *task, struct kv_txn *txn, struct err *err)
-{
-    uint32_t groups[TXN_GROUP_ID_MAX];
-    uint32_t n = list_named_groups(txn, groups);
+    const uint32_t *groups = txn->statement.groups;
+    uint32_t n = txn->statement.n_groups;
     for (uint32_t i = 0; i < n; i++) {
         kv_serial_reserve(txn, groups[i]);
         struct kv_enrollment *enrollment = &txn->ssi.serial->groups[groups[i]];
@@ -103,11 +96,13 @@ int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *er
     return kv_serial_enroll(task, txn, groups, n, err);
 }
 
-int kv_serial_check_skipped(const struct kv_txn *txn, struct err *err)
+/* Fails with system_error (58000) if the statement that begins uses a group that was skipped when
+ * txn->ssi.safe_snapshot was checked. */
+static int check_skipped(const struct kv_txn *txn, struct err *err)
 {
     const struct kv_serial *serial = txn->ssi.safe_snapshot;
-    uint32_t groups[TXN_GROUP_ID_MAX];
-    uint32_t n = list_named_groups(txn, groups);
+    const uint32_t *groups = txn->statement.groups;
+    uint32_t n = txn->statement.n_groups;
     for (uint32_t i = 0; i < n; i++) {
         if (groups[i] > serial->n_groups || !serial->groups[groups[i]].is_skipped)
             continue;
@@ -115,5 +110,21 @@ int kv_serial_check_skipped(const struct kv_txn *txn, struct err *err)
                 "group %u had no leader when the deferrable transaction began", groups[i]);
         return kv_hint_lost_group(groups[i], err);
     }
+    return 0;
+}
+
+int kv_serial_begin_statement(struct task *task, struct kv_txn *txn,
+                              const struct kv_schema *const *schemas, uint32_t n_schemas,
+                              struct err *err)
+{
+    if (txn->ssi.safe_snapshot && check_skipped(txn, err))
+        return err->code;
+    if (!txn->ssi.serial)
+        return 0;
+
+    if (txn->ssi.serial->is_lazy && enroll_statement(task, txn, err))
+        return err->code;
+    for (uint32_t i = 0; i < n_schemas; i++)
+        kv_serial_use(txn, schemas[i]);
     return 0;
 }

@@ -12,7 +12,7 @@
 #include "base/rpc/rpc_replaced.h"
 #include "storage/kv_export.h"
 #include "storage/kv_statement_snapshot.h"
-#include "storage/txn/gateway/kv_lazy_snapshot.h"
+#include "storage/txn/gateway/kv_snapshot.h"
 
 enum { EXPORT_EVERY_GROUP = 1 << 30 };
 
@@ -95,19 +95,12 @@ void kv_export_register(struct kv *kv)
 
 static void install_snapshot(struct kv_txn *txn, hlc_time ts, uint32_t n_groups)
 {
-    uint32_t opened[TXN_GROUP_ID_MAX];
-    if (n_groups == EXPORT_EVERY_GROUP) {
-        kv_txn_set_every_group_opened(txn);
-    } else {
-        for (uint32_t i = 0; i < n_groups; i++)
-            opened[i] = PLACE_SYSTEM_GROUP + i;
-        kv_txn_set_opened(txn, opened, n_groups);
-    }
     hlc_merge_trusted(txn->kv->hlc, ts);
-    txn->snapshot.read_ts = ts;
-    txn->reads.oldest_ts =
-        txn->reads.oldest_ts && txn->reads.oldest_ts < ts ? txn->reads.oldest_ts : ts;
-    txn->snapshot.n_pending = 0;
+    if (n_groups == EXPORT_EVERY_GROUP)
+        kv_txn_set_snapshot(txn, ts, KV_EVERY_GROUP, 1);
+    else
+        kv_txn_set_snapshot(txn, ts, PLACE_SYSTEM_GROUP, n_groups);
+
     /* Only a transaction's first statement may retry with a newer snapshot. Advance the statement
      * count so that no statement replaces the imported snapshot. */
     txn->statement.number += 2;

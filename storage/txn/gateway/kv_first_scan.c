@@ -32,13 +32,9 @@ int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *e
         return 0;
     }
     uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
-    for (uint32_t i = 0; i < scan->n_streams && !kv_is_temp(scan->spec->schema->id); i++) {
-        uint32_t at = 0;
-        while (at < n && groups[at] != scan->streams[i].group)
-            at++;
-        if (at == n)
-            groups[n++] = scan->streams[i].group;
-    }
+    for (uint32_t i = 0; i < scan->n_streams && !kv_is_temp(scan->spec->schema->id); i++)
+        kv_groups_add(groups, &n, scan->streams[i].group);
+
     int code = n ? kv_snapshot_acquire_from(task, txn, groups, n, err)
                  : kv_snapshot_acquire(task, txn, err);
     if (!code)

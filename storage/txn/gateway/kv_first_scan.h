@@ -22,10 +22,6 @@ int kv_first_scan_send(struct task *task, struct kv_stream *stream, uint32_t row
 bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *request,
                           const uint32_t *rows, uint32_t n, struct buf *answer);
 
-/* Returns whether another node leads the group, as far as this node knows. */
-bool kv_group_is_remote(struct kv *kv, uint32_t group);
-/* Returns whether the group's leader is on another node or on another core. */
-bool kv_group_needs_message(struct kv *kv, uint32_t group);
 /* Acquires the deferred snapshot from the given groups, and fails as kv_stmt_begin does. */
 int kv_snapshot_acquire_from(struct task *task, struct kv_txn *txn, const uint32_t *groups,
                              uint32_t n_groups, struct err *err) MUST_CHECK;

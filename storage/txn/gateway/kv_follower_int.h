@@ -2,33 +2,34 @@
 #ifndef CAIRN_STORAGE_TXN_KV_FOLLOWER_INT_H
 #define CAIRN_STORAGE_TXN_KV_FOLLOWER_INT_H
 
-#include "storage/kv_follower.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_scan.h"
+#include "storage/txn/gateway/kv_snapshot.h"
+#include "storage/txn/gateway/read_strategy.h"
 #include "storage/txn/route/read_index_request.h"
-
-/* This is txn->follower.start in kv_stmt_begin_on_follower and kv_closed_snapshot_acquire. */
-struct kv_follower_start {
-    const struct kv_follower_choice *choice;
-    struct table_list tables;
-    hlc_time wanted_ts; /* As in read_index_open. `choice` is NULL if this is set. */
-};
 
 /* Returns whether a replica, which knows no uncommitted rows, may serve the table to the
  * transaction (transactions.md, F3). */
 bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema);
-/* Returns true if the statement has a snapshot that needs no request, and installs it. */
-bool kv_follower_take_snapshot(struct kv_txn *txn);
+/* Sets lease_ts and read_index_pays for a statement in one group. The call counts as a read of its
+ * tables, and may request read leases on them in the background. */
+void kv_follower_examine(struct task *task, struct kv_txn *txn,
+                         const struct kv_statement *statement, struct read_facts *facts);
+/* Makes the timestamp of read leases in the group the transaction's snapshot. */
+void kv_follower_take_lease(struct kv_txn *txn, uint32_t group, hlc_time ts);
 /* Returns true if a read lease gives the deferred snapshot of a scan with a single remote stream,
  * and publishes that snapshot. */
 bool kv_follower_take_shard_lease(struct task *task, const struct kv_scan *scan);
-/* Sends a TXN_OP_OPEN of a statement for which txn->follower.start is set. */
-int kv_follower_open_group(struct task *task, struct kv_txn *txn, struct txn_call *call,
-                           struct txn_result *result, struct err *err) MUST_CHECK;
+/* Acquires the snapshot of a statement in one group together with a read index. */
+int kv_follower_open_read_index(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 
 /* Acts as kv_txn_open_groups for the statement that began last. If possible, the same requests make
  * the snapshot closed at this node's replicas of all the groups (F10). */
-int kv_closed_snapshot_acquire(struct task *task, struct kv_txn *txn, const uint32_t *groups,
-                               uint32_t count, bool are_all, struct err *err) MUST_CHECK;
+int kv_follower_open_closed(struct task *task, struct kv_txn *txn, struct kv_open_request request,
+                            struct err *err) MUST_CHECK;
+/* Returns whether other nodes lead some of the statement's groups, and this node's replicas can
+ * serve all its tables there at `read`. */
+bool kv_follower_is_closed(const struct kv_txn *txn, const struct kv_read *read);
 
 /* For a large scan or one in a plan fragment, asks the leaders for the closed timestamps with which
  * the local replicas can serve it (F4). It fails only if the statement is canceled. */
@@ -48,8 +49,11 @@ node_id kv_stream_find_nearest(const struct kv_stream *s);
 bool kv_reference_may_read(const struct kv_txn *txn, const struct kv_schema *schema,
                            uint32_t group);
 /* Fills txn->follower.references for a statement that begins. */
-void kv_reference_name(struct kv_txn *txn, const struct kv_schema *const *schemas,
-                       uint32_t n_schemas, const uint8_t *modes);
+void kv_reference_list(struct kv_txn *txn, const struct kv_statement *statement);
+/* Returns whether leases are likely to save the statement the request to a group. */
+bool kv_reference_is_expected(const struct kv_txn *txn);
+/* Returns whether such a statement should send no plan fragments. */
+bool kv_reference_is_local(const struct kv_txn *txn, bool is_short);
 /* Returns the lowest snapshot that the group allows if leases make it unnecessary to ask its leader
  * (F11), and otherwise 0. */
 hlc_time kv_reference_open(struct task *task, struct kv_txn *txn, uint32_t group);

@@ -1,7 +1,21 @@
 /* kv_groups.c: parallel requests to Raft groups. kv_groups_unlock is in kv_savepoint.c. */
 #include "storage/txn/gateway/kv_groups.h"
 
+#include "base/config/optimization.h"
 #include "base/runtime/fan_out.h"
+#include "storage/txn/group/txn_group.h"
+
+bool kv_group_is_remote(struct kv *kv, uint32_t group)
+{
+    const struct txn_group *g = txn_local_group(kv, group);
+    return !g || !g->leading;
+}
+
+bool kv_group_needs_message(struct kv *kv, uint32_t group)
+{
+    return kv_group_is_remote(kv, group) ||
+           (OPTIMIZATION(combined_core_requests) && !txn_group_is_here(txn_local_group(kv, group)));
+}
 
 struct request {
     struct kv_txn *txn;

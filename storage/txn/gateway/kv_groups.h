@@ -1,8 +1,22 @@
-/* kv_groups.h: sends one request of a transaction to several Raft groups in parallel. */
+/* kv_groups.h: lists Raft groups, and sends a transaction's requests to several of them. */
 #ifndef CAIRN_STORAGE_TXN_KV_GROUPS_H
 #define CAIRN_STORAGE_TXN_KV_GROUPS_H
 
 #include "storage/txn/gateway/kv_txn.h"
+
+/* Returns whether another node leads the group, as far as this node knows. */
+bool kv_group_is_remote(struct kv *kv, uint32_t group);
+/* Returns whether the group's leader is on another node or on another core. */
+bool kv_group_needs_message(struct kv *kv, uint32_t group);
+
+/* Appends the group to a list of *count groups, unless the list contains it. */
+static inline void kv_groups_add(uint32_t *groups, uint32_t *count, uint32_t group)
+{
+    for (uint32_t i = 0; i < *count; i++)
+        if (groups[i] == group)
+            return;
+    groups[(*count)++] = group;
+}
 
 /* Acts as kv_txn_request for each of the distinct groups, and discards the responses. The first
  * request that fails cancels the others. */

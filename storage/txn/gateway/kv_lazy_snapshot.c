@@ -6,8 +6,8 @@
 #include "base/config/optimization.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_cluster_version.h"
-#include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/route/kv_clock.h"
 #include "storage/txn/route/nearest_replica.h"
 
@@ -32,19 +32,11 @@ bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapsh
     return false;
 }
 
-void kv_txn_set_every_group_opened(struct kv_txn *txn)
+/* Raises the snapshot to a bound of all acknowledged commits, so that no group restarts a read. */
+static void raise_snapshot(struct kv_txn *txn, hlc_time bound)
 {
-    kv_txn_set_opened(txn, &(const uint32_t){KV_EVERY_GROUP}, 1);
-    txn->snapshot.n_pending = 0;
-}
-
-static void add_group(struct kv_snapshot_request *request, uint32_t group)
-{
-    for (uint32_t i = 0; i < request->n_groups; i++)
-        if (request->groups[i] == group)
-            return;
-    assert(request->n_groups < request->group_count);
-    request->groups[request->n_groups++] = group;
+    hlc_time ts = bound > txn->snapshot.read_ts ? bound : txn->snapshot.read_ts;
+    kv_txn_set_snapshot(txn, ts, KV_EVERY_GROUP, 1);
 }
 
 /* A table lock is in every group of its table (S5), so any one of them can check it. Transactions
@@ -56,7 +48,7 @@ static void add_one_group_of(const struct kv_txn *txn, struct kv_snapshot_reques
         uint32_t shard = (uint32_t)((txn->id.number + i) % schema->n_shards);
         uint32_t group = kv_group_of(txn->kv, schema, shard);
         if (kv_group_has_quorum(txn->kv, group)) {
-            add_group(request, group);
+            kv_groups_add(request->groups, &request->n_groups, group);
             return;
         }
     }
@@ -71,11 +63,12 @@ static void choose_few_groups(const struct kv_txn *txn, struct kv_snapshot_reque
     for (uint32_t i = 0; i < txn->n_parts; i++) {
         const struct kv_part *part = &txn->parts[i];
         if ((part->incarnation || part->gate) && part->group <= request->group_count)
-            add_group(request, part->group);
+            kv_groups_add(request->groups, &request->n_groups, part->group);
     }
-    for (uint32_t i = 0; request->begins_statement && i < request->n_schemas; i++) {
-        const struct kv_schema *schema = request->schemas[i];
-        if (!kv_is_temp(schema->id) && (!i || schema->home != request->schemas[i - 1]->home))
+    for (uint32_t i = 0; request->begins_statement && i < request->statement->n_schemas; i++) {
+        const struct kv_schema *schema = request->statement->schemas[i];
+        if (!kv_is_temp(schema->id) &&
+            (!i || schema->home != request->statement->schemas[i - 1]->home))
             add_one_group_of(txn, request, schema);
     }
 }
@@ -88,7 +81,7 @@ static void add_enrolling_groups(struct task *task, const struct kv_txn *txn,
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= request->group_count; group++)
         if (txn->ssi.defers ? kv_group_is_available(task, txn->kv, group)
                             : txn->ssi.serial->groups[group].ticket != 0)
-            add_group(request, group);
+            kv_groups_add(request->groups, &request->n_groups, group);
     for (uint32_t group = PLACE_SYSTEM_GROUP; txn->ssi.defers && group <= request->group_count;
          group++)
         txn->ssi.serial->groups[group].is_skipped = true;
@@ -108,8 +101,9 @@ int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
     }
     struct kv_clock_request clock = kv_clock_request_start(txn->core);
     hlc_time earlier_ts = txn->snapshot.read_ts, bound = 0;
-    int code = kv_txn_open_groups(task, txn, request->begins_statement, request->groups,
-                                  request->n_groups, true, err);
+    struct kv_open_request open = {request->groups, request->n_groups, request->begins_statement,
+                                   .covers_all = true};
+    int code = kv_txn_open_groups(task, txn, &open, err);
     if (code)
         return code;
     if (request->n_groups < request->group_count &&
@@ -120,8 +114,8 @@ int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
             earlier_ts; /* A transaction must not continue with half a snapshot. */
         return code;
     }
-    txn->snapshot.read_ts = bound > txn->snapshot.read_ts ? bound : txn->snapshot.read_ts;
-    kv_txn_set_every_group_opened(txn);
+
+    raise_snapshot(txn, bound);
     return 0;
 }
 
@@ -153,10 +147,11 @@ static int outlast_pending(struct task *task, struct kv_txn *txn, const struct k
                            bool begins_statement, const struct kv_clock_request *clock,
                            bool *is_final, struct err *err)
 {
+    struct kv_open_request open = {read->opened, read->n_opened,
+                                   .begins_statement = begins_statement};
     for (uint64_t pause_ns = TXN_MS; !kv_clock_request_is_over(txn->core, clock);
          pause_ns += pause_ns / 2) {
-        if (kv_txn_open_groups(task, txn, begins_statement, read->opened, read->n_opened, false,
-                               err))
+        if (kv_txn_open_groups(task, txn, &open, err))
             return err->code;
         *is_final = !txn->snapshot.n_pending || !is_any_pending(txn, read);
         if (*is_final)
@@ -190,13 +185,8 @@ int kv_lazy_snapshot_finalize(struct task *task, struct kv_txn *txn, struct kv_r
     }
     if (kv_clock_request_wait(task, txn, &clock, &bound, err))
         return err->code;
-    txn->snapshot.read_ts = bound > txn->snapshot.read_ts ? bound : txn->snapshot.read_ts;
-    kv_txn_set_every_group_opened(txn);
+
+    raise_snapshot(txn, bound);
     kv_txn_copy_snapshot(txn, read);
     return 0;
-}
-
-int kv_read_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read, struct err *err)
-{
-    return kv_lazy_snapshot_finalize(task, txn, read, true, err);
 }

@@ -3,15 +3,15 @@
 #ifndef CAIRN_STORAGE_TXN_KV_LAZY_SNAPSHOT_H
 #define CAIRN_STORAGE_TXN_KV_LAZY_SNAPSHOT_H
 
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/kv_statement_snapshot.h"
+#include "storage/txn/gateway/kv_snapshot.h"
 
 struct kv_snapshot_request {
-    const struct kv_schema *const *schemas;
-    uint32_t n_schemas;
+    const struct kv_statement *statement;
     /* Whether the snapshot begins a statement, whose table locks the leaders then check. */
     bool begins_statement;
     uint32_t group_count; /* The highest ID of a group that the snapshot may have to ask. */
-    /* The groups of `schemas`. The array has room for `group_count`, and is overwritten. */
+    /* The groups of its tables. The array has room for `group_count`, and is overwritten. */
     uint32_t *groups;
     uint32_t n_groups;
 };
@@ -23,10 +23,9 @@ bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapsh
 /* Acquires the transaction's snapshot, and fails as kv_txn_open_groups does. */
 int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
                              struct kv_snapshot_request *request, struct err *err) MUST_CHECK;
-/* Acts as kv_read_finalize, also for a snapshot that does not begin a statement. */
+/* Raises a READ COMMITTED snapshot, at which nothing has been read yet, above every acknowledged
+ * commit. The snapshot is then final. Fails as kv_txn_open_groups does. */
 int kv_lazy_snapshot_finalize(struct task *task, struct kv_txn *txn, struct kv_read *read,
                               bool begins_statement, struct err *err) MUST_CHECK;
-/* Declares that the transaction's snapshot needs no read restarts in any group. */
-void kv_txn_set_every_group_opened(struct kv_txn *txn);
 
 #endif

@@ -5,7 +5,7 @@
 #include "base/config/optimization.h"
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_batch.h"
-#include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 
 /* Returns how many bytes of rows are postponed at most. The statement's output must still be in the

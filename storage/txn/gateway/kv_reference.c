@@ -4,7 +4,6 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_statement_snapshot.h"
-#include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/route/nearest_replica.h"
 
@@ -20,57 +19,45 @@ void kv_set_references(struct kv *kv, const struct kv_schema *const *tables, siz
     reference_set_replace(&kv->references, &members);
 }
 
-bool kv_is_reference(struct kv *kv, const struct kv_schema *schema)
-{
-    return kv->references.is_used && !kv_is_temp(schema->id) &&
-           reference_set_has(&kv->references, kv_group_of(kv, schema, 0), schema->home);
-}
-
 /* A transaction that has made no request for locks in a group has no rows there. */
 bool kv_reference_may_read(const struct kv_txn *txn, const struct kv_schema *schema, uint32_t group)
 {
-    if (txn->ssi.is_requested || txn->locks.tables || txn->created.tables ||
-        !reference_set_has(&txn->kv->references, group, schema->home))
-        return false;
-    for (uint32_t i = 0; i < txn->n_parts; i++)
-        if (txn->parts[i].group == group)
-            return false;
-    return true;
+    bool may_have_changed_schema = txn->locks.tables || txn->created.tables;
+    return !txn->ssi.is_requested && !may_have_changed_schema &&
+           reference_set_has(&txn->kv->references, group, schema->home) &&
+           !kv_txn_find_part(txn, group);
 }
 
-/* Appends a struct reference for each table in the groups that the statement need not ask. */
-static void list_references(const struct kv_txn *txn, const struct kv_schema *const *schemas,
-                            uint32_t n_schemas, const uint8_t *modes, struct buf *out)
+void kv_reference_list(struct kv_txn *txn, const struct kv_statement *statement)
 {
+    struct buf *out = &txn->follower.references;
+    const uint8_t *modes = statement->modes;
+    buf_reset(out);
     if (!txn->kv->references.is_used || !modes || txn->options.isolation != KV_READ_COMMITTED ||
         !OPTIMIZATION(reference_leases))
         return;
+
     bool must_ask[TXN_GROUP_ID_MAX + 1] = {0};
-    for (uint32_t i = 0; i < n_schemas; i++) {
-        const struct kv_schema *schema = schemas[i];
+    for (uint32_t i = 0; i < statement->n_schemas; i++) {
+        const struct kv_schema *schema = statement->schemas[i];
+        bool is_written = (modes[i] & ~KV_ONLY_CHECKED) > KV_ROW_SHARE;
         for (uint32_t shard = 0; !kv_is_temp(schema->id) && shard < schema->n_shards; shard++) {
             struct reference table = {schema->home, kv_group_of(txn->kv, schema, shard)};
-            must_ask[table.group] = must_ask[table.group] ||
-                                    (modes[i] & ~KV_ONLY_CHECKED) > KV_ROW_SHARE ||
+            must_ask[table.group] = must_ask[table.group] || is_written ||
                                     !kv_group_is_remote(txn->kv, table.group) ||
                                     !kv_reference_may_read(txn, schema, table.group);
             if (!must_ask[table.group])
                 buf_put(out, &table, sizeof table);
         }
     }
+
+    /* A later table may have required a group in which earlier ones were listed. */
     struct reference *tables = (void *)out->data;
     size_t kept = 0;
     for (size_t i = 0; i < out->len / sizeof *tables; i++)
         if (!must_ask[tables[i].group])
             tables[kept++] = tables[i];
     out->len = kept * sizeof *tables;
-}
-
-void kv_reference_name(struct kv_txn *txn, const struct kv_schema *const *schemas,
-                       uint32_t n_schemas, const uint8_t *modes)
-{
-    buf_reset(&txn->follower.references);
-    list_references(txn, schemas, n_schemas, modes, &txn->follower.references);
 }
 
 /* Returns the node whose leases spare this node, which has no replica, a trip to another region. */
@@ -85,17 +72,13 @@ static hlc_time find_own_lease(struct kv *kv, const struct reference *table)
     return g ? closed_find_reference(&g->closed, table->table, read_index_clock_us(kv)) : 0;
 }
 
-bool kv_reference_is_expected(struct kv_txn *txn, const struct kv_schema *const *schemas,
-                              uint32_t n_schemas, const uint8_t *modes)
+bool kv_reference_is_expected(const struct kv_txn *txn)
 {
-    struct buf list = {0};
-    bool is_expected = false;
-    list_references(txn, schemas, n_schemas, modes, &list);
-    const struct reference *tables = (const void *)list.data;
-    for (size_t i = 0; !is_expected && i < list.len / sizeof *tables; i++)
-        is_expected = find_own_lease(txn->kv, &tables[i]) || find_holder(txn->kv, tables[i].group);
-    buf_done(&list);
-    return is_expected;
+    const struct reference *tables = (const void *)txn->follower.references.data;
+    for (size_t i = 0; i < txn->follower.references.len / sizeof *tables; i++)
+        if (find_own_lease(txn->kv, &tables[i]) || find_holder(txn->kv, tables[i].group))
+            return true;
+    return false;
 }
 
 hlc_time kv_reference_open(struct task *task, struct kv_txn *txn, uint32_t group)
@@ -134,8 +117,8 @@ static bool is_listed(const struct kv_txn *txn, uint32_t group)
 bool kv_reference_is_local(const struct kv_txn *txn, bool is_short)
 {
     bool has_far_reference = false, are_others_near = true, are_others_here = true;
-    for (size_t at = 0; at < txn->statement.named_groups.len; at += sizeof(uint32_t)) {
-        uint32_t group = load_le32(txn->statement.named_groups.data + at);
+    for (uint32_t i = 0; i < txn->statement.n_groups; i++) {
+        uint32_t group = txn->statement.groups[i];
         if (is_listed(txn, group)) {
             has_far_reference |= txn_group_is_far(txn->kv, group);
         } else {

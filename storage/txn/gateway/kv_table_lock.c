@@ -295,13 +295,11 @@ int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
 
 int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    struct buf_reader groups =
-        buf_reader_of(txn->statement.named_groups.data, txn->statement.named_groups.len);
     int code = 0;
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
-    while (!code && buf_reader_left(&groups))
-        code = check_weak_lock(task, txn, buf_take_le32(&groups), &txn->statement.tables, KV_WAIT,
+    for (uint32_t i = 0; !code && i < txn->statement.n_groups; i++)
+        code = check_weak_lock(task, txn, txn->statement.groups[i], &txn->statement.tables, KV_WAIT,
                                err);
     return code;
 }

@@ -19,6 +19,8 @@
 #include "storage/txn/route/txn_route.h"
 
 void kv_txn_free(struct kv_txn *txn);
+/* Asserts the invariants of the transaction. The simulators call it. */
+void kv_txn_check(const struct kv_txn *txn);
 /* Takes a free outcome slot, and returns it combined with the order of its next commit. */
 uint64_t kv_take_slot(struct kv_core *core);
 /* Remembers what the caller may do about the error it gets. */
@@ -29,24 +31,6 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group);
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,
                    uint16_t flags, const struct buf *body, const struct kv_read *read,
                    struct txn_result *result, struct err *err) MUST_CHECK;
-/* Acquires the transaction's snapshot from the `n` groups, or from this node's clock if there are
- * none. With `names`, the leaders first check the table locks of the current statement. `all` says
- * that these are all groups of the cluster. */
-int kv_txn_open_groups(struct task *task, struct kv_txn *txn, bool names, const uint32_t *groups,
-                       uint32_t n, bool all, struct err *err) MUST_CHECK;
-/* Returns whether the current statement has asked for a snapshot below the commits in progress. */
-static inline bool kv_txn_precedes_commits(const struct kv_txn *txn)
-{
-    return txn->statement.preceding_clock &&
-           txn->statement.preceding_statement == txn->statement.number;
-}
-/* Sets the transaction's snapshot from one group's response to TXN_OP_OPEN. */
-void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
-                           const uint8_t *pending, size_t pending_len);
-/* Sets the groups in which the transaction's snapshot needs no read restarts. */
-void kv_txn_set_opened(struct kv_txn *txn, const uint32_t *groups, uint32_t n);
-/* Makes `read` use the transaction's current snapshot. */
-void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read);
 /* kv_read_latest at a timestamp that holds for all groups. */
 int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read,
                        struct err *err) MUST_CHECK;

@@ -6,7 +6,7 @@
 #include "base/mem_budget.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
-#include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/route/txn_buffer.h"
 
 /* Returns how many bytes of rows are combined at most. Larger writes gain little from it. */

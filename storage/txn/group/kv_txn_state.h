@@ -57,10 +57,9 @@ struct kv_locked_ahead {
     uint8_t isolation, mode, wait;
 };
 
-/* The state of a transaction's follower reads (kv_follower.c, kv_follower_scan.c). */
+/* The state of a transaction's follower reads (kv_follower_int.h). */
 struct kv_follower_state {
-    const struct kv_follower_start *start; /* Set while a statement begins on a follower. */
-    hlc_time stale_ts;                     /* The last snapshot that was chosen as a stale one. */
+    hlc_time stale_ts;  /* The last snapshot that was chosen as a stale one. */
     hlc_time closed_ts; /* The last snapshot that was a replica's closed timestamp. */
     /* The statement's tables in the groups in which it only reads reference tables, as an array of
      * struct reference. */
@@ -68,7 +67,7 @@ struct kv_follower_state {
     /* The number of scans at the snapshot `counted_ts` that went to a leader, hashed by group. */
     hlc_time counted_ts;
     uint8_t remote_scans[16];
-    bool may_lease_shard; /* See kv_follower_allow_shard_lease. */
+    bool may_lease_shard; /* See kv_follower_take_shard_lease. */
     /* Whether the last statement's snapshot is below the clocks at which its groups checked the
      * transaction's locks (F10). */
     bool is_below_lock_checks;
@@ -99,8 +98,10 @@ struct kv_txn_statement {
     uint32_t number;   /* The number of statements begun so far. */
     uint32_t seq;      /* The sequence number just before the statement began. */
     struct buf tables; /* Its tables and lock modes, encoded as a TXN_OP_OPEN body. */
-    struct buf named_groups;
-    uint32_t unannounced_statement, waiting_statement, preceding_statement;
+    uint32_t *groups;  /* The distinct Raft groups of these tables. */
+    uint32_t n_groups, cap_groups;
+    bool forgoes_announcements; /* See kv_forgo_announcements. */
+    bool expects_further_waits; /* See kv_expect_further_waits. */
     /* The clock when it asked for a snapshot below the commits in progress (R22), or 0. */
     hlc_time preceding_clock;
 };
@@ -221,5 +222,14 @@ struct kv_txn {
     struct kv_txn_undo undo;
     struct kv_txn_commit commit;
 };
+
+/* Returns the transaction's state in the group, or NULL if it has none or `txn` is NULL. */
+static inline struct kv_part *kv_txn_find_part(const struct kv_txn *txn, uint32_t group)
+{
+    for (uint32_t i = 0; txn && i < txn->n_parts; i++)
+        if (txn->parts[i].group == group)
+            return &txn->parts[i];
+    return NULL;
+}
 
 #endif

@@ -52,8 +52,8 @@ uint64_t intercept_table_bit(storage_id table)
 
 uint64_t intercept_written_tables(const struct kv_txn *txn)
 {
-    uint64_t tables = txn->written;
-    for (const struct kv_private *table = txn->privates; table; table = table->next)
+    uint64_t tables = txn->writes.table_bits;
+    for (const struct kv_private *table = txn->created.tables; table; table = table->next)
         tables |= intercept_table_bit(table->id);
     return tables;
 }
@@ -74,8 +74,10 @@ int intercept_txn_send(struct task *task, struct kv *kv, struct txn_call *call, 
                        struct txn_result *result, struct err *err)
 {
     struct sender sender;
-    if (site_find_sender(pass, &call->txn, &sender))
+    if (site_find_sender(pass, &call->txn, &sender)) {
+        kv_txn_check(sender.txn);
         site_reach(task, pass, POINT_REQUEST, &sender, (struct site){.group = call->group});
+    }
     return real_txn_send(task, kv, call, repeatable, result, err);
 }
 
@@ -132,6 +134,7 @@ int intercept_txn_scan_open(struct task *task, struct txn_group *g, const struct
 int intercept_kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
 {
     struct kv_txn_id id = txn->id;
+    kv_txn_check(txn);
     if (pass)
         pass->written_tables |= intercept_written_tables(txn);
 
@@ -143,6 +146,7 @@ int intercept_kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_
 
 void intercept_kv_abort(struct task *task, struct kv_txn *txn)
 {
+    kv_txn_check(txn);
     gapless_roll_back(txn->id, 0);
     real_kv_abort(task, txn);
 }

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "storage/kv_deferred_snapshot.h"
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/gateway/kv_snapshot.h"
 #include "tests/unit/storage/kv_cluster.h"
 
 enum { STORAGE = 20001, TABLES = 3, STATEMENTS = 30000 };
@@ -15,12 +15,12 @@ static void run_statement(struct task *task, struct kv_txn *txn, const struct kv
                           bool defers)
 {
     struct kv_read read;
-    if (defers) {
-        rt_ok(kv_stmt_begin_provisional(task, txn, &schema, 1, NULL, &read, &err), &err);
+    rt_ok(kv_stmt_begin(task, txn, &schema, 1, NULL, &read, &err), &err);
+    if (defers) { /* A single node never chooses a provisional snapshot by itself. */
+        kv_txn_set_snapshot(txn, read.read_ts, 0, 0);
+        kv_txn_copy_snapshot(txn, &read);
         kv_snapshot_defer(txn, &read);
         rt_ok(kv_snapshot_acquire(task, txn, &err), &err);
-    } else {
-        rt_ok(kv_stmt_begin(task, txn, &schema, 1, NULL, &read, &err), &err);
     }
     rt_check(read.n_opened == schema->n_shards);
     for (uint32_t shard = 0; shard < schema->n_shards; shard++)

@@ -1,0 +1,386 @@
+/* kv_statement.c: begins a statement with the snapshot that read_strategy.c chooses. Start reading
+ * at kv_statement_begin. */
+#include <assert.h>
+
+#include "base/config/optimization.h"
+#include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_lazy_snapshot.h"
+#include "storage/txn/route/nearest_replica.h"
+
+/* ---- the statement's tables ---- */
+
+/* Returns the highest group ID that matters. Whatever was committed before the statement checked
+ * its node's lease lies in groups that the node knows (resharding.md, P3). The statement's catalog
+ * may be newer than that. */
+static uint32_t count_groups(const struct kv_txn *txn, const struct kv_statement *statement)
+{
+    const struct kv_schema *const *schemas = statement->schemas;
+    uint32_t n = store_group_count(txn->kv->store);
+    for (uint32_t i = 0; i < statement->n_schemas; i++)
+        for (uint32_t shard = 0; schemas[i]->groups && shard < schemas[i]->n_shards; shard++)
+            n = schemas[i]->groups[shard] > n ? schemas[i]->groups[shard] : n;
+    assert(n <= TXN_GROUP_ID_MAX);
+    return n;
+}
+
+/* Stores at most `max` distinct groups of the tables, and returns their number. With `modes`, it
+ * omits the distant groups that only foreign key checks use. */
+static uint32_t list_groups(struct kv *kv, const struct kv_statement *statement,
+                            const uint8_t *modes, uint32_t *groups, uint32_t max)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < statement->n_schemas; i++) {
+        const struct kv_schema *schema = statement->schemas[i];
+        uint32_t n_shards = kv_is_temp(schema->id) ? 0 : schema->n_shards;
+        bool is_only_checked = modes && modes[i] & KV_ONLY_CHECKED;
+        for (uint32_t shard = 0; shard < n_shards && n < max; shard++) {
+            uint32_t group = kv_group_of(kv, schema, shard);
+            if (!is_only_checked || !txn_group_is_far(kv, group))
+                kv_groups_add(groups, &n, group);
+        }
+    }
+    return n;
+}
+
+static uint8_t mode_of(const struct kv_statement *statement, uint32_t i)
+{
+    return statement->modes ? statement->modes[i] & ~KV_ONLY_CHECKED : KV_ACCESS_SHARE;
+}
+
+static void encode_tables(const struct kv_statement *statement, struct buf *out)
+{
+    const struct kv_schema *const *schemas = statement->schemas;
+    buf_reset(out);
+    for (uint32_t i = 0; i < statement->n_schemas; i++) {
+        uint8_t mode = mode_of(statement, i);
+        assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE);
+
+        bool has_same_table = i && schemas[i]->home == schemas[i - 1]->home;
+        if (kv_is_temp(schemas[i]->id) || (has_same_table && mode <= mode_of(statement, i - 1)))
+            continue;
+        buf_put_varint(out, schemas[i]->home);
+        buf_put_u8(out, mode);
+    }
+}
+
+/* Makes the statement the transaction's current one. */
+static void enter_statement(struct kv_txn *txn, const struct kv_statement *statement)
+{
+    struct kv_txn_statement *current = &txn->statement;
+    current->number++;
+    current->seq = txn->seq;
+    current->forgoes_announcements = current->expects_further_waits = false;
+
+    bool has_own_snapshot = txn->options.isolation == KV_READ_COMMITTED && !statement->shared;
+    bool precedes_commits = statement->avoids_lock_waits && OPTIMIZATION(snapshot_below_commits);
+    current->preceding_clock = has_own_snapshot && precedes_commits ? hlc_now(txn->kv->hlc) : 0;
+
+    uint32_t max = count_groups(txn, statement);
+    if (statement->n_schemas && max > current->cap_groups) {
+        current->groups = arena_alloc(&txn->arena, max * sizeof *current->groups);
+        current->cap_groups = max;
+    }
+    current->n_groups = list_groups(txn->kv, statement, NULL, current->groups, max);
+    encode_tables(statement, &current->tables);
+    kv_reference_list(txn, statement);
+}
+
+/* Fails if the transaction has rewritten one of the tables with rows that its snapshot must not see
+ * (resharding.md, T11). */
+static int check_rewritten(struct kv_txn *txn, const struct kv_schema *const *schemas,
+                           uint32_t n_schemas, struct err *err)
+{
+    for (uint32_t i = 0; i < n_schemas; i++) {
+        const struct kv_private *table = kv_txn_private(txn, schemas[i]->home);
+        if (!table || !table->is_newer_than_snapshot)
+            continue;
+
+        kv_txn_fail(txn, KV_RETRY_TXN);
+        err_set(err, ERR_SERIALIZATION_FAILURE,
+                "could not serialize access due to concurrent update");
+        return err_detail(err, "The transaction has rewritten a table that another transaction "
+                               "changed after the snapshot was taken.");
+    }
+    return 0;
+}
+
+/* ---- filling a struct kv_read ---- */
+
+/* Makes `read` see all writes of the transaction so far (R7), and rely on its present locks. */
+static void see_own_writes(struct kv_txn *txn, struct kv_read *read)
+{
+    read->read_seq = ++txn->seq;
+    read->n_void = txn->undo.n_void;
+    read->voided = txn->undo.voided;
+    read->has_writes = txn->n_parts > 0;
+    assert(read->read_seq > txn->used_seq);
+
+    struct kv_hold holds[txn->n_parts + 1];
+    uint16_t n = 0;
+    memset(holds, 0, sizeof holds); /* The padding is compared too. */
+    for (uint32_t i = 0; i < txn->n_parts; i++) {
+        const struct kv_part *part = &txn->parts[i];
+        assert(!part->incarnation == !part->lock_epoch); /* L3 */
+        if (!part->incarnation)
+            continue;
+        holds[n].group = part->group;
+        holds[n].lock_epoch = part->lock_epoch;
+        holds[n++].incarnation = part->incarnation;
+    }
+
+    /* Earlier reads keep their lists, so a list is copied only if it has changed. */
+    if (n && (n != txn->reads.n_holds || memcmp(txn->reads.holds, holds, n * sizeof *holds) != 0))
+        txn->reads.holds = arena_memdup(&txn->arena, holds, n * sizeof *holds);
+    read->n_holds = txn->reads.n_holds = n;
+    read->holds = txn->reads.holds;
+}
+
+static void fill_read(struct kv_txn *txn, struct kv_read *read)
+{
+    assert(txn->snapshot.read_ts);
+    *read = (struct kv_read){.txn = txn->id,
+                             .isolation = txn->options.isolation,
+                             .deadline_ns = txn->options.deadline_ns,
+                             .class_ = txn->options.class_};
+    kv_txn_copy_snapshot(txn, read);
+    see_own_writes(txn, read);
+}
+
+struct kv_read kv_read_now(struct kv_txn *txn, const struct kv_read *read)
+{
+    struct kv_read now = *read;
+    see_own_writes(txn, &now);
+    return now;
+}
+
+/* ---- acquiring the snapshot ---- */
+
+/* Acquires a snapshot for the statement's tables, or for every table if others will use it too. */
+static int ask_leaders(struct task *task, struct kv_txn *txn, const struct kv_statement *statement,
+                       bool begins_statement, struct err *err)
+{
+    uint32_t max = count_groups(txn, statement);
+    if (begins_statement && txn->ssi.is_requested && kv_serial_begin(task, txn, max, err))
+        return err->code;
+
+    bool is_for_all = txn->options.isolation != KV_READ_COMMITTED ||
+                      (statement->reads_other_tables && !statement->shared);
+    uint32_t groups[max];
+    uint32_t n = list_groups(txn->kv, statement, is_for_all ? NULL : statement->modes, groups, max);
+    struct kv_snapshot_request lazy = {statement, begins_statement, max, groups, n};
+    if (kv_lazy_snapshot_is_chosen(txn, &lazy, is_for_all))
+        return kv_lazy_snapshot_acquire(task, txn, &lazy, err);
+
+    if (is_for_all)
+        for (n = 0; n < max; n++)
+            groups[n] = PLACE_SYSTEM_GROUP + n;
+    struct kv_open_request request = {groups, n, begins_statement, .covers_all = n == max};
+    return begins_statement ? kv_follower_open_closed(task, txn, request, err)
+                            : kv_txn_open_groups(task, txn, &request, err);
+}
+
+/* A DEFERRABLE transaction takes new snapshots until one of them is safe (V9). */
+static int acquire_for_transaction(struct task *task, struct kv_txn *txn,
+                                   const struct kv_statement *statement, struct err *err)
+{
+    int code = 0;
+    for (bool is_needed = true; is_needed && !code;) {
+        code = ask_leaders(task, txn, statement, true, err);
+        is_needed = false;
+        if (!code && txn->ssi.serial && txn->ssi.defers)
+            code = kv_serial_defer(task, txn, &is_needed, err);
+    }
+
+    if (code && txn->ssi.serial)
+        txn->snapshot.read_ts = 0; /* A statement after the error must start over. */
+    return code;
+}
+
+/* Sets txn->snapshot as the strategy demands. */
+static int acquire(struct task *task, struct kv_txn *txn, const struct kv_statement *statement,
+                   const struct read_facts *facts, enum read_strategy strategy, struct err *err)
+{
+    if (facts->keeps_snapshot && txn->snapshot.read_ts)
+        return 0;
+
+    switch (strategy) {
+    case READ_TRANSACTION:
+    case READ_LATEST:
+        return acquire_for_transaction(task, txn, statement, err);
+    case READ_LEADERS:
+    case READ_ALL_GROUPS:
+    case READ_REFERENCE_LEASES:
+    case READ_SHARED_CHECKED:
+        return ask_leaders(task, txn, statement, true, err);
+    case READ_INDEX:
+        return kv_follower_open_read_index(task, txn, err);
+    case READ_LEASE:
+        kv_follower_take_lease(txn, txn->statement.groups[0], facts->lease_ts);
+        return 0;
+    case READ_STALE:
+        if (!statement->stale.ts)
+            break;
+        txn->follower.stale_ts = txn->follower.closed_ts = statement->stale.ts;
+        kv_txn_set_snapshot(txn, statement->stale.ts, PLACE_SYSTEM_GROUP,
+                            store_group_count(txn->kv->store));
+        return 0;
+    case READ_FIRST_SCAN:
+        txn->follower.may_lease_shard =
+            statement->allows_follower && !statement->is_nested && facts->group_count > 1;
+        break;
+    case READ_NO_TABLES:
+    case READ_WRITE_ONLY:
+    case READ_SHARED:
+        break;
+    }
+
+    /* No group is asked, so this node's clock gives a provisional snapshot. */
+    kv_txn_set_snapshot(txn, hlc_now(txn->kv->hlc), 0, 0);
+    return 0;
+}
+
+/* ---- beginning a statement ---- */
+
+static struct read_facts gather_facts(struct task *task, struct kv_txn *txn,
+                                      const struct kv_statement *statement)
+{
+    struct read_facts facts = {.keeps_snapshot = txn->options.isolation != KV_READ_COMMITTED,
+                               .group_count = txn->statement.n_groups};
+    for (uint32_t i = 0; i < facts.group_count && !facts.is_remote; i++)
+        facts.is_remote = kv_group_is_remote(txn->kv, txn->statement.groups[i]);
+    if (!facts.is_remote || facts.keeps_snapshot)
+        return facts;
+
+    bool skips_groups = statement->use == KV_SNAPSHOT_FOR_ONE_SCAN && facts.group_count > 1;
+    bool is_enabled =
+        skips_groups ? OPTIMIZATION(open_needed_groups) : OPTIMIZATION(snapshot_with_first_request);
+    facts.can_defer = is_enabled && store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS;
+
+    facts.has_reference_leases = kv_reference_is_expected(txn);
+    if (read_strategy_considers_follower(statement, &facts))
+        kv_follower_examine(task, txn, statement, &facts);
+    return facts;
+}
+
+static bool reads_locally(const struct kv_txn *txn, const struct kv_statement *statement,
+                          enum read_strategy strategy, const struct kv_read *read)
+{
+    if (statement->stale.is_found || strategy == READ_LEASE)
+        return true;
+    if (strategy == READ_INDEX)
+        return kv_follower_is_closed(txn, read);
+    if (strategy == READ_REFERENCE_LEASES && kv_reference_is_local(txn, statement->is_short))
+        return true;
+
+    /* The requests to several leaders may have closed the snapshot at this node (F10). */
+    bool spans_groups = txn->statement.n_groups > 1 && !statement->shared;
+    bool are_locks_checked = !read->n_holds || txn->follower.is_below_lock_checks;
+    return statement->is_short && spans_groups && are_locks_checked &&
+           OPTIMIZATION(closed_snapshots) && kv_follower_is_closed(txn, read);
+}
+
+static bool may_restart(const struct kv_statement *statement, enum read_strategy strategy,
+                        const struct kv_read *read)
+{
+    bool is_final = strategy != READ_FIRST_SCAN && kv_read_is_final(read);
+    return !statement->needs_final && (!is_final || OPTIMIZATION(snapshot_not_final));
+}
+
+int kv_statement_begin(struct task *task, struct kv_txn *txn, const struct kv_statement *statement,
+                       struct kv_read *read, struct kv_statement_start *start, struct err *err)
+{
+    /* An enclosing statement that has deferred its snapshot must get it before this one. */
+    txn->retry = KV_RETRY_NONE;
+    int code = kv_snapshot_acquire(task, txn, err);
+    if (!code && txn->created.tables && statement->modes) /* DDL names no modes. */
+        code = check_rewritten(txn, statement->schemas, statement->n_schemas, err);
+    if (code)
+        return code;
+
+    enter_statement(txn, statement);
+    struct read_facts facts = gather_facts(task, txn, statement);
+    enum read_strategy strategy = read_strategy_choose(statement, &facts);
+
+    hlc_time earlier_ts = txn->snapshot.read_ts;
+    code = acquire(task, txn, statement, &facts, strategy, err);
+    if (!code && txn->ssi.is_requested)
+        code = kv_serial_begin_statement(task, txn, statement->schemas, statement->n_schemas, err);
+    if (code)
+        return code;
+    fill_read(txn, read);
+
+    /* An enclosing statement that writes compares row versions with the transaction's timestamp,
+     * which a follower's older snapshot therefore must not lower. */
+    bool uses_follower =
+        statement->stale.is_found || strategy == READ_LEASE || strategy == READ_INDEX;
+    if (uses_follower && txn->snapshot.read_ts < earlier_ts)
+        txn->snapshot.read_ts = earlier_ts;
+
+    /* Only a snapshot from some of the groups can miss an acknowledged commit (R16). */
+    bool is_for_all = facts.keeps_snapshot || statement->shared || statement->reads_other_tables;
+    bool may_miss_commit = !is_for_all && kv_statement_scans(statement);
+    if (statement->shared)
+        kv_read_share(read, statement->shared);
+    else if (strategy == READ_LATEST)
+        code = kv_read_latest(task, txn, statement->schemas, statement->n_schemas, read, err);
+    else if (may_miss_commit && statement->needs_final && !kv_read_is_final(read))
+        code = kv_lazy_snapshot_finalize(task, txn, read, true, err);
+    if (code || !start)
+        return code;
+
+    start->strategy = strategy;
+    start->reads_locally = reads_locally(txn, statement, strategy, read);
+    start->may_restart = may_miss_commit && may_restart(statement, strategy, read);
+    return 0;
+}
+
+int kv_stmt_begin(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
+                  uint32_t n_schemas, const uint8_t *modes, struct kv_read *read, struct err *err)
+{
+    struct kv_statement statement = {.schemas = schemas, .n_schemas = n_schemas, .modes = modes};
+    return kv_statement_begin(task, txn, &statement, read, NULL, err);
+}
+
+/* ---- further snapshots within a statement ---- */
+
+/* Returns whether a snapshot of the latest rows must be finalized (R17). The readers of the system
+ * group retry by themselves, so that loading the catalog does not depend on other groups. */
+static bool must_finalize(const struct kv_txn *txn, const struct kv_schema *const *schemas,
+                          uint32_t n_schemas, const struct kv_read *read)
+{
+    if (kv_read_is_final(read) || txn->options.isolation != KV_READ_COMMITTED)
+        return false;
+    for (uint32_t i = 0; i < n_schemas; i++)
+        if (!kv_is_temp(schemas[i]->id) &&
+            kv_group_of(txn->kv, schemas[i], 0) != PLACE_SYSTEM_GROUP)
+            return true;
+    return false;
+}
+
+static int read_latest(struct task *task, struct kv_txn *txn, const struct kv_statement *statement,
+                       struct kv_read *read, struct err *err)
+{
+    struct kv_snapshot own = txn->snapshot;
+
+    int code = ask_leaders(task, txn, statement, false, err);
+    if (!code)
+        fill_read(txn, read);
+    if (!code && must_finalize(txn, statement->schemas, statement->n_schemas, read))
+        code = kv_lazy_snapshot_finalize(task, txn, read, false, err);
+
+    txn->snapshot = own;
+    return code;
+}
+
+int kv_read_latest(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
+                   uint32_t n_schemas, struct kv_read *read, struct err *err)
+{
+    struct kv_statement statement = {.schemas = schemas, .n_schemas = n_schemas};
+    return read_latest(task, txn, &statement, read, err);
+}
+
+int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read, struct err *err)
+{
+    return read_latest(task, txn, &(struct kv_statement){.reads_other_tables = true}, read, err);
+}
