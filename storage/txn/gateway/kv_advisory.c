@@ -46,10 +46,7 @@ int kv_advisory_try_session_lock(struct task *task, struct kv_txn *txn,
     txn->locks.kept =
         true; /* An abort must now remove the lock from the log, in case it is there. */
     txn->reads.oldest_ts = 0;
-    int code = 0;
-    do {
-        code = txn_send(task, txn->kv, &call, true, &result, err);
-    } while (!code && result.status == TXN_UNSURE);
+    int code = kv_send_until_known(task, txn->kv, &call, &result, err);
     if (!code && (result.status != TXN_OK || result.body.len != 1))
         code = err_set(err, ERR_SYSTEM_ERROR, "group %u did not answer", call.group);
     if (!code)

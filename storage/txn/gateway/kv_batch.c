@@ -16,7 +16,6 @@ struct group_request {
     uint32_t group;
     struct kv_operation *operations;
     uint32_t count;
-    struct task_group *children;
 };
 
 static int take_responses(const struct group_request *request, const struct buf *body,
@@ -38,8 +37,9 @@ static int take_responses(const struct group_request *request, const struct buf 
     return 0;
 }
 
-static int send_request(struct task *task, const struct group_request *request, struct err *err)
+static int send_request(struct task *task, void *requests, uint32_t index, struct err *err)
 {
+    const struct group_request *request = (struct group_request *)requests + index;
     struct buf body = {0};
     struct txn_result result = {0};
     for (uint32_t i = 0; i < request->count; i++) {
@@ -62,35 +62,6 @@ static int send_request(struct task *task, const struct group_request *request, 
     return code;
 }
 
-static void run_request(struct task *task, void *arg)
-{
-    struct group_request *request = arg;
-    struct err err;
-    err_clear(&err);
-    if (send_request(task, request, &err))
-        task_group_fail(request->children, &err);
-}
-
-static int send_requests(struct task *task, struct group_request *requests, uint32_t count,
-                         struct err *err)
-{
-    struct task_group children;
-    if (count <= 1)
-        return count ? send_request(task, requests, err) : 0;
-    requests->txn->waits.asks_in_parallel = true;
-    task_group_init(&children, task_core(task));
-    for (uint32_t i = 1; i < count; i++) {
-        requests[i].children = &children;
-        task_group_spawn(&children, task->cls, "kv_batch", run_request, &requests[i]);
-    }
-    int code = send_request(task, requests, err);
-    if (code && code != ERR_QUERY_CANCELED)
-        task_group_cancel(&children, (enum err_code)code, "another part of the statement failed");
-    int child_code = task_group_wait(task, &children, code ? NULL : err);
-    requests->txn->waits.asks_in_parallel = false;
-    return code ? code : child_code;
-}
-
 int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operation *operations,
                        uint32_t count, struct err *err)
 {
@@ -103,11 +74,11 @@ int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operatio
         while (at < n && requests[at].group != group)
             at++;
         if (at == n)
-            requests[n++] = (struct group_request){txn, group, operations, count, NULL};
+            requests[n++] = (struct group_request){txn, group, operations, count};
         /* This also adds all parts before the requests start, so that the array does not move. */
         kv_txn_part(txn, group)->rows |= operations[i].op == TXN_OP_WRITE;
     }
-    return send_requests(task, requests, n, err);
+    return kv_groups_run(task, txn, n, send_request, requests, err);
 }
 
 void kv_operations_done(struct kv_operation *operations, uint32_t count)
@@ -133,7 +104,7 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].buffered.len)
             requests[n++] = (struct group_request){.txn = txn, .group = txn->parts[i].group};
-    return send_requests(task, requests, n, err);
+    return kv_groups_run(task, txn, n, send_request, requests, err);
 }
 
 /* ---- locks that allow buffered writes ---- */

@@ -6,6 +6,7 @@
 #include "storage/kv_bulk.h"
 #include "storage/kv_row.h"
 #include "storage/tablet/store_stall.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_txn.h"
 
@@ -195,14 +196,9 @@ int kv_bulk_drop(struct task *task, struct kv_txn *txn, const struct kv_private 
                                               .op = LOCK_OP_DROP,
                                               .data = schema.data,
                                               .data_len = (uint32_t)schema.len});
-    for (uint32_t shard = 0; shard < p->schema->n_shards && !code; shard++) {
-        uint32_t group = kv_group_of(txn->kv, p->schema, shard);
-        bool told = false;
-        for (uint32_t i = 0; i < shard && !told; i++)
-            told = kv_group_of(txn->kv, p->schema, i) == group;
-        if (!told)
-            code = txn_send_command(task, txn->kv, group, &command, 0, &answer, &status, err);
-    }
+    uint32_t groups[TXN_GROUP_ID_MAX], n = kv_groups_of(txn->kv, p->schema, groups);
+    for (uint32_t i = 0; i < n && !code; i++)
+        code = txn_send_command(task, txn->kv, groups[i], &command, 0, &answer, &status, err);
     buf_done(&command);
     buf_done(&schema);
     return code;
@@ -215,22 +211,16 @@ int kv_bulk_void(struct task *task, struct kv_txn *txn, const struct kv_private 
     int code = 0;
     assert(p->bulk_seq);
     kv_schema_encode(p->schema, &schema);
-    for (uint32_t shard = 0; shard < p->schema->n_shards && !code; shard++) {
-        uint32_t group = kv_group_of(txn->kv, p->schema, shard);
-        bool told = false;
-        for (uint32_t i = 0; i < shard && !told; i++)
-            told = kv_group_of(txn->kv, p->schema, i) == group;
-        if (told)
-            continue;
+    uint32_t groups[TXN_GROUP_ID_MAX], n = kv_groups_of(txn->kv, p->schema, groups);
+    for (uint32_t i = 0; i < n && !code; i++) {
         struct txn_call call;
-        kv_txn_call_init(txn, NULL, TXN_OP_VOID, group, &call);
+        kv_txn_call_init(txn, NULL, TXN_OP_VOID, groups[i], &call);
         call.deadline_ns = 0; /* that of the statement that failed, perhaps by passing it */
         call.seq = p->bulk_seq;
         call.body = schema.data;
         call.body_len = schema.len;
-        do {
-            code = txn_send(task, txn->kv, &call, true, &result, err);
-        } while (!code && result.status == TXN_UNSURE); /* tombstones may be put twice */
+        /* tombstones may be put twice */
+        code = kv_send_until_known(task, txn->kv, &call, &result, err);
     }
     buf_done(&schema);
     buf_done(&result.body);

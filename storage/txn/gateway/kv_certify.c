@@ -5,6 +5,7 @@
 
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_serial.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/leader/txn_serial.h"
 
 enum { STAMPS_MAX = 32 };
@@ -96,11 +97,8 @@ static int wait_for_writers(struct kv_txn *txn, const struct buf *answer, struct
     struct buf_reader in = buf_reader_of(answer->data + 1, answer->len - 1);
     struct kv_txn_id others[TXN_EDGES_MAX];
     uint32_t n = 0;
-    for (; n < TXN_EDGES_MAX && buf_reader_left(&in) >= 16; n++) {
-        others[n].gateway = buf_take_le32(&in);
-        others[n].boot_epoch = buf_take_le32(&in);
-        others[n].number = buf_take_le64(&in);
-    }
+    for (; n < TXN_EDGES_MAX && buf_reader_left(&in) >= 16; n++)
+        others[n] = kv_txn_id_take(&in);
     kv_txn_waits_for(txn, others, n, "a safe snapshot", KV_WAIT_FOR_HOLDERS);
     return kv_txn_victim(txn, err);
 }
@@ -166,19 +164,15 @@ struct round {
     struct kv_txn *txn;
     bool read_only, again;
     struct serial_edges edges;
-    struct task_group children;
+    const uint32_t *groups;
 };
 
-struct certify_request {
-    struct round *round;
-    uint32_t group;
-};
-
-static int certify_in(struct task *task, struct round *round, uint32_t group, struct err *err)
+static int certify_in(struct task *task, void *arg, uint32_t index, struct err *err)
 {
+    struct round *round = arg;
     struct txn_result result = {0};
-    int code = send_serial_request(task, round->txn, TXN_OP_CERTIFY, group, round->read_only,
-                                   &result, err);
+    int code = send_serial_request(task, round->txn, TXN_OP_CERTIFY, round->groups[index],
+                                   round->read_only, &result, err);
     struct buf_reader in = buf_reader_of(result.body.data, result.body.len);
     struct serial_edges edges;
     uint8_t verdict = buf_take_u8(&in);
@@ -199,55 +193,37 @@ static int certify_in(struct task *task, struct round *round, uint32_t group, st
     return 0;
 }
 
-static void run_certify_request(struct task *task, void *arg)
-{
-    struct certify_request *q = arg;
-    struct err err;
-    err_clear(&err);
-    if (certify_in(task, q->round, q->group, &err))
-        task_group_fail(&q->round->children, &err);
-}
-
-static int certify_in_all(struct task *task, struct round *round, struct err *err)
-{
-    const struct kv_serial *serial = round->txn->ssi.serial;
-    struct certify_request requests[serial->n_groups];
-    uint32_t n = 0;
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
-        if (serial->groups[group].used)
-            requests[n++] = (struct certify_request){round, group};
-    if (n <= 1)
-        return n ? certify_in(task, round, requests[0].group, err) : 0;
-    task_group_init(&round->children, task_core(task));
-    for (uint32_t i = 1; i < n; i++)
-        task_group_spawn(&round->children, TASK_TXN, "kv_certify", run_certify_request,
-                         &requests[i]);
-    int code = certify_in(task, round, requests[0].group, err);
-    int child_code = task_group_wait(task, &round->children, code ? NULL : err);
-    return code ? code : child_code;
-}
-
 int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err)
 {
     struct kv_serial *serial = txn->ssi.serial;
+    if (!txn->snapshot.read_ts)
+        return 0;
+
+    /* Conflicts can exist only where the transaction has read or written. */
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].rows)
             use_group(serial, txn->parts[i].group);
-    for (uint32_t tries = 0; txn->snapshot.read_ts && tries < STAMPS_MAX; tries++) {
-        struct round round = {.txn = txn,
-                              .read_only = !txn->writes.table_bits && !txn->commit.drops,
-                              .edges = SERIAL_NO_EDGES};
+    uint32_t groups[serial->n_groups], n = 0;
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
+        if (serial->groups[group].used)
+            groups[n++] = group;
+
+    /* All leaders must accept the same stamp, so one refusal repeats the round with a later one. */
+    bool read_only = !txn->writes.table_bits && !txn->commit.drops;
+    for (uint32_t tries = 0; tries < STAMPS_MAX; tries++) {
+        struct round round = {txn, read_only, .edges = SERIAL_NO_EDGES, .groups = groups};
         hlc_merge_trusted(txn->kv->hlc, txn->snapshot.read_ts);
         serial->stamp = hlc_now(txn->kv->hlc);
-        int code = certify_in_all(task, &round, err);
+        int code = kv_groups_run(task, txn, n, certify_in, &round, err);
         if (code)
             return code;
         if (round.again)
             continue;
+
         serial->out = round.edges.out;
-        if (serial_edges_are_dangerous(&round.edges, txn->snapshot.read_ts, round.read_only))
-            break;
-        return 0;
+        bool is_dangerous =
+            serial_edges_are_dangerous(&round.edges, txn->snapshot.read_ts, read_only);
+        return is_dangerous ? txn_fail_dependencies(err) : 0;
     }
-    return txn->snapshot.read_ts ? txn_fail_dependencies(err) : 0;
+    return txn_fail_dependencies(err);
 }

@@ -3,6 +3,7 @@
 #include "base/config/optimization.h"
 #include "storage/kv_availability.h"
 #include "storage/txn/gateway/kv_certify.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/leader/txn_serial.h"
 
 uint8_t kv_serial_enroll_flags(const struct kv_txn *txn)
@@ -11,8 +12,17 @@ uint8_t kv_serial_enroll_flags(const struct kv_txn *txn)
     return (txn->ssi.only_reads ? SERIAL_ENROLL_READ_ONLY : 0) | (is_lazy ? SERIAL_ENROLL_LAZY : 0);
 }
 
-static int enroll_in(struct task *task, struct kv_txn *txn, uint32_t group, struct err *err)
+struct enrolling {
+    struct kv_txn *txn;
+    const uint32_t *groups;
+};
+
+static int enroll_in(struct task *task, void *arg, uint32_t index, struct err *err)
 {
+    const struct enrolling *enrolling = arg;
+    struct kv_txn *txn = enrolling->txn;
+    uint32_t group = enrolling->groups[index];
+
     struct txn_call call;
     struct txn_result result = {0};
     uint8_t flags = kv_serial_enroll_flags(txn) | SERIAL_ENROLL_LATE;
@@ -32,44 +42,27 @@ static int enroll_in(struct task *task, struct kv_txn *txn, uint32_t group, stru
     return 0;
 }
 
-struct enroll_request {
-    struct kv_txn *txn;
-    uint32_t group;
-    struct task_group *children;
-};
-
-static void run_enroll_request(struct task *task, void *arg)
-{
-    const struct enroll_request *request = arg;
-    struct err err;
-    err_clear(&err);
-    if (enroll_in(task, request->txn, request->group, &err))
-        task_group_fail(request->children, &err);
-}
-
 int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
                      struct err *err)
 {
     if (!txn->ssi.serial || !txn->ssi.serial->is_lazy || !txn->snapshot.read_ts)
         return 0;
-    struct enroll_request requests[n < TXN_GROUP_ID_MAX ? n + 1 : TXN_GROUP_ID_MAX];
-    bool is_listed[TXN_GROUP_ID_MAX + 1] = {[PLACE_SYSTEM_GROUP] = true}; /* V2 */
-    struct task_group children;
-    uint32_t n_requests = 0;
+
+    uint32_t missing[TXN_GROUP_ID_MAX], missing_count = 0;
     for (uint32_t i = 0; i < n; i++) {
+        if (groups[i] == PLACE_SYSTEM_GROUP) /* V2 */
+            continue;
+
         kv_serial_reserve(txn, groups[i]);
         struct kv_enrollment *enrollment = &txn->ssi.serial->groups[groups[i]];
-        if (!enrollment->ticket && !is_listed[groups[i]])
-            requests[n_requests++] = (struct enroll_request){txn, groups[i], &children};
-        enrollment->used |= enrollment->ticket && groups[i] != PLACE_SYSTEM_GROUP;
-        is_listed[groups[i]] = true;
+        if (enrollment->ticket)
+            enrollment->used = true;
+        else
+            kv_groups_add(missing, &missing_count, groups[i]);
     }
-    if (n_requests <= 1)
-        return n_requests ? enroll_in(task, txn, requests[0].group, err) : 0;
-    task_group_init(&children, task_core(task));
-    for (uint32_t i = 0; i < n_requests; i++)
-        task_group_spawn(&children, task->cls, "kv_enroll", run_enroll_request, &requests[i]);
-    return task_group_wait(task, &children, err);
+
+    return fan_out(task, "kv_enroll", missing_count, enroll_in, &(struct enrolling){txn, missing},
+                   err);
 }
 
 /* Notes the groups of the statement that begins, and enrolls in them if they are few. */

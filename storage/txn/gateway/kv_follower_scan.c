@@ -18,13 +18,9 @@ static bool needs_lock_check(const struct kv_stream *s)
 {
     const struct kv_txn *txn = s->scan->txn;
     const struct kv_read *read = &s->scan->read;
-    if (read->isolation != KV_READ_COMMITTED || read->n_opened < 2 ||
-        (txn->follower.is_below_lock_checks && read->read_ts <= txn->snapshot.read_ts))
-        return false;
-    for (uint32_t i = 0; i < read->n_holds; i++)
-        if (read->holds[i].group == s->group)
-            return true;
-    return false;
+    bool may_be_raised = read->isolation == KV_READ_COMMITTED && read->n_opened > 1;
+    bool is_checked = txn->follower.is_below_lock_checks && read->read_ts <= txn->snapshot.read_ts;
+    return may_be_raised && !is_checked && kv_read_hold(read, s->group);
 }
 
 /* Returns whether a replica may serve the stream once its snapshot is closed. */

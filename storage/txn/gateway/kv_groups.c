@@ -2,7 +2,6 @@
 #include "storage/txn/gateway/kv_groups.h"
 
 #include "base/config/optimization.h"
-#include "base/runtime/fan_out.h"
 #include "storage/txn/group/txn_group.h"
 
 bool kv_group_is_remote(struct kv *kv, uint32_t group)
@@ -15,6 +14,63 @@ bool kv_group_needs_message(struct kv *kv, uint32_t group)
 {
     return kv_group_is_remote(kv, group) ||
            (OPTIMIZATION(combined_core_requests) && !txn_group_is_here(txn_local_group(kv, group)));
+}
+
+uint32_t kv_groups_of(struct kv *kv, const struct kv_schema *schema, uint32_t *groups)
+{
+    uint32_t n = 0;
+    for (uint32_t shard = 0; shard < schema->n_shards; shard++)
+        kv_groups_add(groups, &n, kv_group_of(kv, schema, shard));
+    return n;
+}
+
+int kv_send_until_known(struct task *task, struct kv *kv, struct txn_call *call,
+                        struct txn_result *result, struct err *err)
+{
+    int code;
+    do
+        code = txn_send(task, kv, call, true, result, err);
+    while (!code && result->status == TXN_UNSURE && !(code = task_check(task, err)));
+    return code;
+}
+
+struct parallel_calls {
+    struct task_group children;
+    fan_out_fn *fn;
+    void *arg;
+    uint32_t last_index;
+};
+
+static void run_call(struct task *task, void *arg)
+{
+    struct parallel_calls *calls = arg;
+    struct err err;
+    err_clear(&err);
+    if (calls->fn(task, calls->arg, ++calls->last_index, &err))
+        task_group_fail(&calls->children, &err);
+}
+
+int kv_groups_run(struct task *task, struct kv_txn *txn, uint32_t count, fan_out_fn *fn, void *arg,
+                  struct err *err)
+{
+    if (count <= 1)
+        return count ? fn(task, arg, 0, err) : 0;
+
+    struct parallel_calls calls = {.fn = fn, .arg = arg};
+    txn->waits.asks_in_parallel = true;
+    task_group_init(&calls.children, task_core(task));
+    for (uint32_t i = 1; i < count; i++)
+        task_group_spawn(&calls.children, task->cls, "kv_request", run_call, &calls);
+
+    /* The wait below passes a cancellation on to the other requests by itself. */
+    int code = fn(task, arg, 0, err);
+    if (code && code != ERR_QUERY_CANCELED)
+        task_group_cancel(&calls.children, (enum err_code)code,
+                          "another part of the statement failed");
+
+    int child_code = task_group_wait(task, &calls.children, code ? NULL : err);
+    txn->waits.asks_in_parallel = false;
+    return code ? code : child_code;
 }
 
 struct request {

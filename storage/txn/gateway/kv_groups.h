@@ -2,6 +2,7 @@
 #ifndef CAIRN_STORAGE_TXN_KV_GROUPS_H
 #define CAIRN_STORAGE_TXN_KV_GROUPS_H
 
+#include "base/runtime/fan_out.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* Returns whether another node leads the group, as far as this node knows. */
@@ -18,6 +19,17 @@ static inline void kv_groups_add(uint32_t *groups, uint32_t *count, uint32_t gro
     groups[(*count)++] = group;
 }
 
+/* Stores the distinct groups of a physical table, and returns their number. */
+uint32_t kv_groups_of(struct kv *kv, const struct kv_schema *schema, uint32_t *groups);
+
+/* Acts as fan_out for requests that may wait for row locks. The first call runs in the session's
+ * own fiber. The caller must have added all participants, so that their array does not move. */
+int kv_groups_run(struct task *task, struct kv_txn *txn, uint32_t count, fan_out_fn *fn, void *arg,
+                  struct err *err) MUST_CHECK;
+/* Acts as txn_send for a request that may be repeated, and never returns the status TXN_UNSURE
+ * without an error. */
+int kv_send_until_known(struct task *task, struct kv *kv, struct txn_call *call,
+                        struct txn_result *result, struct err *err) MUST_CHECK;
 /* Acts as kv_txn_request for each of the distinct groups, and discards the responses. The first
  * request that fails cancels the others. */
 int kv_groups_request(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,

@@ -3,6 +3,7 @@
 
 #include "storage/kv_key_lock.h"
 #include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 
 /* The arguments of kv_lock_keys. */
@@ -13,7 +14,7 @@ struct key_locking {
     const struct kv_key_list *lists;
     struct arena *arena;
     struct group_request *requests;
-    struct task_group children;
+    uint32_t request_count;
 };
 
 /* A key that a leader is asked for. */
@@ -50,6 +51,7 @@ static struct group_request *find_request(struct key_locking *locking, uint32_t 
     if (!*at) {
         *at = arena_new(locking->arena, struct group_request);
         **at = (struct group_request){.locking = locking, .group = group, .end = &(*at)->first};
+        locking->request_count++;
         /* The array of participants must not move while requests run in parallel. */
         (void)kv_txn_part(locking->txn, group);
     }
@@ -182,9 +184,12 @@ static int ask_for_writers(struct task *task, const struct group_request *reques
     return code;
 }
 
-static int send_request(struct task *task, const struct group_request *request, struct err *err)
+static int send_request(struct task *task, void *arg, uint32_t index, struct err *err)
 {
-    const struct key_locking *locking = request->locking;
+    const struct key_locking *locking = arg;
+    const struct group_request *request = locking->requests;
+    while (index--)
+        request = request->next;
     if (locking->mode == KV_LOCK_NONE)
         return ask_for_writers(task, request, err);
     uint16_t flags = TXN_CALL_KEY_LISTS;
@@ -209,31 +214,9 @@ static int send_request(struct task *task, const struct group_request *request, 
     return code;
 }
 
-static void run_request(struct task *task, void *arg)
-{
-    struct group_request *request = arg;
-    struct err err;
-    err_clear(&err);
-    if (send_request(task, request, &err))
-        task_group_fail(&request->locking->children, &err);
-}
-
 static int send_requests(struct task *task, struct key_locking *locking, struct err *err)
 {
-    struct group_request *first = locking->requests;
-    if (!first || !first->next)
-        return first ? send_request(task, first, err) : 0;
-    locking->txn->waits.asks_in_parallel = true;
-    task_group_init(&locking->children, task_core(task));
-    for (struct group_request *request = first->next; request; request = request->next)
-        task_group_spawn(&locking->children, task->cls, "kv_key_lock", run_request, request);
-    int code = send_request(task, first, err);
-    if (code && code != ERR_QUERY_CANCELED)
-        task_group_cancel(&locking->children, (enum err_code)code,
-                          "another part of the statement failed");
-    int child_code = task_group_wait(task, &locking->children, code ? NULL : err);
-    locking->txn->waits.asks_in_parallel = false;
-    return code ? code : child_code;
+    return kv_groups_run(task, locking->txn, locking->request_count, send_request, locking, err);
 }
 
 static bool has_skipped_key(const struct kv_key_list *lists, uint32_t n_lists)

@@ -158,9 +158,7 @@ static struct bytes_view take_view(struct buf_reader *in)
 
 static void decode_prepared(struct buf_reader *in, struct arena *arena, struct kv_prepared_xact *p)
 {
-    p->txn.gateway = buf_take_le32(in);
-    p->txn.boot_epoch = buf_take_le32(in);
-    p->txn.number = buf_take_le64(in);
+    p->txn = kv_txn_id_take(in);
     p->name = take_view(in);
     uint64_t n = buf_take_varint(in);
     if (!n) {
@@ -232,9 +230,7 @@ static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
     struct buf body = {0};
     struct txn_result result = {0};
     int code = 0;
-    buf_put_le32(&body, parked->txn.gateway);
-    buf_put_le32(&body, parked->txn.boot_epoch);
-    buf_put_le64(&body, parked->txn.number);
+    kv_txn_id_put(&body, &parked->txn);
     buf_put_u8(&body, commits);
     *found = true;
     for (uint32_t i = 0; i < parked->n_groups && !code && *found; i++) {

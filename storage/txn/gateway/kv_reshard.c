@@ -9,6 +9,7 @@
 #include "storage/kv_reshard.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_copy.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_stage_int.h"
 #include "storage/txn/gateway/kv_txn.h"
 
@@ -51,7 +52,6 @@ struct round {
     struct kv_schema sharding; /* That of the target, which may hash other key parts (H5). */
     hlc_time ts;
     uint32_t next; /* The next shard of the source that no worker has taken. */
-    struct task_group workers;
 };
 
 /* A worker copies one shard of the source at a time. Different shards have different keys. */
@@ -83,10 +83,7 @@ static int send_entry(struct task *task, struct kv_txn *txn, uint32_t group,
                             .txn = txn->id,
                             .body = entry->data,
                             .body_len = entry->len};
-    int code;
-    do
-        code = txn_send(task, txn->kv, &call, true, &result, err);
-    while (!code && result.status == TXN_UNSURE && !(code = task_check(task, err)));
+    int code = kv_send_until_known(task, txn->kv, &call, &result, err);
     if (!code && (result.status != TXN_OK ||
                   !txn_answer_decode(result.body.data, result.body.len, &answer) ||
                   answer.verdict != TXN_DONE)) {
@@ -250,8 +247,9 @@ static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
     return code;
 }
 
-static int copy_shards(struct task *task, struct round *r, struct err *err)
+static int copy_shards(struct task *task, void *round, uint32_t index, struct err *err)
 {
+    struct round *r = round;
     struct worker w = {.task = task, .round = r, .n_bulks = kv_data_group_count(r->txn->kv)};
     int code = 0;
     w.bulks = mem_zalloc(w.n_bulks, sizeof *w.bulks);
@@ -268,15 +266,6 @@ static int copy_shards(struct task *task, struct round *r, struct err *err)
     buf_done(&w.page);
     buf_done(&w.after);
     return code;
-}
-
-static void run_worker(struct task *task, void *arg)
-{
-    struct round *r = arg;
-    struct err err;
-    err_clear(&err);
-    if (copy_shards(task, r, &err))
-        task_group_fail(&r->workers, &err);
 }
 
 /* Stores the distinct groups of the table as little-endian u32 values, and returns their number. */
@@ -384,11 +373,8 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
     /* Forbid bulk loads into the target, because their rows would sort below this round's
      * tombstones and be hidden. */
     r.target->plain_rows = true;
-    uint32_t n = count_workers(&r);
-    task_group_init(&r.workers, task_core(task));
-    for (uint32_t i = 0; n > 1 && i < n; i++)
-        task_group_spawn(&r.workers, task->cls, "kv_copy", run_worker, &r);
-    int code = n > 1 ? task_group_wait(task, &r.workers, err) : copy_shards(task, &r, err);
+
+    int code = fan_out(task, "kv_copy", count_workers(&r), copy_shards, &r, err);
     copy->known = r.ts;
     return code;
 }
@@ -398,19 +384,13 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
 struct ending {
     struct kv_txn *txn;
     struct buf entry, groups;
-    size_t next; /* The offset in `groups` of the next group that no fiber has taken. */
-    struct task_group senders;
 };
 
-static void run_sender(struct task *task, void *arg)
+static int send_end(struct task *task, void *arg, uint32_t index, struct err *err)
 {
     struct ending *e = arg;
-    struct err err;
-    uint32_t group = load_le32(e->groups.data + e->next);
-    e->next += sizeof group;
-    err_clear(&err);
-    if (send_entry(task, e->txn, group, &e->entry, &err))
-        task_group_fail(&e->senders, &err);
+    return send_entry(task, e->txn, load_le32(e->groups.data + index * sizeof(uint32_t)), &e->entry,
+                      err);
 }
 
 static void put_end(struct buf *out, const struct kv_copy *copy)
@@ -450,10 +430,8 @@ int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *
     txn_copy_begin(&e.entry, &txn->id, target->filling, target->schema);
     put_end(&e.entry, copy);
     txn_command_set_items(&e.entry, 2);
-    task_group_init(&e.senders, task_core(task));
-    for (uint32_t n = list_groups(copy->to, &e.groups); n; n--)
-        task_group_spawn(&e.senders, task->cls, "kv_copy_end", run_sender, &e);
-    int code = task_group_wait(task, &e.senders, err);
+
+    int code = fan_out(task, "kv_copy_end", list_groups(copy->to, &e.groups), send_end, &e, err);
     buf_done(&e.entry);
     buf_done(&e.groups);
     return code ? code : kv_storage_announce(task, txn, target->schema, true, err);
@@ -461,11 +439,9 @@ int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *
 
 int kv_copy_forget_lost_locks(struct task *task, struct kv_txn *txn, bool *is_lost, struct err *err)
 {
-    struct kv_part *part = txn->parts;
-    while (part < txn->parts + txn->n_parts && part->group != PLACE_SYSTEM_GROUP)
-        part++;
+    struct kv_part *part = kv_txn_find_part(txn, PLACE_SYSTEM_GROUP);
     *is_lost = false;
-    if (part == txn->parts + txn->n_parts || !part->incarnation || part->rows || part->gated)
+    if (!part || !part->incarnation || part->rows || part->gated)
         return 0;
     struct txn_result result = {0};
     struct txn_call call;

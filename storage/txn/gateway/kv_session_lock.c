@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "storage/kv_lock_lease.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *err)
@@ -17,11 +18,8 @@ int kv_session_lock_persist(struct task *task, struct kv_txn *txn, struct err *e
     for (uint32_t i = 0; i < txn->n_parts && !code; i++) {
         struct txn_call call;
         kv_txn_call_init(txn, &txn->parts[i], TXN_OP_KEEP, txn->parts[i].group, &call);
-        do {
-            code = txn_send(task, txn->kv, &call, true, &result, err);
-            /* Retrying is safe, because the leader answers a duplicate from the replicated state.
-             */
-        } while (!code && result.status == TXN_UNSURE);
+        /* The leader answers a duplicate from the replicated state. */
+        code = kv_send_until_known(task, txn->kv, &call, &result, err);
         lock_log_close(&txn->parts[i]);
     }
     buf_done(&result.body);

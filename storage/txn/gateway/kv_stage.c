@@ -10,6 +10,7 @@
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_groups.h"
 
 #define OUTCOME_POLL_NS (20 * TXN_MS)
 enum { WRITER_BYTES_MAX = 4 << 20 }; /* The entries of a writer shrink to fit into this size. */
@@ -58,10 +59,7 @@ static int propose(struct task *task, const struct kv_stage *stage, const struct
                                  : &e->bytes;
     struct txn_call call = {
         .op = TXN_OP_PROPOSE, .group = e->group, .body = body->data, .body_len = body->len};
-    int code;
-    do
-        code = txn_send(task, stage->kv, &call, true, &result, err);
-    while (!code && result.status == TXN_UNSURE && !(code = task_check(task, err)));
+    int code = kv_send_until_known(task, stage->kv, &call, &result, err);
     if (!code && txn_answer_decode(result.body.data, result.body.len, &answer))
         *verdict = answer.verdict;
     else if (!code)

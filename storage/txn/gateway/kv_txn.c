@@ -8,6 +8,7 @@
 #include "storage/kv_retry.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_change_set.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_sampler.h"
 #include "storage/txn/recovery/txn_yield.h"
 
@@ -208,10 +209,8 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     result->retry = KV_RETRY_NONE;
     part->asking = true;
     part->wait.n = 0;
-    int code;
-    do { /* The request ended with the leadership, so the successor has none of its rows. */
-        code = txn_send(task, txn->kv, &call, true, result, err);
-    } while (!code && result->status == TXN_UNSURE && !(code = task_check(task, err)));
+    /* A request that ended with the leadership has left no rows at the successor. */
+    int code = kv_send_until_known(task, txn->kv, &call, result, err);
     part = kv_txn_part(txn, group); /* requests in parallel may have moved the array */
     assert(part->asking && part->request == call.request);
     part->asking = false;

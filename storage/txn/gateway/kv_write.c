@@ -17,6 +17,7 @@
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_change_buffer.h"
 #include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_sampler.h"
@@ -86,12 +87,7 @@ struct share_work {
     struct row_columns values; /* of the write */
     uint8_t *results;
     struct batch **changed;
-};
-
-struct share_call {
-    const struct share_work *work;
-    const struct share *share;
-    struct task_group *children;
+    const struct share *shares;
 };
 
 static int write_share(struct task *task, const struct share_work *work, const struct share *share,
@@ -99,19 +95,11 @@ static int write_share(struct task *task, const struct share_work *work, const s
 static int lock_share(struct task *task, const struct share_work *work, const struct share *share,
                       struct err *err);
 
-static int do_share(struct task *task, const struct share_work *work, const struct share *share,
-                    struct err *err)
+static int do_share(struct task *task, void *arg, uint32_t index, struct err *err)
 {
+    const struct share_work *work = arg;
+    const struct share *share = &work->shares[index];
     return work->write ? write_share(task, work, share, err) : lock_share(task, work, share, err);
-}
-
-static void run_share(struct task *task, void *arg)
-{
-    struct share_call *call = arg;
-    struct err err;
-    err_clear(&err);
-    if (do_share(task, call->work, call->share, &err))
-        task_group_fail(call->children, &err);
 }
 
 /* Two statements that lock the same rows in all groups at once could each win in one group, and
@@ -151,34 +139,22 @@ static int compare_shares(const void *a, const void *b)
 }
 
 /* Asks the groups at the same time, unless their order matters. */
-static int do_shares(struct task *task, const struct share_work *work, const struct shares *shares,
+static int do_shares(struct task *task, struct share_work *work, const struct shares *shares,
                      struct err *err)
 {
-    struct task_group children;
     int code = 0;
+    work->shares = shares->list;
     if (shares->n <= 1)
-        return shares->n ? do_share(task, work, &shares->list[0], err) : 0;
+        return shares->n ? do_share(task, work, 0, err) : 0;
     if (needs_order(work)) {
         qsort(shares->list, shares->n, sizeof *shares->list, compare_shares);
         for (uint32_t s = 0; s < shares->n && !code; s++)
-            code = do_share(task, work, &shares->list[s], err);
+            code = do_share(task, work, s, err);
         return code;
     }
-    struct share_call calls[shares->n];
     for (uint32_t s = 0; s < shares->n; s++) /* the array of parts may not move any more */
         (void)kv_txn_part(work->txn, shares->list[s].group);
-    work->txn->waits.asks_in_parallel = true;
-    task_group_init(&children, task_core(task));
-    for (uint32_t s = 1; s < shares->n; s++) {
-        calls[s] = (struct share_call){work, &shares->list[s], &children};
-        task_group_spawn(&children, task->cls, "kv_share", run_share, &calls[s]);
-    }
-    code = do_share(task, work, &shares->list[0], err);
-    if (code && code != ERR_QUERY_CANCELED)
-        task_group_cancel(&children, (enum err_code)code, "another part of the statement failed");
-    int child_code = task_group_wait(task, &children, code ? NULL : err);
-    work->txn->waits.asks_in_parallel = false;
-    return code ? code : child_code;
+    return kv_groups_run(task, work->txn, shares->n, do_share, work, err);
 }
 
 static bool has_values(const struct kv_write *write)
@@ -620,15 +596,9 @@ static void encode_change(uint8_t op, enum lock_creation creation, const struct 
 /* Lists the distinct groups of a physical table, and makes them take part in the commit. */
 static uint32_t enlist_groups(struct kv_txn *txn, const struct kv_schema *schema, uint32_t *groups)
 {
-    uint32_t n = 0;
-    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
-        uint32_t group = kv_group_of(txn->kv, schema, shard), at = 0;
-        while (at < n && groups[at] != group)
-            at++;
-        if (at == n)
-            groups[n++] = group;
-        kv_txn_part(txn, group)->rows = true;
-    }
+    uint32_t n = kv_groups_of(txn->kv, schema, groups);
+    for (uint32_t i = 0; i < n; i++)
+        kv_txn_part(txn, groups[i])->rows = true;
     return n;
 }
 

@@ -248,20 +248,12 @@ void lock_log_close(struct kv_part *part)
 
 /* ---- changes of leader ---- */
 
-static struct kv_part *find_part(const struct kv_txn *txn, uint32_t group)
-{
-    for (uint32_t i = 0; txn && i < txn->n_parts; i++)
-        if (txn->parts[i].group == group)
-            return &txn->parts[i];
-    return NULL;
-}
-
 bool lock_log_is_stale(struct kv *kv, const struct txn_call *call, uint64_t term)
 {
     if (!term || term >= kv->cores[core_running()->index]->reported_terms[call->group] ||
         kv->faults & TXN_FAULT_STALE_GRANT_ACCEPTED)
         return false;
-    const struct kv_part *part = find_part(txn_find_on_core(kv, &call->txn), call->group);
+    const struct kv_part *part = kv_txn_find_part(txn_find_on_core(kv, &call->txn), call->group);
     return part && !(part->incarnation && part->log && part->log->state == LOG_IS_DROPPED);
 }
 
@@ -328,7 +320,7 @@ uint64_t lock_log_report(struct kv_core *core, uint32_t group, uint64_t term, ui
 
 void lock_log_note_lost(struct kv_core *core, uint32_t group, uint64_t number)
 {
-    struct kv_part *part = find_part(intmap_get(&core->txns, number), group);
+    struct kv_part *part = kv_txn_find_part(intmap_get(&core->txns, number), group);
     if (part && part->log)
         drop_operations(part->log, LOG_IS_WITHDRAWN);
 }

@@ -83,11 +83,8 @@ static bool ignores_own_writes(uint8_t op)
 /* Returns the state of the request's transaction in its group if writes are buffered there. */
 static struct kv_part *find_buffering_part(struct kv *kv, const struct txn_call *call)
 {
-    struct kv_txn *txn = txn_find_on_core(kv, &call->txn);
-    for (uint32_t i = 0; txn && i < txn->n_parts; i++)
-        if (txn->parts[i].group == call->group && txn->parts[i].buffered.len)
-            return &txn->parts[i];
-    return NULL;
+    struct kv_part *part = kv_txn_find_part(txn_find_on_core(kv, &call->txn), call->group);
+    return part && part->buffered.len ? part : NULL;
 }
 
 bool txn_buffer_precedes(struct kv *kv, const struct txn_call *call)
