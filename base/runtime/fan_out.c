@@ -1,8 +1,6 @@
 /* fan_out.c: parallel calls of one function, built on a task group. */
 #include "base/runtime/fan_out.h"
 
-#include "base/config/optimization.h"
-
 struct fan {
     struct task_group group;
     const struct task *caller;
@@ -27,12 +25,9 @@ static void run_call(struct task *task, void *arg)
 int fan_out(struct task *task, const char *name, uint32_t count, fan_out_fn *fn, void *arg,
             struct err *err)
 {
-    if (count < 2 || !OPTIMIZATION(parallel_fan_out)) {
-        int rc = 0;
-        for (uint32_t i = 0; i < count && !rc; i++)
-            rc = fn(task, arg, i, err);
-        return rc;
-    }
+    if (count < 2)
+        return count ? fn(task, arg, 0, err) : 0;
+
     struct fan fan = {.caller = task, .fn = fn, .arg = arg};
     task_group_init(&fan.group, task_core(task));
     for (uint32_t i = 0; i < count; i++)

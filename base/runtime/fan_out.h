@@ -5,8 +5,7 @@
  * data without locks. They have the caller's scheduling class and deadline. They are canceled when
  * the caller is, unless the caller has masked cancellation.
  *
- * With the optimization parallel_fan_out switched off, the calls run one after the other in the
- * caller's fiber. One call must therefore never wait for another.
+ * A single call runs in the caller's fiber.
  */
 #ifndef CAIRN_BASE_RUNTIME_FAN_OUT_H
 #define CAIRN_BASE_RUNTIME_FAN_OUT_H

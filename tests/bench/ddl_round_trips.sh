@@ -1,6 +1,6 @@
 #!/bin/sh
 # ddl_round_trips.sh BUILD_DIR [NODES] prints the sequential round trips of DDL on a table with a
-# tablet in every data group. Compare them with those under OPTIMIZATIONS=parallel_fan_out=off.
+# tablet in every data group.
 . "$(dirname "$0")/../cluster/support/common.sh"
 nodes=${2:-3}
 SETTINGS='rebalance_delay = 0' NODES=$nodes start_cluster "$1"

@@ -9,31 +9,6 @@
 #include "storage/kv_table_lock.h"
 #include "storage/txn/gateway/kv_groups.h"
 
-static int compare_groups(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return x < y ? -1 : x > y;
-}
-
-/* Stores the distinct Raft groups of the table in `groups` and returns their number. They are
- * sorted in ascending order, so that all transactions lock the groups in the same order. */
-static uint32_t list_groups(struct kv_txn *txn, const struct kv_schema *schema, uint32_t *groups)
-{
-    uint32_t n = 0;
-    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
-        uint32_t group = kv_group_of(txn->kv, schema, shard), i = 0;
-        while (i < n && groups[i] != group)
-            i++;
-        if (i == n)
-            groups[n++] = group;
-    }
-    qsort(groups, n, sizeof *groups, compare_groups);
-    /* The Raft groups must be locked in ascending order of their IDs (transactions.md, S5). */
-    for (uint32_t i = 1; i < n; i++)
-        assert(groups[i - 1] < groups[i]);
-    return n;
-}
-
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
 {
     const struct kv_held_table_lock *gate = intmap_get(&txn->locks.by_table, storage);
@@ -117,10 +92,7 @@ struct lock_plan {
     struct kv_txn *txn;
     const uint32_t *groups; /* In ascending order. */
     uint32_t n_groups;
-    /* The IDs of the tables as varints. This is one list for all groups, or with `by_group` an
-     * array of lists that is indexed by group ID. */
-    const struct buf *tables;
-    bool by_group;
+    const struct buf *tables; /* For each group ID, the IDs of its tables as varints. */
     uint8_t mode, wait;
     uint32_t next;      /* The index of the first group that is not locked. */
     uint32_t refused;   /* The lowest index at which a parallel request has failed, or n_groups. */
@@ -133,7 +105,7 @@ static int lock_tables_in_group(struct task *task, const struct lock_plan *p, ui
                                 uint8_t wait, struct err *err)
 {
     uint32_t group = p->groups[index];
-    const struct buf *tables = &p->tables[p->by_group ? group : 0];
+    const struct buf *tables = &p->tables[group];
     struct buf_reader in = buf_reader_of(tables->data, tables->len);
     struct buf what = {0}, more = {0};
     int code = 0;
@@ -195,8 +167,7 @@ static int lock_groups(struct task *task, struct lock_plan *p, struct err *err)
     int code = 0;
     for (uint32_t attempt = 0; !code && p->next < p->n_groups; attempt++) {
         code = lock_tables_in_group(task, p, p->next++, p->wait, err);
-        if (!code && p->n_groups - p->next > 1 && OPTIMIZATION(parallel_fan_out) &&
-            attempt < OPTIMIZATION(parallel_lock_attempts))
+        if (!code && p->n_groups - p->next > 1 && attempt < OPTIMIZATION(parallel_lock_attempts))
             code = try_remaining_groups(task, p, err);
     }
     return code;
@@ -207,7 +178,7 @@ static int check_group(struct task *task, void *arg, uint32_t index, struct err 
 {
     const struct lock_plan *p = arg;
     uint32_t group = p->groups[index];
-    return check_weak_lock(task, p->txn, group, &p->tables[p->by_group ? group : 0], p->wait, err);
+    return check_weak_lock(task, p->txn, group, &p->tables[group], p->wait, err);
 }
 
 static void list_table(struct buf *tables, const struct kv_schema *schema, uint8_t mode)
@@ -227,70 +198,51 @@ static int run_plan(struct task *task, struct lock_plan *p, struct err *err)
     return fan_out(task, "table_lock", p->n_groups, check_group, p, err);
 }
 
-int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                          uint8_t mode, uint8_t wait, struct err *err)
-{
-    uint32_t groups[schema->n_shards];
-    struct buf body = {0};
-    bool strong = mode >= KV_SHARE_UPDATE_EXCLUSIVE;
-    assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->commit.has_begun);
-    txn->retry = KV_RETRY_NONE;
-    if (!needs_table_lock(txn, schema, mode))
-        return 0;
-    uint32_t n = list_groups(txn, schema, groups);
-    struct lock_plan plan = {
-        .txn = txn, .groups = groups, .n_groups = n, .tables = &body, .mode = mode, .wait = wait};
-    list_table(&body, schema, mode);
-    int code = run_plan(task, &plan, err);
-    buf_done(&body);
-    if (code || !strong)
-        return code;
-    /* COMMIT must present the number (`gate`) that identifies the transaction's table locks in each
-     * Raft group (transactions.md, S16). */
-    for (uint32_t i = 0; i < n; i++)
-        assert(kv_txn_part(txn, groups[i])->gate);
-    remember_table_lock(txn, schema->home, mode);
-    return 0;
-}
-
 int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
                            const struct kv_schema *const *schemas, uint32_t n_schemas, uint8_t mode,
                            uint8_t wait, struct err *err)
 {
-    int code = 0;
     assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->commit.has_begun);
     txn->retry = KV_RETRY_NONE;
-    if (!OPTIMIZATION(table_locks_together)) {
-        for (uint32_t i = 0; i < n_schemas && !code; i++)
-            code = kv_table_lock_acquire(task, txn, schemas[i], mode, wait, err);
-        return code;
-    }
+
     struct buf *tables = mem_zalloc(TXN_GROUP_ID_MAX + 1, sizeof *tables);
     uint32_t groups[TXN_GROUP_ID_MAX + 1];
     for (uint32_t i = 0; i < n_schemas; i++) {
-        uint32_t n =
-            needs_table_lock(txn, schemas[i], mode) ? list_groups(txn, schemas[i], groups) : 0;
-        while (n--)
+        if (!needs_table_lock(txn, schemas[i], mode))
+            continue;
+        for (uint32_t n = kv_groups_of(txn->kv, schemas[i], groups); n--;)
             list_table(&tables[groups[n]], schemas[i], mode);
     }
-    struct lock_plan plan = {.txn = txn,
-                             .groups = groups,
-                             .tables = tables,
-                             .by_group = true,
-                             .mode = mode,
-                             .wait = wait};
+
+    /* All transactions lock the groups in ascending order (transactions.md, S5). */
+    struct lock_plan plan = {txn, groups, .tables = tables, .mode = mode, .wait = wait};
     for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++)
         if (tables[group].len)
             groups[plan.n_groups++] = group;
-    if (plan.n_groups)
-        code = run_plan(task, &plan, err);
+    int code = plan.n_groups ? run_plan(task, &plan, err) : 0;
+
     for (uint32_t i = 0; i < plan.n_groups; i++)
         buf_done(&tables[groups[i]]);
     free(tables);
-    for (uint32_t i = 0; i < n_schemas && !code && mode >= KV_SHARE_UPDATE_EXCLUSIVE; i++)
+    if (code || mode < KV_SHARE_UPDATE_EXCLUSIVE)
+        return code;
+
+    /* COMMIT must present the number of the transaction's table locks in each group (S16). */
+    for (uint32_t i = 0; i < plan.n_groups; i++)
+        assert(kv_txn_part(txn, groups[i])->gate);
+    for (uint32_t i = 0; i < n_schemas; i++)
         if (needs_table_lock(txn, schemas[i], mode))
             remember_table_lock(txn, schemas[i]->home, mode);
-    return code;
+    return 0;
+}
+
+int kv_table_lock_acquire(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                          uint8_t mode, uint8_t wait, struct err *err)
+{
+    txn->retry = KV_RETRY_NONE;
+    if (!needs_table_lock(txn, schema, mode))
+        return 0;
+    return kv_table_locks_acquire(task, txn, &schema, 1, mode, wait, err);
 }
 
 int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err)
@@ -309,7 +261,7 @@ int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_s
 {
     uint32_t groups[schema->n_shards];
     struct buf body = {0};
-    uint32_t n = kv_is_temp(schema->id) ? 0 : list_groups(txn, schema, groups);
+    uint32_t n = kv_is_temp(schema->id) ? 0 : kv_groups_of(txn->kv, schema, groups);
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
     buf_put_varint(&body, schema->home);
