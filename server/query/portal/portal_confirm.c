@@ -28,10 +28,13 @@ static int confirm(struct task *task, struct session *s, const struct portal *p,
     const struct object_locks *locks = s->txn.locks;
     if (!locks || catalog_lease_held_since(s->node, locks->since_us))
         return 0;
+
     /* A stale read must work on a node that is cut off. */
     bool is_covered = p->stale.is_found && catalog_lease_covers(s->node, p->read.read_ts);
     if (!is_covered && catalog_lease_hold(task, s->node, err))
         return err->code;
+
+    /* Other nodes can have ignored this node's locks only after they revoked the lease. */
     if (store_is_unrevoked_since(s->node->store, locks->since_us))
         return 0;
     if (locks->has_lost_partition) {
@@ -41,6 +44,7 @@ static int confirm(struct task *task, struct session *s, const struct portal *p,
                         "on the partitioned table.");
         return err_hint(err, "The transaction might succeed if retried.");
     }
+
     *is_outdated = has_changed(s, p->plan, planned);
     return 0;
 }

@@ -204,42 +204,20 @@ static bool is_on_row(const struct portal *p)
            (p->stores ? p->position <= p->stored_rows || p->exec : p->state != PORTAL_DONE);
 }
 
-static int move(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
-                struct row_target *target, struct err *err)
+/* Moves a cursor that stores its rows. Only ABSOLUTE and RELATIVE can have a negative count. */
+static int move_stored(struct task *task, struct session *s, struct portal *p, uint8_t dir,
+                       int64_t count, struct row_target *target, struct err *err)
 {
-    target->rows = 0;
-    if (p->state == PORTAL_FAILED || p->computes)
-        return portal_refuse(p, err);
-    if (p->exec)
-        exec_set_task(p->exec, task);
-    if (count < 0 && (dir == AST_FETCH_FORWARD || dir == AST_FETCH_BACKWARD)) {
-        dir = dir == AST_FETCH_FORWARD ? AST_FETCH_BACKWARD : AST_FETCH_FORWARD;
-        count = count == INT64_MIN ? INT64_MAX : -count;
-    }
-    bool on_row = is_on_row(p);
-    if (count == 0 && dir != AST_FETCH_ABSOLUTE &&
-        (!on_row || (!target->to_client && !target->each))) {
-        target->rows = on_row;
-        return 0;
-    }
-    bool forward =
-        (dir == AST_FETCH_FORWARD && count > 0) || (dir == AST_FETCH_RELATIVE && count == 1);
-    if (p->exec && forward)
-        exec_promise_rows(p->exec, p->position + (uint64_t)count);
-    if (!p->stores)
-        return forward ? fetch_forward_unstored(task, s, p, count, target, err)
-                       : skip_ahead(task, s, p, dir, count, target, err);
-    if (p->stores_first && forward)
-        return fetch_forward_copying(task, s, p, count, target, err);
-
+    /* The skipped rows of a cursor without SCROLL must not overflow its file either. */
     int64_t origin = dir == AST_FETCH_ABSOLUTE ? (int64_t)p->position : 0;
     bool skips = dir != AST_FETCH_BACKWARD && count > origin;
     if (skips && p->exec && batch_store_optional_bytes(p->stored))
         return skip_copying(task, s, p, count - origin, target, err);
 
-    bool reverse = dir == AST_FETCH_BACKWARD || count < 0 || dir == AST_FETCH_ABSOLUTE;
-    if (p->no_scroll && (reverse || count == 0))
+    bool needs_scroll = dir == AST_FETCH_BACKWARD || dir == AST_FETCH_ABSOLUTE || count <= 0;
+    if (p->no_scroll && needs_scroll)
         return refuse_backward(p, err);
+
     if (dir == AST_FETCH_ABSOLUTE)
         return fetch_at(task, s, p, count, target, err);
     if (dir == AST_FETCH_RELATIVE || count == 0) {
@@ -249,6 +227,42 @@ static int move(struct task *task, struct session *s, struct portal *p, uint8_t 
     if (dir == AST_FETCH_BACKWARD)
         return fetch_backward(task, s, p, count, target, err);
     return fetch_forward_stored(task, s, p, count, target, err);
+}
+
+static int move(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
+                struct row_target *target, struct err *err)
+{
+    target->rows = 0;
+    if (p->state == PORTAL_FAILED || p->computes)
+        return portal_refuse(p, err);
+    if (p->exec)
+        exec_set_task(p->exec, task);
+
+    /* A negative count reverses the direction. */
+    if (count < 0 && (dir == AST_FETCH_FORWARD || dir == AST_FETCH_BACKWARD)) {
+        dir = dir == AST_FETCH_FORWARD ? AST_FETCH_BACKWARD : AST_FETCH_FORWARD;
+        count = count == INT64_MIN ? INT64_MAX : -count;
+    }
+
+    /* A count of 0 asks for the current row, which MOVE only counts. */
+    bool stays = count == 0 && dir != AST_FETCH_ABSOLUTE;
+    bool has_receiver = target->to_client || target->each;
+    if (stays && !(has_receiver && is_on_row(p))) {
+        target->rows = is_on_row(p);
+        return 0;
+    }
+
+    bool forward =
+        (dir == AST_FETCH_FORWARD && count > 0) || (dir == AST_FETCH_RELATIVE && count == 1);
+    if (p->exec && forward)
+        exec_promise_rows(p->exec, p->position + (uint64_t)count);
+
+    if (!p->stores)
+        return forward ? fetch_forward_unstored(task, s, p, count, target, err)
+                       : skip_ahead(task, s, p, dir, count, target, err);
+    if (p->stores_first && forward)
+        return fetch_forward_copying(task, s, p, count, target, err);
+    return move_stored(task, s, p, dir, count, target, err);
 }
 
 int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,

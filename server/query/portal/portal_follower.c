@@ -61,9 +61,12 @@ int portal_plan_and_choose_stale(struct task *task, struct session *s, struct po
     s->view_state.accepts_old_catalog = false;
     if (rc)
         return rc;
+
     bool is_stale = portal_choose_stale(task, s, p);
-    if (uses == s->view_state.old_catalog_uses || (is_stale && !(p->plan->flags & PLAN_VOLATILE)))
+    bool has_current_catalog = uses == s->view_state.old_catalog_uses;
+    if (has_current_catalog || (is_stale && !(p->plan->flags & PLAN_VOLATILE)))
         return 0;
+
     rc = plan(task, s, p, err);
     if (!rc)
         portal_choose_stale(task, s, p);

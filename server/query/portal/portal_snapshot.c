@@ -17,10 +17,13 @@ static const struct kv_read *find_shared(const struct session *s, const struct p
 {
     if (s->txn.isolation != KV_READ_COMMITTED)
         return NULL;
+
     for (const struct portal *caller = s->running; p->read_seq && caller; caller = caller->caller)
         if (caller->host.read->read_seq == p->read_seq &&
             (caller->snapshot.is_shared || caller->plan->flags & PLAN_CALLS_STABLE))
             return &caller->read;
+
+    /* A command or the routine itself provides the snapshot if no portal does. */
     if (s->txn.command_read && s->txn.command_read->read_seq == p->read_seq)
         return s->txn.command_read;
     const struct kv_read *of_routine = p->snapshot.of_routine;
@@ -44,6 +47,7 @@ static int refuse_stale_input(struct session *s, struct portal *writer, struct e
         is_stale |= caller->stale.is_found;
     if (!is_stale || session_stays_read_only(s))
         return 0;
+
     writer->snapshot.caller_restarts = true;
     for (struct portal *caller = s->running; caller; caller = caller->caller) {
         caller->snapshot.must_be_current = true;
@@ -157,15 +161,20 @@ bool portal_prepare_snapshot_retry(struct session *s, struct portal *p, enum kv_
     struct portal_snapshot *snapshot = &p->snapshot;
     if (snapshot->caller_restarts)
         return false;
+
     if (!snapshot->is_shared) {
         if (snapshot->of_routine) /* No earlier statement has read at it. */
             snapshot->of_routine->read_ts = 0;
         return true;
     }
+
+    /* A shared snapshot cannot move, so a repeated schema error points to a newer index. */
     snapshot->avoids_indexes |= retry == KV_RETRY_SCHEMA && attempt;
-    if (retry != KV_RETRY_STATEMENT || code != ERR_SERIALIZATION_FAILURE ||
-        ++snapshot->conflicts < SHARED_CONFLICTS_MAX)
+    bool is_conflict = retry == KV_RETRY_STATEMENT && code == ERR_SERIALIZATION_FAILURE;
+    if (!is_conflict || ++snapshot->conflicts < SHARED_CONFLICTS_MAX)
         return true;
+
+    /* Only the statement that owns the snapshot can take a new one. */
     for (struct portal *caller = s->running; caller && caller->snapshot.is_shared;
          caller = caller->caller)
         caller->snapshot.caller_restarts = true;

@@ -53,6 +53,7 @@ static int send_request(struct task *task, void *requests, uint32_t index, struc
         if (from->group == request->group)
             txn_operation_put(&body, &operation);
     }
+
     struct kv_part *part = kv_txn_part(request->txn, request->group);
     int code = kv_txn_request(task, request->txn, part, TXN_OP_BATCH, 0, &body, NULL, &result, err);
     if (!code)
@@ -67,6 +68,7 @@ int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operatio
 {
     if (!count)
         return 0;
+
     struct group_request requests[count < TXN_GROUP_ID_MAX ? count : TXN_GROUP_ID_MAX];
     uint32_t n = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -75,6 +77,7 @@ int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operatio
             at++;
         if (at == n)
             requests[n++] = (struct group_request){txn, group, operations, count};
+
         /* This also adds all parts before the requests start, so that the array does not move. */
         kv_txn_part(txn, group)->rows |= operations[i].op == TXN_OP_WRITE;
     }
@@ -94,10 +97,12 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
     if (txn && txn->ssi.serial && txn->ssi.serial->is_lazy &&
         kv_serial_enroll_named(task, txn, err))
         return err->code;
+
     if (!txn || (!txn->writes.postponed && !txn_buffer_bytes(txn)))
         return 0;
     if (kv_postponed_send(task, txn, err))
         return err->code;
+
     /* An empty combined request carries the buffered writes like any other request. */
     struct group_request requests[txn->n_parts];
     uint32_t n = 0;
@@ -143,16 +148,22 @@ uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uin
         return 0; /* An earlier statement, such as a cursor, is locking the rows. */
     if (txn->statement.forgoes_announcements)
         return 0;
-    bool may_buffer = mode >= KV_LOCK_NO_KEY_UPDATE && OPTIMIZATION(buffered_writes) &&
-                      kv_group_needs_message(txn->kv, group) && !txn->ssi.is_requested &&
-                      table->id == table->home && table->id >= PLACE_SYSTEM_STORAGES &&
-                      !kv_txn_private(txn, table->id) &&
-                      store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
-                      statement_writes(txn, table->id);
-    if (may_buffer && read && txn->statement.expects_further_waits &&
-        store_level(txn->kv->store) >= LOCK_RECHECK_LEVEL)
+
+    /* Buffering saves something only if the write would need a message of its own. */
+    if (mode < KV_LOCK_NO_KEY_UPDATE || !kv_group_needs_message(txn->kv, group))
+        return 0;
+
+    bool is_enabled = OPTIMIZATION(buffered_writes) && !txn->ssi.is_requested &&
+                      store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS;
+    bool is_ordinary_table = table->id == table->home && table->id >= PLACE_SYSTEM_STORAGES &&
+                             !kv_txn_private(txn, table->id);
+    if (!is_enabled || !is_ordinary_table || !statement_writes(txn, table->id))
+        return 0;
+
+    bool may_wait_again = read && txn->statement.expects_further_waits;
+    if (may_wait_again && store_level(txn->kv->store) >= LOCK_RECHECK_LEVEL)
         return TXN_CALL_FOR_WRITE | TXN_CALL_UNLESS_CHANGED;
-    return may_buffer ? TXN_CALL_FOR_WRITE : 0;
+    return TXN_CALL_FOR_WRITE;
 }
 
 void kv_note_lock(struct kv_txn *txn, uint32_t group, const struct kv_schema *table, uint8_t mode,

@@ -133,10 +133,12 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->ssi.serial->n_groups; group++)
         if (txn->ssi.serial->groups[group].is_skipped)
             untracked_writers.floor = SERIAL_NEVER; /* V12 */
+
     for (uint32_t group = PLACE_SYSTEM_GROUP;
          group <= txn->ssi.serial->n_groups && !code && !*again; group++) {
         if (txn->ssi.serial->groups[group].is_skipped)
             continue;
+
         uint8_t verdict = txn->ssi.serial->groups[group].ticket ? SERIAL_WAIT : SERIAL_DONE;
         while (!code && verdict == SERIAL_WAIT) {
             code = send_serial_request(task, txn, TXN_OP_DEFER, group, true, &result, err);
@@ -149,8 +151,11 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
             (!code && txn->ssi.serial->groups[group].ticket &&
              may_miss_untracked_writer(&untracked_writers, &result.body, txn->snapshot.read_ts));
     }
+
     kv_txn_waits_for(txn, NULL, 0, NULL, KV_WAIT_FOR_HOLDERS);
     buf_done(&result.body);
+
+    /* A safe snapshot cannot be part of an anomaly, so the leaders stop tracking it. */
     if (!code && !*again) {
         txn->ssi.safe_snapshot = txn->ssi.serial;
         kv_serial_end(task, txn, false, 0);
@@ -173,6 +178,7 @@ static int certify_in(struct task *task, void *arg, uint32_t index, struct err *
     struct txn_result result = {0};
     int code = send_serial_request(task, round->txn, TXN_OP_CERTIFY, round->groups[index],
                                    round->read_only, &result, err);
+
     struct buf_reader in = buf_reader_of(result.body.data, result.body.len);
     struct serial_edges edges;
     uint8_t verdict = buf_take_u8(&in);
@@ -180,6 +186,7 @@ static int certify_in(struct task *task, void *arg, uint32_t index, struct err *
     edges.out = buf_take_le64(&in);
     edges.ahead = buf_take_le64(&in);
     buf_done(&result.body);
+
     if (code)
         return code;
     if (in.bad)
@@ -187,6 +194,7 @@ static int certify_in(struct task *task, void *arg, uint32_t index, struct err *
                        "response to a serialization check is malformed");
     if (verdict == SERIAL_LOST)
         return txn_fail_predicate_locks_lost(err);
+
     hlc_merge_trusted(round->txn->kv->hlc, result.clock);
     round->again |= verdict != SERIAL_DONE;
     serial_edges_add(&round->edges, &edges);

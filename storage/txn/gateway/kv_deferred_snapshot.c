@@ -13,6 +13,7 @@ void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
     assert(!txn->reads.deferred && !read->n_opened);
     if (read->read_ts == txn->snapshot.read_ts)
         txn->reads.deferred = read;
+
     /* The first statement's snapshot can be above this one if it came from a leader whose clock is
      * more than max_clock_offset ahead. */
     if (read->read_ts < txn->reads.oldest_ts)
@@ -73,6 +74,7 @@ int kv_snapshot_serve(struct task *task, struct kv *kv, struct buf_reader reques
     uint32_t group = buf_take_le32(&request);
     if (request.bad || !group || group > TXN_GROUP_ID_MAX)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "snapshot request of a fragment is malformed");
+
     struct txn_call call = {.op = TXN_OP_OPEN,
                             .class_ = read->class_,
                             .group = group,
@@ -95,6 +97,7 @@ int kv_snapshot_adopt(struct kv_txn *txn, struct buf_reader answer, struct err *
     hlc_time read_ts = buf_take_le64(&answer);
     if (answer.bad || !txn->reads.deferred || read_ts < txn->reads.deferred->read_ts)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "snapshot of a fragment is malformed");
+
     (void)!hlc_merge(txn->kv->hlc, read_ts);
     kv_txn_adopt_snapshot(txn, txn->statement.groups[0], read_ts, answer.at,
                           buf_reader_left(&answer));

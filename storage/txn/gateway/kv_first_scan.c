@@ -26,11 +26,15 @@ int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *e
         kv_read_share(&scan->read, statement);
         return 0;
     }
+
+    /* A single leader can choose the snapshot while it serves the scan. */
     if (is_one_remote_stream(scan) && OPTIMIZATION(snapshot_with_first_request)) {
         scan->deferred_read = statement;
         scan->streams[0].is_combined = true;
         return 0;
     }
+
+    /* Otherwise the groups of the scan must agree on it beforehand. */
     uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
     for (uint32_t i = 0; i < scan->n_streams && !kv_is_temp(scan->spec->schema->id); i++)
         kv_groups_add(groups, &n, scan->streams[i].group);
@@ -45,12 +49,15 @@ int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *e
 void kv_scan_lock_ahead(struct kv_scan *scan, enum kv_lock_mode mode, enum kv_wait wait)
 {
     assert(scan->txn && !scan->begun && !scan->spec->lock && mode != KV_LOCK_NONE);
+
     /* Above READ COMMITTED, a KEY SHARE lock is requested with another isolation level than the
      * scan's, because a change of other columns is no conflict. */
-    if (!is_one_remote_stream(scan) || !OPTIMIZATION(locking_scan) ||
-        (mode == KV_LOCK_KEY_SHARE && scan->read.isolation != KV_READ_COMMITTED) ||
-        store_level(scan->kv->store) < KV_LEVEL_ROUND_TRIPS)
+    bool needs_own_request = mode == KV_LOCK_KEY_SHARE && scan->read.isolation != KV_READ_COMMITTED;
+    if (needs_own_request || !is_one_remote_stream(scan))
         return;
+    if (!OPTIMIZATION(locking_scan) || store_level(scan->kv->store) < KV_LEVEL_ROUND_TRIPS)
+        return;
+
     scan->lock_ahead_mode = (uint8_t)mode;
     scan->lock_ahead_wait = (uint8_t)wait;
     scan->streams[0].is_combined = true;
@@ -79,12 +86,14 @@ static void log_locks(const struct kv_stream *s, uint16_t flags, const struct bu
     struct txn_first_scan_answer answer;
     if (!txn_first_scan_answer_decode(response->data, response->len, &answer) || !answer.keys_len)
         return;
+
     struct buf_reader keys = buf_reader_of(answer.keys, answer.keys_len);
     uint64_t key_count = 0;
     for (size_t len; buf_reader_left(&keys) && !keys.bad; key_count++) {
         (void)buf_take_varint(&keys);
         (void)buf_take_sized(&keys, &len);
     }
+
     struct buf body = {0};
     buf_put_varint(&body, scan->spec->schema->id);
     buf_put_varint(&body, scan->spec->schema->version);
@@ -92,6 +101,7 @@ static void log_locks(const struct kv_stream *s, uint16_t flags, const struct bu
     buf_put_u8(&body, KV_WAIT);
     buf_put_varint(&body, key_count);
     buf_put(&body, answer.keys, answer.keys_len);
+
     struct txn_call lock = {.op = TXN_OP_LOCK,
                             .flags = flags,
                             .seq = scan->txn->seq,
@@ -112,6 +122,7 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
         const struct kv_schema *table = scan->spec->schema;
         if (scan->spec->n_spans != 1 || !scan->spec->spans->point)
             kv_expect_further_waits(txn);
+
         uint16_t flags = kv_lock_flags(txn, &scan->read, s->group, table, scan->lock_ahead_mode);
         int code =
             kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
@@ -123,6 +134,8 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
         log_locks(s, flags, &result->body);
         return 0;
     }
+
+    /* A scan without locks does not make the group a participant. */
     struct txn_call call;
     kv_txn_call_init(txn, NULL, TXN_OP_FIRST_SCAN, s->group, &call);
     call.flags = below;
@@ -139,6 +152,7 @@ static void keep_locks(const struct kv_scan *scan, const struct txn_first_scan_a
     buf_put(&locked->bytes, answer->results, answer->results_len);
     locked->key_at = 0;
     locked->keys_end = locked->result_at = answer->keys_len;
+
     locked->storage = scan->spec->schema->id;
     locked->read_ts = scan->read.read_ts;
     locked->seq = scan->txn->seq;
@@ -156,6 +170,7 @@ static int take_answer(const struct kv_stream *s, bool acquires, struct buf *bod
     if (!txn_first_scan_answer_decode(body->data, body->len, &answer) ||
         (acquires && answer.read_ts < scan->read.read_ts && !kv_txn_precedes_commits(txn)))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a first scan is malformed");
+
     if (acquires) {
         kv_txn_adopt_snapshot(txn, s->group, answer.read_ts, answer.pending, answer.pending_len);
         kv_snapshot_publish(txn);
@@ -163,6 +178,7 @@ static int take_answer(const struct kv_stream *s, bool acquires, struct buf *bod
     }
     if (answer.keys_len)
         keep_locks(scan, &answer);
+
     memmove(body->data, answer.rows, answer.rows_len);
     body->len = answer.rows_len;
     return 0;
@@ -175,10 +191,12 @@ int kv_first_scan_send(struct task *task, struct kv_stream *s, uint32_t rows_max
     struct buf body = {0};
     assert(s->is_combined && !s->fetching);
     s->is_combined = false;
+
     bool acquires = scan->deferred_read && scan->deferred_read == scan->txn->reads.deferred;
     /* Another scan of the statement may have acquired the snapshot since this one was opened. */
     if (scan->deferred_read && !acquires)
         kv_read_share(&scan->read, scan->deferred_read);
+
     encode_request(s, acquires, rows_max, &body);
     int code = send_request(task, s, &body, result, err);
     scan->stats.remote_bytes += body.len;
@@ -202,6 +220,7 @@ static bool take_result(const struct kv_txn *txn, struct buf_reader *keys,
             (void)buf_take_sized(results, &row_len);
         if (keys->bad || results->bad)
             return false;
+
         if (key_len != key->len || memcmp(locked_key, view_data(key), key_len) != 0)
             continue;
         if (result == KV_ROW_CHANGED && (txn->kv->faults & TXN_FAULT_LOCKED_AHEAD_UNCHANGED))
@@ -218,11 +237,17 @@ bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *requ
 {
     struct kv_locked_ahead *locked = &txn->locks.ahead;
     /* A new statement, a savepoint and a rollback each advance the sequence number. */
-    if (locked->key_at == locked->keys_end || locked->seq != txn->seq ||
-        locked->storage != request->schema->id || locked->mode != request->mode ||
-        locked->wait != request->wait || !request->same_row || request->without_row ||
-        locked->read_ts != request->read->read_ts || locked->isolation != request->read->isolation)
+    if (locked->key_at == locked->keys_end || locked->seq != txn->seq)
         return false;
+
+    bool is_same_lock = locked->storage == request->schema->id && locked->mode == request->mode &&
+                        locked->wait == request->wait;
+    bool wants_scanned_rows = request->same_row && !request->without_row;
+    if (!is_same_lock || !wants_scanned_rows)
+        return false;
+    if (locked->read_ts != request->read->read_ts || locked->isolation != request->read->isolation)
+        return false;
+
     const uint8_t *bytes = locked->bytes.data;
     struct buf_reader keys =
         buf_reader_of(bytes + locked->key_at, locked->keys_end - locked->key_at);
@@ -231,6 +256,7 @@ bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *requ
     bool is_complete = true;
     for (uint32_t i = 0; i < n && is_complete; i++)
         is_complete = take_result(txn, &keys, &results, &request->keys[rows[i]], answer);
+
     /* Each result is used at most once, because the caller may write the row afterwards. */
     locked->key_at = is_complete ? (size_t)(keys.at - bytes) : locked->keys_end;
     locked->result_at = (size_t)(results.at - bytes);

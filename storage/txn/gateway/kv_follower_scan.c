@@ -28,11 +28,19 @@ static bool may_leave_leader(const struct kv_stream *s)
 {
     const struct kv_scan *scan = s->scan;
     const struct kv_schema *schema = s->spec.schema;
-    bool may_read = scan->txn ? (kv_follower_may_read(scan->txn, schema) && !needs_lock_check(s)) ||
-                                    kv_reference_may_read(scan->txn, schema, s->group)
-                              : !scan->read.has_writes && schema->home >= PLACE_SYSTEM_STORAGES;
-    return may_read && !scan->spec->lock && !scan->read.omits_committed &&
-           scan->read.isolation != KV_SERIALIZABLE && kv_read_is_opened(&scan->read, s->group);
+
+    /* Only the leader has row locks, predicate locks and uncommitted rows, and can restart a read. */
+    bool takes_locks = scan->spec->lock || scan->read.isolation == KV_SERIALIZABLE;
+    if (takes_locks || scan->read.omits_committed || !kv_read_is_opened(&scan->read, s->group))
+        return false;
+
+    /* A fragment does not know which tables its transaction has written. */
+    if (!scan->txn)
+        return !scan->read.has_writes && schema->home >= PLACE_SYSTEM_STORAGES;
+
+    if (kv_follower_may_read(scan->txn, schema) && !needs_lock_check(s))
+        return true;
+    return kv_reference_may_read(scan->txn, schema, s->group);
 }
 
 /* Returns the local replica if the stream may be read there once its snapshot is closed. */
@@ -64,10 +72,12 @@ static bool count_remote_scan(struct txn_group *g, const struct kv_stream *s)
     struct kv_txn *txn = s->scan->txn;
     if (!txn || g->leading || !OPTIMIZATION(follower_reads))
         return false;
+
     if (txn->follower.counted_ts != s->scan->read.read_ts) {
         txn->follower.counted_ts = s->scan->read.read_ts;
         memset(txn->follower.remote_scans, 0, sizeof txn->follower.remote_scans);
     }
+
     uint8_t earlier = txn->follower.remote_scans[s->group % sizeof txn->follower.remote_scans]++;
     uint8_t due = OPTIMIZATION_IS_FORCED(follower_reads) ? 0 : SCANS_BEFORE_REQUEST;
     return earlier % SCANS_BETWEEN_REQUESTS == due && read_index_replica(g->kv, s->group);
@@ -78,6 +88,7 @@ bool kv_stream_prefers_follower(struct kv_stream *s)
     struct txn_group *g = find_replica(s);
     if (!g || is_closed(g, s))
         return g != NULL;
+
     /* The streams of a scan run in parallel, so none of them waits for a read index. */
     if (count_remote_scan(g, s))
         read_index_refresh(g);
@@ -101,8 +112,11 @@ static bool is_large(const struct kv_scan *scan)
         return false;
     if (is_hot(scan) || spec->n_spans >= OPTIMIZATION(follower_scan_spans))
         return true;
-    if (first->point || (scan->n_streams == 1 && (first->start_len || first->end)))
+
+    bool is_range_of_one_shard = scan->n_streams == 1 && (first->start_len || first->end);
+    if (first->point || is_range_of_one_shard)
         return false;
+
     kv_size_est(scan->kv, spec->schema, &rows, &bytes);
     return rows >= (uint64_t)OPTIMIZATION(follower_scan_rows);
 }
@@ -132,6 +146,7 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
 {
     if (!scan->n_streams || !OPTIMIZATION(follower_reads) || kv_is_temp(scan->spec->schema->id))
         return 0;
+
     struct index_requests r = {.tables = {.n = 1, .ids = {scan->spec->schema->home}}};
     /* Hot spans are much cheaper to read here, so a commit that has paused the table's requests
      * must not stop theirs. Only these requests name the index, and they pause it if the replica
@@ -141,10 +156,13 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
         pausing.ids[0] = scan->spec->schema->id;
         table_list_add(&r.tables, pausing.ids[0]);
     }
+
     for (const struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
         struct txn_group *g = s->is_combined ? NULL : find_replica(s);
         if (!g || g->leading || is_listed(&r, g) || is_closed(g, s))
             continue;
+
+        /* The size is estimated only once a stream could use a read index. */
         if (!r.replicas && scan->txn && !is_large(scan))
             return 0;
         if (!r.replicas)
@@ -153,6 +171,7 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
             !closed_is_paused(&g->closed, &pausing, read_index_clock_us(scan->kv)))
             r.replicas[r.count++] = g;
     }
+
     return r.count ? fan_out(task, "kv_read_index", r.count, request_index, &r, err) : 0;
 }
 
@@ -176,18 +195,23 @@ int kv_stream_open_follower(struct task *task, struct kv_stream *s, struct err *
     struct follower_open o = {.stream = s, .g = find_replica(s)};
     if (!o.g)
         return 0;
+
+    /* Repeated scans at one snapshot repay the round trip for a read index. */
     struct table_list tables = {.n = 1, .ids = {s->spec.schema->home}};
     if (!is_closed(o.g, s) && count_remote_scan(o.g, s) &&
         !closed_is_paused(&o.g->closed, &tables, read_index_clock_us(kv)))
         read_index_request(task, o.g, &tables);
     if (!is_closed(o.g, s))
         return 0;
+
     struct core *core = store_group_core(kv->store, s->group);
     err_clear(&o.err);
     if (core == task_core(task))
         run_open(task, &o);
     else
         core_call_cancelable(task, core, task->cls, run_open, &o);
+
+    /* The leader serves the rows of a file that is unreadable here. */
     if (o.code && !lsm_is_unreadable(o.code)) {
         if (err)
             *err = o.err;
@@ -195,6 +219,7 @@ int kv_stream_open_follower(struct task *task, struct kv_stream *s, struct err *
     }
     if (!s->local)
         return 0;
+
     if (!(s->scan->read.txn.number & KV_TXN_FOR_OTHER_NODE))
         store_count_request(kv->store, s->group);
     if (!o.g->leading)

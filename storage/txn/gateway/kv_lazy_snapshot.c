@@ -23,9 +23,12 @@ bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapsh
         return false;
     if (!is_for_every_table)
         return has_many_groups(request) && !kv_clock_is_far(txn->kv);
+
     if (request->group_count >= OPTIMIZATION(lazy_snapshot_groups) ||
         (txn->ssi.serial && txn->ssi.serial->is_lazy))
         return true;
+
+    /* A group without a leader must not block the statements that do not use it. */
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= request->group_count; group++)
         if (!kv_group_has_leader(txn->kv, group))
             return true;
@@ -65,6 +68,7 @@ static void choose_few_groups(const struct kv_txn *txn, struct kv_snapshot_reque
         if ((part->incarnation || part->gate) && part->group <= request->group_count)
             kv_groups_add(request->groups, &request->n_groups, part->group);
     }
+
     for (uint32_t i = 0; request->begins_statement && i < request->statement->n_schemas; i++) {
         const struct kv_schema *schema = request->statement->schemas[i];
         if (!kv_is_temp(schema->id) &&
@@ -82,6 +86,7 @@ static void add_enrolling_groups(struct task *task, const struct kv_txn *txn,
         if (txn->ssi.defers ? kv_group_is_available(task, txn->kv, group)
                             : txn->ssi.serial->groups[group].ticket != 0)
             kv_groups_add(request->groups, &request->n_groups, group);
+
     for (uint32_t group = PLACE_SYSTEM_GROUP; txn->ssi.defers && group <= request->group_count;
          group++)
         txn->ssi.serial->groups[group].is_skipped = true;
@@ -99,6 +104,8 @@ int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
         txn->ssi.serial->is_lazy = true;
         add_enrolling_groups(task, txn, request);
     }
+
+    /* The clock and the groups are asked in the same round trip. */
     struct kv_clock_request clock = kv_clock_request_start(txn->core);
     hlc_time earlier_ts = txn->snapshot.read_ts, bound = 0;
     struct kv_open_request open = {request->groups, request->n_groups, request->begins_statement,
@@ -106,6 +113,8 @@ int kv_lazy_snapshot_acquire(struct task *task, struct kv_txn *txn,
     int code = kv_txn_open_groups(task, txn, &open, err);
     if (code)
         return code;
+
+    /* The clock bounds the commits in the groups that were left out. */
     if (request->n_groups < request->group_count &&
         !(txn->kv->faults & TXN_FAULT_SNAPSHOT_UNBOUNDED))
         code = kv_clock_request_wait(task, txn, &clock, &bound, err);
@@ -153,6 +162,7 @@ static int outlast_pending(struct task *task, struct kv_txn *txn, const struct k
          pause_ns += pause_ns / 2) {
         if (kv_txn_open_groups(task, txn, &open, err))
             return err->code;
+
         *is_final = !txn->snapshot.n_pending || !is_any_pending(txn, read);
         if (*is_final)
             return 0;
@@ -166,12 +176,16 @@ int kv_lazy_snapshot_finalize(struct task *task, struct kv_txn *txn, struct kv_r
                               bool begins_statement, struct err *err)
 {
     assert(txn->options.isolation == KV_READ_COMMITTED && txn->snapshot.read_ts >= read->read_ts);
+
+    /* Older cluster versions cannot ask for clocks, so every group must answer. */
     if (store_level(txn->kv->store) < KV_LEVEL_SCALE_OUT) {
         int code = kv_read_all_groups(task, txn, read, err);
         txn->snapshot.read_ts =
             read->read_ts > txn->snapshot.read_ts ? read->read_ts : txn->snapshot.read_ts;
         return code;
     }
+
+    /* Nearby groups may resolve their commits before a distant clock answers. */
     struct kv_clock_request clock = kv_clock_request_start(txn->core);
     hlc_time bound;
     bool is_final = false;
@@ -183,6 +197,7 @@ int kv_lazy_snapshot_finalize(struct task *task, struct kv_txn *txn, struct kv_r
         kv_txn_copy_snapshot(txn, read);
         return 0;
     }
+
     if (kv_clock_request_wait(task, txn, &clock, &bound, err))
         return err->code;
 

@@ -84,11 +84,15 @@ static bool has_failed_often(const struct kv_txn *txn)
 bool kv_may_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes,
                             uint32_t count)
 {
-    if (!txn->writes.expects_commit || txn->statement.number != 1 || txn->n_parts ||
-        txn->writes.temps || txn->options.isolation != KV_READ_COMMITTED ||
-        !OPTIMIZATION(commit_with_last_write) || !OPTIMIZATION(one_entry_commit) ||
-        has_failed_often(txn))
+    bool is_only_statement = txn->writes.expects_commit && txn->statement.number == 1;
+    bool has_earlier_effects = txn->n_parts || txn->writes.temps;
+    if (!is_only_statement || has_earlier_effects || txn->options.isolation != KV_READ_COMMITTED)
         return false;
+
+    bool is_enabled = OPTIMIZATION(commit_with_last_write) && OPTIMIZATION(one_entry_commit);
+    if (!is_enabled || has_failed_often(txn))
+        return false;
+
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < count; i++)
         bytes += kv_write_measure(&writes[i].write, &txn->arena);
@@ -105,6 +109,7 @@ void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes
     postponed->count = count;
     postponed->violations = arena_array(&txn->arena, const struct err *, count);
     postponed->row_counts = arena_array(&txn->arena, uint32_t, count);
+
     for (uint32_t i = 0; i < count; i++) {
         const struct kv_write *write = &writes[i].write;
         struct kv_write_share *share;
@@ -117,18 +122,24 @@ void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes
                                                                .body = share->body.data,
                                                                .body_len = share->body.len});
         buf_done(&share->body);
+
+        /* The statement continues as if all rows had been written. */
         kv_write_note_start(txn, write);
         memset(writes[i].results, KV_ROW_OK, write->n_rows);
         kv_journal_watch_count(txn, write, writes[i].results);
+
+        /* The commit reports a duplicate key with the error that the statement has prepared. */
         if (write->op != KV_INSERT)
             continue;
         postponed->violations[i] =
             arena_memdup(&txn->arena, violations, write->n_rows * sizeof *violations);
         violations += write->n_rows;
     }
+
     postponed->operations = arena_memdup(&txn->arena, operations.data, operations.len);
     postponed->operations_len = operations.len;
     buf_done(&operations);
+
     kv_txn_part(txn, postponed->group)->rows = true;
     txn->used_seq = postponed->seq = txn->seq;
     txn->writes.postponed = postponed;
@@ -143,6 +154,7 @@ int kv_postponed_check(const struct kv_postponed *postponed, struct buf_reader *
         bool is_complete = !responses->bad && len == postponed->row_counts[i];
         while (is_complete && row < len && results[row] == KV_ROW_OK)
             row++;
+
         if (!is_complete || (row < len && !postponed->violations[i]))
             return err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a write is malformed");
         if (row < len) {
@@ -168,10 +180,12 @@ int kv_postponed_send(struct task *task, struct kv_txn *txn, struct err *err)
     struct txn_result result = {0};
     if (!postponed)
         return 0;
+
     txn->writes.postponed = NULL;
     struct buf body = {.data = postponed->operations, .len = postponed->operations_len};
     int code = kv_txn_request(task, txn, kv_txn_part(txn, postponed->group), TXN_OP_BATCH, 0, &body,
                               NULL, &result, err);
+
     struct buf_reader responses = buf_reader_of(result.body.data, result.body.len);
     code = code ? kv_postponed_fail(result.retry, err)
                 : kv_postponed_check(postponed, &responses, err);

@@ -44,6 +44,7 @@ static int lock_name(struct task *task, struct kv_txn *txn, const struct kv_sche
     struct batch *changed;
     uint8_t result = KV_ROW_SKIPPED;
     txn->seq++;
+
     /* Another session may finish the transaction before this one learns that it is prepared. A
      * replay of this lock would then let it be prepared again. */
     lock_log_forgo(txn, kv_txn_part(txn, PLACE_SYSTEM_GROUP));
@@ -96,6 +97,8 @@ static int prepare_in_all_groups(struct task *task, struct kv_txn *txn, struct b
         code = prepare_in_group(task, txn, txn->parts[i].group, &note, &ignored, err);
         n++;
     }
+
+    /* The record of the anchor group names all groups, so that any node can finish them. */
     buf_put_sized(&note, view_data(&name), name.len);
     if (kv_change_set_group(txn)) {
         buf_put_u8(&note, 0);
@@ -110,6 +113,7 @@ static int prepare_in_all_groups(struct task *task, struct kv_txn *txn, struct b
         if (has_rows_elsewhere(txn, &txn->parts[i]))
             buf_put_varint(&note, txn->parts[i].group);
     buf_put_sized(&note, view_data(&own_note), own_note.len);
+
     if (!code)
         code = prepare_in_group(task, txn, txn->anchor_group, &note, unsure, err);
     buf_done(&note);
@@ -128,6 +132,7 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
         code = kv_change_set_seal(task, txn, NOTED_TAIL_BYTES_MAX, err);
     if (!code)
         code = lock_name(task, txn, names, name, err);
+
     if (!code) {
         txn->anchor_group = kv_group_of(txn->kv, names, 0);
         txn->locks.kept = true; /* From here on, an abort must be written to the Raft logs. */
@@ -139,6 +144,7 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
         kv_abort(task, txn);
         return code;
     }
+
     /* If the transaction was not prepared in txn->anchor_group, whose log decides the outcome, the
      * leaders' background maintenance releases its locks in the other Raft groups. */
     kv_txn_free(txn);
@@ -232,6 +238,7 @@ static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
     int code = 0;
     kv_txn_id_put(&body, &parked->txn);
     buf_put_u8(&body, commits);
+
     *found = true;
     for (uint32_t i = 0; i < parked->n_groups && !code && *found; i++) {
         struct kv_part *part = kv_txn_part(finisher_txn, parked->groups[i]);
@@ -239,6 +246,7 @@ static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
         code = kv_txn_request(task, finisher_txn, part, TXN_OP_ADOPT, 0, &body, NULL, &result, err);
         if (code || part->incarnation)
             continue;
+
         /* A rollback goes on without the group. If another session has finished the transaction,
          * this attempt has lost its locks in the anchor group and cannot commit. */
         if (!i)
@@ -262,11 +270,13 @@ int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_opt
         /* Snapshots find the transaction in the list until now, so any lease will do (R21). */
         kv_txn_require_lease(finisher_txn, UINT64_MAX);
         finisher_txn->commit.passes_fence = !commits;
+
         err_clear(err);
         code = take_over_locks(task, finisher_txn, parked, commits, found, err);
         if (!code && commits && parked->journal_group)
             code =
                 kv_change_set_adopt(finisher_txn, parked->journal_group, &parked->change_set, err);
+
         if (code || !*found)
             kv_abort(task, finisher_txn);
         else

@@ -90,17 +90,21 @@ hlc_time kv_reference_open(struct task *task, struct kv_txn *txn, uint32_t group
     for (size_t i = 0; i < txn->follower.references.len / sizeof *tables; i++) {
         if (tables[i].group != group)
             continue;
+
+        /* One question to the nearest replica covers all tables. */
         if (holder) {
             if (!question.len)
                 nearest_replica_begin(&question, REPLICA_REFERENCE, 0);
             nearest_replica_add(&question, &(struct kv_schema){.home = tables[i].table}, 0);
             continue;
         }
+
         hlc_time ts = find_own_lease(txn->kv, &tables[i]);
         if (!ts)
             return 0;
         newest = ts > newest ? ts : newest;
     }
+
     return question.len ? nearest_replica_ask(task, txn->kv, holder, group, &question) : newest;
 }
 
@@ -126,5 +130,6 @@ bool kv_reference_is_local(const struct kv_txn *txn, bool is_short)
             are_others_here &= !kv_group_is_remote(txn->kv, group);
         }
     }
+
     return has_far_reference ? are_others_near : is_short && are_others_here;
 }

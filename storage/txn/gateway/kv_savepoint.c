@@ -43,6 +43,7 @@ static int add_rolled_back_range(struct kv_txn *txn, uint32_t from, uint32_t to,
         txn->undo.n_void = (uint16_t)n;
         return 0;
     }
+
     if (n == UINT16_MAX) {
         err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                 "cannot roll back to more than %u savepoints in one transaction", n);
@@ -56,6 +57,7 @@ static int add_rolled_back_range(struct kv_txn *txn, uint32_t from, uint32_t to,
         txn->undo.voided = ranges;
         txn->undo.cap_void = (uint16_t)(cap < UINT16_MAX ? cap : UINT16_MAX);
     }
+
     txn->undo.voided[n] = (struct kv_seq_range){from, to};
     txn->undo.n_void = (uint16_t)(n + 1);
     return 0;
@@ -98,6 +100,8 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     txn->retry = KV_RETRY_NONE;
     int code = add_rolled_back_range(txn, savepoint, ++txn->seq, err);
     note_rolled_back(txn, savepoint, txn->seq);
+
+    /* The leaders learn of the range with the next request. The gateway undoes its state now. */
     kv_held_rows_clear(txn);
     txn_buffer_roll_back(txn, savepoint);
     kv_change_set_roll_back(txn, savepoint);
@@ -106,6 +110,8 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
         txn->writes.postponed = NULL;
     if (txn->writes.temps)
         kv_temp_roll_back(txn, savepoint);
+
+    /* Bulk rows bypass the lock table, so only a request can remove them. */
     struct kv_private **at = &txn->created.tables;
     while (*at && !code) {
         struct kv_private *p = *at;
@@ -165,9 +171,11 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     /* A write request that was abandoned may still have reached the leader. */
     if (!part->incarnation && !part->gated)
         return !part->rows;
+
     /* The request also ends the marks of the rows that stay locked (W4). */
     part->write_lock.unmarked_seq = txn->seq;
     part->write_lock.has_marks = false;
+
     kv_txn_call_init(txn, part, TXN_OP_UNLOCK, part->group, &call);
     /* Ignore the statement's deadline. The statement may have failed because it expired. */
     call.deadline_ns = 0;
@@ -178,6 +186,7 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     /* Releases at cluster version 1 accept only a four-byte body, and they never grant table locks.
      */
     call.body_len = part->gate ? 12 : 4;
+
     /* A leader that does not receive this request keeps the locks until the transaction ends. */
     int code = txn_send(task, txn->kv, &call, true, &result, &err);
     if (code)
@@ -227,12 +236,14 @@ void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
     kv_held_rows_clear(txn);
     bool removed = txn->used_seq < savepoint ||
                    unlock_all(task, &(struct unlocking){txn, NULL, savepoint, 0}, txn->n_parts);
+
     /* If no leader holds a write in the rolled-back range of sequence numbers, stop sending that
      * range with requests. Open reads began before the savepoint, so they do not include the range.
      */
     if (removed && OPTIMIZATION(forget_rolled_back_ranges) && txn->undo.n_void &&
         txn->undo.voided[txn->undo.n_void - 1].from == savepoint)
         txn->undo.n_void--;
+
     /* The locks of all sequence numbers so far may have been released, so new locks must use a new
      * number. */
     txn->seq++;
@@ -245,6 +256,7 @@ void kv_withdraw_announcements(struct task *task, struct kv_txn *txn, int64_t be
     txn->writes.announced_rows = before;
     if (txn->writes.expects_commit && txn->statement.number == 1)
         return; /* The locks are about to be released. */
+
     /* No lock has this sequence number, so the requests only carry the buffered writes and end the
      * marks. */
     uint32_t unused_seq = ++txn->seq;

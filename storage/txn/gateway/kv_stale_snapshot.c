@@ -62,6 +62,7 @@ static hlc_time ask_for_stale_ts(struct task *task, struct kv *kv, uint32_t grou
     node_id node = nearest_replica_find(kv, group);
     if (!node)
         return 0;
+
     struct buf question = {0};
     nearest_replica_begin(&question, REPLICA_STALE, bound_us);
     for (uint32_t i = 0; i < statement->n_schemas; i++) {
@@ -83,9 +84,11 @@ static hlc_time choose_stale_ts(struct task *task, struct kv *kv,
     hlc_time oldest = HLC_MAX;
     for (uint32_t group = 1; group <= n_groups; group++) {
         struct txn_group *g = read_index_replica(kv, group);
+
         /* The newest data costs no message if this node leads the group. */
         if (g && g->leading && (is_read[group] || may_read_any))
             read_index_request(task, g, &(struct table_list){0});
+
         hlc_time ts = g                ? read_index_find_stale(g, bound_us)
                       : is_read[group] ? ask_for_stale_ts(task, kv, group, statement, bound_us)
                                        : 0;

@@ -52,6 +52,7 @@ bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
 {
     if (kv_is_temp(table->id) || txn->options.read_only)
         return false;
+
     bool pays = OPTIMIZATION_IS_FORCED(combined_requests);
     for (uint32_t shard = 0; shard < table->n_shards && !pays; shard++)
         pays = kv_group_needs_message(txn->kv, kv_group_of(txn->kv, table, shard));
@@ -99,9 +100,11 @@ static bool has_write_lock(struct kv_txn *txn, uint32_t group, const struct kv_s
                            uint32_t statement_seq)
 {
     const struct kv_part *part = kv_txn_part(txn, group);
-    return part->incarnation && part->write_lock.table == table->id &&
-           part->write_lock.version == table->version && part->write_lock.seq >= statement_seq &&
-           part->write_lock.unmarked_seq < statement_seq && kv_group_needs_message(txn->kv, group);
+    const struct kv_write_lock *lock = &part->write_lock;
+    bool is_same_table = lock->table == table->id && lock->version == table->version;
+    bool are_rows_marked = lock->seq >= statement_seq && lock->unmarked_seq < statement_seq;
+    return part->incarnation && is_same_table && are_rows_marked &&
+           kv_group_needs_message(txn->kv, group);
 }
 
 /* Counts the rows whose announced write the list makes (kv_announced_rows). */
@@ -140,6 +143,7 @@ static bool may_buffer(const struct write_list *list, uint32_t statement_seq)
     size_t bytes = txn_buffer_bytes(txn);
     if (!statement_seq || !table || txn_find_on_core(txn->kv, &txn->id) != txn)
         return false;
+
     bool is_one_group = is_in_one_group(list);
     for (uint32_t i = 0; i < list->count; i++) {
         const struct encoded_write *encoded = &list->encoded[i];
@@ -181,10 +185,12 @@ static uint32_t avoid_deadlocks(struct write_list *list)
     for (uint32_t i = 0; i < list->count; i++)
         if (list->writes[i].kind == KV_WRITE_CONTENDED && !contended++)
             first = i;
+
     if (contended < 2 || is_in_one_group(list))
         return list->count;
     if (list->txn->options.isolation != KV_READ_COMMITTED)
         return first + 1;
+
     for (uint32_t i = first; i < list->count; i++) {
         struct encoded_write *encoded = &list->encoded[i];
         struct kv_write write = list->writes[i].write;
@@ -258,6 +264,7 @@ static int undo_tentative_writes(struct task *task, struct write_list *list, str
             undos[i].share_count =
                 kv_write_encode(list->txn, &undo, &list->arena, &undos[i].shares);
     }
+
     uint32_t count;
     struct kv_operation *operations = make_operations(undos, list->count, &list->arena, &count);
     int code = kv_send_operations(task, list->txn, operations, count, err);
@@ -274,12 +281,14 @@ static int send_writes(struct task *task, struct write_list *list, struct err *e
     bool skipped = false;
     for (uint32_t i = 0; i < count; i++)
         kv_write_note_start(list->txn, &list->writes[i].write);
+
     struct kv_operation *operations =
         make_operations(list->encoded, count, &list->arena, &operation_count);
     int code = kv_send_operations(task, list->txn, operations, operation_count, err);
     if (!code)
         code = take_results(list, count, operations, &skipped, err);
     kv_operations_done(operations, operation_count);
+
     return !code && skipped ? undo_tentative_writes(task, list, err) : code;
 }
 
@@ -290,9 +299,12 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
     txn->retry = KV_RETRY_NONE;
     for (uint32_t i = 0; i < count; i++)
         memset(writes[i].results, KV_ROW_SKIPPED, writes[i].write.n_rows);
+
+    /* Earlier writes must reach the leader first. */
     int code = kv_postponed_send(task, txn, err);
     if (code || !count)
         return code;
+
     arena_init(&list.arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     encode_writes(&list, count);
     note_announced_writes(&list, statement_seq);
@@ -300,6 +312,7 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
         buffer_writes(&list);
     else if (OPTIMIZATION(combined_requests))
         code = send_writes(task, &list, err);
+
     for (uint32_t i = 0; i < list.count; i++) {
         kv_write_note_results(txn, &writes[i].write, code ? NULL : writes[i].results, &list.arena);
         free_bodies(&list.encoded[i]);

@@ -53,6 +53,7 @@ static uint64_t choose_lead_us(const struct kv *kv)
     struct store_route route;
     if (!kv_clock_is_far(kv) || !store_route(kv->store, PLACE_SYSTEM_GROUP, &route))
         return 0;
+
     uint64_t one_way_us = store_round_trip_us(kv->store, route.leader_node) / 2;
     uint64_t lead_us = one_way_us + LEAD_MARGIN_US, lead_us_max = kv->offset_us / 5;
     return one_way_us + (lead_us < lead_us_max ? lead_us : lead_us_max);
@@ -83,12 +84,14 @@ static bool ask_service(struct task *task, struct round *round)
     struct txn_result result = {0};
     struct err ignored;
     uint8_t body[9] = {0};
+
     bool is_for_commits = !round->is_for_snapshot && store_has_regions(kv->store) &&
                           store_level(kv->store) >= REGION_LEVEL;
     uint64_t expires_ns = env_boot_ns(kv->env) + CLOCK_GRANT_NS;
     store_le64(body, hlc_wall_us(kv->hlc) + choose_lead_us(kv));
     call.body = body;
     call.body_len = sizeof(uint64_t) + is_for_commits;
+
     bool is_answered = !txn_send(task, kv, &call, true, &result, &ignored) &&
                        result.status == TXN_OK && result.body.len == CLOCK_RESPONSE_BYTES;
     bool is_ready = is_answered && result.body.data[8] && !is_for_commits;
@@ -159,6 +162,7 @@ static void ask_node(struct task *task, void *arg)
     uint8_t request[12];
     struct rpc_reply reply;
     struct err ignored;
+
     store_le64(request, hlc_now(kv->hlc));
     store_le32(request + 8, q->round->membership_version);
     struct rpc_call call = {.to = q->id,
@@ -169,6 +173,7 @@ static void ask_node(struct task *task, void *arg)
                             .timeout_ns = q->round->deadline_ns - now_ns};
     if (now_ns >= q->round->deadline_ns || rpc_call(task, kv->rpc, &call, &reply, &ignored))
         return;
+
     q->is_answered = reply.msg_len == 8;
     if (q->is_answered)
         note_clock(q->round, load_le64(reply.msg));
@@ -187,6 +192,8 @@ static bool ask_nodes(struct task *task, struct round *round)
             return false;
         questions[n++] = (struct question){.round = round, .id = node};
     }
+
+    /* A node that has joined meanwhile was not asked. */
     return is_own_clock_complete(kv) && ask_all(task, ask_node, questions, n) &&
            round->membership_version == store_roster_version(kv->store);
 }
@@ -224,13 +231,17 @@ static void run_round(struct task *task, void *arg)
     struct round *round = arg;
     struct kv *kv = round->core->kv;
     struct clock_rounds *rounds = &round->core->clock;
+
+    /* Each source stands in for the one before it. */
     bool is_bound = round->asks_service && ask_service(task, round);
     if (!is_bound && round->is_for_snapshot && env_mono_ns(kv->env) < round->deadline_ns)
         is_bound = ask_nodes(task, round) || ask_groups(task, round);
+
     if (is_bound && round->number > rounds->bound_round) {
         rounds->bound_round = round->number;
         rounds->bound = round->clock;
     }
+
     rounds->running--;
     wait_queue_wake_all(&rounds->finished);
     free(round);
@@ -244,6 +255,7 @@ static void start_round(struct kv_core *core, bool is_for_snapshot)
     struct clock_rounds *rounds = &core->clock;
     if (rounds->running >= OPTIMIZATION(clock_rounds_running) || atomic_load(&kv->stopping))
         return;
+
     struct round *round = mem_alloc(sizeof *round);
     *round = (struct round){.core = core,
                             .number = ++rounds->started,
@@ -283,6 +295,7 @@ int kv_clock_request_wait(struct task *task, struct kv_txn *txn,
     struct clock_rounds *rounds = &txn->core->clock;
     uint64_t timeout_ns = txn->options.deadline_ns ? txn->options.deadline_ns : TASK_FOREVER;
     uint64_t until_ns = request->deadline_ns < timeout_ns ? request->deadline_ns : timeout_ns;
+
     while (rounds->bound_round < request->first_round) {
         uint64_t now_ns = env_mono_ns(kv->env);
         if (now_ns >= request->deadline_ns) {
@@ -292,11 +305,14 @@ int kv_clock_request_wait(struct task *task, struct kv_txn *txn,
         }
         if (now_ns >= timeout_ns)
             return err_set(err, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
+
+        /* A round that began before the request may have missed a commit. */
         if (rounds->last_for_snapshot < request->first_round)
             start_round(txn->core, true);
         if (wait_queue_wait(task, &rounds->finished, until_ns) == PARK_CANCELED)
             return task_cancel_error(task, err);
     }
+
     (void)!hlc_merge(kv->hlc, rounds->bound);
     *ts = rounds->bound;
     return 0;
@@ -313,6 +329,7 @@ static uint64_t covered_at_ns(const struct kv_core *core, hlc_time ts)
         return 0;
     if (env_boot_ns(core->kv->env) >= grant->expires_ns)
         return TASK_FOREVER;
+
     /* One microsecond covers the logical counter, and one the rounding of the service's times. */
     uint64_t needed_us = hlc_micros(ts) + 2;
     uint64_t missing_us = needed_us > grant->base_us ? needed_us - grant->base_us : 0;
@@ -354,6 +371,7 @@ static void await_coverage(struct task *task, struct kv_core *core, hlc_time ts)
         until_ns = until_ns < deadline_ns ? until_ns : deadline_ns;
         if (now_ns >= until_ns)
             break;
+
         if (core->clock.sent_clock < ts && is_service_required(core))
             start_round(core, false);
         wait_queue_wait(task, &core->clock.finished,

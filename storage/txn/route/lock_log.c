@@ -49,9 +49,11 @@ uint16_t lock_log_begin_request(struct kv_txn *txn, struct kv_part *part, size_t
 {
     struct lock_log *log = part->log;
     if (!log) {
+        /* A log must begin with the first lock, and helps only if another node can take over. */
         if (part->incarnation || !OPTIMIZATION(lock_reclaim) ||
             node_set_count(store_nodes(txn->kv->store)) == 1)
             return 0;
+
         log = part->log = arena_new(&txn->arena, struct lock_log);
         *log = (struct lock_log){.txn = txn,
                                  .part_index = (uint32_t)(part - txn->parts),
@@ -59,11 +61,12 @@ uint16_t lock_log_begin_request(struct kv_txn *txn, struct kv_part *part, size_t
                                  .ordinal = ++txn->core->lock_log_count};
         list_push_back(&txn->core->lock_logs, &log->link);
     }
+
     size_t bytes = log->operations.len + part->buffered.len + body_len;
     bool needs_room = bytes > GUARANTEED_BYTES && bytes > log->operations.cap;
+    bool is_too_long = bytes > (size_t)OPTIMIZATION(lock_log_bytes);
     if (log->state == LOG_IS_COMPLETE &&
-        (bytes > (size_t)OPTIMIZATION(lock_log_bytes) ||
-         (needs_room && !mem_budget_has_room(BUDGET_WRITES, bytes))))
+        (is_too_long || (needs_room && !mem_budget_has_room(BUDGET_WRITES, bytes))))
         log->state = LOG_IS_FULL;
     return log->state == LOG_IS_FULL || log->state == LOG_IS_DROPPED ? TXN_CALL_UNLOGGED : 0;
 }
@@ -107,6 +110,7 @@ static void remove_undone(struct lock_log *log, const struct txn_operation *undo
     struct hashmap keys;
     hashmap_init(&keys);
     txn_rows_collect_keys(undone, &keys);
+
     for (size_t end = all->len, start; keys.count && end; end = start) {
         struct txn_operation write;
         start = read_entry_before(log, end, &write);
@@ -114,6 +118,8 @@ static void remove_undone(struct lock_log *log, const struct txn_operation *undo
             break;
         if (write.op != TXN_OP_WRITE || txn_rows_open(&write).storage != undone.storage)
             continue;
+
+        /* The entry is replaced by one with its remaining rows. */
         struct buf body = {0}, tail = {0};
         if (txn_rows_select_keys(txn_rows_open(&write), &keys, false, &body)) {
             write.body = body.data;
@@ -126,6 +132,7 @@ static void remove_undone(struct lock_log *log, const struct txn_operation *undo
         buf_done(&body);
         buf_done(&tail);
     }
+
     if (keys.count) { /* The leader has deleted these rows instead, and keeps their locks. */
         struct buf body = {0};
         (void)txn_rows_select_keys(undone, &keys, true, &body);
@@ -183,6 +190,7 @@ void lock_log_add_request(struct lock_log *log, const struct txn_call *call,
                                       .body_len = call->body_len};
     if (!has_operations(log) || !txn_op_changes_locks(call->op))
         return;
+
     if (log->state == LOG_IS_FULL) {
         drop_operations(log, LOG_IS_DROPPED);
     } else if (call->op == TXN_OP_BATCH) {
@@ -253,6 +261,8 @@ bool lock_log_is_stale(struct kv *kv, const struct txn_call *call, uint64_t term
     if (!term || term >= kv->cores[core_running()->index]->reported_terms[call->group] ||
         kv->faults & TXN_FAULT_STALE_GRANT_ACCEPTED)
         return false;
+
+    /* Without a log, the locks come from the old leader, which knows what it has granted. */
     const struct kv_part *part = kv_txn_find_part(txn_find_on_core(kv, &call->txn), call->group);
     return part && !(part->incarnation && part->log && part->log->state == LOG_IS_DROPPED);
 }
@@ -280,6 +290,7 @@ static void put_report(const struct lock_log *log, const struct kv_part *part, s
     struct buf operations = {0};
     (void)txn_operation_take(&buffered, &next);
     copy_operations(log, &operations);
+
     struct txn_lock_report report = {.txn = txn->id,
                                      .name = {part->lock_epoch, part->incarnation},
                                      .started = txn->started,
@@ -300,17 +311,21 @@ static void put_report(const struct lock_log *log, const struct kv_part *part, s
 uint64_t lock_log_report(struct kv_core *core, uint32_t group, uint64_t term, uint64_t after,
                          struct buf *out)
 {
+    /* The report lacks what an older leader grants from now on (lock_log_is_stale). */
     if (term > core->reported_terms[group])
         core->reported_terms[group] = term;
+
     list_each(struct lock_log, log, &core->lock_logs, link)
     {
         const struct kv_part *part = &log->txn->parts[log->part_index];
-        if (log->ordinal <= after || part->group != group || !part->incarnation ||
-            log->state == LOG_IS_WITHDRAWN)
+        bool has_locks = part->incarnation && log->state != LOG_IS_WITHDRAWN;
+        if (log->ordinal <= after || part->group != group || !has_locks)
             continue;
+
         /* After a long pause, the group may have forgotten that the transaction has committed. */
         if (log->slot && env_boot_ns(core->kv->env) - log->commit_began_ns > TXN_COMMIT_NS)
             continue;
+
         put_report(log, part, out);
         if (out->len >= PAGE_BYTES)
             return log->ordinal;

@@ -42,6 +42,7 @@ static bool take_response(struct request *r, struct buf *body)
     if (body->len < len)
         return false;
     body->len -= len;
+
     struct buf_reader in = buf_reader_of(body->data + body->len, len);
     for (uint32_t i = 0; i < r->tables.n; i++) {
         r->response.table_ts[i] = buf_take_le64(&in);
@@ -75,6 +76,7 @@ static void store_response(struct task *task, struct request *r,
         catch_up(task, r);
     else
         core_call_cancelable(task, core, task->cls, catch_up, r);
+
     /* A node without a catalog lease must not get data that is newer than its catalog (F9). */
     if (r->has_caught_up && store_has_quorum_since(kv->store, UINT64_MAX))
         closed_store(&r->g->closed, &r->tables, start, &r->response,
@@ -97,6 +99,7 @@ static int send_request(struct task *task, struct request *r, struct txn_call ca
     struct kv *kv = r->g->kv;
     struct read_index_start start = closed_start_request(&r->g->closed, read_index_clock_us(kv));
     bool opens = r->flags & READ_INDEX_OPENS;
+
     struct buf body = {0};
     buf_put_u8(&body, r->flags);
     buf_put_le64(&body, start.index);
@@ -107,16 +110,20 @@ static int send_request(struct task *task, struct request *r, struct txn_call ca
     call.op = TXN_OP_READ_INDEX;
     call.body = body.data;
     call.body_len = body.len;
+
     /* A local leader is asked only once, so that a stale read does not wait for its lease. */
     int code = r->g->leading && !opens ? txn_ask_local(task, kv, r->g, &call, result, err)
                                        : txn_send(task, kv, &call, true, result, err);
     buf_done(&body);
     if (code || result->status != TXN_OK)
         return code;
+
     if (!take_response(r, &result->body))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "read index response is malformed");
     if (r->flags & READ_INDEX_FLOOR)
         result->clock = r->snapshot_ts;
+
+    /* A statement waits for its replica only if that can then serve its snapshot. */
     if (!opens || closes(r, result->clock))
         store_response(task, r, &start);
     if (!r->has_caught_up)
@@ -202,6 +209,7 @@ hlc_time read_index_find_stale(struct txn_group *g, uint64_t bound_us)
     struct kv *kv = g->kv;
     uint64_t age_us;
     hlc_time ts = closed_use_stale(&g->closed, bound_us, read_index_clock_us(kv), &age_us);
+
     /* The timestamp is older than its request if a commit was in progress. The age of the request
      * matters if the hybrid logical clock is ahead of the wall clock, and so does not advance. */
     uint64_t now_us = hlc_micros(hlc_now(kv->hlc));
@@ -209,6 +217,8 @@ hlc_time read_index_find_stale(struct txn_group *g, uint64_t bound_us)
         age_us = now_us - hlc_micros(ts);
     if (kv->faults & TXN_FAULT_STALENESS_UNBOUNDED && ts)
         return ts;
+
+    /* An early refresh keeps later statements within the bound. */
     if (age_us > bound_us / 2)
         read_index_refresh(g);
     return age_us <= bound_us ? ts : 0;
@@ -247,6 +257,7 @@ hlc_time read_index_maintain(struct kv_core *core)
         if (closed_maintain_stale(&g->closed, read_index_clock_us(kv), &oldest_read) &&
             read_index_replica(kv, id))
             read_index_refresh(g);
+
         closed_expire_references(&g->closed, read_index_clock_us(kv));
         if (kv->references.is_used && !g->leading && read_index_replica(kv, id))
             renew_references(g);

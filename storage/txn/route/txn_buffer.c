@@ -112,10 +112,12 @@ uint64_t txn_buffer_attach(struct kv *kv, struct txn_call *call, struct buf *bod
     const struct kv_txn *txn = txn_find_on_core(kv, &call->txn);
     const struct kv_part *part = find_buffering_part(kv, call);
     assert(txn && part);
+
     buf_put_varint(body, part->lock_epoch);
     buf_put_varint(body, part->incarnation);
     buf_put_sized(body, part->buffered.data, part->buffered.len);
     buf_put(body, call->body, call->body_len);
+
     call->flags |= TXN_CALL_WITH_WRITES;
     call->body = body->data;
     call->body_len = body->len;
@@ -131,11 +133,14 @@ void txn_buffer_acknowledge(struct kv *kv, const struct txn_call *call, uint64_t
     struct kv_part *part = find_buffering_part(kv, call);
     if (!part || txn_op_logs_rows(call->op) || lock_log_is_stale(kv, call, term))
         return;
+
+    /* The applied writes move to the log, from which a new leader would restore them. */
     struct buf *writes = &part->buffered;
     size_t applied = measure_prefix(writes, last, UINT32_MAX);
     struct buf_reader in = buf_reader_of(writes->data, applied);
     for (struct txn_operation write; part->log && txn_operation_take(&in, &write);)
         lock_log_add_buffered(part->log, &write);
+
     memmove(writes->data, writes->data + applied, writes->len - applied);
     writes->len -= applied;
 }
