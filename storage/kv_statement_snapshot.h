@@ -89,8 +89,8 @@ int kv_statement_begin(struct task *task, struct kv_txn *txn, const struct kv_st
 /* Returns the name that EXPLAIN shows. */
 const char *read_strategy_name(enum read_strategy strategy);
 
-/* Looks for a snapshot that is at most `staleness_us` old and needs no leader. This is a step of its
- * own, because the result decides which catalog the plan may use. Whatever the result, the node
+/* Looks for a snapshot that is at most `staleness_us` old and needs no leader. This is a separate
+ * step, because the result decides which catalog the plan may use. Whatever the result, the node
  * keeps such snapshots available for some time. */
 struct kv_stale_snapshot kv_find_stale_snapshot(struct task *task, struct kv_txn *txn,
                                                 const struct kv_statement *statement,

@@ -1,8 +1,9 @@
 /* kv_follower.c: acquires current snapshots that nearby replicas can serve (transactions.md, F1 to
  * F10). */
+#include "storage/txn/gateway/kv_follower_int.h"
+
 #include "base/config/optimization.h"
 #include "storage/txn/gateway/kv_first_scan.h"
-#include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/route/nearest_replica.h"
 
 bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema)

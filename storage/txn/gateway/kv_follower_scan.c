@@ -29,7 +29,7 @@ static bool may_leave_leader(const struct kv_stream *s)
     const struct kv_scan *scan = s->scan;
     const struct kv_schema *schema = s->spec.schema;
 
-    /* Only the leader has row locks, predicate locks and uncommitted rows, and can restart a read. */
+    /* Only the leader has locks and uncommitted rows, and can restart a read. */
     bool takes_locks = scan->spec->lock || scan->read.isolation == KV_SERIALIZABLE;
     if (takes_locks || scan->read.omits_committed || !kv_read_is_opened(&scan->read, s->group))
         return false;

@@ -11,7 +11,7 @@
 /* ---- the statement's tables ---- */
 
 /* Returns the highest group ID that matters. Whatever was committed before the statement checked
- * its node's lease lies in groups that the node knows (resharding.md, P3). The statement's catalog
+ * its node's lease is in groups that the node knows (resharding.md, P3). The statement's catalog
  * may be newer than that. */
 static uint32_t count_groups(const struct kv_txn *txn, const struct kv_statement *statement)
 {
