@@ -205,16 +205,17 @@ $(B)/tests/sim/engine_sim: $(B)/obj/tests/sim/engine_sim.o $(B)/lib/libsim.a $(B
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 # Simulates the transaction layer on top of the real lower layers:
 #   build/tests/sim/kv_stack_sim --seeds 1..50
-$(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) $(B)/lib/libsim.a \
+$(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) \
+		$(B)/obj/tests/sim/store_invariants.o $(B)/lib/libsim.a \
 		$(B)/lib/libsupportkv.a $(B)/lib/libstorage.a $(B)/lib/libraft.a $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) \
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.o,$^) \
 		-Wl,--start-group $(B)/lib/libsim.a $(B)/lib/libsupportkv.a $(B)/lib/libstorage.a $(B)/lib/libraft.a \
 		$(B)/lib/libbase.a -Wl,--end-group $(LIBS_SYS)
 
 # Simulates a whole cluster, from SQL clients to disks: build/tests/sim/cluster_sim --seeds 1..50.
-OBJ_cluster_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/cluster/*.c)) \
+OBJ_cluster_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/cluster/*.c)) tests/sim/store_invariants.c \
 	client/backup/restore_send.c $(addprefix client/backup/backup_,chain.c copy.c round.c create.c file.c link.c merge.c partial.c restore.c encrypted.c store.c text.c dir.c))
 $(OBJ_cluster_sim): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)

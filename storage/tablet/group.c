@@ -17,7 +17,8 @@ void group_step(struct group *group, struct raft_event *event)
     if (group->stopped)
         return;
     event->now_us = store_now_us(group->store);
-    event->log_alive_us = atomic_load_explicit(&group->store->log_alive_us, memory_order_relaxed);
+    event->log_alive_us =
+        atomic_load_explicit(&group->store->live.log_alive_us, memory_order_relaxed);
     event->term_min = atomic_load(&group->route->term_min);
     event->patience_us = group->role == RAFT_LEADER
                              ? store_patience_any_us(group->store)
@@ -27,10 +28,10 @@ void group_step(struct group *group, struct raft_event *event)
     if (group->role == RAFT_LEADER && store_level(group->store) >= STORE_LAST_READ_LEVEL)
         event->last_read = hlc_last(&group->store->hlc); /* it has taken in every read's time */
     group_flow_prepare(group, event);
-    raft_step(group->raft, event, &group->effects);
-    group->role = group->effects.role;
-    group->term = group->effects.term;
-    group->leader_node = group->effects.leader_node;
+    raft_step(group->raft, event, &group->turn.effects);
+    group->role = group->turn.effects.role;
+    group->term = group->turn.effects.term;
+    group->leader_node = group->turn.effects.leader_node;
     if (atomic_load_explicit(&group->shared_lease.term, memory_order_relaxed))
         group_publish_lease(group, group_is_leader(group));
     store_mark(group->sc, group);
@@ -61,13 +62,13 @@ void group_resign(struct group *group)
 
 static bool log_stands_still(const struct store *store)
 {
-    return store_now_us(store) > atomic_load(&store->log_alive_us) + GROUP_OUTRUN_MS * 1000u;
+    return store_now_us(store) > atomic_load(&store->live.log_alive_us) + GROUP_OUTRUN_MS * 1000u;
 }
 
 void group_note_role(struct group *group)
 {
-    if (group->applying) {
-        group->role_due = true; /* the machine is inside apply */
+    if (group->large.is_running) {
+        group->large.is_role_due = true; /* the machine is inside apply */
         return;
     }
     raft_term was = group->started_term;
@@ -89,14 +90,14 @@ void group_note_role(struct group *group)
 static void note_started(struct group *group)
 {
     if (group->role != RAFT_LEADER || group->started_term == group->term ||
-        group->applied_term != group->term || group->queue_count || group->applying)
+        group->applied.term != group->term || group->queue.count || group->large.is_running)
         return;
     group->started_term = group->term;
     atomic_store(&group->route->leads, true);
     group->store->config.machine->leader_started(group->machine, group->term);
     if (group->store->log)
         log_event(group->store->log, LOG_INFO, "group_leads", LOG_U64("group", group->id),
-                  LOG_U64("term", group->term), LOG_U64("index", group->applied));
+                  LOG_U64("term", group->term), LOG_U64("index", group->applied.index));
     wait_queue_wake_all(&group->changed);
 }
 
@@ -118,7 +119,7 @@ static void answer_reads(struct group *group, const struct raft_effects *effects
 /* Everything in the effects but the applying, which may step again. */
 static void act_on_effects(struct group *group)
 {
-    struct raft_effects *effects = &group->effects;
+    struct raft_effects *effects = &group->turn.effects;
     for (size_t i = 0; i < effects->messages.count; i++) {
         struct raft_message *message = &effects->messages.items[i];
         if (message->kind == RAFT_MSG_APPEND_RESP)
@@ -133,12 +134,12 @@ static void act_on_effects(struct group *group)
         group_snapshot_send(group, &effects->snapshots.items[i]);
     for (size_t i = 0; i < effects->loads.count; i++)
         group_load(group, &effects->loads.items[i]);
-    uint64_t early = group->early_seq;
+    uint64_t early = group->writes.early_seq;
     bool role_changed = effects->role_changed, healed = effects->quarantine_ended;
     raft_effects_reset(effects);
     if (early) {
         struct raft_event event = {.kind = RAFT_EV_PERSISTED, .seq = early};
-        group->early_seq = 0;
+        group->writes.early_seq = 0;
         group_step(group, &event);
     }
     if (role_changed)
@@ -157,22 +158,22 @@ static void arm_timer(struct group *group)
 {
     uint64_t due = raft_deadline_us(group->raft);
     if (due == RAFT_NEVER) {
-        core_timer_stop(group->sc->core, &group->timer);
+        core_timer_stop(group->sc->core, &group->turn.timer);
         return;
     }
     /* Followers' deadlines move with every message: a timer that fires early is set anew then. */
-    if (core_timer_is_armed(&group->timer) && group->timer_us <= due)
+    if (core_timer_is_armed(&group->turn.timer) && group->turn.timer_us <= due)
         return;
     uint64_t now = store_now_us(group->store);
     uint64_t delay_us = due > now ? due - now : 0;
-    group->timer_us = now + delay_us;
-    core_timer_start(group->sc->core, &group->timer,
+    group->turn.timer_us = now + delay_us;
+    core_timer_start(group->sc->core, &group->turn.timer,
                      env_mono_ns(group->store->env) + delay_us * 1000);
 }
 
 static void fire_timer(struct core *core, struct core_timer *timer)
 {
-    struct group *group = container_of(timer, struct group, timer);
+    struct group *group = container_of(timer, struct group, turn.timer);
     if (group->stopped)
         return;
     if (raft_deadline_us(group->raft) > store_now_us(group->store)) {
@@ -185,25 +186,25 @@ static void fire_timer(struct core *core, struct core_timer *timer)
 
 bool group_act(struct group *group)
 {
-    if (group->stopped || group->acting)
+    if (group->stopped || group->turn.is_acting)
         return false;
-    group->acting = true;
+    group->turn.is_acting = true;
     bool more;
     do {
         act_on_effects(group);
-        raft_index before = group->applied;
+        raft_index before = group->applied.index;
         more = group_apply_queue(group);
-        if (group->applied != before) {
-            struct raft_event event = {.kind = RAFT_EV_APPLIED, .index = group->applied};
+        if (group->applied.index != before) {
+            struct raft_event event = {.kind = RAFT_EV_APPLIED, .index = group->applied.index};
             group_step(group, &event);
             wait_queue_wake_all(&group->changed);
         }
         note_started(group);
-    } while (has_effects(&group->effects));
+    } while (has_effects(&group->turn.effects));
     raft_trim_cache(group->raft, GROUP_RAFT_CACHE_BYTES);
     arm_timer(group);
     group_publish_lease(group, group_is_leader(group));
-    group->acting = false;
+    group->turn.is_acting = false;
     return more;
 }
 
@@ -259,14 +260,14 @@ int group_open(struct task *task, struct store_core *sc, struct store_route_entr
     group->sc = sc;
     group->route = route;
     group->id = route->config.group_id;
-    raft_effects_init(&group->effects);
-    core_timer_init(&group->timer, fire_timer);
+    raft_effects_init(&group->turn.effects);
+    core_timer_init(&group->turn.timer, fire_timer);
     wait_queue_init(&group->changed);
     wait_queue_init(&group->idle);
-    wait_queue_init(&group->checkpointed);
-    group->writes_tail = &group->writes_head;
-    group->proposals_tail = &group->proposals;
-    group_chunks_init(&group->chunks);
+    wait_queue_init(&group->settled);
+    group->writes.tail = &group->writes.head;
+    group->proposals.tail = &group->proposals.head;
+    group_chunks_init(&group->applied.chunks);
     state_map_init(&group->state);
     group_tablets_init(group);
     struct raft_conf first;
@@ -311,11 +312,11 @@ void group_pause(struct task *task, struct group *group, uint64_t ms)
 
 static void close_tablets(struct task *task, struct group *group)
 {
-    for (size_t i = 0; i < group->n_tablets; i++) {
-        lsm_close(task, group->tablets[i]->lsm);
-        free(group->tablets[i]);
+    for (size_t i = 0; i < group->tablets.count; i++) {
+        lsm_close(task, group->tablets.items[i]->lsm);
+        free(group->tablets.items[i]);
     }
-    free(group->tablets);
+    free(group->tablets.items);
 }
 
 static void end_reads(struct group *group)
@@ -330,26 +331,26 @@ void group_close(struct task *task, struct group *group)
 {
     group->stopped = group->closing = true;
     group_withdraw_lease(group);
-    core_timer_stop(group->sc->core, &group->timer);
+    core_timer_stop(group->sc->core, &group->turn.timer);
     end_reads(group);
     group_writes_abandon(group);
-    if (group->mender)
-        task_cancel(group->mender, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    if (group->repair.task)
+        task_cancel(group->repair.task, ERR_ADMIN_SHUTDOWN, "the store is closing");
     wait_queue_wake_all(&group->changed);
-    while (group->busy || group->writes_out)
+    while (group->busy || group->writes.pending_count)
         wait_queue_wait_always(task, &group->idle);
     group_proposals_fail(group, GROUP_UNKNOWN);
     store_unmark(group->sc, group);
     if (group->machine)
         group->store->config.machine->destroy(group->machine);
-    raft_effects_done(&group->effects);
+    raft_effects_done(&group->turn.effects);
     raft_destroy(group->raft);
     group_queue_clear(group);
-    free(group->queue);
-    group_chunks_done(&group->chunks);
+    free(group->queue.entries);
+    group_chunks_done(&group->applied.chunks);
     state_map_done(&group->state);
     close_tablets(task, group);
-    buf_done(&group->answer);
+    buf_done(&group->applied.answer);
     free(group);
 }
 
@@ -383,7 +384,7 @@ raft_term group_term(const struct group *group)
 
 raft_index group_applied(const struct group *group)
 {
-    return group->complete;
+    return group->applied.complete;
 }
 
 uint32_t group_leader_node(const struct group *group)
@@ -431,7 +432,7 @@ static int confirm_read(struct task *task, struct group *group, bool *ok, struct
     while (*at != &waiter)
         at = &(*at)->next;
     *at = waiter.next;
-    while (!rc && waiter.ok && group->applied < waiter.index && !group->stopped)
+    while (!rc && waiter.ok && group->applied.index < waiter.index && !group->stopped)
         if (wait_queue_wait(task, &group->changed, TASK_FOREVER) == PARK_CANCELED)
             rc = task_cancel_error(task, err);
     *ok = waiter.ok;

@@ -10,23 +10,23 @@
 
 static struct raft_entry **slot_at(struct group *group, uint32_t i)
 {
-    return &group->queue[(group->queue_head + i) & (group->queue_cap - 1)];
+    return &group->queue.entries[(group->queue.head + i) & (group->queue.capacity - 1)];
 }
 
 static void grow_queue(struct group *group, size_t more)
 {
-    uint32_t cap = group->queue_cap ? group->queue_cap : 64;
-    while (cap < group->queue_count + more)
+    uint32_t cap = group->queue.capacity ? group->queue.capacity : 64;
+    while (cap < group->queue.count + more)
         cap *= 2;
-    if (cap == group->queue_cap)
+    if (cap == group->queue.capacity)
         return;
     struct raft_entry **queue = mem_alloc(cap * sizeof *queue);
-    for (uint32_t i = 0; i < group->queue_count; i++)
+    for (uint32_t i = 0; i < group->queue.count; i++)
         queue[i] = *slot_at(group, i);
-    free(group->queue);
-    group->queue = queue;
-    group->queue_head = 0;
-    group->queue_cap = cap;
+    free(group->queue.entries);
+    group->queue.entries = queue;
+    group->queue.head = 0;
+    group->queue.capacity = cap;
 }
 
 void group_queue(struct group *group, struct raft_entry **entries, size_t count)
@@ -35,29 +35,29 @@ void group_queue(struct group *group, struct raft_entry **entries, size_t count)
         return;
     grow_queue(group, count);
     for (size_t i = 0; i < count; i++) {
-        *slot_at(group, group->queue_count++) = raft_entry_ref(entries[i]);
-        group->queue_bytes += entries[i]->size_bytes;
+        *slot_at(group, group->queue.count++) = raft_entry_ref(entries[i]);
+        group->queue.bytes += entries[i]->size_bytes;
     }
 }
 
 void group_queue_clear(struct group *group)
 {
-    for (uint32_t i = 0; i < group->queue_count; i++)
+    for (uint32_t i = 0; i < group->queue.count; i++)
         raft_entry_unref(*slot_at(group, i));
-    group->queue_count = 0;
-    group->queue_bytes = 0;
-    group->queue_head = 0;
+    group->queue.count = 0;
+    group->queue.bytes = 0;
+    group->queue.head = 0;
 }
 
 /* ---- proposals ---- */
 
 static struct group_proposal *take_first_proposal(struct group *group)
 {
-    struct group_proposal *p = group->proposals;
-    group->proposals = p->next;
-    if (!group->proposals)
-        group->proposals_tail = &group->proposals;
-    group->proposed_bytes -= p->size_bytes;
+    struct group_proposal *p = group->proposals.head;
+    group->proposals.head = p->next;
+    if (!group->proposals.head)
+        group->proposals.tail = &group->proposals.head;
+    group->proposals.bytes -= p->size_bytes;
     p->next = NULL;
     return p;
 }
@@ -70,21 +70,21 @@ static void end_first_proposal(struct group *group, enum group_outcome outcome)
 
 void group_proposals_fail(struct group *group, enum group_outcome outcome)
 {
-    while (group->proposals)
+    while (group->proposals.head)
         end_first_proposal(group, outcome);
 }
 
 /* An entry of a later term stands where they, or something before them, would have to stand. */
 static void end_lost(struct group *group, raft_term term)
 {
-    while (group->proposals && group->proposals->term < term)
+    while (group->proposals.head && group->proposals.head->term < term)
         end_first_proposal(group, GROUP_LOST);
 }
 
 void group_proposals_overtaken(struct group *group, raft_index index, raft_term term)
 {
-    while (group->proposals) {
-        struct group_proposal *p = group->proposals;
+    while (group->proposals.head) {
+        struct group_proposal *p = group->proposals.head;
         if (p->last <= index)
             end_first_proposal(group, GROUP_UNKNOWN);
         else if (p->term < term)
@@ -99,7 +99,7 @@ void group_proposals_overtaken(struct group *group, raft_index index, raft_term 
 static void refuse(struct group *group, raft_index index, const char *what)
 {
     struct err err;
-    group->refused = true;
+    group->applied.has_refused = true;
     err_set(&err, ERR_FEATURE_NOT_SUPPORTED,
             "entry %llu of group %u is unknown to this version of Cairn (%s): start this node with "
             "the version the other nodes run",
@@ -115,7 +115,7 @@ void group_apply_refuse(struct group_apply *apply, const char *what)
 static void apply_command(struct task *task, struct group *group, const struct raft_entry *entry,
                           const uint8_t *bytes, size_t size_bytes)
 {
-    struct group_proposal *p = group->proposals;
+    struct group_proposal *p = group->proposals.head;
     /* Out of the list: a large command yields, and others may end what stands in it. */
     p = p && p->term == entry->term && p->last == entry->index ? take_first_proposal(group) : NULL;
     struct group_apply apply = {.group = group, .index = entry->index, .task = task};
@@ -124,16 +124,16 @@ static void apply_command(struct task *task, struct group *group, const struct r
                                     .bytes = bytes,
                                     .size_bytes = size_bytes,
                                     .context = p ? p->context : NULL};
-    buf_reset(&group->answer);
-    group->store->config.machine->apply(group->machine, &apply, &command, &group->answer);
-    if (!group->refused) {
-        group->complete = entry->index;
-        group->complete_term = entry->term;
+    buf_reset(&group->applied.answer);
+    group->store->config.machine->apply(group->machine, &apply, &command, &group->applied.answer);
+    if (!group->applied.has_refused) {
+        group->applied.complete = entry->index;
+        group->applied.complete_term = entry->term;
     }
-    if (p && group->refused)
+    if (p && group->applied.has_refused)
         p->done(p, GROUP_UNKNOWN, NULL, 0);
     else if (p)
-        p->done(p, GROUP_APPLIED, group->answer.data, group->answer.len);
+        p->done(p, GROUP_APPLIED, group->applied.answer.data, group->applied.answer.len);
 }
 
 /* Returns whether the next mark is far enough from the last. Sending the log is cheaper than a Raft
@@ -141,16 +141,19 @@ static void apply_command(struct task *task, struct group *group, const struct r
  * retention that is configured below the default is exact. */
 static bool is_mark_due(const struct group *group)
 {
-    if (!group->marks_count || group->store->config.log_retain_bytes < STORE_LOG_RETAIN_BYTES)
+    if (!group->retention.mark_count ||
+        group->store->config.log_retain_bytes < STORE_LOG_RETAIN_BYTES)
         return true;
-    uint32_t last = (group->marks_head + group->marks_count - 1) % GROUP_RETAIN_MARKS;
-    uint32_t second = (group->marks_head + 1) % GROUP_RETAIN_MARKS;
-    uint64_t file_bytes = group->lsms.file_bytes;
+    uint32_t last =
+        (group->retention.first_mark + group->retention.mark_count - 1) % GROUP_RETAIN_MARKS;
+    uint32_t second = (group->retention.first_mark + 1) % GROUP_RETAIN_MARKS;
+    uint64_t file_bytes = group->tablets.lsms.file_bytes;
     /* The old marks of a growing group are close together, and must still span its size. */
-    if (group->marks_count == GROUP_RETAIN_MARKS &&
-        group->applied_bytes - group->marks[second].bytes < file_bytes)
+    if (group->retention.mark_count == GROUP_RETAIN_MARKS &&
+        group->applied.bytes - group->retention.marks[second].bytes < file_bytes)
         return false;
-    return group->applied_bytes - group->marks[last].bytes >= file_bytes / GROUP_RETAIN_MARKS;
+    return group->applied.bytes - group->retention.marks[last].bytes >=
+           file_bytes / GROUP_RETAIN_MARKS;
 }
 
 /* Recovery holds all entries after the checkpoints in memory. A node that is too small to hold its
@@ -160,42 +163,43 @@ static void limit_replay(struct group *group)
     enum { REPLAY_MEMTABLES = 6, REPLAY_BYTES_MIN = 8 << 20 };
     const struct store *store = group->store;
     uint64_t budget = REPLAY_MEMTABLES * store->config.memtable_bytes_max;
-    uint64_t bytes = group->applied_bytes - group->checkpoint_bytes;
-    if (budget && budget < 2 * store->config.log_bytes_max && !group->checkpointing &&
+    uint64_t bytes = group->applied.bytes - group->checkpoint.applied_bytes;
+    if (budget && budget < 2 * store->config.log_bytes_max && !group->checkpoint.is_running &&
         bytes > REPLAY_BYTES_MIN && bytes * store->n_routes > budget)
-        group_checkpoint_start(group, group->complete);
+        group_checkpoint_start(group, group->applied.complete);
 }
 
 /* Where the log can be cut so that a slow follower still finds what it lacks. */
 static void count_applied(struct group *group, const struct raft_entry *entry)
 {
     uint64_t step = group->store->config.log_retain_bytes / GROUP_RETAIN_MARKS;
-    uint64_t before = group->applied_bytes / step;
-    group->applied_bytes += entry->size_bytes + 64;
-    if (group->applied_bytes / step == before)
+    uint64_t before = group->applied.bytes / step;
+    group->applied.bytes += entry->size_bytes + 64;
+    if (group->applied.bytes / step == before)
         return;
     limit_replay(group);
     if (!is_mark_due(group))
         return;
-    if (group->marks_count == GROUP_RETAIN_MARKS) {
-        group->marks_head = (group->marks_head + 1) % GROUP_RETAIN_MARKS;
-        group->marks_count--;
+    if (group->retention.mark_count == GROUP_RETAIN_MARKS) {
+        group->retention.first_mark = (group->retention.first_mark + 1) % GROUP_RETAIN_MARKS;
+        group->retention.mark_count--;
     }
-    uint32_t at = (group->marks_head + group->marks_count++) % GROUP_RETAIN_MARKS;
-    group->marks[at].index = entry->index;
-    group->marks[at].bytes = group->applied_bytes;
+    uint32_t at =
+        (group->retention.first_mark + group->retention.mark_count++) % GROUP_RETAIN_MARKS;
+    group->retention.marks[at].index = entry->index;
+    group->retention.marks[at].bytes = group->applied.bytes;
 }
 
 static void end_entry(struct group *group, const struct raft_entry *entry)
 {
-    if (group->refused)
+    if (group->applied.has_refused)
         return;
-    group->applied = entry->index;
-    group->applied_term = entry->term;
+    group->applied.index = entry->index;
+    group->applied.term = entry->term;
     count_applied(group, entry);
-    if (!group->chunks.open) {
-        group->complete = entry->index;
-        group->complete_term = entry->term;
+    if (!group->applied.chunks.open) {
+        group->applied.complete = entry->index;
+        group->applied.complete_term = entry->term;
     }
 }
 
@@ -208,21 +212,21 @@ static void run_large(struct task *task, void *arg)
     group_tablets_release(group);
     end_entry(group, entry);
     raft_entry_unref(entry);
-    group->applying = false;
-    struct raft_event event = {.kind = RAFT_EV_APPLIED, .index = group->applied};
+    group->large.is_running = false;
+    struct raft_event event = {.kind = RAFT_EV_APPLIED, .index = group->applied.index};
     group_step(group, &event);
-    if (group->role_due)
+    if (group->large.is_role_due)
         group_note_role(group);
-    group->role_due = false;
+    group->large.is_role_due = false;
     wait_queue_wake_all(&group->changed);
-    wait_queue_wake_all(&group->checkpointed);
+    wait_queue_wake_all(&group->settled);
     group_spawned_end(group);
 }
 
 static void start_large(struct group *group, struct raft_entry *entry, const uint8_t *bytes,
                         size_t size_bytes)
 {
-    group->applying = true;
+    group->large.is_running = true;
     group->large.entry = raft_entry_ref(entry);
     group->large.bytes = bytes;
     group->large.size_bytes = size_bytes;
@@ -268,11 +272,12 @@ static bool needs_fiber(const struct group *group, const uint8_t *bytes, size_t 
 
 static void apply_entry(struct group *group, struct raft_entry *entry)
 {
-    assert(entry->index == group->applied + 1);
+    assert(entry->index == group->applied.index + 1);
     end_lost(group, entry->term);
     const uint8_t *bytes = NULL;
     size_t size_bytes = 0;
-    enum group_chunk_result result = group_chunks_add(&group->chunks, entry, &bytes, &size_bytes);
+    enum group_chunk_result result =
+        group_chunks_add(&group->applied.chunks, entry, &bytes, &size_bytes);
     if (result == GROUP_CHUNK_COMMAND && needs_fiber(group, bytes, size_bytes)) {
         start_large(group, entry, bytes, size_bytes);
         return;
@@ -291,16 +296,16 @@ static void apply_entry(struct group *group, struct raft_entry *entry)
 bool group_apply_queue(struct group *group)
 {
     size_t bytes = 0;
-    while (group->queue_count && !group->installing && !group->applying && !group->stopped &&
-           !group->refused) {
+    while (group->queue.count && !group->snapshot.is_installing && !group->large.is_running &&
+           !group->stopped && !group->applied.has_refused) {
         if (bytes > GROUP_APPLY_BYTES_TURN)
             return true;
         struct raft_entry *entry = *slot_at(group, 0);
-        group->queue_head = (group->queue_head + 1) & (group->queue_cap - 1);
-        group->queue_count--;
-        group->queue_bytes -= entry->size_bytes;
+        group->queue.head = (group->queue.head + 1) & (group->queue.capacity - 1);
+        group->queue.count--;
+        group->queue.bytes -= entry->size_bytes;
         bytes += entry->size_bytes + 1024;
-        if (entry->index > group->applied) /* a snapshot may have gone past it */
+        if (entry->index > group->applied.index) /* a snapshot may have gone past it */
             apply_entry(group, entry);
         raft_entry_unref(entry);
     }
@@ -385,7 +390,7 @@ void group_gc_threshold_set(struct group_apply *apply, hlc_time threshold)
     if (threshold <= group->gc_threshold)
         return;
     group->gc_threshold = threshold;
-    lsm_set_advance_horizons(&group->lsms);
+    lsm_set_advance_horizons(&group->tablets.lsms);
 }
 
 hlc_time group_gc_threshold(const struct group *group)

@@ -37,8 +37,8 @@ static void encode_checkpoint(struct task *task, const struct group *group, stru
     buf_put_u8(out, CHECKPOINT_VERSION);
     buf_put(out, "\0\0\0", 3);
     buf_put_le32(out, (uint32_t)conf_len);
-    buf_put_le64(out, group->complete);
-    buf_put_le64(out, group->complete_term);
+    buf_put_le64(out, group->applied.complete);
+    buf_put_le64(out, group->applied.complete_term);
     buf_put_le64(out, group->gc_threshold);
     buf_put_le64(out, hlc_last(&group->store->hlc));
     buf_put(out, conf, conf_len);
@@ -122,15 +122,15 @@ static void flush_all(struct task *task, struct flushing *f)
 static int flush_tablets(struct task *task, struct group *group, raft_index index, struct err *err)
 {
     struct flushing f = {.group = group};
-    f.tablets = calloc(group->n_tablets + 1, sizeof(struct group_tablet *));
+    f.tablets = calloc(group->tablets.count + 1, sizeof(struct group_tablet *));
     if (!f.tablets)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-    for (size_t i = 0; i < group->n_tablets; i++) {
-        uint64_t from = lsm_unflushed_from(group->tablets[i]->lsm);
+    for (size_t i = 0; i < group->tablets.count; i++) {
+        uint64_t from = lsm_unflushed_from(group->tablets.items[i]->lsm);
         if (from == 0 || from > index)
             continue;
-        f.tablets[f.n++] = group->tablets[i];
-        group_tablet_use(group->tablets[i]);
+        f.tablets[f.n++] = group->tablets.items[i];
+        group_tablet_use(group->tablets.items[i]);
     }
     flush_all(task, &f);
     for (size_t i = 0; i < f.n; i++)
@@ -147,8 +147,8 @@ static int flush_tablets(struct task *task, struct group *group, raft_index inde
 static void add_changed_tablets(struct group *group, struct manifest_edit *edit)
 {
     struct buf schema = {0};
-    for (size_t i = 0; i < group->n_tablets; i++) {
-        struct group_tablet *tablet = group->tablets[i];
+    for (size_t i = 0; i < group->tablets.count; i++) {
+        struct group_tablet *tablet = group->tablets.items[i];
         const struct kv_schema *now = lsm_schema(tablet->lsm);
         if (now->version == tablet->durable_version)
             continue;
@@ -165,21 +165,21 @@ static void shorten_log(struct task *task, struct group *group, raft_index index
     raft_index upto = group_retention_limit(task, group, index);
     raft_term term = upto && !group->stopped ? raft_term_at(group->raft, upto) : 0;
     /* While a snapshot is put in place the log is reset beyond what is known here. */
-    if (!term || group->installing || upto <= group->log_cut)
+    if (!term || group->snapshot.is_installing || upto <= group->checkpoint.log_cut)
         return;
     struct raft_event event = {.kind = RAFT_EV_COMPACT, .index = upto};
     group_step(group, &event);
     /* A failed log ends the store; one that is full is shortened next time. */
-    if (group_log_truncate(task, group, upto, term) && upto > group->log_cut)
-        group->log_cut = upto;
+    if (group_log_truncate(task, group, upto, term) && upto > group->checkpoint.log_cut)
+        group->checkpoint.log_cut = upto;
 }
 
 static int write_checkpoint(struct task *task, struct group *group, struct buf *state,
                             struct err *err)
 {
-    raft_index index = group->complete;
-    raft_term term = group->complete_term;
-    uint64_t bytes = group->applied_bytes;
+    raft_index index = group->applied.complete;
+    raft_term term = group->applied.complete_term;
+    uint64_t bytes = group->applied.bytes;
     encode_checkpoint(task, group, state);
     int rc = 0;
     if (store_has_bug(group->store, STORE_BUG_LOG_CUT_AHEAD))
@@ -195,33 +195,33 @@ static int write_checkpoint(struct task *task, struct group *group, struct buf *
         return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
     }
     while (group_is_dropping(group)) /* replay from here would not repeat them */
-        wait_queue_wait_always(task, &group->checkpointed);
+        wait_queue_wait_always(task, &group->settled);
     add_changed_tablets(group, edit);
     rc = manifest_commit(task, lsm_node_manifest(group->store->lsm), edit, err);
     if (rc) {
         store_fail(group->store, err);
         return rc;
     }
-    group->checkpoint = index;
-    group->checkpoint_term = term;
-    group->checkpoint_bytes = bytes;
+    group->checkpoint.index = index;
+    group->checkpoint.term = term;
+    group->checkpoint.applied_bytes = bytes;
     return 0;
 }
 
 int group_checkpoint(struct task *task, struct group *group, struct buf *state, struct err *err)
 {
     while (!group_is_settled(group))
-        wait_queue_wait_always(task, &group->checkpointed);
+        wait_queue_wait_always(task, &group->settled);
     if (group->stopped)
         return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    group->checkpointing = true;
+    group->checkpoint.is_running = true;
     struct buf own = {0};
     int rc = write_checkpoint(task, group, state ? state : &own, err);
     buf_done(&own);
-    group->checkpointing = false;
-    wait_queue_wake_all(&group->checkpointed);
+    group->checkpoint.is_running = false;
+    wait_queue_wake_all(&group->settled);
     if (!rc)
-        shorten_log(task, group, group->checkpoint);
+        shorten_log(task, group, group->checkpoint.index);
     return rc;
 }
 
@@ -230,10 +230,10 @@ static void run_checkpoint(struct task *task, void *arg)
     struct group *group = arg;
     struct err err;
     int rc = 0;
-    bool due = group->checkpoint_due;
-    group->checkpoint_due = false;
-    if (group->complete == group->checkpoint || !due)
-        shorten_log(task, group, group->checkpoint); /* a follower may have caught up since */
+    bool due = group->checkpoint.is_due;
+    group->checkpoint.is_due = false;
+    if (group->applied.complete == group->checkpoint.index || !due)
+        shorten_log(task, group, group->checkpoint.index); /* a follower may have caught up since */
     else
         rc = group_checkpoint(task, group, NULL, &err);
     if (rc && rc != ERR_ADMIN_SHUTDOWN && group->store->log)
@@ -246,11 +246,12 @@ void group_checkpoint_start(struct group *group, raft_index upto)
 {
     /* Where only a follower needs the old segment, a checkpoint frees nothing; but recovery reads
      * all that came since the last one. */
-    if (group->checkpoint < upto ||
-        group->applied_bytes - group->checkpoint_bytes > group->store->config.log_retain_bytes)
-        group->checkpoint_due = true;
-    if (group->stopped || group->checkpointing || group->installing ||
-        (group->complete == group->checkpoint && group->log_cut == group->checkpoint))
+    if (group->checkpoint.index < upto || group->applied.bytes - group->checkpoint.applied_bytes >
+                                              group->store->config.log_retain_bytes)
+        group->checkpoint.is_due = true;
+    if (group->stopped || group->checkpoint.is_running || group->snapshot.is_installing ||
+        (group->applied.complete == group->checkpoint.index &&
+         group->checkpoint.log_cut == group->checkpoint.index))
         return;
     group_spawn(group, "checkpoint", run_checkpoint, group);
 }
@@ -331,8 +332,8 @@ static int load_checkpoint(struct task *task, struct group *group, struct err *e
         group_conf_set(group, &head.conf);
         group->gc_threshold = head.gc_threshold;
         hlc_merge_trusted(&group->store->hlc, head.clock);
-        group->applied = group->complete = group->checkpoint = head.index;
-        group->applied_term = group->complete_term = group->checkpoint_term = head.term;
+        group->applied.index = group->applied.complete = group->checkpoint.index = head.index;
+        group->applied.term = group->applied.complete_term = group->checkpoint.term = head.term;
     }
     buf_done(&state);
     return rc;
@@ -379,17 +380,17 @@ static int read_entries(struct task *task, struct group *group, raft_index after
 static int log_fits(struct task *task, struct group *group, const struct wal_group_info *info,
                     bool *fits, struct err *err)
 {
-    raft_index at = group->checkpoint;
+    raft_index at = group->checkpoint.index;
     *fits = at == 0 || store_has_bug(group->store, STORE_BUG_OLD_LOG_KEPT) ||
             (at == info->truncated_index &&
-             (group->checkpoint_term == info->truncated_term || !info->truncated_term));
+             (group->checkpoint.term == info->truncated_term || !info->truncated_term));
     if (*fits || at < info->first || at > info->last)
         return 0;
     struct raft_entry *entry = NULL;
     size_t n = 0;
     int rc = wal_read(task, group->store->wal, group->id, at, at + 1, 1, &entry, &n, err);
     if (!rc && n) {
-        *fits = entry->term == group->checkpoint_term;
+        *fits = entry->term == group->checkpoint.term;
         raft_entry_unref(entry);
     }
     return rc;
@@ -403,8 +404,8 @@ int group_reset_log(struct task *task, struct group *group,
     struct wal_write write = {.group = group->id,
                               .op = WAL_RESET,
                               .hard_state = hard_state,
-                              .index = group->checkpoint,
-                              .term = group->checkpoint_term};
+                              .index = group->checkpoint.index,
+                              .term = group->checkpoint.term};
     return wal_append_wait(task, group->store->wal, &write, err);
 }
 
@@ -457,14 +458,14 @@ static int start_raft(struct group *group, const struct raft_hard_state *hard_st
         start.end_index = rec->end_index;
         start.end_term = rec->end_term;
     }
-    start.snapshot.index = group->checkpoint;
-    start.snapshot.term = group->checkpoint_term;
+    start.snapshot.index = group->checkpoint.index;
+    start.snapshot.term = group->checkpoint.term;
     start.snapshot.conf = group->conf;
-    int rc = raft_create(&config, &start, &group->effects, &group->raft, err);
+    int rc = raft_create(&config, &start, &group->turn.effects, &group->raft, err);
     if (!rc) {
-        group->role = group->effects.role;
-        group->term = group->effects.term;
-        group->leader_node = group->effects.leader_node;
+        group->role = group->turn.effects.role;
+        group->term = group->turn.effects.term;
+        group->leader_node = group->turn.effects.leader_node;
     }
     return rc;
 }
@@ -489,7 +490,7 @@ static int recover_log(struct task *task, struct group *group, struct recovered 
         struct wal_recovery met;
         wal_recovery_get(group->store->wal, &met);
         rec->entries = mem_zalloc(1, sizeof(struct raft_entry *));
-        if (!group->checkpoint && (!met.lost_unknown || group->route->is_new))
+        if (!group->checkpoint.index && (!met.lost_unknown || group->route->is_new))
             return 0; /* it never wrote anything */
         hard_state->quarantine = RAFT_HARD_STATE_LOST;
         return group_reset_log(task, group, hard_state, err);
@@ -501,12 +502,12 @@ static int recover_log(struct task *task, struct group *group, struct recovered 
     int rc = log_fits(task, group, &info, &fits, err);
     if (rc)
         return rc;
-    if (info.truncated_index > group->checkpoint && hard_state->quarantine == RAFT_HEALTHY)
+    if (info.truncated_index > group->checkpoint.index && hard_state->quarantine == RAFT_HEALTHY)
         hard_state->quarantine = RAFT_LOG_LOST; /* cut beyond what the state holds */
-    if (info.truncated_index > group->checkpoint)
+    if (info.truncated_index > group->checkpoint.index)
         fits = false;
     if (fits)
-        return read_entries(task, group, group->checkpoint, info.last, rec, err);
+        return read_entries(task, group, group->checkpoint.index, info.last, rec, err);
     rec->entries = mem_zalloc(1, sizeof(struct raft_entry *));
     return group_reset_log(task, group, hard_state, err);
 }
@@ -571,16 +572,16 @@ static int judge_loss(struct task *task, struct group *group, struct recovered *
         return 0;
     wal_group_info(group->store->wal, group->id, &info);
     const struct raft_entry *end = rec->count ? rec->entries[rec->count - 1] : NULL;
-    raft_index first = (end ? end->index : group->checkpoint) + 1, last = info.end_index;
-    raft_term term = end ? end->term : group->checkpoint_term;
+    raft_index first = (end ? end->index : group->checkpoint.index) + 1, last = info.end_index;
+    raft_term term = end ? end->term : group->checkpoint.term;
     bool whole = last && last < first; /* it was a vote that was lost: nobody else gives any */
     if (!whole && !group->store->config.accept_loss)
         return refuse_loss(group, &info, first, err);
     if (last < hard_state->commit)
         last = hard_state->commit;
-    for (size_t i = 0; i < group->n_tablets; i++)
-        if (last < lsm_flushed(group->tablets[i]->lsm))
-            last = lsm_flushed(group->tablets[i]->lsm);
+    for (size_t i = 0; i < group->tablets.count; i++)
+        if (last < lsm_flushed(group->tablets.items[i]->lsm))
+            last = lsm_flushed(group->tablets.items[i]->lsm);
     if (!whole && group->store->log)
         log_event(group->store->log, LOG_ERROR, "loss_accepted", LOG_U64("group", group->id),
                   LOG_U64("first", first), LOG_U64("last", last));
@@ -606,9 +607,9 @@ static int go_on_alone(struct task *task, struct group *group, struct recovered 
         !group_conf_is_outdated(group->store, &conf))
         return 0;
     uint8_t bytes[RAFT_CONF_ENCODED_MAX];
-    raft_term term = rec->count ? rec->entries[rec->count - 1]->term : group->checkpoint_term;
+    raft_term term = rec->count ? rec->entries[rec->count - 1]->term : group->checkpoint.term;
     group_conf_make(group->store, self, &conf);
-    conf.index = group->checkpoint + rec->count + 1;
+    conf.index = group->checkpoint.index + rec->count + 1;
     len = raft_conf_encode(&conf, bytes);
     struct raft_entry *entry = raft_entry_create(RAFT_ENTRY_CONF, bytes, (uint32_t)len);
     entry->index = conf.index;

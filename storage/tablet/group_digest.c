@@ -202,11 +202,12 @@ static int serve_rows(struct task *task, struct digest_request *s, struct err *e
     if (s->in.bad || !range.ts)
         return fail_malformed(err);
     mono_ns until = env_mono_ns(group->store->env) + CATCH_UP_MS * UINT64_C(1000000);
-    while ((group->complete < index || group->installing) && !group->stopped &&
+    while ((group->applied.complete < index || group->snapshot.is_installing) && !group->stopped &&
            wait_queue_wait(task, &group->changed, until) == PARK_WOKEN)
         ;
     struct group_tablet *tablet = group_tablet_find(group, s->id);
-    if (group->stopped || group->installing || group->complete < index || !tablet)
+    if (group->stopped || group->snapshot.is_installing || group->applied.complete < index ||
+        !tablet)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "the replica is behind, or does not have the tablet");
     if (range.ts < group_storage_gc_threshold(group, s->id.storage))
@@ -233,7 +234,7 @@ static void serve(struct task *task, void *arg)
     struct digest_request *s = arg;
     s->group->busy++;
     if (s->kind == REQUEST_APPLIED) {
-        buf_put_le64(s->answer, s->group->complete);
+        buf_put_le64(s->answer, s->group->applied.complete);
     } else if (s->kind == REQUEST_ROWS) {
         s->rc = serve_rows(task, s, s->err);
     } else if (s->kind == REQUEST_MAINTAIN) {

@@ -27,11 +27,11 @@ static void measure_round_trip(struct group *group)
 /* Reports commands that move but take long as write pressure, so that their gateways wait. */
 static void note_receipt(struct group *group, uint64_t now_us)
 {
-    if (!group->proposals)
+    if (!group->proposals.head)
         return;
-    if (group->applied >= group->flow.timed_index) {
+    if (group->applied.index >= group->flow.timed_index) {
         group->flow.timed_index =
-            container_of(group->proposals_tail, struct group_proposal, next)->last;
+            container_of(group->proposals.tail, struct group_proposal, next)->last;
         group->flow.timed_since_us = now_us;
     }
     if (now_us > group->flow.timed_since_us + SLOW_COMMAND_US)
@@ -74,19 +74,19 @@ static bool must_withhold(const struct group *group, raft_index match)
     const struct store *store = group->store;
     uint64_t limit = (uint64_t)OPTIMIZATION(follower_backlog_bytes);
     bool has_backlog =
-        group->queue_bytes > limit || (group->queue_bytes > GROUP_INFLIGHT_BYTES &&
+        group->queue.bytes > limit || (group->queue.bytes > GROUP_INFLIGHT_BYTES &&
                                        !mem_budget_has_room(BUDGET_RAFT, GROUP_INFLIGHT_BYTES));
     if (!has_backlog && !lsm_node_is_throttling(store->lsm))
         return false;
     /* The entry that frees disk space may need this replica for its quorum. */
-    bool needs_room = atomic_load(&store->wants_room) || store_disk_is_full(store);
+    bool needs_room = atomic_load(&store->upkeep.wants_room) || store_disk_is_full(store);
     if (needs_room && has_dead_member(group))
         return false;
     struct raft_status status;
     raft_status(group->raft, &status);
     if (status.known_commit >= match) /* No commit waits for this acknowledgment. */
         return has_backlog || (status.known_commit > status.last && !lsm_node_is_full(store->lsm));
-    return group->queue_bytes > HARD_BACKLOG_FACTOR * limit && !needs_room;
+    return group->queue.bytes > HARD_BACKLOG_FACTOR * limit && !needs_room;
 }
 
 void group_flow_limit_ack(struct group *group, struct raft_message *ack)
@@ -100,5 +100,5 @@ void group_flow_limit_ack(struct group *group, struct raft_message *ack)
 
 bool group_flow_is_congested(const struct group *group)
 {
-    return group->proposed_bytes / PROPOSED_WINDOWS > raft_flow_quorum_window_bytes(group->raft);
+    return group->proposals.bytes / PROPOSED_WINDOWS > raft_flow_quorum_window_bytes(group->raft);
 }

@@ -4,7 +4,8 @@
 
 bool group_has_applied(const struct group *group, raft_index index)
 {
-    return group->complete >= index && !group->installing && !group->stopped && !group->refused;
+    return group->applied.complete >= index && !group->snapshot.is_installing && !group->stopped &&
+           !group->applied.has_refused;
 }
 
 bool group_wait_applied(struct task *task, struct group *group, raft_index index, uint64_t until_ns)

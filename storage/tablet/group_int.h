@@ -1,4 +1,4 @@
-/* group_int.h: one replica's state, shared by the files that drive it.
+/* group_int.h: the functions of the files that drive a replica (group_replica.h).
  *
  *     group.c             life, stepping raft, acting on its effects at a turn's end, roles, reads
  *     group_log.c         what goes to the log and comes back: writes in order, loads
@@ -23,9 +23,7 @@
 #ifndef CAIRN_STORAGE_TABLET_GROUP_INT_H
 #define CAIRN_STORAGE_TABLET_GROUP_INT_H
 
-#include "storage/lsm/lsm_set.h"
-#include "storage/tablet/group_chunk.h"
-#include "storage/tablet/state_map.h"
+#include "storage/tablet/group_replica.h"
 #include "storage/tablet/store_generation.h"
 #include "storage/tablet/store_int.h"
 
@@ -34,7 +32,6 @@ enum {
     GROUP_SLOW_BYTES = 256 << 10,        /* from here on applied in a fiber that yields */
     GROUP_PROPOSED_BYTES_MAX = 32 << 20, /* waiting; one command may exceed it alone */
     GROUP_THROTTLED_BYTES = 64 << 10,    /* commands from this size wait for memtables */
-    GROUP_RETAIN_MARKS = 32,             /* steps in which log_retain_bytes is measured */
     GROUP_FLUSHES_AT_ONCE = 16,
     GROUP_INFLIGHT_BYTES = 2 << 20, /* to one follower, and sent in one turn */
     GROUP_RAFT_CACHE_BYTES = 2 << 20,
@@ -65,7 +62,7 @@ struct group_tablet {
     uint32_t users;           /* fibers that will look at this struct again */
     uint64_t requests;        /* from other nodes, since the steward has asked */
     bool dropped;             /* out of the map; freed when users == 0 */
-    struct list_node held_link, requested_link; /* See the lists in struct group. */
+    struct list_node held_link, requested_link; /* See struct group_tablets. */
     bool damage_told;
 };
 
@@ -75,123 +72,6 @@ struct group_waiter { /* of a read confirmation */
     raft_index index;
     bool answered, ok;
     struct group_waiter *next;
-};
-
-/* The leader's lease as other cores see it (group_share.h). The term is 0 if there is none. */
-struct group_shared_lease {
-    _Atomic raft_term term;
-    _Atomic uint64_t until_us;
-    _Atomic hlc_time read_limit;
-};
-
-struct group {
-    struct store *store;
-    struct store_core *sc;
-    struct store_route_entry *route;
-    uint32_t id;
-    struct group_shared_lease shared_lease;
-    struct raft *raft;
-    void *machine;
-
-    /* stepping */
-    struct raft_effects effects;
-    bool marked, acting, stopped;
-    bool closing; /* It stays stopped. */
-    struct group *dirty_next;
-    struct core_timer timer;
-    uint64_t timer_us; /* what it was set for */
-    uint8_t role;      /* as of the last step */
-    raft_term term;
-    uint32_t leader_node;
-    uint64_t contact_us;       /* When a leader or a follower was last heard, or 0. */
-    raft_term started_term;    /* leader_started was called for it; 0 = not leading */
-    struct wait_queue changed; /* role, leader, applied index after a barrier */
-    struct group_waiter *reads;
-    uint64_t next_read_id;
-    uint32_t busy;
-    struct wait_queue idle;
-
-    struct { /* group_flow.c */
-        bool is_paced;
-        uint64_t round_trip_us, measure_at_us;
-        raft_index acked;       /* The highest entry that this replica has acknowledged. */
-        raft_index timed_index; /* An entry that has been pending since timed_since_us. */
-        uint64_t timed_since_us;
-    } flow;
-
-    /* log */
-    struct group_write *writes_head, **writes_tail; /* not accepted yet */
-    uint32_t writes_out;                            /* accepted, not answered */
-    struct core_timer write_timer;
-    uint64_t early_seq; /* planted: acknowledged before its time */
-
-    /* applying */
-    struct raft_entry **queue; /* ring of entries to apply */
-    uint32_t queue_head, queue_count, queue_cap;
-    uint64_t queue_bytes;
-    struct group_chunks chunks;
-    raft_index applied; /* last entry fed to the chunks */
-    raft_term applied_term;
-    raft_index complete; /* last entry at which no command was half done: group_applied */
-    raft_term complete_term;
-    struct buf answer;
-    bool installing;
-    bool applying; /* a large command, in a fiber of its own: the queue waits */
-    bool role_due; /* note_role was put off until it ends */
-    bool refused;  /* an entry that this version does not know: nothing behind it is applied */
-    struct {
-        struct raft_entry *entry;
-        const uint8_t *bytes; /* the entry's or the chunks' */
-        size_t size_bytes;
-    } large;
-
-    /* state */
-    struct state_map state;
-    hlc_time gc_threshold;
-    struct group_tablet **tablets; /* ascending id */
-    size_t n_tablets, cap_tablets;
-    struct lsm_set lsms;
-    struct list held;      /* The tablets that a large command holds (lsm_hold). */
-    struct list requested; /* The tablets with requests. */
-    struct group_tablet *last_tablet; /* of the last look-up */
-    struct group_drops *drops;        /* of this turn, not yet on their way to the manifest */
-    uint32_t drops_out;               /* on their way */
-
-    /* proposals, oldest first */
-    struct group_proposal *proposals, **proposals_tail;
-    uint64_t proposed_bytes;
-
-    /* checkpoint */
-    struct raft_conf conf; /* as of `complete` */
-    raft_index checkpoint; /* durable */
-    raft_term checkpoint_term;
-    raft_index log_cut;        /* the log begins behind it; 0 = not known */
-    uint64_t checkpoint_bytes; /* applied_bytes then */
-    bool checkpoint_due;
-    bool checkpointing;
-    bool truncating; /* the log is being told */
-    struct wait_queue checkpointed;
-    uint64_t applied_bytes; /* since start */
-    struct {
-        raft_index index;
-        uint64_t bytes;
-    } marks[GROUP_RETAIN_MARKS]; /* ring: where applied_bytes passed each step */
-    uint32_t marks_head, marks_count;
-    struct group_sent {     /* the last snapshot to each follower: the log stays from there on */
-        raft_replica_id to; /* 0: none */
-        raft_index index;
-    } sent[RAFT_MEMBERS_MAX];
-    uint32_t snapshot_wait_ms; /* after one that could not be read here */
-
-    /* steering */
-    uint32_t heir; /* the node that the lead is on its way to; 0 = none */
-    uint32_t heir_tries;
-
-    /* mending */
-    struct task *mender; /* as long as a tablet is damaged and others have copies */
-    uint32_t repair_count; /* The tablets whose files are being replaced. */
-    bool passing;        /* leadership is on its way to somebody who can read */
-    uint64_t pass_wait_us, pass_after_us; /* not again before */
 };
 
 struct group_drops { /* one edit, one fiber */
@@ -299,15 +179,16 @@ bool group_apply_queue(struct group *group);
 void group_queue_clear(struct group *group);
 /* The version of the roster in the state store, and its bytes; 0: there is none. */
 uint32_t group_roster(const struct group *group, const uint8_t **bytes, size_t *size_bytes);
-/* The state store stands at group->complete and nothing else is done to it meanwhile. */
+/* The state store stands at group->applied.complete and nothing else is done to it meanwhile. */
 static inline bool group_is_settled(const struct group *group)
 {
-    return !group->checkpointing && !group->installing && !group->applying;
+    return !group->checkpoint.is_running && !group->snapshot.is_installing &&
+           !group->large.is_running;
 }
 /* Returns whether the replica's data is of an earlier recovery epoch than the group. */
 static inline bool group_is_obsolete(const struct group *group)
 {
-    return group->complete_term < atomic_load(&group->route->term_min);
+    return group->applied.complete_term < atomic_load(&group->route->term_min);
 }
 /* Every proposal that can have no other end than this one. */
 void group_proposals_fail(struct group *group, enum group_outcome outcome);
@@ -326,7 +207,7 @@ void group_tablets_release(struct group *group);
 void group_tablet_remove(struct group *group, struct tablet_id id);
 static inline bool group_is_dropping(const struct group *group)
 {
-    return group->drops || group->drops_out;
+    return group->tablets.drops || group->tablets.pending_drop_count;
 }
 void group_tablet_use(struct group_tablet *tablet);
 void group_tablet_unuse(struct group_tablet *tablet);

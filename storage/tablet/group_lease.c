@@ -13,8 +13,8 @@ void group_withdraw_lease(struct group *group)
     /* A reader has merged its snapshot into the clock before it looks at the lease. So either it
      * sees no lease, or this timestamp is above its snapshot (R26). */
     hlc_time last_read = hlc_now(&group->store->hlc);
-    for (size_t i = 0; i < group->effects.messages.count; i++) {
-        struct raft_message *message = &group->effects.messages.items[i];
+    for (size_t i = 0; i < group->turn.effects.messages.count; i++) {
+        struct raft_message *message = &group->turn.effects.messages.items[i];
         if (message->kind == RAFT_MSG_TIMEOUT_NOW && message->flags & RAFT_FLAG_TRANSFER &&
             message->read_limit < last_read)
             message->read_limit = last_read;

@@ -22,7 +22,7 @@ static void finish_write(struct wal_write *wal)
 {
     struct group_write *write = container_of(wal, struct group_write, wal);
     struct group *group = write->group;
-    group->writes_out--;
+    group->writes.pending_count--;
     if (wal->code) {
         struct err err;
         err_set(&err, ERR_IO_ERROR, "the WAL of this node has failed");
@@ -38,13 +38,13 @@ static void finish_write(struct wal_write *wal)
         drop_write(write);
     }
     send_writes(group);
-    if (group->stopped && !group->writes_out)
+    if (group->stopped && !group->writes.pending_count)
         wait_queue_wake_all(&group->idle);
 }
 
 static void retry_writes(struct core *core, struct core_timer *timer)
 {
-    send_writes(container_of(timer, struct group, write_timer));
+    send_writes(container_of(timer, struct group, writes.timer));
 }
 
 static uint64_t bytes_of(const struct group_write *write)
@@ -57,8 +57,8 @@ static uint64_t bytes_of(const struct group_write *write)
 
 static void wait_for_log(struct group *group, uint64_t delay_ns)
 {
-    core_timer_init(&group->write_timer, retry_writes);
-    core_timer_start(group->sc->core, &group->write_timer,
+    core_timer_init(&group->writes.timer, retry_writes);
+    core_timer_start(group->sc->core, &group->writes.timer,
                      env_mono_ns(group->store->env) + delay_ns);
 }
 
@@ -68,7 +68,7 @@ static bool give_write(struct group *group, struct group_write *write)
     struct store *store = group->store;
     enum wal_append_result result = wal_append(store->wal, &write->wal);
     if (result == WAL_ACCEPTED) {
-        group->writes_out++;
+        group->writes.pending_count++;
         if (atomic_load_explicit(&store->disk_full, memory_order_relaxed))
             atomic_store(&store->disk_full, false);
         if (bytes_of(write) >= WRITE_BYTES_MAX / 2)
@@ -87,13 +87,13 @@ static bool give_write(struct group *group, struct group_write *write)
 
 static void send_writes(struct group *group)
 {
-    while (group->writes_head && !core_timer_is_armed(&group->write_timer)) {
-        struct group_write *write = group->writes_head;
+    while (group->writes.head && !core_timer_is_armed(&group->writes.timer)) {
+        struct group_write *write = group->writes.head;
         if (!give_write(group, write))
             return;
-        group->writes_head = write->next;
-        if (!group->writes_head)
-            group->writes_tail = &group->writes_head;
+        group->writes.head = write->next;
+        if (!group->writes.head)
+            group->writes.tail = &group->writes.head;
         for (uint32_t i = 0; i < write->n_entries; i++)
             raft_entry_unref(write->entries[i]);
         free(write->entries);
@@ -114,8 +114,8 @@ static struct group_write *make_write(struct group *group, enum wal_op op)
 static void queue_write(struct group *group, struct group_write *write)
 {
     write->next = NULL;
-    *group->writes_tail = write;
-    group->writes_tail = &write->next;
+    *group->writes.tail = write;
+    group->writes.tail = &write->next;
 }
 
 /* As many entries as are copied in one turn. */
@@ -131,7 +131,7 @@ static uint32_t count_piece(struct raft_entry *const *entries, size_t n)
 /* Gives it to the log, or lets it wait its turn: with references of its own. */
 static void write_or_queue(struct group *group, struct group_write *write)
 {
-    if (!group->writes_head && !core_timer_is_armed(&group->write_timer) &&
+    if (!group->writes.head && !core_timer_is_armed(&group->writes.timer) &&
         give_write(group, write))
         return;
     write->n_entries = write->wal.n_entries;
@@ -146,7 +146,7 @@ static void write_or_queue(struct group *group, struct group_write *write)
  * in the log is what a crash may always leave. */
 void group_persist(struct group *group)
 {
-    struct raft_effects *effects = &group->effects;
+    struct raft_effects *effects = &group->turn.effects;
     bool reset = effects->persist.log_reset && !store_has_bug(group->store, STORE_BUG_RESET_LOST);
     size_t at = 0, n = effects->persist.count;
     do {
@@ -160,7 +160,7 @@ void group_persist(struct group *group)
         at += write->wal.n_entries;
         write->seq = at == n ? effects->persist.seq : 0;
         if (store_has_bug(group->store, STORE_BUG_ACK_BEFORE_SYNC)) {
-            group->early_seq = write->seq;
+            group->writes.early_seq = write->seq;
             write->seq = 0;
         }
         write_or_queue(group, write);
@@ -171,8 +171,8 @@ void group_persist(struct group *group)
  * older truncation. */
 static void queue_truncation(struct group *group, struct group_write *write)
 {
-    struct group_write **at = &group->writes_head;
-    for (const struct group_write *w = group->writes_head; w; w = w->next)
+    struct group_write **at = &group->writes.head;
+    for (const struct group_write *w = group->writes.head; w; w = w->next)
         if (w->wal.op == WAL_RESET) {
             queue_write(group, write);
             return;
@@ -182,12 +182,12 @@ static void queue_truncation(struct group *group, struct group_write *write)
     write->next = *at;
     *at = write;
     if (!write->next)
-        group->writes_tail = &write->next;
+        group->writes.tail = &write->next;
 }
 
 bool group_log_truncate(struct task *task, struct group *group, raft_index index, raft_term term)
 {
-    if (group->stopped || group->truncating)
+    if (group->stopped || group->writes.is_truncating)
         return false;
     struct group_write *write = make_write(group, WAL_TRUNCATE);
     write->wal.index = index;
@@ -197,13 +197,13 @@ bool group_log_truncate(struct task *task, struct group *group, raft_index index
         send_writes(group);
         return false;
     }
-    group->truncating = true;
+    group->writes.is_truncating = true;
     write->waiter = task;
     queue_truncation(group, write);
     send_writes(group);
     while (!write->finished)
         task_park_always(task);
-    group->truncating = false;
+    group->writes.is_truncating = false;
     bool ok = write->wal.code == 0;
     drop_write(write);
     return ok;
@@ -211,8 +211,8 @@ bool group_log_truncate(struct task *task, struct group *group, raft_index index
 
 void group_writes_abandon(struct group *group)
 {
-    core_timer_stop(group->sc->core, &group->write_timer);
-    for (struct group_write *w = group->writes_head, *next; w; w = next) {
+    core_timer_stop(group->sc->core, &group->writes.timer);
+    for (struct group_write *w = group->writes.head, *next; w; w = next) {
         next = w->next;
         if (!w->waiter) {
             drop_write(w);
@@ -222,8 +222,8 @@ void group_writes_abandon(struct group *group)
         w->finished = true;
         task_wake(w->waiter);
     }
-    group->writes_head = NULL;
-    group->writes_tail = &group->writes_head;
+    group->writes.head = NULL;
+    group->writes.tail = &group->writes.head;
 }
 
 struct load {

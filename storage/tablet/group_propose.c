@@ -16,7 +16,7 @@ static enum group_propose_result refuse_full(struct group *group)
 /* What raft has taken and the log cannot take holds up all that follows, also what frees room. */
 static enum group_propose_result check_log(struct group *group, size_t size_bytes)
 {
-    uint64_t bytes = group->proposed_bytes + size_bytes;
+    uint64_t bytes = group->proposals.bytes + size_bytes;
     if (bytes < GROUP_THROTTLED_BYTES)
         return GROUP_PROPOSE_ACCEPTED;
     enum wal_append_result result = wal_expect(group->store->wal, bytes);
@@ -33,12 +33,11 @@ static enum group_propose_result check_room(struct group *group, size_t size_byt
         return GROUP_PROPOSE_STOPPING;
     if (frees ? atomic_load(&store->disk_full) : store_disk_is_full(store))
         return refuse_full(group);
-    if (group->proposed_bytes &&
-        group->proposed_bytes + size_bytes > GROUP_PROPOSED_BYTES_MAX)
+    if (group->proposals.bytes && group->proposals.bytes + size_bytes > GROUP_PROPOSED_BYTES_MAX)
         return GROUP_PROPOSE_OVERLOADED;
     if (size_bytes >= GROUP_THROTTLED_BYTES &&
         (group_flow_is_congested(group) ||
-         group->proposed_bytes > mem_budget_share(BUDGET_RAFT) / 4))
+         group->proposals.bytes > mem_budget_share(BUDGET_RAFT) / 4))
         return GROUP_PROPOSE_OVERLOADED;
     if (size_bytes >= GROUP_THROTTLED_BYTES && lsm_node_is_throttling(store->lsm) &&
         !store_stall_covers(store, group->id))
@@ -91,7 +90,7 @@ static enum group_propose_result step_proposal(struct group *group, struct raft_
     struct raft_event event = {
         .kind = RAFT_EV_PROPOSE, .entries = entries, .entries_count = count};
     group_step(group, &event);
-    return result_of(group->effects.propose);
+    return result_of(group->turn.effects.propose);
 }
 
 /* Most commands are one entry. */
@@ -127,13 +126,13 @@ enum group_propose_result group_propose_start(struct group *group, struct group_
     result = cut_and_step(group, proposal, count);
     if (result != GROUP_PROPOSE_ACCEPTED)
         return result;
-    proposal->first = group->effects.propose_first;
+    proposal->first = group->turn.effects.propose_first;
     proposal->last = proposal->first + count - 1;
-    proposal->term = group->effects.propose_term;
+    proposal->term = group->turn.effects.propose_term;
     proposal->next = NULL;
-    *group->proposals_tail = proposal;
-    group->proposals_tail = &proposal->next;
-    group->proposed_bytes += proposal->size_bytes;
+    *group->proposals.tail = proposal;
+    group->proposals.tail = &proposal->next;
+    group->proposals.bytes += proposal->size_bytes;
     return result;
 }
 

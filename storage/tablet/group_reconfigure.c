@@ -57,10 +57,10 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
 static void run_leadership_transfer(struct task *task, void *arg)
 {
     struct group *group = arg;
-    if (!group_hand_over(task, group, group->heir, GROUP_LULL_MS,
-                         ++group->heir_tries > PAUSE_TRIES))
+    if (!group_hand_over(task, group, group->transfer.target, GROUP_LULL_MS,
+                         ++group->transfer.attempt_count > PAUSE_TRIES))
         group_pause(task, group, PAUSE_APART_MS);
-    group->heir = 0;
+    group->transfer.target = 0;
     group_spawned_end(group);
 }
 
@@ -75,7 +75,7 @@ static bool may_take_leadership(const struct group *group, uint32_t node)
 void group_follow_advice(struct task *task, struct group *group, uint32_t target, uint32_t lull_ms,
                          bool anyway)
 {
-    if (group->heir || !group_is_leader(group) || !may_take_leadership(group, target) ||
+    if (group->transfer.target || !group_is_leader(group) || !may_take_leadership(group, target) ||
         !store_route_is_settled(group->route))
         return;
     /* Leaders return to a region soon after it does. The group would stand still while the target
@@ -84,10 +84,10 @@ void group_follow_advice(struct task *task, struct group *group, uint32_t target
         !raft_change_is_fit(group->raft, store_replica_id(group->store, target),
                             store_now_us(group->store)))
         return;
-    group->heir = target;
+    group->transfer.target = target;
     group->busy++;
     group_hand_over(task, group, target, lull_ms < GROUP_LULL_MS ? lull_ms : GROUP_LULL_MS, anyway);
-    group->heir = 0;
+    group->transfer.target = 0;
     group_spawned_end(group);
 }
 
@@ -102,11 +102,12 @@ static uint32_t choose_transfer_target(const struct group *group, struct node_se
             node_set_add(&candidates, node);
     struct node_set nearby =
         node_set_intersect(candidates, store_region_nodes(group->store, group->store->node));
-    if (!node_set_is_empty(nearby) && group->heir_tries < NEARBY_TRIES)
+    if (!node_set_is_empty(nearby) && group->transfer.attempt_count < NEARBY_TRIES)
         candidates = nearby;
     uint32_t target = 0;
-    for (uint32_t i = 0; !node_set_is_empty(candidates) &&
-                         i <= (group->id + group->heir_tries) % node_set_count(candidates);
+    for (uint32_t i = 0;
+         !node_set_is_empty(candidates) &&
+         i <= (group->id + group->transfer.attempt_count) % node_set_count(candidates);
          i++)
         target = node_set_next(candidates, target);
     return target;
@@ -144,10 +145,10 @@ void group_steer(struct group *group)
     struct store *store = group->store;
     struct node_set holders = node_set_load(&group->route->holders);
     struct raft_conf goal, next;
-    if (group->heir)
+    if (group->transfer.target)
         return;
     if (!group_is_leader(group)) {
-        group->heir_tries = 0;
+        group->transfer.attempt_count = 0;
         return;
     }
     make_goal(group, holders, &goal);
@@ -160,12 +161,12 @@ void group_steer(struct group *group)
         return;
     }
     if (step == RAFT_CHANGE_HAND_OVER || store_node_drains(store, store->node))
-        group->heir = choose_transfer_target(group, holders);
-    if (step == RAFT_CHANGE_HAND_OVER && !group->heir)
-        group->heir = next.members[0].node_id;
-    assert(group->heir != store->node);
-    if (group->heir)
+        group->transfer.target = choose_transfer_target(group, holders);
+    if (step == RAFT_CHANGE_HAND_OVER && !group->transfer.target)
+        group->transfer.target = next.members[0].node_id;
+    assert(group->transfer.target != store->node);
+    if (group->transfer.target)
         group_spawn(group, "hand_over", run_leadership_transfer, group);
     else
-        group->heir_tries = 0;
+        group->transfer.attempt_count = 0;
 }

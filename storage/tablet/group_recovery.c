@@ -17,20 +17,20 @@ uint64_t store_recovery_count(const struct store *store)
 void store_recovery_publish(struct store *store)
 {
     const struct recovery_record *record = &store->dir->identity.roster.recovery;
-    struct node_set was_unaware = node_set_load(&store->unaware);
-    node_set_store(&store->unaware, node_set_union(was_unaware, record->unaware));
+    struct node_set was_unaware = node_set_load(&store->membership.unaware);
+    node_set_store(&store->membership.unaware, node_set_union(was_unaware, record->unaware));
     for (uint32_t i = 0; i < store->n_routes; i++) {
         struct store_route_entry *route = &store->routes[i];
         uint32_t id = route->config.group_id;
         if (id > 1 + PLACE_DATA_GROUPS_MAX || !record->epochs[id])
             continue;
-        atomic_store(&store->has_recovered_group, true);
+        atomic_store(&store->membership.has_recovered_group, true);
         atomic_store(&route->term_min, (raft_term)record->epochs[id] << RAFT_EPOCH_SHIFT);
         /* A node that has left the cluster is no longer listed, but may still be unaware. */
         if (node_set_has(was_unaware, atomic_load(&route->leader_hint)))
             atomic_store(&route->leader_hint, 0);
     }
-    node_set_store(&store->unaware, record->unaware);
+    node_set_store(&store->membership.unaware, record->unaware);
 }
 
 /* ---- starting an epoch ---- */
@@ -46,8 +46,9 @@ uint32_t store_epoch_to_start(const struct store *store, uint32_t group_id)
 /* A repair of a corrupt tablet may continue, because it cannot end without another replica. */
 static bool is_quiet(const struct group *group)
 {
-    return !group->started_term && !group->marked && group->busy == (group->mender != NULL) &&
-           !group->writes_out && !group->writes_head && !group->reads && !group->refused &&
+    return !group->started_term && !group->turn.is_marked &&
+           group->busy == (group->repair.task != NULL) && !group->writes.pending_count &&
+           !group->writes.head && !group->reads && !group->applied.has_refused &&
            group_is_settled(group) && !group_is_dropping(group);
 }
 
@@ -81,12 +82,12 @@ static void start_epoch(struct task *task, struct group *group)
 {
     struct store *store = group->store;
     struct raft_hard_state state = {.term = group->term};
-    raft_index last = group->complete;
+    raft_index last = group->applied.complete;
     struct err err;
     group->stopped = true;
     group_withdraw_lease(group);
     group->busy++;
-    core_timer_stop(group->sc->core, &group->timer);
+    core_timer_stop(group->sc->core, &group->turn.timer);
     task_mask(task);
     int rc = group_reset_log(task, group, &state, &err);
     bool is_untouched = rc == ERR_DISK_FULL;
@@ -122,12 +123,12 @@ void group_follow_recovery(struct task *task, struct group *group, uint32_t epoc
         return;
     struct raft_status status;
     raft_status(group->raft, &status);
-    if (group->applied < status.last &&
+    if (group->applied.index < status.last &&
         !store_has_bug(group->store, STORE_BUG_RECOVERY_DROPS_TAIL)) {
         /* The last entries may have been acknowledged without this replica hearing of it. */
         group_step(group, &(struct raft_event){.kind = RAFT_EV_COMMIT_ALL});
-    } else if (group->complete != group->checkpoint) {
-        group_checkpoint_start(group, group->complete);
+    } else if (group->applied.complete != group->checkpoint.index) {
+        group_checkpoint_start(group, group->applied.complete);
     } else {
         start_epoch(task, group);
     }

@@ -17,8 +17,9 @@
 static bool is_idle(const struct group *group)
 {
     return group->role != RAFT_LEADER && !group->started_term && !group->stopped &&
-           !group->marked && !group->busy && !group->writes_out && !group->writes_head &&
-           !group->reads && !group->refused && group_is_settled(group) && !group_is_dropping(group);
+           !group->turn.is_marked && !group->busy && !group->writes.pending_count &&
+           !group->writes.head && !group->reads && !group->applied.has_refused &&
+           group_is_settled(group) && !group_is_dropping(group);
 }
 
 /* Returns whether the group has a leader and this replica is still a voter in the Raft
@@ -38,8 +39,8 @@ static int drop_all(struct task *task, struct group *group, const struct raft_co
     struct state_map state;
     struct buf bytes = {0};
     struct manifest_edit *edit = manifest_edit_create();
-    while (group->n_tablets) {
-        struct tablet_id id = group->tablets[group->n_tablets - 1]->id;
+    while (group->tablets.count) {
+        struct tablet_id id = group->tablets.items[group->tablets.count - 1]->id;
         manifest_edit_tablet_drop(edit, id);
         group_tablet_remove(group, id);
     }
@@ -60,7 +61,7 @@ static bool empty_replica(struct task *task, struct group *group, const struct r
     struct store *store = group->store;
     struct wal_group_info info;
     struct err err;
-    if (!group->applied || !is_idle(group) || !wal_group_info(store->wal, group->id, &info))
+    if (!group->applied.index || !is_idle(group) || !wal_group_info(store->wal, group->id, &info))
         return false;
     struct raft_hard_state kept = info.hard_state;
     struct wal_write reset = {.group = group->id, .op = WAL_RESET, .hard_state = &kept};
@@ -70,7 +71,7 @@ static bool empty_replica(struct task *task, struct group *group, const struct r
     group->stopped = true; /* No events are delivered to Raft while the group is stopped. */
     group_withdraw_lease(group);
     group->busy++;
-    core_timer_stop(group->sc->core, &group->timer);
+    core_timer_stop(group->sc->core, &group->turn.timer);
     group_proposals_fail(group, GROUP_UNKNOWN);
     task_mask(task);
     int rc = wal_append_wait(task, store->wal, &reset, &err);
@@ -82,7 +83,7 @@ static bool empty_replica(struct task *task, struct group *group, const struct r
     group_spawned_end(group);
     /* If the disk was full and the replica's state is untouched, the WAL has rejected the record
      * that resets the Raft log, and nothing has changed. Any other error is fatal. */
-    if (rc && (rc != ERR_DISK_FULL || !group->applied)) {
+    if (rc && (rc != ERR_DISK_FULL || !group->applied.index)) {
         /* The replica is partly deleted, and only crash recovery can determine its state. */
         store_fail(store, &err);
         return false;

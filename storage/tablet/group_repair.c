@@ -57,8 +57,8 @@ static bool transfer_to_any_replica(struct task *task, struct group *group)
  * however long it stays corrupt. */
 static void log_corruption(struct group *group)
 {
-    for (size_t i = 0; group->store->log && i < group->n_tablets; i++) {
-        struct group_tablet *tablet = group->tablets[i];
+    for (size_t i = 0; group->store->log && i < group->tablets.count; i++) {
+        struct group_tablet *tablet = group->tablets.items[i];
         struct lsm_damage damage;
         bool damaged = lsm_damage_get(tablet->lsm, &damage);
         if (damaged && !tablet->damage_told)
@@ -73,19 +73,21 @@ bool group_pass_on(struct task *task, struct group *group)
 {
     group->busy++;
     log_corruption(group);
-    while (group->passing && !group->stopped)
+    while (group->repair.is_passing && !group->stopped)
         if (wait_queue_wait(task, &group->changed, TASK_FOREVER) == PARK_CANCELED)
             break;
     bool elsewhere = group->role != RAFT_LEADER;
     uint64_t now_us = store_now_us(group->store);
-    if (!elsewhere && !group->passing && !group->stopped && now_us >= group->pass_after_us) {
-        group->passing = true;
+    if (!elsewhere && !group->repair.is_passing && !group->stopped &&
+        now_us >= group->repair.pass_after_us) {
+        group->repair.is_passing = true;
         elsewhere = transfer_to_any_replica(task, group);
-        group->passing = false;
-        group->pass_wait_us = !group->pass_wait_us                     ? PASS_WAIT_US
-                              : group->pass_wait_us < PASS_WAIT_US_MAX ? 2 * group->pass_wait_us
-                                                                       : PASS_WAIT_US_MAX;
-        group->pass_after_us = store_now_us(group->store) + group->pass_wait_us;
+        group->repair.is_passing = false;
+        group->repair.pass_wait_us = !group->repair.pass_wait_us ? PASS_WAIT_US
+                                     : group->repair.pass_wait_us < PASS_WAIT_US_MAX
+                                         ? 2 * group->repair.pass_wait_us
+                                         : PASS_WAIT_US_MAX;
+        group->repair.pass_after_us = store_now_us(group->store) + group->repair.pass_wait_us;
         wait_queue_wake_all(&group->changed);
     }
     group_spawned_end(group);
@@ -139,7 +141,7 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
     int rc = lsm_mend_begin(task, lsm, &index, err);
     if (rc)
         return rc;
-    group->repair_count++;
+    group->repair.tablet_count++;
     struct tablets_in in;
     tablets_in_init(&in, store);
     tablets_in_expect(&in, 1);
@@ -151,13 +153,13 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
     /* Wait until this replica has applied every entry that the received files contain. If the files
      * were installed earlier, the tablet would skip those entries, including their schema changes.
      */
-    while (!rc && (group->complete < in.tablets->flushed || is_ahead(group)) && !group->stopped &&
-           !group->installing)
+    while (!rc && (group->applied.complete < in.tablets->flushed || is_ahead(group)) &&
+           !group->stopped && !group->snapshot.is_installing)
         group_pause(task, group, REPAIR_LAG_MS);
     if (!rc && group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
     /* Give up, because the installation of a Raft snapshot is waiting for this repair to end. */
-    else if (!rc && group->installing)
+    else if (!rc && group->snapshot.is_installing)
         rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                      "the tablet is being replaced by a snapshot");
     if (!rc && in.tablets->n_files && store_has_bug(store, STORE_BUG_MEND_SHORT))
@@ -172,15 +174,15 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
     if (stream)
         rpc_stream_close(task, stream);
     lsm_mend_end(lsm);
-    group->repair_count--;
+    group->repair.tablet_count--;
     return rc;
 }
 
 static struct group_tablet *find_damaged(const struct group *group)
 {
-    for (size_t i = 0; i < group->n_tablets; i++)
-        if (lsm_is_damaged(group->tablets[i]->lsm))
-            return group->tablets[i];
+    for (size_t i = 0; i < group->tablets.count; i++)
+        if (lsm_is_damaged(group->tablets.items[i]->lsm))
+            return group->tablets.items[i];
     return NULL;
 }
 
@@ -207,7 +209,7 @@ static bool repair_tablet(struct task *task, struct group *group, struct group_t
     bool done = false;
     group_tablet_use(tablet);
     for (uint32_t node = 0; !done && (node = node_set_next(group_others(group), node));) {
-        if (group->stopped || group->installing)
+        if (group->stopped || group->snapshot.is_installing)
             break;
         struct err err;
         if (!store_node_alive(store, node) ||
@@ -238,37 +240,37 @@ static void run_repair(struct task *task, void *arg)
         group_pause(task, group, wait_ms);
         wait_ms = wait_ms < REPAIR_WAIT_MS_MAX ? 2 * wait_ms : REPAIR_WAIT_MS_MAX;
     }
-    group->pass_wait_us = group->pass_after_us = 0;
-    group->mender = NULL;
+    group->repair.pass_wait_us = group->repair.pass_after_us = 0;
+    group->repair.task = NULL;
     group_spawned_end(group);
 }
 
 void group_mend_start(struct group *group)
 {
     log_corruption(group);
-    if (group->stopped || group->mender || node_set_is_empty(group_others(group)) ||
+    if (group->stopped || group->repair.task || node_set_is_empty(group_others(group)) ||
         !find_damaged(group))
         return;
-    group->mender = group_spawn(group, "mend", run_repair, group);
+    group->repair.task = group_spawn(group, "mend", run_repair, group);
 }
 
 int group_tablet_refetch(struct task *task, struct group *group, struct tablet_id id,
                          uint32_t source, struct err *err)
 {
     struct group_tablet *tablet = group_tablet_find(group, id);
-    if (group->stopped || group->installing || !tablet)
+    if (group->stopped || group->snapshot.is_installing || !tablet)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "this replica is behind, or has no such tablet");
-    if (group->mender) {
+    if (group->repair.task) {
         err_set(err, ERR_OBJECT_IN_USE, "this replica is already fetching a tablet");
         return err_hint(err, "Try again when \"cairnctl status\" reports no corruption.");
     }
-    group->mender = task;
+    group->repair.task = task;
     group_tablet_use(tablet);
     int rc = repair_from(task, group, tablet->lsm, source, err);
     log_repair_result(group, id, source, rc, err);
     group_tablet_unuse(tablet);
-    group->mender = NULL;
+    group->repair.task = NULL;
     group_mend_start(group);
     return rc;
 }
@@ -292,15 +294,16 @@ static void pin_copy(struct task *task, void *arg)
     struct group *group = c->group;
     mono_ns until = env_mono_ns(group->store->env) + COPY_WAIT_MS * UINT64_C(1000000);
     group->busy++;
-    while ((group->complete < c->index || group->installing) && !group->stopped &&
-           wait_queue_wait(task, &group->changed, until) == PARK_WOKEN)
+    while ((group->applied.complete < c->index || group->snapshot.is_installing) &&
+           !group->stopped && wait_queue_wait(task, &group->changed, until) == PARK_WOKEN)
         ;
     struct group_tablet *tablet = group_tablet_find(group, c->id);
-    if (group->stopped || group->installing || group->complete < c->index || !tablet) {
+    if (group->stopped || group->snapshot.is_installing || group->applied.complete < c->index ||
+        !tablet) {
         c->rc = err_set(c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                         "this replica is behind, or has no such tablet");
     } else {
-        raft_index applied = group->complete;
+        raft_index applied = group->applied.complete;
         group_tablet_use(tablet);
         c->rc = lsm_flush(task, tablet->lsm, c->err);
         if (!c->rc && tablet->dropped)

@@ -32,10 +32,10 @@ static raft_index sent_index(struct group *group, const struct raft_peer_status 
                              raft_index oldest)
 {
     for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
-        struct group_sent *sent = &group->sent[i];
+        struct group_sent *sent = &group->retention.sent[i];
         if (sent->to != peer->replica_id)
             continue;
-        if ((oldest && peer->match >= oldest) || sent->index < group->log_cut)
+        if ((oldest && peer->match >= oldest) || sent->index < group->checkpoint.log_cut)
             sent->to = 0;
         return sent->to ? sent->index : 0;
     }
@@ -50,8 +50,9 @@ static raft_index find_floor(struct group *group)
     struct raft_status status;
     raft_status(group->raft, &status);
     /* For a replica that is behind the oldest mark, a snapshot is cheaper than the log. */
-    raft_index oldest =
-        group->marks_count == GROUP_RETAIN_MARKS ? group->marks[group->marks_head].index : 0;
+    raft_index oldest = group->retention.mark_count == GROUP_RETAIN_MARKS
+                            ? group->retention.marks[group->retention.first_mark].index
+                            : 0;
     raft_index lowest = status.commit;
     for (uint32_t i = 0; i < status.peers_count; i++) {
         const struct raft_peer_status *peer = &status.peers[i];
@@ -130,7 +131,8 @@ static bool has_disk_space(struct task *task, struct store *store, const struct 
     struct err unknown;
     return wal->segments <= SEGMENTS_MAX &&
            !fs_free_space(task, store->dir->path, &free_bytes, &total_bytes, &unknown) &&
-           free_bytes >= FREE_SPACE_RATIO * wal->log_bytes + atomic_load(&store->incoming_bytes);
+           free_bytes >=
+               FREE_SPACE_RATIO * wal->log_bytes + atomic_load(&store->copies.incoming_bytes);
 }
 
 /* Stops keeping entries for the receivers of snapshots. Returns whether there were any. */
@@ -138,8 +140,8 @@ static bool forget_sent(struct group *group)
 {
     bool has_any = false;
     for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
-        has_any = has_any || group->sent[i].to;
-        group->sent[i].to = 0;
+        has_any = has_any || group->retention.sent[i].to;
+        group->retention.sent[i].to = 0;
     }
     return has_any;
 }
@@ -162,7 +164,7 @@ static bool may_retain(struct task *task, struct group *group)
 
 raft_index group_retention_limit(struct task *task, struct group *group, raft_index checkpoint)
 {
-    if (checkpoint <= group->log_cut || !may_retain(task, group))
+    if (checkpoint <= group->checkpoint.log_cut || !may_retain(task, group))
         return checkpoint;
     raft_index lowest = group->role == RAFT_LEADER ? find_floor(group) : ask_leader(task, group);
     return lowest < checkpoint ? lowest : checkpoint;
@@ -192,11 +194,11 @@ void group_retention_recover(struct task *task, struct group *group)
     struct wal *wal = group->store->wal;
     struct wal_group_info log;
     if (!do_followers_retain(group->store) || !wal_group_info(wal, group->id, &log) ||
-        log.quarantine != RAFT_HEALTHY || log.last < group->checkpoint)
+        log.quarantine != RAFT_HEALTHY || log.last < group->checkpoint.index)
         return;
     raft_index first = log.truncated_term ? log.truncated_index : log.first;
     raft_term first_term = read_term(task, wal, &log, first);
-    for (raft_index start = group->checkpoint; start > first;) {
+    for (raft_index start = group->checkpoint.index; start > first;) {
         raft_term term = raft_term_at(group->raft, start);
         raft_index low = first;
         raft_term low_term = first_term;

@@ -77,9 +77,9 @@ struct sending {
 static void pin_tablets(struct sending *s)
 {
     struct group *group = s->group;
-    s->tablets = mem_zalloc(group->n_tablets + 1, sizeof *s->tablets);
-    for (size_t i = 0; i < group->n_tablets; i++)
-        tablet_pin(group->tablets[i]->lsm, s->meta.index, &s->tablets[s->n_tablets++]);
+    s->tablets = mem_zalloc(group->tablets.count + 1, sizeof *s->tablets);
+    for (size_t i = 0; i < group->tablets.count; i++)
+        tablet_pin(group->tablets.items[i]->lsm, s->meta.index, &s->tablets[s->n_tablets++]);
 }
 
 static uint64_t count_bytes(const struct sending *s)
@@ -156,10 +156,10 @@ static int send_offer(struct task *task, struct sending *s, struct err *err)
 
 static void note_sent(struct group *group, raft_replica_id to, raft_index index)
 {
-    struct group_sent *at = &group->sent[0];
+    struct group_sent *at = &group->retention.sent[0];
     for (uint32_t i = 1; i < RAFT_MEMBERS_MAX && at->to != to; i++)
-        if (group->sent[i].to == to || !group->sent[i].to)
-            at = &group->sent[i];
+        if (group->retention.sent[i].to == to || !group->retention.sent[i].to)
+            at = &group->retention.sent[i];
     *at = (struct group_sent){to, index};
 }
 
@@ -171,7 +171,7 @@ static int try_adoption(struct task *task, struct sending *s, const struct rpc_i
     struct raft_message theirs = {0};
     struct buf own = {0};
     int rc = decode_message(running->payload, running->payload_len, &theirs, err);
-    *is_adopted = !rc && theirs.index <= s->group->complete &&
+    *is_adopted = !rc && theirs.index <= s->group->applied.complete &&
                   raft_term_at(s->group->raft, theirs.index) == theirs.log_term;
     if (*is_adopted) {
         s->meta = (struct raft_snapshot_meta){theirs.index, theirs.log_term, *theirs.conf};
@@ -268,9 +268,9 @@ static void wait_longer(struct task *task, struct group *group, int rc)
     uint32_t most = rc == ERR_DISK_FULL     ? NO_ROOM_WAIT_MS_MAX
                     : lsm_is_unreadable(rc) ? SNAPSHOT_WAIT_MS_MAX
                                             : 0;
-    uint32_t next = group->snapshot_wait_ms ? 2 * group->snapshot_wait_ms : SNAPSHOT_WAIT_MS;
-    group->snapshot_wait_ms = next < most ? next : most;
-    group_pause(task, group, group->snapshot_wait_ms);
+    uint32_t next = group->snapshot.wait_ms ? 2 * group->snapshot.wait_ms : SNAPSHOT_WAIT_MS;
+    group->snapshot.wait_ms = next < most ? next : most;
+    group_pause(task, group, group->snapshot.wait_ms);
 }
 
 static void run_sending(struct task *task, void *arg)
@@ -339,7 +339,7 @@ static int make_room(struct task *task, struct store *store, const struct receiv
 {
     int rc = group_make_room(task, store, r->route, &r->message, r->bytes, err);
     if (rc == ERR_DISK_FULL)
-        snapshot_inbox_sweep(task, store->inbox, true);
+        snapshot_inbox_sweep(task, store->copies.inbox, true);
     return rc;
 }
 
@@ -353,7 +353,8 @@ static int accept_files(struct task *task, struct receiving *r, struct rpc_strea
     if (rc)
         return rc;
     r->in.group = r->route->config.group_id;
-    rc = snapshot_claim_acquire(task, store->inbox, r->in.group, &r->message, &r->in.claim, err);
+    rc = snapshot_claim_acquire(task, store->copies.inbox, r->in.group, &r->message, &r->in.claim,
+                                err);
     if (!rc)
         rc = tablets_in_resume(task, &r->in, buf_reader_of(offer->payload, offer->payload_len),
                                &answer, &kept_bytes, err);
@@ -381,7 +382,7 @@ static int negotiate(struct task *task, struct receiving *r, const struct rpc_in
         return refuse(err);
     if (!store_find(store, id))
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
-    snapshot_inbox_get_running(store->inbox, id, term, &running);
+    snapshot_inbox_get_running(store->copies.inbox, id, term, &running);
     int rc = send_payload(task, stream, &running, err);
     buf_done(&running);
     if (!rc)
@@ -389,7 +390,7 @@ static int negotiate(struct task *task, struct receiving *r, const struct rpc_in
     if (rc || got.msg[0] != NO_OFFER)
         return rc ? rc : accept_files(task, r, stream, &got, err);
     rc = decode_message(got.payload, got.payload_len, &r->message, err);
-    return rc ? rc : snapshot_inbox_adopt(task, store->inbox, id, &r->message, err);
+    return rc ? rc : snapshot_inbox_adopt(task, store->copies.inbox, id, &r->message, err);
 }
 
 /* Raft ignores the message of a deposed leader, so it gets that of the leader that has adopted the
@@ -424,8 +425,8 @@ static struct received_tablet *find_got(const struct receiving *r, struct tablet
 /* Tablets that are not in the snapshot go, in memory now, on disk with the edit. */
 static void drop_others(struct group *group, const struct receiving *r, struct manifest_edit *edit)
 {
-    for (size_t i = group->n_tablets; i-- > 0;) {
-        struct tablet_id id = group->tablets[i]->id;
+    for (size_t i = group->tablets.count; i-- > 0;) {
+        struct tablet_id id = group->tablets.items[i]->id;
         if (find_got(r, id))
             continue;
         manifest_edit_tablet_drop(edit, id);
@@ -464,8 +465,8 @@ void group_state_replace(struct group *group, const struct group_checkpoint_head
                          struct state_map *state)
 {
     group_queue_clear(group);
-    group_chunks_done(&group->chunks);
-    group_chunks_init(&group->chunks);
+    group_chunks_done(&group->applied.chunks);
+    group_chunks_init(&group->applied.chunks);
     group_proposals_overtaken(group, head->index, head->term);
     if (!store_has_bug(group->store, STORE_BUG_SNAPSHOT_WITHOUT_STATE)) {
         state_map_done(&group->state);
@@ -475,11 +476,11 @@ void group_state_replace(struct group *group, const struct group_checkpoint_head
     group_conf_set(group, &head->conf);
     group->gc_threshold = head->gc_threshold;
     hlc_merge_trusted(&group->store->hlc, head->clock);
-    group->applied = group->complete = group->checkpoint = head->index;
-    group->applied_term = group->complete_term = group->checkpoint_term = head->term;
-    group->marks_count = 0;
-    group->log_cut = head->index;
-    lsm_set_advance_horizons(&group->lsms);
+    group->applied.index = group->applied.complete = group->checkpoint.index = head->index;
+    group->applied.term = group->applied.complete_term = group->checkpoint.term = head->term;
+    group->retention.mark_count = 0;
+    group->checkpoint.log_cut = head->index;
+    lsm_set_advance_horizons(&group->tablets.lsms);
     group->store->config.machine->state_loaded(group->machine);
 }
 
@@ -520,24 +521,24 @@ static void run_install(struct task *task, void *arg)
     struct group *group = r->route->group;
     group->busy++;
     while ((!group_is_settled(group) || group_is_dropping(group)) && !group->stopped)
-        wait_queue_wait_always(task, &group->checkpointed);
+        wait_queue_wait_always(task, &group->settled);
     if (group->stopped) {
         r->rc = err_set(r->err, ERR_ADMIN_SHUTDOWN, "the store is closing");
         group_spawned_end(group);
         return;
     }
-    group->effects.snapshot_install = false;
+    group->turn.effects.snapshot_install = false;
     group_receive(group, &r->message);
-    if (group->effects.snapshot_install) {
-        raft_index index = group->effects.install.index;
-        group->effects.snapshot_install = false;
-        group->installing = true;
+    if (group->turn.effects.snapshot_install) {
+        raft_index index = group->turn.effects.install.index;
+        group->turn.effects.snapshot_install = false;
+        group->snapshot.is_installing = true;
         r->taken = true;
         r->rc = install(task, group, r, r->err);
-        group->installing = false;
+        group->snapshot.is_installing = false;
         struct raft_event event = {.kind = RAFT_EV_INSTALLED, .index = index, .ok = r->rc == 0};
         group_step(group, &event);
-        wait_queue_wake_all(&group->checkpointed);
+        wait_queue_wake_all(&group->settled);
         wait_queue_wake_all(&group->changed);
         if (group->store->log)
             log_event(group->store->log, LOG_INFO, "snapshot_installed",
@@ -551,9 +552,9 @@ static int receive_and_install(struct task *task, struct receiving *r, struct rp
                                struct err *err)
 {
     struct store *store = r->in.store;
-    atomic_fetch_add(&store->incoming_bytes, r->bytes);
+    atomic_fetch_add(&store->copies.incoming_bytes, r->bytes);
     int rc = tablets_in_receive(task, &r->in, stream, err);
-    atomic_fetch_sub(&store->incoming_bytes, r->bytes);
+    atomic_fetch_sub(&store->copies.incoming_bytes, r->bytes);
     if (!rc)
         rc = follow_adoption(r, err);
     if (rc)
@@ -579,7 +580,7 @@ int group_on_snapshot(struct task *task, void *ctx, const struct rpc_in *in,
     if (!rc && r.route)
         rc = receive_and_install(task, &r, stream, err);
     if (rc == ERR_DISK_FULL)
-        atomic_store(&store->wants_room, true);
+        atomic_store(&store->upkeep.wants_room, true);
     struct snapshot_claim *claim = r.in.claim;
     tablets_in_done(task, &r.in, r.taken);
     if (claim)

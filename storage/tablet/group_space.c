@@ -45,7 +45,7 @@ static void discard_if_enough(struct task *task, void *arg)
     raft_status(group->raft, &status);
     if (status.role == RAFT_FOLLOWER && status.term == call->offer->term &&
         status.leader == call->offer->from && status.last < call->offer->index &&
-        group->lsms.file_bytes >= call->missing_bytes)
+        group->tablets.lsms.file_bytes >= call->missing_bytes)
         call->is_discarded = group_discard(task, group);
 }
 
@@ -54,8 +54,8 @@ static void discard_if_enough(struct task *task, void *arg)
 static bool discard_if_obsolete(struct task *task, struct group *group,
                                 const struct raft_message *offer)
 {
-    if (!group->applied ||
-        offer->log_term >> RAFT_EPOCH_SHIFT <= group->complete_term >> RAFT_EPOCH_SHIFT)
+    if (!group->applied.index ||
+        offer->log_term >> RAFT_EPOCH_SHIFT <= group->applied.complete_term >> RAFT_EPOCH_SHIFT)
         return true;
     /* An offer from a past epoch must not destroy the survivor of the current one. */
     return offer->term >= group->term && offer->term >= atomic_load(&group->route->term_min) &&
@@ -92,11 +92,11 @@ static int find_missing(struct task *task, struct store *store, uint64_t needed,
         int code = fs_free_space(task, store->dir->path, &free_bytes, &total_bytes, err);
         if (code)
             return code;
-        uint64_t wanted = needed + atomic_load(&store->incoming_bytes);
+        uint64_t wanted = needed + atomic_load(&store->copies.incoming_bytes);
         *missing = wanted > free_bytes ? wanted - free_bytes : 0;
         if (!*missing || waited_ms >= SHRINK_WAIT_MS || atomic_load(&store->stopping))
             return 0;
-        atomic_store(&store->wants_room, true);
+        atomic_store(&store->upkeep.wants_room, true);
         code = task_sleep(task, SHRINK_POLL_MS * UINT64_C(1000000), err);
         if (code)
             return code;
@@ -113,7 +113,7 @@ int group_make_room(struct task *task, struct store *store, const struct store_r
     if (offer->log_term >> RAFT_EPOCH_SHIFT && clear_old_epoch(task, store, route, offer, err))
         return err->code;
     int code = bytes ? find_missing(task, store, needed, &call.missing_bytes, err) : 0;
-    if (!code && call.missing_bytes && !atomic_load(&store->incoming_bytes)) {
+    if (!code && call.missing_bytes && !atomic_load(&store->copies.incoming_bytes)) {
         core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, discard_if_enough,
                   &call);
         if (call.is_discarded)
@@ -142,10 +142,11 @@ static void list_tablets(struct task *task, void *arg)
 {
     struct list_call *call = arg;
     const struct group *group = call->group;
-    call->is_listed = group_is_leader(group) && !group->applying && group->complete >= call->index;
-    for (size_t i = 0; call->is_listed && i < group->n_tablets; i++) {
-        buf_put_le64(call->out, group->tablets[i]->id.storage);
-        buf_put_le16(call->out, group->tablets[i]->id.shard);
+    call->is_listed = group_is_leader(group) && !group->large.is_running &&
+                      group->applied.complete >= call->index;
+    for (size_t i = 0; call->is_listed && i < group->tablets.count; i++) {
+        buf_put_le64(call->out, group->tablets.items[i]->id.storage);
+        buf_put_le16(call->out, group->tablets.items[i]->id.shard);
     }
 }
 
@@ -181,9 +182,9 @@ static uint32_t drop_unlisted(struct group_apply *apply, const struct rpc_reply 
     struct group *group = apply->group;
     const struct group_machine_ops *machine = group->store->config.machine;
     size_t listed = reply->msg_len / LIST_ITEM_BYTES;
-    size_t before = group->n_tablets;
+    size_t before = group->tablets.count;
     for (size_t i = before; i-- > 0;) {
-        struct tablet_id id = group->tablets[i]->id;
+        struct tablet_id id = group->tablets.items[i]->id;
         int order = -1;
         for (; listed > 0; listed--) {
             const uint8_t *item = reply->msg + (listed - 1) * LIST_ITEM_BYTES;
@@ -194,7 +195,7 @@ static uint32_t drop_unlisted(struct group_apply *apply, const struct rpc_reply 
         if (order != 0 && !machine->may_adopt_from(group->machine, id.storage))
             group_tablet_drop(apply, id.storage, id.shard);
     }
-    return (uint32_t)(before - group->n_tablets);
+    return (uint32_t)(before - group->tablets.count);
 }
 
 void group_drop_ahead(struct group_apply *apply)

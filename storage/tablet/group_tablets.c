@@ -27,10 +27,10 @@ enum { FULL_WAIT_MS = 500 };
 /* Index of the first tablet >= id. */
 static size_t place_of(const struct group *group, struct tablet_id id)
 {
-    size_t lo = 0, hi = group->n_tablets;
+    size_t lo = 0, hi = group->tablets.count;
     while (lo < hi) {
         size_t mid = (lo + hi) / 2;
-        if (tablet_id_compare(group->tablets[mid]->id, id) < 0)
+        if (tablet_id_compare(group->tablets.items[mid]->id, id) < 0)
             lo = mid + 1;
         else
             hi = mid;
@@ -40,15 +40,15 @@ static size_t place_of(const struct group *group, struct tablet_id id)
 
 struct group_tablet *group_tablet_find(const struct group *group, struct tablet_id id)
 {
-    struct group_tablet *last = group->last_tablet;
+    struct group_tablet *last = group->tablets.last_found;
     if (last && last->id.storage == id.storage && last->id.shard == id.shard)
         return last;
     size_t at = place_of(group, id);
-    if (at == group->n_tablets || tablet_id_compare(group->tablets[at]->id, id) != 0)
+    if (at == group->tablets.count || tablet_id_compare(group->tablets.items[at]->id, id) != 0)
         return NULL;
     /* A cache: not part of what const promises. */
-    ((struct group *)(uintptr_t)group)->last_tablet = group->tablets[at];
-    return group->tablets[at];
+    ((struct group *)(uintptr_t)group)->tablets.last_found = group->tablets.items[at];
+    return group->tablets.items[at];
 }
 
 hlc_time group_storage_gc_threshold(const struct group *group, uint64_t storage)
@@ -59,47 +59,48 @@ hlc_time group_storage_gc_threshold(const struct group *group, uint64_t storage)
 
 static hlc_time find_horizon(const struct lsm_set *set, uint64_t storage)
 {
-    const struct group *group = container_of(set, struct group, lsms);
+    const struct group *group = container_of(set, struct group, tablets.lsms);
     return group->gc_threshold ? group_storage_gc_threshold(group, storage) : 0;
 }
 
 void group_tablets_init(struct group *group)
 {
-    lsm_set_init(&group->lsms, find_horizon);
-    list_init(&group->held);
-    list_init(&group->requested);
+    lsm_set_init(&group->tablets.lsms, find_horizon);
+    list_init(&group->tablets.held);
+    list_init(&group->tablets.requested);
 }
 
 struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, struct tablet_id id,
                                       uint32_t durable_version)
 {
-    if (group->n_tablets == group->cap_tablets) {
-        group->cap_tablets = group->cap_tablets ? group->cap_tablets * 2 : 16;
-        group->tablets = mem_resize(group->tablets, group->cap_tablets * sizeof *group->tablets);
+    if (group->tablets.count == group->tablets.capacity) {
+        group->tablets.capacity = group->tablets.capacity ? group->tablets.capacity * 2 : 16;
+        group->tablets.items = mem_resize(group->tablets.items,
+                                          group->tablets.capacity * sizeof *group->tablets.items);
     }
     struct group_tablet *tablet = mem_budget_zalloc(BUDGET_TABLETS, 1, sizeof *tablet);
     tablet->id = id;
     tablet->lsm = lsm;
     tablet->durable_version = durable_version;
     size_t at = place_of(group, id);
-    memmove(group->tablets + at + 1, group->tablets + at,
-            (group->n_tablets - at) * sizeof *group->tablets);
-    group->tablets[at] = tablet;
-    group->n_tablets++;
+    memmove(group->tablets.items + at + 1, group->tablets.items + at,
+            (group->tablets.count - at) * sizeof *group->tablets.items);
+    group->tablets.items[at] = tablet;
+    group->tablets.count++;
     atomic_store(&group->route->has_tablets, true);
-    lsm_set_add(&group->lsms, lsm);
+    lsm_set_add(&group->tablets.lsms, lsm);
     return tablet;
 }
 
 void group_tablet_remove(struct group *group, struct tablet_id id)
 {
     size_t at = place_of(group, id);
-    struct group_tablet *tablet = group->tablets[at];
-    memmove(group->tablets + at, group->tablets + at + 1,
-            (group->n_tablets - at - 1) * sizeof *group->tablets);
-    group->n_tablets--;
-    atomic_store(&group->route->has_tablets, group->n_tablets > 0);
-    group->last_tablet = NULL;
+    struct group_tablet *tablet = group->tablets.items[at];
+    memmove(group->tablets.items + at, group->tablets.items + at + 1,
+            (group->tablets.count - at - 1) * sizeof *group->tablets.items);
+    group->tablets.count--;
+    atomic_store(&group->route->has_tablets, group->tablets.count > 0);
+    group->tablets.last_found = NULL;
     tablet->dropped = true;
     if (list_node_is_in(&tablet->held_link))
         lsm_hold(tablet->lsm, false);
@@ -151,14 +152,14 @@ static void run_drops(struct task *task, void *arg)
     struct group_drops *drops = arg;
     struct group *group = drops->group;
     struct err err;
-    if (group->drops == drops)
-        group->drops = NULL;
-    group->drops_out++;
+    if (group->tablets.drops == drops)
+        group->tablets.drops = NULL;
+    group->tablets.pending_drop_count++;
     if (manifest_commit(task, lsm_node_manifest(group->store->lsm), drops->edit, &err))
         store_fail(group->store, &err);
-    group->drops_out--;
+    group->tablets.pending_drop_count--;
     free(drops);
-    wait_queue_wake_all(&group->checkpointed);
+    wait_queue_wake_all(&group->settled);
     group_spawned_end(group);
 }
 
@@ -170,27 +171,27 @@ void group_tablet_drop(struct group_apply *apply, uint64_t storage, uint16_t sha
     if (!tablet || lsm_flushed(tablet->lsm) >= apply->index)
         return; /* the latter: replay, and this one was created after the drop */
     group_tablet_remove(group, id);
-    if (!group->drops) {
-        group->drops = mem_alloc(sizeof *group->drops);
-        *group->drops = (struct group_drops){group, manifest_edit_create()};
+    if (!group->tablets.drops) {
+        group->tablets.drops = mem_alloc(sizeof *group->tablets.drops);
+        *group->tablets.drops = (struct group_drops){group, manifest_edit_create()};
         group->busy++;
-        task_spawn(group->sc->core, TASK_CONSENSUS, "tablet_drop", run_drops, group->drops);
+        task_spawn(group->sc->core, TASK_CONSENSUS, "tablet_drop", run_drops, group->tablets.drops);
     }
-    manifest_edit_tablet_drop(group->drops->edit, id);
+    manifest_edit_tablet_drop(group->tablets.drops->edit, id);
 }
 
 void group_tablet_pace(struct group_apply *apply, struct group_tablet *tablet)
 {
     if (!list_node_is_in(&tablet->held_link)) {
         lsm_hold(tablet->lsm, true);
-        list_push_back(&apply->group->held, &tablet->held_link);
+        list_push_back(&apply->group->tablets.held, &tablet->held_link);
     }
     task_tick(apply->task, WRITE_UNITS);
 }
 
 void group_tablets_release(struct group *group)
 {
-    for (struct list_node *link; (link = list_pop_front(&group->held));)
+    for (struct list_node *link; (link = list_pop_front(&group->tablets.held));)
         lsm_hold(container_of(link, struct group_tablet, held_link)->lsm, false);
 }
 
@@ -245,7 +246,7 @@ static int flush_and_adopt(struct group_apply *apply, struct lsm *lsm, struct ls
 
 static void wait_for_room(struct group_apply *apply)
 {
-    atomic_store(&apply->group->store->wants_room, true);
+    atomic_store(&apply->group->store->upkeep.wants_room, true);
     group_resign_full(apply->group); /* elected meanwhile, it would never begin to serve */
     group_drop_ahead(apply);
     group_pause(apply->task, apply->group, FULL_WAIT_MS);
@@ -259,7 +260,7 @@ bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
     struct group *group = apply->group;
     struct store *store = group->store;
     struct err err; /* who fails ends the store, unless that is ending anyway */
-    assert(apply->task && group->applying);
+    assert(apply->task && group->large.is_running);
     for (bool told = false;; told = true) {
         struct lsm *lsm = group_tablet_or_retired(group, to.storage, to.shard);
         struct lsm *source = group_tablet(group, from.storage, from.shard);
@@ -269,7 +270,7 @@ bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
         if (!flush_and_adopt(apply, lsm, source, ts, &is_full, &err))
             return true;
         if (!is_full || group->stopped || atomic_load(&store->stopping)) {
-            group->refused = true;
+            group->applied.has_refused = true;
             return false;
         }
         if (!told && store->log)
@@ -302,7 +303,7 @@ void group_tablet_count_request(struct group *group, uint64_t storage, uint16_t 
 {
     struct group_tablet *tablet = group_tablet_find(group, (struct tablet_id){storage, shard});
     if (tablet && !tablet->requests++)
-        list_push_back(&group->requested, &tablet->requested_link);
+        list_push_back(&group->tablets.requested, &tablet->requested_link);
 }
 
 const struct kv_schema *group_tablet_schema(const struct group *group, uint64_t storage,
@@ -316,8 +317,9 @@ void group_tablet_each(struct group *group, uint64_t storage,
                        void (*visit)(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm),
                        void *arg)
 {
-    for (size_t i = place_of(group, (struct tablet_id){storage, 0}); i < group->n_tablets; i++) {
-        struct group_tablet *tablet = group->tablets[i];
+    for (size_t i = place_of(group, (struct tablet_id){storage, 0}); i < group->tablets.count;
+         i++) {
+        struct group_tablet *tablet = group->tablets.items[i];
         if (storage && tablet->id.storage != storage)
             return;
         if (is_visible(tablet))
@@ -327,17 +329,17 @@ void group_tablet_each(struct group *group, uint64_t storage,
 
 struct lsm_set *group_lsm_set(struct group *group)
 {
-    return &group->lsms;
+    return &group->tablets.lsms;
 }
 
 size_t group_tablet_count(const struct group *group)
 {
-    return group->n_tablets;
+    return group->tablets.count;
 }
 
 bool group_awaits_horizon(const struct group *group)
 {
-    for (const struct lsm *lsm = NULL; (lsm = lsm_set_next_active(&group->lsms, lsm));) {
+    for (const struct lsm *lsm = NULL; (lsm = lsm_set_next_active(&group->tablets.lsms, lsm));) {
         struct lsm_stats stats;
         lsm_stats_get(lsm, &stats);
         if (stats.awaits_horizon && lsm_schema(lsm)->version != GROUP_RETIRED_VERSION)

@@ -20,14 +20,16 @@ static mono_ns deadline_after(struct group *group, hlc_time began, uint64_t ms)
 /* The result is valid until the fiber waits. */
 static struct lsm *find_lsm(struct group *group, struct tablet_id id)
 {
-    return group->stopped || group->installing ? NULL : group_tablet(group, id.storage, id.shard);
+    return group->stopped || group->snapshot.is_installing
+               ? NULL
+               : group_tablet(group, id.storage, id.shard);
 }
 
 /* Waits until the group has applied `index` and has the GC threshold `horizon`, or gives up. */
 static int wait_for_group(struct task *task, struct group *group, uint64_t index, hlc_time horizon,
                           mono_ns until, struct err *err)
 {
-    while ((group->complete < index || group->gc_threshold < horizon) && !group->stopped &&
+    while ((group->applied.complete < index || group->gc_threshold < horizon) && !group->stopped &&
            env_mono_ns(task->env) < until)
         if (task_sleep(task, POLL_MS * MS_NS, err))
             return err->code;

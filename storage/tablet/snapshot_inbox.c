@@ -39,12 +39,12 @@ struct snapshot_inbox {
 
 void snapshot_count(struct store *store, enum snapshot_counter counter, uint64_t bytes)
 {
-    atomic_fetch_add(&store->inbox->counters[counter], bytes);
+    atomic_fetch_add(&store->copies.inbox->counters[counter], bytes);
 }
 
 uint64_t snapshot_counted(const struct store *store, enum snapshot_counter counter)
 {
-    return atomic_load(&store->inbox->counters[counter]);
+    return atomic_load(&store->copies.inbox->counters[counter]);
 }
 
 static mono_ns now_of(const struct snapshot_inbox *inbox)

@@ -112,9 +112,9 @@ static struct store *create_store(struct env *env, struct store_dir *dir,
     store->node = dir->identity.node_id;
     store->boot_epoch = dir->identity.boot_epoch;
     memcpy(store->cluster_id, dir->identity.cluster_id, sizeof store->cluster_id);
-    wait_queue_init(&store->roster_news);
-    mutex_init(&store->adopting);
-    store->inbox = snapshot_inbox_create(store);
+    wait_queue_init(&store->membership.news);
+    mutex_init(&store->membership.mutex);
+    store->copies.inbox = snapshot_inbox_create(store);
     store->boot_us = store_now_us(store);
     if (!store->config.max_clock_offset_us)
         store->config.max_clock_offset_us = STORE_CLOCK_OFFSET_US;
@@ -163,9 +163,9 @@ static void mend_tablets(struct task *task, struct store *store)
 {
     struct lsm_node_stats stats;
     lsm_node_stats_get(store->lsm, &stats);
-    if (stats.corrupt_blocks == store->damages_seen)
+    if (stats.corrupt_blocks == store->upkeep.corruptions_seen)
         return;
-    store->damages_seen = stats.corrupt_blocks;
+    store->upkeep.corruptions_seen = stats.corrupt_blocks;
     call_groups(task, store, look_for_damage);
 }
 
@@ -206,7 +206,7 @@ static void shrink_quiet_log(struct store *store, struct log_watch *watch)
 static void shrink_log_for_room(struct store *store, struct log_watch *watch)
 {
     struct wal_stats stats;
-    if (!atomic_exchange(&store->wants_room, false))
+    if (!atomic_exchange(&store->upkeep.wants_room, false))
         return;
     wal_stats_get(store->wal, &stats);
     uint64_t grown = stats.appended_bytes - watch->last_shrink;
@@ -227,7 +227,7 @@ static void run_upkeep(struct task *task, void *arg)
         if (turn % TABLET_TURNS == 0)
             store_lsm_maintain(task, store);
         mend_tablets(task, store);
-        snapshot_inbox_sweep(task, store->inbox, store_disk_is_full(store));
+        snapshot_inbox_sweep(task, store->copies.inbox, store_disk_is_full(store));
         shrink_quiet_log(store, &watch);
         shrink_log_for_room(store, &watch);
         struct wal_pin pins[PINS_MAX];
@@ -275,11 +275,11 @@ int store_open(struct task *task, struct env *env, struct store_dir *take_dir,
     atomic_store(&config->port->store, store);
     store_groups_start(task, store, 0);
     store_live_start(store);
-    store->upkeep =
+    store->upkeep.task =
         task_spawn_joinable(runtime->cores[0], TASK_BACKGROUND, "store_upkeep", run_upkeep, store);
-    store->scrubber =
+    store->scrub.task =
         task_spawn_joinable(runtime->cores[0], TASK_BACKGROUND, "scrub", store_scrub_run, store);
-    store->keeper =
+    store->membership.task =
         task_spawn_joinable(runtime->cores[0], TASK_TXN, "roster", store_roster_keep, store);
     return 0;
 }
@@ -308,7 +308,9 @@ static void save_group(struct task *task, void *arg)
 {
     struct group *group = arg;
     struct err err;
-    int rc = group->complete == group->checkpoint ? 0 : group_checkpoint(task, group, NULL, &err);
+    int rc = group->applied.complete == group->checkpoint.index
+                 ? 0
+                 : group_checkpoint(task, group, NULL, &err);
     if (rc && rc != ERR_ADMIN_SHUTDOWN && group->store->log) /* the log still has it all */
         log_event(group->store->log, LOG_WARN, "checkpoint_failed", LOG_U64("group", group->id),
                   LOG_ERR(&err));
@@ -323,7 +325,7 @@ static void settle_core(struct task *task, void *arg)
 {
     struct store_core *sc = arg;
     store_core_settle(task, sc);
-    while (sc->core->index == 0 && atomic_load(&sc->store->fatal_posted))
+    while (sc->core->index == 0 && atomic_load(&sc->store->fatal.is_posted))
         task_yield(task);
 }
 
@@ -344,8 +346,8 @@ static void deliver_held(struct task *task, void *arg)
 
 void store_leave(struct task *task, struct store *store)
 {
-    task_cancel(store->keeper, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    task_join(task, store->keeper);
+    task_cancel(store->membership.task, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    task_join(task, store->membership.task);
     /* While commands are still taken: transactions that are under way shall end here. */
     store->handover_until = env_mono_ns(store->env) + STORE_HANDOVER_MS * UINT64_C(1000000) +
                             HANDOVER_ROUND_TRIPS * store_round_trip_us_max(store) * 1000;
@@ -355,10 +357,10 @@ void store_leave(struct task *task, struct store *store)
     for (uint32_t i = 0; i < store->runtime->core_count; i++)
         core_call(task, store->cores[i].core, TASK_CONSENSUS, deliver_held, &store->cores[i]);
     store_live_stop(store);
-    task_cancel(store->upkeep, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    task_join(task, store->upkeep);
-    task_cancel(store->scrubber, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    task_join(task, store->scrubber);
+    task_cancel(store->upkeep.task, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    task_join(task, store->upkeep.task);
+    task_cancel(store->scrub.task, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    task_join(task, store->scrub.task);
     if (!atomic_load(&store->failed)) {
         call_groups(task, store, resign_group);
         atomic_store(&store->save_until,
@@ -381,11 +383,11 @@ void store_close(struct task *task, struct store *store)
         core_call(task, store->cores[i].core, TASK_CONSENSUS, settle_core, &store->cores[i]);
         store_core_done(&store->cores[i]);
     }
-    snapshot_inbox_destroy(store->inbox);
+    snapshot_inbox_destroy(store->copies.inbox);
     hlc_done(&store->hlc);
     store_dir_close(task, store->dir);
-    buf_done(&store->roster_bytes);
-    buf_done(&store->roster_heard);
+    buf_done(&store->membership.record);
+    buf_done(&store->membership.received);
     free(store->routes);
     free(store->peers);
     free(store->cores);
@@ -415,18 +417,19 @@ static const char *describe_damage(const struct lsm *lsm, struct arena *arena)
 static void fill_tablets(struct status_call *call, struct group *group)
 {
     struct store_group_status *out = call->out;
-    out->n_tablets = (uint32_t)group->n_tablets;
-    out->tablets = arena_array(call->arena, struct store_tablet_status, group->n_tablets + 1);
-    for (size_t i = 0; i < group->n_tablets; i++) {
-        const struct lsm *lsm = group->tablets[i]->lsm;
+    out->n_tablets = (uint32_t)group->tablets.count;
+    out->tablets = arena_array(call->arena, struct store_tablet_status, group->tablets.count + 1);
+    for (size_t i = 0; i < group->tablets.count; i++) {
+        const struct lsm *lsm = group->tablets.items[i]->lsm;
         struct lsm_stats stats;
         lsm_stats_get(lsm, &stats);
-        out->tablets[i] = (struct store_tablet_status){.storage = group->tablets[i]->id.storage,
-                                                       .shard = group->tablets[i]->id.shard,
-                                                       .version = lsm_schema(lsm)->version,
-                                                       .rows = stats.rows_est,
-                                                       .bytes = stats.bytes_est,
-                                                       .damage = describe_damage(lsm, call->arena)};
+        out->tablets[i] =
+            (struct store_tablet_status){.storage = group->tablets.items[i]->id.storage,
+                                         .shard = group->tablets.items[i]->id.shard,
+                                         .version = lsm_schema(lsm)->version,
+                                         .rows = stats.rows_est,
+                                         .bytes = stats.bytes_est,
+                                         .damage = describe_damage(lsm, call->arena)};
     }
 }
 
@@ -447,18 +450,19 @@ static void fill_status(struct task *task, void *arg)
     out->first_index = raft->first;
     out->last_index = raft->last;
     out->commit_index = raft->commit;
-    out->applied_index = group->applied;
-    out->current = raft->known_commit && group->applied >= raft->known_commit;
-    out->behind = raft->known_commit > group->applied ? raft->known_commit - group->applied : 0;
-    out->checkpoint_index = group->checkpoint;
+    out->applied_index = group->applied.index;
+    out->current = raft->known_commit && group->applied.index >= raft->known_commit;
+    out->behind =
+        raft->known_commit > group->applied.index ? raft->known_commit - group->applied.index : 0;
+    out->checkpoint_index = group->checkpoint.index;
     uint64_t until = raft_lease_until_us(group->raft);
     out->lease_left_us = until == RAFT_NEVER ? RAFT_NEVER : until > now_us ? until - now_us : 0;
     out->state_bytes = group->state.bytes;
     struct node_set voters = group_conf_current_nodes(group->store, &raft->conf, RAFT_VOTER);
     out->n_replicas = store_route_list(call->route, voters, out->nodes);
-    struct node_set arrived =
-        node_set_intersect(voters, node_set_union(store_nodes_counted(group->store),
-                                                  node_set_load(&group->store->nonvoting)));
+    struct node_set arrived = node_set_intersect(
+        voters, node_set_union(store_nodes_counted(group->store),
+                               node_set_load(&group->store->membership.nonvoting)));
     out->coming = node_set_minus(node_set_load(&call->route->holders), arrived);
     if (call->with_tablets)
         fill_tablets(call, group);

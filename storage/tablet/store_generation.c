@@ -34,7 +34,7 @@ void store_generations_publish(struct store *store)
         /* This also discards heartbeats of the former holder that are still queued. */
         if (atomic_load(&peer->boot_epoch) < store_epoch_base(node->generation))
             atomic_store(&peer->boot_epoch, store_epoch_base(node->generation));
-        atomic_fetch_add(&store->live_changes, 1);
+        atomic_fetch_add(&store->live.change_count, 1);
     }
 }
 

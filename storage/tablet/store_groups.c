@@ -102,9 +102,9 @@ static void measure_group(struct task *task, void *arg)
 {
     struct leader_call *call = arg;
     call->leads = group_is_leader(call->group);
-    call->bytes = call->group->lsms.file_bytes;
+    call->bytes = call->group->tablets.lsms.file_bytes;
     struct list_node *link;
-    while (call->requests && (link = list_pop_front(&call->group->requested))) {
+    while (call->requests && (link = list_pop_front(&call->group->tablets.requested))) {
         struct group_tablet *tablet = container_of(link, struct group_tablet, requested_link);
         buf_put_le64(call->requests, lsm_schema(tablet->lsm)->home);
         buf_put_le64(call->requests, tablet->requests);
@@ -128,7 +128,7 @@ uint32_t store_bugs(const struct store *store)
 
 void store_set_copy_rate(struct store *store, uint64_t bytes_per_second)
 {
-    atomic_store(&store->copy_rate, bytes_per_second);
+    atomic_store(&store->copies.rate, bytes_per_second);
 }
 
 static void transfer_leadership(struct task *task, void *arg)

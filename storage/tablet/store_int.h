@@ -1,9 +1,11 @@
 /* store_int.h: what the files of a store share: the node's part (store.c, store_live.c,
  * store_net.c, store_membership.c) and each core's part of it.
  *
- * struct store is written by core 0 while it opens and closes; between the two the fields without a
- * comment do not change. struct store_core belongs to its core: its groups, its outgoing messages
- * of this turn, and the list of groups whose effects wait for the end of the turn.
+ * struct store is divided by the files that maintain it. Any core may read the atomic fields of its
+ * parts, and only core 0 uses their tasks, timers and buffers. The simulators check the invariants
+ * between the parts (tests/sim/store_invariants.c). struct store_core belongs to its core: its
+ * groups, its outgoing messages of this turn, and the list of groups whose effects wait for the end
+ * of the turn.
  */
 #ifndef CAIRN_STORAGE_TABLET_STORE_INT_H
 #define CAIRN_STORAGE_TABLET_STORE_INT_H
@@ -127,7 +129,103 @@ struct store_route_entry {
     uint32_t idle_at_version;
 };
 
+/* store_membership.c: the published membership record. Core 0 writes it, and the version last. */
+struct store_membership {
+    _Atomic uint32_t version;
+    _Atomic uint32_t open_group_count; /* So many data groups accept new tablets. */
+    struct shared_node_set known, serving, counted, leaving;
+    struct shared_node_set nonvoting; /* They hold replicas but should not vote (zone_map.h). */
+    struct shared_node_set unaware;   /* See struct recovery_record. */
+    _Atomic bool has_recovered_group, has_regions;
+    struct buf record;      /* It is sent to nodes that have an older one. */
+    struct buf received;    /* A newer record, which the task has not installed yet. */
+    struct wait_queue news; /* The task waits here. */
+    struct task *task;
+    struct mutex mutex; /* One record is installed at a time. */
+};
+
+/* store_live.c: the heartbeat turns. */
+struct store_live {
+    struct core_timer timer;
+    uint64_t turn_count;
+    _Atomic uint64_t fired_us;     /* The time of the last turn, or 0 while heartbeats are off. */
+    struct store_report report;    /* This node's report in the last turn. */
+    _Atomic uint64_t log_alive_us; /* When the WAL's writer was last seen to make progress. */
+    uint64_t log_syncs_seen;
+    _Atomic uint32_t change_count;
+};
+
+/* store_live.c: the support of a majority for this node. */
+struct store_lease {
+    _Atomic uint64_t since_us, until_us; /* The support has no lapse between these times. */
+    _Atomic uint64_t locks_since_us;     /* No majority has revoked its support since then. */
+    uint64_t last_end_us;                /* The end of the last lease that was in force. */
+    uint32_t last_version;               /* That lease was held under this membership. */
+    _Atomic uint64_t cut_off_ms;         /* The time without support. Pauses do not count. */
+};
+
+/* store_sparse.c: heartbeats in a large cluster. */
+struct store_sparse {
+    _Atomic bool is_on;
+    struct shared_node_set monitors;
+    struct {
+        uint32_t patience_ms;
+        bool is_full, had_quorum;
+        uint8_t pressure_step;
+    } told;
+};
+
+/* store_patience.c: the grace period of failure detection. */
+struct store_patience {
+    _Atomic uint32_t own_ms; /* What this node asks for because it is starved of CPU. */
+    _Atomic uint32_t any_ms; /* The largest among this node and its live peers. */
+    _Atomic uint64_t pause_us, pause_counts_until_us; /* The last pause of this node. */
+    _Atomic uint64_t paused_us;                       /* The sum of all pauses. */
+};
+
+/* tablet_stream.c and group_snapshot.c: the tablets that are copied between nodes. */
+struct store_copies {
+    _Atomic uint64_t rate; /* The limit in bytes per second. */
+    /* At that rate, the bytes that have been sent and received so far take until these times. */
+    _Atomic mono_ns sent_at, received_at;
+    _Atomic uint64_t incoming_bytes; /* The sizes of the snapshots that are being received. */
+    struct snapshot_inbox *inbox;
+};
+
+/* store_stall.c: the slowing down of writers. */
+struct store_stall {
+    _Atomic bool has_pressure; /* Some live node has write pressure. */
+    _Atomic uint32_t writer_count;
+    _Atomic uint64_t unpaid_bytes; /* Writes that were too small to be delayed one by one. */
+    _Atomic uint64_t waited_ns;
+    uint32_t turns; /* Recent heartbeat turns with pressure, less those without. */
+    bool is_lasting;
+    _Atomic bool has_slow_command; /* Since the last heartbeat turn (group_flow.c). */
+    _Atomic uint32_t slow_turns;   /* For so many more turns, that counts as pressure. */
+};
+
+/* store_scrub.c: the periodic check of all files. */
+struct store_scrubber {
+    struct task *task;
+    _Atomic uint64_t files, bytes, damaged;
+};
+
+/* store.c: the maintenance of the WAL and the tablets. */
+struct store_upkeep {
+    struct task *task;
+    uint64_t corruptions_seen;
+    _Atomic bool wants_room; /* A replica waits for disk space, so the WAL must shrink. */
+};
+
+/* The first error of store_fail, on its way to core 0. */
+struct store_fatal {
+    struct err err;
+    struct core_msg msg;
+    _Atomic bool is_posted;
+};
+
 struct store {
+    /* These fields do not change while the store is open. */
     struct env *env;
     struct runtime *runtime;
     struct store_dir *dir;
@@ -136,83 +234,31 @@ struct store {
     struct rpc *rpc;
     struct wal *wal;
     struct lsm_node *lsm;
-    struct hlc hlc;
-    /* Copies for every core: core 0 overwrites the identity as a whole. */
-    uint32_t node, boot_epoch;
+    uint32_t node, boot_epoch; /* They are copies, as core 0 overwrites the identity as a whole. */
     uint8_t cluster_id[16];
-    /* Of the roster; written by core 0, the version last. */
-    _Atomic uint32_t n_nodes, level, roster_version;
-    struct shared_node_set known, serving, counted, leaving;
-    struct shared_node_set
-        nonvoting;                 /* Nodes that hold replicas but should not vote (zone_map.h). */
-    struct shared_node_set unaware; /* See struct recovery_record. */
-    _Atomic bool has_recovered_group, has_regions;
-    struct buf roster_bytes;       /* core 0: for who has an older one */
-    struct buf roster_heard;       /* core 0: a newer one, for the keeper */
-    struct wait_queue roster_news; /* which waits here */
-    struct task *keeper;           /* core 0; joined at close */
-    uint64_t boot_us; /* boot clock when it opened */
+    uint64_t boot_us; /* The boot clock when the store opened. */
     bool first_boot;
-    struct store_core *cores;         /* [runtime->core_count] */
-    struct store_route_entry *routes; /* ascending group id; with room for all there may be */
-    _Atomic uint32_t n_routes;        /* raised by core 0 when the next one's group is open */
-    _Atomic uint32_t n_open_groups;   /* data groups that take tablets */
-    struct mutex adopting;            /* core 0: one roster at a time */
-    struct store_peer *peers; /* by node id */
-    struct core_timer live_timer;
-    _Atomic uint64_t log_alive_us; /* when the log writer was last seen to make progress */
-    uint64_t log_syncs_seen;
-    uint64_t live_turns;
-    struct store_report turn_report; /* Core 0: this node's report in the last heartbeat turn. */
-    _Atomic bool is_sparse;          /* See store_sparse.h for these three. */
-    struct shared_node_set monitors;
-    struct {
-        uint32_t patience_ms;
-        bool is_full, had_quorum;
-        uint8_t pressure_step;
-    } told;
-    _Atomic uint64_t live_fired_us;  /* The last heartbeat turn; 0 while heartbeats do not run. */
-    _Atomic uint32_t patience_ms;    /* What this node asks for because it is starved of CPU. */
-    _Atomic uint32_t patience_any_ms; /* The largest among this node and its live peers. */
-    _Atomic uint64_t pause_us, pause_counts_until_us; /* The last pause of this node. */
-    _Atomic uint64_t paused_us;      /* The sum of all pauses. */
-    _Atomic uint64_t locks_since_us; /* No majority has revoked its support since then. */
-    uint64_t lease_end_us;           /* Core 0: the end of the last lease that was in force, */
-    uint32_t lease_roster_version;   /* and the membership under which it was held. */
-    _Atomic uint32_t live_changes;
-    _Atomic uint64_t quorum_since_us; /* a majority has supported us without a lapse since then */
-    _Atomic uint64_t quorum_until_us; /* and does until then */
-    _Atomic uint64_t cut_off_ms;      /* without one; in turns, so a pause here adds nothing */
-    _Atomic uint64_t copy_rate;       /* bytes a second */
-    _Atomic mono_ns copies_sent_at;   /* at that rate, all that was given to streams so far */
-    _Atomic mono_ns copies_received_at; /* The same for what the streams have delivered. */
-    struct snapshot_inbox *inbox;
-    _Atomic bool stopping;
-    _Atomic bool failed;
-    _Atomic bool disk_full;
-    _Atomic bool wants_room;         /* A replica waits for disk space: the WAL is to shrink. */
-    _Atomic uint64_t incoming_bytes; /* The sizes of the snapshots that are being received. */
-    struct err fatal;
-    struct core_msg fatal_msg;
-    _Atomic bool fatal_posted;
-    struct task *upkeep;    /* core 0; joined at close */
-    uint64_t damages_seen;  /* its */
-    struct task *scrubber;  /* core 0; joined at close */
-    struct {
-        _Atomic uint64_t files, bytes, damaged;
-    } scrub;
-    struct {
-        _Atomic bool has_pressure; /* Some live node has write pressure. */
-        _Atomic uint32_t writer_count;
-        _Atomic uint64_t unpaid_bytes; /* Writes that were too small to be delayed one by one. */
-        _Atomic uint64_t waited_ns;
-        uint32_t turns; /* Core 0: recent heartbeat turns with pressure, less those without. */
-        bool is_lasting;
-        _Atomic bool has_slow_command; /* Since the last heartbeat turn (group_flow.c). */
-        _Atomic uint32_t slow_turns;   /* For so many more turns, that counts as pressure. */
-    } stall;
-    mono_ns handover_until; /* closing: leaderships are moved until then, dropped afterwards */
-    _Atomic mono_ns save_until; /* closing: checkpoints end then, the log has the rest; 0 = no */
+    struct store_core *cores;         /* One for each core of the runtime. */
+    struct store_route_entry *routes; /* They are sorted by group, with room for all groups. */
+    struct store_peer *peers;         /* The index is the node's number. */
+
+    struct hlc hlc;
+    _Atomic uint32_t n_nodes, level; /* They are published with the membership. */
+    _Atomic uint32_t n_routes;       /* Core 0 raises it once the next group is open. */
+    _Atomic bool stopping, failed, disk_full;
+    mono_ns handover_until;     /* A closing store transfers its leaderships until then. */
+    _Atomic mono_ns save_until; /* A closing store writes checkpoints until then, if it is not 0. */
+
+    struct store_membership membership;
+    struct store_live live;
+    struct store_lease lease;
+    struct store_sparse sparse;
+    struct store_patience patience;
+    struct store_copies copies;
+    struct store_fatal fatal;
+    struct store_upkeep upkeep;
+    struct store_scrubber scrub;
+    struct store_stall stall;
 };
 
 static inline uint64_t store_now_us(const struct store *store)
@@ -230,7 +276,7 @@ static inline bool store_disk_is_full(const struct store *store)
 /* No other node could have a copy of anything. */
 static inline bool store_is_alone(const struct store *store)
 {
-    return node_set_equal(node_set_load(&store->known), node_set_of(store->node));
+    return node_set_equal(node_set_load(&store->membership.known), node_set_of(store->node));
 }
 
 static inline bool store_has_bug(const struct store *store, enum store_bug bug)

@@ -56,7 +56,7 @@ static bool has_accepting_majority(struct store *store)
  * A failed handshake proves nothing while either node is starved of CPU. */
 static void give_up_if_closed(struct store *store, uint32_t node)
 {
-    if (rpc_link_is_closed(store->rpc, node) && !atomic_load(&store->patience_ms) &&
+    if (rpc_link_is_closed(store->rpc, node) && !atomic_load(&store->patience.own_ms) &&
         !atomic_load(&store->peers[node].patience_ms) && has_accepting_majority(store))
         rpc_link_give_up(store->rpc, node);
 }

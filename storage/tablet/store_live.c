@@ -110,17 +110,17 @@ static struct heartbeat make_heartbeat(struct store *store, uint8_t kind)
     /* A report takes a pass over all groups, which a monitor cannot afford for each answer. The
      * version of the membership record must be current all the same (membership.md, M3). */
     if (kind == PING || !store_is_sparse(store) ||
-        store->turn_report.roster_version != store_roster_version(store))
-        store->turn_report = store_report_of(store, store->node);
+        store->live.report.roster_version != store_roster_version(store))
+        store->live.report = store_report_of(store, store->node);
     uint8_t pressure = atomic_load(&store->peers[store->node].pressure);
     return (struct heartbeat){.kind = kind,
                               .pressure = store_level(store) >= STORE_STALL_LEVEL ? pressure : 0,
                               .boot_epoch = store_boot_epoch(store),
                               .wall_us = env_wall_us(store->env),
                               .hlc = hlc_last(&store->hlc),
-                              .patience_ms = atomic_load(&store->patience_ms),
+                              .patience_ms = atomic_load(&store->patience.own_ms),
                               .suspects = store->peers[store->node].suspects,
-                              .report = store->turn_report};
+                              .report = store->live.report};
 }
 
 static void send_heartbeat(struct store *store, uint32_t node, const struct heartbeat *hb)
@@ -136,8 +136,8 @@ static void send_heartbeat(struct store *store, uint32_t node, const struct hear
     bool is_served = hb->kind == PING && store->peers[node].was_alive &&
                      !node_set_has(store_monitors(store), node);
     if (store->peers[node].report.roster_version < hb->report.roster_version && !is_served) {
-        call.payload = store->roster_bytes.data;
-        call.payload_len = store->roster_bytes.len;
+        call.payload = store->membership.record.data;
+        call.payload_len = store->membership.record.len;
     }
     if (hb->kind == PING && !store->peers[node].unanswered_us)
         store->peers[node].unanswered_us = hb->sent_us;
@@ -148,7 +148,7 @@ static void send_heartbeat(struct store *store, uint32_t node, const struct hear
 uint64_t store_log_stalled_ms(const struct store *store)
 {
     struct wal_stats stats;
-    uint64_t alive_us = atomic_load(&store->log_alive_us);
+    uint64_t alive_us = atomic_load(&store->live.log_alive_us);
     uint64_t ms = (store_now_us(store) - alive_us) / 1000;
     wal_stats_get(store->wal, &stats);
     return alive_us && stats.has_pending && ms > STORE_GRAY_MS ? ms : 0;
@@ -159,11 +159,11 @@ static bool log_is_stuck(struct store *store, uint64_t now_us)
 {
     struct wal_stats stats;
     wal_stats_get(store->wal, &stats);
-    if (!stats.has_pending || stats.syncs != store->log_syncs_seen) {
-        store->log_syncs_seen = stats.syncs;
-        atomic_store(&store->log_alive_us, now_us);
+    if (!stats.has_pending || stats.syncs != store->live.log_syncs_seen) {
+        store->live.log_syncs_seen = stats.syncs;
+        atomic_store(&store->live.log_alive_us, now_us);
     }
-    return now_us - atomic_load(&store->log_alive_us) >
+    return now_us - atomic_load(&store->live.log_alive_us) >
            STORE_GRAY_MS * 1000u + store_patience_us(store, store->node);
 }
 
@@ -206,9 +206,9 @@ static void note_lost(struct store *store, struct store_peer *peer)
     /* An ordinary peer's silence counts only from the pings that it has failed to answer. */
     if (store_is_sparse(store) && peer->heard_us + SUPPORT_US < store_now_us(store))
         peer->heard_us = store_now_us(store) - SUPPORT_US;
-    peer->ping_turn = store->live_turns;
+    peer->ping_turn = store->live.turn_count;
     peer->was_alive = false;
-    atomic_fetch_add(&store->live_changes, 1);
+    atomic_fetch_add(&store->live.change_count, 1);
     if (store->log)
         log_event(store->log, LOG_WARN, "node_lost", LOG_U64("peer", peer->node));
     rpc_peer_down(store->rpc, peer->node, true); /* pings go on */
@@ -228,7 +228,7 @@ static bool awaits_slow_majority(const struct store *store)
 
 static void fire_heartbeat(struct core *core, struct core_timer *timer)
 {
-    struct store *store = container_of(timer, struct store, live_timer);
+    struct store *store = container_of(timer, struct store, live.timer);
     uint64_t now_us = store_now_us(store);
     /* After a pause of our own everybody looks dead: let answers come in first. */
     bool late = store_patience_update(store, now_us);
@@ -255,11 +255,11 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
     if (!late)
         store_link_update(store, now_us);
     if (store_has_quorum(store))
-        store->cut_off_ms = 0;
+        store->lease.cut_off_ms = 0;
     else if (!awaits_slow_majority(store))
-        store->cut_off_ms += STORE_HEARTBEAT_MS;
+        store->lease.cut_off_ms += STORE_HEARTBEAT_MS;
     tend_fence(store);
-    if (++store->live_turns % IDLE_TICK_EVERY == 0)
+    if (++store->live.turn_count % IDLE_TICK_EVERY == 0)
         wal_idle_tick(store->wal);
     core_timer_start(core, timer, periodic_next(store->env, STORE_HEARTBEAT_MS * 1000000ull));
 }
@@ -289,25 +289,25 @@ static bool lapse_was_harmless(const struct store *store, uint64_t now_us)
     struct node_set counted = store_nodes_counted(store), unrevoked = node_set_of(store->node);
     for (uint32_t node = 0; (node = node_set_next(counted, node));) {
         const struct store_peer *peer = &store->peers[node];
-        if (peer->counts_until_us > now_us && peer->unrevoked_since_us < store->lease_end_us)
+        if (peer->counts_until_us > now_us && peer->unrevoked_since_us < store->lease.last_end_us)
             node_set_add(&unrevoked, node);
     }
-    return store->lease_end_us && store->lease_roster_version == store_roster_version(store) &&
+    return store->lease.last_end_us && store->lease.last_version == store_roster_version(store) &&
            node_set_is_majority(unrevoked, counted);
 }
 
 void store_live_recount(struct store *store)
 {
     uint64_t now_us = store_now_us(store), end = quorum_end(store);
-    if (atomic_load(&store->quorum_until_us) <= now_us) {
-        atomic_store(&store->quorum_since_us, now_us); /* first: who sees it sees its beginning */
+    if (atomic_load(&store->lease.until_us) <= now_us) {
+        atomic_store(&store->lease.since_us, now_us); /* first: who sees it sees its beginning */
         if (end > now_us && !lapse_was_harmless(store, now_us))
-            atomic_store(&store->locks_since_us, now_us);
+            atomic_store(&store->lease.locks_since_us, now_us);
     }
-    atomic_store(&store->quorum_until_us, end);
+    atomic_store(&store->lease.until_us, end);
     if (end > now_us) {
-        store->lease_end_us = end;
-        store->lease_roster_version = store_roster_version(store);
+        store->lease.last_end_us = end;
+        store->lease.last_version = store_roster_version(store);
     }
 }
 
@@ -361,7 +361,7 @@ static void hear_pong(struct store *store, struct store_peer *peer, const struct
     store_live_recount(store);
     until += store_sparse_extension_us(store, peer->node, hb->sent_us);
     if (atomic_load(&peer->alive_until_us) <= now_us)
-        atomic_fetch_add(&store->live_changes, 1);
+        atomic_fetch_add(&store->live.change_count, 1);
     if (until > atomic_load(&peer->alive_until_us))
         atomic_store(&peer->alive_until_us, until);
     sample_clock(store, peer->node, hb);
@@ -388,9 +388,9 @@ static void hear_roster(struct store *store, const struct heard *h)
 {
     if (!h->roster_len || h->hb.report.roster_version <= store_roster_version(store))
         return;
-    buf_reset(&store->roster_heard);
-    buf_put(&store->roster_heard, h->roster, h->roster_len);
-    wait_queue_wake_all(&store->roster_news);
+    buf_reset(&store->membership.received);
+    buf_put(&store->membership.received, h->roster, h->roster_len);
+    wait_queue_wake_all(&store->membership.news);
 }
 
 /* Returns whether a member keeps sending although no connection to it can be opened (links.md, N8).
@@ -426,7 +426,7 @@ static void hear(struct task *task, void *arg)
     atomic_store(&peer->pressure, h->hb.pressure);
     uint32_t known = atomic_exchange(&peer->boot_epoch, h->hb.boot_epoch);
     if (known != h->hb.boot_epoch)
-        atomic_fetch_add(&store->live_changes, 1);
+        atomic_fetch_add(&store->live.change_count, 1);
     /* Started again before anybody missed it: who waits for its former life would wait for ever. */
     if (known && known != h->hb.boot_epoch && peer->was_alive)
         note_lost(store, peer);
@@ -475,15 +475,15 @@ int store_on_heartbeat(struct task *task, void *ctx, const struct rpc_in *in, st
 
 void store_live_start(struct store *store)
 {
-    atomic_store(&store->live_fired_us, store_now_us(store));
-    core_timer_init(&store->live_timer, fire_heartbeat);
-    core_timer_start(store->runtime->cores[0], &store->live_timer, env_mono_ns(store->env));
+    atomic_store(&store->live.fired_us, store_now_us(store));
+    core_timer_init(&store->live.timer, fire_heartbeat);
+    core_timer_start(store->runtime->cores[0], &store->live.timer, env_mono_ns(store->env));
 }
 
 void store_live_stop(struct store *store)
 {
-    core_timer_stop(store->runtime->cores[0], &store->live_timer);
-    atomic_store(&store->live_fired_us, 0);
+    core_timer_stop(store->runtime->cores[0], &store->live.timer);
+    atomic_store(&store->live.fired_us, 0);
 }
 
 bool store_node_drains(const struct store *store, uint32_t node)
@@ -536,24 +536,24 @@ uint32_t store_node_epoch(const struct store *store, uint32_t node)
 
 bool store_has_quorum(const struct store *store)
 {
-    return atomic_load(&store->quorum_until_us) > store_now_us(store);
+    return atomic_load(&store->lease.until_us) > store_now_us(store);
 }
 
 bool store_has_quorum_since(const struct store *store, uint64_t since_us)
 {
     return store->n_nodes == 1 ||
-           (store_has_quorum(store) && atomic_load(&store->quorum_since_us) < since_us);
+           (store_has_quorum(store) && atomic_load(&store->lease.since_us) < since_us);
 }
 
 bool store_is_unrevoked_since(const struct store *store, uint64_t since_us)
 {
     return store->n_nodes == 1 ||
-           (store_has_quorum(store) && atomic_load(&store->locks_since_us) < since_us);
+           (store_has_quorum(store) && atomic_load(&store->lease.locks_since_us) < since_us);
 }
 
 uint64_t store_cut_off_ms(const struct store *store)
 {
-    return atomic_load(&store->cut_off_ms);
+    return atomic_load(&store->lease.cut_off_ms);
 }
 
 int store_name_silent(const struct store *store, struct node_set among, struct err *err)
@@ -600,5 +600,5 @@ uint64_t store_support_until(const struct store *store, uint32_t node)
 
 uint32_t store_support_changes(const struct store *store)
 {
-    return atomic_load(&store->live_changes);
+    return atomic_load(&store->live.change_count);
 }

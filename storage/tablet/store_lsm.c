@@ -38,8 +38,8 @@ static void call_groups(struct task *task, struct store *store, task_fn *fn, str
 static void maintain_group(struct task *task, void *arg)
 {
     struct group *group = ((struct pass *)arg)->group;
-    if (!group->stopped && !group->installing)
-        lsm_set_maintain(&group->lsms);
+    if (!group->stopped && !group->snapshot.is_installing)
+        lsm_set_maintain(&group->tablets.lsms);
 }
 
 void store_lsm_maintain(struct task *task, struct store *store)
@@ -51,8 +51,8 @@ void store_lsm_maintain(struct task *task, struct store *store)
 static void measure_group(struct task *task, void *arg)
 {
     struct pass *pass = arg;
-    for (size_t i = 0; i < pass->group->n_tablets; i++)
-        lsm_backlog_add(pass->group->tablets[i]->lsm, &pass->totals);
+    for (size_t i = 0; i < pass->group->tablets.count; i++)
+        lsm_backlog_add(pass->group->tablets.items[i]->lsm, &pass->totals);
 }
 
 struct lsm_backlog store_lsm_backlog(struct task *task, struct store *store)

@@ -28,26 +28,26 @@ void store_roster_publish(struct store *store)
 {
     const struct store_identity *id = &store->dir->identity;
     const struct store_roster *roster = &id->roster;
-    assert(roster->version >= atomic_load(&store->roster_version));
+    assert(roster->version >= atomic_load(&store->membership.version));
     for (uint32_t i = 0; roster->version && i < store->n_routes; i++)
         node_set_store(&store->routes[i].holders, roster->holders[i]);
     for (uint32_t i = 0; i < id->n_nodes; i++)
         atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
     store_regions_publish(store);
-    atomic_store(&store->n_open_groups, store->n_routes - 1 - roster->n_closed);
+    atomic_store(&store->membership.open_group_count, store->n_routes - 1 - roster->n_closed);
     atomic_store(&store->n_nodes, id->n_nodes);
-    node_set_store(&store->known, store_identity_known(id));
-    node_set_store(&store->serving, store_identity_serving(id));
-    node_set_store(&store->counted, store_identity_counted(id));
-    node_set_store(&store->nonvoting,
+    node_set_store(&store->membership.known, store_identity_known(id));
+    node_set_store(&store->membership.serving, store_identity_serving(id));
+    node_set_store(&store->membership.counted, store_identity_counted(id));
+    node_set_store(&store->membership.nonvoting,
                    node_set_minus(store_identity_holding(id), zone_wanted_voters(id)));
-    node_set_store(&store->leaving, roster->leaving);
+    node_set_store(&store->membership.leaving, roster->leaving);
     store_sparse_publish(store);
     store_recovery_publish(store);
     atomic_store(&store->level, store_identity_level(id));
-    atomic_store(&store->roster_version, roster->version);
-    buf_reset(&store->roster_bytes);
-    store_identity_encode(id, &store->roster_bytes);
+    atomic_store(&store->membership.version, roster->version);
+    buf_reset(&store->membership.record);
+    store_identity_encode(id, &store->membership.record);
     store_live_recount(store);
 }
 
@@ -116,7 +116,7 @@ static int install_membership(struct task *task, struct store *store, const stru
     if (store_identity_roster_version(bytes->data, bytes->len) <= store_roster_version(store) &&
         id->roster.version == store_roster_version(store))
         return 0;
-    mutex_lock_always(task, &store->adopting);
+    mutex_lock_always(task, &store->membership.mutex);
     int rc = persist_if_newer(task, store, bytes, err);
     if (!rc) {
         /* The RPC layer stops listening to former holders before their promises are forgotten. */
@@ -128,7 +128,7 @@ static int install_membership(struct task *task, struct store *store, const stru
         rc = store_groups_add(task, store, err);
     if (!rc)
         store_roster_publish(store);
-    mutex_unlock(task, &store->adopting);
+    mutex_unlock(task, &store->membership.mutex);
     return rc;
 }
 
@@ -150,11 +150,11 @@ static void raise_level(struct task *task, void *arg)
 {
     struct version_raise_call *r = arg;
     uint32_t before = store_level(r->store);
-    mutex_lock_always(task, &r->store->adopting);
+    mutex_lock_always(task, &r->store->membership.mutex);
     r->rc = store_dir_update(task, r->store->dir, set_level_if_alone, r->store->rpc, r->err);
     if (!r->rc)
         follow_identity(r->store);
-    mutex_unlock(task, &r->store->adopting);
+    mutex_unlock(task, &r->store->membership.mutex);
     if (store_level(r->store) > before && r->store->log)
         log_event(r->store->log, LOG_WARN, "finalised", LOG_U64("level", store_level(r->store)),
                   LOG_TEXT("effect", "older releases of Cairn can no longer open this store"));
@@ -253,7 +253,7 @@ static void reconfigure_group(struct task *task, void *arg)
 {
     struct reconfigure_call *s = arg;
     s->is_leader = group_is_leader(s->group);
-    s->has_data = s->group->applied != 0;
+    s->has_data = s->group->applied.index != 0;
     group_follow_recovery(task, s->group, s->epoch_to_start);
     group_steer(s->group);
     if (!node_set_is_empty(s->moved_to))
@@ -301,8 +301,8 @@ static void keep_group(struct task *task, struct store *store, struct store_rout
 
 static int follow_membership(struct task *task, struct store *store, uint32_t turn, struct err *err)
 {
-    struct buf received = store->roster_heard;
-    store->roster_heard = (struct buf){0};
+    struct buf received = store->membership.received;
+    store->membership.received = (struct buf){0};
     int rc = install_membership(task, store, &received, err);
     buf_done(&received);
     struct system_group_call a = {.known = store_roster_version(store)};
@@ -324,6 +324,6 @@ void store_roster_keep(struct task *task, void *arg)
         if (failed && !failing && store->log)
             log_event(store->log, LOG_ERROR, "roster_not_taken", LOG_ERR(&err));
         failing = failed;
-    } while (wait_queue_wait(task, &store->roster_news, periodic_next(store->env, KEEP_MS * MS)) !=
-             PARK_CANCELED);
+    } while (wait_queue_wait(task, &store->membership.news,
+                             periodic_next(store->env, KEEP_MS * MS)) != PARK_CANCELED);
 }

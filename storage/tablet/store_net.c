@@ -27,31 +27,31 @@ static void end_turn(struct core *core, struct core_defer *defer);
 
 void store_mark(struct store_core *sc, struct group *group)
 {
-    if (group->marked || group->acting)
+    if (group->turn.is_marked || group->turn.is_acting)
         return; /* acting: it looks again before it ends */
-    group->marked = true;
-    group->dirty_next = NULL;
+    group->turn.is_marked = true;
+    group->turn.next_marked = NULL;
     *sc->dirty_tail = group;
-    sc->dirty_tail = &group->dirty_next;
+    sc->dirty_tail = &group->turn.next_marked;
     core_defer(sc->core, &sc->defer, end_turn);
 }
 
 void store_unmark(struct store_core *sc, struct group *group)
 {
-    if (!group->marked)
+    if (!group->turn.is_marked)
         return;
     struct group **at = &sc->dirty_head;
     while (*at && *at != group)
-        at = &(*at)->dirty_next;
+        at = &(*at)->turn.next_marked;
     if (!*at)
         return;
-    *at = group->dirty_next;
+    *at = group->turn.next_marked;
     if (!*at) {
         sc->dirty_tail = &sc->dirty_head;
         while (*sc->dirty_tail)
-            sc->dirty_tail = &(*sc->dirty_tail)->dirty_next;
+            sc->dirty_tail = &(*sc->dirty_tail)->turn.next_marked;
     }
-    group->marked = false;
+    group->turn.is_marked = false;
 }
 
 static void resume_groups(struct core *core, struct core_msg *msg)
@@ -68,16 +68,16 @@ static void end_turn(struct core *core, struct core_defer *defer)
     struct group *again = NULL, **again_tail = &again;
     while (sc->dirty_head) {
         struct group *group = sc->dirty_head;
-        sc->dirty_head = group->dirty_next;
+        sc->dirty_head = group->turn.next_marked;
         if (!sc->dirty_head)
             sc->dirty_tail = &sc->dirty_head;
-        group->dirty_next = NULL;
-        group->marked = false;
+        group->turn.next_marked = NULL;
+        group->turn.is_marked = false;
         if (!group_act(group))
             continue;
-        group->marked = true;
+        group->turn.is_marked = true;
         *again_tail = group;
-        again_tail = &group->dirty_next;
+        again_tail = &group->turn.next_marked;
     }
     sc->dirty_head = again;
     sc->dirty_tail = again ? again_tail : &sc->dirty_head;

@@ -23,7 +23,7 @@ static uint64_t larger(uint64_t a, uint64_t b)
  * timer fires. */
 static uint64_t open_pause_us(const struct store *store, uint64_t now_us)
 {
-    uint64_t fired_us = atomic_load(&store->live_fired_us);
+    uint64_t fired_us = atomic_load(&store->live.fired_us);
     return fired_us && now_us > fired_us + PAUSE_US_MIN ? now_us - fired_us : 0;
 }
 
@@ -34,8 +34,8 @@ static uint64_t recent_pause_us(const struct store *store)
 {
     uint64_t now_us = store_now_us(store);
     uint64_t open_us = open_pause_us(store, now_us);
-    bool counts = now_us < atomic_load(&store->pause_counts_until_us);
-    return larger(open_us, counts ? atomic_load(&store->pause_us) : 0);
+    bool counts = now_us < atomic_load(&store->patience.pause_counts_until_us);
+    return larger(open_us, counts ? atomic_load(&store->patience.pause_us) : 0);
 }
 
 static bool deserves_patience(const struct store_peer *peer)
@@ -58,7 +58,7 @@ static uint32_t sample_cores(struct store *store, uint64_t now_us)
         patience_ms =
             (uint32_t)larger(patience_ms, starvation_sample(&sc->starvation, now_us, waited_us));
     }
-    bool was_starved = atomic_exchange(&store->patience_ms, patience_ms) != 0;
+    bool was_starved = atomic_exchange(&store->patience.own_ms, patience_ms) != 0;
     if (store->log && patience_ms && !was_starved)
         log_event(store->log, LOG_WARN, "cpu_starved", LOG_U64("patience_ms", patience_ms));
     if (store->log && !patience_ms && was_starved)
@@ -69,15 +69,16 @@ static uint32_t sample_cores(struct store *store, uint64_t now_us)
 bool store_patience_update(struct store *store, uint64_t now_us)
 {
     uint64_t pause_us = open_pause_us(store, now_us);
-    if (pause_us && (pause_us >= atomic_load(&store->pause_us) ||
-                     now_us >= atomic_load(&store->pause_counts_until_us))) {
-        atomic_store(&store->pause_us, pause_us);
-        atomic_store(&store->pause_counts_until_us, now_us + STORE_SUPPORT_MS * UINT64_C(1000));
+    if (pause_us && (pause_us >= atomic_load(&store->patience.pause_us) ||
+                     now_us >= atomic_load(&store->patience.pause_counts_until_us))) {
+        atomic_store(&store->patience.pause_us, pause_us);
+        atomic_store(&store->patience.pause_counts_until_us,
+                     now_us + STORE_SUPPORT_MS * UINT64_C(1000));
     }
     /* The total pause time is updated before the time at which the heartbeat timer last fired.
      * Another core may therefore count this pause twice for a moment, but never misses it. */
-    atomic_fetch_add(&store->paused_us, pause_us ? pause_us - PAUSE_US_MIN : 0);
-    atomic_store(&store->live_fired_us, now_us);
+    atomic_fetch_add(&store->patience.paused_us, pause_us ? pause_us - PAUSE_US_MIN : 0);
+    atomic_store(&store->live.fired_us, now_us);
 
     uint64_t any_ms = sample_cores(store, now_us);
     for (uint32_t node = 1; node <= store->n_nodes; node++) {
@@ -87,13 +88,13 @@ bool store_patience_update(struct store *store, uint64_t now_us)
         if (deserves_patience(peer))
             any_ms = larger(any_ms, atomic_load(&peer->patience_ms));
     }
-    atomic_store(&store->patience_any_ms, (uint32_t)any_ms);
+    atomic_store(&store->patience.any_ms, (uint32_t)any_ms);
     return pause_us != 0;
 }
 
 uint64_t store_patience_us(const struct store *store, uint32_t node)
 {
-    uint64_t patience_ms = atomic_load(&store->patience_ms);
+    uint64_t patience_ms = atomic_load(&store->patience.own_ms);
     if (node != store->node) {
         if (node == 0 || node > store->n_nodes)
             return 0;
@@ -108,11 +109,11 @@ uint64_t store_patience_us(const struct store *store, uint32_t node)
 
 uint64_t store_patience_any_us(const struct store *store)
 {
-    return larger(atomic_load(&store->patience_any_ms) * UINT64_C(1000), recent_pause_us(store));
+    return larger(atomic_load(&store->patience.any_ms) * UINT64_C(1000), recent_pause_us(store));
 }
 
 uint64_t store_paused_us(const struct store *store)
 {
     uint64_t open_us = open_pause_us(store, store_now_us(store));
-    return atomic_load(&store->paused_us) + (open_us ? open_us - PAUSE_US_MIN : 0);
+    return atomic_load(&store->patience.paused_us) + (open_us ? open_us - PAUSE_US_MIN : 0);
 }

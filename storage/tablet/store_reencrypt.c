@@ -91,7 +91,8 @@ int store_reencrypt(struct task *task, struct store *store, uint32_t key_number,
         return err->code;
     for (uint32_t failures = 0;; err_clear(&r.failure)) {
         struct store_file_keys keys;
-        snapshot_inbox_sweep(task, store->inbox, true); /* Kept files are not re-encrypted. */
+        snapshot_inbox_sweep(task, store->copies.inbox,
+                             true); /* Kept files are not re-encrypted. */
         store_visit_tablets(task, store, reencrypt_tablet, &r);
         lsm_reencrypt_finish(task, store->lsm);
         if (r.failure.code &&

@@ -12,7 +12,7 @@ void store_regions_publish(struct store *store)
         return;
     for (uint32_t node = 1; node <= id->n_nodes; node++)
         node_set_store(&store->peers[node].region, region_members(id, id->nodes[node - 1].region));
-    atomic_store(&store->has_regions, !node_set_is_empty(region_find_labeled(id)));
+    atomic_store(&store->membership.has_regions, !node_set_is_empty(region_find_labeled(id)));
     for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= store->n_routes; group++) {
         struct store_route_entry *route = &store->routes[group - 1];
         atomic_store(&route->tablespace, record->slots[record->slot_of[group]].tablespace);
@@ -24,7 +24,7 @@ void store_regions_publish(struct store *store)
 
 bool store_has_regions(const struct store *store)
 {
-    return atomic_load(&store->has_regions);
+    return atomic_load(&store->membership.has_regions);
 }
 
 struct node_set store_region_nodes(const struct store *store, uint32_t node)

@@ -34,10 +34,10 @@ struct pinned_tablets {
 static void pin_tablets(struct task *task, void *arg)
 {
     struct pinned_tablets *s = arg;
-    s->tablets = mem_alloc((s->group->n_tablets + 1) * sizeof(struct lsm_snapshot *));
-    for (size_t i = 0; i < s->group->n_tablets; i++)
-        if (lsm_file_bytes(s->group->tablets[i]->lsm))
-            s->tablets[s->n_tablets++] = lsm_snapshot_take(s->group->tablets[i]->lsm);
+    s->tablets = mem_alloc((s->group->tablets.count + 1) * sizeof(struct lsm_snapshot *));
+    for (size_t i = 0; i < s->group->tablets.count; i++)
+        if (lsm_file_bytes(s->group->tablets.items[i]->lsm))
+            s->tablets[s->n_tablets++] = lsm_snapshot_take(s->group->tablets.items[i]->lsm);
 }
 
 /* A scrub pass over the files that are due in the minutes (after, upto]. */

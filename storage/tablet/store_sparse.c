@@ -18,18 +18,18 @@ enum {
 
 bool store_is_sparse(const struct store *store)
 {
-    return atomic_load(&store->is_sparse);
+    return atomic_load(&store->sparse.is_on);
 }
 
 bool store_is_large(const struct store *store)
 {
     return store_is_sparse(store) &&
-           node_set_count(node_set_load(&store->known)) > STORE_VOTERS_MAX;
+           node_set_count(node_set_load(&store->membership.known)) > STORE_VOTERS_MAX;
 }
 
 struct node_set store_monitors(const struct store *store)
 {
-    return node_set_load(&store->monitors);
+    return node_set_load(&store->sparse.monitors);
 }
 
 static void shorten_life(struct store_peer *peer, uint64_t until_us)
@@ -50,8 +50,8 @@ void store_sparse_publish(struct store *store)
     /* The clock offset check compares with the monitors, and needs at least two others. */
     if (!is_sparse || node_set_count(monitors) < PLACE_REPLICAS)
         monitors = known;
-    node_set_store(&store->monitors, monitors);
-    atomic_store(&store->is_sparse, is_sparse);
+    node_set_store(&store->sparse.monitors, monitors);
+    atomic_store(&store->sparse.is_on, is_sparse);
     for (uint32_t node = 0; (node = node_set_next(id->roster.gone, node));)
         shorten_life(&store->peers[node], store_now_us(store) + SUPPORT_US);
 }
@@ -64,7 +64,7 @@ static void probe(struct store *store, struct node_set nodes, uint64_t answer_us
         struct store_peer *peer = &store->peers[node];
         shorten_life(peer, now_us + answer_us);
         peer->probed_at_us = now_us;
-        peer->ping_turn = store->live_turns;
+        peer->ping_turn = store->live.turn_count;
     }
 }
 
@@ -97,24 +97,25 @@ static bool has_news(struct store *store, struct node_set suspects)
 {
     enum { PRESSURE_STEP = 20 };
     struct store_peer *self = &store->peers[store->node];
-    uint32_t patience_ms = atomic_load(&store->patience_ms);
+    uint32_t patience_ms = atomic_load(&store->patience.own_ms);
     bool is_full = store_disk_is_full(store);
-    bool has_quorum = atomic_load(&store->quorum_until_us) > store_now_us(store);
+    bool has_quorum = atomic_load(&store->lease.until_us) > store_now_us(store);
     uint8_t pressure_step = atomic_load(&self->pressure) / PRESSURE_STEP;
-    bool is_news = pressure_step != store->told.pressure_step ||
+    bool is_news = pressure_step != store->sparse.told.pressure_step ||
                    !node_set_is_subset(suspects, self->suspects) ||
-                   patience_ms != store->told.patience_ms || is_full != store->told.is_full ||
-                   (store->told.had_quorum && !has_quorum);
-    store->told.patience_ms = patience_ms;
-    store->told.is_full = is_full;
-    store->told.pressure_step = pressure_step;
-    store->told.had_quorum = has_quorum;
+                   patience_ms != store->sparse.told.patience_ms ||
+                   is_full != store->sparse.told.is_full ||
+                   (store->sparse.told.had_quorum && !has_quorum);
+    store->sparse.told.patience_ms = patience_ms;
+    store->sparse.told.is_full = is_full;
+    store->sparse.told.pressure_step = pressure_step;
+    store->sparse.told.had_quorum = has_quorum;
     return is_news;
 }
 
 struct node_set store_sparse_turn(struct store *store, uint64_t now_us, bool is_late)
 {
-    struct node_set others = node_set_without(node_set_load(&store->known), store->node);
+    struct node_set others = node_set_without(node_set_load(&store->membership.known), store->node);
     struct node_set monitors = store_monitors(store), ordinary = node_set_minus(others, monitors);
     struct node_set suspects = NODE_SET_EMPTY, due = NODE_SET_EMPTY;
     /* After a pause of this node, the pings of the others are still waiting to be read. */
@@ -129,11 +130,11 @@ struct node_set store_sparse_turn(struct store *store, uint64_t now_us, bool is_
         struct store_peer *peer = &store->peers[node];
         if (!peer->was_alive || node_set_has(monitors, node))
             shorten_life(peer, now_us + SUPPORT_US);
-        if (is_sparse &&
-            (peer->alive_until_us > now_us + SUPPORT_US || store->live_turns < peer->ping_turn))
+        if (is_sparse && (peer->alive_until_us > now_us + SUPPORT_US ||
+                          store->live.turn_count < peer->ping_turn))
             continue;
         /* Pings to all peers leave in the same turn, which saves wake-ups. */
-        peer->ping_turn = (store->live_turns / STORE_SPARSE_TURNS + 1) * STORE_SPARSE_TURNS;
+        peer->ping_turn = (store->live.turn_count / STORE_SPARSE_TURNS + 1) * STORE_SPARSE_TURNS;
         node_set_add(&due, node);
     }
     return due;
@@ -146,7 +147,7 @@ bool store_sparse_pings_back(struct store *store, uint32_t node)
         !node_set_has(monitors, store->node))
         return false;
     /* Of two monitors, the lower one sets the pace. The other waits one more turn for it. */
-    store->peers[node].ping_turn = store->live_turns + STORE_SPARSE_TURNS + 1;
+    store->peers[node].ping_turn = store->live.turn_count + STORE_SPARSE_TURNS + 1;
     return true;
 }
 
@@ -170,5 +171,5 @@ uint64_t store_sparse_extension_us(const struct store *store, uint32_t node, uin
     /* A monitor that cannot hear the node would not notice its failure either. */
     if (is_suspect(store, node))
         return 0;
-    return (uint64_t)node_set_count(node_set_load(&store->known)) * ROTATION_US_PER_NODE;
+    return (uint64_t)node_set_count(node_set_load(&store->membership.known)) * ROTATION_US_PER_NODE;
 }

@@ -9,21 +9,21 @@
 
 static void report_fatal(struct core *core, struct core_msg *msg)
 {
-    struct store *store = container_of(msg, struct store, fatal_msg);
+    struct store *store = container_of(msg, struct store, fatal.msg);
     if (store->log)
-        log_event(store->log, LOG_ERROR, "store_failed", LOG_ERR(&store->fatal));
+        log_event(store->log, LOG_ERROR, "store_failed", LOG_ERR(&store->fatal.err));
     if (store->config.on_fatal)
-        store->config.on_fatal(store->config.fatal_arg, &store->fatal);
-    atomic_store(&store->fatal_posted, false);
+        store->config.on_fatal(store->config.fatal_arg, &store->fatal.err);
+    atomic_store(&store->fatal.is_posted, false);
 }
 
 void store_fail(struct store *store, const struct err *err)
 {
     if (atomic_exchange(&store->failed, true))
         return;
-    store->fatal = *err;
-    atomic_store(&store->fatal_posted, true);
-    core_post(store->runtime->cores[0], &store->fatal_msg, report_fatal);
+    store->fatal.err = *err;
+    atomic_store(&store->fatal.is_posted, true);
+    core_post(store->runtime->cores[0], &store->fatal.msg, report_fatal);
 }
 
 /* ---- the node ---- */
@@ -70,7 +70,7 @@ bool store_is_disk_full(const struct store *store)
 
 uint32_t store_data_group_count(const struct store *store)
 {
-    return atomic_load(&store->n_open_groups);
+    return atomic_load(&store->membership.open_group_count);
 }
 
 hlc_time store_read_limit_now(struct store *store)
@@ -124,13 +124,13 @@ bool store_is_fenced(const struct store *store, uint32_t group_id, uint32_t node
         return false;
     const struct store_route_entry *route = store_find(store, group_id);
     return route && atomic_load(&route->term_min) &&
-           node_set_has(node_set_load(&store->unaware), node) &&
+           node_set_has(node_set_load(&store->membership.unaware), node) &&
            !node_set_has(node_set_load(&route->holders), node);
 }
 
 bool store_has_recovered_group(const struct store *store)
 {
-    return atomic_load(&store->has_recovered_group);
+    return atomic_load(&store->membership.has_recovered_group);
 }
 
 bool store_route(const struct store *store, uint32_t group_id, struct store_route *route)
@@ -199,7 +199,7 @@ bool store_leads_roster(const struct store *store)
 
 uint32_t store_roster_version(const struct store *store)
 {
-    return atomic_load(&store->roster_version);
+    return atomic_load(&store->membership.version);
 }
 
 uint32_t store_level(const struct store *store)
@@ -209,22 +209,22 @@ uint32_t store_level(const struct store *store)
 
 struct node_set store_nodes(const struct store *store)
 {
-    return node_set_load(&store->known);
+    return node_set_load(&store->membership.known);
 }
 
 struct node_set store_nodes_serving(const struct store *store)
 {
-    return node_set_load(&store->serving);
+    return node_set_load(&store->membership.serving);
 }
 
 struct node_set store_nodes_counted(const struct store *store)
 {
-    return node_set_load(&store->counted);
+    return node_set_load(&store->membership.counted);
 }
 
 struct node_set store_nodes_leaving(const struct store *store)
 {
-    return node_set_load(&store->leaving);
+    return node_set_load(&store->membership.leaving);
 }
 
 uint32_t store_groups_moving(const struct store *store, uint32_t *held)

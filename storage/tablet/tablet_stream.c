@@ -70,7 +70,7 @@ int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct
 static int throttle(struct task *task, struct store *store, _Atomic mono_ns *booked_until,
                     size_t bytes, struct err *err)
 {
-    uint64_t rate = atomic_load(&store->copy_rate);
+    uint64_t rate = atomic_load(&store->copies.rate);
     mono_ns now = env_mono_ns(task->env), booked = atomic_load(booked_until), start;
     do
         start = rate && booked > now ? booked : now;
@@ -80,7 +80,7 @@ static int throttle(struct task *task, struct store *store, _Atomic mono_ns *boo
         now = env_mono_ns(task->env);
         if (now >= start)
             return 0;
-        if (atomic_load(&store->copy_rate) != rate) { /* The slots were made for the old limit. */
+        if (atomic_load(&store->copies.rate) != rate) { /* The slots were made for the old limit. */
             atomic_store(booked_until, now);
             return 0;
         }
@@ -114,7 +114,7 @@ static int send_file(struct task *task, struct rpc_stream *stream, struct store 
     for (uint64_t at = 0; !rc && got; at += got) {
         rc = lsm_file_read(task, files, file->number, at, piece, PIECE_BYTES, &got, err);
         if (!rc)
-            rc = throttle(task, store, &store->copies_sent_at, got, err);
+            rc = throttle(task, store, &store->copies.sent_at, got, err);
         if (!rc && got)
             rc = send_part(task, stream, PART_DATA, NULL, piece, got, err);
         if (!rc)
@@ -337,7 +337,7 @@ static int write_piece(struct task *task, struct tablets_in *in, const struct rp
     if (!in->incoming)
         return fail_malformed(err);
     snapshot_count(store, SNAPSHOT_RECEIVED, part->payload_len);
-    int rc = throttle(task, store, &store->copies_received_at, part->payload_len, err);
+    int rc = throttle(task, store, &store->copies.received_at, part->payload_len, err);
     return rc ? rc : lsm_incoming_write(task, in->incoming, part->payload, part->payload_len, err);
 }
 

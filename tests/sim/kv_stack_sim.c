@@ -19,6 +19,7 @@
 #include "storage/txn/kv_node.h"
 #include "tests/sim/env_sim.h"
 #include "tests/sim/kv_work.h"
+#include "tests/sim/store_invariants.h"
 
 enum { PORT = 26257, NODES = 3, DATA_GROUPS = 3 };
 
@@ -188,6 +189,7 @@ static void run_node(struct task *task, void *arg)
     w->set_up |= node->i == 0;
     bool checked = false, tidied = false;
     while (!node->fatal && !node->stop && !w->over) {
+        store_invariants_check(node->store);
         if (w->calm && node->i == 1 && kv_work_is_checked(w->work) && !w->tidy)
             w->tidy = true;
         if (w->tidy && !tidied) {

@@ -58,8 +58,8 @@ static bool begin_transfer(struct world *world, struct transfer *t)
     world->nodes[t->receiver].store = NULL;
     /* The leader shortens its log beyond what the receiver has. */
     const struct group *group = store_group(world->nodes[t->leader].store, 1);
-    raft_index needed = group->applied + 1;
-    for (int i = 0; i < WAIT_SECONDS && group->log_cut <= needed; i++)
+    raft_index needed = group->applied.index + 1;
+    for (int i = 0; i < WAIT_SECONDS && group->checkpoint.log_cut <= needed; i++)
         sim_run_for(world->sim, SIM_SECOND);
     world->is_idle = true;
     sim_run_for(world->sim, 2 * SIM_SECOND);

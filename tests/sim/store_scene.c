@@ -71,7 +71,7 @@ static void stall_log(struct world *world)
     sim_disk_stall(world->sim, world->injured, INJURY_MS * SIM_MS);
     if (!sim_run_until(world->sim, is_served_elsewhere, world, OUTRUN_MS * SIM_MS))
         world_violate(world, "stuck log: no write was acknowledged within %d ms", OUTRUN_MS);
-    if (store_group(world->nodes[world->injured].store, 1)->proposals)
+    if (store_group(world->nodes[world->injured].store, 1)->proposals.head)
         world_violate(world, "stuck log: proposers go on waiting for it");
     if (!sim_run_until(world->sim, is_taken_for_dead, world, GRAY_MS * SIM_MS))
         world_violate(world, "a node whose log is stuck goes on answering heartbeats");

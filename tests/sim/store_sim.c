@@ -9,6 +9,7 @@
 #include "base/rpc/rpc.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/place.h"
+#include "tests/sim/store_invariants.h"
 #include "tests/sim/store_sim_int.h"
 
 enum { PORT = 26257 };
@@ -343,6 +344,7 @@ static void run_node(struct task *task, void *arg)
     node->store = server.store;
     start_clients(task, node);
     while (!node->fatal && !node->stop && world->phase != WORLD_DONE) {
+        store_invariants_check(server.store);
         if (world->phase == WORLD_VERIFY && !node->verified) {
             world_verify_node(task, node);
             node->verified = true;

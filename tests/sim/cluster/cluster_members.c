@@ -137,7 +137,7 @@ uint32_t members_settled(const struct store *store)
         for (uint32_t i = 0; i < route.n_replicas; i++)
             node_set_add(&holding, route.nodes[i]);
     }
-    holding = node_set_minus(holding, node_set_load(&store->nonvoting));
+    holding = node_set_minus(holding, node_set_load(&store->membership.nonvoting));
     bool settled = node_set_equal(store_nodes_serving(store), store_nodes(store)) &&
                    node_set_equal(store_nodes_counted(store), holding) &&
                    node_set_is_empty(store_nodes_leaving(store)) &&
@@ -158,7 +158,7 @@ uint32_t members_find_empty_voter(const struct store *store, uint64_t *filled_gr
         bool has_deleted_log = *filled_groups >> id & 1 && !status.last;
         if (has_deleted_log && status.quarantine == RAFT_HEALTHY)
             return id;
-        if (group->applied)
+        if (group->applied.index)
             *filled_groups |= UINT64_C(1) << id;
     }
     return 0;
@@ -191,7 +191,8 @@ bool members_follow_policy(const struct store *store)
         const struct store_route_entry *route = store_find(store, group);
         if (id->roster.tablespaces.slot_of[group] != 1)
             continue;
-        if (store_route_has(route, id->node_id) ? !route->group->applied : route->group->n_tablets)
+        if (store_route_has(route, id->node_id) ? !route->group->applied.index
+                                                : route->group->tablets.count)
             return false;
         if (atomic_load(&route->leads) && !node_set_has(first, id->node_id) && !is_drained)
             return false;
@@ -209,7 +210,7 @@ bool members_have_share(const struct store *store)
     for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + n_groups; group++) {
         if (node_set_has(store_group_holders(store, group), store_node_id(store)))
             copies++;
-        else if (store_find(store, group)->group->n_tablets)
+        else if (store_find(store, group)->group->tablets.count)
             return false;
     }
     if (store->dir->identity.nodes[store_node_id(store) - 1].zone[0])

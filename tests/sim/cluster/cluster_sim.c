@@ -19,6 +19,7 @@
 #include "tests/sim/cluster/cluster_members.h"
 #include "tests/sim/cluster/cluster_work.h"
 #include "tests/sim/cluster/cluster_world.h"
+#include "tests/sim/store_invariants.h"
 
 enum { SLOW_DISK_FACTOR = 200, STALL_MS = 4000, GAP_MS_MAX = 1500 };
 
@@ -598,6 +599,16 @@ static void prepare(struct world *w)
     }
 }
 
+static void check_stores(struct sim *sim, void *arg)
+{
+    enum { PERIOD_MS = 37 }; /* The checks must not keep step with the heartbeats. */
+    struct world *w = arg;
+    for (const struct machine *m = w->machines; m < w->machines + w->n; m++)
+        if (m->ready && sim_node_state(sim, m->i) == SIM_UP && !m->node->sql.stopping)
+            store_invariants_check(m->node->store);
+    sim_after(sim, PERIOD_MS * SIM_MS, check_stores, w);
+}
+
 struct world *world_create(const struct cluster_config *config, struct cluster_result *result)
 {
     struct world *w = calloc(1, sizeof *w);
@@ -623,6 +634,7 @@ struct world *world_create(const struct cluster_config *config, struct cluster_r
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
+    check_stores(w->sim, w);
     return w;
 }
 

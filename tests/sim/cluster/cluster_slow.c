@@ -118,15 +118,18 @@ static void check_backlog(struct forward_scene *f)
     struct group *follower = find_replica(f->origin, PLACE_DATA_GROUP_FIRST);
     uint64_t limit =
         (4 * (uint64_t)OPTIMIZATION(follower_backlog_bytes)) + (UINT64_C(2) * GROUP_INFLIGHT_BYTES);
-    follower->applying = true;
+    follower->large.is_running = true;
+    follower->busy++;
     for (uint64_t bytes = 0; bytes < 2 * limit; bytes += MB / 2)
         forward_scene_must(f, &f->near, "INSERT INTO heap VALUES (repeat('x', 500000))");
     forward_scene_pause(f, 10 * SIM_SECOND);
-    expect_at_most(f, "unapplied bytes", follower->queue_bytes, limit);
-    follower->applying = false;
-    raft_index applied = find_replica(f->leader, PLACE_DATA_GROUP_FIRST)->applied;
+    expect_at_most(f, "unapplied bytes", follower->queue.bytes, limit);
+    follower->large.is_running = false;
+    follower->busy--;
+    store_mark(follower->sc, follower);
+    raft_index applied = find_replica(f->leader, PLACE_DATA_GROUP_FIRST)->applied.index;
     forward_scene_pause(f, 5 * SIM_SECOND);
-    expect_at_most(f, "entries to catch up with", applied, follower->applied);
+    expect_at_most(f, "entries to catch up with", applied, follower->applied.index);
 }
 
 static void check_distance(struct forward_scene *f, uint64_t round_trip_ms, const char *reshard)

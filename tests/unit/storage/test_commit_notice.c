@@ -236,7 +236,7 @@ static bool release_without_anchor(struct task *task, struct fixture *f)
 static void check_abort_after_release(struct task *task, struct fixture *f)
 {
     for (int i = 0; i < NODES_MAX; i++)
-        atomic_store(&f->cluster.nodes[i].store->has_recovered_group, true);
+        atomic_store(&f->cluster.nodes[i].store->membership.has_recovered_group, true);
     for (bool is_released = false; !is_released;) {
         is_released = release_without_anchor(task, f);
         while (find_leader(task, f)->locks.prepared_count)

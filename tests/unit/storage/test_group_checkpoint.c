@@ -35,22 +35,22 @@ static void sent_body(struct task *task, void *arg)
         rt_ok(task_sleep(task, 10 * MS, &err), &err);
     g->store->config.log_retain_bytes = RETAIN_BYTES;
     /* While a snapshot is in transit, every checkpoint must retain the entries after it. */
-    struct group_sent sent = {(raft_replica_id)away + 1, g->complete};
-    g->sent[0] = sent;
+    struct group_sent sent = {(raft_replica_id)away + 1, g->applied.complete};
+    g->retention.sent[0] = sent;
     write_and_save(task, &c, g, 1);
-    rt_check(g->sent[0].to == sent.to);
+    rt_check(g->retention.sent[0].to == sent.to);
     write_and_save(task, &c, g, 64);
-    rt_check(g->log_cut <= sent.index);
+    rt_check(g->checkpoint.log_cut <= sent.index);
     /* If the log was already truncated past a lost snapshot, no entries are retained for it. */
-    g->sent[0].to = 0;
+    g->retention.sent[0].to = 0;
     write_and_save(task, &c, g, 1);
-    raft_index cut = g->log_cut;
+    raft_index cut = g->checkpoint.log_cut;
     rt_check(cut > sent.index);
-    g->sent[0] = sent;
+    g->retention.sent[0] = sent;
     write_and_save(task, &c, g, 64);
-    rt_check(g->log_cut > cut);
+    rt_check(g->checkpoint.log_cut > cut);
     /* Nothing is retained for an absent replica that needs a snapshot anyway. */
-    rt_check(g->log_cut == g->checkpoint);
+    rt_check(g->checkpoint.log_cut == g->checkpoint.index);
     start_node(task, &c, away);
     check_equal(task, &c);
     stop_cluster(task, &c);
@@ -72,17 +72,17 @@ static void long_body(struct task *task, void *arg)
     int away = (int)(store_node_id(g->store) % 3);
     stop_node(task, &c, away);
     g = wait_leader(task, &c);
-    raft_index sent = g->complete;
+    raft_index sent = g->applied.complete;
     /* Any replica may become the leader on a busy machine. */
     for (int i = 0; i < c.n; i++)
         if (i != away)
-            store_group(c.nodes[i].store, GROUP)->sent[0] =
+            store_group(c.nodes[i].store, GROUP)->retention.sent[0] =
                 (struct group_sent){(raft_replica_id)away + 1, sent};
     for (int i = 0; i < 36; i++) {
         send_ballast(task, &c, g, 4 << 20);
         rt_ok(group_checkpoint(task, wait_leader(task, &c), NULL, &err), &err);
     }
-    rt_check(wal_is_long(g->store->wal) && g->log_cut <= sent);
+    rt_check(wal_is_long(g->store->wal) && g->checkpoint.log_cut <= sent);
     stop_cluster(task, &c);
 }
 
@@ -99,7 +99,7 @@ static void full_body(struct task *task, void *arg)
     struct group *g = wait_leader(task, &c);
     rt_check(set_register(task, &c, g, 1) == 1);
     /* Delay the group's writes as if the WAL were full. */
-    core_timer_start(g->sc->core, &g->write_timer, env_mono_ns(task->env) + 3600000 * MS);
+    core_timer_start(g->sc->core, &g->writes.timer, env_mono_ns(task->env) + 3600000 * MS);
     stop_node(task, &c, 0);
     start_node(task, &c, 0);
     rt_check(set_register(task, &c, wait_leader(task, &c), 1) == 2);

@@ -227,19 +227,19 @@ static void overtaken_body(struct task *task, void *arg)
     struct group *g = wait_leader(task, &c);
     start_node(task, &c, 0);
     struct group *late = store_group(c.nodes[0].store, GROUP);
-    late->applying = true; /* Block the apply loop so that the replica falls behind. */
+    late->large.is_running = true; /* Block the apply loop so that the replica falls behind. */
     rt_check(set_register(task, &c, g, 5) == 2);
-    struct lsm *lsm = late->tablets[0]->lsm;
+    struct lsm *lsm = late->tablets.items[0]->lsm;
     read_files(task, lsm);
     while (!lsm->compacting)
         rt_ok(task_sleep(task, 10 * MS, &err), &err);
-    late->installing = true;
-    late->applying = false;
+    late->snapshot.is_installing = true;
+    late->large.is_running = false;
     while (lsm->compacting)
         rt_ok(task_sleep(task, 10 * MS, &err), &err);
-    late->installing = false;
+    late->snapshot.is_installing = false;
     /* A real snapshot installation may be waiting by now. */
-    wait_queue_wake_all(&late->checkpointed);
+    wait_queue_wake_all(&late->settled);
     rt_check(set_register(task, &c, wait_leader(task, &c), 5) == 3);
     while (lsm_is_damaged(lsm))
         rt_ok(task_sleep(task, 10 * MS, &err), &err);

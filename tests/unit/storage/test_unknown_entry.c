@@ -35,7 +35,7 @@ static void meet(struct task *task, uint8_t kind, uint16_t flags)
     struct node *n = &c.nodes[0];
     struct group *group = wait_until_it_leads(task, n);
     n->fatal = "is unknown to this version of Cairn";
-    raft_index before = group->applied;
+    raft_index before = group->applied.index;
     make_entry(&entry, kind, flags);
     struct group_proposal p = {.bytes = entry.data, .size_bytes = entry.len};
     enum group_propose_result result;
@@ -43,15 +43,15 @@ static void meet(struct task *task, uint8_t kind, uint16_t flags)
     rt_ok(group_propose(task, group, p.bytes, p.size_bytes, 0, &result, &outcome, NULL, &err),
           &err);
     rt_check(result == GROUP_PROPOSE_ACCEPTED && outcome == GROUP_UNKNOWN);
-    rt_check(n->failed && group->applied >= before);
-    raft_index stands = group->applied;
+    rt_check(n->failed && group->applied.index >= before);
+    raft_index stands = group->applied.index;
     stop_node(task, &c, 0);
     n->failed = false;
     start_node(task, &c, 0);
     group = store_group(n->store, 2);
     while (!n->failed)
         rt_ok(task_sleep(task, MS, &err), &err);
-    rt_check(group->applied == stands);
+    rt_check(group->applied.index == stands);
     stop_cluster(task, &c);
     buf_done(&entry);
 }
