@@ -748,7 +748,10 @@ static int apply_to_support_call(struct binder *b, struct expr *e, const char *n
         take_operator(e, operators[i][0]);
         return wrap_args(b, e, collation, err);
     }
-    if (is_among(name, "bttextcmp bpcharcmp citext_cmp btarraycmp jsonb_cmp btrecordcmp "
+    bool compares_names =
+        is_among(name, "btnamecmp btnametextcmp bttextnamecmp") && !bind_must_keep_results(b);
+    if (compares_names ||
+        is_among(name, "bttextcmp bpcharcmp citext_cmp btarraycmp jsonb_cmp btrecordcmp "
                        "range_cmp multirange_cmp")) {
         e->func = FUNC_COLLATED_CMP;
         return wrap_args(b, e, collation, err);
@@ -875,6 +878,23 @@ static bool may_compare_by_icu(const struct binder *b, const struct expr *e, uin
     return collator_is_string(type) || collator_nested_is_string_array(type);
 }
 
+/* Makes a call such as texteq(a, b) the comparison that it implements, if collations matter. */
+static void recognize_comparison(struct binder *b, struct expr *e, const struct func_info *f,
+                                 uint32_t collation)
+{
+    static const char *const names[] = {"=", "<>", "<", "<=", ">", ">="};
+    if (e->op != EXPR_FUNC || e->oper || e->n_args != 2 || bind_must_keep_results(b))
+        return;
+    if (!may_compare_by_icu(b, e, collation) && !need_field_collations(b, e->args, 2))
+        return;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const struct oper_info *oper = oper_exact(names[i], f->args[0], f->args[1]);
+        if (oper && oper->func == e->func)
+            e->oper = oper->oid;
+    }
+}
+
 /* Rewrites the node `e` if its result depends on a collation. `in` is the merged collation of its
  * arguments. */
 static int apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
@@ -883,6 +903,9 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
     bool equates = e->op == EXPR_NULLIF || e->op == EXPR_DISTINCT || e->op == EXPR_IN;
     bool calls = e->op == EXPR_FUNC || e->op == EXPR_ANY_ARRAY || e->op == EXPR_SRF || e->agg;
     const struct func_info *f = calls ? func_info(e->func) : NULL;
+    if (f)
+        recognize_comparison(b, e, f, in.oid);
+
     enum use use = f && in.derivation > COLLATE_NONE ? use_of(f, e) : USE_NONE;
     if (e->agg && apply_to_aggregate(b, e, err))
         return err->code;
