@@ -15,6 +15,15 @@ struct key_change {
     const struct datum *new_key; /* It is NULL for a deleted row. */
 };
 
+/* A row as a cursor has read it. */
+struct key_origin {
+    uint32_t table_oid;
+    uint32_t read_seq;
+    bool is_encoded; /* `values` has the encoded key instead of the key's columns. */
+    uint32_t value_count;
+    const struct datum *values;
+};
+
 struct key_watch {
     void *ctx;
     bool (*wants_table)(void *ctx, uint32_t table_oid);

@@ -51,4 +51,18 @@ bool kv_may_have_other_writers(const struct kv_txn *txn, const struct kv_schema 
 int kv_find_writers(struct task *task, struct kv_txn *txn, const struct kv_key_list *list,
                     struct arena *arena, struct err *err) MUST_CHECK;
 
+/* A row of a table, which had `key` in the snapshot `since`. */
+struct kv_followed_row {
+    const struct kv_schema *schema;
+    hlc_time since, until;
+    struct bytes_view key;
+    uint8_t result;       /* KV_ROW_OK, KV_ROW_MOVED or KV_ROW_GONE. */
+    struct datum *values; /* With KV_ROW_MOVED, a value for each column of the schema. */
+};
+
+/* Replaces the key with the one that other transactions had given the row by `until` (L13). It
+ * locks nothing. Before FOLLOW_KEY_LEVEL, the result is always KV_ROW_OK. */
+MUST_CHECK int kv_follow_key(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
+                             struct arena *arena, struct err *err);
+
 #endif

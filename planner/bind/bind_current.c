@@ -165,11 +165,22 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
                         : resolve_oper_name(b, "=", keys[i], kept, &of->node, &terms[i], err))
             return err->code;
     }
+    b->has_current_of = true;
     q->where = expr_and(b->arena, terms + 1, n - 1);
     return 0;
 }
 
-bool bind_is_current_of(const struct expr *term)
+static bool find_cursor_key(const struct expr *e, void *is_found, bool *stop)
 {
-    return term->n_args == 2 && term->args[1]->func == FUNC_CURSOR_KEY;
+    if (e->op == EXPR_FUNC && e->func == FUNC_CURSOR_KEY)
+        *stop = *(bool *)is_found = true;
+    return true;
+}
+
+bool bind_is_current_of(const struct binder *b, const struct expr *term)
+{
+    bool is_found = false;
+    if (b->has_current_of)
+        expr_walk(term, find_cursor_key, &is_found);
+    return is_found;
 }

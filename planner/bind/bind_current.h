@@ -21,7 +21,8 @@ void bind_cursor_keys(struct binder *b, struct query *q);
  * must already be bound. */
 int bind_current_of(struct binder *b, struct query *q, const struct ast_current_of *of,
                     struct err *err) MUST_CHECK;
-/* Returns whether `term` is one of the comparisons that bind_current_of makes. */
-bool bind_is_current_of(const struct expr *term);
+/* Returns whether `term` is one of the comparisons that bind_current_of makes. They are not checked
+ * again after a wait, because the cursor follows its row to a new key. */
+bool bind_is_current_of(const struct binder *b, const struct expr *term);
 
 #endif

@@ -80,6 +80,7 @@ struct binder {
                      struct expr **out, struct err *err);
     struct bind_nesting nesting;
     struct bind_xmin xmin;
+    bool has_current_of; /* PLAN_CURRENT_OF */
 };
 
 /* Is this the text that will be stored, not that of a view it reads? What a later reader would take

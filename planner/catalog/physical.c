@@ -5,6 +5,8 @@
 #include "base/encoding/key_bucket.h"
 #include "base/encoding/row.h"
 #include "planner/catalog/collation.h"
+#include "planner/plan/plan_op.h"
+#include "types/type/collator.h"
 #include "types/type/type.h"
 #include "types/type/type_module.h"
 
@@ -262,4 +264,29 @@ bool phys_column(const struct cat_relation *r, const struct cat_index *index, in
         if (pk->keys[i].attnum == attnum)
             return true;
     return false;
+}
+
+struct plan_key_part *phys_describe_part(const struct catalog_view *view,
+                                         const struct phys_part *part, struct arena *arena,
+                                         uint32_t *size_bytes)
+{
+    struct collator_stamp stamp = {.version = (uint32_t)part->sort_version,
+                                   .hash = (uint32_t)(part->sort_version >> 32)};
+    const char *rules =
+        part->collation ? collation_key_rules(view, part->collation, part->type, arena) : NULL;
+    size_t tail_bytes = rules ? sizeof stamp + strlen(rules) + 1 : 0;
+    *size_bytes = (uint32_t)(sizeof(struct plan_key_part) + tail_bytes);
+
+    struct plan_key_part *out = memset(arena_alloc(arena, *size_bytes), 0, *size_bytes);
+    *out = (struct plan_key_part){.type_oid = part->type,
+                                  .typmod = part->typmod,
+                                  .collation = part->collation,
+                                  .kind = part->kind,
+                                  .dec_scale = part->dec_scale,
+                                  .opaque = part->opaque,
+                                  .desc = part->desc,
+                                  .nulls_first = part->nulls_first};
+    if (rules)
+        memcpy(mempcpy(out + 1, &stamp, sizeof stamp), rules, tail_bytes - sizeof stamp);
+    return out;
 }

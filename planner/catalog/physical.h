@@ -40,6 +40,11 @@ struct phys_part {
  * array in arena. */
 uint32_t phys_key(const struct cat_relation *r, const struct cat_index *index, struct arena *arena,
                   struct phys_part **parts);
+/* Returns what the executor needs to encode a part. A part with sort keys is followed by its rules,
+ * which *size_bytes includes. */
+struct plan_key_part *phys_describe_part(const struct catalog_view *view,
+                                         const struct phys_part *part, struct arena *arena,
+                                         uint32_t *size_bytes);
 /* Leading parts that are the index's own columns. */
 uint32_t phys_unique_parts(const struct cat_relation *r, const struct cat_index *index);
 /* Fills a fresh schema (groups left NULL: kv_storage_create chooses). n_shards >= 1. */

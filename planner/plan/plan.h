@@ -94,6 +94,7 @@ enum plan_flags {
      * table or function of host.def other than nextval. */
     PLAN_PLAIN_INSERT = 128,
     PLAN_AVOIDS_LOCK_WAITS = 256, /* It has SKIP LOCKED or NOWAIT. */
+    PLAN_CURRENT_OF = 512,        /* It has WHERE CURRENT OF. */
 };
 
 /* What the time of an operator hangs on, and by how much the machine that has made a plan takes

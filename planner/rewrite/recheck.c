@@ -456,9 +456,12 @@ static bool may_change(const struct builder *b, const struct expr *e)
 
 static void add_term(struct builder *b, struct expr *term)
 {
-    /* A cursor follows the updates of its row. So does replication, which finds the rows of a table
-     * without a key by their ctid and must not lose a change. */
-    if (!bind_is_current_of(term) && !b->p->opt->is_replica)
+    if (bind_is_current_of(b->p->b, term))
+        return;
+
+    /* Replication finds the rows of a table without a key by their ctid, and must not lose a
+     * change. */
+    if (!b->p->opt->is_replica)
         term = rewrite(b, term, add_ctid_suffix);
     if (b->is_of_arm)
         term = make_case(b->p, b->is_of_arm, term, expr_const_bool(b->p->arena, true));

@@ -215,7 +215,7 @@ static int state_call(struct host_answer *a, enum host_func func, struct err *er
         a->out->u.f64 = notify_queue_usage(s->node);
         return 0;
     case HOST_CURSOR_KEY:
-        return s->above->cursor_key(s, a->args, a->arena, a->out, err);
+        return s->above->cursor_key(a->host, a->args, a->arena, a->out, err);
     case HOST_TXID_CURRENT_IF_ASSIGNED:
     case HOST_PG_CURRENT_XACT_ID_IF_ASSIGNED:
         if (session_has_txid(s))

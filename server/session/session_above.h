@@ -10,6 +10,7 @@ struct host_answer;
 struct routine_above;
 struct index_question;
 struct session;
+struct session_host;
 struct sql_node;
 struct utility_run;
 struct view;
@@ -25,7 +26,7 @@ struct session_above {
     /* Adds the rows of cairn_stat_plan_changes. */
     int (*add_plan_changes)(struct view *v, struct err *err);
     /* Returns a key of a cursor's current row for WHERE CURRENT OF (see portal_key_get). */
-    int (*cursor_key)(struct session *s, const struct datum *args, struct arena *arena,
+    int (*cursor_key)(struct session_host *host, const struct datum *args, struct arena *arena,
                       struct datum *out, struct err *err);
     /* The callbacks for functions, procedures and triggers (see routine/routine.h). */
     func_kernel call_routine;

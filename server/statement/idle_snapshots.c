@@ -1,5 +1,5 @@
 /* idle_snapshots.c: releases the snapshots of a transaction that waits for its client. */
-#include "server/query/portal/portal.h"
+#include "server/query/portal/portal_key.h"
 #include "server/statement/statement.h"
 #include "storage/kv_statement_snapshot.h"
 
@@ -7,7 +7,7 @@ static bool has_reading_portal(const struct session *s)
 {
     for (size_t i = 0; i < s->portals.entry_count; i++) {
         const struct portal *p = s->portals.entries[i].value;
-        if (p && p->exec && p->state != PORTAL_DONE)
+        if (p && ((p->exec && p->state != PORTAL_DONE) || portal_key_needs_snapshot(s, p)))
             return true;
     }
     return false;

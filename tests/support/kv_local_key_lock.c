@@ -46,3 +46,10 @@ int kv_find_writers(struct task *task, struct kv_txn *txn, const struct kv_key_l
     }
     return 0;
 }
+
+int kv_follow_key(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
+                  struct arena *arena, struct err *err)
+{
+    row->result = KV_ROW_OK;
+    return 0;
+}

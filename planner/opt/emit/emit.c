@@ -159,22 +159,6 @@ static int emit_sort_keys(struct planner *p, const struct pnode *child,
     return 0;
 }
 
-/* A part that holds sort keys has its rules behind it. */
-static plan_off emit_key_part(struct planner *p, const struct plan_key_part *k, uint64_t version)
-{
-    if (!k->collation)
-        return plan_put(&p->pb, k, sizeof *k);
-    struct collator_stamp stamp = {.version = (uint32_t)version, .hash = (uint32_t)(version >> 32)};
-    const char *rules = collation_key_rules(p->b->view, k->collation, k->type_oid, p->arena);
-    struct buf all = {0};
-    buf_put(&all, k, sizeof *k);
-    buf_put(&all, &stamp, sizeof stamp);
-    buf_put(&all, rules, strlen(rules) + 1);
-    plan_off at = plan_put(&p->pb, all.data, (uint32_t)all.len);
-    buf_done(&all);
-    return at;
-}
-
 struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
                                 const struct cat_index *index)
 {
@@ -182,19 +166,13 @@ struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
     uint32_t n = phys_key(r, index, p->arena, &parts),
              *items = arena_array(p->arena, uint32_t, n + 1);
     for (uint32_t i = 0; i < n; i++) {
-        struct plan_key_part k = {.type_oid = parts[i].type,
-                                  .typmod = parts[i].typmod,
-                                  .collation = parts[i].collation,
-                                  .kind = parts[i].kind,
-                                  .dec_scale = parts[i].dec_scale,
-                                  .opaque = parts[i].opaque,
-                                  .desc = parts[i].desc,
-                                  .nulls_first = parts[i].nulls_first};
+        uint32_t size_bytes;
+        struct plan_key_part *k = phys_describe_part(p->b->view, &parts[i], p->arena, &size_bytes);
         int32_t at = parts[i].attnum == CATALOG_ROWID ? (int32_t)row_width(r)
                      : parts[i].attnum                ? row_position(r, parts[i].attnum)
                                                       : (int32_t)(PLAN_EXPR_PART + parts[i].expr);
-        k.column = (uint16_t)at;
-        items[i] = emit_key_part(p, &k, parts[i].sort_version);
+        k->column = (uint16_t)at;
+        items[i] = plan_put(&p->pb, k, size_bytes);
     }
     return plan_put_list(&p->pb, items, n);
 }
@@ -960,7 +938,7 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
               (!dml || q->n_returning ? PLAN_RETURNS_ROWS : 0) |
               (p->is_volatile ? PLAN_VOLATILE : 0) | (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) |
               (p->b->avoids_lock_waits ? PLAN_AVOIDS_LOCK_WAITS : 0) |
-              p->b->first_lock * PLAN_FIRST_LOCK;
+              (p->b->has_current_of ? PLAN_CURRENT_OF : 0) | p->b->first_lock * PLAN_FIRST_LOCK;
     if (q->updates_settings) {
         h.command = PLAN_UPDATE;
         h.flags &= ~(uint32_t)PLAN_RETURNS_ROWS;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
+#include "planner/bind/bind_current.h"
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_fragment.h"
 #include "planner/opt/emit/portable.h"
@@ -398,10 +399,16 @@ struct recheck_emitter {
 int emit_recheck_terms(struct planner *p, const struct pnode *rows, struct expr *const *terms,
                        uint32_t count, plan_off *out, struct err *err)
 {
+    struct expr **kept = arena_array(p->arena, struct expr *, count + 1);
+    uint32_t kept_count = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!bind_is_current_of(p->b, terms[i]))
+            kept[kept_count++] = terms[i];
+
     struct plan_recheck step = {.action = PLAN_RECHECK_DROP};
-    if (count && emit_program(p, rows, NULL, terms, count, true, &step.program, err))
+    if (kept_count && emit_program(p, rows, NULL, kept, kept_count, true, &step.program, err))
         return err->code;
-    *out = count ? plan_put(&p->pb, &step, sizeof step) : 0;
+    *out = kept_count ? plan_put(&p->pb, &step, sizeof step) : 0;
     return 0;
 }
 

@@ -13,15 +13,6 @@ enum { KEY_HISTORY_RECENT = 4096 };
 
 struct key_history;
 
-/* A row as a cursor has read it. */
-struct key_origin {
-    uint32_t table_oid;
-    uint32_t read_seq;
-    bool is_encoded; /* `values` has the encoded key instead of the key's columns. */
-    uint32_t value_count;
-    const struct datum *values;
-};
-
 struct key_history *key_history_create(void);
 struct key_history *key_history_ref(struct key_history *history);
 void key_history_unref(struct key_history *history); /* Accepts NULL. */

@@ -433,6 +433,7 @@ static int plan_and_begin(struct task *task, struct session *s, struct portal *p
         if (!p->bound)
             portal_set_formats(p, &p->plan->shape, &format, 1);
         s->txn.ran_statement = true;
+        *defers &= !portal_key_compares_snapshots(s, p);
         if (portal_begin_reading(task, s, p, defers, err) ||
             portal_confirm_plan(task, s, p, *defers, &is_outdated, err))
             return err->code;

@@ -89,6 +89,9 @@ struct portal {
     const char *tag; /* of a command that has run */
     struct measurement measurement;
     struct key_history *key_history; /* The cursors of a transaction share it. It may be NULL. */
+    /* What other transactions had done to the key of `current` by `followed_ts`, or NULL. */
+    const struct key_change *foreign_change;
+    hlc_time followed_ts;
 };
 
 /* A portal named `name`, replacing the unnamed one; 42P03 when it exists. */

@@ -20,11 +20,16 @@ void portal_key_release(struct portal *p);
 void portal_key_watch(struct session *s, struct portal *p);
 /* Forgets the changes of keys from the savepoint `seq` on. */
 void portal_key_roll_back(struct session *s, uint32_t seq);
+/* Returns whether the portal is a cursor whose rows WHERE CURRENT OF follows from its snapshot,
+ * because other transactions can change their keys. */
+bool portal_key_needs_snapshot(const struct session *s, const struct portal *p);
+/* Returns whether the portal is or may use such a cursor. It must not defer its snapshot then. */
+bool portal_key_compares_snapshots(const struct session *s, const struct portal *p);
 /* Returns one key column of a cursor's current row in *out, allocated in the arena. `args` holds
  * the cursor's name, the table's OID and physical table ID, and the key column's number and type.
  * Fails with invalid_cursor_name (34000) or invalid_cursor_state (24000), or with object_in_use
  * (55006) if the table has been rewritten since the cursor read it. */
-int portal_key_get(struct session *s, const struct datum *args, struct arena *arena,
+int portal_key_get(struct session_host *host, const struct datum *args, struct arena *arena,
                    struct datum *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -279,3 +279,70 @@ int kv_find_writers(struct task *task, struct kv_txn *txn, const struct kv_key_l
     route_keys(&locking, 0);
     return send_requests(task, &locking, err);
 }
+
+/* Asks the leader of the row's key for one step, and advances row->since. */
+static int ask_for_move(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
+                        struct arena *arena, struct bytes_view *answer, struct err *err)
+{
+    uint32_t shard = row->schema->n_shards > 1
+                         ? kv_schema_shard_of(row->schema, view_data(&row->key), row->key.len)
+                         : 0;
+    struct buf body = {0};
+    buf_put_varint(&body, row->schema->id);
+    buf_put_varint(&body, row->schema->version);
+    buf_put(&body, (uint8_t[]){TXN_LOCK_FOLLOW, KV_WAIT, 0}, 3);
+    buf_put_varint(&body, shard);
+    buf_put_sized(&body, view_data(&row->key), row->key.len);
+    buf_put_le64(&body, row->until);
+    buf_put_u8(&body, row->result == KV_ROW_MOVED);
+
+    struct kv_part *part = kv_txn_part(txn, kv_group_of(txn->kv, row->schema, shard));
+    struct kv_read read = {.isolation = KV_READ_COMMITTED, .read_ts = row->since};
+    struct txn_result result = {0};
+    txn->retry = KV_RETRY_NONE;
+    int code = kv_txn_request(task, txn, part, TXN_OP_LOCK, 0, &body, &read, &result, err);
+    buf_done(&body);
+
+    struct buf_reader in = buf_reader_of(result.body.data, result.body.len);
+    size_t len = 0;
+    row->result = buf_take_u8(&in);
+    row->since = buf_take_le64(&in);
+    const uint8_t *bytes = buf_take_sized(&in, &len);
+    if (!code && in.bad)
+        code = err_set(err, ERR_PROTOCOL_VIOLATION, "response to a lock request is malformed");
+    if (!code)
+        *answer = view_copy(arena, bytes, (uint32_t)len);
+    buf_done(&result.body);
+    return code;
+}
+
+int kv_follow_key(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
+                  struct arena *arena, struct err *err)
+{
+    row->result = KV_ROW_OK;
+    if (!kv_may_have_other_writers(txn, row->schema) ||
+        store_level(txn->kv->store) < FOLLOW_KEY_LEVEL)
+        return 0;
+
+    struct bytes_view answer = {0};
+    bool has_moved = false;
+    for (;; has_moved = true, row->key = answer) {
+        if (task_check(task, err) || ask_for_move(task, txn, row, arena, &answer, err))
+            return err->code;
+        /* A move to the same key is one to another partition, which PostgreSQL does not follow. */
+        if (row->result == KV_ROW_MOVED && view_equal(&answer, &row->key))
+            row->result = KV_ROW_GONE;
+        if (row->result != KV_ROW_MOVED)
+            break;
+    }
+    if (!has_moved || row->result == KV_ROW_GONE)
+        return 0;
+
+    row->result = KV_ROW_MOVED;
+    row->values = arena_array(arena, struct datum, row->schema->n_columns);
+    if (!kv_schema_row_decode(row->schema, view_data(&row->key), row->key.len, view_data(&answer),
+                              answer.len, row->values, arena))
+        return err_set(err, ERR_DATA_CORRUPTED, "row of physical table %llu is malformed",
+                       (unsigned long long)row->schema->id);
+    return 0;
+}

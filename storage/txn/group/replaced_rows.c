@@ -53,6 +53,8 @@ void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
         else
             hashmap_put(&(*rows)->keys, arena_memdup(arena, name.data, name.len), name.len,
                         arena_memdup(arena, &row, sizeof row));
+    } else {
+        known->is_repeated |= known->seq != row.seq;
     }
     mem_budget_track(BUDGET_CONFLICTS, &(*rows)->map_bytes,
                      (*rows)->keys.entry_cap * (sizeof(struct hashmap_entry) + sizeof(uint32_t)));

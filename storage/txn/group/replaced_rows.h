@@ -26,6 +26,7 @@ struct replaced_row {
     uint32_t seq; /* The sequence number of the insert. */
     uint32_t moved_to_len;
     const uint8_t *moved_to; /* The new key of the old row, if an UPDATE moved it. */
+    bool is_repeated;        /* The transaction may have replaced the new row too. */
 };
 
 struct replaced_log {

@@ -426,7 +426,7 @@ static void note_reinsert(struct serving *s, const struct lock_row *row, struct 
     if (!deletion && s->txn->moved_rows)
         return; /* The deletion was spilled, and the row may live on under another key. */
     struct replaced_row replaced = {call->seq, deletion ? deletion->len : 0,
-                                    deletion ? deletion->data : NULL};
+                                    deletion ? deletion->data : NULL, false};
     s->txn->lasting_seq = call->seq;
     replaced_rows_add(&s->txn->replaced, key, replaced, call->voided, call->n_void);
 }
@@ -652,13 +652,13 @@ static bool is_table_younger(const struct serving *s)
 }
 
 /* L2. Finds out whether the row that the statement read has left its key, whatever has come there
- * since. If so, sets *ended, and `moved_to` is the row's new key or empty. `newest` is the
- * timestamp of the key's newest version. */
-static int find_row_end(struct serving *s, struct replaced_key key, hlc_time newest, bool *ended,
+ * since. If so, sets *ended and *ts, and `moved_to` is the row's new key or empty. At the call, *ts
+ * is the timestamp of the key's newest version. */
+static int find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts, bool *ended,
                         struct buf *moved_to, struct err *err)
 {
-    hlc_time read_ts = s->call->read_ts, end_ts = newest;
-    const struct replaced_row *replaced = replaced_log_find(&s->g->replaced, key, read_ts, &end_ts);
+    hlc_time read_ts = s->call->read_ts;
+    const struct replaced_row *replaced = replaced_log_find(&s->g->replaced, key, read_ts, ts);
     *ended = replaced != NULL;
     if (replaced)
         buf_put(moved_to, replaced->moved_to, replaced->moved_to_len);
@@ -666,7 +666,7 @@ static int find_row_end(struct serving *s, struct replaced_key key, hlc_time new
         return 0;
     uint64_t incarnation = s->txn->incarnation;
     raft_term term = s->g->term;
-    struct lsm_version_info info = {.ts = end_ts};
+    struct lsm_version_info info = {.ts = *ts};
     int code = 0;
     while (!code && s->result->status == TXN_OK && info.ts > read_ts) {
         struct lsm *lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
@@ -677,6 +677,7 @@ static int find_row_end(struct serving *s, struct replaced_key key, hlc_time new
         if (info.deleted && info.ts > read_ts &&
             (lsm = group_tablet(s->g->group, s->storage, s->lsm_shard))) {
             *ended = true;
+            *ts = info.ts;
             buf_reset(moved_to);
             code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, moved_to, err);
         }
@@ -774,7 +775,7 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
         return fail_concurrent(s, key, key_len, info.deleted, err);
     bool ended = false;
     if (s->call->flags & TXN_CALL_SAME_ROW && s->storage >= PLACE_SYSTEM_STORAGES)
-        code = find_row_end(s, (struct replaced_key){s->storage, key, key_len}, info.ts, &ended,
+        code = find_row_end(s, (struct replaced_key){s->storage, key, key_len}, &info.ts, &ended,
                             bytes, err);
     if (!code && !ended && s->result->status == TXN_OK)
         code = find_newest(s, key, key_len, &info, bytes, err);
@@ -814,6 +815,116 @@ static int find_writers(struct serving *s, struct buf_reader *in, struct err *er
     }
     return 0;
 }
+
+/* ---- following a row to its new key (L13) ---- */
+
+/* Waits for a transaction that may have committed a change of the key, and keeps no lock. */
+static int settle_key(struct serving *s, uint16_t shard, struct replaced_key key, struct err *err)
+{
+    struct txn_spill_lock spilled;
+    int code = need_tablet(s, shard, err);
+    if (!code && s->result->status == TXN_OK)
+        code = meet_spilled(s, shard, key.key, key.key_len, &spilled, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+
+    struct lock_row *row = lock_table_find(&s->g->locks, s->storage, shard, key.key, key.key_len);
+    if (!row)
+        return 0;
+    bool is_committing = false, is_fresh = false;
+    list_each(struct lock_holder, holder, &row->holders, row_link)
+    {
+        is_committing |= holder->mode == KV_LOCK_UPDATE && holder->txn->phase != LOCK_ACTIVE;
+    }
+    if (!is_committing)
+        return 0;
+
+    uint8_t own;
+    code = lock_row(s, shard, key.key, key.key_len, KV_LOCK_KEY_SHARE, &row, &is_fresh, &own, err);
+    if (row && is_fresh)
+        lock_release(&s->g->locks, s->txn, row);
+    return code;
+}
+
+/* Reads the committed version at `ts`. It finds none once the request has lost its leader. */
+static int read_version(struct serving *s, struct replaced_key key, hlc_time ts,
+                        struct lsm_version_info *info, struct buf *bytes, struct err *err)
+{
+    *info = (struct lsm_version_info){0};
+    struct lsm *lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+    if (!lsm || s->result->status != TXN_OK)
+        return 0;
+
+    uint64_t incarnation = s->txn->incarnation;
+    raft_term term = s->g->term;
+    int code = lsm_get(s->task, lsm, key.key, key.key_len, ts, info, bytes, err);
+    check_still_there(s, term, incarnation);
+    return code;
+}
+
+/* A commit stores one version of a key, so it cannot tell apart several rows that it put there. */
+static int check_single_arrival(struct serving *s, struct replaced_key key, struct err *err)
+{
+    hlc_time arrival_ts = s->call->read_ts, ts = 0;
+    const struct replaced_row *row = replaced_log_find(&s->g->replaced, key, arrival_ts - 1, &ts);
+    if (!row || ts != arrival_ts)
+        return 0;
+
+    struct lsm_version_info before = {0};
+    if (!row->is_repeated && read_version(s, key, arrival_ts - 1, &before, NULL, err))
+        return err->code;
+    if (s->result->status != TXN_OK || (before.found && !before.deleted))
+        return 0;
+    err_set(err, ERR_SERIALIZATION_FAILURE, "could not serialize access due to concurrent update");
+    return err_detail(err, "Another transaction gave the same primary key to the cursor's row and "
+                           "to another row in turn.");
+}
+
+static int follow_key(struct serving *s, struct buf_reader *in, struct buf *bytes, struct err *err)
+{
+    size_t key_len = 0;
+    uint16_t shard = (uint16_t)buf_take_varint(in);
+    struct replaced_key key = {.storage = s->storage, .key = buf_take_sized(in, &key_len)};
+    key.key_len = (uint32_t)key_len;
+    hlc_time since = s->call->read_ts, until = buf_take_le64(in);
+    bool has_arrived = buf_take_u8(in);
+    if (in->bad || s->result->status != TXN_OK)
+        return 0;
+
+    /* The commit that brought the row here may also have taken it away. */
+    struct lsm_version_info info = {0};
+    if (settle_key(s, shard, key, err) ||
+        (has_arrived &&
+         (check_single_arrival(s, key, err) || read_version(s, key, since, &info, NULL, err))))
+        return err->code;
+    until = info.deleted ? since : until;
+    if (read_version(s, key, until, &info, NULL, err))
+        return err->code;
+
+    bool is_newer = info.found && info.ts > since && s->result->status == TXN_OK, has_left = false;
+    hlc_time ts = info.ts;
+    if (is_newer && find_row_end(s, key, &ts, &has_left, bytes, err))
+        return err->code;
+    if (!has_left || ts > until) {
+        has_left = info.deleted && (is_newer || has_arrived);
+        ts = info.ts;
+        buf_reset(bytes);
+        if ((has_left || has_arrived) && read_version(s, key, until, &info, bytes, err))
+            return err->code;
+    }
+    if (s->result->status != TXN_OK)
+        return 0;
+    if (since < group_gc_threshold(s->g->group))
+        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
+
+    bool is_gone = has_left ? !bytes->len : has_arrived && !info.found;
+    buf_put_u8(&s->result->body, is_gone ? KV_ROW_GONE : has_left ? KV_ROW_MOVED : KV_ROW_OK);
+    buf_put_le64(&s->result->body, ts);
+    put_changed(s, bytes);
+    return 0;
+}
+
+/* ---- lock requests ---- */
 
 static uint8_t mark_wait(const struct serving *s, uint8_t mode, uint8_t answer)
 {
@@ -891,6 +1002,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     code = end_claims(&s, code, err);
     if (!code && call->flags & TXN_CALL_FINDS_WRITERS)
         code = find_writers(&s, &in, err);
+    if (!code && mode == TXN_LOCK_FOLLOW)
+        code = follow_key(&s, &in, &bytes, err);
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "lock request is malformed");
     buf_done(&bytes);
