@@ -3,7 +3,8 @@
  *   B_X, B_Y, B_R  the C types of arguments and result
  *   B_OP(x, y, r)  an expression that sets *r and is true when the row fails; false constantly for total kernels
  *   B_FAIL(x, y)   (only if it can fail) an expression that sets err and gives its code
- * Failure is gathered over the whole loop; only when there was one a second loop looks for the first row. */
+ * Failure is gathered over the whole loop; only when there was one a second loop looks for the
+ * first row. Like the other kernel templates, it undefines its parameters. */
 KERNEL(B_NAME)
 {
     const B_X *xs = call->args[0].data;
@@ -54,3 +55,8 @@ KERNEL(B_NAME)
     return 0;
 }
 #undef B_NAME
+#undef B_X
+#undef B_Y
+#undef B_R
+#undef B_OP
+#undef B_FAIL

@@ -35,3 +35,7 @@ KERNEL(U_NAME)
     return 0;
 }
 #undef U_NAME
+#undef U_X
+#undef U_R
+#undef U_OP
+#undef U_FAIL

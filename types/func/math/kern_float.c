@@ -39,284 +39,65 @@ static inline enum trouble check_quotient(double x, double y, double r)
     return r == 0 && x != 0 && !isinf(y) ? UNDERFLOW_ : FINE;
 }
 
-#define B_NAME float4pl
-#define B_X float
-#define B_Y float
-#define B_R float
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (float)(x) + (float)(y), check_sum((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_sum((double)(x), (double)(y), (double)((float)(x) + (float)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float4mi
-#define B_X float
-#define B_Y float
-#define B_R float
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (float)(x) - (float)(y), check_sum((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_sum((double)(x), (double)(y), (double)((float)(x) - (float)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float4mul
-#define B_X float
-#define B_Y float
-#define B_R float
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (float)(x) * (float)(y), check_product((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_product((double)(x), (double)(y), (double)((float)(x) * (float)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float4div
-#define B_X float
-#define B_Y float
-#define B_R float
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (float)(x) / (float)(y), check_quotient((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_quotient((double)(x), (double)(y), (double)((float)(x) / (float)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float8pl
-#define B_X double
-#define B_Y double
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) + (double)(y), check_sum((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_sum((double)(x), (double)(y), (double)((double)(x) + (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float8mi
-#define B_X double
-#define B_Y double
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) - (double)(y), check_sum((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_sum((double)(x), (double)(y), (double)((double)(x) - (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float8mul
-#define B_X double
-#define B_Y double
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) * (double)(y),                                                             \
-     check_product((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_product((double)(x), (double)(y), (double)((double)(x) * (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float8div
-#define B_X double
-#define B_Y double
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) / (double)(y),                                                             \
-     check_quotient((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_quotient((double)(x), (double)(y), (double)((double)(x) / (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float48pl
-#define B_X float
-#define B_Y double
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) + (double)(y), check_sum((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_sum((double)(x), (double)(y), (double)((double)(x) + (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float48mi
-#define B_X float
-#define B_Y double
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) - (double)(y), check_sum((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_sum((double)(x), (double)(y), (double)((double)(x) - (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float48mul
-#define B_X float
-#define B_Y double
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) * (double)(y),                                                             \
-     check_product((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_product((double)(x), (double)(y), (double)((double)(x) * (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float48div
-#define B_X float
-#define B_Y double
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) / (double)(y),                                                             \
-     check_quotient((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_quotient((double)(x), (double)(y), (double)((double)(x) / (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float84pl
-#define B_X double
-#define B_Y float
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) + (double)(y), check_sum((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_sum((double)(x), (double)(y), (double)((double)(x) + (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float84mi
-#define B_X double
-#define B_Y float
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) - (double)(y), check_sum((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_sum((double)(x), (double)(y), (double)((double)(x) - (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float84mul
-#define B_X double
-#define B_Y float
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) * (double)(y),                                                             \
-     check_product((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_product((double)(x), (double)(y), (double)((double)(x) * (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
-#define B_NAME float84div
-#define B_X double
-#define B_Y float
-#define B_R double
-#define B_OP(x, y, r)                                                                              \
-    (*(r) = (double)(x) / (double)(y),                                                             \
-     check_quotient((double)(x), (double)(y), (double)*(r)) != FINE)
-#define B_FAIL(x, y)                                                                               \
-    report(check_quotient((double)(x), (double)(y), (double)((double)(x) / (double)(y))), err)
-#include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
-#undef B_FAIL
+#define F_KERNEL(op) float4##op
+#define F_X float
+#define F_Y float
+#define F_R float
+#include "types/func/math/kern_float_tmpl.h"
+
+#define F_KERNEL(op) float48##op
+#define F_X float
+#define F_Y double
+#define F_R double
+#include "types/func/math/kern_float_tmpl.h"
+
+#define F_KERNEL(op) float84##op
+#define F_X double
+#define F_Y float
+#define F_R double
+#include "types/func/math/kern_float_tmpl.h"
+
+#define F_KERNEL(op) float8##op
+#define F_X double
+#define F_Y double
+#define F_R double
+#include "types/func/math/kern_float_tmpl.h"
+
 #define U_NAME float4um
 #define U_X float
 #define U_R float
 #define U_OP(x, r) (*(r) = -(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME float4up
 #define U_X float
 #define U_R float
 #define U_OP(x, r) (*(r) = (x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME float4abs
 #define U_X float
 #define U_R float
 #define U_OP(x, r) (*(r) = fabsf(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME float8um
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = -(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME float8up
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = (x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME float8abs
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = fabs(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
 
 /* Casts: to integers by rounding to even, refused outside the type. */
 #define U_NAME ftod
@@ -324,9 +105,6 @@ static inline enum trouble check_quotient(double x, double y, double r)
 #define U_R double
 #define U_OP(x, r) (*(r) = (double)(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
 
 static inline enum trouble check_narrow(double x, float r)
 {
@@ -340,10 +118,7 @@ static inline enum trouble check_narrow(double x, float r)
 #define U_OP(x, r) (*(r) = (float)(x), check_narrow(x, *(r)) != FINE)
 #define U_FAIL(x) report(check_narrow(x, (float)(x)), err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME ftoi2
 #define U_X float
 #define U_R int16_t
@@ -351,10 +126,7 @@ static inline enum trouble check_narrow(double x, float r)
     (!(rintf(x) >= -32768.0 && rintf(x) < 32768.0) ? 1u : (*(r) = (int16_t)rintf(x), 0u))
 #define U_FAIL(x) err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "smallint out of range")
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME ftoi4
 #define U_X float
 #define U_R int32_t
@@ -362,10 +134,7 @@ static inline enum trouble check_narrow(double x, float r)
     (!(rintf(x) >= -2147483648.0 && rintf(x) < 2147483648.0) ? 1u : (*(r) = (int32_t)rintf(x), 0u))
 #define U_FAIL(x) err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "integer out of range")
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME ftoi8
 #define U_X float
 #define U_R int64_t
@@ -375,10 +144,7 @@ static inline enum trouble check_narrow(double x, float r)
          : (*(r) = (int64_t)rintf(x), 0u))
 #define U_FAIL(x) err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "bigint out of range")
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dtoi2
 #define U_X double
 #define U_R int16_t
@@ -386,10 +152,7 @@ static inline enum trouble check_narrow(double x, float r)
     (!(rint(x) >= -32768.0 && rint(x) < 32768.0) ? 1u : (*(r) = (int16_t)rint(x), 0u))
 #define U_FAIL(x) err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "smallint out of range")
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dtoi4
 #define U_X double
 #define U_R int32_t
@@ -397,10 +160,7 @@ static inline enum trouble check_narrow(double x, float r)
     (!(rint(x) >= -2147483648.0 && rint(x) < 2147483648.0) ? 1u : (*(r) = (int32_t)rint(x), 0u))
 #define U_FAIL(x) err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "integer out of range")
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dtoi8
 #define U_X double
 #define U_R int64_t
@@ -410,10 +170,6 @@ static inline enum trouble check_narrow(double x, float r)
          : (*(r) = (int64_t)rint(x), 0u))
 #define U_FAIL(x) err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "bigint out of range")
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
 
 /* Rounding and sign. */
 #define U_NAME dceil
@@ -421,49 +177,36 @@ static inline enum trouble check_narrow(double x, float r)
 #define U_R double
 #define U_OP(x, r) (*(r) = ceil(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dfloor
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = floor(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dround
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = rint(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dtrunc
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = trunc(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dsign
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = (double)(((x) > 0) - ((x) < 0)), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dcbrt
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = cbrt(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
 
 static int negative_root(struct err *err)
 {
@@ -476,10 +219,6 @@ static int negative_root(struct err *err)
 #define U_OP(x, r) ((x) < 0 ? 1u : (*(r) = sqrt(x), 0u))
 #define U_FAIL(x) negative_root(err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
 
 static int bad_log(double x, struct err *err)
 {
@@ -493,20 +232,13 @@ static int bad_log(double x, struct err *err)
 #define U_OP(x, r) ((x) <= 0 ? 1u : (*(r) = log(x), 0u))
 #define U_FAIL(x) bad_log(x, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dlog10
 #define U_X double
 #define U_R double
 #define U_OP(x, r) ((x) <= 0 ? 1u : (*(r) = log10(x), 0u))
 #define U_FAIL(x) bad_log(x, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
 
 static inline enum trouble check_exp(double x, double r)
 {
@@ -520,10 +252,6 @@ static inline enum trouble check_exp(double x, double r)
 #define U_OP(x, r) (*(r) = exp(x), check_exp(x, *(r)) != FINE)
 #define U_FAIL(x) report(check_exp(x, exp(x)), err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
 
 /* Circular functions have no value at infinity; inverse ones none beyond 1. */
 #define U_NAME dsin
@@ -532,130 +260,92 @@ static inline enum trouble check_exp(double x, double r)
 #define U_OP(x, r) (isinf(x) ? 1u : (*(r) = sin(x), 0u))
 #define U_FAIL(x) report(BAD_INPUT, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dcos
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (isinf(x) ? 1u : (*(r) = cos(x), 0u))
 #define U_FAIL(x) report(BAD_INPUT, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dtan
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (isinf(x) ? 1u : (*(r) = tan(x), 0u))
 #define U_FAIL(x) report(BAD_INPUT, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dcot
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (isinf(x) ? 1u : (*(r) = 1.0 / tan(x), 0u))
 #define U_FAIL(x) report(BAD_INPUT, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dasin
 #define U_X double
 #define U_R double
 #define U_OP(x, r) ((x) < -1 || (x) > 1 ? 1u : (*(r) = asin(x), 0u))
 #define U_FAIL(x) report(BAD_INPUT, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME dacos
 #define U_X double
 #define U_R double
 #define U_OP(x, r) ((x) < -1 || (x) > 1 ? 1u : (*(r) = acos(x), 0u))
 #define U_FAIL(x) report(BAD_INPUT, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME datan
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = atan(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define B_NAME datan2
 #define B_X double
 #define B_Y double
 #define B_R double
 #define B_OP(x, y, r) (*(r) = atan2(x, y), 0u)
 #include "types/func/kern_binary_tmpl.h"
-#undef B_OP
-#undef B_X
-#undef B_Y
-#undef B_R
+
 #define U_NAME dsinh
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = sinh(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dcosh
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = cosh(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dtanh
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = tanh(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dasinh
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = asinh(x), 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
+
 #define U_NAME dacosh
 #define U_X double
 #define U_R double
 #define U_OP(x, r) ((x) < 1 ? 1u : (*(r) = acosh(x), 0u))
 #define U_FAIL(x) report(BAD_INPUT, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME datanh
 #define U_X double
 #define U_R double
 #define U_OP(x, r) ((x) < -1 || (x) > 1 ? 1u : (*(r) = atanh(x), 0u))
 #define U_FAIL(x) report(BAD_INPUT, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
 
 static inline enum trouble check_degrees(double x, double r)
 {
@@ -667,18 +357,12 @@ static inline enum trouble check_degrees(double x, double r)
 #define U_OP(x, r) (*(r) = (x) / 0.0174532925199432957692, check_degrees(x, *(r)) != FINE)
 #define U_FAIL(x) report(OVERFLOW_, err)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
-#undef U_FAIL
+
 #define U_NAME radians
 #define U_X double
 #define U_R double
 #define U_OP(x, r) (*(r) = (x)*0.0174532925199432957692, 0u)
 #include "types/func/kern_unary_tmpl.h"
-#undef U_OP
-#undef U_X
-#undef U_R
 
 /* Powers, with PostgreSQL's treatment of NaN, zero and negative bases. */
 static int power(double x, double y, double *r, struct err *err)
