@@ -125,4 +125,28 @@ static inline int fail_row(struct func_call *call, uint32_t i, int code)
     return code;
 }
 
+/* Writes the result of one row into the empty buffer `text`, or calls out_null. */
+typedef int kern_text_writer(struct func_call *call, uint32_t row, struct buf *text,
+                             struct err *err);
+
+/* Runs a kernel whose results are built in a buffer. It stops at the first row that fails. */
+static inline int kern_write_texts(struct func_call *call, kern_text_writer *writer,
+                                   struct err *err)
+{
+    struct buf text = compute_buf();
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < call->n; i++) {
+        uint32_t row = call_row(call, i);
+        buf_reset(&text);
+        rc = writer(call, row, &text, err);
+        if (rc)
+            call->failed = i;
+        else
+            out_bytes(call, row, text.data, text.len);
+    }
+
+    buf_done(&text);
+    return rc;
+}
+
 #endif

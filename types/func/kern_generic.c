@@ -3,22 +3,15 @@
 #include "types/func/kern.h"
 #include "types/type/numeric/numeric.h"
 
+static int write_binary(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
+{
+    struct datum d = vec_datum(&call->args[0], row);
+    return type_send(call->env, call->arg_types[0], &d, text, err);
+}
+
 KERNEL(send)
 {
-    struct buf wire = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        struct datum d = vec_datum(&call->args[0], row);
-        buf_reset(&wire);
-        int rc = type_send(call->env, call->arg_types[0], &d, &wire, err);
-        if (rc) {
-            buf_done(&wire);
-            return fail_row(call, i, rc);
-        }
-        out_bytes(call, row, wire.data, wire.len);
-    }
-    buf_done(&wire);
-    return 0;
+    return kern_write_texts(call, write_binary, err);
 }
 
 static int pick_rows(struct func_call *call, int sign)

@@ -222,36 +222,24 @@ static int join_row(struct func_call *call, uint32_t row, const struct datum *nu
     return 0;
 }
 
-static int join_rows(struct func_call *call, struct err *err)
+static int write_joined(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
 {
-    struct buf text = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        struct datum null_text =
-            call->n_args > 2 ? vec_datum(&call->args[2], row) : datum_null(PHYS_BYTES);
-        if (arg_null(call, 0, row) || arg_null(call, 1, row)) {
-            out_null(call, row);
-            continue;
-        }
-        buf_reset(&text);
-        int rc = join_row(call, row, &null_text, &text, err);
-        if (rc) {
-            buf_done(&text);
-            return fail_row(call, i, rc);
-        }
-        out_bytes(call, row, text.data, text.len);
+    struct datum null_text =
+        call->n_args > 2 ? vec_datum(&call->args[2], row) : datum_null(PHYS_BYTES);
+    if (arg_null(call, 0, row) || arg_null(call, 1, row)) {
+        out_null(call, row);
+        return 0;
     }
-    buf_done(&text);
-    return 0;
+    return join_row(call, row, &null_text, text, err);
 }
 
 KERNEL(array_to_text)
 {
-    return join_rows(call, err);
+    return kern_write_texts(call, write_joined, err);
 }
 KERNEL(array_to_text_null)
 {
-    return join_rows(call, err);
+    return kern_write_texts(call, write_joined, err);
 }
 
 static void add_piece(struct array_builder *b, const uint8_t *p, size_t len,

@@ -305,20 +305,13 @@ static int strip_nulls(const struct bytes_view *v, bool in_arrays, struct buf *o
     return rc;
 }
 
+static int write_stripped(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
+{
+    bool in_arrays = call->n_args > 1 && arg_bool(call, 1, row);
+    return strip_nulls(arg_bytes(call, 0, row), in_arrays, text, err);
+}
+
 KERNEL(json_strip_nulls)
 {
-    struct buf text = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        buf_reset(&text);
-        bool in_arrays = call->n_args > 1 && arg_bool(call, 1, row);
-        int rc = strip_nulls(arg_bytes(call, 0, row), in_arrays, &text, err);
-        if (rc) {
-            buf_done(&text);
-            return fail_row(call, i, rc);
-        }
-        out_bytes(call, row, text.data, text.len);
-    }
-    buf_done(&text);
-    return 0;
+    return kern_write_texts(call, write_stripped, err);
 }

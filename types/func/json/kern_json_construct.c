@@ -54,21 +54,18 @@ static int construct(const struct func_call *call, uint32_t row, struct buf *tex
     return put_container(call, row, flags, text, err);
 }
 
+static int write_constructed(struct func_call *call, uint32_t row, struct buf *text,
+                             struct err *err)
+{
+    int rc = construct(call, row, text, err);
+    if (!rc && !text->len)
+        out_null(call, row);
+    return rc;
+}
+
 KERNEL(json_construct)
 {
-    struct buf text = compute_buf();
-    int rc = 0;
-    for (uint32_t i = 0; !rc && i < call->n; i++) {
-        rc = construct(call, call_row(call, i), &text, err);
-        if (rc)
-            call->failed = i;
-        else if (!text.len)
-            out_null(call, call_row(call, i));
-        else
-            out_bytes(call, call_row(call, i), text.data, text.len);
-    }
-    buf_done(&text);
-    return rc;
+    return kern_write_texts(call, write_constructed, err);
 }
 
 ROW_KERNEL(json_unique)

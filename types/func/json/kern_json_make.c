@@ -240,30 +240,13 @@ static int put_pairs(struct func_call *call, uint32_t row, struct buf *text, str
     return rc;
 }
 
-static int pair_rows(struct func_call *call, struct err *err)
-{
-    struct buf text = compute_buf();
-    int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        buf_reset(&text);
-        rc = put_pairs(call, row, &text, err);
-        if (rc)
-            call->failed = i;
-        else
-            out_bytes(call, row, text.data, text.len);
-    }
-    buf_done(&text);
-    return rc;
-}
-
 KERNEL(json_object)
 {
-    return pair_rows(call, err);
+    return kern_write_texts(call, put_pairs, err);
 }
 KERNEL(json_object_two_arg)
 {
-    return pair_rows(call, err);
+    return kern_write_texts(call, put_pairs, err);
 }
 
 static int pair_row(struct func_call *call, uint32_t row, struct jsonb_builder *b, struct err *err)

@@ -342,21 +342,14 @@ KERNEL(jsonb_typeof)
     return 0;
 }
 
+static int write_pretty(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
+{
+    return jsonb_out(arg_jsonb(call, 0, row), true, text, err);
+}
+
 KERNEL(jsonb_pretty)
 {
-    struct buf text = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        buf_reset(&text);
-        int rc = jsonb_out(arg_jsonb(call, 0, row), true, &text, err);
-        if (rc) {
-            buf_done(&text);
-            return fail_row(call, i, rc);
-        }
-        out_bytes(call, row, text.data, text.len);
-    }
-    buf_done(&text);
-    return 0;
+    return kern_write_texts(call, write_pretty, err);
 }
 
 /* ---- casts --------------------------------------------------------------------------------- */

@@ -75,30 +75,22 @@ static int put_cast_text(const struct func_call *call, uint32_t arg, uint32_t ro
 }
 
 /* text || any, any || text: strict */
-static int join_rows(struct func_call *call, struct err *err)
+static int write_joined(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
 {
-    struct buf text = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        buf_reset(&text);
-        int rc = put_cast_text(call, 0, row, &text, err);
-        if (rc == 0)
-            rc = put_cast_text(call, 1, row, &text, err);
-        if (rc == 0)
-            rc = type_check_size(text.len, err);
-        if (rc)
-            return finish(call, &text, i, rc);
-        out_bytes(call, row, text.data, text.len);
-    }
-    return finish(call, &text, 0, 0);
+    int rc = put_cast_text(call, 0, row, text, err);
+    if (rc == 0)
+        rc = put_cast_text(call, 1, row, text, err);
+    if (rc == 0)
+        rc = type_check_size(text->len, err);
+    return rc;
 }
 KERNEL(sql_2003)
 {
-    return join_rows(call, err);
+    return kern_write_texts(call, write_joined, err);
 }
 KERNEL(sql_2004)
 {
-    return join_rows(call, err);
+    return kern_write_texts(call, write_joined, err);
 }
 
 static int quote_any(struct func_call *call, struct err *err)
@@ -288,32 +280,23 @@ static int format_row(struct format *f, const struct bytes_view *pattern)
     return 0;
 }
 
-static int format_rows(struct func_call *call, struct err *err)
+static int write_formatted(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
 {
-    struct buf text = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        if (arg_null(call, 0, row)) {
-            out_null(call, row);
-            continue;
-        }
-        buf_reset(&text);
-        struct format f = {.call = call, .row = row, .next = 1, .out = &text, .err = err};
-        int rc = format_row(&f, arg_bytes(call, 0, row));
-        if (rc)
-            return finish(call, &text, i, rc);
-        out_bytes(call, row, text.data, text.len);
+    if (arg_null(call, 0, row)) {
+        out_null(call, row);
+        return 0;
     }
-    return finish(call, &text, 0, 0);
+    struct format f = {.call = call, .row = row, .next = 1, .out = text, .err = err};
+    return format_row(&f, arg_bytes(call, 0, row));
 }
 
 KERNEL(text_format)
 {
-    return format_rows(call, err);
+    return kern_write_texts(call, write_formatted, err);
 }
 KERNEL(text_format_nv)
 {
-    return format_rows(call, err);
+    return kern_write_texts(call, write_formatted, err);
 }
 
 /* ---- casts between strings ------------------------------------------------------------------- */

@@ -162,20 +162,13 @@ static int unescape(const uint8_t *p, const uint8_t *end, struct buf *out, struc
     return first ? bad_pair(err) : 0;
 }
 
+static int write_unescaped(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
+{
+    const struct bytes_view *v = arg_bytes(call, 0, row);
+    return unescape(view_data(v), view_data(v) + v->len, text, err);
+}
+
 KERNEL(unistr)
 {
-    struct buf text = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        const struct bytes_view *v = arg_bytes(call, 0, row);
-        buf_reset(&text);
-        int rc = unescape(view_data(v), view_data(v) + v->len, &text, err);
-        if (rc) {
-            buf_done(&text);
-            return fail_row(call, i, rc);
-        }
-        out_bytes(call, row, text.data, text.len);
-    }
-    buf_done(&text);
-    return 0;
+    return kern_write_texts(call, write_unescaped, err);
 }

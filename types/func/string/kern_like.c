@@ -361,28 +361,16 @@ static int rewrite_escape(const struct bytes_view *pattern, const struct bytes_v
     return 0;
 }
 
-static int escape_rows(struct func_call *call, struct err *err)
+static int write_escaped(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
 {
-    struct buf text = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        buf_reset(&text);
-        int rc = rewrite_escape(arg_bytes(call, 0, row), arg_bytes(call, 1, row), &text, err);
-        if (rc) {
-            buf_done(&text);
-            return fail_row(call, i, rc);
-        }
-        out_bytes(call, row, text.data, text.len);
-    }
-    buf_done(&text);
-    return 0;
+    return rewrite_escape(arg_bytes(call, 0, row), arg_bytes(call, 1, row), text, err);
 }
 
 KERNEL(like_escape)
 {
-    return escape_rows(call, err);
+    return kern_write_texts(call, write_escaped, err);
 }
 KERNEL(like_escape_bytea)
 {
-    return escape_rows(call, err);
+    return kern_write_texts(call, write_escaped, err);
 }

@@ -90,38 +90,26 @@ int regex_of_similar(const struct bytes_view *pattern, const struct bytes_view *
     return rc;
 }
 
-static int similar_rows(struct func_call *call, bool has_escape, struct err *err)
+static int write_regex(struct func_call *call, uint32_t row, struct buf *text, struct err *err)
 {
-    struct buf text = compute_buf();
-    for (uint32_t i = 0; i < call->n; i++) {
-        uint32_t row = call_row(call, i);
-        if (arg_null(call, 0, row)) {
-            out_null(call, row);
-            continue;
-        }
-        bool given = has_escape && !arg_null(call, 1, row);
-        buf_reset(&text);
-        int rc = regex_of_similar(arg_bytes(call, 0, row), given ? arg_bytes(call, 1, row) : NULL,
-                                  &text, err);
-        if (rc) {
-            buf_done(&text);
-            return fail_row(call, i, rc);
-        }
-        out_bytes(call, row, text.data, text.len);
+    if (arg_null(call, 0, row)) {
+        out_null(call, row);
+        return 0;
     }
-    buf_done(&text);
-    return 0;
+    bool given = call->n_args > 1 && !arg_null(call, 1, row);
+    return regex_of_similar(arg_bytes(call, 0, row), given ? arg_bytes(call, 1, row) : NULL, text,
+                            err);
 }
 
 KERNEL(similar_to_escape_1)
 {
-    return similar_rows(call, false, err);
+    return kern_write_texts(call, write_regex, err);
 }
 KERNEL(similar_to_escape_2)
 {
-    return similar_rows(call, true, err);
+    return kern_write_texts(call, write_regex, err);
 }
 KERNEL(similar_escape)
 {
-    return similar_rows(call, true, err);
+    return kern_write_texts(call, write_regex, err);
 }
