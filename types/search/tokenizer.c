@@ -270,31 +270,55 @@ static enum token_kind by_letters(uint32_t seen, enum token_kind ascii, enum tok
     return seen & DIGIT ? with_digits : seen == ASCII ? ascii : letters;
 }
 
+/* Tries the tokens that contain more than a word, in their order of precedence. The leading letters
+ * and digits stop at `end`, and `seen` has their classes. The result has no end if none matches. */
+static struct found read_structured(struct tokenizer *t, const uint8_t *end, uint32_t seen)
+{
+    bool continues = end < t->end && *end != ' ';
+    struct found f = {0};
+    if (form_is_digit(*t->at))
+        f = read_exponent(t, skip(t, t->at, DIGIT, ""));
+
+    bool may_be_address = *t->at < 0x80 && (continues || seen & (FOREIGN | MARK));
+    if (!f.end && may_be_address)
+        f = read_address(t);
+    if (f.end || !continues)
+        return f;
+
+    if (seen & DIGIT)
+        f = read_email(t, end);
+    else if (seen == ASCII && has_text(t, end, "://"))
+        f = (struct found){end + 3, TOKEN_PROTOCOL};
+    if (f.end)
+        return f;
+
+    /* After digits alone, a period belongs to a number. */
+    bool may_be_file = seen == DIGIT ? *end == '/' : seen == ASCII || seen & DIGIT;
+    return may_be_file ? read_file(t, end, true) : f;
+}
+
+/* Returns whether the text ends at `p`, or has a space there or after one ASCII character. */
+static bool is_word_break(const struct tokenizer *t, const uint8_t *p)
+{
+    if (p >= t->end || *p == ' ')
+        return true;
+    return *p < 0x80 && p + 1 < t->end && p[1] == ' ';
+}
+
 /* Reads a token that begins with a letter or a digit. */
 static struct found read_word(struct tokenizer *t)
 {
     uint32_t seen = 0;
     const uint8_t *end = read_letters(t, t->at, &seen);
-    bool continues = end < t->end && *end != ' ';
-    struct found f = {0};
-    /* Fast path for the common case of an ASCII word followed by a space, or by punctuation and a
-     * space. */
-    if (seen == ASCII && (!continues || (*end < 0x80 && end + 1 < t->end && end[1] == ' ')))
+    if (seen == ASCII && is_word_break(t, end))
         return (struct found){end, TOKEN_ASCII_WORD};
-    if (form_is_digit(*t->at))
-        f = read_exponent(t, skip(t, t->at, DIGIT, ""));
-    if (!f.end && (continues || seen & (FOREIGN | MARK)) && *t->at < 0x80)
-        f = read_address(t);
-    if (!f.end && continues && seen & DIGIT)
-        f = read_email(t, end);
-    if (!f.end && seen == ASCII && has_text(t, end, "://"))
-        f = (struct found){end + 3, TOKEN_PROTOCOL};
-    if (!f.end && continues && (seen == ASCII || seen & DIGIT) && (seen != DIGIT || *end == '/'))
-        f = read_file(t, end, true);
-    if (f.end)
-        return f;
+
+    struct found structured = read_structured(t, end, seen);
+    if (structured.end)
+        return structured;
     if (seen == DIGIT)
         return read_number(t, end, TOKEN_UNSIGNED);
+
     while (has_text(t, end, "-") && is_part(t, end + 1) && !compute_over(1)) {
         end = read_letters(t, end + 1, &seen);
         t->in_compound = true;
