@@ -14,7 +14,6 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
-#include "base/sort.h"
 #include "executor/exec_int.h"
 #include "executor/key_ranges.h"
 #include "executor/op/lookup_hash.h"
@@ -73,9 +72,8 @@ struct want {
     uint32_t len, row;
 };
 
-static int compare_wants(const void *a, const void *b, void *ctx)
+static int compare_wants(const struct want *x, const struct want *y)
 {
-    const struct want *x = a, *y = b;
     return key_compare(x->key, x->len, y->key, y->len);
 }
 
@@ -122,14 +120,10 @@ static int make_keys(struct lookup_op *l, const struct vec *values, struct want 
 static int sort_wants(struct want *wants, uint32_t n, struct err *err)
 {
     uint32_t sorted = 1;
-    while (sorted < n && compare_wants(&wants[sorted - 1], &wants[sorted], NULL) <= 0)
+    while (sorted < n && compare_wants(&wants[sorted - 1], &wants[sorted]) <= 0)
         sorted++;
     if (sorted >= n)
         return 0;
-    if (n < OPTIMIZATION(lookup_radix_keys)) {
-        sort_stable(wants, n, sizeof *wants, compare_wants, NULL, NULL);
-        return 0;
-    }
     struct arena scratch; /* One batch bounds its size. */
     arena_init(&scratch, NULL);
     const struct want *given = arena_memdup(&scratch, wants, n * sizeof *wants);
@@ -153,7 +147,7 @@ static struct kv_span *make_spans(struct lookup_op *l, struct want *wants, uint3
     bool point = l->n_keys == l->plan->key.n;
     *n_spans = 0;
     for (uint32_t i = 0; i < n; i++) {
-        if (i == 0 || compare_wants(&wants[i], &wants[i - 1], NULL) != 0) {
+        if (i == 0 || compare_wants(&wants[i], &wants[i - 1]) != 0) {
             struct kv_span *s = &spans[(*n_spans)++];
             *s = (struct kv_span){.start = wants[i].key, .start_len = wants[i].len, .point = point};
             if (!point) {
