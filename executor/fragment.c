@@ -56,14 +56,6 @@ int fragment_open(struct exec_plan *plan, struct exec_env env,
     return 0;
 }
 
-static int64_t read_key(const struct vec *keys, uint32_t row)
-{
-    if (keys->kind == PHYS_INT16)
-        return ((const int16_t *)keys->data)[row];
-    return keys->kind == PHYS_INT32 ? ((const int32_t *)keys->data)[row]
-                                    : ((const int64_t *)keys->data)[row];
-}
-
 /* A scan is free to ignore a filter. Applying all of it again makes the instance's rows independent
  * of that choice, so that a second run can skip the rows of the first one by their number. */
 static void apply_filter(const struct fragment_filter *filter, struct batch *b)
@@ -76,7 +68,7 @@ static void apply_filter(const struct fragment_filter *filter, struct batch *b)
     uint32_t kept = 0;
     for (uint32_t i = 0; i < batch_count(b); i++) {
         uint32_t row = batch_row(b, i);
-        int64_t key = keys->kind == filter->keys.kind ? read_key(keys, row) : filter->keys.min;
+        int64_t key = keys->kind == filter->keys.kind ? vec_integer(keys, row) : filter->keys.min;
         sel[kept] = (uint16_t)row;
         kept += !vec_is_null(keys, row) && key >= filter->keys.min && key <= filter->keys.max;
     }

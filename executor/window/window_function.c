@@ -11,14 +11,6 @@ static const struct vec *argument(const struct window_op *w, const struct window
     return index < call->plan->args.n ? &w->batch->cols[call->args[index]] : NULL;
 }
 
-static int64_t integer_at(const struct vec *v, uint32_t row)
-{
-    if (v->kind == PHYS_INT32)
-        return ((const int32_t *)v->data)[row];
-    return v->kind == PHYS_INT16 ? ((const int16_t *)v->data)[row]
-                                 : ((const int64_t *)v->data)[row];
-}
-
 /* ---- ranks ---- */
 
 static void compute_ranks(const struct window_op *w, struct window_call *call, int64_t *ranks)
@@ -68,7 +60,7 @@ static int compute_buckets(struct window_op *w, struct window_call *call, struct
             continue;
         }
         if (!call->rank)
-            call->bucket_count = integer_at(counts, i);
+            call->bucket_count = vec_integer(counts, i);
         if (call->bucket_count <= 0) {
             err_set(err, ERR_INVALID_ARGUMENT_FOR_NTILE,
                     "argument of ntile must be greater than zero");
@@ -95,7 +87,7 @@ static int find_shifted_rows(struct window_op *w, const struct window_call *call
     int64_t sign = call->plan->func_oid < WIN_LEAD ? -1 : 1, last = 0;
     int64_t missing = argument(w, call, 2) ? ROW_DEFAULT : ROW_NULL;
     for (uint32_t i = 0; i < w->count; i++) {
-        int64_t offset = !offsets ? 1 : vec_is_null(offsets, i) ? 0 : integer_at(offsets, i);
+        int64_t offset = !offsets ? 1 : vec_is_null(offsets, i) ? 0 : vec_integer(offsets, i);
         rows[i] = w->first + i + sign * offset;
         last = rows[i] > last ? rows[i] : last;
     }
@@ -135,7 +127,7 @@ static int find_frame_rows(struct window_op *w, struct window_call *call, int64_
     for (uint32_t i = 0; i < w->count; i++) {
         struct window_span spans[WINDOW_SPANS_MAX];
         uint32_t count = window_frame_spans(w, call, frames, i, spans);
-        int64_t nth = numbers ? integer_at(numbers, i) : 1;
+        int64_t nth = numbers ? vec_integer(numbers, i) : 1;
         if (numbers && vec_is_null(numbers, i)) {
             rows[i] = ROW_NULL;
         } else if (nth <= 0) {

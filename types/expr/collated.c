@@ -7,16 +7,11 @@
 
 enum { COLLATED = 12700, COLLATED_EQ = 12705, COLLATED_GE = 12710, COLLATED_COMPARE = 12732 };
 
-static bool is_text(uint32_t type)
-{
-    return type == TYPE_TEXT || type == TYPE_VARCHAR;
-}
-
 /* Returns the constant rules if `e` makes the key of a text, and otherwise NULL. */
 static struct expr *find_rules(const struct expr *e)
 {
     bool is_key = e->op == EXPR_FUNC && e->func == COLLATED && e->n_args == 2 &&
-                  is_text(e->args[0]->type) && e->args[1]->op == EXPR_CONST;
+                  type_is_text(e->args[0]->type) && e->args[1]->op == EXPR_CONST;
     return is_key ? e->args[1] : NULL;
 }
 
@@ -62,7 +57,7 @@ bool collated_is_column_key(const void *program, uint32_t *column, struct bytes_
     const struct program_const *constant = (const void *)((const char *)h + h->at_consts);
     const uint8_t *at = program_data(h) + constant->data;
     struct datum value;
-    if (text->reg != load->out || !is_text(text->type) ||
+    if (text->reg != load->out || !type_is_text(text->type) ||
         !program_take_datum(&at, program_data(h) + h->data_size, &value) || value.null)
         return false;
     *column = load->func;

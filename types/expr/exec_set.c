@@ -261,11 +261,6 @@ int exec_in(struct expr_exec *x, const struct program_instr *in)
 
 /* ---- arrays -------------------------------------------------------------------------------- */
 
-static bool is_int(uint32_t type)
-{
-    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
-}
-
 /* Is the function the equality that canonical values have (for ALL, its opposite)? Integers of
  * different widths have one, as their words are the same. */
 static bool is_equality(const struct func_info *f, bool all, uint32_t left, uint32_t elem)
@@ -273,7 +268,7 @@ static bool is_equality(const struct func_info *f, bool all, uint32_t left, uint
     const struct opclass_info *c = opclass_default(403, elem);
     if (!c || (f->flags & FUNC_FALLIBLE) || !(f->flags & FUNC_STRICT))
         return false;
-    bool ints = is_int(left) && is_int(elem);
+    bool ints = type_is_integer(left) && type_is_integer(elem);
     const struct oper_info *o = ints ? oper_exact("=", left, elem) : oper_info(c->eq);
     if (o && all)
         o = oper_info(o->negator);

@@ -41,23 +41,13 @@ static bool calls(const struct expr *e, const char *src)
     return f && f->src && strcmp(f->src, src) == 0;
 }
 
-static bool is_text(uint32_t type)
-{
-    return type == TYPE_TEXT || type == TYPE_VARCHAR;
-}
-
-static bool is_integer(uint32_t type)
-{
-    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
-}
-
 /* Returns true if `e` is text || text, or a concatenation of text with an integer or numeric. */
 static bool is_concat(const struct expr *e)
 {
     if (!calls(e, "sql_2003") && !calls(e, "sql_2004"))
         return calls(e, "textcat");
-    uint32_t other = e->args[is_text(e->args[0]->type)]->type;
-    return is_integer(other) || other == TYPE_NUMERIC;
+    uint32_t other = e->args[type_is_text(e->args[0]->type)]->type;
+    return type_is_integer(other) || other == TYPE_NUMERIC;
 }
 
 static bool reads_dimensions(const struct expr *e)
@@ -130,14 +120,14 @@ static scalar_step *step_of(const struct expr *e)
         return scalar_run_let;
     case EXPR_GREATEST:
     case EXPR_LEAST:
-        return is_integer(e->type) || e->type == TYPE_FLOAT8 ? scalar_run_extreme : NULL;
+        return type_is_integer(e->type) || e->type == TYPE_FLOAT8 ? scalar_run_extreme : NULL;
     case EXPR_SUBSCRIPT:
         for (uint32_t i = 1; i < e->n_args; i++)
             if (e->args[i]->type != TYPE_INT4)
                 return NULL;
         return e->sub || e->n_args > ARRAY_DIMS_MAX + 1 ? NULL : scalar_run_subscript;
     case EXPR_CAST_IO:
-        return is_integer(e->args[0]->type) && is_text(e->type) && e->typmod < 0
+        return type_is_integer(e->args[0]->type) && type_is_text(e->type) && e->typmod < 0
                    ? scalar_run_digits
                    : scalar_run_cast_io;
     case EXPR_COERCE_LENGTH:
@@ -223,7 +213,7 @@ static void add_parts(struct maker *m, struct expr *e, struct scalar_node *node)
         add_parts(m, e->args[1], node);
         return;
     }
-    if (node->args && !is_text(e->type)) {
+    if (node->args && !type_is_text(e->type)) {
         struct expr *text = expr_new(m->arena, EXPR_CAST_IO, TYPE_TEXT, -1, 1);
         text->args[0] = e;
         e = text;
@@ -404,7 +394,7 @@ struct expr *expr_appended(struct expr *e, struct arena *arena, uint32_t *param)
         first = &(*first)->args[0];
     }
     const struct expr *head = skip_relabels(*first);
-    if (first == &rest || head->op != EXPR_PARAM || !is_text(head->type))
+    if (first == &rest || head->op != EXPR_PARAM || !type_is_text(head->type))
         return NULL;
     struct datum nothing = datum_bytes("", 0);
     *param = head->index;

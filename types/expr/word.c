@@ -60,14 +60,9 @@ struct compiler {
     struct step steps[STEPS_MAX + 1]; /* The extra last slot absorbs steps beyond the limit. */
 };
 
-static bool is_integer(uint32_t type)
-{
-    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
-}
-
 static bool is_word(uint32_t type)
 {
-    return is_integer(type) || type == TYPE_BOOL || type == TYPE_FLOAT8;
+    return type_is_integer(type) || type == TYPE_BOOL || type == TYPE_FLOAT8;
 }
 
 static struct step *emit(struct compiler *c, enum op op)
@@ -187,7 +182,7 @@ static bool compile_call(struct compiler *c, const struct expr *e, uint32_t dept
 
 static bool compile_extreme(struct compiler *c, const struct expr *e, uint32_t depth)
 {
-    bool can = is_integer(e->type) && compile(c, e->args[0], depth);
+    bool can = type_is_integer(e->type) && compile(c, e->args[0], depth);
     for (uint32_t i = 1; can && i < e->n_args; i++)
         can = emit_with_right(c, e->op == EXPR_LEAST ? INT_LEAST : INT_GREATEST, e->args[i], depth);
     return can;

@@ -188,4 +188,13 @@ static inline uint32_t arg_at(const struct vec *v, uint32_t row)
     return v->form == VEC_CONST ? 0 : row;
 }
 
+/* Reads a flat vector of 16-, 32- or 64-bit integers. */
+static inline int64_t vec_integer(const struct vec *v, uint32_t row)
+{
+    if (v->kind == PHYS_INT64)
+        return ((const int64_t *)v->data)[row];
+    return v->kind == PHYS_INT32 ? ((const int32_t *)v->data)[row]
+                                 : ((const int16_t *)v->data)[row];
+}
+
 #endif

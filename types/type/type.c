@@ -288,14 +288,9 @@ bool type_is_tested(uint32_t oid, int32_t typmod, bool in_order)
     return (t->flags & TYPE_PHYS_ORDER) || (!in_order && (t->flags & TYPE_PHYS_EQUAL));
 }
 
-static bool is_integer(uint32_t oid)
-{
-    return oid == TYPE_INT2 || oid == TYPE_INT4 || oid == TYPE_INT8;
-}
-
 bool type_resize_integer(uint32_t from, const struct datum *value, uint32_t to, struct datum *out)
 {
-    if (!is_integer(from) || !is_integer(to))
+    if (!type_is_integer(from) || !type_is_integer(to))
         return false;
     int64_t i = from == TYPE_INT2 ? value->u.i16 : from == TYPE_INT4 ? value->u.i32 : value->u.i64;
     *out = (struct datum){.kind = type_info(to)->phys, .dec_scale = -1};
@@ -308,14 +303,10 @@ bool type_resize_integer(uint32_t from, const struct datum *value, uint32_t to, 
     return to == TYPE_INT8 || (to == TYPE_INT4 ? i == (int32_t)i : i == (int16_t)i);
 }
 
-static bool is_text(uint32_t oid)
-{
-    return oid == TYPE_TEXT || oid == TYPE_VARCHAR;
-}
-
 bool type_is_equal_alike(uint32_t a, uint32_t b)
 {
-    return a == b || (is_integer(a) && is_integer(b)) || (is_text(a) && is_text(b));
+    return a == b || (type_is_integer(a) && type_is_integer(b)) ||
+           (type_is_text(a) && type_is_text(b));
 }
 
 /* The type whose comparison operators the given type uses. */

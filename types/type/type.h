@@ -183,4 +183,14 @@ struct datum type_canon_datum(uint32_t oid, int32_t typmod, const struct datum *
 /* SQL comparison by the default btree operator class; neither null. */
 int type_compare(uint32_t oid, const struct datum *a, const struct datum *b);
 
+static inline bool type_is_integer(uint32_t type)
+{
+    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
+}
+
+static inline bool type_is_text(uint32_t type)
+{
+    return type == TYPE_TEXT || type == TYPE_VARCHAR;
+}
+
 #endif

@@ -10,11 +10,6 @@ static int overflow(struct err *err)
     return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "value out of range: overflow");
 }
 
-static int bad_state(struct err *err)
-{
-    return err_set(err, ERR_DATA_CORRUPTED, "malformed aggregate state");
-}
-
 static void put_f64(struct buf *out, double v)
 {
     uint64_t bits;
@@ -67,7 +62,7 @@ int agg_merge_fsum(const struct agg_call *call, void *state, const uint8_t *data
     double sum = take_f64(&r);
     int64_t n = buf_take_svarint(&r);
     if (r.bad)
-        return bad_state(err);
+        return agg_bad_state(err);
     if (n == 0)
         return 0;
     int rc = add_fsum(st, sum, err);
@@ -123,7 +118,7 @@ int agg_merge_f4sum(const struct agg_call *call, void *state, const uint8_t *dat
     double sum = take_f64(&r);
     int64_t n = buf_take_svarint(&r);
     if (r.bad)
-        return bad_state(err);
+        return agg_bad_state(err);
     if (n == 0)
         return 0;
     int rc = add_f4sum(st, (float)sum, err);
@@ -196,7 +191,7 @@ int agg_merge_fvar(const struct agg_call *call, void *state, const uint8_t *data
     b.sx = take_f64(&r);
     b.sxx = take_f64(&r);
     if (r.bad)
-        return bad_state(err);
+        return agg_bad_state(err);
     if (b.n == 0)
         return 0;
     if (st->n == 0) {
@@ -332,7 +327,7 @@ int agg_merge_regr(const struct agg_call *call, void *state, const uint8_t *data
     b.syy = take_f64(&r);
     b.sxy = take_f64(&r);
     if (r.bad)
-        return bad_state(err);
+        return agg_bad_state(err);
     if (b.n == 0)
         return 0;
     if (a->n == 0) {

@@ -30,14 +30,6 @@ static enum kernel kernel_of(const struct agg_call *call)
     return KERNEL_NONE;
 }
 
-static inline int64_t integer_at(const struct vec *v, uint32_t row)
-{
-    if (v->kind == PHYS_INT64)
-        return ((const int64_t *)v->data)[row];
-    return v->kind == PHYS_INT32 ? ((const int32_t *)v->data)[row]
-                                 : ((const int16_t *)v->data)[row];
-}
-
 static inline double float_at(const struct vec *v, uint32_t row)
 {
     return v->kind == PHYS_FLOAT64 ? ((const double *)v->data)[row]
@@ -66,7 +58,7 @@ bool agg_frames_accept(const struct agg_call *call, const struct vec *values)
         if (!(fabs(float_at(values, i)) < FLOAT_SAFE_MAX) && !vec_is_null(values, i))
             return false;
     for (uint32_t i = 0; values->dec_scale >= 0 && i < values->n; i++)
-        if (integer_at(values, i) == NUMERIC_DEC64_NAN)
+        if (vec_integer(values, i) == NUMERIC_DEC64_NAN)
             return false;
     return true;
 }
@@ -124,9 +116,9 @@ static int sum_exactly(const struct agg_call *call, const struct agg_frames *f, 
         if (is_repeated(f, i))
             continue;
         for (; to < f->to[i]; to++)
-            sum += vec_is_null(v, to) ? 0 : integer_at(v, to);
+            sum += vec_is_null(v, to) ? 0 : vec_integer(v, to);
         for (; from < f->from[i]; from++)
-            sum -= vec_is_null(v, from) ? 0 : integer_at(v, from);
+            sum -= vec_is_null(v, from) ? 0 : vec_integer(v, from);
         void *place = states[state_count++] = state;
         if (call->agg->final == agg_final_isum)
             *(struct agg_state_isum *)place =
@@ -214,7 +206,7 @@ static void find_extremes(const struct agg_call *call, const struct agg_frames *
     uint64_t flip = call->agg->final == agg_final_least ? UINT64_MAX : 0, tail_rank = 0;
     for (uint32_t row = 0; row < v->n; row++)
         ranks[row] = flip ^ (is_float(v) ? float_rank(float_at(v, row))
-                                         : (uint64_t)integer_at(v, row) ^ UINT64_C(1) << 63);
+                                         : (uint64_t)vec_integer(v, row) ^ UINT64_C(1) << 63);
     for (uint32_t i = 0, middle = 0, to = 0; i < f->count; i++) {
         if (f->from[i] >= middle) {
             uint64_t best_rank = tail_rank = 0;

@@ -223,4 +223,9 @@ static inline void *agg_state(uint8_t *const *states, uint32_t at, uint32_t i)
     return states[i] + at;
 }
 
+static inline int agg_bad_state(struct err *err)
+{
+    return err_set(err, ERR_DATA_CORRUPTED, "malformed aggregate state");
+}
+
 #endif

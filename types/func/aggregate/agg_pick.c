@@ -5,11 +5,6 @@
 #include "types/func/aggregate/agg_int.h"
 #include "types/type/array.h"
 
-static int bad_state(struct err *err)
-{
-    return err_set(err, ERR_DATA_CORRUPTED, "malformed aggregate state");
-}
-
 /* ---- min, max -------------------------------------------------------------------------------- */
 
 /* A value kept beyond its batch. Room grows by doubling: a maximum that every row raises must not
@@ -111,17 +106,17 @@ static int merge_pick(const struct agg_call *call, struct agg_state_greatest *st
 {
     struct buf_reader r = buf_reader_of(data, len);
     if (!buf_take_u8(&r))
-        return r.bad ? bad_state(err) : 0;
+        return r.bad ? agg_bad_state(err) : 0;
     struct datum d = {.kind = buf_take_u8(&r)};
     d.dec_scale = (int16_t)buf_take_le16(&r);
     if (r.bad || d.kind == 0 || d.kind >= PHYS_KIND_COUNT)
-        return bad_state(err);
+        return agg_bad_state(err);
     if (d.kind == PHYS_BYTES) {
         if (call->arg_types[0] == TYPE_NUMERIC && !numeric_valid(r.at, buf_reader_left(&r)))
-            return bad_state(err);
+            return agg_bad_state(err);
         d.u.bytes = view_of(r.at, (uint32_t)buf_reader_left(&r));
     } else if (buf_reader_left(&r) != phys_width[d.kind]) {
-        return bad_state(err);
+        return agg_bad_state(err);
     } else {
         memcpy(&d.u, r.at, phys_width[d.kind]);
     }
@@ -220,7 +215,7 @@ int agg_merge_boolean(const struct agg_call *call, void *state, const uint8_t *d
 {
     struct agg_state_boolean *st = state;
     if (len != 1)
-        return bad_state(err);
+        return agg_bad_state(err);
     st->has |= data[0] & 1;
     st->all &= data[0] >> 1 & 1;
     st->any |= data[0] >> 2 & 1;
@@ -267,20 +262,8 @@ static int add_bits(struct agg_state_bits *st, int64_t v)
     return 0;
 }
 
-static int64_t int_at(const struct vec *v, uint32_t row)
-{
-    switch ((enum phys_kind)v->kind) {
-    case PHYS_INT16:
-        return ((const int16_t *)v->data)[row];
-    case PHYS_INT32:
-        return ((const int32_t *)v->data)[row];
-    default:
-        return ((const int64_t *)v->data)[row];
-    }
-}
-
 #define G_FAMILY bits
-#define G_ADD(st, row) add_bits(st, int_at(v, row))
+#define G_ADD(st, row) add_bits(st, vec_integer(v, row))
 #include "types/func/aggregate/agg_step_tmpl.h"
 #undef G_FAMILY
 
@@ -302,7 +285,7 @@ int agg_merge_bits(const struct agg_call *call, void *state, const uint8_t *data
     st->and_ &= (int64_t)buf_take_le64(&r);
     st->or_ |= (int64_t)buf_take_le64(&r);
     st->xor_ ^= (int64_t)buf_take_le64(&r);
-    return r.bad ? bad_state(err) : 0;
+    return r.bad ? agg_bad_state(err) : 0;
 }
 
 static int final_bits(const struct agg_call *call, uint8_t *const *states, uint32_t at, uint32_t n,
@@ -389,7 +372,7 @@ int agg_merge_interval(const struct agg_call *call, void *state, const uint8_t *
     iv.days = (int32_t)buf_take_svarint(&r);
     iv.months = (int32_t)buf_take_svarint(&r);
     iv.is_infinite = buf_reader_left(&r) && buf_take_u8(&r);
-    return r.bad ? bad_state(err) : add_interval(state, &iv, n, err);
+    return r.bad ? agg_bad_state(err) : add_interval(state, &iv, n, err);
 }
 
 static int final_interval(uint8_t *const *states, uint32_t at, uint32_t n, bool mean,
@@ -517,7 +500,7 @@ int agg_merge_collect(const struct agg_call *call, void *state, const uint8_t *d
     struct buf_reader r = buf_reader_of(data, len);
     uint64_t n = buf_take_varint(&r), first = buf_take_varint(&r);
     if (r.bad || first > buf_reader_left(&r))
-        return bad_state(err);
+        return agg_bad_state(err);
     if (n == 0)
         return 0;
     if (st->n == 0)

@@ -47,18 +47,13 @@ void agg_serialise_count(const struct agg_call *call, const void *state, struct 
     buf_put_svarint(out, ((const struct agg_state_count *)state)->n);
 }
 
-static int bad_state(struct err *err)
-{
-    return err_set(err, ERR_DATA_CORRUPTED, "malformed aggregate state");
-}
-
 int agg_merge_count(const struct agg_call *call, void *state, const uint8_t *data, size_t len,
                     struct err *err)
 {
     struct buf_reader r = buf_reader_of(data, len);
     int64_t n = buf_take_svarint(&r);
     if (r.bad)
-        return bad_state(err);
+        return agg_bad_state(err);
     ((struct agg_state_count *)state)->n += n;
     return 0;
 }
@@ -118,7 +113,7 @@ int agg_merge_isum(const struct agg_call *call, void *state, const uint8_t *data
     struct buf_reader r = buf_reader_of(data, len);
     int64_t sum = buf_take_svarint(&r), n = buf_take_svarint(&r);
     if (r.bad)
-        return bad_state(err);
+        return agg_bad_state(err);
     st->sum = (int64_t)((uint64_t)st->sum + (uint64_t)sum);
     st->n += n;
     return 0;
@@ -338,7 +333,7 @@ static int take_nsum(struct agg_nsum *s, struct buf_reader *r, struct arena *are
     const uint8_t *wide = buf_take_sized(r, &len);
     if (r->bad || scale > 38 || scale_max > NUMERIC_DSCALE_MAX ||
         (len && !numeric_valid(wide, len)))
-        return bad_state(err);
+        return agg_bad_state(err);
     int64_t before = s->n;
     int rc = 0;
     if (n != 0)

@@ -7,19 +7,10 @@
 #include "types/type/numeric/numeric.h"
 #include "types/type/scalar/input_rules.h"
 
-static int timestamp_range(struct err *err)
-{
-    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "timestamp out of range");
-}
 static int date_range(struct err *err)
 {
     return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "date out of range");
 }
-static int interval_range(struct err *err)
-{
-    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "interval out of range");
-}
-
 static struct interval arg_interval(const struct func_call *call, uint32_t arg, uint32_t row)
 {
     return interval_load(arg_bytes(call, arg, row));
@@ -119,7 +110,7 @@ static int shift_point(struct func_call *call, enum point kind, uint32_t point_a
         if (kind != POINT_DATE)
             us = arg_i64(call, point_arg, row);
         if (rc == 0 && minus && !negate_interval(&iv))
-            rc = interval_range(err);
+            rc = interval_out_of_range(err);
         if (rc == 0)
             rc = datetime_add_interval(kind == POINT_INSTANT ? call->env->zone : NULL, us, &iv, &us,
                                        err);
@@ -243,7 +234,7 @@ static int out_infinite_difference(struct func_call *call, uint32_t row, int64_t
         return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "%s", refusal);
     struct interval difference = interval_infinity(a > b ? 1 : -1);
     out_interval(call, row, &difference);
-    return a == b ? interval_range(err) : 0;
+    return a == b ? interval_out_of_range(err) : 0;
 }
 
 KERNEL(timestamp_mi)
@@ -260,7 +251,7 @@ KERNEL(timestamp_mi)
             continue;
         }
         if (__builtin_sub_overflow(a, b, &iv.us))
-            return fail_row(call, i, interval_range(err));
+            return fail_row(call, i, interval_out_of_range(err));
         split_days(&iv);
         out_interval(call, row, &iv);
     }
@@ -362,7 +353,7 @@ static int join_date_time(struct func_call *call, uint32_t date_arg, struct err 
         if (rc == 0 && datetime_finite(us)) {
             us += arg_i64(call, 1 - date_arg, row);
             if (!datetime_in_range(us))
-                rc = timestamp_range(err);
+                rc = timestamp_out_of_range(err);
         }
         if (rc)
             return fail_row(call, i, rc);
@@ -388,7 +379,7 @@ KERNEL(sql_1176)
         uint32_t row = call_row(call, i);
         int64_t us = ((const int64_t *)call->out->data)[row];
         if (datetime_finite(us) && datetime_local_to_instant(call->env->zone, us, &us))
-            return fail_row(call, i, timestamp_range(err));
+            return fail_row(call, i, timestamp_out_of_range(err));
         out_i64(call, row, us);
     }
     return rc;
@@ -404,7 +395,7 @@ static int join_date_timetz(struct func_call *call, uint32_t date_arg, struct er
         if (rc == 0 && datetime_finite(us)) {
             us += t.us + t.zone * US_PER_SEC;
             if (!datetime_in_range(us))
-                rc = timestamp_range(err);
+                rc = timestamp_out_of_range(err);
         }
         if (rc)
             return fail_row(call, i, rc);
@@ -430,7 +421,7 @@ static int add_intervals(struct func_call *call, bool minus, struct err *err)
         uint32_t row = call_row(call, i);
         struct interval a = arg_interval(call, 0, row), b = arg_interval(call, 1, row);
         if (!interval_add(&a, &b, minus) || is_reserved(call, &a))
-            return fail_row(call, i, interval_range(err));
+            return fail_row(call, i, interval_out_of_range(err));
         out_interval(call, row, &a);
     }
     return 0;
@@ -451,7 +442,7 @@ KERNEL(interval_um)
         uint32_t row = call_row(call, i);
         struct interval iv = arg_interval(call, 0, row);
         if (!negate_interval(&iv) || is_reserved(call, &iv))
-            return fail_row(call, i, interval_range(err));
+            return fail_row(call, i, interval_out_of_range(err));
         out_interval(call, row, &iv);
     }
     return 0;
@@ -466,11 +457,11 @@ static int scale_interval(struct func_call *call, uint32_t interval_arg, bool di
         double f = arg_f64(call, 1 - interval_arg, row);
         int rc = divide ? interval_divide(&iv, f, &iv, err) : interval_multiply(&iv, f, &iv, err);
         if (!rc && is_reserved(call, &iv))
-            rc = interval_range(err);
+            rc = interval_out_of_range(err);
         if (!rc && iv.is_infinite && isinf(f))
             rc = input_rules_accept_new_forms(call->env)
                      ? type_env_check_upgraded(call->env, "an infinite interval", err)
-                     : interval_range(err);
+                     : interval_out_of_range(err);
         if (rc)
             return fail_row(call, i, rc);
         out_interval(call, row, &iv);
@@ -527,7 +518,7 @@ static int justify(struct func_call *call, bool hours, bool days, struct err *er
         iv.us -= whole * US_PER_DAY;
         if (__builtin_add_overflow(iv.months, months, &iv.months) ||
             __builtin_sub_overflow(all_days, months * 30, &iv.days))
-            return fail_row(call, i, interval_range(err));
+            return fail_row(call, i, interval_out_of_range(err));
         if (hours && days) {
             match_signs_months(&iv);
             match_signs_days(&iv);
@@ -666,7 +657,7 @@ KERNEL(timestamp_timestamptz)
         uint32_t row = call_row(call, i);
         int64_t us = arg_i64(call, 0, row);
         if (datetime_finite(us) && datetime_local_to_instant(call->env->zone, us, &us))
-            return fail_row(call, i, timestamp_range(err));
+            return fail_row(call, i, timestamp_out_of_range(err));
         out_i64(call, row, us);
     }
     return 0;
@@ -678,7 +669,7 @@ KERNEL(timestamptz_timestamp)
         uint32_t row = call_row(call, i);
         int64_t us = arg_i64(call, 0, row);
         if (datetime_finite(us) && datetime_instant_to_local(call->env->zone, us, &us))
-            return fail_row(call, i, timestamp_range(err));
+            return fail_row(call, i, timestamp_out_of_range(err));
         out_i64(call, row, us);
     }
     return 0;
@@ -864,7 +855,7 @@ static int make_points(struct func_call *call, bool instants, struct err *err)
         int64_t us = 0;
         int rc = make_point(call, row, &us, err);
         if (rc == 0 && instants && datetime_local_to_instant(call->env->zone, us, &us))
-            rc = timestamp_range(err);
+            rc = timestamp_out_of_range(err);
         if (rc)
             return fail_row(call, i, rc);
         out_i64(call, row, us);
@@ -891,16 +882,16 @@ KERNEL(make_interval)
         int128 days = (int128)arg_i32(call, 2, row) * 7 + arg_i32(call, 3, row);
         double us = rint(s * 1e6);
         if (isinf(s) || isnan(s) || fabs(us) > 9.2e18)
-            return fail_row(call, i, interval_range(err));
+            return fail_row(call, i, interval_out_of_range(err));
         int128 total = (int128)arg_i32(call, 4, row) * US_PER_HOUR +
                        (int128)arg_i32(call, 5, row) * US_PER_MIN + (int128)us;
         if (months > INT32_MAX || months < INT32_MIN || days > INT32_MAX || days < INT32_MIN ||
             total > INT64_MAX || total < INT64_MIN)
-            return fail_row(call, i, interval_range(err));
+            return fail_row(call, i, interval_out_of_range(err));
         iv = (struct interval){
             .us = (int64_t)total, .days = (int32_t)days, .months = (int32_t)months};
         if (is_reserved(call, &iv))
-            return fail_row(call, i, interval_range(err));
+            return fail_row(call, i, interval_out_of_range(err));
         out_interval(call, row, &iv);
     }
     return 0;

@@ -134,12 +134,6 @@ static int bad_unit(const struct bytes_view *unit, enum field f, const char *typ
                    lower, type);
 }
 
-static int64_t floor_div(int64_t a, int64_t b)
-{
-    int64_t q = a / b;
-    return q * b > a ? q - 1 : q;
-}
-
 /* A field's value: an integer scaled by 10^-scale; `infinite` +-1, or null (2) where PostgreSQL
  * gives null. */
 struct value {
@@ -171,7 +165,7 @@ static bool calendar_field(enum field f, const struct datetime *t, struct value 
         out->v = t->year > 0 ? t->year : t->year - 1;
         return true;
     case F_DECADE:
-        out->v = floor_div(t->year, 10);
+        out->v = datetime_floor_div(t->year, 10);
         return true;
     case F_CENTURY:
         out->v = century_of(t->year, 100);
@@ -265,7 +259,7 @@ static bool timestamp_field(enum field f, int64_t us, bool instant, const struct
         out->scale = 6;
         return true;
     case F_JULIAN: {
-        int64_t days = floor_div(local, US_PER_DAY);
+        int64_t days = datetime_floor_div(local, US_PER_DAY);
         /* days and the fraction of one, as PostgreSQL's numeric division shows it */
         out->v = (int128)(days + JULIAN_2000) * US_PER_DAY + (local - days * US_PER_DAY);
         out->scale = -1;
@@ -762,7 +756,7 @@ static void truncate_to(enum field f, struct datetime *t)
         t->year = t->year > 0 ? (t->year + span - 1) / span * span - span + 1
                               : -((span - 1 - (t->year - 1)) / span) * span + 1;
     } else if (f == F_DECADE) {
-        t->year = (int32_t)floor_div(t->year, 10) * 10;
+        t->year = (int32_t)datetime_floor_div(t->year, 10) * 10;
     } else if (f == F_QUARTER) {
         t->month = 3 * ((t->month - 1) / 3) + 1;
     }

@@ -11,6 +11,7 @@
 #include "types/type/datetime/abbrev_set.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/scalar/text.h"
+#include "types/type/type_module.h"
 
 enum convention { CONVENTION_NONE, GREGORIAN, ISO_WEEK };
 
@@ -39,17 +40,9 @@ struct scan {
     struct err *err;
 };
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-static bool is_space(char c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
 static bool is_separator(char c)
 {
-    return c > ' ' && c < 127 && !is_digit(c) && !((c | 32) >= 'a' && (c | 32) <= 'z');
+    return c > ' ' && c < 127 && !form_is_digit(c) && !((c | 32) >= 'a' && (c | 32) <= 'z');
 }
 
 static void skip_char(struct scan *s)
@@ -60,7 +53,7 @@ static void skip_char(struct scan *s)
 
 static void skip_spaces(struct scan *s)
 {
-    for (; s->p < s->end && is_space(*s->p); s->p++)
+    for (; s->p < s->end && form_is_space(*s->p); s->p++)
         s->skipped++;
 }
 
@@ -96,7 +89,7 @@ static bool ends_by_itself(const struct piece *p, const struct piece *q)
 {
     if (p->ordinal || !q)
         return true;
-    return q->token == T_NONE ? q->len == 0 || !is_digit((char)q->text[0]) : q->digits == 0;
+    return q->token == T_NONE ? q->len == 0 || !form_is_digit((char)q->text[0]) : q->digits == 0;
 }
 
 /* Reads piece number `i`. *rest is the start of the pieces that were not parsed in advance. */
@@ -133,7 +126,7 @@ static int take_int(struct scan *s, const struct piece *p, bool open, int32_t wi
                     int32_t *used)
 {
     const char *start = s->p;
-    while (s->p < s->end && is_space(*s->p))
+    while (s->p < s->end && form_is_space(*s->p))
         s->p++;
     int32_t have = (int32_t)(s->end - s->p);
     const char *q = s->p, *limit = open || have <= width ? s->end : s->p + width;
@@ -141,7 +134,7 @@ static int take_int(struct scan *s, const struct piece *p, bool open, int32_t wi
     int64_t v = 0;
     q += q < limit && (*q == '-' || *q == '+');
     const char *digits = q;
-    for (; q < limit && is_digit(*q); q++)
+    for (; q < limit && form_is_digit(*q); q++)
         v = v > INT32_MAX ? v : v * 10 + (*q - '0');
     if (q == digits)
         q = s->p;
@@ -178,7 +171,7 @@ static int take_name(struct scan *s, const struct piece *p, const char *const *n
         return 0;
     }
     int len = 0;
-    while (s->p + len < s->end && !is_space(s->p[len]))
+    while (s->p + len < s->end && !form_is_space(s->p[len]))
         len++;
     return bad_value(s, p, len,
                      "The given value did not match any of the allowed values for this field.");
@@ -465,12 +458,12 @@ static int take_piece(struct scan *s, const struct piece *p, bool open)
 /* One character of the template. */
 static void pass_literal(struct scan *s, char c, bool quoted)
 {
-    bool loose = !quoted && (is_space(c) || is_separator(c));
+    bool loose = !quoted && (form_is_space(c) || is_separator(c));
     if (s->fixed) {
         skip_char(s);
     } else if (loose) { /* stands for one blank or separator, or none */
         s->skipped--;
-        if (s->p < s->end && (is_space(*s->p) || is_separator(*s->p))) {
+        if (s->p < s->end && (form_is_space(*s->p) || is_separator(*s->p))) {
             s->p++;
             s->skipped++;
         }

@@ -212,7 +212,6 @@ struct stop {
     struct jsonb v;
     uint32_t at;
     bool found;
-    bool prepend; /* further in front than there are items */
 };
 
 struct change {
@@ -254,7 +253,6 @@ static int find_stop(struct stop *s, const struct datum *step, uint32_t level, s
                        "path element at position %u is not an integer: \"%.*s\"", level + 1,
                        err_shown(step->u.bytes.len), view_data(&step->u.bytes));
     int64_t n = jsonb_count(s->v), at = index < 0 ? index + n : index;
-    s->prepend = at < 0;
     s->found = at >= 0 && at < n;
     s->at = (uint32_t)(at < 0 ? 0 : at > n ? n : at);
     return 0;

@@ -660,26 +660,18 @@ static int to_float(struct func_call *call, bool single, struct err *err)
         struct numeric a;
         open_arg(call, 0, row, &scratch, &a);
         double v = numeric_to_f64(&a);
-        bool finite = a.kind == NUMERIC_FINITE;
         if (single) {
-            float f = (float)v;
-            if (finite && (isinf(f) || (f == 0 && a.n))) {
-                struct buf text = compute_buf();
-                numeric_out_n(&a, &text);
-                rc = err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
-                             "\"%s\" is out of range for type real", buf_text(&text));
-                buf_done(&text);
-            }
-            out_f32(call, row, f);
+            out_f32(call, row, (float)v);
+            v = (double)(float)v;
         } else {
-            if (finite && (isinf(v) || (v == 0 && a.n))) {
-                struct buf text = compute_buf();
-                numeric_out_n(&a, &text);
-                rc = err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
-                             "\"%s\" is out of range for type double precision", buf_text(&text));
-                buf_done(&text);
-            }
             out_f64(call, row, v);
+        }
+        if (a.kind == NUMERIC_FINITE && (isinf(v) || (v == 0 && a.n))) {
+            struct buf text = compute_buf();
+            numeric_out_n(&a, &text);
+            rc = err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "\"%s\" is out of range for type %s",
+                         buf_text(&text), single ? "real" : "double precision");
+            buf_done(&text);
         }
         if (rc)
             call->failed = i;

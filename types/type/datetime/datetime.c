@@ -49,15 +49,9 @@ void date_iso_week(int32_t days, int32_t *iso_year, int32_t *iso_week)
     *iso_week = (thursday - date_from_ymd(*iso_year, 1, 1)) / 7 + 1;
 }
 
-static int64_t floor_div(int64_t a, int64_t b)
-{
-    int64_t q = a / b;
-    return q * b > a ? q - 1 : q;
-}
-
 void datetime_split(int64_t us, struct datetime *out)
 {
-    int64_t days = floor_div(us, US_PER_DAY);
+    int64_t days = datetime_floor_div(us, US_PER_DAY);
     int64_t rest = us - days * US_PER_DAY;
     date_to_ymd((int32_t)days, &out->year, &out->month, &out->day);
     out->hour = (int32_t)(rest / US_PER_HOUR);
@@ -149,11 +143,6 @@ int interval_compare(const struct bytes_view *a, const struct bytes_view *b)
     return (p > q) - (p < q);
 }
 
-static int interval_out_of_range(struct err *err)
-{
-    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "interval out of range");
-}
-
 bool interval_add(struct interval *sum, const struct interval *term, bool subtracts)
 {
     int64_t sign = subtracts ? -1 : 1;
@@ -235,11 +224,6 @@ int interval_apply_typmod(struct interval *iv, int32_t typmod, struct err *err)
     return 0;
 }
 
-static int timestamp_out_of_range(struct err *err)
-{
-    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "timestamp out of range");
-}
-
 int datetime_add_interval(const struct tz *zone, int64_t us, const struct interval *iv,
                           int64_t *out, struct err *err)
 {
@@ -261,7 +245,7 @@ int datetime_add_interval(const struct tz *zone, int64_t us, const struct interv
         datetime_split(local, &t);
         if (iv->months) {
             int64_t month = (int64_t)t.year * 12 + t.month - 1 + iv->months;
-            int64_t year = floor_div(month, 12);
+            int64_t year = datetime_floor_div(month, 12);
             if (year < -5000 || year > 300000)
                 return timestamp_out_of_range(err);
             t.year = (int32_t)year;

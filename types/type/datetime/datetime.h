@@ -181,4 +181,21 @@ void timetz_out(const struct timetz *t, struct buf *out);
 void timestamp_out(const struct type_env *env, int64_t us, bool with_zone, struct buf *out);
 void interval_out(const struct type_env *env, const struct interval *iv, struct buf *out);
 
+static inline int timestamp_out_of_range(struct err *err)
+{
+    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "timestamp out of range");
+}
+
+static inline int interval_out_of_range(struct err *err)
+{
+    return err_set(err, ERR_DATETIME_FIELD_OVERFLOW, "interval out of range");
+}
+
+/* Divides by a positive number, and rounds toward minus infinity. */
+static inline int64_t datetime_floor_div(int64_t a, int64_t b)
+{
+    int64_t q = a / b;
+    return q * b > a ? q - 1 : q;
+}
+
 #endif

@@ -48,12 +48,6 @@ const char *tz_name(const struct tz *zone)
     return zone ? zone->name : "UTC";
 }
 
-static int64_t floor_div(int64_t a, int64_t b)
-{
-    int64_t q = a / b;
-    return q * b > a ? q - 1 : q;
-}
-
 /* ---- POSIX rules: "EST5EDT,M3.2.0,M11.1.0" --------------------------------------------------- */
 
 struct rule_date {
@@ -296,7 +290,8 @@ static bool take_footer(struct buf_reader *r, struct tz *z)
     uint8_t dst = find_type(z, &rule.dst);
     int32_t year = 1970, month, day;
     if (z->n_transitions)
-        date_to_ymd((int32_t)floor_div(z->at[z->n_transitions - 1], 86400), &year, &month, &day);
+        date_to_ymd((int32_t)datetime_floor_div(z->at[z->n_transitions - 1], 86400), &year, &month,
+                    &day);
     apply_rule(z, &rule, year, std, dst);
     return true;
 }
@@ -389,10 +384,10 @@ static int64_t fold_time(const struct tz *z, int64_t t, int64_t *shift)
         return t;
     int64_t last = z->at[z->n_transitions - 1];
     if (z->rule_after && t >= last)
-        *shift = (floor_div(t - last, SECONDS_400_YEARS) + 1) * SECONDS_400_YEARS;
+        *shift = (datetime_floor_div(t - last, SECONDS_400_YEARS) + 1) * SECONDS_400_YEARS;
     else if (z->rule_before && t < z->at[0] + 366 * INT64_C(86400))
-        *shift =
-            floor_div(t - z->at[0] - 366 * INT64_C(86400), SECONDS_400_YEARS) * SECONDS_400_YEARS;
+        *shift = datetime_floor_div(t - z->at[0] - 366 * INT64_C(86400), SECONDS_400_YEARS) *
+                 SECONDS_400_YEARS;
     return t - *shift;
 }
 
@@ -424,7 +419,7 @@ struct tz_offset tz_at(const struct tz *zone, int64_t instant_us)
 {
     if (!zone)
         return (struct tz_offset){.seconds = 0, .abbrev = "UTC"};
-    int64_t shift, t = fold_time(zone, floor_div(instant_us, US_PER_SEC), &shift);
+    int64_t shift, t = fold_time(zone, datetime_floor_div(instant_us, US_PER_SEC), &shift);
     return offset_of(type_after(zone, find_transition(zone, t)));
 }
 
@@ -432,7 +427,7 @@ struct tz_offset tz_at_local(const struct tz *zone, int64_t local_us)
 {
     if (!zone)
         return (struct tz_offset){.seconds = 0, .abbrev = "UTC"};
-    int64_t local = floor_div(local_us, US_PER_SEC), shift;
+    int64_t local = datetime_floor_div(local_us, US_PER_SEC), shift;
     /* The transition that could matter is the first one after the day before. */
     int64_t folded = fold_time(zone, local - 86400, &shift);
     int64_t before_at = find_transition(zone, folded);

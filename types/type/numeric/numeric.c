@@ -286,11 +286,6 @@ int32_t numeric_weight10(const struct numeric *a)
     return (int32_t)digits - 1 - a->scale;
 }
 
-static int32_t floor_div4(int32_t v)
-{
-    return v >= 0 ? v / 4 : -((3 - v) / 4);
-}
-
 /* Weight and value of the leading base-10000 digit: PostgreSQL's scale rules are written in them.
  */
 static void leading_digit(const struct numeric *a, int32_t *weight, int32_t *digit)
@@ -314,13 +309,6 @@ static void leading_digit(const struct numeric *a, int32_t *weight, int32_t *dig
         *digit = v;
     }
     arena_done(&scratch);
-}
-
-static int32_t clamp_display(int32_t scale)
-{
-    if (scale < 0)
-        return 0;
-    return scale > NUMERIC_DISPLAY_SCALE_MAX ? NUMERIC_DISPLAY_SCALE_MAX : scale;
 }
 
 int32_t numeric_div_result_scale(const struct numeric *a, const struct numeric *b)
@@ -376,8 +364,9 @@ static bool div_special(const struct numeric *a, const struct numeric *b, struct
     return false;
 }
 
-int numeric_div(const struct numeric *a, const struct numeric *b, struct arena *arena,
-                struct numeric *out, struct err *err)
+/* Computes the rounded quotient, or only its whole part. */
+static int divide(const struct numeric *a, const struct numeric *b, bool has_fraction,
+                  struct arena *arena, struct numeric *out, struct err *err)
 {
     if (div_special(a, b, out))
         return 0;
@@ -387,23 +376,21 @@ int numeric_div(const struct numeric *a, const struct numeric *b, struct arena *
         set_special(out, sign_of(a) * sign_of(b) > 0 ? NUMERIC_INF : NUMERIC_NEG_INF);
         return 0;
     }
-    numeric_div_scale(a, b, numeric_div_result_scale(a, b), true, arena, out);
+    numeric_div_scale(a, b, has_fraction ? numeric_div_result_scale(a, b) : 0, has_fraction, arena,
+                      out);
     return check_range(out, err);
+}
+
+int numeric_div(const struct numeric *a, const struct numeric *b, struct arena *arena,
+                struct numeric *out, struct err *err)
+{
+    return divide(a, b, true, arena, out, err);
 }
 
 int numeric_div_trunc(const struct numeric *a, const struct numeric *b, struct arena *arena,
                       struct numeric *out, struct err *err)
 {
-    if (div_special(a, b, out))
-        return 0;
-    if (b->n == 0)
-        return div_by_zero(err);
-    if (a->kind != NUMERIC_FINITE) {
-        set_special(out, sign_of(a) * sign_of(b) > 0 ? NUMERIC_INF : NUMERIC_NEG_INF);
-        return 0;
-    }
-    numeric_div_scale(a, b, 0, false, arena, out);
-    return check_range(out, err);
+    return divide(a, b, false, arena, out, err);
 }
 
 int numeric_mod(const struct numeric *a, const struct numeric *b, struct arena *arena,

@@ -56,4 +56,16 @@ static inline uint128 mag_u128(struct mag a)
 bool numeric_scan(const char *text, size_t len, struct arena *arena, size_t *used,
                   struct numeric *out, bool *overflow);
 
+static inline int32_t floor_div4(int32_t v)
+{
+    return v >= 0 ? v / 4 : -((3 - v) / 4);
+}
+
+static inline int32_t clamp_display(int32_t scale)
+{
+    if (scale < 0)
+        return 0;
+    return scale > NUMERIC_DISPLAY_SCALE_MAX ? NUMERIC_DISPLAY_SCALE_MAX : scale;
+}
+
 #endif

@@ -17,21 +17,9 @@ static int32_t max_scale(int32_t a, int32_t b)
 {
     return a > b ? a : b;
 }
-static int32_t clamp_display(int32_t scale)
-{
-    if (scale < 0)
-        return 0;
-    return scale > NUMERIC_DISPLAY_SCALE_MAX ? NUMERIC_DISPLAY_SCALE_MAX : scale;
-}
-
 static struct numeric small_int(int64_t v, struct arena *arena)
 {
     return numeric_of_i128(v, 0, arena);
-}
-
-static int32_t floor_div4(int32_t v)
-{
-    return v >= 0 ? v / 4 : -((3 - v) / 4);
 }
 
 /* ---- fixed point ----------------------------------------------------------------------------- */
