@@ -1,6 +1,5 @@
 #include <math.h>
 
-#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "types/type/numeric/numeric.h"
 #include "types/type/numeric/numeric_int.h"
@@ -169,11 +168,18 @@ int numeric_exp(const struct numeric *a, struct arena *arena, struct numeric *ou
 
 /* ---- logarithm ------------------------------------------------------------------------------- */
 
-/* Returns ln(a) with the absolute error of a double, or NaN if a double cannot hold `a`. */
+/* Returns ln(a) for a positive `a`, with the absolute error of a double. */
 static double estimate_ln(const struct numeric *a)
 {
-    double value = OPTIMIZATION(numeric_float_estimates) ? numeric_to_f64(a) : 0;
-    return isnormal(value) ? log(value) : (double)NAN;
+    double value = numeric_to_f64(a);
+    if (isnormal(value))
+        return log(value);
+
+    /* A double cannot hold the value, so its power of ten is taken out first. */
+    int32_t weight = numeric_weight10(a);
+    struct numeric mantissa = *a;
+    mantissa.scale += weight;
+    return log(numeric_to_f64(&mantissa)) + weight * M_LN10;
 }
 
 /* ln(a) to `scale` digits, a > 0: square roots bring it near 1, then 2 atanh((y-1)/(y+1)). */
@@ -313,12 +319,7 @@ static int power_int(const struct numeric *base, int64_t n, int32_t scale, struc
      * otherwise. */
     struct numeric magnitude = *base;
     magnitude.neg = false;
-    double ln = estimate_ln(&magnitude);
-    if (isnan(ln)) {
-        struct numeric rough = fix_ln(&magnitude, 10, arena);
-        ln = numeric_to_f64(&rough);
-    }
-    double weight = ln * 0.434294481903252 * (double)n;
+    double weight = estimate_ln(&magnitude) * 0.434294481903252 * (double)n;
     if (weight > NUMERIC_WEIGHT_MAX)
         return out_of_range(err);
     if (weight + 1 < -scale && weight < -NUMERIC_DSCALE_MAX) {
