@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "parser/ast.h"
@@ -61,17 +62,6 @@ static bool is_name_char(unsigned char c)
 static bool is_digit_at(const struct scan *scan, uint32_t i)
 {
     return class_of(peek_at(scan, i)) == CHAR_DIGIT;
-}
-
-static int hex_digit(unsigned char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
 }
 
 void scan_init(struct scan *scan, const char *text, uint32_t len, struct arena *arena,
@@ -156,23 +146,7 @@ static void put_byte(struct scan *scan, char byte)
 static void put_codepoint(struct scan *scan, uint32_t c)
 {
     char out[4];
-    size_t n = 0;
-    if (c < 0x80) {
-        out[n++] = (char)c;
-    } else if (c < 0x800) {
-        out[n++] = (char)(0xc0 | c >> 6);
-        out[n++] = (char)(0x80 | (c & 0x3f));
-    } else if (c < 0x10000) {
-        out[n++] = (char)(0xe0 | c >> 12);
-        out[n++] = (char)(0x80 | (c >> 6 & 0x3f));
-        out[n++] = (char)(0x80 | (c & 0x3f));
-    } else {
-        out[n++] = (char)(0xf0 | c >> 18);
-        out[n++] = (char)(0x80 | (c >> 12 & 0x3f));
-        out[n++] = (char)(0x80 | (c >> 6 & 0x3f));
-        out[n++] = (char)(0x80 | (c & 0x3f));
-    }
-    put_bytes(scan, out, n);
+    put_bytes(scan, out, utf8_encode(c, out));
 }
 
 static char *take_buffer(struct scan *scan)
@@ -312,7 +286,7 @@ static int read_unicode_escape(struct scan *scan, uint32_t *i, uint32_t *high, u
     uint32_t digits = scan->text[*i] == 'u' ? 4 : 8;
     uint32_t c = 0;
     for (uint32_t k = 1; k <= digits; k++) {
-        int d = hex_digit(peek_at(scan, *i + k));
+        int d = hex_value(peek_at(scan, *i + k));
         if (d < 0) {
             fail_at(scan, ERR_INVALID_ESCAPE_SEQUENCE, *i - 1, "invalid Unicode escape");
             (void)err_hint(scan->err, "Unicode escapes must be \\uXXXX or \\UXXXXXXXX.");
@@ -346,11 +320,11 @@ static int read_escape(struct scan *scan, uint32_t *i, uint32_t *high, bool *che
     unsigned char c = peek_at(scan, *i);
     if (c == 'u' || c == 'U')
         return read_unicode_escape(scan, i, high, *i);
-    if (c == 'x' && hex_digit(peek_at(scan, *i + 1)) >= 0) {
+    if (c == 'x' && hex_value(peek_at(scan, *i + 1)) >= 0) {
         uint32_t value = 0;
         uint32_t k = 1;
-        for (; k <= 2 && hex_digit(peek_at(scan, *i + k)) >= 0; k++)
-            value = value << 4 | (uint32_t)hex_digit(peek_at(scan, *i + k));
+        for (; k <= 2 && hex_value(peek_at(scan, *i + k)) >= 0; k++)
+            value = value << 4 | (uint32_t)hex_value(peek_at(scan, *i + k));
         put_byte(scan, (char)value);
         *check = *check || value == 0 || value >= 0x80;
         *i += k;
@@ -532,7 +506,7 @@ int scan_unicode(struct scan *scan, const char *raw, char escape, uint32_t at, c
         const unsigned char *d = s + (s[1] == '+' ? 2 : 1);
         uint32_t c = 0;
         for (uint32_t k = 0; k < digits; k++) {
-            int v = hex_digit(d[k]);
+            int v = hex_value(d[k]);
             if (v < 0) {
                 fail_at(scan, ERR_SYNTAX_ERROR, at, "invalid Unicode escape");
                 (void)err_hint(scan->err, "Unicode escapes must be \\XXXX or \\+XXXXXX.");

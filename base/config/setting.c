@@ -116,8 +116,7 @@ void settings_init(struct settings *out)
 
 /* ---- reading values ---- */
 
-/* PostgreSQL's words for booleans, any unique prefix, any case. */
-static bool parse_bool(const char *text, bool *out)
+bool setting_read_bool(const char *text, bool *out)
 {
     static const struct {
         const char *word;
@@ -227,7 +226,7 @@ static int find_choice(const char *choices, const char *text)
 {
     bool on;
     int at = find_word(choices, text);
-    return at < 0 && parse_bool(text, &on) ? find_word(choices, on ? "on" : "off") : at;
+    return at < 0 && setting_read_bool(text, &on) ? find_word(choices, on ? "on" : "off") : at;
 }
 
 static const char *unit_suffix(enum setting_unit unit)
@@ -330,7 +329,7 @@ static int read_value(const struct setting_info *info, const char *text, void *a
 {
     switch (info->type) {
     case SETTING_BOOL:
-        return parse_bool(text, at) ? 0
+        return setting_read_bool(text, at) ? 0
                                     : err_set(err, ERR_INVALID_PARAMETER_VALUE,
                                               "parameter \"%s\" requires a Boolean value",
                                               info->name);

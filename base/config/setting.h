@@ -98,4 +98,8 @@ void setting_dress(const struct setting_info *info, const char *plain, char *out
 MUST_CHECK int setting_check_when(const struct setting_info *info, enum setting_when allowed,
                                   struct err *err);
 
+/* Reads PostgreSQL's words for booleans, or a unique prefix, in any case. Returns false for other
+ * text. */
+bool setting_read_bool(const char *text, bool *out);
+
 #endif

@@ -1,6 +1,7 @@
 /* apply_sql.c: writes the statements that apply one change or a set of changes. */
 #include "base/logical/apply_sql.h"
 
+#include "base/quote.h"
 #include "base/runtime/task.h"
 
 struct change_set {
@@ -17,13 +18,7 @@ void apply_batch_put_literal(struct buf *out, const char *text, size_t len)
         buf_put_text(out, "NULL");
         return;
     }
-    buf_put_u8(out, '\'');
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] == '\'')
-            buf_put_u8(out, '\'');
-        buf_put_u8(out, (uint8_t)text[i]);
-    }
-    buf_put_u8(out, '\'');
+    quote_put(out, text, len, '\'', '\'');
 }
 
 bool apply_sql_sets_identity(const struct apply_change *update)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/setting.h"
 #include "base/mem.h"
 #include "client/cairnsql/cairnsql_args.h"
 
@@ -23,7 +24,7 @@ static bool take_condition(struct cairnsql *shell, struct cairnsql_args *args, c
         free(part);
     }
     bool value = false;
-    if (!cairnsql_read_bool(buf_text(&text), &value))
+    if (!setting_read_bool(buf_text(&text), &value))
         (void)cairnsql_refuse_value(shell, what, buf_text(&text), NULL);
     buf_done(&text);
     return value;

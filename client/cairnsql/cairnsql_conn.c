@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/config/setting.h"
 #include "base/control_character.h"
 #include "client/cairnsql/cairnsql.h"
 
@@ -174,7 +175,7 @@ bool cairnsql_set(struct cairnsql *shell, const char *name, const char *value)
     if (known && !*value && may_be_bool)
         value = "on";
     bool fits = !known || (choices && cairnsql_choice(choices, value) >= 0) ||
-                (may_be_bool && cairnsql_read_bool(value, &is));
+                (may_be_bool && setting_read_bool(value, &is));
     if (!fits)
         return cairnsql_refuse_value(shell, name, value, choices);
     cairnsql_var_set(&shell->vars, name, value);

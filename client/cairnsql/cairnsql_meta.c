@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/config/setting.h"
 #include "client/cairnsql/cairnsql_args.h"
 #include "client/cairnsql/cairnsql_help.h"
 #include "client/cairnsql/cairnsql_token.h"
@@ -21,7 +22,7 @@ static enum cairnsql_meta meta_timing(struct cairnsql *shell, struct cairnsql_ar
     char *arg = cairnsql_take_arg(args);
     if (!arg)
         shell->timing = !shell->timing;
-    else if (!cairnsql_read_bool(arg, &shell->timing))
+    else if (!setting_read_bool(arg, &shell->timing))
         (void)cairnsql_refuse_value(shell, "\\timing", arg, NULL);
     free(arg);
     if (!quiet(shell))

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/config/setting.h"
 #include "base/mem.h"
 #include "client/cairnsql/cairnsql_args.h"
 
@@ -52,7 +53,7 @@ static bool take_switch(struct cairnsql *shell, const char *name, const char *va
 {
     if (!value)
         *on = !*on;
-    return !value || cairnsql_read_bool(value, on) ||
+    return !value || setting_read_bool(value, on) ||
            cairnsql_refuse_value(shell, name, value, choices);
 }
 

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/config/setting.h"
+
 bool cairnsql_var_valid(const char *name)
 {
     if (!*name)
@@ -33,29 +35,11 @@ const char *cairnsql_var_get(const struct cairnsql_vars *vars, const char *name)
     return found ? vars->items[i].value : NULL;
 }
 
-bool cairnsql_read_bool(const char *text, bool *value)
-{
-    static const struct {
-        const char *word;
-        size_t least;
-        bool value;
-    } words[] = {{"true", 1, true}, {"false", 1, false}, {"yes", 1, true}, {"no", 1, false},
-                 {"on", 2, true},   {"off", 2, false},   {"1", 1, true},   {"0", 1, false}};
-    size_t len = strlen(text);
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (len >= words[i].least && len <= strlen(words[i].word) &&
-            strncasecmp(text, words[i].word, len) == 0) {
-            *value = words[i].value;
-            return true;
-        }
-    return false;
-}
-
 bool cairnsql_var_bool(const struct cairnsql_vars *vars, const char *name)
 {
     const char *text = cairnsql_var_get(vars, name);
     bool value = false;
-    return text && (!*text || (cairnsql_read_bool(text, &value) && value));
+    return text && (!*text || (setting_read_bool(text, &value) && value));
 }
 
 static const struct cairnsql_known known[] = {

@@ -23,8 +23,6 @@ bool cairnsql_var_valid(const char *name); /* letters, digits, underscore */
 const char *cairnsql_var_get(const struct cairnsql_vars *vars, const char *name); /* NULL = unset */
 /* on, true, yes, 1, their beginnings and an empty value are true. */
 bool cairnsql_var_bool(const struct cairnsql_vars *vars, const char *name);
-/* One of the words for true and false, or a beginning that only it has; else false is returned. */
-bool cairnsql_read_bool(const char *text, bool *value);
 
 /* A variable that the shell itself obeys. */
 struct cairnsql_known {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/quote.h"
 #include "client/files/spelling.h"
 #include "client/files/statement.h"
 
@@ -163,7 +164,7 @@ static bool put_part(const struct json_shape *shape, struct field value, const c
     }
     struct buf text = {0};
     bool is_valid = json_shape_convert(shape, value, &text);
-    source_json_put_element((struct field){buf_text(&text), text.len}, out);
+    quote_put(out, buf_text(&text), text.len, '"', '\\');
     buf_done(&text);
     return is_valid;
 }

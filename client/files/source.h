@@ -117,8 +117,6 @@ MUST_CHECK int source_json_split(struct source *s, struct field object, struct b
                                  struct err *err);
 /* Returns the end of the JSON value at `at`, or NULL if it is incomplete. */
 const char *source_json_skip_value(const char *at, const char *end);
-/* Appends text with the quoting of SQL's arrays, composite values and hstore. */
-void source_json_put_element(struct field element, struct buf *out);
 /* Appends the content of a quoted JSON string. Returns false if it has an invalid escape. */
 bool source_json_unquote(struct field f, struct buf *out);
 /* Appends a JSON array of scalars or arrays as a SQL array. Returns false for anything else. */

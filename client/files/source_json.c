@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/quote.h"
 #include "base/utf8.h"
 #include "client/files/source.h"
 #include "client/files/spelling.h"
@@ -87,16 +88,6 @@ bool source_json_unquote(struct field f, struct buf *out)
     return true;
 }
 
-void source_json_put_element(struct field element, struct buf *out)
-{
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < element.len; i++) {
-        buf_put(out, "\\", element.text[i] == '"' || element.text[i] == '\\');
-        buf_put_u8(out, element.text[i]);
-    }
-    buf_put_u8(out, '"');
-}
-
 bool source_json_array_of_json(struct field f, struct buf *out)
 {
     if (f.len < 2 || *f.text != '[' || f.text[f.len - 1] != ']')
@@ -110,7 +101,7 @@ bool source_json_array_of_json(struct field f, struct buf *out)
         if (is_separator || (next - at == 4 && memcmp(at, "null", 4) == 0))
             buf_put(out, at, next - at);
         else
-            source_json_put_element((struct field){at, next - at}, out);
+            quote_put(out, at, next - at, '"', '\\');
     }
     buf_put_u8(out, '}');
     return true;
@@ -129,7 +120,7 @@ bool source_json_array(struct field f, struct buf *out)
         }
         buf_reset(&item);
         is_valid = next && source_json_unquote((struct field){at, next - at}, &item);
-        source_json_put_element((struct field){buf_text(&item), item.len}, out);
+        quote_put(out, buf_text(&item), item.len, '"', '\\');
     }
     buf_done(&item);
     return is_valid;

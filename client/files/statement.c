@@ -2,6 +2,7 @@
 #include "client/files/statement.h"
 
 #include "base/err_text.h"
+#include "base/quote.h"
 
 static const char *field_of(const PGresult *result, int code, const char *otherwise)
 {
@@ -53,10 +54,5 @@ int statement_begin(PGconn *conn, struct err *err)
 
 void statement_put_name(struct buf *sql, const char *name)
 {
-    buf_put_u8(sql, '"');
-    for (; *name; name++) {
-        buf_put(sql, name, *name == '"');
-        buf_put_u8(sql, *name);
-    }
-    buf_put_u8(sql, '"');
+    quote_put(sql, name, strlen(name), '"', '"');
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/quote.h"
 #include "client/migrate/migrate_int.h"
 
 const char migrate_sql_source_options[] =
@@ -114,10 +115,9 @@ void migrate_sql_close(struct migrate_sql *s)
 
 void migrate_sql_put_option(struct buf *out, const char *keyword, const char *value)
 {
-    buf_printf(out, "%s='", keyword);
-    for (const char *at = value; *at; at++)
-        buf_printf(out, "%s%c", *at == '\'' || *at == '\\' ? "\\" : "", *at);
-    buf_put_text(out, "' ");
+    buf_printf(out, "%s=", keyword);
+    quote_put(out, value, strlen(value), '\'', '\\');
+    buf_put_u8(out, ' ');
 }
 
 const char *migrate_sql_quote(const char *text, char mark, struct arena *arena)

@@ -7,6 +7,7 @@
 #include <ctype.h>
 
 #include "base/json_writer.h"
+#include "base/quote.h"
 #include "base/utf8.h"
 #include "client/parquet/parquet_reader_int.h"
 
@@ -67,12 +68,7 @@ static int put_leaf(struct parquet_reader *r, struct parquet_field *f, const str
     if (f->is_json) {
         put_json_scalar(&c->column, &r->scalar, is_key, &f->text);
     } else if (!is_direct) {
-        buf_put_u8(&f->text, '"');
-        for (size_t i = 0; i < r->scalar.len; i++) {
-            buf_put(&f->text, "\\", r->scalar.data[i] == '"' || r->scalar.data[i] == '\\');
-            buf_put_u8(&f->text, r->scalar.data[i]);
-        }
-        buf_put_u8(&f->text, '"');
+        quote_put(&f->text, r->scalar.data, r->scalar.len, '"', '\\');
     }
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/runtime/compute.h"
+#include "types/type/float_rank.h"
 #include "types/type/scalar/scalar_io.h"
 
 enum { HEADER_BYTES = 2, WIRE_POINT_SHIFT = 31 };
@@ -149,16 +150,6 @@ static int cube_send(const struct type_env *env, uint32_t type, const struct dat
 
 /* ---- order ---- */
 
-uint64_t cube_ordered_bits(double coordinate)
-{
-    uint64_t bits;
-    if (isnan(coordinate))
-        return UINT64_MAX;
-    coordinate += 0.0; /* Adding 0.0 turns -0 into 0. */
-    memcpy(&bits, &coordinate, sizeof bits);
-    return bits >> 63 ? ~bits : bits | UINT64_C(1) << 63;
-}
-
 /* Cubes sort by their lower bounds, their upper bounds and their number of dimensions. A missing
  * coordinate counts as 0, so the key leaves out all zeros. The byte before each other coordinate
  * gives its sign and dimension, and is farther from END for an earlier dimension. */
@@ -172,7 +163,7 @@ static void cube_key(const struct bytes_view *v, struct buf *out)
             if (bound == 0)
                 continue;
             buf_put_u8(out, (uint8_t)(bound < 0 ? i + 1 : UINT8_MAX - 1 - i));
-            buf_put_be64(out, cube_ordered_bits(bound));
+            buf_put_be64(out, float_rank(bound));
         }
         buf_put_u8(out, END);
     }

@@ -35,7 +35,5 @@ static inline double cube_high(const struct cube *c, uint32_t i)
 {
     return c->first[i] > c->second[i] ? c->first[i] : c->second[i];
 }
-/* Maps a coordinate to an integer with the same order. NaN is the greatest. */
-uint64_t cube_ordered_bits(double coordinate);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "extensions/cube/cube.h"
 #include "types/index/index_class.h"
+#include "types/type/float_rank.h"
 
 enum { TAG_FIRST = 'x', INDEXED_DIMENSIONS = 3, DIGITS = 8 };
 
@@ -20,8 +21,8 @@ struct extent {
 static struct extent extent_of(const struct cube *c, uint32_t dimension)
 {
     bool is_open = dimension >= c->count || isnan(cube_low(c, dimension));
-    uint64_t low = is_open ? 0 : cube_ordered_bits(cube_low(c, dimension));
-    uint64_t high = is_open ? UINT64_MAX : cube_ordered_bits(cube_high(c, dimension));
+    uint64_t low = is_open ? 0 : float_rank(cube_low(c, dimension));
+    uint64_t high = is_open ? UINT64_MAX : float_rank(cube_high(c, dimension));
     struct extent e = {0};
     for (uint32_t i = 1; i <= DIGITS; i++) {
         e.low[i] = low >> (64 - 4 * i) & 15;

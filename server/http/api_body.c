@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/quote.h"
 #include "types/type/json.h"
 #include "types/type/scalar/text.h"
 
@@ -269,17 +270,6 @@ int api_body_parse(enum api_body_kind kind, const struct buf *text, struct arena
     return err->code;
 }
 
-static void put_element(const uint8_t *text, size_t len, struct buf *out)
-{
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] == '"' || text[i] == '\\')
-            buf_put_u8(out, '\\');
-        buf_put_u8(out, text[i]);
-    }
-    buf_put_u8(out, '"');
-}
-
 int api_body_convert_array(const char *json, struct buf *out, struct err *err)
 {
     struct json_reader r;
@@ -298,9 +288,9 @@ int api_body_convert_array(const char *json, struct buf *out, struct err *err)
         else if (r.event == JSON_NULL)
             buf_put_text(out, "NULL");
         else if (r.event == JSON_STRING)
-            put_element(r.value.data, r.value.len, out);
+            quote_put(out, r.value.data, r.value.len, '"', '\\');
         else if (!rc)
-            put_element(start, (size_t)(r.token_end - start), out);
+            quote_put(out, start, (size_t)(r.token_end - start), '"', '\\');
     }
     json_close(&r);
     return rc;

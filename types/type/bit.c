@@ -1,6 +1,7 @@
 /* Input, output and key encoding for bit and bit varying. */
 #include "types/type/bit.h"
 
+#include "base/hex.h"
 #include "base/runtime/compute.h"
 #include "types/type/scalar/text.h"
 
@@ -67,7 +68,7 @@ static int bit_in(const struct type_module_input *in, struct datum *out, struct 
     if (!bytes)
         return err->code;
     for (size_t i = 0; p + i < end && !compute_byte(i); i++) {
-        int digit = form_hex_digit(p[i]);
+        int digit = hex_value(p[i]);
         if (digit < 0 || digit >> width)
             return err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "\"%.*s\" is not a valid %s digit",
                            (int)text_char_len(p + i, end), p + i,

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/hex.h"
 #include "base/runtime/compute.h"
 #include "types/type/scalar/text.h"
 
@@ -101,14 +102,6 @@ static int unexpected(struct json_reader *r, uint8_t token, struct err *err)
 }
 
 /* ---- scanning ------------------------------------------------------------------------------ */
-
-static int hex_value(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 32;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 static int bad_surrogate(struct json_reader *r, const uint8_t *end, bool high, struct err *err)
 {

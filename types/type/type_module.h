@@ -134,14 +134,6 @@ static inline bool form_is_digit(int c)
  * functions may yield, and return `end` if the statement is canceled. */
 const char *form_skip_spaces(const char *p, const char *end);
 const char *form_skip_signs(const char *p, const char *end, const char *signs);
-/* Returns the value of a hexadecimal digit, or -1 if c is not one. */
-static inline int form_hex_digit(int c)
-{
-    return form_is_digit(c)                     ? c - '0'
-           : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10
-                                                : -1;
-}
-
 /* The modules of the built-in types. Each is defined by its file in types/type/module. */
 extern const struct type_module inet_form;
 extern const struct type_module jsonpath_form;

@@ -10,6 +10,7 @@
  */
 #include <math.h>
 
+#include "base/hex.h"
 #include "extensions/postgis/format/format.h"
 #include "types/type/type_module.h"
 
@@ -138,7 +139,7 @@ static int decode_hex(const char *text, size_t len, struct reader *r)
     if (!bytes)
         return r->err->code;
     for (size_t i = 0; i < len / 2 && !compute_byte(i); i++) {
-        int high = form_hex_digit(text[2 * i]), low = form_hex_digit(text[2 * i + 1]);
+        int high = hex_value(text[2 * i]), low = hex_value(text[2 * i + 1]);
         if (high < 0 || low < 0) {
             char digit = text[2 * i + (high >= 0)];
             return err_set(r->err, ERR_INTERNAL_ERROR, "Invalid hex character (%c) encountered",

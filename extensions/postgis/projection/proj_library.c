@@ -21,13 +21,6 @@ int proj_library_refuse(const char *cause, struct err *err)
     return err_hint(err, "Install the packages libproj25 and proj-data on every node.");
 }
 
-static bool find_function(struct shared_object *object, const char *name, void *out)
-{
-    void *symbol = shared_object_symbol(object, name);
-    memcpy(out, (const void *)&symbol, sizeof symbol);
-    return symbol != NULL;
-}
-
 static int load_library(struct proj_library *l, struct err *err)
 {
     struct shared_object *object;
@@ -35,7 +28,7 @@ static int load_library(struct proj_library *l, struct err *err)
     bool is_complete = true;
     if (shared_object_open((const char *[]){"libproj.so.25"}, 1, false, &object, &reason))
         return proj_library_refuse(reason.message, err);
-#define FIND(name) is_complete &= find_function(object, #name, (void *)&l->name);
+#define FIND(name) is_complete &= (l->name = shared_object_symbol(object, #name)) != NULL;
     PROJ_FUNCTIONS(FIND)
 #undef FIND
     if (!is_complete)

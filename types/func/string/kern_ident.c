@@ -1,4 +1,5 @@
 /* Names and characters as SQL writes them: parse_ident(), unistr(). */
+#include "base/hex.h"
 #include "types/func/kern.h"
 #include "types/type/array.h"
 #include "types/type/scalar/text.h"
@@ -91,13 +92,6 @@ KERNEL(parse_ident)
 
 /* ---- unistr -------------------------------------------------------------------------------- */
 
-static int32_t hex_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9'                 ? c - '0'
-           : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10
-                                                : -1;
-}
-
 /* \XXXX, \+XXXXXX, \uXXXX or \UXXXXXXXX at *p, behind the backslash; -1: none of these. */
 static int64_t take_escape(const uint8_t **p, const uint8_t *end)
 {
@@ -111,9 +105,9 @@ static int64_t take_escape(const uint8_t **p, const uint8_t *end)
     if ((size_t)(end - at) < n)
         return -1;
     for (size_t i = 0; i < n; i++, at++) {
-        if (hex_digit(*at) < 0)
+        if (hex_value(*at) < 0)
             return -1;
-        c = c * 16 + hex_digit(*at);
+        c = c * 16 + hex_value(*at);
     }
     *p = at;
     return c;

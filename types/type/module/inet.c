@@ -1,4 +1,5 @@
 /* Text and binary input and output for inet and cidr. */
+#include "base/hex.h"
 #include "types/type/module/inet.h"
 #include "types/type/scalar/scalar_io.h"
 
@@ -75,7 +76,7 @@ static int read_nibbles(const char *p, const char *end, uint8_t *out)
 {
     int n = 0;
     for (; p < end; p++, n++) {
-        int digit = form_hex_digit(*p);
+        int digit = hex_value(*p);
         if (digit < 0 || n == 8)
             return 0;
         out[n / 2] |= (uint8_t)(n % 2 ? digit : digit << 4);
@@ -123,9 +124,9 @@ static bool read_ipv6(const char *p, const char *end, uint8_t *out)
             return false;
         int word = 0;
         for (; p < stop; p++) {
-            if (form_hex_digit(*p) < 0)
+            if (hex_value(*p) < 0)
                 return false;
-            word = word << 4 | form_hex_digit(*p);
+            word = word << 4 | hex_value(*p);
         }
         store_be16(out + n, (uint16_t)word);
         n += 2;

@@ -1,6 +1,7 @@
 /* The lexer for jsonpath expressions. */
 #include "types/type/module/jsonpath_lex.h"
 
+#include "base/hex.h"
 #include "base/runtime/compute.h"
 #include "types/type/scalar/digits.h"
 #include "types/type/scalar/text.h"
@@ -33,8 +34,8 @@ static int32_t take_hex(struct path_lexer *l, int least, int most)
 {
     int32_t value = 0;
     int n = 0;
-    for (; n < most && l->at < l->end && form_hex_digit(*l->at) >= 0; n++)
-        value = value << 4 | form_hex_digit(*l->at++);
+    for (; n < most && l->at < l->end && hex_value(*l->at) >= 0; n++)
+        value = value << 4 | hex_value(*l->at++);
     return n < least ? -1 : value;
 }
 

@@ -1,6 +1,7 @@
 /* Text and binary input and output for macaddr and macaddr8. */
 #include "types/type/module/macaddr.h"
 
+#include "base/hex.h"
 #include "base/runtime/compute.h"
 
 struct datum macaddr_widen(const uint8_t six[6])
@@ -20,8 +21,8 @@ static bool read_layout(const char *layout, const char *p, const char *end, uint
             continue;
         }
         int digits = 0, value = 0;
-        for (; digits < 2 && p < end && form_hex_digit(*p) >= 0; digits++)
-            value = value << 4 | form_hex_digit(*p++);
+        for (; digits < 2 && p < end && hex_value(*p) >= 0; digits++)
+            value = value << 4 | hex_value(*p++);
         if (digits < (*layout == 'B' ? 2 : 1))
             return false;
         *out++ = (uint8_t)value;
@@ -46,9 +47,9 @@ static size_t read_pairs(const char *p, const char *end, uint8_t *out)
     size_t n = 0;
     char separator = 0;
     while (p < end) {
-        if (n == 8 || end - p < 2 || form_hex_digit(p[0]) < 0 || form_hex_digit(p[1]) < 0)
+        if (n == 8 || end - p < 2 || hex_value(p[0]) < 0 || hex_value(p[1]) < 0)
             return 0;
-        out[n++] = (uint8_t)(form_hex_digit(p[0]) << 4 | form_hex_digit(p[1]));
+        out[n++] = (uint8_t)(hex_value(p[0]) << 4 | hex_value(p[1]));
         p += 2;
         if (p < end && (*p == ':' || *p == '-' || *p == '.')) {
             if (separator && separator != *p)

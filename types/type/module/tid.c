@@ -1,6 +1,7 @@
 /* Text and binary input and output for tid. */
 #include "types/type/module/tid.h"
 
+#include "base/hex.h"
 #include "base/runtime/compute.h"
 
 enum { PLAIN_BYTES = 6, DIGITS_MAX = 18 };
@@ -32,7 +33,7 @@ static bool read_plain(const char *p, const char *end, struct buf *bytes)
 static bool read_key(const char *p, const char *end, struct buf *bytes, struct err *err)
 {
     for (; end - p > 2 && !compute_check(1, err); p += 2) {
-        int high = form_hex_digit(p[0]), low = form_hex_digit(p[1]);
+        int high = hex_value(p[0]), low = hex_value(p[1]);
         if (high < 0 || low < 0)
             return false;
         buf_put_u8(bytes, (uint8_t)(high * 16 + low));

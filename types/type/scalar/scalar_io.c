@@ -8,6 +8,7 @@
 
 #include "base/column.h"
 #include "base/config/optimization.h"
+#include "base/hex.h"
 #include "base/mem.h"
 #include "types/type/scalar/digits.h"
 
@@ -358,14 +359,6 @@ int scalar_bool_in(const char *text, size_t len, bool *out, struct err *err)
     else
         return syntax_error("boolean", text, len, err);
     return 0;
-}
-
-static int hex_value(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 /* 32 hex digits, a hyphen allowed after every fourth, braces around the whole allowed. */

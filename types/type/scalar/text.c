@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/runtime/compute.h"
 #include "base/simd/simd.h"
 
@@ -306,14 +307,6 @@ int text_compare_bpchar(const struct bytes_view *a, const struct bytes_view *b)
 }
 
 /* ---- bytea --------------------------------------------------------------------------------- */
-
-static int hex_value(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 static int hex_in(const uint8_t *p, const uint8_t *end, struct buf *bytes, struct err *err)
 {
