@@ -90,16 +90,16 @@ enum cursor_flag {
     CURSOR_HOLD = 32
 };
 enum constraint_attr {
-    CAS_NOT_DEFERRABLE = 1,
-    CAS_DEFERRABLE = 2,
-    CAS_INITIALLY_IMMEDIATE = 4,
-    CAS_INITIALLY_DEFERRED = 8,
-    CAS_NOT_VALID = 16,
-    CAS_NO_INHERIT = 32,
-    CAS_NOT_ENFORCED = 64,
-    CAS_ENFORCED = 128,
-    CAS_ENFORCEMENT = CAS_NOT_ENFORCED | CAS_ENFORCED,
-    CAS_DEFER = 15 /* the four about when */
+    MARK_NOT_DEFERRABLE = 1,
+    MARK_DEFERRABLE = 2,
+    MARK_INITIALLY_IMMEDIATE = 4,
+    MARK_INITIALLY_DEFERRED = 8,
+    MARK_NOT_VALID = 16,
+    MARK_NO_INHERIT = 32,
+    MARK_NOT_ENFORCED = 64,
+    MARK_ENFORCED = 128,
+    MARK_ENFORCEMENT = MARK_NOT_ENFORCED | MARK_ENFORCED,
+    MARK_DEFER = 15 /* the four about when */
 };
 
 #define TOKEN_NONE ((struct parse_token){0})

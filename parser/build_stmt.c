@@ -243,16 +243,17 @@ struct ast_constraint *build_foreign_key(struct parse_state *ps, uint32_t start,
 struct parse_token build_join_constraint_attrs(struct parse_state *ps, struct parse_token have,
                                                struct parse_token more)
 {
+    static const int opposites[] = {MARK_DEFERRABLE | MARK_NOT_DEFERRABLE,
+                                    MARK_INITIALLY_DEFERRED | MARK_INITIALLY_IMMEDIATE,
+                                    MARK_ENFORCEMENT};
     int bits = have.value | more.value;
-    if ((bits & (CAS_NOT_DEFERRABLE | CAS_INITIALLY_DEFERRED)) ==
-        (CAS_NOT_DEFERRABLE | CAS_INITIALLY_DEFERRED))
+    if (bits & MARK_INITIALLY_DEFERRED && bits & MARK_NOT_DEFERRABLE)
         build_error(ps, ERR_SYNTAX_ERROR, more.start,
                     "constraint declared INITIALLY DEFERRED must be DEFERRABLE");
-    if ((bits & (CAS_NOT_DEFERRABLE | CAS_DEFERRABLE)) == (CAS_NOT_DEFERRABLE | CAS_DEFERRABLE) ||
-        (bits & CAS_ENFORCEMENT) == CAS_ENFORCEMENT ||
-        (bits & (CAS_INITIALLY_IMMEDIATE | CAS_INITIALLY_DEFERRED)) ==
-            (CAS_INITIALLY_IMMEDIATE | CAS_INITIALLY_DEFERRED))
-        build_error(ps, ERR_SYNTAX_ERROR, more.start, "conflicting constraint properties");
+    for (size_t i = 0; i < sizeof opposites / sizeof *opposites; i++)
+        if (more.value & opposites[i] && have.value & opposites[i] & ~more.value)
+            build_error(ps, ERR_SYNTAX_ERROR, more.start, "conflicting constraint properties");
+
     struct parse_token joined = have.value ? have : more;
     joined.value = bits;
     joined.end = more.end;
@@ -262,31 +263,24 @@ struct parse_token build_join_constraint_attrs(struct parse_state *ps, struct pa
 void build_constraint_attrs(struct parse_state *ps, struct ast_constraint *constraint,
                             struct parse_token attrs, int allowed, const char *what)
 {
-    int bits = attrs.value;
-    if (bits & (CAS_DEFERRABLE | CAS_INITIALLY_DEFERRED)) {
-        if (!(allowed & CAS_DEFERRABLE))
+    static const struct {
+        int marks;
+        const char *name;
+    } restricted[] = {{MARK_DEFERRABLE | MARK_INITIALLY_DEFERRED, "DEFERRABLE"},
+                      {MARK_NOT_VALID, "NOT VALID"},
+                      {MARK_NO_INHERIT, "NO INHERIT"},
+                      {MARK_NOT_ENFORCED, "NOT ENFORCED"},
+                      {MARK_ENFORCED, "ENFORCED"}};
+    for (size_t i = 0; i < sizeof restricted / sizeof *restricted; i++)
+        if (attrs.value & restricted[i].marks & ~allowed)
             build_error(ps, ERR_FEATURE_NOT_SUPPORTED, attrs.start,
-                        "%s constraints cannot be marked DEFERRABLE", what);
-        constraint->deferrable = true;
-    }
-    constraint->initially_deferred = (bits & CAS_INITIALLY_DEFERRED) != 0;
-    if (bits & CAS_NOT_VALID) {
-        if (!(allowed & CAS_NOT_VALID))
-            build_error(ps, ERR_FEATURE_NOT_SUPPORTED, attrs.start,
-                        "%s constraints cannot be marked NOT VALID", what);
-        constraint->not_valid = true;
-    }
-    if (bits & CAS_NO_INHERIT) {
-        if (!(allowed & CAS_NO_INHERIT))
-            build_error(ps, ERR_FEATURE_NOT_SUPPORTED, attrs.start,
-                        "%s constraints cannot be marked NO INHERIT", what);
-        constraint->no_inherit = true;
-    }
-    constraint->not_enforced = (bits & CAS_NOT_ENFORCED) != 0;
-    if (bits & CAS_ENFORCEMENT & ~allowed)
-        build_error(ps, ERR_FEATURE_NOT_SUPPORTED, attrs.start,
-                    "%s constraints cannot be marked %sENFORCED", what,
-                    constraint->not_enforced ? "NOT " : "");
+                        "%s constraints cannot be marked %s", what, restricted[i].name);
+
+    constraint->initially_deferred = attrs.value & MARK_INITIALLY_DEFERRED;
+    constraint->deferrable = constraint->initially_deferred || attrs.value & MARK_DEFERRABLE;
+    constraint->not_valid = attrs.value & MARK_NOT_VALID;
+    constraint->no_inherit = attrs.value & MARK_NO_INHERIT;
+    constraint->not_enforced = attrs.value & MARK_NOT_ENFORCED;
 }
 
 struct ast_partition_spec *build_partition_spec(struct parse_state *ps, uint32_t start,

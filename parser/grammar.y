@@ -2122,34 +2122,34 @@ table_constraint(A) ::= constraint_elem(B). { A = B; }
 %type constraint_elem {struct ast_constraint *}
 constraint_elem(A) ::= CHECK(S) LPAREN a_expr(B) RPAREN constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_CHECK); A->expr = B;
-    build_constraint_attrs(ps, A, T, CAS_NOT_VALID | CAS_NO_INHERIT | CAS_ENFORCEMENT, "CHECK"); }
+    build_constraint_attrs(ps, A, T, MARK_NOT_VALID | MARK_NO_INHERIT | MARK_ENFORCEMENT, "CHECK"); }
 constraint_elem(A) ::= NOT(S) NULL col_id(C) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_NOT_NULL); A->keys = LIST1(STRING(C));
-    build_constraint_attrs(ps, A, T, CAS_NOT_VALID | CAS_NO_INHERIT, "NOT NULL"); }
+    build_constraint_attrs(ps, A, T, MARK_NOT_VALID | MARK_NO_INHERIT, "NOT NULL"); }
 constraint_elem(A) ::= UNIQUE(S) opt_unique_null_treatment(U) LPAREN columnList(K) opt_without_overlaps(W) RPAREN opt_c_include(I)
                       opt_definition(D) opt_cons_table_space(Z) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_UNIQUE); A->nulls_not_distinct = U.value; A->keys = K; A->including = I;
-    A->has_period = W.value; A->options = D; A->tablespace = Z.text; build_constraint_attrs(ps, A, T, CAS_DEFER, "UNIQUE"); }
+    A->has_period = W.value; A->options = D; A->tablespace = Z.text; build_constraint_attrs(ps, A, T, MARK_DEFER, "UNIQUE"); }
 constraint_elem(A) ::= UNIQUE(S) existing_index(X) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_UNIQUE); A->index_name = X.text;
-    build_constraint_attrs(ps, A, T, CAS_DEFER, "UNIQUE"); }
+    build_constraint_attrs(ps, A, T, MARK_DEFER, "UNIQUE"); }
 constraint_elem(A) ::= PRIMARY(S) KEY LPAREN columnList(K) opt_without_overlaps(W) RPAREN opt_c_include(I) opt_definition(D)
                       opt_cons_table_space(Z) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_PRIMARY); A->keys = K; A->including = I; A->options = D;
-    A->has_period = W.value; A->tablespace = Z.text; build_constraint_attrs(ps, A, T, CAS_DEFER, "PRIMARY KEY"); }
+    A->has_period = W.value; A->tablespace = Z.text; build_constraint_attrs(ps, A, T, MARK_DEFER, "PRIMARY KEY"); }
 constraint_elem(A) ::= PRIMARY(S) KEY existing_index(X) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_PRIMARY); A->index_name = X.text;
-    build_constraint_attrs(ps, A, T, CAS_DEFER, "PRIMARY KEY"); }
+    build_constraint_attrs(ps, A, T, MARK_DEFER, "PRIMARY KEY"); }
 constraint_elem(A) ::= EXCLUDE(S) access_method_clause(M) LPAREN exclusion_constraint_list(E) RPAREN opt_c_include(I)
                       opt_definition(D) opt_cons_table_space(Z) opt_where_clause(W) constraint_attribute_spec(T). {
     A = build_constraint(ps, S.start, AST_CONSTR_EXCLUSION); A->access_method = M.text; A->exclusions = E;
     A->including = I; A->options = D; A->tablespace = Z.text; A->where = W;
-    build_constraint_attrs(ps, A, T, CAS_DEFER, "EXCLUDE"); }
+    build_constraint_attrs(ps, A, T, MARK_DEFER, "EXCLUDE"); }
 constraint_elem(A) ::= FOREIGN(S) KEY period_key(K) REFERENCES qualified_name(R) opt_period_key(C)
                       key_match(M) key_actions(Y) constraint_attribute_spec(T). {
     A = build_foreign_key(ps, S.start, K->keys, R, C ? C->keys : NULL, M.value, &Y);
     A->has_period = K->has_period; A->has_pk_period = C && C->has_period;
-    build_constraint_attrs(ps, A, T, CAS_DEFER | CAS_NOT_VALID | CAS_ENFORCEMENT, "FOREIGN KEY"); }
+    build_constraint_attrs(ps, A, T, MARK_DEFER | MARK_NOT_VALID | MARK_ENFORCEMENT, "FOREIGN KEY"); }
 %type period_key {struct ast_constraint *}
 period_key(A) ::= LPAREN(S) columnList(K) RPAREN. { A = NEW(constraint, S); A->keys = K; }
 period_key(A) ::= LPAREN(S) columnList(K) COMMA PERIOD col_id(P) RPAREN. {
@@ -2291,14 +2291,14 @@ generic_option_elem(A) ::= col_label(B) sconst(C). { A = build_def(ps, B.start, 
 constraint_attribute_spec(A) ::= . { A = TOKEN_NONE; }
 constraint_attribute_spec(A) ::= constraint_attribute_spec(B) constraint_attribute_elem(C). {
     A = build_join_constraint_attrs(ps, B, C); }
-constraint_attribute_elem(A) ::= NOT(B) DEFERRABLE. { A = B; A.value = CAS_NOT_DEFERRABLE; }
-constraint_attribute_elem(A) ::= DEFERRABLE(B). { A = B; A.value = CAS_DEFERRABLE; }
-constraint_attribute_elem(A) ::= INITIALLY(B) IMMEDIATE. { A = B; A.value = CAS_INITIALLY_IMMEDIATE; }
-constraint_attribute_elem(A) ::= INITIALLY(B) DEFERRED. { A = B; A.value = CAS_INITIALLY_DEFERRED; }
-constraint_attribute_elem(A) ::= NOT(B) VALID. { A = B; A.value = CAS_NOT_VALID; }
-constraint_attribute_elem(A) ::= NO(B) INHERIT. { A = B; A.value = CAS_NO_INHERIT; }
-constraint_attribute_elem(A) ::= ENFORCED(B). { A = B; A.value = CAS_ENFORCED; }
-constraint_attribute_elem(A) ::= NOT(B) ENFORCED. { A = B; A.value = CAS_NOT_ENFORCED; }
+constraint_attribute_elem(A) ::= NOT(B) DEFERRABLE. { A = B; A.value = MARK_NOT_DEFERRABLE; }
+constraint_attribute_elem(A) ::= DEFERRABLE(B). { A = B; A.value = MARK_DEFERRABLE; }
+constraint_attribute_elem(A) ::= INITIALLY(B) IMMEDIATE. { A = B; A.value = MARK_INITIALLY_IMMEDIATE; }
+constraint_attribute_elem(A) ::= INITIALLY(B) DEFERRED. { A = B; A.value = MARK_INITIALLY_DEFERRED; }
+constraint_attribute_elem(A) ::= NOT(B) VALID. { A = B; A.value = MARK_NOT_VALID; }
+constraint_attribute_elem(A) ::= NO(B) INHERIT. { A = B; A.value = MARK_NO_INHERIT; }
+constraint_attribute_elem(A) ::= ENFORCED(B). { A = B; A.value = MARK_ENFORCED; }
+constraint_attribute_elem(A) ::= NOT(B) ENFORCED. { A = B; A.value = MARK_NOT_ENFORCED; }
 
 %type create_as_stmt {struct ast_node *}
 create_as_stmt(A) ::= CREATE(S) opt_temp(T) TABLE opt_if_not_exists(X) create_as_target(I) AS select_stmt(Q) opt_with_data(D). {
@@ -2794,7 +2794,7 @@ create_trigger_stmt(A) ::= CREATE(S) opt_or_replace(X) TRIGGER name(N) trigger_a
 create_trigger_stmt(A) ::= CREATE(S) opt_or_replace(X) CONSTRAINT TRIGGER name(N) AFTER trigger_events(E) ON qualified_name(R)
                          opt_constr_from_table(F) constraint_attribute_spec(C) FOR EACH ROW trigger_action(B). {
     struct ast_constraint when = {0};
-    build_constraint_attrs(ps, &when, C, CAS_DEFER, "TRIGGER");
+    build_constraint_attrs(ps, &when, C, MARK_DEFER, "TRIGGER");
     A = B; A->node.start = A->node.at = S.start; A->replace = X.value; A->name = N.text; A->events = E; A->relation = R; A->from = F;
     A->is_constraint = A->for_each_row = true; A->deferrable = when.deferrable; A->initially_deferred = when.initially_deferred; }
 trigger_action_time(A) ::= BEFORE(B). { A = B; A.value = AST_TRIGGER_BEFORE; }
@@ -3124,9 +3124,9 @@ alter_table_cmd(A) ::= ALTER opt_column col_id(N) alter_generic_options(O). { A 
 alter_table_cmd(A) ::= ADD(S) table_constraint(C). { A = build_at(ps, S.start, AST_AT_ADD_CONSTRAINT, NULL, &C->node); }
 alter_table_cmd(A) ::= ALTER(S) CONSTRAINT name(N) constraint_attribute_spec(T). {
     struct ast_constraint *c = build_constraint(ps, N.start, AST_CONSTR_FOREIGN); c->name = N.text;
-    build_constraint_attrs(ps, c, T, CAS_DEFER | CAS_ENFORCEMENT | CAS_NO_INHERIT, "FOREIGN KEY");
-    c->sets_enforcement = T.value & CAS_ENFORCEMENT; c->sets_inheritance = c->no_inherit;
-    c->sets_deferrability = !T.value || (T.value & CAS_DEFER);
+    build_constraint_attrs(ps, c, T, MARK_DEFER | MARK_ENFORCEMENT | MARK_NO_INHERIT, "FOREIGN KEY");
+    c->sets_enforcement = T.value & MARK_ENFORCEMENT; c->sets_inheritance = c->no_inherit;
+    c->sets_deferrability = !T.value || (T.value & MARK_DEFER);
     A = build_at(ps, S.start, AST_AT_ALTER_CONSTRAINT, N.text, &c->node); }
 alter_table_cmd(A) ::= ALTER(S) CONSTRAINT name(N) INHERIT. {
     struct ast_constraint *c = build_constraint(ps, N.start, AST_CONSTR_FOREIGN); c->name = N.text; c->sets_inheritance = true;
