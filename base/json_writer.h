@@ -1,6 +1,6 @@
 /* json_writer.h: writes JSON for status reports, the HTTP API, the audit log and CLI output.
  *
- * The SQL types json and jsonb have their own writer (types/type/json.h), which must match
+ * The SQL types json and jsonb have their own writer (base/json/json.h), which must match
  * PostgreSQL byte for byte. So has the server log (runtime/log_json.h), which may not allocate. */
 #ifndef CAIRN_BASE_JSON_WRITER_H
 #define CAIRN_BASE_JSON_WRITER_H

@@ -69,7 +69,7 @@ $(FILE_FUZZERS:%=$(B)/%): $(B)/%: $(B)/obj/%.o $(BACKUP_OBJ) \
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(FILE_LIBS) $(LIBS_SYS)
 $(B)/tests/unit/client/test_cairnctl_cluster: $(B)/obj/tests/unit/client/test_cairnctl_cluster.o \
 		$(B)/obj/client/cairnctl/cairnctl_survival.o $(B)/obj/client/cairnctl/cairnctl_node_name.o \
-		$(B)/obj/client/cairnctl/cairnctl_cluster.o $(B)/obj/client/cairnctl/cairnctl_json.o
+		$(B)/obj/client/cairnctl/cairnctl_cluster.o $(B)/obj/client/cairnctl/cairnctl_json.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lcmocka $(LIBS_SYS)

@@ -7,11 +7,11 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/json/json.h"
 #include "base/runtime/stack.h"
 #include "planner/explain_filter.h"
 #include "planner/plan/plan_op.h"
 #include "planner/planner.h"
-#include "types/type/json.h"
 
 /* An object or a list that is open. */
 struct group {

@@ -25,6 +25,7 @@
  *
  * Invariants
  * 1. base/, storage/ and raft/ call none of this: their code may run under an open fiber.
+ *    The exception is base/json, which reads the values of statements.
  * 2. Errors are sticky: who has no way to return one uses compute_tick, and the next check says it.
  */
 #ifndef CAIRN_BASE_RUNTIME_COMPUTE_H

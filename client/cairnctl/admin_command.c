@@ -127,7 +127,7 @@ static void print_levels(const char *answer)
 {
     const char *nodes = json_member(answer, "nodes");
     printf("the cluster has level %u", (unsigned)json_number(answer, "level"));
-    for (const char *n = json_next(nodes, NULL); n; n = json_next(nodes, n)) {
+    for (const char *n = json_item(nodes, NULL); n; n = json_item(nodes, n)) {
         printf("; node %u ", (unsigned)json_number(n, "id"));
         if (json_true(n, "alive"))
             printf("knows %u", (unsigned)json_number(n, "level"));
@@ -140,7 +140,7 @@ static void print_levels(const char *answer)
 static void print_keys(const char *nodes)
 {
     printf("node  key   files   plain   older  log\n");
-    for (const char *n = json_next(nodes, NULL); n; n = json_next(nodes, n)) {
+    for (const char *n = json_item(nodes, NULL); n; n = json_item(nodes, n)) {
         printf("%4u  ", (unsigned)json_number(n, "id"));
         if (!json_true(n, "on")) {
             puts(json_true(n, "answered") ? "off" : "did not answer");
@@ -178,9 +178,9 @@ static uint64_t count_led(const char *status, uint32_t holder)
     const char *groups = json_member(status, "groups");
     uint32_t leader = cluster_answer_of(status);
     uint64_t count = 0;
-    for (const char *g = json_next(groups, NULL); g; g = json_next(groups, g)) {
+    for (const char *g = json_item(groups, NULL); g; g = json_item(groups, g)) {
         const char *list = json_number(g, "leader") == leader ? json_member(g, "replicas") : NULL;
-        for (const char *r = json_next(list, NULL); r; r = json_next(list, r))
+        for (const char *r = json_item(list, NULL); r; r = json_item(list, r))
             count += strtoul(r, NULL, 10) == holder;
     }
     return count;
@@ -214,7 +214,7 @@ static const char *count_work(const struct ctl_cluster *c, const struct ctl_comm
     struct ctl_command plan = {"rebalance", "plan", .is_read_only = true};
     struct answer a;
     unsigned done, total;
-    for (const char *n = json_next(list, NULL); n; n = json_next(list, n))
+    for (const char *n = json_item(list, NULL); n; n = json_item(list, n))
         *left += json_number(n, "plain") + json_number(n, "older");
     if (list)
         return "files";
@@ -229,7 +229,7 @@ static const char *count_work(const struct ctl_cluster *c, const struct ctl_comm
     if (strcmp(order->noun, "rebalance") != 0 || !is_answer(ask_any(c, &plan, true, &a)))
         return NULL;
     list = json_member(a.text, "steps");
-    for (const char *step = json_next(list, NULL); step; step = json_next(list, step))
+    for (const char *step = json_item(list, NULL); step; step = json_item(list, step))
         ++*left;
     return "moves";
 }

@@ -127,17 +127,17 @@ static int find_position(const struct checking *c, const char *entry)
 /* Prints table by table, first the findings and then what was skipped. */
 static void take_result(struct checking *c, const char *result)
 {
-    const char *findings = json_member(result, "findings"), *finding = json_next(findings, NULL);
-    const char *skips = json_member(result, "skipped"), *skip = json_next(skips, NULL);
+    const char *findings = json_member(result, "findings"), *finding = json_item(findings, NULL);
+    const char *skips = json_member(result, "skipped"), *skip = json_item(skips, NULL);
     for (int i = 0; i < COUNTER_COUNT; i++)
         c->counters[i] += json_number(result, counter_names[i]);
     while (finding || skip) {
         if (finding && (!skip || find_position(c, finding) <= find_position(c, skip))) {
             take_entry(c, finding, true);
-            finding = json_next(findings, finding);
+            finding = json_item(findings, finding);
         } else {
             take_entry(c, skip, false);
-            skip = json_next(skips, skip);
+            skip = json_item(skips, skip);
         }
     }
     (void)fflush(stdout);

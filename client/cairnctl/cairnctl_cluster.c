@@ -30,8 +30,8 @@ bool cluster_learn(struct ctl_cluster *c, const char *status)
     json_text(status, "cluster", c->id, sizeof c->id);
     json_text(status, "version", c->version, sizeof c->version);
     c->first = cluster_answer_of(status);
-    for (const char *n = json_next(nodes, NULL); n && c->n_nodes < CTL_NODES_MAX;
-         n = json_next(nodes, n)) {
+    for (const char *n = json_item(nodes, NULL); n && c->n_nodes < CTL_NODES_MAX;
+         n = json_item(nodes, n)) {
         struct ctl_node *node = &c->nodes[c->n_nodes++];
         node->id = (uint32_t)json_number(n, "id");
         json_text(n, "rpc", node->rpc, sizeof node->rpc);
@@ -83,11 +83,11 @@ static struct ctl_group *group_at(struct ctl_cluster *c, uint32_t id)
 static void learn_replicas(struct ctl_group *group, const char *answer)
 {
     const char *list = json_member(answer, "replicas");
-    const char *coming = json_next(json_member(answer, "coming"), NULL);
+    const char *coming = json_item(json_member(answer, "coming"), NULL);
     struct ctl_group before = *group;
     group->n_replicas = 0;
-    for (const char *r = json_next(list, NULL); r && group->n_replicas < CTL_REPLICAS_MAX;
-         r = json_next(list, r)) {
+    for (const char *r = json_item(list, NULL); r && group->n_replicas < CTL_REPLICAS_MAX;
+         r = json_item(list, r)) {
         struct ctl_replica replica = {.node = (uint32_t)strtoul(r, NULL, 10)};
         for (int i = 0; i < before.n_replicas; i++)
             if (before.replicas[i].node == replica.node)
@@ -134,7 +134,7 @@ static void take_links(struct ctl_node *node, const char *status)
     node->links = links;
     node->is_cut_off = json_member(status, "quorum") && !has_quorum;
     memset(node->broken_links, 0, sizeof node->broken_links);
-    for (const char *link = json_next(links, NULL); link; link = json_next(links, link)) {
+    for (const char *link = json_item(links, NULL); link; link = json_item(links, link)) {
         uint64_t peer = json_number(link, "peer");
         json_text(link, "state", state, sizeof state);
         if (peer <= CTL_NODES_MAX && strcmp(state, "direct") != 0 &&
@@ -173,7 +173,7 @@ uint64_t cluster_round_trip_us(const struct ctl_cluster *c, const char *from, co
     for (const struct ctl_node *n = c->nodes; n < c->nodes + c->n_nodes; n++) {
         if (strcmp(n->region, from) != 0)
             continue;
-        for (const char *link = json_next(n->links, NULL); link; link = json_next(n->links, link)) {
+        for (const char *link = json_item(n->links, NULL); link; link = json_item(n->links, link)) {
             const struct ctl_node *peer = cluster_node(c, (uint32_t)json_number(link, "peer"));
             uint64_t us = json_number(link, "round_trip_us");
             if (us && peer && strcmp(peer->region, to) == 0 && (!least_us || us < least_us))
@@ -198,12 +198,12 @@ void cluster_take(struct ctl_cluster *c, const char *status)
     node->sessions = 0;
     take_links(node, status);
     const char *sessions = json_member(status, "sessions"), *groups = json_member(status, "groups");
-    for (const char *s = json_next(sessions, NULL); s; s = json_next(sessions, s))
+    for (const char *s = json_item(sessions, NULL); s; s = json_item(sessions, s))
         node->sessions++;
-    for (const char *g = json_next(groups, NULL); g; g = json_next(groups, g))
+    for (const char *g = json_item(groups, NULL); g; g = json_item(groups, g))
         take_group(c, node, g);
     const char *leaderless = json_member(status, "leaderless");
-    for (const char *g = json_next(leaderless, NULL); g; g = json_next(leaderless, g)) {
+    for (const char *g = json_item(leaderless, NULL); g; g = json_item(leaderless, g)) {
         struct ctl_group *group = group_at(c, (uint32_t)json_number(g, "id"));
         group->tables = json_member(g, "tables");
         if (!group->n_replicas)
@@ -333,7 +333,7 @@ static void summarise(struct ctl_cluster *c, const struct tally *t, size_t group
 static bool is_idle(const struct ctl_node *node)
 {
     char kind[32];
-    for (const char *t = json_next(node->troubles, NULL); t; t = json_next(node->troubles, t))
+    for (const char *t = json_item(node->troubles, NULL); t; t = json_item(node->troubles, t))
         if (strcmp(json_text(t, "kind", kind, sizeof kind), "damage") != 0 &&
             strcmp(kind, "draining") != 0 && strcmp(kind, "icu") != 0)
             return true;
@@ -349,7 +349,7 @@ void cluster_judge(struct ctl_cluster *c)
         t.down += !node->alive;
         t.starting += node->answered && !node->ready;
         t.silent += node->alive && !node->answered;
-        t.troubled += node->ready && json_next(node->troubles, NULL);
+        t.troubled += node->ready && json_item(node->troubles, NULL);
         t.idle += node->ready && is_idle(node);
         node->leads = 0;
     }

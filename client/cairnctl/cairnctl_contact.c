@@ -66,13 +66,13 @@ const char *ctl_contact_ask(const char *urls, struct ctl_cluster *c, struct buf 
         snprintf(c->url, sizeof c->url, "%.*s", (int)strcspn(at, ","), at);
         const char *status = ctl_ask(c->url, &q, &answer);
         c->has_tls = q.has_tls;
-        has_joined = json_next(json_member(status, "nodes"), NULL) != NULL;
+        has_joined = json_item(json_member(status, "nodes"), NULL) != NULL;
         if (status && (has_joined || !in->len)) {
             buf_reset(in);
             buf_put_text(in, status);
         }
         if (status)
-            json_text(json_next(json_member(status, "troubles"), NULL), "text", q.why,
+            json_text(json_item(json_member(status, "troubles"), NULL), "text", q.why,
                       sizeof q.why);
         enum cause cause = find_cause(c->url, &q);
         reported = cause > reported ? cause : reported;

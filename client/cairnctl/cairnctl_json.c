@@ -4,89 +4,53 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *skip_space(const char *p)
-{
-    return p + strspn(p, " \t\r\n,:");
-}
-
-/* Behind the value at p; NULL when the text ends before it does. */
-static const char *skip_value(const char *p)
-{
-    p = skip_space(p);
-    int depth = 0;
-    do {
-        if (*p == '"') {
-            for (p++; *p && *p != '"'; p++)
-                p += *p == '\\' && p[1];
-        } else if (*p == '{' || *p == '[') {
-            depth++;
-        } else if (*p == '}' || *p == ']') {
-            depth--;
-        } else if (depth == 0) {
-            return p + strcspn(p, ",]} \t\r\n");
-        }
-        if (!*p)
-            return NULL;
-        p++;
-    } while (depth > 0);
-    return p;
-}
+#include "base/control_character.h"
+#include "base/json/json.h"
+#include "base/json/json_split.h"
 
 const char *json_member(const char *object, const char *name)
 {
     size_t len = strlen(name);
-    if (!object || *(object = skip_space(object)) != '{')
-        return NULL;
-    for (const char *p = skip_space(object + 1); *p == '"'; p = skip_space(p)) {
-        const char *key = p + 1, *end = skip_value(p);
-        if (!end)
-            return NULL;
-        if ((size_t)(end - 1 - key) == len && memcmp(key, name, len) == 0)
-            return skip_space(end);
-        p = skip_value(end);
-        if (!p)
-            return NULL;
-    }
+    for (struct json_split s = json_split_open(object, NULL, '{'); json_split_next(&s);)
+        if (s.count % 2 && s.len == len + 2 && memcmp(s.item + 1, name, len) == 0)
+            return s.at + strspn(s.at, ": \t\r\n");
     return NULL;
 }
 
-const char *json_next(const char *array, const char *at)
+const char *json_item(const char *array, const char *at)
 {
-    if (!array || *(array = skip_space(array)) != '[')
-        return NULL;
-    const char *p = at ? skip_value(at) : array + 1;
-    p = p ? skip_space(p) : NULL;
-    return p && *p && *p != ']' ? p : NULL;
+    struct json_split s = json_split_open(array, NULL, '[');
+    if (at) {
+        s.at = at;
+        json_split_next(&s);
+    }
+    return json_split_next(&s) ? s.item : NULL;
 }
 
 size_t json_length(const char *value)
 {
-    const char *end = value ? skip_value(value) : NULL;
+    const char *end = value ? json_value_end(value, NULL) : NULL;
     return end ? (size_t)(end - value) : 0;
 }
 
 const char *json_text(const char *object, const char *name, char *out, size_t size)
 {
-    const char *p = json_member(object, name), *end = p ? skip_value(p) : NULL;
-    size_t n = 0;
-    if (end && *p == '"') {
-        p++;
-        end--;
-    }
-    for (; end && p < end && n + 1 < size; p++) {
-        if (*p != '\\') {
-            out[n++] = *p;
-        } else if (p[1] == 'u') { /* a node escapes only control characters this way */
-            out[n++] = '?';
-            p += 5;
-        } else if (p[1] && strchr("bfnrt", p[1])) {
-            out[n++] = '?';
-            p++;
-        } else {
-            out[n++] = *++p;
-        }
+    const char *value = json_member(object, name);
+    size_t len = json_length(value), n = 0;
+    struct buf text = {0};
+    if (len && *value == '"')
+        json_unquote(value, len, &text);
+    else
+        buf_put(&text, value, len);
+
+    /* The text is printed, so a terminal must find nothing to execute in it. */
+    for (size_t i = 0; i < text.len && n + 1 < size;) {
+        size_t control_size = control_character_size(text.data + i, text.len - i);
+        out[n++] = control_size ? '?' : (char)text.data[i];
+        i += control_size ? control_size : 1;
     }
     out[n] = 0;
+    buf_done(&text);
     return out;
 }
 

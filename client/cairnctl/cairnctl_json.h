@@ -1,4 +1,4 @@
-/* cairnctl_json.h: just enough JSON to walk what a node answers.
+/* cairnctl_json.h: looks up values in the JSON that a node answers, with base/json.
  *
  * A value is a pointer to its first character in the text; NULL stands for "no such value" and may
  * be passed on to any function here. The text is trusted to be a node's: what is cut short ends a
@@ -14,7 +14,7 @@
 /* The value of an object's member; NULL = none. */
 const char *json_member(const char *object, const char *name);
 /* The element behind `at`; the first one when at is NULL. NULL at the end. */
-const char *json_next(const char *array, const char *at);
+const char *json_item(const char *array, const char *at);
 /* Returns the number of bytes of a value, or 0 if it is missing or incomplete. */
 size_t json_length(const char *value);
 

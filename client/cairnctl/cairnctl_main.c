@@ -303,11 +303,11 @@ static void print_troubles(const struct ctl_cluster *c)
                               ? "node %u is leaving; for progress, run: cairnctl node replace %u\n"
                               : "if node %u is permanently lost, run: cairnctl node replace %u\n",
                           n->id, n->id) > 0;
-        for (const char *t = json_next(n->troubles, NULL); t; t = json_next(n->troubles, t)) {
+        for (const char *t = json_item(n->troubles, NULL); t; t = json_item(n->troubles, t)) {
             printf("node %u: %s\n", n->id, json_text(t, "text", text, sizeof text));
             any = true;
         }
-        for (const char *w = json_next(n->warnings, NULL); w; w = json_next(n->warnings, w)) {
+        for (const char *w = json_item(n->warnings, NULL); w; w = json_item(n->warnings, w)) {
             const char *kind = json_text(w, "kind", text, sizeof text);
             if (n->id != c->first &&
                 (strcmp(kind, "backup") == 0 || strcmp(kind, "replication") == 0 ||
@@ -328,7 +328,7 @@ struct weight {
 static struct weight weigh_group(const struct ctl_group *g)
 {
     struct weight w = {0};
-    for (const char *t = json_next(g->tablets, NULL); t; t = json_next(g->tablets, t)) {
+    for (const char *t = json_item(g->tablets, NULL); t; t = json_item(g->tablets, t)) {
         w.tablets++;
         w.rows += json_number(t, "rows");
         w.bytes += json_number(t, "bytes");
@@ -382,7 +382,7 @@ static struct part *list_parts(const struct ctl_cluster *c, size_t *n)
         abort();
     for (size_t i = 0; i < c->n_groups; i++) {
         const char *list = c->groups[i].tablets;
-        for (const char *t = json_next(list, NULL); t; t = json_next(list, t)) {
+        for (const char *t = json_item(list, NULL); t; t = json_item(list, t)) {
             struct part *p = &parts[(*n)++];
             p->group = &c->groups[i];
             json_text(t, "database", p->database, sizeof p->database);
@@ -512,7 +512,7 @@ static void print_tablespaces(const char *list, const struct options *o)
                                           "read_regions", "survive", "survives_now"};
     enum { COUNT = sizeof members / sizeof *members };
     struct sheet s = sheet_of("Tablespaces", headers);
-    for (const char *t = json_next(list, NULL); t; t = json_next(list, t)) {
+    for (const char *t = json_item(list, NULL); t; t = json_item(list, t)) {
         char texts[COUNT][2 * CELL], *cells[COUNT];
         for (int i = 0; i < COUNT; i++)
             cells[i] = (char *)json_text(t, members[i], texts[i], sizeof texts[i]);
@@ -547,7 +547,7 @@ static void print_notes_json(const char *name, const char *list)
 {
     char kind[32], text[500];
     print_json(",\"%s\":[", name);
-    for (const char *first = json_next(list, NULL), *t = first; t; t = json_next(list, t)) {
+    for (const char *first = json_item(list, NULL), *t = first; t; t = json_item(list, t)) {
         print_json("%s{\"kind\":\"%s\"", t == first ? "" : ",",
                    json_text(t, "kind", kind, sizeof kind));
         print_json(",\"text\":\"%s\"", json_text(t, "text", text, sizeof text));
@@ -596,7 +596,7 @@ static int run_status(const struct ctl_cluster *c, const char *first, const stru
             print_places(c, true, o);
         if (survival.has_zones)
             print_places(c, false, o);
-        if (tablespaces && json_next(tablespaces, json_next(tablespaces, NULL)))
+        if (tablespaces && json_item(tablespaces, json_item(tablespaces, NULL)))
             print_tablespaces(tablespaces, o);
         print_groups(c, o);
         print_tables(c, o);
@@ -776,7 +776,7 @@ static int report_no_cluster(const struct options *o, struct look *l)
                     "", "57P03", o->json);
     char text[500];
     const char *list = json_member(l->first, "troubles");
-    for (const char *t = json_next(list, NULL); t; t = json_next(list, t))
+    for (const char *t = json_item(list, NULL); t; t = json_item(list, t))
         fprintf(stderr, "cairnctl: - %s\n", json_text(t, "text", text, sizeof text));
     return CTL_UNAVAILABLE;
 }

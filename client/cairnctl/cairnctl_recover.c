@@ -85,9 +85,9 @@ static void ask_any(const struct ctl_cluster *c, const struct ctl_command *order
 static void print_tables(const char *tables)
 {
     char name[NAME_BYTES];
-    const char *first = json_next(tables, NULL);
+    const char *first = json_item(tables, NULL);
     printf("  tables:%s", first ? "" : " none");
-    for (const char *t = first; t; t = json_next(tables, t))
+    for (const char *t = first; t; t = json_item(tables, t))
         printf("%s %s", t == first ? "" : ",", json_text(t, "name", name, sizeof name));
     printf("\n");
 }
@@ -110,12 +110,12 @@ static void print_group(const char *group)
 {
     char action[20];
     const char *down = json_member(group, "down");
-    const char *first = json_next(down, NULL);
+    const char *first = json_item(down, NULL);
     json_text(group, "action", action, sizeof action);
     bool is_running = strcmp(action, "in_progress") == 0;
     printf("group %u %s", (unsigned)json_number(group, "id"),
            is_running ? "is being recovered" : "has lost its majority");
-    for (const char *node = first; node; node = json_next(down, node))
+    for (const char *node = first; node; node = json_item(down, node))
         printf("%s%lu", node == first ? "; nodes down: " : ", ", strtoul(node, NULL, 10));
     printf("\n");
     print_tables(json_member(group, "tables"));
@@ -133,7 +133,7 @@ static void print_plan(const struct ctl_command *order, const char *answer)
     char plan[20];
     char group[16] = "";
     const char *groups = json_member(answer, "groups");
-    for (const char *g = json_next(groups, NULL); g; g = json_next(groups, g))
+    for (const char *g = json_item(groups, NULL); g; g = json_item(groups, g))
         print_group(g);
     if (order->confirm || !*json_text(answer, "plan", plan, sizeof plan))
         return;

@@ -127,11 +127,11 @@ static bool reconnect(struct top_source *source, struct buf *out)
 static void put_node(uint32_t id, const char *status, const struct rates *rates, struct buf *out)
 {
     const char *groups = json_member(status, "groups"), *disk = json_member(status, "disk");
-    const char *problem = json_next(json_member(status, "troubles"), NULL);
+    const char *problem = json_item(json_member(status, "troubles"), NULL);
     const struct rate *rate = rates->list, *end = rate + rates->count;
     char text[200];
     uint32_t led_count = 0;
-    for (const char *group = NULL; (group = json_next(groups, group));)
+    for (const char *group = NULL; (group = json_item(groups, group));)
         led_count += json_number(group, "leader") == id;
     buf_printf(out, "%4u %5u %7.0f", id, led_count,
                (double)json_number(status, "memory_bytes") / (1 << 20));
@@ -145,7 +145,7 @@ static void put_node(uint32_t id, const char *status, const struct rates *rates,
         buf_printf(out, " %8s %9.0f %8.0f %9.0f %9.0f", rate->label, rate->per_second[COMMITS],
                    rate->per_second[ROLLBACKS], rate->per_second[ROWS_READ],
                    rate->per_second[ROWS_WRITTEN]);
-    problem = problem ? problem : json_next(json_member(status, "warnings"), NULL);
+    problem = problem ? problem : json_item(json_member(status, "warnings"), NULL);
     if (problem)
         buf_printf(out, "\n     ! %s", json_text(problem, "text", text, sizeof text));
     buf_put_u8(out, '\n');
@@ -160,15 +160,15 @@ static void put_nodes(const struct ctl_cluster *c, const char *summary, const st
     char clock[16];
     time_t now = time(NULL);
     uint32_t count = 0, live_count = 0;
-    for (const char *node = NULL; (node = json_next(nodes, node)); count++)
+    for (const char *node = NULL; (node = json_item(nodes, node)); count++)
         live_count += json_true(node, "alive");
     strftime(clock, sizeof clock, "%H:%M:%S", localtime_r(&now, &parts));
     buf_printf(out, "%s  %u of %u nodes up, as node %u sees it%s\n\n", clock, live_count, count,
                c->first,
-               json_next(json_member(summary, "leaderless"), NULL) ? "; DATA IS UNAVAILABLE" : "");
+               json_item(json_member(summary, "leaderless"), NULL) ? "; DATA IS UNAVAILABLE" : "");
     buf_put_text(out,
                  "NODE LEADS  MEM MB  FREE GB SESSIONS COMMITS/S ABORTS/S    READ/S WRITTEN/S\n");
-    for (const char *node = NULL; (node = json_next(nodes, node));) {
+    for (const char *node = NULL; (node = json_item(nodes, node));) {
         uint32_t id = (uint32_t)json_number(node, "id");
         bool is_alive = json_true(node, "alive");
         const char *status = id == c->first ? summary : NULL;

@@ -30,8 +30,7 @@ static void recognize_text(struct data_file *f)
     bool is_json = text[strspn(text, "[ \t\r\n")] == '{' || strcasestr(name, ".json") ||
                    strcasestr(name, ".ndjson");
     f->has_features = source_geojson_recognize(text, len);
-    if (f->has_features &&
-        (*first != '{' || (*line_end && !source_json_skip_value(first, line_end))))
+    if (f->has_features && (*first != '{' || (*line_end && !json_value_end(first, line_end))))
         f->format = "geojson";
     else
         f->format = is_json ? "jsonl" : "csv";

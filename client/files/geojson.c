@@ -8,10 +8,10 @@
  */
 #include "client/files/geojson.h"
 
-#include <ctype.h>
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "client/files/spelling.h"
 
 enum { POINT = 1, LINE, POLYGON, MULTIPOINT, MULTILINE, MULTIPOLYGON, COLLECTION };
@@ -23,48 +23,10 @@ static const char *const kinds[] = {
 
 /* ---- JSON ---- */
 
-/* Goes through the items of an array, or through the alternating keys and values of an object. */
-struct items {
-    const char *at, *end;
-    uint32_t count;
-    bool is_object, is_bad;
-};
-
-const char *geojson_skip_space(const char *at, const char *end)
-{
-    while (at < end && isspace((uint8_t)*at))
-        at++;
-    return at;
-}
-
 bool geojson_is(struct field value, const char *text)
 {
     size_t len = strlen(text);
     return value.len == len + 2 && *value.text == '"' && !memcmp(value.text + 1, text, len);
-}
-
-static struct items open_items(struct field value, const char brackets[2])
-{
-    if (value.len < 2 || *value.text != brackets[0] || value.text[value.len - 1] != brackets[1])
-        return (struct items){.is_bad = true};
-    return (struct items){value.text + 1, value.text + value.len - 1, 0, *brackets == '{'};
-}
-
-static bool take_item(struct items *list, struct field *out)
-{
-    const char *at = geojson_skip_space(list->at, list->end);
-    if (list->is_bad || at == list->end)
-        return false;
-    list->is_bad = list->count && *at++ != (list->is_object && list->count % 2 ? ':' : ',');
-    at = geojson_skip_space(at, list->end);
-    list->at = source_json_skip_value(at, list->end);
-    if (list->is_bad || !list->at) {
-        *list = (struct items){.is_bad = true};
-        return false;
-    }
-    *out = (struct field){at, (size_t)(list->at - at), .is_quoted = *at == '"'};
-    list->count++;
-    return true;
 }
 
 bool geojson_split(struct field value, struct geojson_object *out)
@@ -73,16 +35,17 @@ bool geojson_split(struct field value, struct geojson_object *out)
                                         "geometry", "coordinates", "geometries"};
     struct field *members[] = {&out->type,     &out->id,          &out->crs,       &out->properties,
                                &out->geometry, &out->coordinates, &out->geometries};
-    struct items list = open_items(value, "{}");
+    struct json_split list = source_json_items(value, '{');
     *out = (struct geojson_object){0};
-    for (struct field key, member; take_item(&list, &key) && take_item(&list, &member);)
+    for (struct field key, member;
+         source_json_take(&list, &key) && source_json_take(&list, &member);)
         for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-            if (!key.is_quoted || (geojson_is(key, names[i]) && members[i]->text))
+            if (geojson_is(key, names[i]) && members[i]->text)
                 return false;
             if (geojson_is(key, names[i]) && !spelling_is_one_of(member, "null|"))
                 *members[i] = member;
         }
-    return !list.is_bad && list.count % 2 == 0;
+    return !list.is_bad;
 }
 
 int geojson_read_crs(struct field crs)
@@ -91,9 +54,10 @@ int geojson_read_crs(struct field crs)
     struct buf name = {0};
     if (!geojson_split(crs, &object))
         return 0;
-    struct items list = open_items(object.properties, "{}");
-    for (struct field key, value; take_item(&list, &key) && take_item(&list, &value);)
-        if (geojson_is(key, "name") && value.is_quoted && !source_json_unquote(value, &name))
+    struct json_split list = source_json_items(object.properties, '{');
+    for (struct field key, value; source_json_take(&list, &key) && source_json_take(&list, &value);)
+        if (geojson_is(key, "name") && value.is_quoted &&
+            !json_unquote(value.text, value.len, &name))
             buf_reset(&name);
     /* The forms are EPSG:3857, urn:ogc:def:crs:EPSG::3857 and a URL that ends in EPSG/0/3857. */
     const char *text = buf_text(&name), *last = text + name.len;
@@ -141,8 +105,8 @@ static void put_kind(struct encoder *e, uint32_t kind, int srid)
 static const char *put_position(struct encoder *e, struct field value, bool may_be_empty)
 {
     double numbers[DIMENSIONS_MAX] = {NAN, NAN, NAN, NAN};
-    struct items list = open_items(value, "[]");
-    for (struct field number; take_item(&list, &number);) {
+    struct json_split list = source_json_items(value, '[');
+    for (struct field number; source_json_take(&list, &number);) {
         char *end;
         double x = strtod(number.text, &end);
         if (*number.text == '[' || list.count > DIMENSIONS_MAX)
@@ -169,12 +133,12 @@ static const char *put_body(struct encoder *e, uint32_t kind, struct field value
 {
     if (kind == POINT)
         return put_position(e, value, true);
-    struct items list = open_items(value, "[]");
+    struct json_split list = source_json_items(value, '[');
     struct geojson_object part;
     size_t count_at = e->out->len;
     const char *why = NULL;
-    put_hex(e, 0, sizeof list.count);
-    for (struct field item; !why && take_item(&list, &item);) {
+    put_hex(e, 0, sizeof(uint32_t));
+    for (struct field item; !why && source_json_take(&list, &item);) {
         if (kind == LINE) {
             why = put_position(e, item, false);
         } else if (kind == POLYGON) {
@@ -188,7 +152,7 @@ static const char *put_body(struct encoder *e, uint32_t kind, struct field value
             why = put_geometry(e, &part, 0, depth + 1);
         }
     }
-    store_hex(e->out->data + count_at, list.count, sizeof list.count);
+    store_hex(e->out->data + count_at, list.count, sizeof(uint32_t));
     return list.is_bad ? malformed : why;
 }
 
@@ -349,14 +313,14 @@ int geojson_from_ewkb(struct field hex, struct buf *out, struct err *err)
 
 int geojson_put_feature(struct field row, struct buf *out, struct err *err)
 {
-    struct items list = open_items(row, "{}");
+    struct json_split list = source_json_items(row, '{');
     struct field key, value, geometry;
-    if (!take_item(&list, &key) || !take_item(&list, &geometry))
+    if (!source_json_take(&list, &key) || !source_json_take(&list, &geometry))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "the server sent a row that is not JSON");
     const char *properties = list.at + (*list.at == ',');
     size_t len = (size_t)(row.text + row.len - properties);
     buf_put_text(out, "{\"type\":\"Feature\",");
-    while (take_item(&list, &key) && take_item(&list, &value))
+    while (source_json_take(&list, &key) && source_json_take(&list, &value))
         if (geojson_is(key, "id") && strchr("\"-0123456789", *value.text)) {
             buf_put_text(out, "\"id\":");
             buf_put(out, value.text, value.len);

@@ -20,8 +20,6 @@ struct geojson_shape {
     int dimensions;   /* 2, 3 or 4. */
 };
 
-/* Returns the first byte from `at` that is not white space, or `end`. */
-const char *geojson_skip_space(const char *at, const char *end);
 /* Returns true if the value is the JSON string of exactly this text. */
 bool geojson_is(struct field value, const char *text);
 /* Returns false unless the value is an object in which none of those members occurs twice. */

@@ -1,9 +1,9 @@
 /* json_shape.c: reads the parts of a type from the catalog, and converts JSON along them. */
 #include "client/files/json_shape.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "base/quote.h"
 #include "client/files/spelling.h"
@@ -128,31 +128,12 @@ void json_shape_destroy(struct json_shape *shape)
     free(shape);
 }
 
-static struct field advance(struct field f, size_t len)
+/* Returns the items of an array or an object. */
+static struct json_split inside(struct field value)
 {
-    while (len < f.len && isspace((uint8_t)f.text[len]))
-        len++;
-    return (struct field){f.text + len, f.len - len};
-}
-
-/* Takes a value, and the separator after it unless the value is the last one. */
-static bool take_value(struct field *rest, char separator, struct field *value)
-{
-    const char *end = source_json_skip_value(rest->text, rest->text + rest->len);
-    if (!end)
-        return false;
-    *value = (struct field){rest->text, end - rest->text};
-    *rest = advance(*rest, value->len);
-    if (rest->len && *rest->text != separator)
-        return false;
-    *rest = advance(*rest, rest->len > 0);
-    return true;
-}
-
-/* Returns the text between the brackets of an array or an object. */
-static struct field inside(struct field value)
-{
-    return advance((struct field){value.text, value.len - 1}, 1);
+    struct json_split items = source_json_items(value, *value.text);
+    items.allows_final_comma = true;
+    return items;
 }
 
 static bool put_part(const struct json_shape *shape, struct field value, const char *null,
@@ -169,14 +150,15 @@ static bool put_part(const struct json_shape *shape, struct field value, const c
     return is_valid;
 }
 
-static bool put_array(const struct json_shape *element, struct field rest, int depth,
+static bool put_array(const struct json_shape *element, struct json_split rest, int depth,
                       struct buf *out)
 {
     buf_put_u8(out, '{');
     const char *delimiter = element->form == BOX ? ";" : ",";
-    for (struct field value; rest.len; buf_put(out, delimiter, rest.len > 0)) {
-        if (depth > DEPTH_MAX || !take_value(&rest, ',', &value))
+    for (struct field value; source_json_take(&rest, &value);) {
+        if (depth > DEPTH_MAX)
             return false;
+        buf_put(out, delimiter, rest.count > 1);
         bool is_dimension = *value.text == '[' && element->form != JSON && element->form != ARRAY &&
                             element->form != VECTOR;
         if (!(is_dimension ? put_array(element, inside(value), depth + 1, out)
@@ -184,53 +166,49 @@ static bool put_array(const struct json_shape *element, struct field rest, int d
             return false;
     }
     buf_put_u8(out, '}');
-    return true;
+    return !rest.is_bad;
 }
 
-static bool put_vector(struct field rest, struct buf *out)
+static bool put_vector(struct json_split rest, struct buf *out)
 {
     static const struct json_shape number = {SCALAR};
-    for (struct field value; rest.len; buf_put(out, " ", rest.len > 0))
-        if (!take_value(&rest, ',', &value) || !json_shape_convert(&number, value, out))
-            return false;
-    return true;
-}
-
-static bool take_member(struct field *rest, struct field *key, struct field *value)
-{
-    return take_value(rest, ':', key) && *key->text == '"' && take_value(rest, ',', value);
-}
-
-static bool put_hstore(struct field rest, struct buf *out)
-{
-    static const struct json_shape text = {SCALAR};
-    for (struct field key, value; rest.len; buf_put(out, ",", rest.len > 0)) {
-        if (!take_member(&rest, &key, &value) || !put_part(&text, key, "", out))
-            return false;
-        buf_put_text(out, "=>");
-        if (!put_part(&text, value, "NULL", out))
+    for (struct field value; source_json_take(&rest, &value);) {
+        buf_put(out, " ", rest.count > 1);
+        if (!json_shape_convert(&number, value, out))
             return false;
     }
-    return true;
+    return !rest.is_bad;
+}
+
+static bool put_hstore(struct json_split rest, struct buf *out)
+{
+    static const struct json_shape text = {SCALAR};
+    for (struct field item; source_json_take(&rest, &item);) {
+        bool is_key = rest.count % 2;
+        buf_put_text(out, !is_key ? "=>" : rest.count > 1 ? "," : "");
+        if (!put_part(&text, item, "NULL", out))
+            return false;
+    }
+    return !rest.is_bad;
 }
 
 /* Returns the position of the attribute that a quoted key names, or -1. */
 static int find_part(const struct json_shape *shape, struct field key)
 {
     struct buf name = {0};
-    int i = source_json_unquote(key, &name) ? shape->part_count - 1 : -1;
+    int i = json_unquote(key.text, key.len, &name) ? shape->part_count - 1 : -1;
     while (i >= 0 && strcmp(shape->parts[i].name, buf_text(&name)) != 0)
         i--;
     buf_done(&name);
     return i;
 }
 
-static bool put_composite(const struct json_shape *shape, struct field rest, struct buf *out)
+static bool put_composite(const struct json_shape *shape, struct json_split rest, struct buf *out)
 {
     struct field *values = mem_zalloc(shape->part_count, sizeof *values);
     bool is_valid = true;
-    for (struct field key, value = {0}; is_valid && rest.len;) {
-        int i = take_member(&rest, &key, &value) ? find_part(shape, key) : -1;
+    for (struct field key, value = {0}; is_valid && source_json_take(&rest, &key);) {
+        int i = source_json_take(&rest, &value) ? find_part(shape, key) : -1;
         is_valid = i >= 0 && !values[i].text;
         if (is_valid)
             values[i] = value;
@@ -242,13 +220,13 @@ static bool put_composite(const struct json_shape *shape, struct field rest, str
     }
     buf_put_u8(out, ')');
     free(values);
-    return is_valid;
+    return is_valid && !rest.is_bad;
 }
 
 bool json_shape_convert(const struct json_shape *shape, struct field value, struct buf *out)
 {
     if (shape->form != JSON && *value.text == '"')
-        return source_json_unquote(value, out);
+        return json_unquote(value.text, value.len, out);
     if (shape->form == ARRAY)
         return *value.text == '[' && put_array(shape->parts, inside(value), 0, out);
     if (shape->form == VECTOR && *value.text == '[')

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "base/utf8.h"
 #include "client/backup/backup_text.h"
 #include "client/files/mapping.h"
@@ -376,7 +377,7 @@ static int put_value(struct mapping *m, struct mapping_column *c, struct field f
     }
     if (is_json && c->kind != MAPPING_JSON && (f.is_quoted || c->kind == MAPPING_ARRAY)) {
         buf_reset(&m->decoded);
-        bool is_valid = f.is_quoted ? source_json_unquote(f, &m->decoded)
+        bool is_valid = f.is_quoted ? json_unquote(f.text, f.len, &m->decoded)
                         : c->element_kind == MAPPING_JSON
                             ? source_json_array_of_json(f, &m->decoded)
                             : source_json_array(f, &m->decoded);

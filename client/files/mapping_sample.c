@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "base/utf8.h"
 #include "client/backup/backup_text.h"
 #include "client/files/mapping.h"
@@ -160,7 +161,7 @@ static void observe(struct mapping *m, struct mapping_column *c, struct field f)
     c->filled++;
     c->nested += s->is_json && (*f.text == '{' || *f.text == '[' || spelling_is_one_of(f, "null|"));
     buf_reset(&m->decoded);
-    if (s->is_json && f.is_quoted && source_json_unquote(f, &m->decoded)) {
+    if (s->is_json && f.is_quoted && json_unquote(f.text, f.len, &m->decoded)) {
         f = (struct field){buf_text(&m->decoded), m->decoded.len};
         c->strings++;
     } else if (s->is_json || (s->sheet && !f.is_quoted)) {

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "base/json/json_split.h"
 #include "client/files/input.h"
 
 enum { SOURCE_COLUMNS_MAX = 1600 };
@@ -115,10 +116,10 @@ bool source_geojson_recognize(const char *text, size_t len);
 /* Sets the fields to the members of a JSON object, or sets `problem`. `name` is scratch space. */
 MUST_CHECK int source_json_split(struct source *s, struct field object, struct buf *name,
                                  struct err *err);
-/* Returns the end of the JSON value at `at`, or NULL if it is incomplete. */
-const char *source_json_skip_value(const char *at, const char *end);
-/* Appends the content of a quoted JSON string. Returns false if it has an invalid escape. */
-bool source_json_unquote(struct field f, struct buf *out);
+/* Starts to split a field, as json_split_open does. */
+struct json_split source_json_items(struct field f, char bracket);
+/* Sets *out to the next item, or returns false as json_split_next does. */
+bool source_json_take(struct json_split *items, struct field *out);
 /* Appends a JSON array of scalars or arrays as a SQL array. Returns false for anything else. */
 bool source_json_array(struct field f, struct buf *out);
 /* Appends a JSON array as a one-dimensional SQL array of JSON values, or returns false. */

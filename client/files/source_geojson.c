@@ -97,7 +97,7 @@ static int take_value(struct source *s, struct err *err)
     const char *stop;
     if (!isalnum((uint8_t)*position(s)) && !strchr("\"{[-", *position(s)))
         return refuse_syntax(s, err);
-    while (!(stop = source_json_skip_value(position(s), window_end(s))) ||
+    while (!(stop = json_value_end(position(s), window_end(s))) ||
            (stop == window_end(s) && !s->input.is_at_end))
         if (fill(s, err))
             return err->code;
@@ -111,12 +111,12 @@ static int take_value(struct source *s, struct err *err)
  * has neither, and -1 if its end is not in sight. */
 static int find_features(const char *at, const char *end)
 {
-    for (bool is_type = false; at && (at = geojson_skip_space(at + 1, end)) < end;) {
-        const char *stop = source_json_skip_value(at, end);
+    for (bool is_type = false; at && (at = json_skip_space(at + 1, end)) < end;) {
+        const char *stop = json_value_end(at, end);
         if (!stop)
             return *at == '"' || *at == '{' || *at == '[' ? -1 : 0;
         struct field token = {at, (size_t)(stop - at)};
-        at = geojson_skip_space(stop, end);
+        at = json_skip_space(stop, end);
         if (at == end)
             return -1;
         if (*at == ':' ? geojson_is(token, "features")
@@ -364,11 +364,11 @@ int source_geojson_open(struct source *s, struct err *err)
 
 bool source_geojson_recognize(const char *text, size_t len)
 {
-    const char *end = text + len, *at = geojson_skip_space(text, end);
+    const char *end = text + len, *at = json_skip_space(text, end);
     struct geojson_object first;
     if (at == end || *at != '{')
         return at < end && *at == GEOJSON_RECORD_SEPARATOR && at[1] == '{';
-    const char *stop = source_json_skip_value(at, end);
+    const char *stop = json_value_end(at, end);
     if (stop && geojson_split((struct field){at, (size_t)(stop - at)}, &first))
         return geojson_is(first.type, "Feature") || geojson_is(first.type, "FeatureCollection");
     return find_features(at, end) > 0 && memmem(text, len, "\"Feature", strlen("\"Feature"));

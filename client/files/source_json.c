@@ -6,11 +6,10 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <stdlib.h>
 
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "base/quote.h"
-#include "base/utf8.h"
 #include "client/files/source.h"
 #include "client/files/spelling.h"
 
@@ -20,91 +19,32 @@ struct json_lines {
     struct buf key;
 };
 
-static const char *skip_space(const char *at, const char *end)
+struct json_split source_json_items(struct field f, char bracket)
 {
-    while (at < end && isspace((uint8_t)*at))
-        at++;
-    return at;
+    return json_split_open(f.text, f.text ? f.text + f.len : NULL, bracket);
 }
 
-const char *source_json_skip_value(const char *at, const char *end)
+bool source_json_take(struct json_split *items, struct field *out)
 {
-    size_t depth = 0;
-    if (at < end && *at != '"' && *at != '{' && *at != '[') {
-        const char *start = at;
-        while (at < end && (isalnum((uint8_t)*at) || *at == '-' || *at == '+' || *at == '.'))
-            at++;
-        return at > start ? at : NULL;
-    }
-    for (bool is_string = false; at < end; at++) {
-        if (*at == '"')
-            is_string = !is_string;
-        else if (is_string)
-            at += *at == '\\' && at + 1 < end;
-        else
-            depth += (*at == '{' || *at == '[') - (*at == '}' || *at == ']');
-        if (!is_string && !depth)
-            return at + 1;
-    }
-    return NULL;
-}
-
-/* Returns the code unit of a Unicode escape, or 0. */
-static uint32_t take_unit(const char **at, const char *end)
-{
-    char digits[5] = "";
-    if (end - *at < 6 || memcmp(*at, "\\u", 2) != 0)
-        return 0;
-    memcpy(digits, *at + 2, 4);
-    *at += 6;
-    return strspn(digits, "0123456789abcdefABCDEF") == 4 ? strtoul(digits, NULL, 16) : 0;
-}
-
-bool source_json_unquote(struct field f, struct buf *out)
-{
-    static const char letters[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t";
-    const char *at = f.text + 1, *end = f.text + f.len - 1;
-    for (const char *escape; at < end && (escape = memchr(at, '\\', end - at));) {
-        const char *letter = memchr(letters, escape[1], sizeof letters - 1);
-        buf_put(out, at, escape - at);
-        at = escape;
-        if (letter) {
-            buf_put_u8(out, meanings[letter - letters]);
-            at += 2;
-            continue;
-        }
-        uint32_t code = take_unit(&at, end);
-        if ((code & 0xfc00) == 0xd800) {
-            uint32_t low = take_unit(&at, end);
-            code = (low & 0xfc00) == 0xdc00 ? 0x10000 + ((code & 0x3ff) << 10) + (low & 0x3ff) : 0;
-        }
-        char bytes[4];
-        size_t len = code ? utf8_encode(code, bytes) : 0;
-        if (!len)
-            return false;
-        buf_put(out, bytes, len);
-    }
-    buf_put(out, at, end - at);
+    if (!json_split_next(items))
+        return false;
+    *out = (struct field){items->item, items->len, .is_quoted = *items->item == '"'};
     return true;
 }
 
 bool source_json_array_of_json(struct field f, struct buf *out)
 {
-    if (f.len < 2 || *f.text != '[' || f.text[f.len - 1] != ']')
-        return false;
+    struct json_split items = source_json_items(f, '[');
     buf_put_u8(out, '{');
-    for (const char *at = f.text + 1, *end = f.text + f.len, *next; at < end - 1; at = next) {
-        bool is_separator = strchr(", \t\r\n", *at) != NULL;
-        next = is_separator ? at + 1 : source_json_skip_value(at, end);
-        if (!next || next == at)
-            return false;
-        if (is_separator || (next - at == 4 && memcmp(at, "null", 4) == 0))
-            buf_put(out, at, next - at);
+    while (json_split_next(&items)) {
+        buf_put(out, ",", items.count > 1);
+        if (items.len == 4 && memcmp(items.item, "null", 4) == 0)
+            buf_put_text(out, "null");
         else
-            quote_put(out, at, next - at, '"', '\\');
+            quote_put(out, items.item, items.len, '"', '\\');
     }
     buf_put_u8(out, '}');
-    return true;
+    return !items.is_bad;
 }
 
 bool source_json_array(struct field f, struct buf *out)
@@ -112,14 +52,14 @@ bool source_json_array(struct field f, struct buf *out)
     struct buf item = {0};
     bool is_valid = true;
     for (const char *at = f.text, *end = at + f.len, *next; is_valid && at < end; at = next) {
-        next = *at == '"' ? source_json_skip_value(at, end) : at + 1;
+        next = *at == '"' ? json_value_end(at, end) : at + 1;
         if (*at != '"') {
             is_valid = *at != '{';
             buf_put_u8(out, *at == '[' ? '{' : *at == ']' ? '}' : *at);
             continue;
         }
         buf_reset(&item);
-        is_valid = next && source_json_unquote((struct field){at, next - at}, &item);
+        is_valid = next && json_unquote(at, next - at, &item);
         quote_put(out, buf_text(&item), item.len, '"', '\\');
     }
     buf_done(&item);
@@ -154,29 +94,24 @@ static int store_member(struct source *s, struct buf *name, struct field value, 
 
 int source_json_split(struct source *s, struct field object, struct buf *name, struct err *err)
 {
-    const char *at = object.text, *end = at + object.len;
     memset(s->fields, 0, s->column_count * sizeof *s->fields);
     *s->problem = 0;
-    for (int column = 0, opener = '{'; at < end && *at == opener; opener = ',') {
-        const char *key = skip_space(at + 1, end), *stop = source_json_skip_value(key, end);
+
+    struct json_split members = source_json_items(object, '{');
+    members.allows_final_comma = true;
+    struct field key, value;
+    int column = 0;
+    bool is_valid = true;
+    while (is_valid && source_json_take(&members, &key) && source_json_take(&members, &value)) {
+        bool is_unknown_word = isalpha((uint8_t)*value.text) &&
+                               !spelling_is_one_of(value, "true|false|null|nan|infinity|");
         buf_reset(name);
-        if (*key == '}')
-            at = key;
-        if (!stop || *key != '"' || !source_json_unquote((struct field){key, stop - key}, name))
-            break;
-        const char *colon = skip_space(stop, end);
-        const char *text = colon < end && *colon == ':' ? skip_space(colon + 1, end) : end;
-        stop = source_json_skip_value(text, end);
-        if (!stop)
-            break;
-        struct field value = {text, stop - text, .is_quoted = *text == '"'};
-        if (isalpha((uint8_t)*text) && !spelling_is_one_of(value, "true|false|null|nan|infinity|"))
-            break;
-        if (store_member(s, name, value, &column, err))
+        is_valid = !is_unknown_word && json_unquote(key.text, key.len, name);
+        if (is_valid && store_member(s, name, value, &column, err))
             return err->code;
-        at = skip_space(stop, end);
     }
-    if (at == object.text || at == end || *at != '}' || skip_space(at + 1, end) != end)
+
+    if (!is_valid || members.is_bad)
         snprintf(s->problem, sizeof s->problem, "expected one valid JSON object, but found: %.*s",
                  object.len < 80 ? (int)object.len : 80, object.text);
     return 0;
@@ -194,7 +129,7 @@ static int next_json(struct source *s, struct err *err)
         if (!is_row)
             stop++;
         else if (j->is_in_array)
-            stop = source_json_skip_value(at, end);
+            stop = json_value_end(at, end);
         else
             while (stop < end && *stop != '\n' && *stop != '\r')
                 stop++;

@@ -3,8 +3,10 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+
+#include "base/json/json.h"
+#include "base/json/json_split.h"
 
 void s3_put_escaped(struct buf *out, const char *text, bool is_path)
 {
@@ -124,82 +126,37 @@ struct field {
     size_t size;
 };
 
-/* Skips white space, and returns the next byte without consuming it, or 0 at the end. */
-static uint8_t peek_json(struct buf_reader *in)
+/* Sets `out` to the text of the current item. It is empty for null, an array or an object. */
+static bool read_json_item(const struct json_split *object, struct buf *out)
 {
-    while (buf_reader_left(in) && isspace(*in->at))
-        in->at++;
-    return buf_reader_left(in) ? *in->at : 0;
-}
+    buf_reset(out);
+    if (*object->item == '"')
+        return json_unquote(object->item, object->len, out);
 
-static bool skip_json_mark(struct buf_reader *in, uint8_t mark)
-{
-    bool is_next = peek_json(in) == mark;
-    in->at += is_next;
-    return is_next;
-}
-
-/* Decodes what follows a backslash. A character that no credential has becomes DEL. */
-static uint8_t take_json_escape(struct buf_reader *in)
-{
-    enum { DEL = 0x7f };
-    uint8_t byte = buf_take_u8(in);
-    if (byte != 'u')
-        return byte == '"' || byte == '\\' || byte == '/' ? byte : DEL;
-    char digits[5] = "";
-    for (int i = 0; i < 4; i++)
-        digits[i] = (char)buf_take_u8(in);
-    long code = strspn(digits, "0123456789abcdefABCDEF") == 4 ? strtol(digits, NULL, 16) : 0;
-    return code > 0 && code < DEL ? (uint8_t)code : DEL;
-}
-
-/* Skips a value, and appends its text if it is a string, a number or a word other than null. */
-static void take_json_value(struct buf_reader *in, struct buf *out)
-{
-    size_t depth = 0;
-    do {
-        uint8_t byte = peek_json(in);
-        size_t start = out->len;
-        if (!byte) {
-            in->bad = true;
-        } else if (strchr("{[", byte) || (depth && strchr("}],:", byte))) {
-            depth += byte == '{' || byte == '[';
-            depth -= byte == '}' || byte == ']';
-            in->at++;
-        } else if (skip_json_mark(in, '"')) {
-            while ((byte = buf_take_u8(in)) != '"' && byte)
-                buf_put_u8(out, byte == '\\' ? take_json_escape(in) : byte);
-            in->bad |= !byte;
-        } else {
-            while (buf_reader_left(in) && !strchr(",}] \t\r\n", *in->at))
-                buf_put_u8(out, buf_take_u8(in));
-            in->bad |= out->len == start;
-            out->len = strcmp(buf_text(out) + start, "null") == 0 ? start : out->len;
-        }
-        out->len = depth ? start : out->len;
-    } while (depth && !in->bad);
+    bool is_null = object->len == strlen("null") && memcmp(object->item, "null", object->len) == 0;
+    if (!is_null && !strchr("[{", *object->item))
+        buf_put(out, object->item, object->len);
+    return true;
 }
 
 static bool read_json_fields(struct buf_reader in, const struct field *fields, size_t count)
 {
-    struct buf name = {0}, value = {0};
-    for (bool has_more = skip_json_mark(&in, '{'); has_more && !in.bad;
-         has_more = skip_json_mark(&in, ',')) {
-        buf_reset(&name);
-        buf_reset(&value);
-        take_json_value(&in, &name);
-        in.bad |= !skip_json_mark(&in, ':');
-        take_json_value(&in, &value);
-        for (const struct field *f = fields; f < fields + count; f++) {
-            if (strcmp(buf_text(&name), f->name) != 0)
-                continue;
-            in.bad |= value.len >= f->size;
-            snprintf(f->text, f->size, "%s", buf_text(&value));
-        }
+    struct json_split object = json_split_open((const char *)in.at, (const char *)in.end, '{');
+    struct buf text = {0};
+    bool is_valid = true;
+    while (is_valid && json_split_next(&object)) {
+        size_t i = read_json_item(&object, &text) ? 0 : count;
+        while (i < count && strcmp(buf_text(&text), fields[i].name) != 0)
+            i++;
+        if (!json_split_next(&object) || i == count)
+            continue;
+
+        is_valid = read_json_item(&object, &text);
+        snprintf(fields[i].text, fields[i].size, "%s", buf_text(&text));
+        is_valid &= strlen(fields[i].text) == text.len;
     }
-    buf_done(&name);
-    buf_done(&value);
-    return !in.bad && skip_json_mark(&in, '}') && !peek_json(&in);
+    buf_done(&text);
+    return is_valid && !object.is_bad;
 }
 
 /* Parses a time as in RFC 3339. Returns 0 if it is malformed. */

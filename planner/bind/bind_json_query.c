@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json/json.h"
 #include "base/runtime/compute.h"
 #include "planner/bind/bind_sql_json.h"
 #include "planner/bind/coerce_user.h"
@@ -10,7 +11,6 @@
 #include "types/func/json/json_query.h"
 #include "types/type/array.h"
 #include "types/type/collator_tag.h"
-#include "types/type/json.h"
 
 enum { ARG_DOCUMENT, ARG_PATH, ARG_VARIABLES, ARG_VARIABLE_TYPES, ARG_QUERIES, ARG_COUNT };
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/cluster_version.h"
+#include "base/json/json.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_type.h"
@@ -11,7 +12,6 @@
 #include "planner/bind/coerce_user.h"
 #include "types/func/json/json_query.h"
 #include "types/type/array.h"
-#include "types/type/json.h"
 
 enum { FUNC_CONVERT_FROM = 1714, FUNC_CONVERT_TO = 1717 };
 

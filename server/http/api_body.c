@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "base/quote.h"
-#include "types/type/json.h"
 #include "types/type/scalar/text.h"
 
 enum { STATEMENTS_MAX = 10000, PARAMS_MAX = 250000, SETTINGS_MAX = 100 };

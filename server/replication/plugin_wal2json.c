@@ -1,9 +1,9 @@
 /* plugin_wal2json.c: the two JSON formats of wal2json. Version 1 has an object for each
  * transaction, and version 2 one for each change. */
+#include "base/json/json.h"
 #include "planner/catalog/public_type.h"
 #include "server/replication/wal2json_options.h"
 #include "server/session/session_admission.h"
-#include "types/type/json.h"
 
 enum { MESSAGE_COPIES = 4, MESSAGE_BYTES_MAX = 1 << 29 };
 

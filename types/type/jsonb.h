@@ -33,7 +33,7 @@
 #ifndef CAIRN_TYPES_TYPE_JSONB_H
 #define CAIRN_TYPES_TYPE_JSONB_H
 
-#include "types/type/json.h"
+#include "base/json/json.h"
 #include "types/type/type.h"
 
 enum { JSONB_BYTES_MAX = 0x0fffffff, JSONB_TEXT_MAX = 1 << 29 };

@@ -5,10 +5,10 @@
  */
 #include <strings.h>
 
+#include "base/json/json.h"
 #include "extensions/postgis/format/format.h"
 #include "extensions/postgis/projection/reference_system.h"
 #include "extensions/postgis/shape/box.h"
-#include "types/type/json.h"
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/type_module.h"
 

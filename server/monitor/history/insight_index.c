@@ -1,11 +1,11 @@
 /* insight_index.c: reports missing and unused indexes. */
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "planner/catalog/deparse/partition.h"
 #include "server/monitor/history/index_question.h"
 #include "server/monitor/history/insight.h"
 #include "server/monitor/history/usage_sampler.h"
-#include "types/type/json.h"
 #include "types/type/scalar/text.h"
 
 enum {

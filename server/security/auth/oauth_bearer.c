@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "types/type/json.h"
+#include "base/json/json.h"
 
 static int refuse_malformed(const char *detail, struct err *err)
 {

@@ -68,7 +68,7 @@ static void test_all_well(void **state)
     assert_false(cluster_is_behind(&s->c, 1));
     assert_int_equal(cluster_node(&s->c, 2)->sessions, 2);
     char name[8];
-    const char *tablet = json_next(s->c.groups[0].tablets, NULL);
+    const char *tablet = json_item(s->c.groups[0].tablets, NULL);
     assert_string_equal(json_text(tablet, "table", name, sizeof name), "a\"b");
     assert_int_equal(json_number(tablet, "rows"), 2); /* the leader's word */
     expect(s, CTL_OK, "healthy: 3 of 3 nodes up, every replica in place", "ok");

@@ -1,8 +1,8 @@
 /* json_unique.c: sorts the keys of a JSON text by object and name, and compares neighbors. */
 #include "types/func/json/json_unique.h"
 
+#include "base/json/json.h"
 #include "base/runtime/compute.h"
-#include "types/type/json.h"
 #include "types/type/sort.h"
 #include "types/type/type_module.h"
 

@@ -1,10 +1,10 @@
-#include "types/type/json.h"
+#include "base/json/json.h"
 
 #include <stdio.h>
 
 #include "base/hex.h"
 #include "base/runtime/compute.h"
-#include "types/type/scalar/text.h"
+#include "base/utf8.h"
 
 /* What may come next. */
 enum state {
@@ -36,6 +36,11 @@ void json_close(struct json_reader *r)
 
 enum { EXCERPT_MAX = 50 };
 
+static size_t char_len(const uint8_t *at, const uint8_t *end)
+{
+    return utf8_size(*at) < (size_t)(end - at) ? utf8_size(*at) : (size_t)(end - at);
+}
+
 /* PostgreSQL quotes the line up to the place, its last 50 bytes at most. */
 static void add_context(struct json_reader *r, bool at_end, struct err *err)
 {
@@ -49,7 +54,7 @@ static void add_context(struct json_reader *r, bool at_end, struct err *err)
     }
     const uint8_t *start = line;
     while (stop - start >= EXCERPT_MAX)
-        start += text_char_len(start, r->end);
+        start += char_len(start, r->end);
     if (start - line <= 3)
         start = line;
     bool more = !at_end && stop < r->end && *stop != '\n' && *stop != '\r';
@@ -136,8 +141,8 @@ static int put_unit(struct json_reader *r, const uint8_t *end, uint32_t unit, ui
         add_context(r, false, err);
         return err->code;
     }
-    uint8_t bytes[4];
-    buf_put(&r->value, bytes, text_encode(unit, bytes));
+    char bytes[4];
+    buf_put(&r->value, bytes, utf8_encode(unit, bytes));
     return 0;
 }
 
@@ -150,7 +155,7 @@ static int scan_unit(struct json_reader *r, const uint8_t **at, uint32_t *unit, 
             return bad_token(r, r->end, err);
         int digit = hex_value(**at);
         if (digit < 0) {
-            r->token_end = *at + text_char_len(*at, r->end);
+            r->token_end = *at + char_len(*at, r->end);
             return invalid(r, "\"\\u\" must be followed by four hexadecimal digits.", err);
         }
         *unit = *unit << 4 | (uint32_t)digit;
@@ -172,11 +177,11 @@ static int scan_escape(struct json_reader *r, const uint8_t **at, uint32_t *high
         return rc || !r->unescape ? rc : put_unit(r, *at, unit, high, err);
     }
     if (*high)
-        return bad_surrogate(r, *at + text_char_len(*at, r->end), false, err);
+        return bad_surrogate(r, *at + char_len(*at, r->end), false, err);
     const char *found = c ? strchr(from, c) : NULL;
     if (!found) {
         r->token = *at;
-        r->token_end = *at + text_char_len(*at, r->end);
+        r->token_end = *at + char_len(*at, r->end);
         return invalid(r, "Escape sequence \"\\%.*s\" is invalid.", err);
     }
     if (r->unescape)
@@ -196,7 +201,7 @@ static int scan_string(struct json_reader *r, struct err *err)
             if (compute_byte((size_t)(++p - plain)))
                 return compute_check(0, err);
         if (p > plain && high)
-            return bad_surrogate(r, plain + text_char_len(plain, r->end), false, err);
+            return bad_surrogate(r, plain + char_len(plain, r->end), false, err);
         if (r->unescape)
             buf_put(&r->value, plain, (size_t)(p - plain));
         if (p == r->end)
@@ -218,6 +223,28 @@ static int scan_string(struct json_reader *r, struct err *err)
         return bad_surrogate(r, p + 1, false, err);
     r->token_end = p + 1;
     return 0;
+}
+
+bool json_unquote(const char *text, size_t len, struct buf *out)
+{
+    struct json_reader r;
+    json_open(&r, text + 1, len - 2, true);
+    r.value = *out;
+
+    struct err ignored;
+    const uint8_t *at = r.text, *escape;
+    uint32_t high = 0;
+    bool is_valid = true;
+    while (is_valid && (escape = memchr(at, '\\', (size_t)(r.end - at)))) {
+        bool splits_pair = high && escape > at;
+        buf_put(&r.value, at, (size_t)(escape - at));
+        at = escape + 1;
+        is_valid = !splits_pair && !scan_escape(&r, &at, &high, &ignored);
+    }
+
+    *out = r.value;
+    buf_put(out, at, (size_t)(r.end - at));
+    return is_valid && !high;
 }
 
 /* Letters, digits and all beyond ASCII: what an unknown word is made of in a message. */

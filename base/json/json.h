@@ -18,8 +18,8 @@
  * 3. Errors, their details and the quoted line are PostgreSQL's. After one the reader is only
  * closed.
  */
-#ifndef CAIRN_TYPES_TYPE_JSON_H
-#define CAIRN_TYPES_TYPE_JSON_H
+#ifndef CAIRN_BASE_JSON_JSON_H
+#define CAIRN_BASE_JSON_JSON_H
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -65,6 +65,9 @@ int json_skip(struct json_reader *r, struct err *err) MUST_CHECK;
 
 /* Is this JSON text? */
 int json_check(const void *text, size_t len, struct err *err) MUST_CHECK;
+/* Appends the content of a string that is given with its quotes, and may have unescaped control
+ * characters. Returns false if an escape is invalid or stands for NUL. */
+bool json_unquote(const char *text, size_t len, struct buf *out);
 /* Appends a string in quotes, escaped. */
 void json_put_string(const void *text, size_t len, struct buf *out);
 /* What json_typeof calls a value beginning with this event. */
