@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/os/shared_object.h"
+#include "base/os/web_transfer.h"
 #include "base/runtime/core.h"
 
 enum { URL_BYTES_MAX = 2048 };
@@ -34,7 +35,7 @@ struct transfer {
     struct core_msg done_message;
     bool is_done; /* Only the waiter's core uses it. */
     _Atomic bool is_canceled;
-    bool is_too_large;
+    struct web_transfer web;
     long status;
     struct buf body;
     struct err err;
@@ -77,13 +78,6 @@ enum web_url_kind web_url_classify(const char *url)
 
 /* ---- the request's thread ---- */
 
-static bool find_function(struct shared_object *object, const char *name, void *out)
-{
-    void *symbol = shared_object_symbol(object, name);
-    memcpy(out, (const void *)&symbol, sizeof symbol);
-    return symbol != NULL;
-}
-
 /* The library is never unloaded. Loading and initializing it again only increases two counters. */
 static int load_library(struct library *curl, struct err *err)
 {
@@ -91,24 +85,14 @@ static int load_library(struct library *curl, struct err *err)
     bool is_complete = true;
     if (shared_object_open((const char *[]){"libcurl.so.4"}, 1, false, &object, err))
         return err->code;
-#define FIND(name) is_complete &= find_function(object, "curl_" #name, (void *)&curl->name);
+#define FIND(name)                                                                                 \
+    is_complete &= (curl->name = shared_object_symbol(object, "curl_" #name)) != NULL;
     CURL_FUNCTIONS(FIND)
 #undef FIND
     /* The initialization is thread-safe since version 7.84. */
     if (!is_complete || curl->global_init(CURL_GLOBAL_DEFAULT))
         return err_set(err, ERR_IO_ERROR, "could not initialize libcurl");
     return 0;
-}
-
-static size_t take_bytes(const char *data, size_t size, size_t count, void *arg)
-{
-    struct transfer *transfer = arg;
-    size_t len = size * count;
-    transfer->is_too_large = len > transfer->request->answer_bytes_max - transfer->body.len;
-    if (transfer->is_too_large)
-        return 0;
-    buf_put(&transfer->body, data, len);
-    return len;
 }
 
 static int check_canceled(void *arg, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
@@ -118,46 +102,37 @@ static int check_canceled(void *arg, curl_off_t to_receive, curl_off_t received,
     return atomic_load(&transfer->is_canceled);
 }
 
-static CURLcode set_options(const struct library *curl, CURL *handle, struct transfer *transfer)
+static CURLcode perform(const struct library *curl, struct transfer *transfer)
 {
     const struct web_request *request = transfer->request;
-    curl->easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
-    curl->easy_setopt(handle, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
-    curl->easy_setopt(handle, CURLOPT_USERAGENT, "Cairn");
-    curl->easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_bytes);
-    curl->easy_setopt(handle, CURLOPT_WRITEDATA, transfer);
-    curl->easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, check_canceled);
-    curl->easy_setopt(handle, CURLOPT_XFERINFODATA, transfer);
-    curl->easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
-#if LIBCURL_VERSION_NUM >= 0x075700
-    /* Without this option, the time limit does not end the wait for a resolver that hangs. */
-    curl->easy_setopt(handle, CURLOPT_QUICK_EXIT, 1L);
-#endif
-    CURLcode code = curl->easy_setopt(handle, CURLOPT_URL, request->url);
-    if (!code && is_loopback(strchr(request->url, '/') + 2))
-        code = curl->easy_setopt(handle, CURLOPT_PROXY, "");
-    if (!code && request->form)
-        code = curl->easy_setopt(handle, CURLOPT_POSTFIELDS, request->form);
-    if (!code && request->ca_file)
-        code = curl->easy_setopt(handle, CURLOPT_CAINFO, request->ca_file);
-    if (!code && request->ca_file)
-        code = curl->easy_setopt(handle, CURLOPT_CAPATH, (const char *)NULL);
-    return code;
-}
-
-static CURLcode perform(const struct library *curl, struct transfer *transfer, char *reason)
-{
     struct buf line = {0};
     CURL *handle = curl->easy_init();
     struct curl_slist *headers = curl->slist_append(NULL, "Accept: application/json");
-    CURLcode code = handle && headers ? set_options(curl, handle, transfer) : CURLE_OUT_OF_MEMORY;
-    if (!code && transfer->request->authorization) {
-        buf_printf(&line, "Authorization: %s", transfer->request->authorization);
+    transfer->web = (struct web_transfer){.url = request->url,
+                                          .form = request->form,
+                                          .headers = headers,
+                                          .ca_file = request->ca_file,
+                                          .trusts_only_ca_file = true,
+                                          .is_direct = is_loopback(strchr(request->url, '/') + 2),
+                                          .timeout_ms = request->timeout_ms,
+                                          .should_abort = check_canceled,
+                                          .context = transfer,
+                                          .answer = &transfer->body,
+                                          .answer_bytes_max = request->answer_bytes_max};
+
+    CURLcode code = handle && headers
+                        ? web_transfer_set_up(&transfer->web, handle, curl->easy_setopt)
+                        : CURLE_OUT_OF_MEMORY;
+    if (!code && request->authorization) {
+        buf_printf(&line, "Authorization: %s", request->authorization);
         code = curl->slist_append(headers, buf_text(&line)) ? CURLE_OK : CURLE_OUT_OF_MEMORY;
     }
     if (!code) {
-        curl->easy_setopt(handle, CURLOPT_HTTPHEADER, headers);
-        curl->easy_setopt(handle, CURLOPT_ERRORBUFFER, reason);
+        curl->easy_setopt(handle, CURLOPT_USERAGENT, "Cairn");
+#if LIBCURL_VERSION_NUM >= 0x075700
+        /* Without this option, the time limit does not end the wait for a resolver that hangs. */
+        curl->easy_setopt(handle, CURLOPT_QUICK_EXIT, 1L);
+#endif
         code = curl->easy_perform(handle);
         curl->easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &transfer->status);
     }
@@ -179,10 +154,9 @@ static void run_transfer(struct task *task, void *arg)
     struct transfer *transfer = arg;
     const struct web_request *request = transfer->request;
     struct library curl;
-    char reason[CURL_ERROR_SIZE] = "";
-    CURLcode code =
-        load_library(&curl, &transfer->err) ? CURLE_OK : perform(&curl, transfer, reason);
-    if (transfer->is_too_large)
+    const char *reason = transfer->web.reason;
+    CURLcode code = load_library(&curl, &transfer->err) ? CURLE_OK : perform(&curl, transfer);
+    if (code == CURLE_WRITE_ERROR)
         err_set(&transfer->err, ERR_CONNECTION_FAILURE,
                 "the answer of %.200s is larger than %zu bytes", request->url,
                 request->answer_bytes_max);

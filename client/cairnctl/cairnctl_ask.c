@@ -7,6 +7,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/os/web_transfer.h"
+
 enum { PATIENCE_S = 3, ORDER_PATIENCE_S = 40, NEEDS_ROLE = 401, NEEDS_TLS = 426 };
 
 const char *ctl_ask_urls(const char *given)
@@ -29,11 +31,6 @@ static void set_credentials(CURL *curl)
 {
     char path[512];
     const char *user = getenv("PGUSER"), *password = getenv("PGPASSWORD");
-    const char *authority = find_file("PGSSLROOTCERT", "root.crt", path);
-    if (authority) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, authority);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    }
     curl_easy_setopt(curl, CURLOPT_SSLCERT, find_file("PGSSLCERT", "postgresql.crt", path));
     curl_easy_setopt(curl, CURLOPT_SSLKEY, find_file("PGSSLKEY", "postgresql.key", path));
     if (!password)
@@ -49,12 +46,6 @@ static bool must_verify(void)
     const char *mode = getenv("PGSSLMODE"), *authority = getenv("PGSSLROOTCERT");
     return (mode && strncmp(mode, "verify-", 7) == 0) ||
            (authority && *authority && (getenv("PGPASSWORD") || getenv("PGSSLCERT")));
-}
-
-static size_t take_body(char *data, size_t size, size_t n, void *in)
-{
-    buf_put(in, data, size * n);
-    return size * n;
 }
 
 static void explain(CURL *curl, CURLcode code, const char *text, char why[CTL_WHY_BYTES])
@@ -76,22 +67,23 @@ static void explain(CURL *curl, CURLcode code, const char *text, char why[CTL_WH
 /* A password goes over TLS alone, and past no proxy. */
 static void send_request(const char *host, struct ctl_question *q, struct buf *in)
 {
-    char url[600], text[CURL_ERROR_SIZE] = "";
+    char url[600], ca_path[512];
     CURL *curl = curl_easy_init();
     struct curl_slist *headers = curl_slist_append(NULL, "X-Cairn: cairnctl");
     snprintf(url, sizeof url, "%s://%.*s%s", q->has_tls ? "https" : "http", (int)strcspn(host, "/"),
              host, q->path);
     buf_reset(in);
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, in);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)PATIENCE_S);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)(q->is_order ? ORDER_PATIENCE_S : PATIENCE_S));
-    if (q->is_order)
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, "");
+    struct web_transfer web = {.url = url,
+                               .form = q->is_order ? "" : NULL,
+                               .headers = headers,
+                               .ca_file = find_file("PGSSLROOTCERT", "root.crt", ca_path),
+                               .trusts_only_ca_file = true,
+                               .is_direct = true,
+                               .timeout_ms = (q->is_order ? ORDER_PATIENCE_S : PATIENCE_S) * 1000L,
+                               .connect_timeout_ms = PATIENCE_S * 1000L,
+                               .answer = in,
+                               .answer_bytes_max = SIZE_MAX};
+    web_transfer_set_up(&web, curl, curl_easy_setopt);
     if (q->has_tls)
         set_credentials(curl);
     CURLcode code = curl_easy_perform(curl);
@@ -102,7 +94,7 @@ static void send_request(const char *host, struct ctl_question *q, struct buf *i
     if (code == CURLE_OK)
         curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &q->status);
     else
-        explain(curl, code, text, q->why);
+        explain(curl, code, web.reason, q->why);
     curl_easy_cleanup(curl);
     curl_slist_free_all(headers);
 }

@@ -10,6 +10,7 @@
 
 #include "base/crypto/base64.h"
 #include "base/mem.h"
+#include "base/os/web_transfer.h"
 #include "client/s3/s3_keys.h"
 #include "client/s3/s3_sign.h"
 
@@ -29,11 +30,10 @@ enum {
 /* The state of a request that is in progress. */
 struct transfer {
     CURL *curl;
-    struct curl_slist *headers;
+    struct web_transfer web;
     struct s3_request *request;
     curl_off_t moved_bytes;
     time_t moved_at_s;
-    char why[CURL_ERROR_SIZE];
 };
 
 struct s3 {
@@ -144,15 +144,6 @@ size_t s3_part_bytes(const struct s3 *s3)
 
 /* ---- one attempt at a request ---- */
 
-static size_t take_bytes(char *data, size_t size, size_t n, void *arg)
-{
-    struct s3_request *r = arg;
-    if (r->answer.len + n > r->len + ANSWER_BYTES_MAX)
-        return 0;
-    buf_put(&r->answer, data, n);
-    return n;
-}
-
 PRINTF_LIKE(2, 3) static void add_header(struct transfer *t, const char *format, ...)
 {
     char line[sizeof(struct s3_credentials)];
@@ -160,8 +151,8 @@ PRINTF_LIKE(2, 3) static void add_header(struct transfer *t, const char *format,
     va_start(args, format);
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
-    t->headers = curl_slist_append(t->headers, line);
-    if (!t->headers)
+    t->web.headers = curl_slist_append(t->web.headers, line);
+    if (!t->web.headers)
         abort();
 }
 
@@ -215,16 +206,15 @@ static void set_headers(struct transfer *t)
         curl_easy_setopt(t->curl, CURLOPT_POSTFIELDS, r->body_len ? r->body : "");
         curl_easy_setopt(t->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body_len);
     }
-    curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
 }
 
-/* Sets the request's URL and adds the signature headers. */
-static void set_url(const struct s3 *s3, struct transfer *t)
+/* Appends the request's URL and adds the signature headers. */
+static void put_url(const struct s3 *s3, struct transfer *t, struct buf *url)
 {
     const struct s3_request *r = t->request;
     const char *endpoint = s3->config.endpoint, *authority = authority_of(endpoint);
     int authority_len = (int)strcspn(authority, "/");
-    struct buf host = {0}, path = {0}, url = {0};
+    struct buf host = {0}, path = {0};
     if (s3->config.is_virtual_host)
         buf_printf(&host, "%s.", s3->config.bucket);
     buf_printf(&host, "%.*s", authority_len, authority);
@@ -236,14 +226,12 @@ static void set_url(const struct s3 *s3, struct transfer *t)
         buf_put_text(&path, *r->key ? "/" : "");
     }
     s3_put_escaped(&path, r->key, true);
-    buf_printf(&url, "%.*s%s%s%s%s", (int)(authority - endpoint), endpoint, buf_text(&host),
+    buf_printf(url, "%.*s%s%s%s%s", (int)(authority - endpoint), endpoint, buf_text(&host),
                buf_text(&path), r->query ? "?" : "", r->query ? r->query : "");
-    curl_easy_setopt(t->curl, CURLOPT_URL, buf_text(&url));
     curl_easy_setopt(t->curl, CURLOPT_PATH_AS_IS, 1L);
     sign_request(s3, t, buf_text(&host), buf_text(&path));
     buf_done(&host);
     buf_done(&path);
-    buf_done(&url);
 }
 
 /* Aborts a transfer in which no byte has moved for too long. A low transfer rate is not enough,
@@ -264,34 +252,33 @@ static int watch_silence(void *arg, curl_off_t to_receive, curl_off_t received, 
 
 static void begin_transfer(struct s3 *s3, struct transfer *t, struct s3_request *r)
 {
-    const char *authorities = choose(NULL, "AWS_CA_BUNDLE");
     if (!t->curl && !(t->curl = curl_easy_init()))
         abort();
     t->request = r;
-    t->why[0] = 0;
     t->moved_bytes = 0;
     t->moved_at_s = clock_s();
     r->status = 0;
     buf_reset(&r->answer);
     curl_easy_reset(t->curl);
-    set_url(s3, t);
+
+    struct buf url = {0};
+    t->web = (struct web_transfer){.ca_file = choose(NULL, "AWS_CA_BUNDLE"),
+                                   .timeout_ms = s3->config.is_quiet ? CONNECT_S * 1000L : 0,
+                                   .connect_timeout_ms = CONNECT_S * 1000L,
+                                   .should_abort = watch_silence,
+                                   .context = t,
+                                   .answer = &r->answer,
+                                   .answer_bytes_max = r->len + ANSWER_BYTES_MAX};
+    put_url(s3, t, &url);
     set_headers(t);
+    t->web.url = buf_text(&url);
+    web_transfer_set_up(&t->web, t->curl, curl_easy_setopt);
+    buf_done(&url); /* libcurl has copied it. */
+
     curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, r->method);
     if (strcmp(r->method, "HEAD") == 0)
         curl_easy_setopt(t->curl, CURLOPT_NOBODY, 1L);
-    if (authorities)
-        curl_easy_setopt(t->curl, CURLOPT_CAINFO, authorities);
-    curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, take_bytes);
-    curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, r);
-    curl_easy_setopt(t->curl, CURLOPT_ERRORBUFFER, t->why);
     curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
-    curl_easy_setopt(t->curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
-    curl_easy_setopt(t->curl, CURLOPT_XFERINFOFUNCTION, watch_silence);
-    curl_easy_setopt(t->curl, CURLOPT_XFERINFODATA, t);
-    curl_easy_setopt(t->curl, CURLOPT_NOPROGRESS, 0L);
-    if (s3->config.is_quiet)
-        curl_easy_setopt(t->curl, CURLOPT_TIMEOUT, (long)CONNECT_S);
     curl_multi_add_handle(s3->multi, t->curl);
 }
 
@@ -341,8 +328,7 @@ static CURLcode run_transfers(struct s3 *s3, struct s3_request *requests, size_t
     }
     for (size_t i = 0; i < n; i++) {
         curl_multi_remove_handle(s3->multi, s3->transfers[i].curl);
-        curl_slist_free_all(s3->transfers[i].headers);
-        s3->transfers[i].headers = NULL;
+        curl_slist_free_all(s3->transfers[i].web.headers);
     }
     return result;
 }
@@ -424,7 +410,8 @@ static int try_once(struct s3 *s3, struct s3_request *r, struct err *err)
     s3->has_answered |= !result;
     if (!result)
         return check_response(s3, r, err);
-    const char *why = *s3->transfers->why ? s3->transfers->why : curl_easy_strerror(result);
+    const char *reason = s3->transfers->web.reason;
+    const char *why = *reason ? reason : curl_easy_strerror(result);
     if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
         err_set(err, ERR_IO_ERROR, "%s is not trusted: %s", s3->config.endpoint, why);
         return err_hint(err, "Set AWS_CA_BUNDLE to a file with the certificates to trust.");

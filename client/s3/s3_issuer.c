@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "base/os/child_process.h"
+#include "base/os/web_transfer.h"
 
 enum { FILE_BYTES_MAX = 1 << 20, ANSWER_BYTES_MAX = 64 << 10, REQUEST_S = 10, PROCESS_S = 60 };
 
@@ -74,38 +75,26 @@ static void release_exchange(struct exchange *x)
     buf_done(&x->answer);
 }
 
-static size_t take_bytes(char *data, size_t size, size_t n, void *arg)
-{
-    struct buf *answer = arg;
-    if (answer->len + n > ANSWER_BYTES_MAX)
-        return 0;
-    buf_put(answer, data, n);
-    return n;
-}
-
 static int send_request(struct exchange *x, struct err *err)
 {
-    const char *authorities = s3_issuer_variable("AWS_CA_BUNDLE");
     struct curl_slist header = {.data = (char *)buf_text(&x->header)};
     CURL *curl = curl_easy_init();
     if (!curl)
         return err_set(err, ERR_IO_ERROR, "could not initialize libcurl");
-    curl_easy_setopt(curl, CURLOPT_URL, buf_text(&x->url));
-    if (x->form.len)
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, buf_text(&x->form));
-    if (x->header.len)
-        curl_easy_setopt(curl, CURLOPT_HTTPHEADER, &header);
-    if (x->is_direct)
-        curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    if (authorities)
-        curl_easy_setopt(curl, CURLOPT_CAINFO, authorities);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_bytes);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &x->answer);
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)REQUEST_S);
+
+    struct web_transfer web = {.url = buf_text(&x->url),
+                               .form = x->form.len ? buf_text(&x->form) : NULL,
+                               .headers = x->header.len ? &header : NULL,
+                               .ca_file = s3_issuer_variable("AWS_CA_BUNDLE"),
+                               .is_direct = x->is_direct,
+                               .timeout_ms = REQUEST_S * 1000L,
+                               .answer = &x->answer,
+                               .answer_bytes_max = ANSWER_BYTES_MAX};
+    web_transfer_set_up(&web, curl, curl_easy_setopt);
     CURLcode result = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &x->status);
     curl_easy_cleanup(curl);
+
     if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
         err_set(err, ERR_REFUSED, "%s is not trusted: %s", x->service, curl_easy_strerror(result));
         return err_hint(err, "Set AWS_CA_BUNDLE to a file with the certificates to trust.");
