@@ -47,6 +47,23 @@ bool data_file_has_geojson_name(const char *path)
                                      "geojson|geojsonl|geojsons|geojsonseq|");
 }
 
+/* Replaces the input with an uncompressed copy, which allows seeking. */
+static int spool_file(struct data_file *f, struct err *err)
+{
+    struct input *in = &f->input;
+    input_name_spool(f->spool, sizeof f->spool);
+    unfinished_set(UNFINISHED_SPOOL, f->spool);
+    if (input_spool(in, f->spool, &f->fd, err))
+        return err->code;
+    close(in->fd);
+    input_close(in);
+
+    /* SQLite opens the copy by its name. */
+    if (!is_format(f, "sqlite") && unlink(f->spool) == 0)
+        *f->spool = 0;
+    return input_open(in, f->fd, err);
+}
+
 static int open_file(struct data_file *f, struct err *err)
 {
     struct input *in = &f->input;
@@ -58,6 +75,7 @@ static int open_file(struct data_file *f, struct err *err)
     if (f->is_one_of_several && !S_ISREG(file.st_mode))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "a pipe among several files is not supported");
+
     if (workbook_recognize(f->fd)) {
         if (*f->format)
             return err_set(err, ERR_INVALID_PARAMETER_VALUE,
@@ -65,9 +83,11 @@ static int open_file(struct data_file *f, struct err *err)
         f->format = "workbook";
         return 0;
     }
+
     if (input_open(in, f->fd, err))
         return err->code;
     snprintf(f->compression, sizeof f->compression, "%s", in->compression ? in->compression : "");
+
     const char *text = buf_text(&in->window);
     if (strncmp(text, "\xd0\xcf\x11\xe0", 4) == 0)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -76,19 +96,12 @@ static int open_file(struct data_file *f, struct err *err)
         f->format = "sqlite";
     if (!*f->format && (!strncmp(text, "PAR1\x15", 5) || strcasestr(basename(f->path), ".parquet")))
         f->format = "parquet";
+
     bool is_binary = is_format(f, "sqlite") || is_format(f, "parquet");
-    if (!S_ISREG(file.st_mode) || (is_binary && (in->compression || is_stdin))) {
-        input_name_spool(f->spool, sizeof f->spool);
-        unfinished_set(UNFINISHED_SPOOL, f->spool);
-        if (input_spool(in, f->spool, &f->fd, err))
-            return err->code;
-        close(in->fd);
-        input_close(in);
-        if (!is_format(f, "sqlite") && unlink(f->spool) == 0)
-            *f->spool = 0;
-        if (input_open(in, f->fd, err))
-            return err->code;
-    }
+    bool needs_spool = !S_ISREG(file.st_mode) || (is_binary && (in->compression || is_stdin));
+    if (needs_spool && spool_file(f, err))
+        return err->code;
+
     if (*f->format)
         return 0;
     if (input_decode(in, f->options->encoding, err))
@@ -100,24 +113,30 @@ static int open_file(struct data_file *f, struct err *err)
 static int check_options(const struct data_file *f, struct err *err)
 {
     const struct import_options *o = f->options;
-    const char *why = NULL;
-    bool has_cells = is_format(f, "csv") || is_format(f, "workbook");
-    if (!is_format(f, "csv") && (o->delimiter || o->quote || o->keeps_spaces))
-        why = "--delimiter, --quote and --keep-spaces apply only to CSV and TSV";
-    else if (!has_cells && (o->header || o->null || o->keeps_empty_rows))
-        why = "--header, --null and --keep-empty-rows apply only to CSV, TSV and workbooks";
-    else if (!is_format(f, "csv") && !is_format(f, "jsonl") && !is_format(f, "geojson") &&
-             o->encoding)
-        why = "--encoding applies only to text files";
-    else if (is_format(f, "geojson") && o->skip_lines)
-        why = "--skip-lines does not apply to GeoJSON";
-    else if (!has_cells && !is_format(f, "jsonl") && o->skip_lines)
-        why = "--skip-lines applies only to text files and workbooks";
-    else if (!is_format(f, "sqlite") && !is_format(f, "workbook") && o->from)
-        why = "--from applies only to SQLite databases and workbooks";
-    else if (is_format(f, "sqlite") && !o->from && (o->table || o->types || o->primary_key))
-        why = "with a SQLite database, --into, --types and --primary-key need --from";
-    return why ? err_set(err, ERR_INVALID_PARAMETER_VALUE, "%s", why) : 0;
+    bool is_csv = is_format(f, "csv"), is_workbook = is_format(f, "workbook");
+    bool is_jsonl = is_format(f, "jsonl"), is_geojson = is_format(f, "geojson");
+    bool is_sqlite = is_format(f, "sqlite"), has_cells = is_csv || is_workbook;
+    const struct {
+        bool is_given, applies;
+        const char *why;
+    } rules[] = {
+        {o->delimiter || o->quote || o->keeps_spaces, is_csv,
+         "--delimiter, --quote and --keep-spaces apply only to CSV and TSV"},
+        {o->header || o->null || o->keeps_empty_rows, has_cells,
+         "--header, --null and --keep-empty-rows apply only to CSV, TSV and workbooks"},
+        {o->encoding, is_csv || is_jsonl || is_geojson, "--encoding applies only to text files"},
+        {o->skip_lines, !is_geojson, "--skip-lines does not apply to GeoJSON"},
+        {o->skip_lines, has_cells || is_jsonl,
+         "--skip-lines applies only to text files and workbooks"},
+        {o->from, is_sqlite || is_workbook,
+         "--from applies only to SQLite databases and workbooks"},
+        {o->table || o->types || o->primary_key, !is_sqlite || o->from,
+         "with a SQLite database, --into, --types and --primary-key need --from"}};
+
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
+        if (rules[i].is_given && !rules[i].applies)
+            return err_set(err, ERR_INVALID_PARAMETER_VALUE, "%s", rules[i].why);
+    return 0;
 }
 
 static int fail_in_database(const struct data_file *f, struct err *err)

@@ -333,6 +333,24 @@ static int match_headings(const PGresult *targets, struct mapping *m, struct err
     return headings_match(m, names, PQntuples(targets), err);
 }
 
+/* Prepares the conversion of the file's column `i` to the type of its target. */
+static int prepare_column(PGconn *conn, const PGresult *targets, int target, struct mapping *m,
+                          int i, struct err *err)
+{
+    struct mapping_column *c = &m->columns[i];
+    describe_column(targets, target, c);
+    struct source_column *from = &m->source->columns[i];
+    c->has_exported_type = from->exported_type &&
+                           strcmp(from->exported_type, PQgetvalue(targets, target, TYPE_NAME)) == 0;
+    from->wants_json = from->is_list && c->kind != MAPPING_ARRAY;
+
+    bool has_json = m->source->is_json || from->is_nested;
+    bool may_have_parts = c->kind == MAPPING_OTHER || c->kind == MAPPING_ARRAY;
+    if (!has_json || !may_have_parts)
+        return 0;
+    return json_shape_create(conn, PQgetvalue(targets, target, TYPE), &c->shape, err);
+}
+
 static int match_columns(PGconn *conn, const PGresult *targets, bool is_new, struct mapping *m,
                          struct buf *copy, struct err *err)
 {
@@ -343,10 +361,12 @@ static int match_columns(PGconn *conn, const PGresult *targets, bool is_new, str
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the table has more than 1600 columns");
     if (!is_new && !is_positional(s) && match_headings(targets, m, err))
         return err->code;
+
     for (int i = 0; i < s->column_count; i++) {
         struct mapping_column *c = &m->columns[i];
         if (!c->is_loaded)
             continue;
+
         int target = is_new ? count : is_positional(s) ? i : c->target;
         const char *heading = *s->columns[i].name ? s->columns[i].name : c->name;
         bool is_extra = target < 0 || target >= PQntuples(targets);
@@ -360,20 +380,14 @@ static int match_columns(PGconn *conn, const PGresult *targets, bool is_new, str
             c->is_loaded = false;
             continue;
         }
+
         is_used[target] = true;
-        describe_column(targets, target, c);
-        struct source_column *from = &m->source->columns[i];
-        c->has_exported_type =
-            from->exported_type &&
-            strcmp(from->exported_type, PQgetvalue(targets, target, TYPE_NAME)) == 0;
-        from->wants_json = from->is_list && c->kind != MAPPING_ARRAY;
-        if ((s->is_json || from->is_nested) &&
-            (c->kind == MAPPING_OTHER || c->kind == MAPPING_ARRAY) &&
-            json_shape_create(conn, PQgetvalue(targets, target, TYPE), &c->shape, err))
+        if (prepare_column(conn, targets, target, m, i, err))
             return err->code;
         buf_put_text(copy, count++ ? ", " : "");
         statement_put_name(copy, PQgetvalue(targets, target, NAME));
     }
+
     for (int i = 0; i < PQntuples(targets); i++)
         if (!is_used[i] && !*PQgetvalue(targets, i, GENERATED))
             source_note(s, "Column \"%s\" is not in the file and gets its default.",

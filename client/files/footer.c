@@ -111,6 +111,15 @@ static bool could_be_note(const struct footer *f, const struct source *s, int in
     return begins_note(first) || (first.text[first.len - 1] == ':' && !f->has_data_with_colon);
 }
 
+/* Returns true if a text has a mark or a length that the data of a wide table lacks. */
+static bool stands_out(const struct footer *f, struct field text, int column)
+{
+    bool has_new_mark = has_mark(text) && !f->has_data_with_colon;
+    bool is_much_longer = text.len * 2 > f->longest[column] * 3;
+    return f->filled_max > 2 &&
+           (has_new_mark || (is_much_longer && has_phrase(text, PARAGRAPH_BYTES_MIN)));
+}
+
 /* Returns true if a text is unlike the data above it. Programs write most CSV files, so there a
  * complete row needs an empty row above it, unless it has a phrase in a first column of numbers. */
 static bool is_note(const struct footer *f, const struct source *s, int column, bool is_detached)
@@ -118,21 +127,21 @@ static bool is_note(const struct footer *f, const struct source *s, int column, 
     struct field text = s->fields[column];
     if (!s->sheet && f->has_data_like_notes && !*s->problem && !begins_note(text))
         return false;
+
     bool is_among_numbers = f->wide_count > 2 && !f->has_words[column] && f->longest[column];
     bool is_apart = s->sheet || is_detached || *s->problem || (is_among_numbers && !column);
-    if (is_apart && (begins_note(text) || (is_among_numbers && has_phrase(text, PHRASE_BYTES_MIN) &&
-                                           text.len > f->longest[column])))
+    bool outgrows_numbers = is_among_numbers && text.len > f->longest[column];
+    if (is_apart && (begins_note(text) || (outgrows_numbers && has_phrase(text, PHRASE_BYTES_MIN))))
         return true;
-    if (s->sheet && is_detached && !f->has_lone_data && heads_notes(spelling_trim(text)))
+
+    bool is_isolated = is_detached && !f->has_lone_data;
+    if (s->sheet && is_isolated && heads_notes(spelling_trim(text)))
         return true;
     if (!s->sheet && (!is_detached || text.len < PHRASE_BYTES_MIN))
         return false;
-    if (is_detached && !f->has_lone_data &&
-        has_phrase(text, has_colon(text) ? 0 : SENTENCE_BYTES_MIN))
+    if (is_isolated && has_phrase(text, has_colon(text) ? 0 : SENTENCE_BYTES_MIN))
         return true;
-    return f->filled_max > 2 &&
-           ((has_mark(text) && !f->has_data_with_colon) ||
-            (has_phrase(text, PARAGRAPH_BYTES_MIN) && text.len * 2 > f->longest[column] * 3));
+    return stands_out(f, text, column);
 }
 
 /* Returns true if a possible note in a CSV file cannot be a sparse row of data. */
@@ -163,8 +172,18 @@ static void add_text(struct footer *f, const struct source *s, int column, bool 
         f->phrase_line = is_phrase ? s->line : 0;
 }
 
-static void add_values(struct footer *f, const struct source *s, int indent, int filled,
-                       struct buf *scratch)
+/* A full row that is called "Total" may be data, so its sum must be unlikely to occur by chance. */
+static bool has_enough_terms(const struct footer *f, const struct source *s, struct field label,
+                             int filled, int terms)
+{
+    bool may_be_name = filled >= f->filled_max && spelling_is_one_of(label, "total|sum|");
+    return terms >= LABELED_TERMS_MIN &&
+           !(may_be_name && totals_may_be_chance(&f->totals, s->column_count));
+}
+
+/* Returns true if the row is a total of the rows above it, and records how certain that is. */
+static bool track_total(struct footer *f, const struct source *s, int indent, int filled,
+                        struct buf *scratch)
 {
     struct field first = s->fields[indent];
     bool has_label =
@@ -174,22 +193,30 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
     bool is_match = totals_match(&f->totals, s, has_label, scratch);
     bool has_sums = is_proven && is_match && is_text(s, first);
     bool has_labeled_sum = totals_find(&f->totals, s, scratch);
+
     int terms = is_bare_sum ? f->totals.terms[indent][0] - 1 : f->totals.found_terms;
-    bool may_be_name = filled >= f->filled_max && spelling_is_one_of(first, "total|sum|");
-    bool has_enough_terms = terms >= LABELED_TERMS_MIN &&
-                            !(may_be_name && totals_may_be_chance(&f->totals, s->column_count));
-    bool is_total =
-        has_sums || ((has_labeled_sum || is_bare_sum) &&
-                     (has_label ? s->sheet || has_enough_terms
-                                : (is_proven || is_match) && terms >= TOTALS_TERMS_MIN));
+    bool is_long_sum = terms >= TOTALS_TERMS_MIN;
+    bool is_credible = has_label ? s->sheet || has_enough_terms(f, s, first, filled, terms)
+                                 : (is_proven || is_match) && is_long_sum;
+    bool is_total = has_sums || ((has_labeled_sum || is_bare_sum) && is_credible);
     f->totals_line = is_total ? f->totals.first_line : 0;
+
     bool is_doubtful = s->sheet ? !is_total && is_bare_sum
                                 : has_label && has_labeled_sum && totals_is_common_label(first);
     f->doubtful_line = is_doubtful ? s->line : 0;
     bool is_certain = has_label && f->totals_line == s->line &&
-                      (totals_is_common_label(first) || (is_match && terms >= TOTALS_TERMS_MIN));
+                      (totals_is_common_label(first) || (is_match && is_long_sum));
     f->certain_line = is_certain ? s->line : 0;
     f->begins_with_label |= has_label && !f->first_line;
+    return is_total;
+}
+
+static void add_values(struct footer *f, const struct source *s, int indent, int filled,
+                       struct buf *scratch)
+{
+    struct field first = s->fields[indent];
+    bool is_total = track_total(f, s, indent, filled, scratch);
+
     f->has_data_like_notes |= f->notes_line != 0;
     f->indent_max = indent > f->indent_max ? indent : f->indent_max;
     f->has_lone_data |= f->lone_line != 0;
@@ -197,6 +224,7 @@ static void add_values(struct footer *f, const struct source *s, int indent, int
     f->notes_line = f->lone_line = f->phrase_line = 0;
     f->wide_count += filled > 1;
     f->filled_max = filled > f->filled_max ? filled : f->filled_max;
+
     f->has_data_with_colon |= !is_total && has_mark(first) && is_text(s, first);
     for (int i = 0; !is_total && i < s->column_count; i++) {
         struct field value = s->fields[i];

@@ -241,9 +241,24 @@ static bool has_data(const struct grid *g, int at)
     return at < g->row_count && tally_row(g, at).numbers;
 }
 
+/* Returns true if the row `at` may belong to the header that begins in the row `first`. */
+static bool is_heading_row(struct grid *g, int first, int at, bool has_gap, bool is_settled,
+                           bool is_sheet)
+{
+    int different_min = is_sheet || !is_settled ? 2 : 3;
+    if (!continues_header(g, at, different_min))
+        return false;
+
+    bool may_follow_title = !is_settled && (has_gap || g->rows[at].filled <= g->rows[first].filled);
+    if (!is_sheet && !may_follow_title && resembles_record(g, first, at))
+        return false;
+    return !is_settled || !may_be_data(g, first, at, different_min, is_sheet);
+}
+
 static struct header_rows find(struct grid *g, int first, bool is_settled, bool is_sheet)
 {
     classify_columns(g, first);
+
     /* Headings that span columns fill so few cells that they have passed as titles. */
     if (!is_settled && !has_words_above_numbers(g, first)) {
         struct tally t = tally_row(g, first);
@@ -252,27 +267,27 @@ static struct header_rows find(struct grid *g, int first, bool is_settled, bool 
             return (struct header_rows){0};
         first--;
     }
-    int last = first, different_min = is_sheet || !is_settled ? 2 : 3;
+
+    int last = first;
     for (int at = first + 1; at < g->row_count && at < first + HEADER_ROWS_MAX; at++) {
         const struct row *r = &g->rows[at];
         bool is_adjacent = at == last + 1, has_gap = r->line - g->rows[last].line > at - last;
-        bool may_follow_title = !is_settled && (has_gap || r->filled <= g->rows[first].filled);
-        if (!continues_header(g, at, different_min) ||
-            (!is_sheet && !may_follow_title && resembles_record(g, first, at)) ||
-            (is_settled && may_be_data(g, first, at, different_min, is_sheet))) {
+        if (!is_heading_row(g, first, at, has_gap, is_settled, is_sheet)) {
             if (r->filled > 1 || has_data(g, at))
                 break;
             continue;
         }
+
         /* A complete row of names makes titles of the rows that are set apart from it. */
-        if (r->cells[g->key].kind && r->filled >= g->rows[first].filled &&
-            !tally_row(g, at).units &&
-            (!is_settled || (is_sheet && (has_gap || g->rows[first].filled == 1))))
+        bool is_complete = r->cells[g->key].kind && r->filled >= g->rows[first].filled;
+        bool is_apart = !is_settled || (is_sheet && (has_gap || g->rows[first].filled == 1));
+        if (is_complete && is_apart && !tally_row(g, at).units)
             first = at;
         else if (!is_adjacent)
             break;
         last = at;
     }
+
     if (!is_settled && last + 1 < g->row_count && !has_data(g, last + 1) &&
         tally_row(g, last + 1).words)
         return (struct header_rows){0};

@@ -177,6 +177,28 @@ static bool is_latin(UChar c)
     return is_letter(c) && uscript_hasScript(c, USCRIPT_LATIN);
 }
 
+/* Returns true if a letter of an alphabet does not fit into its word. */
+static bool is_odd_letter(const UChar *at)
+{
+    UChar before = at[-1], c = *at, after = at[1];
+    bool mixes_scripts = (is_letter(before) && is_latin(before) != is_latin(c)) ||
+                         (is_letter(after) && is_latin(after) != is_latin(c));
+    bool has_inner_capital =
+        (u_islower(before) && u_isupper(c)) || (u_islower(c) && c != u'ß' && u_isupper(after));
+    bool is_second_capital = u_isupper(before) && u_isupper(c) && u_islower(after);
+    if (mixes_scripts || has_inner_capital || is_second_capital)
+        return true;
+
+    /* Polish writes "ni" before a vowel, which is where Spanish has the "ñ" of the same byte. */
+    if (u_tolower(c) == u'ń' && u_strchr(u"aeiouáéíóú", u_tolower(after)))
+        return true;
+
+    int run = 0;
+    while (run < 5 && at[run] > 127 && is_latin(at[run]))
+        run++;
+    return run == 5 || (before == ' ' && (u_isdigit(after) || (run == 4 && at[run] == ' ')));
+}
+
 /* Returns true if a character that is not ASCII is out of place between its neighbors. */
 static bool is_odd(const UChar *at)
 {
@@ -185,28 +207,18 @@ static bool is_odd(const UChar *at)
     if (U_GET_GC_MASK(c) & (U_GC_CC_MASK | U_GC_CO_MASK | U_GC_CN_MASK) ||
         (c >= 0x2500 && c < 0x25a0) || u_strchr(u"¤¦¨¬¯¸ˆˇ˘˙˚˛˜˝ƒ", c))
         return true;
+
     if (!is_letter(c) && is_east_asian)
         return false;
     if (!is_letter(c) && is_letter(before) && is_letter(after))
         return !u_strchr(u"’‘´–—…·\u00a0\u00ad", c);
     if (!is_letter(c))
         return (is_letter(before) || is_letter(after)) && u_strchr(u"¶÷¼¾‰‚∂∑∏∫√◊", c);
+
     if (is_east_asian)
         return before < 128 && after < 128 &&
                (u_islower(before) || u_islower(after) || (u_isupper(before) && u_isupper(after)));
-    if ((is_letter(before) && is_latin(before) != is_latin(c)) ||
-        (is_letter(after) && is_latin(after) != is_latin(c)))
-        return true;
-    if ((u_islower(before) && u_isupper(c)) || (u_islower(c) && c != u'ß' && u_isupper(after)) ||
-        (u_isupper(before) && u_isupper(c) && u_islower(after)))
-        return true;
-    /* Polish writes "ni" before a vowel, which is where Spanish has the "ñ" of the same byte. */
-    if (u_tolower(c) == u'ń' && u_strchr(u"aeiouáéíóú", u_tolower(after)))
-        return true;
-    int run = 0;
-    while (run < 5 && at[run] > 127 && is_latin(at[run]))
-        run++;
-    return run == 5 || (before == ' ' && (u_isdigit(after) || (run == 4 && at[run] == ' ')));
+    return is_odd_letter(at);
 }
 
 static int count_foreign(const USet *letters, const char *languages)

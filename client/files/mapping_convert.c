@@ -212,6 +212,39 @@ static struct field strip_dollar(struct mapping *m, struct field f, const char *
     return (struct field){buf_text(&m->amount), m->amount.len};
 }
 
+/* Shortens a number such as 12.00, which begins at `start`, to 12. */
+static void drop_zero_fraction(struct buf *out, size_t start)
+{
+    size_t len = out->len;
+    while (len > start && out->data[len - 1] == '0')
+        len--;
+    if (len > start + 1 && out->data[len - 1] == '.')
+        out->len = len - 1;
+}
+
+/* Returns how certain the decimal mark must be for a number that is spelled with these flags. */
+static enum mapping_certainty needed_certainty(unsigned flags)
+{
+    if (flags & SPELLING_GROUPED)
+        return MAPPING_CERTAIN;
+    return flags & SPELLING_QUANTITY ? MAPPING_LIKELY : MAPPING_UNDECIDED;
+}
+
+static bool looks_like_code(const struct mapping_column *c, unsigned flags, bool is_typed_number)
+{
+    bool has_quantities = (c->number.flags[0] | c->number.flags[1]) & SPELLING_QUANTITY;
+    return flags & SPELLING_CODE ||
+           (flags & SPELLING_AMBIGUOUS && !is_typed_number && !has_quantities);
+}
+
+/* The sample has no evidence about amounts, but "$1,250" is the server's own format. */
+static enum mapping_certainty amount_certainty(const struct source *s, const char *dollar,
+                                               const char *end)
+{
+    bool is_american = s->delimiter != ';' && memchr(dollar, ',', end - dollar);
+    return is_american ? MAPPING_CERTAIN : MAPPING_UNDECIDED;
+}
+
 static int put_number(struct mapping *m, struct mapping_column *c, enum mapping_kind kind,
                       struct field f, struct buf *out, struct err *err)
 {
@@ -221,18 +254,13 @@ static int put_number(struct mapping *m, struct mapping_column *c, enum mapping_
     const char *dollar = kind == MAPPING_MONEY ? memchr(f.text, '$', f.len) : NULL;
     struct field number = dollar ? strip_dollar(m, f, dollar) : f;
     if (dollar && !m->source->options->decimal) {
-        /* The sample has no evidence about amounts, but "$1,250" is the server's own format. */
-        bool is_american =
-            m->source->delimiter != ';' && memchr(dollar, ',', f.text + f.len - dollar);
-        certainty = is_american ? MAPPING_CERTAIN : MAPPING_UNDECIDED;
+        certainty = amount_certainty(m->source, dollar, f.text + f.len);
         mark = 0;
     }
+
     size_t start = out->len;
     unsigned flags = spelling_number(number, mark ? mark : '.', out);
-    enum mapping_certainty needed = flags & SPELLING_GROUPED    ? MAPPING_CERTAIN
-                                    : flags & SPELLING_QUANTITY ? MAPPING_LIKELY
-                                                                : MAPPING_UNDECIDED;
-    if (certainty < needed &&
+    if (certainty < needed_certainty(flags) &&
         has_other_reading(m, spelling_number, mark == ',' ? '.' : ',', number, out, start) &&
         !(mark && accept_guess(m, c, &c->number, f)))
         return refuse_ambiguous(m, c, f, "--decimal point or --decimal comma", err);
@@ -241,20 +269,14 @@ static int put_number(struct mapping *m, struct mapping_column *c, enum mapping_
     if (!flags)
         return reject(m, c, f,
                       mark == ',' ? "is not a number with a decimal comma" : "is not a number");
-    bool is_code =
-        flags & SPELLING_CODE || (flags & SPELLING_AMBIGUOUS && !is_typed_number &&
-                                  !((c->number.flags[0] | c->number.flags[1]) & SPELLING_QUANTITY));
-    if (is_code && c->is_inferred)
+
+    if (c->is_inferred && looks_like_code(c, flags, is_typed_number))
         return reject(m, c, f, "looks like a code, but the first rows have numbers");
     if (flags & SPELLING_FOOTNOTE && !dollar && mapping_may_have_footnotes(m, c))
         return reject(m, c, f, "may be a footnote; --decimal reads it as a negative number");
-    if (kind == MAPPING_INTEGER && flags & SPELLING_FRACTION) {
-        size_t len = out->len;
-        while (len > start && out->data[len - 1] == '0')
-            len--;
-        if (len > start + 1 && out->data[len - 1] == '.')
-            out->len = len - 1;
-    }
+
+    if (kind == MAPPING_INTEGER && flags & SPELLING_FRACTION)
+        drop_zero_fraction(out, start);
     note_change(m, c,
                 flags & (SPELLING_CODE | SPELLING_AMBIGUOUS | SPELLING_GROUPED | SPELLING_ODD_SIGN |
                          SPELLING_FOOTNOTE),
@@ -263,40 +285,60 @@ static int put_number(struct mapping *m, struct mapping_column *c, enum mapping_
     return 0;
 }
 
+static bool is_iso_date(struct field f, size_t year_digits)
+{
+    return year_digits >= 4 && f.len >= 10 && year_digits < f.len && f.text[year_digits] == '-';
+}
+
+/* Returns true if a date that begins with so many digits needs no conversion. */
+static bool is_server_date(const struct mapping_column *c, struct field f, size_t digits,
+                           bool is_iso)
+{
+    if (!is_iso)
+        return (digits == 8 && f.len == 8 && !c->is_inferred) ||
+               spelling_is_one_of(f, "infinity|-infinity|");
+
+    /* A longer value may have a time or a zone that an inferred type would drop. */
+    bool is_plain_timestamp = c->kind != MAPPING_DATE && f.len == 19 && f.text[16] == ':';
+    return !c->is_inferred || f.len == 10 || is_plain_timestamp;
+}
+
+/* The sample proves an order only for dates with the same separator. */
+static bool has_known_order(const struct mapping *m, const struct mapping_column *c, struct field f)
+{
+    return m->source->options->date_order || (c->date.certainty == MAPPING_CERTAIN &&
+                                              spelling_date_separator(f) == c->date_separator);
+}
+
 static int put_date(struct mapping *m, struct mapping_column *c, struct field f, struct buf *out,
                     struct err *err)
 {
     size_t digits = 0, start = out->len;
-    while (digits < f.len && f.text[digits] >= '0' && f.text[digits] <= '9')
+    while (digits < f.len && isdigit((uint8_t)f.text[digits]))
         digits++;
-    bool is_iso = digits >= 4 && f.len >= 10 && digits < f.len && f.text[digits] == '-';
-    /* A longer value may have a time or a zone that an inferred type would drop. */
-    if (is_iso && (!c->is_inferred || f.len == 10 ||
-                   (c->kind != MAPPING_DATE && f.len == 19 && f.text[16] == ':')))
+    bool is_iso = is_iso_date(f, digits);
+    if (is_server_date(c, f, digits, is_iso))
         return put_text(m, c, f, out);
-    if ((digits == 8 && f.len == 8 && !c->is_inferred) ||
-        spelling_is_one_of(f, "infinity|-infinity|"))
-        return put_text(m, c, f, out);
+
     char order = c->date.choice;
     unsigned flags = spelling_date(f, order ? order : 'd', out);
-    bool is_clear =
-        !flags || is_iso || m->source->options->date_order ||
-        (c->date.certainty == MAPPING_CERTAIN && spelling_date_separator(f) == c->date_separator) ||
-        !has_other_reading(m, spelling_date, order == 'm' ? 'd' : 'm', f, out, start);
+    bool is_clear = !flags || is_iso || has_known_order(m, c, f) ||
+                    !has_other_reading(m, spelling_date, order == 'm' ? 'd' : 'm', f, out, start);
     if (!is_clear && !(flags & SPELLING_SHORT_YEAR))
         is_clear = accept_guess(m, c, &c->date, f);
     if (!flags && !order)
         flags = spelling_date(f, 'm', out);
-    bool may_begin_with_year = flags & SPELLING_SHORT_YEAR && !m->source->options->date_order &&
-                               !mapping_has_final_years(c) &&
+
+    bool has_open_year = flags & SPELLING_SHORT_YEAR && !m->source->options->date_order;
+    bool may_begin_with_year = has_open_year && !mapping_has_final_years(c) &&
                                has_other_reading(m, spelling_date, 'y', f, out, start);
     if (!is_clear || may_begin_with_year)
         return refuse_ambiguous(m, c, f, "--date-order dmy, mdy or ymd", err);
     /* Spreadsheets and PostgreSQL put the years 30 to 69 into different centuries. */
-    if (flags & SPELLING_SHORT_YEAR && !m->source->options->date_order &&
-        memcmp(out->data + start, "2030", 4) >= 0)
+    if (has_open_year && memcmp(out->data + start, "2030", 4) >= 0)
         return refuse_ambiguous(m, c, f, "--date-order, which reads such years as 1970 to 2069",
                                 err);
+
     if (!flags)
         return reject(m, c, f,
                       digits == 5 ? "is not a date; format a spreadsheet's serial numbers as dates"
@@ -329,6 +371,14 @@ static int put_scalar(struct mapping *m, struct mapping_column *c, enum mapping_
     return put_text(m, c, f, out);
 }
 
+static struct field take_element(const char **at, const char *end, bool is_quoted)
+{
+    const char *start = *at;
+    while (*at < end && !strchr(is_quoted ? "\"" : "\"{}[](),\t\r\n", **at))
+        ++*at;
+    return spelling_trim((struct field){start, *at - start, .is_quoted = is_quoted});
+}
+
 /* Converts each element of an array, a range or a multirange, and copies the text between them. */
 static int put_elements(struct mapping *m, struct mapping_column *c, struct field f,
                         struct buf *out, struct err *err)
@@ -339,21 +389,21 @@ static int put_elements(struct mapping *m, struct mapping_column *c, struct fiel
                        c->element_kind == MAPPING_MONEY);
     if (!has_commas && !has_times(c->element_kind) && c->element_kind != MAPPING_MONEY)
         return put_text(m, c, f, out);
+
     const char *bounds_end = *at == '[' ? memchr(at, '=', f.len) : NULL;
     if (bounds_end) {
         put_text(m, c, (struct field){at, bounds_end + 1 - at}, out);
         at = bounds_end + 1;
     }
+
+    bool is_comma_ambiguous = has_commas && c->kind == MAPPING_ARRAY &&
+                              c->element_kind != MAPPING_INTEGER && !m->source->is_json;
     for (bool is_quoted = false; at < end && !*m->source->problem;) {
-        struct field element = {at, .is_quoted = is_quoted};
-        while (at < end && !strchr(is_quoted ? "\"" : "\"{}[](),\t\r\n", *at))
-            at++;
-        element.len = at - element.text;
-        element = spelling_trim(element);
-        if (has_commas && c->kind == MAPPING_ARRAY && c->element_kind != MAPPING_INTEGER &&
-            !m->source->is_json && element.len && end - at > 1 && *at == ',' &&
-            isdigit((uint8_t)at[1]))
+        struct field element = take_element(&at, end, is_quoted);
+        bool precedes_fraction = end - at > 1 && *at == ',' && isdigit((uint8_t)at[1]);
+        if (is_comma_ambiguous && element.len && precedes_fraction)
             return reject(m, c, f, "has a comma that may be a decimal mark; quote each element");
+
         if (!element.len || spelling_is_one_of(element, "null|empty|"))
             put_text(m, c, element, out);
         else if (put_scalar(m, c, c->element_kind, element, out, err))

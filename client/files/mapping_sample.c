@@ -234,43 +234,52 @@ static bool observe_row(struct mapping *m, uint64_t *text_bytes)
     return has_data;
 }
 
+static bool has_only_typed_columns(const struct source *s)
+{
+    for (int i = 0; i < s->column_count; i++)
+        if (!*s->columns[i].type && !s->columns[i].is_constant)
+            return false;
+    return !s->is_json;
+}
+
 int mapping_sample(struct mapping *m, struct err *err)
 {
     struct source *s = m->source;
     struct totals totals = {0};
     uint64_t bytes = 0, text_bytes = 0, rows = 0, wordy_line = 0, shown_us = 0;
     uint64_t last_total_line = 0; /* Its message waits, because it may yet stop the import. */
-    bool is_typed = !s->is_json, has_text = s->is_json;
-    for (int i = 0; i < s->column_count; i++) {
-        is_typed &= *s->columns[i].type || s->columns[i].is_constant;
+    bool is_typed = has_only_typed_columns(s), has_text = s->is_json;
+    for (int i = 0; i < s->column_count; i++)
         has_text |= is_sampled(&s->columns[i]);
-    }
     if (!has_text)
         return 0;
     if (s->rewind(s, err))
         return err->code;
-    for (; (is_typed ? text_bytes : bytes) < MAPPING_SAMPLE_BYTES || s->options->scans_all ||
-           s->sheet || s->is_export;
+
+    bool reads_all = s->options->scans_all || s->sheet || s->is_export;
+    bool may_have_layout = s->delimiter && !s->is_export; /* Rows may be totals or units. */
+    for (; reads_all || (is_typed ? text_bytes : bytes) < MAPPING_SAMPLE_BYTES;
          bytes += s->raw.len) {
         if (s->next(s, err))
             return err->code;
-        uint64_t total_line =
-            s->delimiter && !s->is_export ? totals_find(&totals, s, &m->scratch) : 0;
-        if (total_line && s->sheet &&
-            totals_report(s, totals.first_line, total_line, total_line, err))
-            return err->code;
+
+        uint64_t total_line = may_have_layout ? totals_find(&totals, s, &m->scratch) : 0;
         if (total_line && !s->sheet) {
             totals_warn(s, last_total_line);
             last_total_line = total_line;
+        } else if (total_line && totals_report(s, totals.first_line, total_line, total_line, err)) {
+            return err->code;
         }
         if (!s->has_row)
             break;
+
         bool has_data = observe_row(m, &text_bytes);
-        if (!rows++ && !has_data && s->delimiter && !s->is_export && !s->options->skip_lines)
+        if (!rows++ && !has_data && may_have_layout && !s->options->skip_lines)
             wordy_line = s->line;
         if (rows % 100000 == 0 && !s->options->is_quiet)
             backup_progress(&shown_us, "examined %" PRIu64 " rows", rows);
     }
+
     backup_progress_clear();
     totals_warn(s, last_total_line);
     m->is_partial = s->has_row && !is_typed;
@@ -305,24 +314,11 @@ bool mapping_may_have_footnotes(const struct mapping *m, const struct mapping_co
            !has_amounts;
 }
 
-/* Returns why a column of numbers, dates or booleans may mean something else, or NULL. */
-static const char *find_doubt(const struct mapping *m, const struct mapping_column *c)
+/* Returns why the marks in a column of numbers may mean something else, or NULL. */
+static const char *find_number_doubt(const struct mapping *m, const struct mapping_column *c)
 {
     const struct source *s = m->source;
     const struct mapping_evidence *e = &c->number;
-    bool has_numbers = e->either == c->values, has_dates = c->date.either == c->values;
-    if (c->would_change && s->columns[c - m->columns].is_marked_text &&
-        (has_numbers || has_dates || c->booleans == c->values))
-        return "its heading is quoted, which marks text in an export. --types overrides this";
-    if (has_dates && c->strings && !s->options->date_order &&
-        (c->date.ambiguous || mapping_proofs(&c->date, 0) || mapping_proofs(&c->date, 1)))
-        return s->sheet ? "it has text cells. --date-order reads them as dates"
-                        : "it has JSON strings. --date-order reads them as dates";
-    if (has_dates && c->spans)
-        return "an ending such as 10:00-12:00 may be a span of time or a zone. --types overrides "
-               "this";
-    if (!has_numbers || c->strings || s->options->decimal || has_codes(e))
-        return NULL;
     if (e->valid[0] < c->values && e->valid[1] < c->values && !s->options->rejects)
         return "no decimal mark fits all of its values. --decimal chooses one";
     if (c->footnotes && mapping_may_have_footnotes(m, c))
@@ -330,6 +326,7 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
     if (e->proof_flags[0] & SPELLING_LIST && c->lists == c->grouped &&
         !(e->flags[0] & SPELLING_QUANTITY))
         return "its values with commas may be lists. --decimal point reads them as numbers";
+
     uint64_t commas = 0, points = 0;
     bool has_open_commas = false, has_open_marks = false;
     for (const struct mapping_column *other = m->columns; other < m->columns + s->column_count;
@@ -341,6 +338,7 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
             has_open_marks |= other->number.ambiguous > 0;
             has_open_commas |= other->has_comma && other->number.ambiguous;
         }
+
     /* Values such as "1,250" have no other explanation then. */
     if (has_open_commas && !points && mapping_may_guess(m))
         return NULL;
@@ -351,6 +349,46 @@ static const char *find_doubt(const struct mapping *m, const struct mapping_colu
         !c->has_cents && !(e->proof_flags[1] & SPELLING_GROUPED))
         return "too few values have a decimal comma. --decimal comma reads them as numbers";
     return NULL;
+}
+
+/* Returns why a column of numbers, dates or booleans may mean something else, or NULL. */
+static const char *find_doubt(const struct mapping *m, const struct mapping_column *c)
+{
+    const struct source *s = m->source;
+    const struct mapping_evidence *e = &c->number;
+    bool has_numbers = e->either == c->values, has_dates = c->date.either == c->values;
+    if (c->would_change && s->columns[c - m->columns].is_marked_text &&
+        (has_numbers || has_dates || c->booleans == c->values))
+        return "its heading is quoted, which marks text in an export. --types overrides this";
+
+    if (has_dates && c->strings && !s->options->date_order &&
+        (c->date.ambiguous || mapping_proofs(&c->date, 0) || mapping_proofs(&c->date, 1)))
+        return s->sheet ? "it has text cells. --date-order reads them as dates"
+                        : "it has JSON strings. --date-order reads them as dates";
+    if (has_dates && c->spans)
+        return "an ending such as 10:00-12:00 may be a span of time or a zone. --types overrides "
+               "this";
+
+    if (!has_numbers || c->strings || s->options->decimal || has_codes(e))
+        return NULL;
+    return find_number_doubt(m, c);
+}
+
+/* Says why a column stays text, if its values resemble the numbers or dates that `e` counts. */
+static void explain_text(const struct source *s, const struct mapping_column *c,
+                         const struct mapping_evidence *e)
+{
+    if (e->either == c->values)
+        source_note(s, "Column \"%s\" stays text, because it has %s.", c->name,
+                    s->sheet ? "text cells. --decimal reads them as numbers" : "JSON strings");
+    else if (c->measures == c->values)
+        source_note(s, "Column \"%s\" stays text, because values such as \"%s\" have a unit.",
+                    c->name, c->number.failed_text);
+    else if (e->either * 2 >= c->values)
+        source_note(s,
+                    "Column \"%s\" stays text, because \"%s\" in line %" PRIu64
+                    " is not a %s. --types overrides this.",
+                    c->name, e->failed_text, e->failed_line, e == &c->date ? "date" : "number");
 }
 
 const char *mapping_infer_type(const struct mapping *m, int column)
@@ -364,6 +402,7 @@ const char *mapping_infer_type(const struct mapping *m, int column)
         return c->nested ? "jsonb" : "text";
     if (c->clocks == c->values)
         return c->durations ? "interval" : "time";
+
     const char *doubt = find_doubt(m, c);
     if (doubt) {
         source_note(s, "Column \"%s\" stays text, because %s.", c->name, doubt);
@@ -371,6 +410,7 @@ const char *mapping_infer_type(const struct mapping *m, int column)
     }
     if (c->booleans == c->values && !c->strings)
         return "boolean";
+
     const struct mapping_evidence *e = c->date.either > c->number.either ? &c->date : &c->number;
     bool has_typed_numbers = (s->is_json || s->sheet) && !c->strings && !(number & SPELLING_CODE);
     if (e->either == c->values && !has_typed_numbers && has_codes(e)) {
@@ -380,26 +420,19 @@ const char *mapping_infer_type(const struct mapping *m, int column)
             c->name, e->code_text, c->name, e == &c->date ? "date" : "numeric");
         return "text";
     }
+
     if (c->date.either == c->values)
         return date & SPELLING_ZONE ? "timestamptz" : date & SPELLING_TIME ? "timestamp" : "date";
-    if (c->number.either == c->values && c->serials == c->values && !c->strings)
+    bool has_numbers = c->number.either == c->values && !c->strings;
+    if (has_numbers && c->serials == c->values)
         source_note(s,
                     "Column \"%s\" is read as numbers. If they are a spreadsheet's serial dates, "
                     "format them as dates and save the file again.",
                     c->name);
-    if (c->number.either == c->values && !c->strings)
+    if (has_numbers)
         return number & SPELLING_FRACTION ? "numeric" : "bigint";
-    if (e->either == c->values)
-        source_note(s, "Column \"%s\" stays text, because it has %s.", c->name,
-                    s->sheet ? "text cells. --decimal reads them as numbers" : "JSON strings");
-    else if (c->measures == c->values)
-        source_note(s, "Column \"%s\" stays text, because values such as \"%s\" have a unit.",
-                    c->name, c->number.failed_text);
-    else if (e->either * 2 >= c->values)
-        source_note(s,
-                    "Column \"%s\" stays text, because \"%s\" in line %" PRIu64
-                    " is not a %s. --types overrides this.",
-                    c->name, e->failed_text, e->failed_line, e == &c->date ? "date" : "number");
+
+    explain_text(s, c, e);
     return "text";
 }
 

@@ -336,6 +336,27 @@ static int finish_rows(struct source *s, struct err *err)
     return 0;
 }
 
+/* Clears the fields of the current row that stand for the null value. */
+static void find_nulls(struct source *s)
+{
+    const struct csv *c = s->state;
+    /* A program that quotes every field cannot write a null value in any other way. */
+    bool is_all_quoted = c->is_header_quoted && c->quoted == c->count;
+    const char *null = s->options->null;
+    for (int i = 0; (null || is_all_quoted) && i < c->count; i++) {
+        struct field *f = &s->fields[i];
+        /* --null also applies to the marked value. */
+        if (s->is_export && f->is_quoted)
+            f->is_quoted = csv_field_needs_quotes(f->text, f->len, s->delimiter);
+
+        bool may_be_marker = null && (is_all_quoted || s->sheet || !f->is_quoted);
+        bool is_marker =
+            may_be_marker && f->len && f->len == strlen(null) && !memcmp(f->text, null, f->len);
+        if (is_marker || (!f->len && is_all_quoted))
+            *f = (struct field){0};
+    }
+}
+
 static int next_csv(struct source *s, struct err *err)
 {
     struct csv *c = s->state;
@@ -348,21 +369,11 @@ static int next_csv(struct source *s, struct err *err)
     s->has_row &= !s->end_line || s->line < s->end_line;
     if (!s->has_row)
         return finish_rows(s, err);
+
     if (!s->is_export)
         track_totals(s);
-    /* A program that quotes every field cannot write a null value in any other way. */
-    bool is_all_quoted = c->is_header_quoted && c->quoted == c->count;
-    const char *null = s->options->null;
-    for (int i = 0; (null || is_all_quoted) && i < c->count; i++) {
-        struct field *f = &s->fields[i];
-        /* --null also applies to the marked value. */
-        if (s->is_export && f->is_quoted)
-            f->is_quoted = csv_field_needs_quotes(f->text, f->len, s->delimiter);
-        if (!f->len ? is_all_quoted
-                    : null && (is_all_quoted || s->sheet || !f->is_quoted) &&
-                          f->len == strlen(null) && !memcmp(f->text, null, f->len))
-            *f = (struct field){0};
-    }
+    find_nulls(s);
+
     /* A stray or missing delimiter among the values would have moved the last of them, unless
      * that is empty, as in "Doe, Jane,". */
     bool has_all_values = c->count != s->column_count && c->value_end &&
@@ -542,31 +553,60 @@ static bool is_labeled_number(const struct source *s, const struct shape *shape)
            (shape->filled_max == 2 || !is_date(label[1]));
 }
 
-static int read_header(struct source *s, const struct shape *shape, struct err *err)
+/* Counts the filled fields of the current row. Data frames are saved with an unnamed first column. */
+static int count_names(const struct source *s)
 {
-    struct csv *c = s->state;
-    bool is_given = s->header;
-    int filled;
-    uint64_t title_line = 0; /* A title that could be a header with few names. */
+    const struct csv *c = s->state;
+    return c->filled + (c->count > 1 && !s->fields[0].len && s->fields[1].len);
+}
+
+/* Reads up to the header. Sets *title_line to the last skipped line that is not a comment. */
+static int skip_titles(struct source *s, const struct shape *shape, uint64_t *title_line,
+                       struct err *err)
+{
+    const struct csv *c = s->state;
     for (;;) {
         if (read_row(s, err))
             return err->code;
         if (!s->has_row)
             return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the file has no header and no rows");
-        /* Data frames are saved with an unnamed first column. */
-        filled = c->filled + (c->count > 1 && !s->fields[0].len && s->fields[1].len);
-        bool is_title =
-            filled * 2 <= shape->filled_max || (*s->raw.text == '#' && c->count != shape->width);
+
+        bool is_title = count_names(s) * 2 <= shape->filled_max ||
+                        (*s->raw.text == '#' && c->count != shape->width);
         /* Excel puts this caption above the header of a pivot table. */
         for (int i = 1; s->sheet && c->filled <= 2 && i < c->count; i++)
             is_title |= s->fields[i].len && spelling_is_one_of(s->fields[i], "column labels|");
-        if (is_given ? s->line >= c->header_line : !is_title)
-            break;
+        if (s->header ? s->line >= c->header_line : !is_title)
+            return 0;
+
         if (*s->raw.text != '#' && strncmp(s->raw.text, "sep=", 4) != 0)
-            title_line = s->line;
+            *title_line = s->line;
         source_note(s, "Skipping line %" PRIu64 " above the header: %.*s", s->line,
                     err_shown(s->raw.len), s->raw.text);
     }
+}
+
+/* Fails if the current row, which follows the header, suggests that another row is the header. */
+static int check_second_row(struct source *s, int name_count, bool has_numbers, uint64_t title_line,
+                            struct err *err)
+{
+    const struct csv *c = s->state;
+    bool is_data = s->has_row && looks_like_data(s);
+    bool has_more_names = c->filled > name_count && !is_data;
+    if (s->has_row && (has_more_names || (has_numbers && has_only_years(s, false))))
+        return ask_for_header(s, c->header_line, err);
+
+    bool follows_title = title_line && title_line + 1 == c->header_line;
+    return follows_title && !is_data ? ask_for_header(s, title_line, err) : 0;
+}
+
+static int read_header(struct source *s, const struct shape *shape, struct err *err)
+{
+    struct csv *c = s->state;
+    bool is_given = s->header;
+    uint64_t title_line = 0; /* A title that could be a header with few names. */
+    if (skip_titles(s, shape, &title_line, err))
+        return err->code;
     if (*s->problem)
         return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 ": %s", s->line, s->problem);
     if (!is_given && is_labeled_number(s, shape)) {
@@ -575,9 +615,12 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
         c->title_line = s->line - 1;
         return add_columns(s, false, err);
     }
+
+    int name_count = count_names(s);
     bool has_numbers = !is_given && looks_like_data(s);
     if (has_numbers && !has_only_years(s, true) && check_period_headings(s, err))
         return err->code;
+
     bool has_names = !is_given || c->header_line;
     c->header_line = has_names ? s->line : 0;
     buf_put(&c->header, s->raw.text, has_names ? s->raw.len : 0);
@@ -586,17 +629,15 @@ static int read_header(struct source *s, const struct shape *shape, struct err *
                 "line %" PRIu64 " seems to be quoted with apostrophes", s->line);
         return err_hint(err, "Give --quote single, or --quote double to keep the apostrophes.");
     }
+
     bool is_prose = looks_like_prose(s);
     uint64_t empty_count = s->empty_count;
     if (add_columns(s, has_names, err) || read_row(s, err))
         return err->code;
     c->has_row_name = s->has_row && s->fields[0].is_quoted;
-    if (!is_given && s->has_row &&
-        ((c->filled > filled && !looks_like_data(s)) || (has_numbers && has_only_years(s, false))))
-        return ask_for_header(s, c->header_line, err);
-    if (!is_given && title_line && title_line + 1 == c->header_line &&
-        !(s->has_row && looks_like_data(s)))
-        return ask_for_header(s, title_line, err);
+    if (!is_given && check_second_row(s, name_count, has_numbers, title_line, err))
+        return err->code;
+
     /* Some programs end each row with a delimiter, but not the header. */
     if (s->has_row && shape->width == s->column_count + 1 && shape->filled_max < shape->width &&
         !s->fields[c->count - 1].len && source_add_column(s, "", 0, err))

@@ -79,44 +79,70 @@ static bool copy_exponent(struct field *f, unsigned *flags, struct buf *out)
     return len && len <= 3;
 }
 
+/* Takes the sign, which accountants write as 1- or (1), and returns its flags. */
+static unsigned copy_sign(struct field *f, struct buf *out)
+{
+    if (take(f, "+"))
+        return SPELLING_UNUSUAL;
+    if (take(f, "-") || take(f, "\u2212")) {
+        buf_put_u8(out, '-');
+        return 0;
+    }
+
+    int last = f->len > 1 ? f->text[f->len - 1] : 0;
+    bool is_enclosed = last == ')' && take(f, "(");
+    if (last != '-' && !is_enclosed)
+        return 0;
+    f->len--;
+    buf_put_u8(out, '-');
+    return SPELLING_UNUSUAL | SPELLING_ODD_SIGN |
+           (is_enclosed && f->len == 1 ? SPELLING_FOOTNOTE : 0);
+}
+
+static bool exceeds_bigint(const struct buf *digits, size_t start)
+{
+    size_t count = digits->len - start;
+    return count > 19 ||
+           (count == 19 && memcmp(digits->data + start, "9223372036854775807", 19) > 0);
+}
+
+/* Copies a decimal mark and the digits after it, and returns the number of those digits. */
+static size_t copy_fraction(struct field *f, char mark, unsigned *flags, struct buf *out)
+{
+    if (mark == '.' ? !take(f, ".") : !take(f, ","))
+        return 0;
+    buf_put_u8(out, '.');
+    size_t places = copy_digits(f, out);
+    *flags |= places ? SPELLING_QUANTITY : SPELLING_UNUSUAL;
+    return places;
+}
+
 static unsigned copy_number(struct field f, char mark, struct buf *out)
 {
-    bool is_negative = take(&f, "-") || take(&f, "\u2212");
-    bool has_plus = !is_negative && take(&f, "+");
-    unsigned flags = SPELLING_VALID | (has_plus ? SPELLING_UNUSUAL : 0);
-    if (!is_negative && !has_plus && f.len > 1 &&
-        (f.text[f.len - 1] == '-' || (f.text[f.len - 1] == ')' && take(&f, "(")))) {
-        is_negative = true;
-        flags |= SPELLING_UNUSUAL | SPELLING_ODD_SIGN;
-        if (f.len == 2 && f.text[1] == ')')
-            flags |= SPELLING_FOOTNOTE;
-        f.len--;
-    }
-    if (is_negative)
-        buf_put_u8(out, '-');
+    bool has_plus = f.len && *f.text == '+';
+    unsigned flags = SPELLING_VALID | copy_sign(&f, out);
     bool has_zero = f.len && *f.text == '0';
     size_t start = out->len, digits = copy_digits(&f, out);
     if (!digits && spelling_is_one_of(f, "nan|inf|infinity|")) {
         buf_put(out, f.text, f.len);
         return flags | SPELLING_FRACTION | SPELLING_UNUSUAL;
     }
-    if (f.len && *f.text != mark && digits && digits <= 3 && !has_zero &&
-        !copy_groups(&f, mark, digits, &flags, out))
+
+    bool may_be_group = digits && digits <= 3 && !has_zero;
+    if (may_be_group && f.len && *f.text != mark && !copy_groups(&f, mark, digits, &flags, out))
         return 0;
     digits = out->len - start;
-    if ((has_zero && digits > 1) || (has_plus && digits > 6 && !f.len))
+    bool is_phone_number = has_plus && digits > 6 && !f.len;
+    if ((has_zero && digits > 1) || is_phone_number)
         flags |= SPELLING_CODE;
-    if (f.len || digits > 19 ||
-        (digits == 19 && memcmp(out->data + start, "9223372036854775807", 19) > 0))
+    if (f.len || exceeds_bigint(out, start))
         flags |= SPELLING_FRACTION;
-    if (mark == '.' ? take(&f, ".") : take(&f, ",")) {
-        buf_put_u8(out, '.');
-        size_t places = copy_digits(&f, out);
-        flags |= places ? SPELLING_QUANTITY : SPELLING_UNUSUAL;
-        digits += places;
-    }
-    if ((take(&f, "e") || take(&f, "E")) && !copy_exponent(&f, &flags, out))
+
+    digits += copy_fraction(&f, mark, &flags, out);
+    bool has_exponent = take(&f, "e") || take(&f, "E");
+    if (has_exponent && !copy_exponent(&f, &flags, out))
         return 0;
+
     if (flags & SPELLING_QUANTITY)
         flags &= ~(SPELLING_AMBIGUOUS | SPELLING_UNUSUAL);
     return digits && !f.len ? flags : 0;
@@ -169,39 +195,56 @@ static unsigned check_time(struct field f)
     return has_zone ? SPELLING_VALID | SPELLING_TIME | SPELLING_ZONE : 0;
 }
 
-unsigned spelling_date(struct field f, char order, struct buf *out)
+/* Takes the three parts of a date. A full year or the name of a month overrides *order. */
+static bool take_date_parts(struct field *f, struct date_part p[3], char *order)
+{
+    for (int i = 0; i < 3; i++) {
+        p[i] = take_part(f);
+        if (p[i].value < 0)
+            return false;
+        /* The range from "," to "/" has the comma, the hyphen, the point and the slash. */
+        size_t marks = i < 2 ? take_range(f, ',', '/', 0).len : 0;
+        if (i < 2 && (marks > 1 || (!take(f, " ") && !marks)))
+            return false;
+    }
+
+    if (p[0].digits == 4)
+        *order = 'y';
+    else if (!p[0].digits)
+        *order = 'm';
+    else if (!p[1].digits && (*order != 'y' || p[2].digits == 4))
+        *order = 'd';
+    return true;
+}
+
+static bool is_in_calendar(int year, int month, int day)
 {
     static const int days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+    bool is_leap = year % 4 == 0 && (year % 100 || year % 400 == 0);
+    return year && month >= 1 && month <= 12 && day >= 1 &&
+           day <= days[month - 1] + (month == 2 && is_leap);
+}
+
+unsigned spelling_date(struct field f, char order, struct buf *out)
+{
     struct date_part p[3];
     bool has_points = memchr(f.text, '.', f.len < 3 ? f.len : 3);
-    for (int i = 0; i < 3; i++) {
-        p[i] = take_part(&f);
-        if (p[i].value < 0)
-            return 0;
-        /* The range from "," to "/" has the comma, the hyphen, the point and the slash. */
-        size_t marks = i < 2 ? take_range(&f, ',', '/', 0).len : 0;
-        if (i < 2 && (marks > 1 || (!take(&f, " ") && !marks)))
-            return 0;
-    }
-    if (p[0].digits == 4)
-        order = 'y';
-    else if (!p[0].digits)
-        order = 'm';
-    else if (!p[1].digits && (order != 'y' || p[2].digits == 4))
-        order = 'd';
+    if (!take_date_parts(&f, p, &order))
+        return 0;
+
     struct date_part y = p[order == 'y' ? 0 : 2], m = p[order != 'm'];
     struct date_part d = p[order == 'y' ? 2 : order == 'm'];
     int year = y.value + (y.digits == 4 ? 0 : y.value < 70 ? 2000 : 1900);
-    bool is_leap = year % 4 == 0 && (year % 100 || year % 400 == 0);
     bool is_version = has_points && y.digits == 2 && (d.digits == 1 || m.digits == 1);
-    if (is_version || y.digits < 2 || !year || !d.digits || m.value < 1 || m.value > 12 ||
-        d.value < 1 || d.value > days[m.value - 1] + (m.value == 2 && is_leap))
+    if (is_version || y.digits < 2 || !d.digits || !is_in_calendar(year, m.value, d.value))
         return 0;
+
     unsigned flags = SPELLING_VALID;
     if (f.len)
         flags = take(&f, " ") || take(&f, "T") || take(&f, ", ") ? check_time(f) : 0;
     if (!flags)
         return 0;
+
     buf_printf(out, "%04d-%02d-%02d%s", year, m.value, d.value, f.len ? " " : "");
     buf_put(out, f.text, f.len);
     if (!f.len && (year < 1000 || (year > 2200 && year % 1000 != 999)))

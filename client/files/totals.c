@@ -112,6 +112,29 @@ static uint64_t finish(struct totals *t, int column_count)
     return t->found_terms ? t->labeled_line : 0;
 }
 
+/* Adds a field of column `i`, read with the decimal mark `mark`, and notes whether it is a sum. */
+static void add_term(struct totals *t, int i, int mark, struct field f, double value,
+                     bool has_label)
+{
+    int terms = t->terms[i][mark];
+    if (has_label && is_sum(value, t->sums[i][mark]))
+        note_sum(t, i, mark, terms);
+    t->terms[i][mark] += value != 0 && terms < UINT8_MAX;
+    t->sums[i][mark] += value;
+    t->largest[i][mark] = fmax(t->largest[i][mark], value);
+
+    double before = t->before_run[i][mark];
+    if (has_label && t->run_line && terms > 2 && is_sum(t->sums[i][mark] - before, before)) {
+        note_sum(t, i, mark, terms);
+        t->first_line = t->run_line;
+    }
+
+    t->has_rare_sum |= t->is_found[i][mark] && (fabs(value) > SMALL_SUM_MAX ||
+                                                value != floor(value) || f.len > strlen("-99"));
+    if (has_label && !t->labeled_line)
+        t->labeled[i][mark] = value;
+}
+
 uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scratch)
 {
     bool has_label = false, has_number = false;
@@ -121,6 +144,7 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
     t->first_line = s->has_row ? s->line : t->labeled_line;
     if (!s->has_row)
         return finish(t, s->column_count);
+
     if (!t->run_line)
         memcpy(t->before_run, t->sums, s->column_count * sizeof *t->sums);
     for (int i = 0; !*s->problem && i < s->column_count; i++) {
@@ -133,26 +157,11 @@ uint64_t totals_find(struct totals *t, const struct source *s, struct buf *scrat
                 continue;
             double value = strtod(buf_text(scratch), NULL);
             has_number = true;
-            int terms = t->terms[i][mark];
-            if (has_label && is_sum(value, t->sums[i][mark]))
-                note_sum(t, i, mark, terms);
-            t->terms[i][mark] += value != 0 && terms < UINT8_MAX;
-            t->sums[i][mark] += value;
-            t->largest[i][mark] = fmax(t->largest[i][mark], value);
-            double before = t->before_run[i][mark];
-            if (has_label && t->run_line && terms > 2 &&
-                is_sum(t->sums[i][mark] - before, before)) {
-                note_sum(t, i, mark, terms);
-                t->first_line = t->run_line;
-            }
-            t->has_rare_sum |=
-                t->is_found[i][mark] &&
-                (fabs(value) > SMALL_SUM_MAX || value != floor(value) || f.len > strlen("-99"));
-            if (has_label && !t->labeled_line)
-                t->labeled[i][mark] = value;
+            add_term(t, i, mark, f, value, has_label);
         }
         has_label |= !has_number && (totals_is_mentioned(f) || totals_is_label(f));
     }
+
     if (has_label && !t->labeled_line)
         t->labeled_line = s->line;
     if (!has_label || !t->run_line)

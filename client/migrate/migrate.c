@@ -241,6 +241,32 @@ static int run_forward(struct migrate *m, struct err *err)
     return m->has_way_back && !m->source_id ? 0 : start(m, err);
 }
 
+/* Runs the steps toward Cairn, and then those of the way back. */
+static int run_import(struct migrate *m, bool has_moved, bool wants_reverse, struct err *err)
+{
+    const struct migrate_options *o = m->options;
+    if (m->first_conninfo && (has_moved || m->source_id))
+        return refuse("the source's import has another database in Cairn",
+                      "Check --database, or end that import with --abandon.", err);
+    if (m->first_conninfo && migrate_database_create(m, err))
+        return err->code;
+
+    if (!m->target_conninfo)
+        return 0;
+    if (add_hint(m, run_forward(m, err), err))
+        return err->code;
+
+    if (!m->has_way_back || (o->goal == MIGRATE_REPORT && !has_moved))
+        return 0;
+    if (wants_reverse || o->goal == MIGRATE_ABANDON)
+        return run_reverse(m, run_reverse_steps, err);
+    if (!m->id)
+        return refuse("the database has moved to Cairn",
+                      "Use --follow-back, --revert or --abandon.", err);
+    migrate_print("note", "Cairn keeps its log for the way back until --revert or --abandon.");
+    return 0;
+}
+
 static int run_steps(struct migrate *m, struct err *err)
 {
     const struct migrate_options *o = m->options;
@@ -255,6 +281,7 @@ static int run_steps(struct migrate *m, struct err *err)
     }
     if (migrate_reverse_find(m, err))
         return err->code;
+
     bool has_moved = m->has_way_back && !m->source_id;
     bool may_go_back = has_moved || (m->has_way_back && m->source_state == MIGRATE_SWITCHED);
     if (o->goal == MIGRATE_ABANDON && !has_moved)
@@ -264,26 +291,10 @@ static int run_steps(struct migrate *m, struct err *err)
                       "The way back begins with --cutover --follow-back.", err);
     if (o->is_forced)
         return migrate_reverse_force(m, err);
+
     if (o->follows_back && migrate_reverse_check(m, err))
         return err->code;
-    if (m->first_conninfo && (has_moved || m->source_id))
-        return refuse("the source's import has another database in Cairn",
-                      "Check --database, or end that import with --abandon.", err);
-    if (m->first_conninfo && migrate_database_create(m, err))
-        return err->code;
-    if (!m->target_conninfo)
-        return 0;
-    if (add_hint(m, run_forward(m, err), err))
-        return err->code;
-    if (!m->has_way_back || (o->goal == MIGRATE_REPORT && !has_moved))
-        return 0;
-    if (wants_reverse || o->goal == MIGRATE_ABANDON)
-        return run_reverse(m, run_reverse_steps, err);
-    if (!m->id)
-        return refuse("the database has moved to Cairn",
-                      "Use --follow-back, --revert or --abandon.", err);
-    migrate_print("note", "Cairn keeps its log for the way back until --revert or --abandon.");
-    return 0;
+    return run_import(m, has_moved, wants_reverse, err);
 }
 
 int migrate_run(const struct migrate_options *options, PGconn *take_target, struct err *err)

@@ -128,21 +128,29 @@ struct options {
     struct stretching stretching;
 };
 
-static int set_option(struct options *o, const char *name, const char *value, struct err *err)
+static bool find_cipher_named(const char *name, uint8_t *out)
 {
     static const char *const ciphers[] = {[CIPHER_3DES] = "3des",
                                           [CIPHER_AES128] = "aes128",
                                           [CIPHER_AES192] = "aes192",
                                           [CIPHER_AES256] = "aes256"};
+    for (size_t i = 0; i < sizeof ciphers / sizeof *ciphers; i++)
+        if (ciphers[i] && !strcmp(ciphers[i], strcmp(name, "aes") ? name : "aes128")) {
+            *out = (uint8_t)i;
+            return true;
+        }
+    return false;
+}
+
+static int set_option(struct options *o, const char *name, const char *value, struct err *err)
+{
     int64_t n = -1;
     struct err no_number;
     if (scalar_int_in(value, strlen(value), 0, INT32_MAX, "integer", &n, &no_number))
         n = -1;
-    for (size_t i = 0; !strcmp(name, "cipher-algo") && i < sizeof ciphers / sizeof *ciphers; i++) {
-        o->cipher = (uint8_t)i;
-        if (ciphers[i] && !strcmp(ciphers[i], strcmp(value, "aes") ? value : "aes128"))
-            return 0;
-    }
+
+    if (!strcmp(name, "cipher-algo") && find_cipher_named(value, &o->cipher))
+        return 0;
     if (!strcmp(name, "compress-algo") && n >= 0 && n <= 2)
         o->compression = (uint8_t)n;
     else if (!strcmp(name, "compress-level") && n >= 0 && n <= 9)
