@@ -48,12 +48,17 @@ bool ctl_subcommand_is_in(const struct ctl_subcommand *command, const char *fami
     return family && begins_with_word(command->words, family);
 }
 
-bool ctl_subcommand_accepts(const struct ctl_subcommand *command, const char *option)
+static bool is_listed(const char *list, const char *option)
 {
-    for (const char *at = command->options; (at = strstr(at, option)); at++)
+    for (const char *at = list; (at = strstr(at, option)); at++)
         if (begins_with_word(at, option))
             return true;
     return false;
+}
+
+bool ctl_subcommand_accepts(const struct ctl_subcommand *command, const char *option)
+{
+    return is_listed(command->options, option);
 }
 
 bool ctl_subcommand_connects(const struct ctl_subcommand *command)
@@ -96,35 +101,59 @@ enum ctl_exit ctl_arguments_refuse(const struct ctl_arguments *a, const char *fm
     return CTL_WRONG_ARGUMENTS;
 }
 
-static enum ctl_exit read_option(struct ctl_arguments *a, const char *argument, const char *next)
+/* Stores the option at[0]. Returns NULL, or the format of a message with a place for its name. */
+static const char *read_option(struct ctl_arguments *a, const char *tolerated, char *const *at)
 {
-    const struct ctl_option *option = ctl_option_find(argument);
-    const char *equals = strchr(argument, '=');
-    if (!option || !ctl_subcommand_accepts(a->command, option->name))
-        return ctl_arguments_refuse(a, "this command does not accept the option \"%.*s\"",
-                                    (int)strcspn(argument, "="), argument);
+    const struct ctl_option *option = ctl_option_find(*at);
+    const char *equals = strchr(*at, '=');
+    if (!option ||
+        !(is_listed(a->command->options, option->name) || is_listed(tolerated, option->name)))
+        return "this command does not accept the option \"%.*s\"";
     if (!option->value && equals)
-        return ctl_arguments_refuse(a, "%s takes no value", option->name);
-    const char *value = !option->value ? option->name : equals ? equals + 1 : next;
+        return "%.*s takes no value";
+    const char *value = !option->value ? option->name : equals ? equals + 1 : at[1];
     if (!value)
-        return ctl_arguments_refuse(a, "a value is missing after \"%s\"", option->name);
-    flag_store("cairnctl", option->name, &a->values[option - ctl_options], value);
-    return CTL_DONE;
+        return "a value is missing after \"%.*s\"";
+
+    const char **slot = &a->values[option - ctl_options];
+    a->is_replaced[option - ctl_options] |= *slot && strcmp(*slot, value) != 0;
+    flag_store("cairnctl", option->name, slot, value);
+    return NULL;
 }
 
-static enum ctl_exit read_arguments(int argc, char **argv, int operands_min, int operands_max,
-                                    const char **operands, struct ctl_arguments *out)
+static void find_command(int argc, char **argv, struct ctl_arguments *out)
 {
     const char *words[2];
     ctl_arguments_words(argc, argv, words);
     *out = (struct ctl_arguments){.command = ctl_subcommand_find(words)};
     assert(out->command);
+}
+
+const char *ctl_arguments_scan(int argc, char **argv, const char *tolerated, const char **words,
+                               int words_max, struct ctl_arguments *out)
+{
+    find_command(argc, argv, out);
+    for (int i = 1; i < argc; i += ctl_argument_span(argc, argv, i)) {
+        bool is_word = is_listed(tolerated, "-") ? !is_option(argv[i]) : *argv[i] != '-';
+        if (!is_word && read_option(out, tolerated, argv + i))
+            return argv[i];
+        if (is_word && out->operand_count < words_max)
+            words[out->operand_count++] = argv[i];
+    }
+    return NULL;
+}
+
+static enum ctl_exit read_arguments(int argc, char **argv, int operands_min, int operands_max,
+                                    const char **operands, struct ctl_arguments *out)
+{
+    find_command(argc, argv, out);
     const char *space = strchr(out->command->words, ' ');
     int words_left = space && strcmp(space + 1, uri_word) != 0 ? 2 : 1;
     for (int i = 1; i < argc; i += ctl_argument_span(argc, argv, i)) {
         if (is_option(argv[i])) {
-            if (read_option(out, argv[i], i + 1 < argc ? argv[i + 1] : NULL))
-                return CTL_WRONG_ARGUMENTS;
+            const char *why = read_option(out, "", argv + i);
+            if (why)
+                return ctl_arguments_refuse(out, why, (int)strcspn(argv[i], "="), argv[i]);
         } else if (words_left) {
             words_left--;
         } else if (out->operand_count == operands_max || !*argv[i]) {

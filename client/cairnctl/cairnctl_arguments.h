@@ -15,6 +15,7 @@ struct ctl_arguments {
     const char *operands[CTL_OPERANDS_MAX];
     int operand_count;
     const char *values[CTL_OPTIONS_MAX]; /* Indexed like ctl_options. */
+    bool is_replaced[CTL_OPTIONS_MAX];   /* The option was given with two different values. */
 };
 
 /* Returns the option whose name `text` begins with, up to a space or "=", or NULL. */
@@ -37,6 +38,12 @@ enum ctl_exit ctl_arguments_read(int argc, char **argv, int operands_min, int op
 /* Accepts one or more operands, and stores them in `operands`, which has room for argc of them. */
 enum ctl_exit ctl_arguments_read_list(int argc, char **argv, const char **operands,
                                       struct ctl_arguments *out);
+/* Reads the command line of a command that reports its own errors. `tolerated` lists the options
+ * that it accepts besides those in its help, and "-" if that is a valid operand. Stores up to
+ * `words_max` words and operands in `words`, and their number in `operand_count`. Returns the first
+ * option that is not accepted or has a missing or needless value, or NULL. */
+const char *ctl_arguments_scan(int argc, char **argv, const char *tolerated, const char **words,
+                               int words_max, struct ctl_arguments *out);
 /* Returns an option's value, its name if it is a switch, or NULL if it was not given. */
 const char *ctl_argument(const struct ctl_arguments *a, const char *name);
 /* Prints an error that points to the command's help, and returns CTL_WRONG_ARGUMENTS. */

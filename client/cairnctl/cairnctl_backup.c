@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/config/flag.h"
 #include "base/err_text.h"
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup.h"
@@ -16,11 +15,12 @@
 #include "client/backup/backup_series.h"
 #include "client/backup/backup_text.h"
 #include "client/backup/backup_tracker.h"
+#include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_contact.h"
 #include "client/cairnctl/cairnctl_exit.h"
 #include "client/cairnctl/cairnctl_sql.h"
 
-enum { CREATE = 1, ARCHIVE = 2, LOOK = 4, RESTORE = 8, WRITES = CREATE | ARCHIVE, ANY = 15 };
+enum { CREATE = 1, ARCHIVE = 2, LOOK = 4, RESTORE = 8, WRITES = CREATE | ARCHIVE };
 
 static volatile sig_atomic_t is_interrupted;
 
@@ -51,96 +51,6 @@ static const struct verb {
     {"verify", LOOK, backup_verify},
     {"restore", RESTORE, restore_until_interrupted},
 };
-
-/* The command-line options. Those listed before JSON take a value. */
-enum option {
-    URL,
-    DATABASE,
-    EVERY,
-    PACE,
-    AS_OF,
-    TABLE,
-    TABLES,
-    SCHEMA,
-    AS,
-    ENDPOINT,
-    REGION,
-    ADDRESSING,
-    PART_SIZE,
-    KEY,
-    TIMEOUT,
-    JOBS,
-    JSON,
-    DRY_RUN,
-    ALLOW_PARTIAL,
-    WAIT,
-    DETACH,
-    COMPLETE,
-    NO_SETTINGS,
-    NO_TABLESPACES,
-    OPTION_COUNT
-};
-static const struct {
-    const char *name;
-    int verbs;
-} options[OPTION_COUNT] = {
-    [URL] = {"--url", ANY},
-    [DATABASE] = {"--database", WRITES | RESTORE},
-    [EVERY] = {"--every", ARCHIVE},
-    [PACE] = {"--pace", WRITES},
-    [AS_OF] = {"--as-of", RESTORE},
-    [TABLE] = {"--table", RESTORE},
-    [TABLES] = {"--tables", RESTORE},
-    [SCHEMA] = {"--schema", RESTORE},
-    [AS] = {"--as", RESTORE},
-    [ENDPOINT] = {"--endpoint", ANY},
-    [REGION] = {"--region", ANY},
-    [KEY] = {"--key", ANY},
-    [TIMEOUT] = {"--timeout", ANY},
-    [WAIT] = {"--wait", ANY},
-    [DETACH] = {"--detach", WRITES | RESTORE},
-    [JOBS] = {"--jobs", RESTORE},
-    [COMPLETE] = {"--complete", RESTORE},
-    [NO_SETTINGS] = {"--no-settings", RESTORE},
-    [NO_TABLESPACES] = {"--no-tablespaces", RESTORE},
-    [JSON] = {"--json", ANY},
-    [DRY_RUN] = {"--dry-run", ANY},
-    [ALLOW_PARTIAL] = {"--allow-partial", CREATE | RESTORE},
-    [ADDRESSING] = {"--addressing", ANY},
-    [PART_SIZE] = {"--part-size", WRITES},
-};
-
-struct line {
-    const char *words[4], *values[OPTION_COUNT];
-    int n_words;
-    bool is_replaced[OPTION_COUNT]; /* The option was given with two different values. */
-    const char *wrong;              /* An option that is unknown or lacks its value, or NULL. */
-};
-
-static struct line read_line(int argc, char **argv)
-{
-    struct line line = {0};
-    for (int i = 1; i < argc; i++) {
-        const char *arg = argv[i];
-        size_t len = strcspn(arg, "="), o = 0;
-        if (*arg != '-') {
-            if (line.n_words < 4)
-                line.words[line.n_words++] = arg;
-            continue;
-        }
-        while (o < OPTION_COUNT &&
-               (strncmp(arg, options[o].name, len) != 0 || options[o].name[len]))
-            o++;
-        if (o == OPTION_COUNT || (o < JSON ? !arg[len] && i + 1 == argc : arg[len] != 0)) {
-            line.wrong = arg;
-            continue;
-        }
-        const char *value = o >= JSON ? arg : arg[len] ? arg + len + 1 : argv[++i];
-        line.is_replaced[o] |= line.values[o] && strcmp(line.values[o], value) != 0;
-        line.values[o] = value;
-    }
-    return line;
-}
 
 static int complain(const char *what, const char *of)
 {
@@ -200,97 +110,95 @@ static bool read_tables(const char *list, struct backup_job *job)
 }
 
 /* Reads --tables or --schema. */
-static int read_set(const char *const *values, struct backup_job *job)
+static int read_set(const struct ctl_arguments *a, struct backup_job *job)
 {
-    static const enum option excluded[] = {TABLE, NO_SETTINGS, ALLOW_PARTIAL};
-    const char *as = values[AS] ? values[AS] : values[SCHEMA];
+    const char *tables = ctl_argument(a, "--tables"), *schema = ctl_argument(a, "--schema");
+    static const char *const excluded[] = {"--table", "--no-settings", "--allow-partial"};
+    const char *as = ctl_argument(a, "--as") ? ctl_argument(a, "--as") : schema;
     for (size_t i = 0; i < sizeof excluded / sizeof *excluded; i++)
-        if (values[excluded[i]])
-            return complain("--tables and --schema cannot be combined with",
-                            options[excluded[i]].name);
-    if (values[TABLES] && values[SCHEMA])
+        if (ctl_argument(a, excluded[i]))
+            return complain("--tables and --schema cannot be combined with", excluded[i]);
+    if (tables && schema)
         return complain("--tables cannot be combined with", "--schema");
-    if (values[TABLES] && !read_tables(values[TABLES], job))
-        return complain("--tables must be a comma-separated list of [SCHEMA.]NAME, not",
-                        values[TABLES]);
-    if (values[SCHEMA] && !read_schema(values[SCHEMA], &job->table))
-        return complain("--schema must have 1 to 63 bytes:", values[SCHEMA]);
+    if (tables && !read_tables(tables, job))
+        return complain("--tables must be a comma-separated list of [SCHEMA.]NAME, not", tables);
+    if (schema && !read_schema(schema, &job->table))
+        return complain("--schema must have 1 to 63 bytes:", schema);
     if (as && !read_schema(as, &job->as))
         return complain("--as must have 1 to 63 bytes:", as);
-    job->scope = values[SCHEMA]     ? RESTORE_SCHEMA
-                 : values[COMPLETE] ? RESTORE_TABLE
-                                    : RESTORE_BARE_TABLE;
+    job->scope = schema                          ? RESTORE_SCHEMA
+                 : ctl_argument(a, "--complete") ? RESTORE_TABLE
+                                                 : RESTORE_BARE_TABLE;
     return 0;
 }
 
 /* Reads the options that say what to restore, and how. */
-static int read_scope(const char *const *values, struct backup_job *job)
+static int read_scope(const struct ctl_arguments *a, struct backup_job *job)
 {
-    const char *as = values[AS] ? values[AS] : values[TABLE];
+    const char *table = ctl_argument(a, "--table"), *jobs = ctl_argument(a, "--jobs");
+    const char *database = ctl_argument(a, "--database");
+    const char *as = ctl_argument(a, "--as") ? ctl_argument(a, "--as") : table;
     double streams = 0;
-    if (values[JOBS] && (!read_number(values[JOBS], 1, BACKUP_STREAMS_MAX, &streams) ||
-                         streams != (uint32_t)streams))
-        return complain("--jobs must be between 1 and 64, not", values[JOBS]);
+    if (jobs &&
+        (!read_number(jobs, 1, BACKUP_STREAMS_MAX, &streams) || streams != (uint32_t)streams))
+        return complain("--jobs must be between 1 and 64, not", jobs);
     job->stream_count = (uint32_t)streams;
-    job->omits_tablespaces = values[NO_TABLESPACES];
-    if (values[TABLES] || values[SCHEMA])
-        return read_set(values, job);
-    if (values[NO_SETTINGS] && as)
+    job->omits_tablespaces = ctl_argument(a, "--no-tablespaces");
+    if (ctl_argument(a, "--tables") || ctl_argument(a, "--schema"))
+        return read_set(a, job);
+    if (ctl_argument(a, "--no-settings") && as)
         return complain("only a restore of the whole cluster accepts", "--no-settings");
-    job->omits_settings = values[NO_SETTINGS];
-    if (values[TABLE]) {
-        if (!read_name(values[TABLE], "public", &job->table))
-            return complain("--table must be NAME or SCHEMA.NAME, not", values[TABLE]);
+    job->omits_settings = ctl_argument(a, "--no-settings");
+    if (table) {
+        if (!read_name(table, "public", &job->table))
+            return complain("--table must be NAME or SCHEMA.NAME, not", table);
         if (!read_name(as, job->table.schema, &job->as))
             return complain("--as must be NAME or SCHEMA.NAME, not", as);
-        job->scope = values[COMPLETE] ? RESTORE_TABLE : RESTORE_BARE_TABLE;
-    } else if (values[COMPLETE]) {
+        job->scope = ctl_argument(a, "--complete") ? RESTORE_TABLE : RESTORE_BARE_TABLE;
+    } else if (ctl_argument(a, "--complete")) {
         return complain("--complete requires", "--table");
     } else if (as) {
-        if (!values[DATABASE] || !read_database(values[DATABASE], &job->table) ||
-            !read_database(as, &job->as))
+        if (!database || !read_database(database, &job->table) || !read_database(as, &job->as))
             return complain("--as requires --table or --database, and names of 1 to 63 bytes:", as);
         job->scope = RESTORE_DATABASE;
     }
     return 0;
 }
 
-static int read_values(const char *const *values, const struct verb *verb, struct backup_job *job)
+static int read_values(const struct ctl_arguments *a, struct backup_job *job)
 {
-    double pace = 10, every = 5, part_mb = 0, timeout = values[WAIT] ? 1e9 : 0;
-    for (int o = 0; o < OPTION_COUNT; o++)
-        if (values[o] && !(options[o].verbs & verb->kind))
-            return complain("this command does not accept the option", options[o].name);
-    if (values[PACE] && !read_number(values[PACE], 1, 100, &pace))
-        return complain("--pace must be between 1 and 100, not", values[PACE]);
-    if (values[EVERY] && !read_number(values[EVERY], 0.01, 3600, &every))
-        return complain("--every must be between 0.01 and 3600 seconds, not", values[EVERY]);
-    if (values[PART_SIZE] && (!read_number(values[PART_SIZE], 5, 5120, &part_mb) ||
-                              values[PART_SIZE][strspn(values[PART_SIZE], "0123456789")]))
-        return complain("--part-size must be between 5 and 5120 megabytes, not", values[PART_SIZE]);
-    if (values[ADDRESSING] && strcmp(values[ADDRESSING], "path") != 0 &&
-        strcmp(values[ADDRESSING], "virtual") != 0)
-        return complain("--addressing must be path or virtual, not", values[ADDRESSING]);
-    if (values[AS_OF] && !(job->as_of = backup_text_parse_timestamp(values[AS_OF])))
+    const char *percent = ctl_argument(a, "--pace"), *seconds = ctl_argument(a, "--every");
+    const char *part_size = ctl_argument(a, "--part-size"), *as_of = ctl_argument(a, "--as-of");
+    const char *addressing = ctl_argument(a, "--addressing"), *limit = ctl_argument(a, "--timeout");
+    double pace = 10, every = 5, part_mb = 0, timeout = ctl_argument(a, "--wait") ? 1e9 : 0;
+    if (percent && !read_number(percent, 1, 100, &pace))
+        return complain("--pace must be between 1 and 100, not", percent);
+    if (seconds && !read_number(seconds, 0.01, 3600, &every))
+        return complain("--every must be between 0.01 and 3600 seconds, not", seconds);
+    if (part_size &&
+        (!read_number(part_size, 5, 5120, &part_mb) || part_size[strspn(part_size, "0123456789")]))
+        return complain("--part-size must be between 5 and 5120 megabytes, not", part_size);
+    if (addressing && strcmp(addressing, "path") != 0 && strcmp(addressing, "virtual") != 0)
+        return complain("--addressing must be path or virtual, not", addressing);
+    if (as_of && !(job->as_of = backup_text_parse_timestamp(as_of)))
         return complain(
             "--as-of must be a date, time and zone such as '2026-12-19 14:31:07.811+01', not",
-            values[AS_OF]);
-    if (read_scope(values, job))
+            as_of);
+    if (read_scope(a, job))
         return CTL_WRONG_ARGUMENTS;
-    if (values[TIMEOUT] && !(values[WAIT] && read_number(values[TIMEOUT], 0, 1e9, &timeout)))
-        return complain("--timeout requires --wait and must be a number of seconds:",
-                        values[TIMEOUT]);
-    if (values[ALLOW_PARTIAL] && values[TABLE])
+    if (limit && !(ctl_argument(a, "--wait") && read_number(limit, 0, 1e9, &timeout)))
+        return complain("--timeout requires --wait and must be a number of seconds:", limit);
+    if (ctl_argument(a, "--allow-partial") && ctl_argument(a, "--table"))
         return complain("--table cannot be combined with", "--allow-partial");
-    if (values[DETACH] && values[DRY_RUN])
+    if (ctl_argument(a, "--detach") && ctl_argument(a, "--dry-run"))
         return complain("--detach cannot be combined with", "--dry-run");
-    job->detaches = values[DETACH];
-    job->allows_partial = values[ALLOW_PARTIAL];
+    job->detaches = ctl_argument(a, "--detach");
+    job->allows_partial = ctl_argument(a, "--allow-partial");
     job->lock_wait_us = (uint64_t)(timeout * 1e6);
     job->pace_percent = (uint32_t)pace;
     job->every_us = (uint64_t)(every * 1e6);
-    job->json = values[JSON];
-    job->dry_run = values[DRY_RUN];
+    job->json = ctl_argument(a, "--json");
+    job->dry_run = ctl_argument(a, "--dry-run");
     return 0;
 }
 
@@ -322,17 +230,18 @@ static void list_nodes(struct contacts *c, struct backup_link *link)
     }
 }
 
-static int connect_cluster(const char *const *values, struct arena *arena, struct backup_link *link,
-                           struct err *err)
+static int connect_cluster(const struct ctl_arguments *a, struct arena *arena,
+                           struct backup_link *link, struct err *err)
 {
     struct contacts *c = arena_new(arena, struct contacts);
     struct ctl_contact_failure failure;
     struct buf in = {0};
     /* A database that is to be restored need not exist. */
-    c->database = values[AS] && !values[TABLE] && !values[TABLES] && !values[SCHEMA]
+    c->database = ctl_argument(a, "--as") && !ctl_argument(a, "--table") &&
+                          !ctl_argument(a, "--tables") && !ctl_argument(a, "--schema")
                       ? NULL
-                      : values[DATABASE];
-    const char *status = ctl_contact_ask(values[URL], &c->cluster, &in, &failure);
+                      : ctl_argument(a, "--database");
+    const char *status = ctl_contact_ask(ctl_argument(a, "--url"), &c->cluster, &in, &failure);
     if (status && cluster_learn(&c->cluster, status))
         list_nodes(c, link);
     buf_done(&in);
@@ -346,7 +255,7 @@ static int connect_cluster(const char *const *values, struct arena *arena, struc
 
 struct request {
     const struct verb *verb;
-    const char *const *values;
+    const struct ctl_arguments *arguments;
     struct backup_access access;
     struct backup_job *job;
 };
@@ -354,14 +263,14 @@ struct request {
 /* Says how to restore a table or a database that was not found. */
 static void advise_restore(const struct request *q, struct err *err)
 {
-    const char *database = q->values[DATABASE];
+    const char *database = ctl_argument(q->arguments, "--database");
     char absence[100]; /* libpq gives no SQLSTATE for a refused connection. */
     snprintf(absence, sizeof absence, "database \"%s\" does not exist", database ? database : "");
     if (database && strstr(err->message, absence))
         err_hint(err, "To restore the whole database, use --database %s --as %s.", database,
                  database);
     else if ((err->code == ERR_UNDEFINED_TABLE && !q->job->table_list) ||
-             (err->code == ERR_INVALID_SCHEMA_NAME && q->values[SCHEMA]) ||
+             (err->code == ERR_INVALID_SCHEMA_NAME && ctl_argument(q->arguments, "--schema")) ||
              err->code == ERR_INVALID_CATALOG_NAME)
         backup_drops_hint(q->job, database, err);
 }
@@ -386,7 +295,7 @@ static int run_on_chain(const struct request *q, const char *dir, struct err *er
             err_detail(err, "The first backup was not finished.");
     }
     if (!rc && q->verb->kind != LOOK)
-        rc = connect_cluster(q->values, &chain->arena, &job->link, err);
+        rc = connect_cluster(q->arguments, &chain->arena, &job->link, err);
     if (!rc)
         rc = q->verb->run(job, err);
     if ((!rc || rc == ERR_QUERY_CANCELED) && writes)
@@ -475,18 +384,20 @@ static int run_on_series(const struct request *q, const struct backup_series *se
     return run_on_chain(q, series->folders[index].place, err);
 }
 
-static int run(const struct verb *verb, const char *dir, const char *const *values,
+static int run(const struct verb *verb, const char *dir, const struct ctl_arguments *a,
                struct backup_job *job, struct err *err)
 {
+    const char *part_size = ctl_argument(a, "--part-size"), *key = ctl_argument(a, "--key");
+    const char *addressing = ctl_argument(a, "--addressing");
     struct operator_keys keys;
     struct backup_series series;
-    struct s3_config s3 = {
-        .endpoint = values[ENDPOINT],
-        .region = values[REGION],
-        .is_virtual_host = values[ADDRESSING] && strcmp(values[ADDRESSING], "virtual") == 0,
-        .part_bytes = values[PART_SIZE] ? (size_t)strtoul(values[PART_SIZE], NULL, 10) << 20 : 0};
-    struct request q = {verb, values, {s3, values[KEY] ? &keys : NULL}, job};
-    if (values[KEY] && key_source_read(values[KEY], &keys, err))
+    struct s3_config s3 = {.endpoint = ctl_argument(a, "--endpoint"),
+                           .region = ctl_argument(a, "--region"),
+                           .is_virtual_host = addressing && strcmp(addressing, "virtual") == 0,
+                           .part_bytes =
+                               part_size ? (size_t)strtoul(part_size, NULL, 10) << 20 : 0};
+    struct request q = {verb, a, {s3, key ? &keys : NULL}, job};
+    if (key && key_source_read(key, &keys, err))
         return err->code;
     int rc = backup_series_open(&series, dir, &q.access, err);
     if (!rc)
@@ -525,31 +436,37 @@ static int report_error(struct err *err, bool json)
 
 int ctl_backup_main(int argc, char **argv)
 {
-    struct line line = read_line(argc, argv);
-    const char **words = line.words + (line.words[0] && strcmp(line.words[0], "backup") == 0);
+    struct ctl_arguments a;
+    const char *given[4] = {""};
+    const char *wrong =
+        ctl_arguments_scan(argc, argv, "--url --dry-run --wait --timeout", given, 4, &a);
+    const struct ctl_option *known = wrong ? ctl_option_find(wrong) : NULL;
+    if (known && !ctl_subcommand_accepts(a.command, known->name))
+        return complain("this command does not accept the option", known->name);
+    if (wrong)
+        return complain("unknown option or missing option value:", wrong);
+
+    const char **words = given + (strcmp(given[0], "backup") == 0);
     const struct verb *verb = NULL;
     struct backup_job job = {.is_recorded = true};
     struct err err = {0};
     for (size_t i = 0; words[0] && i < sizeof verbs / sizeof *verbs; i++)
         verb = strcmp(verbs[i].name, words[0]) == 0 ? &verbs[i] : verb;
-    if (line.wrong)
-        return complain("unknown option or missing option value:", line.wrong);
     if (!verb)
         return complain("unknown command", argv[1]);
     if (!words[1] || !*words[1])
         return complain("a directory is missing after", words[0]);
     if (words[2])
         return complain("unexpected extra argument", words[2]);
-    if ((line.values[ENDPOINT] || line.values[REGION]) && !backup_place_is_bucket(words[1]))
+    if ((ctl_argument(&a, "--endpoint") || ctl_argument(&a, "--region")) &&
+        !backup_place_is_bucket(words[1]))
         return complain("--endpoint and --region apply only to s3://BUCKET, not to", words[1]);
-    for (int o = 0; o < OPTION_COUNT; o++)
-        if (line.is_replaced[o])
-            flag_warn_repeated("cairnctl", options[o].name);
-    if ((line.values[ADDRESSING] || line.values[PART_SIZE]) && !backup_place_is_bucket(words[1]))
+    if ((ctl_argument(&a, "--addressing") || ctl_argument(&a, "--part-size")) &&
+        !backup_place_is_bucket(words[1]))
         return complain("--addressing and --part-size apply only to s3://BUCKET, not to", words[1]);
-    if (line.is_replaced[TABLE])
+    if (a.is_replaced[ctl_option_find("--table") - ctl_options])
         fprintf(stderr, "To restore several tables together, list them after --tables.\n");
-    if (read_values(line.values, verb, &job)) {
+    if (read_values(&a, &job)) {
         buf_done(&job.further_tables);
         return CTL_WRONG_ARGUMENTS;
     }
@@ -557,7 +474,7 @@ int ctl_backup_main(int argc, char **argv)
     signal(SIGXFSZ, SIG_IGN);
     if (job.detaches)
         backup_detach_begin();
-    int status = run(verb, words[1], line.values, &job, &err) ? report_error(&err, job.json) : 0;
+    int status = run(verb, words[1], &a, &job, &err) ? report_error(&err, job.json) : 0;
     buf_done(&job.further_tables);
     if (status && is_interrupted && fflush(stdout) == 0)
         raise(SIGINT);

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/config/flag.h"
 #include "base/control_character.h"
 #include "base/mem.h"
 #include "client/backup/backup_text.h"
+#include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_contact.h"
 #include "client/cairnctl/cairnctl_cost.h"
 #include "client/cairnctl/cairnctl_job.h"
@@ -413,45 +413,29 @@ static enum ctl_exit complain(const char *what, const char *of)
     return CTL_WRONG_ARGUMENTS;
 }
 
-static bool is_option(const char *arg, const char *name)
-{
-    return strcspn(arg, "=") == strlen(name) && strncmp(arg, name, strlen(name)) == 0;
-}
-
-static bool takes_value(const char *arg)
-{
-    return is_option(arg, "--url") || is_option(arg, "--database");
-}
-
 static enum ctl_exit read_arguments(int argc, char **argv, struct checking *c)
 {
-    bool has_command = false;
-    for (int i = 1; i < argc; i++) {
-        const char *arg = argv[i], *equals = strchr(arg, '=');
-        if (takes_value(arg)) {
-            const char *value = equals ? equals + 1 : argv[++i];
-            if (!value || !*value)
-                return complain("a value is missing after", arg);
-            if (is_option(arg, "--url"))
-                flag_store("cairnctl", "--url", &c->url, value);
-            else
-                flag_store("cairnctl", "--database", &c->database, value);
-        } else if (strcmp(arg, "--json") == 0) {
-            c->json = true;
-        } else if (strcmp(arg, "--plain") == 0) {
-            c->plain = true;
-        } else if (strcmp(arg, "--quiet") == 0) {
-            c->quiet = true;
-        } else if (strcmp(arg, "--detach") == 0) {
-            c->detach = true;
-        } else if (*arg == '-') {
-            return complain("unknown option", arg);
-        } else if (has_command) {
-            c->tables[c->table_count++] = arg;
-        } else {
-            has_command = true;
-        }
+    struct ctl_arguments a;
+    const char *wrong = ctl_arguments_scan(argc, argv, "", c->tables, argc, &a);
+    if (wrong) {
+        bool lacks_value = strcmp(wrong, "--url") == 0 || strcmp(wrong, "--database") == 0;
+        return complain(lacks_value ? "a value is missing after" : "unknown option", wrong);
     }
+
+    /* The first word is the command. */
+    c->table_count = a.operand_count - 1;
+    memmove(c->tables, c->tables + 1, c->table_count * sizeof *c->tables);
+    c->url = ctl_argument(&a, "--url");
+    c->database = ctl_argument(&a, "--database");
+    c->json = ctl_argument(&a, "--json");
+    c->plain = ctl_argument(&a, "--plain");
+    c->quiet = ctl_argument(&a, "--quiet");
+    c->detach = ctl_argument(&a, "--detach");
+
+    if (c->url && !*c->url)
+        return complain("a value is missing after", "--url");
+    if (c->database && !*c->database)
+        return complain("a value is missing after", "--database");
     return c->json && c->plain ? complain("--json cannot be combined with", "--plain") : CTL_DONE;
 }
 

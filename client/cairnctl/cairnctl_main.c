@@ -12,6 +12,7 @@
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/admin_command.h"
 #include "client/cairnctl/cairnctl_advise.h"
+#include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_ask.h"
 #include "client/cairnctl/cairnctl_cluster.h"
 #include "client/cairnctl/cairnctl_commands.h"
@@ -679,42 +680,28 @@ static int complain(const char *what, const char *of)
 }
 
 /* words: what is not an option, at most three. */
-static int read_options(int argc, char **argv, struct options *o, const char *words[3],
+static int read_options(int argc, char **argv, struct options *o, const char *words[4],
                         int *n_words)
 {
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--json") == 0)
-            o->json = true;
-        else if (strcmp(argv[i], "--plain") == 0)
-            o->plain = true;
-        else if (strcmp(argv[i], "--dry-run") == 0)
-            o->dry_run = true;
-        else if (strcmp(argv[i], "--wait") == 0)
-            o->wait = true;
-        else if (strcmp(argv[i], "--url") == 0 && i + 1 < argc)
-            flag_store("cairnctl", "--url", &o->url, argv[++i]);
-        else if (strncmp(argv[i], "--url=", 6) == 0)
-            flag_store("cairnctl", "--url", &o->url, argv[i] + 6);
-        else if (strcmp(argv[i], "--timeout") == 0)
-            flag_store("cairnctl", "--timeout", &o->timeout, i + 1 < argc ? argv[++i] : "");
-        else if (strncmp(argv[i], "--timeout=", 10) == 0)
-            flag_store("cairnctl", "--timeout", &o->timeout, argv[i] + 10);
-        else if (strcmp(argv[i], "--empty") == 0)
-            o->empty = true;
-        else if (strcmp(argv[i], "--confirm") == 0)
-            flag_store("cairnctl", "--confirm", &o->confirm, i + 1 < argc ? argv[++i] : "");
-        else if (strncmp(argv[i], "--confirm=", 10) == 0)
-            flag_store("cairnctl", "--confirm", &o->confirm, argv[i] + 10);
-        else if (argv[i][0] == '-')
-            return complain(strcmp(argv[i], "--url") ? "unknown option"
-                                                     : "an address is missing after",
-                            argv[i]);
-        else if (*n_words == 3)
-            return complain("unexpected extra argument", argv[i]);
-        else
-            words[(*n_words)++] = argv[i];
-    }
-    return 0;
+    static const char tolerated[] = "--plain --dry-run --wait --timeout --empty --confirm";
+    struct ctl_arguments a;
+    const char *wrong = ctl_arguments_scan(argc, argv, tolerated, words, 4, &a);
+    if (wrong && (strcmp(wrong, "--timeout") == 0 || strcmp(wrong, "--confirm") == 0))
+        return complain("a value is missing after", wrong);
+    if (wrong)
+        return complain(strcmp(wrong, "--url") ? "unknown option" : "an address is missing after",
+                        wrong);
+
+    o->json = ctl_argument(&a, "--json");
+    o->plain = ctl_argument(&a, "--plain");
+    o->dry_run = ctl_argument(&a, "--dry-run");
+    o->wait = ctl_argument(&a, "--wait");
+    o->url = ctl_argument(&a, "--url");
+    o->timeout = ctl_argument(&a, "--timeout");
+    o->empty = ctl_argument(&a, "--empty");
+    o->confirm = ctl_argument(&a, "--confirm");
+    *n_words = a.operand_count;
+    return words[3] ? complain("unexpected extra argument", words[3]) : 0;
 }
 
 static int read_timeout(struct options *o)
@@ -891,7 +878,7 @@ static int run_order(struct options *o, const char *const words[3])
 int ctl_cluster_main(int argc, char **argv)
 {
     struct options o = {0};
-    const char *words[3] = {0};
+    const char *words[4] = {0};
     int n_words = 0;
     int rc = read_options(argc, argv, &o, words, &n_words);
     if (rc || !n_words || read_timeout(&o))

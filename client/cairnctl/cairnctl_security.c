@@ -17,6 +17,7 @@
 #include "base/crypto/cert.h"
 #include "base/crypto/token.h"
 #include "base/utf8.h"
+#include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_ask.h"
 #include "client/cairnctl/cairnctl_exit.h"
 #include "client/cairnctl/cairnctl_security_int.h"
@@ -25,10 +26,9 @@
 enum { WORDS_MAX = 3, DAYS_MAX = 36500 };
 
 struct command {
-    const char *words[WORDS_MAX], *argument;
+    const char *words[WORDS_MAX + 1], *argument;
     const char *url, *certs, *out, *days;
-    const char *wrong;    /* The first invalid argument, or NULL. */
-    const char *replaced; /* A flag that was given with two different values. */
+    const char *wrong; /* The first invalid argument, or NULL. */
     struct ctl_cluster cluster;
 };
 
@@ -520,31 +520,20 @@ enum { VERB_COUNT = sizeof verbs / sizeof *verbs };
 
 static void read_command(int argc, char **argv, struct command *c)
 {
-    const char *const names[] = {"--url", "--certs", "--out", "--days"};
-    const char **values[] = {&c->url, &c->certs, &c->out, &c->days};
-    for (int i = 1, n_words = 0; i < argc; i++) {
-        size_t len = strcspn(argv[i], "="), k = 0;
-        while (k < 4 && (strlen(names[k]) != len || strncmp(names[k], argv[i], len) != 0))
-            k++;
-        if (k < 4 && (argv[i][len] || i + 1 < argc)) {
-            const char *value = argv[i][len] ? argv[i] + len + 1 : argv[++i];
-            if (*values[k] && strcmp(*values[k], value) != 0)
-                c->replaced = names[k];
-            *values[k] = value;
-        } else if (n_words < WORDS_MAX && (argv[i][0] != '-' || !argv[i][1])) {
-            c->words[n_words++] = argv[i];
-        } else if (!c->wrong) {
-            c->wrong = argv[i];
-        }
-    }
+    struct ctl_arguments a;
+    const char *wrong =
+        ctl_arguments_scan(argc, argv, "--url --certs --out --days -", c->words, WORDS_MAX + 1, &a);
+    c->wrong = wrong ? wrong : c->words[WORDS_MAX];
+    c->url = ctl_argument(&a, "--url");
+    c->certs = ctl_argument(&a, "--certs");
+    c->out = ctl_argument(&a, "--out");
+    c->days = ctl_argument(&a, "--days");
     c->argument = c->words[2];
 }
 
 static void warn_of_unused_flags(const struct command *c, const struct verb *v)
 {
     bool signs = v->run == create_node || v->run == create_client;
-    if (c->replaced)
-        flag_warn_repeated("cairnctl", c->replaced);
     if (c->out && !signs)
         flag_warn_unused("cairnctl", "--out", "on this command");
     if (c->days && !signs)
