@@ -112,11 +112,9 @@ static enum ctl_exit send_statement(PGconn *conn, const struct ctl_command *orde
 enum ctl_exit ctl_connect_node(const struct ctl_cluster *c, uint32_t id, const char *options,
                                bool json, PGconn **conn)
 {
-    const struct ctl_node *node = c->nodes;
+    const struct ctl_node *node = cluster_node(c, id);
     *conn = NULL;
-    while (node < c->nodes + c->n_nodes && node->id != id)
-        node++;
-    if (node == c->nodes + c->n_nodes) {
+    if (!node) {
         ctl_print_error("the cluster has no such node", "", "42704", json);
         return CTL_REFUSED;
     }

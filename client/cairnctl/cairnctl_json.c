@@ -60,6 +60,12 @@ uint64_t json_number(const char *object, const char *name)
     return p ? strtoull(p, NULL, 10) : 0;
 }
 
+bool json_has(const char *object, const char *name)
+{
+    const char *value = json_member(object, name);
+    return value && *value != 'n';
+}
+
 bool json_true(const char *object, const char *name)
 {
     const char *p = json_member(object, name);

@@ -21,6 +21,7 @@ size_t json_length(const char *value);
 /* A member as text without quotes, cut to the size; "" when missing. Returns out. */
 const char *json_text(const char *object, const char *name, char *out, size_t size);
 uint64_t json_number(const char *object, const char *name); /* 0 when missing */
+bool json_has(const char *object, const char *name);        /* It exists and is not null. */
 bool json_true(const char *object, const char *name);
 
 #endif

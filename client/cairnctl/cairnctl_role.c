@@ -82,21 +82,15 @@ enum ctl_exit ctl_role_hand_over(struct ctl_role *r, uint64_t final_ts, const ch
 
 /* ---- showing ---- */
 
-static bool has_value(const char *object, const char *name)
-{
-    const char *value = json_member(object, name);
-    return value && *value != 'n';
-}
-
 bool ctl_role_has(const struct ctl_role *r, const char *name)
 {
-    return has_value(r->standby, name);
+    return json_has(r->standby, name);
 }
 
 static void print_text(const char *standby, const char *name, const char *label)
 {
     char text[TEXT_BYTES];
-    if (has_value(standby, name))
+    if (json_has(standby, name))
         printf("%-12s%s\n", label, json_text(standby, name, text, sizeof text));
 }
 
@@ -119,7 +113,7 @@ void ctl_role_print(const struct ctl_role *r)
                backup_text_timestamp(ctl_role_timestamp(r, "final_ts")).s);
     if (ctl_role_is(r, "standby")) {
         print_text(s, "source", "source");
-        if (has_value(s, "lag_seconds"))
+        if (json_has(s, "lag_seconds"))
             printf("applied     %.23s UTC\nlag         %.1f s\n",
                    backup_text_timestamp(ctl_role_timestamp(r, "applied_ts")).s, lag_of(s));
         else
@@ -129,7 +123,7 @@ void ctl_role_print(const struct ctl_role *r)
     }
     print_text(s, "progress", "progress");
     print_text(s, "warning", "warning");
-    if (ctl_role_is(r, "primary") && has_value(s, "error")) {
+    if (ctl_role_is(r, "primary") && json_has(s, "error")) {
         char error[TEXT_BYTES];
         printf("warning     the old primary may still accept writes, because its archive has no "
                "marker of the promotion: %s\n",
@@ -147,7 +141,7 @@ void ctl_role_print_line(const char *status)
     if (!has_role(s, "standby"))
         return;
     printf("the cluster is a standby of %s, ", json_text(s, "source", source, sizeof source));
-    if (has_value(s, "lag_seconds"))
+    if (json_has(s, "lag_seconds"))
         printf("%.1f s behind%s\n", lag_of(s), json_number(s, "delay_seconds") ? " its delay" : "");
     else
         printf("and has not finished its first load\n");
@@ -169,7 +163,7 @@ static enum ctl_exit run(const struct ctl_arguments *a, const char *name)
         status = ctl_role_set(&r, name);
     if (!status)
         ctl_role_print(&r);
-    if (!status && !name && has_value(r.standby, "problem"))
+    if (!status && !name && json_has(r.standby, "problem"))
         status = CTL_NOT_HEALTHY;
     ctl_role_done(&r);
     return status;

@@ -23,12 +23,6 @@ struct view {
     const char *backup; /* The member "backup" of the status. */
 };
 
-static bool has_value(const char *object, const char *name)
-{
-    const char *value = json_member(object, name);
-    return value && *value != 'n';
-}
-
 static enum ctl_exit refresh(struct view *v)
 {
     v->json = ctl_argument(&v->arguments, "--json");
@@ -67,10 +61,10 @@ static struct backup_text format_age(const char *backup, const char *name)
 void ctl_print_backup_age(const char *status)
 {
     const char *backup = json_member(status, "backup");
-    if (has_value(backup, "last_backup"))
+    if (json_has(backup, "last_backup"))
         printf("the last backup is %s old%s\n", format_age(backup, "last_backup").s,
-               has_value(backup, "schedule") ? "" : ", and none is scheduled");
-    else if (has_value(backup, "schedule"))
+               json_has(backup, "schedule") ? "" : ", and none is scheduled");
+    else if (json_has(backup, "schedule"))
         printf("the first scheduled backup has not finished yet\n");
 }
 
@@ -78,7 +72,7 @@ static void print_event(const char *backup, const char *name, const char *label)
 {
     const char *event = json_member(backup, name);
     char text[TEXT_BYTES];
-    if (!has_value(backup, name)) {
+    if (!json_has(backup, name)) {
         printf("%-15snever\n", label);
         return;
     }
@@ -97,7 +91,7 @@ static void print_state(const struct view *v)
         printf("%.*s\n", (int)json_length(v->backup), v->backup);
         return;
     }
-    bool has_schedule = has_value(v->backup, "schedule");
+    bool has_schedule = json_has(v->backup, "schedule");
     json_text(v->backup, "schedule", text, sizeof text);
     printf("schedule       %s\n",
            has_schedule ? text : "none; see cairnctl backup schedule --help");
@@ -117,7 +111,7 @@ static void print_state(const struct view *v)
     print_event(v->backup, "last_backup", "last backup");
     print_event(v->backup, "last_verified", "last verified");
     print_event(v->backup, "last_failure", "last failure");
-    if (has_value(v->backup, "problem"))
+    if (json_has(v->backup, "problem"))
         printf("PROBLEM        %s\n", json_text(v->backup, "problem", text, sizeof text));
 }
 
@@ -129,7 +123,7 @@ int ctl_backup_status_main(int argc, char **argv)
     enum ctl_exit status = refresh(&v);
     if (!status)
         print_state(&v);
-    if (!status && has_value(v.backup, "problem"))
+    if (!status && json_has(v.backup, "problem"))
         status = CTL_NOT_HEALTHY;
     buf_done(&v.status);
     return status;
@@ -168,7 +162,7 @@ static enum ctl_exit await_result(struct view *v, uint64_t until_ms)
 {
     uint64_t shown_us = 0;
     char result[16];
-    while (has_value(v->backup, "schedule") && !has_value(v->backup, "last_result") &&
+    while (json_has(v->backup, "schedule") && !json_has(v->backup, "last_result") &&
            ctl_clock_ms() < until_ms) {
         backup_progress(&shown_us, "waiting for the first backup to %s",
                         json_number(v->backup, "running_on") ? "finish" : "start");
@@ -179,7 +173,7 @@ static enum ctl_exit await_result(struct view *v, uint64_t until_ms)
     }
     backup_progress_clear();
     print_state(v);
-    if (!has_value(v->backup, "last_result"))
+    if (!json_has(v->backup, "last_result"))
         return CTL_NOT_YET;
     json_text(v->backup, "last_result", result, sizeof result);
     return strcmp(result, "success") == 0 ? CTL_DONE : CTL_REFUSED;

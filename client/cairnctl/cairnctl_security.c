@@ -135,14 +135,6 @@ static int print_page(struct command *c, const char *path, bool is_order)
     return rc;
 }
 
-static const struct ctl_node *first_node(const struct ctl_cluster *c)
-{
-    for (int i = 0; i < c->n_nodes; i++)
-        if (c->nodes[i].id == c->first)
-            return &c->nodes[i];
-    return NULL;
-}
-
 int security_run_sql(PGconn *conn, const char *sql, struct buf *value)
 {
     PGresult *result = PQexec(conn, sql);
@@ -166,15 +158,15 @@ int security_connect(const char *url, struct ctl_cluster *cluster, PGconn **conn
 {
     struct buf in = {0}, id = {0};
     int rc = security_ask(url, cluster, "/status", false, &in);
-    if (!rc && (!cluster_learn(cluster, buf_text(&in)) || !first_node(cluster)))
+    if (!rc && (!cluster_learn(cluster, buf_text(&in)) || !cluster_node(cluster, cluster->first)))
         rc = security_fail(CTL_UNAVAILABLE, cluster->url, "it has not joined its cluster yet");
-    *conn = rc ? NULL : ctl_sql_connect(cluster, first_node(cluster), NULL);
+    *conn = rc ? NULL : ctl_sql_connect(cluster, cluster_node(cluster, cluster->first), NULL);
     if (!rc && PQstatus(*conn) != CONNECTION_OK)
         rc = security_fail(CTL_UNAVAILABLE, "could not connect", PQerrorMessage(*conn));
     if (!rc)
         rc = security_run_sql(*conn, "SELECT pg_catalog.cairn_status()::text", &id);
     if (!rc && !strstr(buf_text(&id), cluster->id))
-        rc = security_fail(CTL_UNAVAILABLE, first_node(cluster)->sql,
+        rc = security_fail(CTL_UNAVAILABLE, cluster_node(cluster, cluster->first)->sql,
                            "from this machine, this address leads to a node of another cluster");
     buf_done(&in);
     buf_done(&id);

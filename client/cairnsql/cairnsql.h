@@ -153,6 +153,8 @@ PGresult *cairnsql_ask(struct cairnsql *shell, const char *sql);
 bool cairnsql_copy(struct cairnsql *shell, const char *sql, FILE *file);
 
 /* cairnsql_block.c */
+/* Runs a command without printing its tag. Prints the error and returns false if it fails. */
+bool cairnsql_block_run(struct cairnsql *shell, const char *command);
 /* Before a statement: BEGIN and a savepoint as AUTOCOMMIT and ON_ERROR_ROLLBACK want it. False
  * after telling that the server refused. */
 bool cairnsql_block_enter(struct cairnsql *shell, const char *sql);

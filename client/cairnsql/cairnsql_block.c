@@ -72,7 +72,7 @@ static bool needs_no_begin(const char *sql)
     return strcmp(words, "cluster    ") == 0;
 }
 
-static bool run_command(struct cairnsql *shell, const char *command)
+bool cairnsql_block_run(struct cairnsql *shell, const char *command)
 {
     PGresult *result = PQexec(shell->conn, command);
     bool good = PQresultStatus(result) == PGRES_COMMAND_OK;
@@ -95,10 +95,10 @@ bool cairnsql_block_enter(struct cairnsql *shell, const char *sql)
     shell->savepoint = SAVEPOINT_NONE;
     if (PQtransactionStatus(shell->conn) == PQTRANS_IDLE &&
         !cairnsql_var_bool(&shell->vars, "AUTOCOMMIT") && !needs_no_begin(sql) &&
-        !run_command(shell, "BEGIN"))
+        !cairnsql_block_run(shell, "BEGIN"))
         return false;
     if (PQtransactionStatus(shell->conn) == PQTRANS_INTRANS && wants_savepoint(shell)) {
-        if (!run_command(shell, "SAVEPOINT pg_psql_temporary_savepoint"))
+        if (!cairnsql_block_run(shell, "SAVEPOINT pg_psql_temporary_savepoint"))
             return false;
         shell->savepoint = SAVEPOINT_SET;
     }
@@ -119,8 +119,8 @@ bool cairnsql_block_leave(struct cairnsql *shell)
     enum cairnsql_savepoint savepoint = shell->savepoint;
     shell->savepoint = SAVEPOINT_NONE;
     if (savepoint != SAVEPOINT_NONE && state == PQTRANS_INERROR)
-        return run_command(shell, "ROLLBACK TO pg_psql_temporary_savepoint");
+        return cairnsql_block_run(shell, "ROLLBACK TO pg_psql_temporary_savepoint");
     if (savepoint == SAVEPOINT_SET && state == PQTRANS_INTRANS)
-        return run_command(shell, "RELEASE pg_psql_temporary_savepoint");
+        return cairnsql_block_run(shell, "RELEASE pg_psql_temporary_savepoint");
     return true;
 }

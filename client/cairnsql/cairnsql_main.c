@@ -316,20 +316,10 @@ static enum cairnsql_exit run_action(struct cairnsql *shell, const struct action
     return cairnsql_send(shell, action->text) ? EXIT_DONE : EXIT_OWN_FAILURE;
 }
 
-static bool run_silently(struct cairnsql *shell, const char *sql)
-{
-    PGresult *result = PQexec(shell->conn, sql);
-    bool good = PQresultStatus(result) == PGRES_COMMAND_OK;
-    if (!good)
-        cairnsql_say(shell, PQerrorMessage(shell->conn));
-    PQclear(result);
-    return good;
-}
-
 static enum cairnsql_exit run_actions(struct cairnsql *shell, const struct options *options)
 {
     enum cairnsql_exit result = EXIT_DONE;
-    if (options->single_transaction && !run_silently(shell, "BEGIN"))
+    if (options->single_transaction && !cairnsql_block_run(shell, "BEGIN"))
         return EXIT_OWN_FAILURE;
     for (int i = 0; i < options->action_count && !shell->quit; i++) {
         result = run_action(shell, &options->actions[i]);
@@ -339,7 +329,7 @@ static enum cairnsql_exit run_actions(struct cairnsql *shell, const struct optio
     if (PQstatus(shell->conn) != CONNECTION_OK)
         return EXIT_NO_CONNECTION;
     if (options->single_transaction &&
-        !run_silently(shell, result == EXIT_DONE ? "COMMIT" : "ROLLBACK"))
+        !cairnsql_block_run(shell, result == EXIT_DONE ? "COMMIT" : "ROLLBACK"))
         result = EXIT_OWN_FAILURE;
     return result;
 }
