@@ -2,12 +2,6 @@
 
 #include <string.h>
 
-static const char *const names[FAULT_COUNT] = {
-#define FAULT_DEF(name, doc) [FAULT_##name] = #name,
-#include "base/fault.def"
-#undef FAULT_DEF
-};
-
 void fault_set_init(struct fault_set *set, uint64_t seed)
 {
     memset(set, 0, sizeof *set);
@@ -51,17 +45,4 @@ bool fault_visit(struct fault_set *set, enum fault which)
     if (--p->fires_left == 0)
         fault_disarm(set, which);
     return true;
-}
-
-const char *fault_name(enum fault which)
-{
-    return names[which];
-}
-
-int fault_find(const char *name)
-{
-    for (int i = 0; i < FAULT_COUNT; i++)
-        if (strcmp(names[i], name) == 0)
-            return i;
-    return -1;
 }

@@ -45,9 +45,6 @@ void fault_arm_chance(struct fault_set *set, enum fault which, double probabilit
                       uint64_t times_max);
 void fault_disarm(struct fault_set *set, enum fault which);
 bool fault_visit(struct fault_set *set, enum fault which);
-const char *fault_name(enum fault which);
-/* -1 when unknown */
-int fault_find(const char *name);
 
 #define FAULT(set, name) (__builtin_expect((set) != NULL, 0) && fault_visit((set), FAULT_##name))
 

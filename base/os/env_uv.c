@@ -107,10 +107,8 @@ static void get_memory(struct env *env, struct env_memory *out)
         fclose(f);
     }
     struct sysinfo info; /* /proc/meminfo is hidden from a unit with ProcSubset=pid */
-    if (sysinfo(&info) == 0) {
+    if (sysinfo(&info) == 0)
         out->system_total_bytes = (uint64_t)info.totalram * info.mem_unit;
-        out->system_available_bytes = (uint64_t)(info.freeram + info.bufferram) * info.mem_unit;
-    }
     f = fopen("/proc/meminfo", "re");
     if (f) {
         char line[128];
@@ -118,8 +116,6 @@ static void get_memory(struct env *env, struct env_memory *out)
         while (fgets(line, sizeof line, f)) {
             if (sscanf(line, "MemTotal: %llu kB", &kb) == 1)
                 out->system_total_bytes = kb * 1024;
-            else if (sscanf(line, "MemAvailable: %llu kB", &kb) == 1)
-                out->system_available_bytes = kb * 1024;
         }
         fclose(f);
     }

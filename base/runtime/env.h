@@ -89,7 +89,6 @@ struct sock_keepalive {
 struct env_memory {
     uint64_t resident_bytes;
     uint64_t system_total_bytes;
-    uint64_t system_available_bytes;
 };
 
 enum { SOCK_QUEUE_HIGH = 256 * 1024, SOCK_QUEUE_LOW = 64 * 1024 };

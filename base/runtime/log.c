@@ -103,18 +103,11 @@ static void put_field(struct line *line, const struct log *log, const struct log
     case LOG_KIND_I64:
         put_number(line, "%lld", (long long)f->i64);
         break;
-    case LOG_KIND_DOUBLE:
-        put_number(line, "%.6g", f->number);
-        break;
     case LOG_KIND_TEXT:
         put_text(line, text ? text : "", text ? strlen(text) : 0);
         break;
     case LOG_KIND_ERR:
         put_err(line, f->bytes);
-        break;
-    case LOG_KIND_HEX:
-        for (size_t i = 0; i < f->len; i++)
-            put_number(line, "%02x", ((const unsigned char *)text)[i]);
         break;
     case LOG_KIND_USER:
         if (atomic_load_explicit(&log->user_data, memory_order_relaxed))

@@ -57,11 +57,9 @@ struct log {
 enum log_kind {
     LOG_KIND_U64,
     LOG_KIND_I64,
-    LOG_KIND_DOUBLE,
     LOG_KIND_TEXT,
     LOG_KIND_USER,
-    LOG_KIND_ERR,
-    LOG_KIND_HEX
+    LOG_KIND_ERR
 };
 
 struct log_field {
@@ -70,7 +68,6 @@ struct log_field {
     union {
         uint64_t u64;
         int64_t i64;
-        double number;
         const void *bytes;
     };
     size_t len;
@@ -78,12 +75,9 @@ struct log_field {
 
 #define LOG_U64(k, v) ((struct log_field){.key = (k), .kind = LOG_KIND_U64, .u64 = (v)})
 #define LOG_I64(k, v) ((struct log_field){.key = (k), .kind = LOG_KIND_I64, .i64 = (v)})
-#define LOG_DOUBLE(k, v) ((struct log_field){.key = (k), .kind = LOG_KIND_DOUBLE, .number = (v)})
 #define LOG_TEXT(k, v) ((struct log_field){.key = (k), .kind = LOG_KIND_TEXT, .bytes = (v)})
 #define LOG_USER(k, p, n)                                                                          \
     ((struct log_field){.key = (k), .kind = LOG_KIND_USER, .bytes = (p), .len = (n)})
-#define LOG_HEX(k, p, n)                                                                           \
-    ((struct log_field){.key = (k), .kind = LOG_KIND_HEX, .bytes = (p), .len = (n)})
 /* sqlstate=... message="..." of a struct err */
 #define LOG_ERR(e) ((struct log_field){.key = "err", .kind = LOG_KIND_ERR, .bytes = (e)})
 

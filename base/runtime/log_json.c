@@ -1,7 +1,6 @@
 /* log_json.c: formats an event of the server log as one JSON object. */
 #include "base/runtime/log_json.h"
 
-#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -56,17 +55,14 @@ static size_t encode_character(const char *text, size_t len, char out[8])
     return size;
 }
 
-static void put_string(struct object *o, const char *key, const char *text, size_t len, bool as_hex)
+static void put_string(struct object *o, const char *key, const char *text, size_t len)
 {
     if (!begin_member(o, key, 2))
         return;
     append(o, "\"");
     for (size_t at = 0; at < len;) {
         char piece[8];
-        if (as_hex)
-            snprintf(piece, sizeof piece, "%02x", (uint8_t)text[at++]);
-        else
-            at += encode_character(text + at, len - at, piece);
+        at += encode_character(text + at, len - at, piece);
         if (!has_room(o, strlen(piece)))
             break;
         append(o, piece);
@@ -76,7 +72,7 @@ static void put_string(struct object *o, const char *key, const char *text, size
 
 static void put_text(struct object *o, const char *key, const char *text)
 {
-    put_string(o, key, text, text ? strlen(text) : 0, false);
+    put_string(o, key, text, text ? strlen(text) : 0);
 }
 
 static void put_error(struct object *o, const char *key, const struct err *error)
@@ -99,20 +95,15 @@ static void put_field(struct object *o, const struct log_field *f, bool shows_us
     case LOG_KIND_I64:
         snprintf(value, sizeof value, "%lld", (long long)f->i64);
         break;
-    case LOG_KIND_DOUBLE:
-        if (isfinite(f->number))
-            snprintf(value, sizeof value, "%.6g", f->number);
-        break;
     case LOG_KIND_TEXT:
         put_text(o, f->key, f->bytes);
         return;
     case LOG_KIND_ERR:
         put_error(o, f->key, f->bytes);
         return;
-    case LOG_KIND_HEX:
     case LOG_KIND_USER:
-        if (f->kind == LOG_KIND_HEX || shows_user_data) {
-            put_string(o, f->key, f->bytes, f->len, f->kind == LOG_KIND_HEX);
+        if (shows_user_data) {
+            put_string(o, f->key, f->bytes, f->len);
             return;
         }
         snprintf(value, sizeof value, "\"<redacted %zu bytes>\"", f->len);

@@ -194,8 +194,7 @@ static void fill_random(struct env *env, void *out, size_t len)
 static void get_memory(struct env *env, struct env_memory *out)
 {
     *out = (struct env_memory){.resident_bytes = 32 << 20,
-                               .system_total_bytes = UINT64_C(8) << 30,
-                               .system_available_bytes = UINT64_C(4) << 30};
+                               .system_total_bytes = UINT64_C(8) << 30};
 }
 
 static uint64_t get_cpu_wait(struct env *env, struct core *core)

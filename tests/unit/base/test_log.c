@@ -36,13 +36,13 @@ static void test_log(void **state)
     err_set(&err, ERR_DIVISION_BY_ZERO, "division by zero");
     err.file[0] = 0;
     log_event(&log, LOG_WARN, "lease_lost", LOG_U64("group", 17), LOG_I64("by", -4),
-              LOG_DOUBLE("load", 0.25), LOG_TEXT("reason", "peer \"x\" down\n"),
+              LOG_TEXT("reason", "peer \"x\" down\n"),
               LOG_TEXT("none", NULL), LOG_TEXT("plain", "a-b"), LOG_USER("key", "secret", 6),
-              LOG_HEX("id", "\x01\xff", 2), LOG_ERR(&err));
+              LOG_ERR(&err));
     assert_string_equal(lines,
                         "2026-03-01T12:00:00.123456Z W node=3 event=lease_lost group=17 by=-4 "
-                        "load=0.25 reason=\"peer \\\"x\\\" down\\x0a\" none=\"\" plain=a-b "
-                        "key=<redacted 6 bytes> id=01ff err=22012 message=\"division by zero\"\n");
+                        "reason=\"peer \\\"x\\\" down\\x0a\" none=\"\" plain=a-b "
+                        "key=<redacted 6 bytes> err=22012 message=\"division by zero\"\n");
     lines[0] = 0;
     log_event(&log, LOG_DEBUG, "quiet", LOG_U64("x", 1));
     assert_string_equal(lines, "");
@@ -75,13 +75,13 @@ static void test_json(void **state)
     log_init(&log, &env, 3);
     log.style = LOG_STYLE_JSON;
     lines[0] = 0;
-    log_event(&log, LOG_WARN, "e", LOG_I64("by", -4), LOG_DOUBLE("load", __builtin_inf()),
+    log_event(&log, LOG_WARN, "e", LOG_I64("by", -4),
               LOG_TEXT("text", "\"\\\n\x1b\xc2\x9b\xff\xc3\xa9"), LOG_TEXT("none", NULL),
-              LOG_USER("key", "secret", 6), LOG_HEX("id", "\x01\xff", 2));
+              LOG_USER("key", "secret", 6));
     assert_string_equal(lines, "{\"timestamp\":\"2026-03-01T12:00:00.123456Z\",\"severity\":"
-                               "\"warning\",\"node_id\":3,\"event\":\"e\",\"by\":-4,\"load\":null,"
+                               "\"warning\",\"node_id\":3,\"event\":\"e\",\"by\":-4,"
                                "\"text\":\"\\\"\\\\\\n\\u001b\\u009b\\ufffd\xc3\xa9\","
-                               "\"none\":\"\",\"key\":\"<redacted 6 bytes>\",\"id\":\"01ff\"}\n");
+                               "\"none\":\"\",\"key\":\"<redacted 6 bytes>\"}\n");
 }
 
 static void test_truncated_json_is_valid(void **state)
@@ -168,9 +168,6 @@ static void test_faults(void **state)
         fired += FAULT(&set, rpc_bad_checksum);
     assert_int_equal(fired, 5);
     assert_int_equal(set.points[FAULT_rpc_bad_checksum].fired, 4);
-    assert_int_equal(fault_find("rpc_drop_frame"), FAULT_rpc_drop_frame);
-    assert_int_equal(fault_find("nothing"), -1);
-    assert_string_equal(fault_name(FAULT_rpc_drop_frame), "rpc_drop_frame");
 }
 
 int main(void)
