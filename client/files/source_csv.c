@@ -553,7 +553,7 @@ static bool is_labeled_number(const struct source *s, const struct shape *shape)
            (shape->filled_max == 2 || !is_date(label[1]));
 }
 
-/* Counts the filled fields of the current row. Data frames are saved with an unnamed first column. */
+/* Counts the filled fields of the row. Data frames are saved with an unnamed first column. */
 static int count_names(const struct source *s)
 {
     const struct csv *c = s->state;

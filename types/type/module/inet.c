@@ -1,6 +1,7 @@
 /* Text and binary input and output for inet and cidr. */
-#include "base/hex.h"
 #include "types/type/module/inet.h"
+
+#include "base/hex.h"
 #include "types/type/scalar/scalar_io.h"
 
 enum { WIRE_IPV4 = 2, WIRE_IPV6 = 3, NO_BITS = -1 };
