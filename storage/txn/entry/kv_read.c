@@ -18,9 +18,7 @@ static uint64_t read_clock(void)
 void kv_read_encode(const struct kv_read *read, struct buf *out)
 {
     buf_put_u8(out, READ_FORMAT);
-    buf_put_le32(out, read->txn.gateway);
-    buf_put_le32(out, read->txn.boot_epoch);
-    buf_put_le64(out, read->txn.number);
+    kv_txn_id_put(out, &read->txn);
     buf_put_u8(out, read->isolation);
     buf_put_u8(out, (read->has_writes ? READ_HAS_WRITES : 0) |
                         (read->omits_committed ? READ_OMITS_COMMITTED : 0));
@@ -48,9 +46,7 @@ void kv_read_encode(const struct kv_read *read, struct buf *out)
     }
     for (uint32_t i = 0; i < read->n_pending; i++) {
         buf_put_le32(out, read->pending[i].group);
-        buf_put_le32(out, read->pending[i].txn.gateway);
-        buf_put_le32(out, read->pending[i].txn.boot_epoch);
-        buf_put_le64(out, read->pending[i].txn.number);
+        kv_txn_id_put(out, &read->pending[i].txn);
     }
 }
 
@@ -61,9 +57,7 @@ int kv_read_decode(const uint8_t *data, size_t len, struct arena *arena, struct 
     struct kv_read read = {0};
     if (buf_take_u8(&r) != READ_FORMAT)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "read snapshot has an unknown format");
-    read.txn.gateway = buf_take_le32(&r);
-    read.txn.boot_epoch = buf_take_le32(&r);
-    read.txn.number = buf_take_le64(&r);
+    read.txn = kv_txn_id_take(&r);
     read.isolation = buf_take_u8(&r);
     uint8_t flags = buf_take_u8(&r);
     read.has_writes = flags & READ_HAS_WRITES;
@@ -100,9 +94,7 @@ int kv_read_decode(const uint8_t *data, size_t len, struct arena *arena, struct 
         struct kv_pending *pending = arena_array(arena, struct kv_pending, read.n_pending);
         for (uint32_t i = 0; i < read.n_pending; i++) {
             pending[i].group = buf_take_le32(&r);
-            pending[i].txn.gateway = buf_take_le32(&r);
-            pending[i].txn.boot_epoch = buf_take_le32(&r);
-            pending[i].txn.number = buf_take_le64(&r);
+            pending[i].txn = kv_txn_id_take(&r);
         }
         read.pending = pending;
         read.voided = voided;

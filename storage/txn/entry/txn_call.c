@@ -4,6 +4,7 @@
 
 #include "base/err_text.h"
 #include "storage/kv_commit_lease.h"
+#include "storage/txn/entry/kv_read.h"
 
 enum { CALL_FORMAT = 1 };
 
@@ -26,9 +27,7 @@ void txn_call_encode(const struct txn_call *call, uint64_t now_ns, struct buf *o
     buf_put_le32(out, call->group);
     buf_put_le32(out, call->anchor_group);
     buf_put_le32(out, call->seq);
-    buf_put_le32(out, call->txn.gateway);
-    buf_put_le32(out, call->txn.boot_epoch);
-    buf_put_le64(out, call->txn.number);
+    kv_txn_id_put(out, &call->txn);
     buf_put_le64(out, call->started);
     buf_put_le64(out, call->session);
     buf_put_le64(out, call->lock_epoch);
@@ -59,9 +58,7 @@ int txn_call_decode(const uint8_t *bytes, size_t len, uint64_t now_ns, struct ar
     c.group = buf_take_le32(&in);
     c.anchor_group = buf_take_le32(&in);
     c.seq = buf_take_le32(&in);
-    c.txn.gateway = buf_take_le32(&in);
-    c.txn.boot_epoch = buf_take_le32(&in);
-    c.txn.number = buf_take_le64(&in);
+    c.txn = kv_txn_id_take(&in);
     c.started = buf_take_le64(&in);
     c.session = buf_take_le64(&in);
     c.lock_epoch = buf_take_le64(&in);

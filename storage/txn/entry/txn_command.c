@@ -4,23 +4,10 @@
 
 #include "base/mem_tag.h"
 #include "base/varint.h"
+#include "storage/txn/entry/kv_read.h"
 
 enum { COMMAND_FORMAT = 1, RESOLVES_FORMAT = 2 };
 enum { FINISH_COMPACT = 0x80, FINISH_AT_ANCHOR = 0x40 };
-
-static void put_txn(struct buf *out, const struct kv_txn_id *txn)
-{
-    buf_put_le32(out, txn->gateway);
-    buf_put_le32(out, txn->boot_epoch);
-    buf_put_le64(out, txn->number);
-}
-
-static void take_txn(struct buf_reader *in, struct kv_txn_id *txn)
-{
-    txn->gateway = buf_take_le32(in);
-    txn->boot_epoch = buf_take_le32(in);
-    txn->number = buf_take_le64(in);
-}
 
 /* Places in the header; txn_command.h has it whole. */
 enum { AT_KIND = 1, AT_FLAGS = 2, AT_TS = 40, AT_STAMP = 48, AT_ITEMS = 60 };
@@ -34,7 +21,7 @@ void txn_command_begin(struct buf *out, const struct txn_command *command, const
     buf_put_u8(out, command->kind);
     buf_put_le16(out, command->flags);
     buf_put_le32(out, command->generation);
-    put_txn(out, &command->txn);
+    kv_txn_id_put(out, &command->txn);
     buf_put_le64(out, command->session);
     buf_put_le32(out, command->epoch);
     buf_put_le32(out, command->anchor_group);
@@ -99,7 +86,7 @@ bool txn_command_decode(const uint8_t *bytes, size_t size, struct txn_command *o
     c.kind = buf_take_u8(&in);
     c.flags = buf_take_le16(&in);
     c.generation = buf_take_le32(&in);
-    take_txn(&in, &c.txn);
+    c.txn = kv_txn_id_take(&in);
     c.session = buf_take_le64(&in);
     c.epoch = buf_take_le32(&in);
     c.anchor_group = buf_take_le32(&in);
@@ -169,7 +156,7 @@ void txn_finish_put(struct buf *out, const struct txn_finish *finish)
     buf_put_u8(out, finish->what);
     buf_put_u8(out, finish->outcome);
     buf_put_u8(out, finish->at_anchor);
-    put_txn(out, &finish->txn);
+    kv_txn_id_put(out, &finish->txn);
     buf_put_le64(out, finish->session);
     buf_put_le32(out, finish->epoch);
     buf_put_le32(out, finish->anchor_group);
@@ -215,7 +202,7 @@ bool txn_finish_take(struct buf_reader *in, struct txn_finish *finish)
         return take_compact_finish(in, finish->what, finish);
     finish->outcome = buf_take_u8(in);
     finish->at_anchor = buf_take_u8(in);
-    take_txn(in, &finish->txn);
+    finish->txn = kv_txn_id_take(in);
     finish->session = buf_take_le64(in);
     finish->epoch = buf_take_le32(in);
     finish->anchor_group = buf_take_le32(in);
@@ -314,7 +301,7 @@ uint32_t txn_key_storage(uint8_t *key, char letter, uint64_t storage)
 void txn_bulk_put(struct buf *out, const struct txn_bulk *bulk)
 {
     assert(bulk->filling); /* its rows would have the timestamp 0 */
-    put_txn(out, &bulk->txn);
+    kv_txn_id_put(out, &bulk->txn);
     buf_put_le32(out, bulk->filling);
     buf_put_le64(out, bulk->stamp);
     uint32_t lane_count = TXN_BULK_LANES;
@@ -329,7 +316,7 @@ void txn_bulk_put(struct buf *out, const struct txn_bulk *bulk)
 bool txn_bulk_decode(const uint8_t *bytes, size_t size, struct txn_bulk *out)
 {
     struct buf_reader in = buf_reader_of(bytes, size);
-    take_txn(&in, &out->txn);
+    out->txn = kv_txn_id_take(&in);
     out->filling = buf_take_le32(&in);
     out->stamp = buf_take_le64(&in);
     out->has_versions = buf_reader_left(&in) && buf_take_u8(&in);

@@ -5,8 +5,8 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_advisory.h"
+#include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_groups.h"
-#include "storage/txn/gateway/kv_txn.h"
 
 #define POLL_NS (50 * TXN_MS)
 
@@ -33,11 +33,7 @@ int kv_advisory_try_session_lock(struct task *task, struct kv_txn *txn,
     struct buf body = {0};
     assert(!txn->n_parts && !txn->locks.kept);
     struct kv_part *part = kv_txn_part(txn, kv_group_of(txn->kv, schema, 0));
-    buf_put_varint(&body, schema->id);
-    buf_put_varint(&body, schema->version);
-    buf_put_u8(&body, (uint8_t)mode | TXN_LOCK_WITHOUT_ROW);
-    buf_put_u8(&body, KV_SKIP_LOCKED);
-    buf_put_varint(&body, 1);
+    kv_lock_put_header(&body, schema, (uint8_t)mode | TXN_LOCK_WITHOUT_ROW, KV_SKIP_LOCKED, 1);
     buf_put_varint(&body, 0);
     buf_put_sized(&body, view_data(&key), key.len);
     kv_txn_call_init(txn, part, TXN_OP_KEEP, part->group, &call);

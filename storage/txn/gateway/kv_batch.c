@@ -141,6 +141,16 @@ void kv_expect_further_waits(struct kv_txn *txn)
     txn->statement.expects_further_waits = true;
 }
 
+void kv_lock_put_header(struct buf *body, const struct kv_schema *table, uint8_t mode, uint8_t wait,
+                        uint64_t key_count)
+{
+    buf_put_varint(body, table->id);
+    buf_put_varint(body, table->version);
+    buf_put_u8(body, mode);
+    buf_put_u8(body, wait);
+    buf_put_varint(body, key_count);
+}
+
 uint16_t kv_lock_flags(const struct kv_txn *txn, const struct kv_read *read, uint32_t group,
                        const struct kv_schema *table, uint8_t mode)
 {

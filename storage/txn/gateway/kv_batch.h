@@ -26,6 +26,9 @@ int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operatio
                        uint32_t count, struct err *err) MUST_CHECK;
 void kv_operations_done(struct kv_operation *operations, uint32_t count);
 
+/* Begins the body of a TXN_OP_LOCK. The shard and the key of each row must follow. */
+void kv_lock_put_header(struct buf *body, const struct kv_schema *table, uint8_t mode, uint8_t wait,
+                        uint64_t key_count);
 /* Returns the call flags for a request that locks rows of `table` in `mode` (an enum kv_lock_mode).
  * They are TXN_CALL_FOR_WRITE if the statement is going to write the rows and may buffer that.
  * `read` identifies the statement, and is NULL for the one that began last. */

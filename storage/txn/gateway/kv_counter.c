@@ -1,7 +1,7 @@
 /* kv_counter.c: sends the requests for sequence counters to the leader of the system group. */
 #include "storage/txn/entry/txn_counter_call.h"
 #include "storage/txn/gateway/kv_counter_writer.h"
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/gateway/kv_groups.h"
 
 /* How long kv_counters_write_back waits. Another node may have stopped already, and if it has not,
  * it finishes the work without this node. */
@@ -13,15 +13,9 @@ bool kv_counters_are_supported(struct kv *kv)
     return store_level(kv->store) >= KV_LEVEL_ROUND_TRIPS;
 }
 
-static bool leads_system_group(struct kv *kv)
-{
-    const struct txn_group *g = txn_local_group(kv, PLACE_SYSTEM_GROUP);
-    return g && g->leading;
-}
-
 bool kv_counters_are_local(struct task *task, struct kv *kv)
 {
-    return leads_system_group(kv) &&
+    return !kv_group_is_remote(kv, PLACE_SYSTEM_GROUP) &&
            store_group_core(kv->store, PLACE_SYSTEM_GROUP) == task_core(task);
 }
 
@@ -144,7 +138,8 @@ void kv_counters_write_back(struct task *task, struct kv *kv)
     struct err ignored;
     if (!kv_counters_are_supported(kv) || !store_has_quorum(kv->store))
         return;
-    uint64_t wait_ns = leads_system_group(kv) ? LOCAL_WRITE_BACK_NS : REMOTE_WRITE_BACK_NS;
+    uint64_t wait_ns =
+        kv_group_is_remote(kv, PLACE_SYSTEM_GROUP) ? REMOTE_WRITE_BACK_NS : LOCAL_WRITE_BACK_NS;
     (void)!send_request(task, kv, call_without_txn(kv, env_mono_ns(kv->env) + wait_ns),
                         TXN_COUNTER_WRITE_BACK, &(struct kv_counter_request){0}, &answer, &ignored);
 }

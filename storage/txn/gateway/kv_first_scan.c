@@ -95,11 +95,7 @@ static void log_locks(const struct kv_stream *s, uint16_t flags, const struct bu
     }
 
     struct buf body = {0};
-    buf_put_varint(&body, scan->spec->schema->id);
-    buf_put_varint(&body, scan->spec->schema->version);
-    buf_put_u8(&body, scan->lock_ahead_mode);
-    buf_put_u8(&body, KV_WAIT);
-    buf_put_varint(&body, key_count);
+    kv_lock_put_header(&body, scan->spec->schema, scan->lock_ahead_mode, KV_WAIT, key_count);
     buf_put(&body, answer.keys, answer.keys_len);
 
     struct txn_call lock = {.op = TXN_OP_LOCK,

@@ -92,11 +92,8 @@ static const struct asked_key *put_keys(const struct key_locking *locking,
     uint32_t count = 0;
     for (; end && end->list == first->list; end = end->next)
         count++;
-    buf_put_varint(body, list->schema->id);
-    buf_put_varint(body, list->schema->version);
-    buf_put_u8(body, locking->mode);
-    buf_put_u8(body, KV_SKIP_LOCKED);
-    buf_put_varint(body, locking->mode == KV_LOCK_NONE ? 0 : count);
+    kv_lock_put_header(body, list->schema, locking->mode, KV_SKIP_LOCKED,
+                       locking->mode == KV_LOCK_NONE ? 0 : count);
     for (const struct asked_key *asked = first; asked != end; asked = asked->next) {
         buf_put_varint(body, asked->shard);
         buf_put_sized(body, view_data(&list->keys[asked->index]), list->keys[asked->index].len);

@@ -34,9 +34,7 @@ static uint32_t find_only_group(struct kv *kv, const struct kv_listed_write *wri
     for (const struct kv_listed_write *listed = writes; listed < writes + count; listed++) {
         const struct kv_write *write = &listed->write;
         for (const struct bytes_view *key = write->keys; key < write->keys + write->n_rows; key++) {
-            uint32_t shard = write->schema->n_shards > 1
-                                 ? kv_schema_shard_of(write->schema, view_data(key), key->len)
-                                 : 0;
+            uint32_t shard = kv_schema_shard_of(write->schema, view_data(key), key->len);
             uint32_t group = kv_group_of(kv, write->schema, shard);
             if (only && group != only)
                 return 0;

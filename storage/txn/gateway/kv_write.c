@@ -516,11 +516,9 @@ static int lock_share(struct task *task, const struct share_work *work, const st
         return code;
     }
     struct kv_part *part = kv_txn_part(txn, share->group);
-    buf_put_varint(&body, request->schema->id);
-    buf_put_varint(&body, request->schema->version);
-    buf_put_u8(&body, request->mode | (request->without_row ? TXN_LOCK_WITHOUT_ROW : 0));
-    buf_put_u8(&body, request->wait);
-    buf_put_varint(&body, share->n);
+    kv_lock_put_header(&body, request->schema,
+                       request->mode | (request->without_row ? TXN_LOCK_WITHOUT_ROW : 0),
+                       request->wait, share->n);
     for (uint32_t i = 0; i < share->n; i++) {
         const struct bytes_view *key = &request->keys[share->rows[i]];
         buf_put_varint(&body, share->shards[i]);

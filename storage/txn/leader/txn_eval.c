@@ -146,9 +146,7 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
             buf_put_u8(&result->body, 0);
             return 0;
         }
-        buf_put_le32(&result->body, txn->id.gateway);
-        buf_put_le32(&result->body, txn->id.boot_epoch);
-        buf_put_le64(&result->body, txn->id.number);
+        kv_txn_id_put(&result->body, &txn->id);
     }
     if (is_below)
         result->clock = choose_below_commits(g, result->clock);

@@ -52,9 +52,7 @@ void txn_use_snapshot(const struct kv *kv, uint32_t group, const struct txn_resu
     struct buf_reader in = buf_reader_of(ids->data, ids->len);
     for (uint32_t i = 0; i < read->n_pending; i++) {
         pending[i].group = group;
-        pending[i].txn.gateway = buf_take_le32(&in);
-        pending[i].txn.boot_epoch = buf_take_le32(&in);
-        pending[i].txn.number = buf_take_le64(&in);
+        pending[i].txn = kv_txn_id_take(&in);
     }
     read->pending = pending;
 }

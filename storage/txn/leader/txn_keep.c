@@ -110,9 +110,7 @@ int txn_eval_advisory_holders(struct txn_group *g, const struct txn_call *call,
             continue;
         if (!(txn->is_leased && txn->spill) && !has_key_in(txn, storage, start, end))
             continue;
-        buf_put_le32(&result->body, txn->id.gateway);
-        buf_put_le32(&result->body, txn->id.boot_epoch);
-        buf_put_le64(&result->body, txn->id.number);
+        kv_txn_id_put(&result->body, &txn->id);
         buf_put_u8(&result->body, txn->kept && !txn->gated);
     }
     return 0;

@@ -24,9 +24,7 @@ static uint32_t list_prepared(const struct txn_group *g, struct buf *out)
         n++;
         if (!out)
             continue;
-        buf_put_le32(out, c.txn.gateway);
-        buf_put_le32(out, c.txn.boot_epoch);
-        buf_put_le64(out, c.txn.number);
+        kv_txn_id_put(out, &c.txn);
         buf_put(out, note.data, note.data_len);
     }
     return n;
@@ -129,10 +127,7 @@ int txn_eval_adopt(struct txn_group *g, const struct txn_call *call, struct txn_
                    struct err *err)
 {
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
-    struct kv_txn_id id;
-    id.gateway = buf_take_le32(&in);
-    id.boot_epoch = buf_take_le32(&in);
-    id.number = buf_take_le64(&in);
+    struct kv_txn_id id = kv_txn_id_take(&in);
     bool commits = buf_take_u8(&in);
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION,

@@ -237,11 +237,8 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
         buf_put_le64(&result->body, serial_table_floor(&g->serial, NULL));
         buf_put_le64(&result->body, serial_first_unseen(&g->serial, snapshot));
     }
-    for (uint32_t i = 0; verdict == SERIAL_WAIT && i < n; i++) {
-        buf_put_le32(&result->body, others[i].gateway);
-        buf_put_le32(&result->body, others[i].boot_epoch);
-        buf_put_le64(&result->body, others[i].number);
-    }
+    for (uint32_t i = 0; verdict == SERIAL_WAIT && i < n; i++)
+        kv_txn_id_put(&result->body, &others[i]);
     return code;
 }
 

@@ -66,29 +66,15 @@ struct path {
     struct step steps[PATH_MAX_LEN];
 };
 
-static void put_id(struct buf *out, const struct kv_txn_id *id)
-{
-    buf_put_le32(out, id->gateway);
-    buf_put_le32(out, id->boot_epoch);
-    buf_put_le64(out, id->number);
-}
-
-static void take_id(struct buf_reader *in, struct kv_txn_id *id)
-{
-    id->gateway = buf_take_le32(in);
-    id->boot_epoch = buf_take_le32(in);
-    id->number = buf_take_le64(in);
-}
-
 static void put_edge(struct buf *out, const struct txn_edge *edge)
 {
-    put_id(out, &edge->txn);
+    kv_txn_id_put(out, &edge->txn);
     buf_put_le64(out, edge->started);
 }
 
 static void take_edge(struct buf_reader *in, struct txn_edge *edge)
 {
-    take_id(in, &edge->txn);
+    edge->txn = kv_txn_id_take(in);
     edge->started = buf_take_le64(in);
 }
 
@@ -121,7 +107,7 @@ bool txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_tim
     struct buf message = {0};
     uint32_t max = is_first_version(g->kv, waiter->gateway) ? FIRST_VERSION_EDGES : TXN_EDGES_MAX;
     n = n < max ? n : max;
-    put_id(&message, waiter);
+    kv_txn_id_put(&message, waiter);
     buf_put_le32(&message, group_id(g->group));
     buf_put_u8(&message, (uint8_t)n);
     for (uint32_t i = 0; i < n; i++)
@@ -194,7 +180,7 @@ static void send_probe(struct kv *kv, struct core *core, const struct kv_txn_id 
     struct buf message = {0};
     if (path->n > FIRST_VERSION_PATH && is_first_version(kv, target->gateway))
         return;
-    put_id(&message, target);
+    kv_txn_id_put(&message, target);
     buf_put_u8(&message, (uint8_t)path->n);
     for (uint32_t i = 0; i < path->n; i++)
         put_edge(&message, &path->steps[i].txn);
@@ -283,7 +269,7 @@ static void take_edges(struct kv *kv, struct core *core, struct buf_reader *in)
 {
     struct kv_txn_id id;
     struct txn_edge edges[TXN_EDGES_MAX];
-    take_id(in, &id);
+    id = kv_txn_id_take(in);
     uint32_t group = buf_take_le32(in), n = buf_take_u8(in);
     struct kv_txn *txn = find_txn(kv, core, &id);
     for (uint32_t i = 0; i < n && n <= TXN_EDGES_MAX; i++)
@@ -378,7 +364,7 @@ static bool let_pass(struct kv *kv, struct task *task, const struct path *path)
         return false;
     const struct kv_txn_id *id = &path->steps[i - 1].txn.txn;
     struct buf message = {0};
-    put_id(&message, id);
+    kv_txn_id_put(&message, id);
     buf_put_u8(&message, true);
     send_bytes(kv, task_core(task), id->gateway, TXN_METHOD_KILL, &message);
     return true;
@@ -407,11 +393,11 @@ static bool ask_to_yield(struct kv *kv, struct task *task, const struct path *pa
         return false;
 
     struct buf message = {0};
-    put_id(&message, &step->txn.txn);
+    kv_txn_id_put(&message, &step->txn.txn);
     buf_put_u8(&message, KILL_YIELDS);
     buf_put_le64(&message, step->since);
-    put_id(&message, &path->steps[best ? best - 1 : path->n - 1].txn.txn);
-    put_id(&message, &path->steps[best + 1 < path->n ? best + 1 : 0].txn.txn);
+    kv_txn_id_put(&message, &path->steps[best ? best - 1 : path->n - 1].txn.txn);
+    kv_txn_id_put(&message, &path->steps[best + 1 < path->n ? best + 1 : 0].txn.txn);
     send_bytes(kv, task_core(task), step->txn.txn.gateway, TXN_METHOD_KILL, &message);
     return true;
 }
@@ -472,7 +458,7 @@ static void take_probe(struct kv *kv, struct task *task, struct buf_reader *in)
 {
     struct kv_txn_id target;
     struct path path;
-    take_id(in, &target);
+    target = kv_txn_id_take(in);
     struct kv_txn *txn = take_path(in, &path) ? find_txn(kv, task_core(task), &target) : NULL;
     if (!txn)
         return;
@@ -493,8 +479,8 @@ static void take_yield(struct kv *kv, struct task *task, struct kv_txn *txn, str
 {
     struct kv_txn_id waiter, blocker;
     hlc_time since = buf_take_le64(in);
-    take_id(in, &waiter);
-    take_id(in, &blocker);
+    waiter = kv_txn_id_take(in);
+    blocker = kv_txn_id_take(in);
     for (uint32_t i = 0; !in->bad && i <= txn->n_parts; i++) {
         const struct txn_wait *wait = wait_at(txn, i);
         bool is_meant = txn_yield_wait_start(txn, wait) == since;
@@ -507,8 +493,7 @@ static void take_yield(struct kv *kv, struct task *task, struct kv_txn *txn, str
 
 static void take_kill(struct kv *kv, struct task *task, struct buf_reader *in)
 {
-    struct kv_txn_id id;
-    take_id(in, &id);
+    struct kv_txn_id id = kv_txn_id_take(in);
     struct kv_txn *txn = find_txn(kv, task_core(task), &id);
     uint8_t passes = buf_reader_left(in) ? buf_take_u8(in) : 0;
     if (txn && passes == KILL_YIELDS)
@@ -574,8 +559,7 @@ struct delivery {
 
 static void answer_state(struct delivery *d, struct core *core)
 {
-    struct kv_txn_id id;
-    take_id(&d->in, &id);
+    struct kv_txn_id id = kv_txn_id_take(&d->in);
     const struct kv_txn *txn = find_txn(d->kv, core, &id);
     d->known = txn != NULL;
     d->committing = txn && txn->commit.has_begun;
@@ -609,8 +593,7 @@ static void deliver_here(struct task *task, void *arg)
 static void deliver(struct task *task, struct delivery *d)
 {
     struct buf_reader peek = d->in;
-    struct kv_txn_id id;
-    take_id(&peek, &id);
+    struct kv_txn_id id = kv_txn_id_take(&peek);
     uint32_t core = (uint32_t)(id.number >> TXN_CORE_SHIFT);
     if (peek.bad || core >= d->kv->n_cores)
         return;
@@ -682,7 +665,7 @@ static bool ask(struct task *task, struct kv *kv, const struct kv_txn_id *id, bo
     struct buf message = {0};
     struct rpc_reply reply;
     struct err err;
-    put_id(&message, id);
+    kv_txn_id_put(&message, id);
     if (outcome)
         buf_put_u8(&message, true);
     struct rpc_call call = {

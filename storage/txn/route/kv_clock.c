@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/runtime/fan_out.h"
 #include "storage/kv_availability.h"
 #include "storage/tablet/store_link.h"
 #include "storage/tablet/store_regions.h"
@@ -25,6 +26,9 @@ struct round {
     bool is_for_snapshot, asks_service;
     uint32_t membership_version; /* That of the record whose nodes are asked. */
     hlc_time clock;              /* The largest clock that was reported. */
+    uint32_t answer_count;
+    struct node_set others; /* The nodes to ask. */
+    node_id last_asked;
 };
 
 /* Returns the time after which every wall clock has passed the present value of every clock. */
@@ -64,6 +68,7 @@ static uint64_t choose_lead_us(const struct kv *kv)
 static void note_clock(struct round *round, hlc_time clock)
 {
     round->clock = clock > round->clock ? clock : round->clock;
+    round->answer_count++;
 }
 
 static struct txn_call make_call(const struct round *round, uint8_t op, uint32_t group)
@@ -106,26 +111,13 @@ static bool ask_service(struct task *task, struct round *round)
     return is_ready;
 }
 
-/* A request to one node or group. */
-struct question {
-    struct round *round;
-    uint32_t id;
-    bool is_answered;
-};
-
-/* Runs `ask` for all questions in parallel, and returns whether all of them were answered. */
-static bool ask_all(struct task *task, task_fn *ask, struct question *questions, uint32_t n)
+/* Runs `ask` for `count` nodes or groups in parallel, and returns whether all have answered. */
+static bool ask_all(struct task *task, struct round *round, fan_out_fn *ask, uint32_t count)
 {
-    struct task_group children;
     struct err ignored;
-    bool is_answered = true;
-    task_group_init(&children, task_core(task));
-    for (uint32_t i = 0; i < n; i++)
-        task_group_spawn(&children, TASK_TXN, "kv_clock_ask", ask, &questions[i]);
-    (void)!task_group_wait(task, &children, &ignored);
-    for (uint32_t i = 0; i < n; i++)
-        is_answered &= questions[i].is_answered;
-    return is_answered;
+    round->answer_count = 0;
+    (void)!fan_out(task, "kv_clock_ask", count, ask, round, &ignored);
+    return round->answer_count == count;
 }
 
 /* A node that has just restarted has forgotten the commits that it acknowledged before (R13). */
@@ -154,74 +146,68 @@ void kv_clock_register(struct kv *kv)
     rpc_handle(kv->rpc, TXN_METHOD_CLOCK, "txn_clock", serve_clock, kv);
 }
 
-static void ask_node(struct task *task, void *arg)
+static int ask_node(struct task *task, void *arg, uint32_t index, struct err *err)
 {
-    struct question *q = arg;
-    struct kv *kv = q->round->core->kv;
+    struct round *round = arg;
+    struct kv *kv = round->core->kv;
     uint64_t now_ns = env_mono_ns(kv->env);
     uint8_t request[12];
     struct rpc_reply reply;
     struct err ignored;
 
+    round->last_asked = node_set_next(round->others, round->last_asked);
     store_le64(request, hlc_now(kv->hlc));
-    store_le32(request + 8, q->round->membership_version);
-    struct rpc_call call = {.to = q->id,
+    store_le32(request + 8, round->membership_version);
+    struct rpc_call call = {.to = round->last_asked,
                             .method = TXN_METHOD_CLOCK,
                             .cls = RPC_STATEMENT,
                             .msg = request,
                             .msg_len = sizeof request,
-                            .timeout_ns = q->round->deadline_ns - now_ns};
-    if (now_ns >= q->round->deadline_ns || rpc_call(task, kv->rpc, &call, &reply, &ignored))
-        return;
+                            .timeout_ns = round->deadline_ns - now_ns};
+    if (now_ns >= round->deadline_ns || rpc_call(task, kv->rpc, &call, &reply, &ignored))
+        return 0;
 
-    q->is_answered = reply.msg_len == 8;
-    if (q->is_answered)
-        note_clock(q->round, load_le64(reply.msg));
+    if (reply.msg_len == 8)
+        note_clock(round, load_le64(reply.msg));
     rpc_reply_done(&reply);
+    return 0;
 }
 
 static bool ask_nodes(struct task *task, struct round *round)
 {
     struct kv *kv = round->core->kv;
-    struct question questions[NODE_SET_MAX];
-    uint32_t n = 0;
     round->membership_version = store_roster_version(kv->store);
-    struct node_set others = node_set_without(store_nodes(kv->store), kv->self);
-    for (uint32_t node = 0; (node = node_set_next(others, node));) {
+    round->others = node_set_without(store_nodes(kv->store), kv->self);
+    for (uint32_t node = 0; (node = node_set_next(round->others, node));)
         if (!store_node_alive(kv->store, node))
             return false;
-        questions[n++] = (struct question){.round = round, .id = node};
-    }
 
     /* A node that has joined meanwhile was not asked. */
-    return is_own_clock_complete(kv) && ask_all(task, ask_node, questions, n) &&
+    return is_own_clock_complete(kv) &&
+           ask_all(task, round, ask_node, node_set_count(round->others)) &&
            round->membership_version == store_roster_version(kv->store);
 }
 
-static void ask_group(struct task *task, void *arg)
+static int ask_group(struct task *task, void *arg, uint32_t index, struct err *err)
 {
-    struct question *q = arg;
-    struct txn_call call = make_call(q->round, TXN_OP_OPEN, q->id);
+    struct round *round = arg;
+    struct txn_call call = make_call(round, TXN_OP_OPEN, PLACE_SYSTEM_GROUP + index);
     struct txn_result result = {0};
     struct err ignored;
-    q->is_answered = !txn_send(task, q->round->core->kv, &call, true, &result, &ignored) &&
-                     result.status == TXN_OK;
-    if (q->is_answered)
-        note_clock(q->round, result.clock);
+    if (!txn_send(task, round->core->kv, &call, true, &result, &ignored) && result.status == TXN_OK)
+        note_clock(round, result.clock);
     buf_done(&result.body);
+    return 0;
 }
 
 static bool ask_groups(struct task *task, struct round *round)
 {
     struct kv *kv = round->core->kv;
-    struct question questions[TXN_GROUP_ID_MAX];
     uint32_t n = store_group_count(kv->store);
-    for (uint32_t i = 0; i < n; i++) {
+    for (uint32_t i = 0; i < n; i++)
         if (!kv_group_has_quorum(kv, PLACE_SYSTEM_GROUP + i))
             return false;
-        questions[i] = (struct question){.round = round, .id = PLACE_SYSTEM_GROUP + i};
-    }
-    return ask_all(task, ask_group, questions, n);
+    return ask_all(task, round, ask_group, n);
 }
 
 /* ---- rounds ---- */
