@@ -434,7 +434,8 @@ static int put_value(struct mapping *m, struct mapping_column *c, struct field f
         if (!is_valid)
             return reject(m, c, f,
                           f.is_quoted ? "has an invalid escape or a NUL character"
-                                      : "is not an array of scalars");
+                          : c->element_kind == MAPPING_JSON ? "is not a valid JSON array"
+                                                            : "is not an array of scalars");
         f.text = buf_text(&m->decoded);
         f.len = m->decoded.len;
     }
