@@ -5,7 +5,6 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <time.h>
 
 #include "base/crypto/base64.h"
@@ -79,30 +78,21 @@ static int check_virtual_host(const struct s3_config *c, struct err *err)
     return err_hint(err, "Use --addressing path.");
 }
 
-/* Cloudflare R2 requires all parts of an upload but the last to have the same size. */
-static bool needs_equal_parts(const char *endpoint)
-{
-    static const char suffix[] = ".r2.cloudflarestorage.com";
-    const char *host = authority_of(endpoint);
-    size_t len = strcspn(host, ":/"), suffix_len = sizeof suffix - 1;
-    return len > suffix_len && strncasecmp(host + len - suffix_len, suffix, suffix_len) == 0;
-}
-
 int s3_open(const struct s3_config *config, struct s3 **out, struct err *err)
 {
     struct s3_config c = *config;
     c.endpoint = choose(choose(c.endpoint, "AWS_ENDPOINT_URL_S3"), "AWS_ENDPOINT_URL");
     c.region = choose(choose(c.region, "AWS_REGION"), "AWS_DEFAULT_REGION");
     c.region = c.region ? c.region : "us-east-1";
-    if (!c.endpoint || strpbrk(c.endpoint, "?#@") ||
-        (strncmp(c.endpoint, "http://", 7) != 0 && strncmp(c.endpoint, "https://", 8) != 0)) {
+    if (!s3_url_is_endpoint(c.endpoint)) {
         err_set(err, ERR_INVALID_PARAMETER_VALUE, "the object store's endpoint is %s",
                 c.endpoint ? "not of the form http(s)://HOST[:PORT]" : "not specified");
         return err_hint(err, "Specify it with --endpoint or AWS_ENDPOINT_URL.");
     }
     if (c.is_virtual_host && check_virtual_host(&c, err))
         return err->code;
-    if (!c.part_bytes && needs_equal_parts(c.endpoint))
+    /* Cloudflare R2 requires all parts of an upload but the last to have the same size. */
+    if (!c.part_bytes && s3_url_has_domain(c.endpoint, ".r2.cloudflarestorage.com"))
         c.part_bytes = EQUAL_PART_BYTES;
     struct s3 *s3 = mem_zalloc(1, sizeof *s3);
     s3->config = c;

@@ -118,19 +118,12 @@ static struct buf_reader read_answer(const struct exchange *x)
 
 /* ---- web identity ---- */
 
-static bool has_domain(const char *url, const char *domain)
-{
-    const char *host = strstr(url, "://") + strlen("://");
-    size_t len = strcspn(host, ":/"), domain_len = strlen(domain);
-    return len > domain_len && strncasecmp(host + len - domain_len, domain, domain_len) == 0;
-}
-
 int s3_issuer_find_sts(const struct s3_web_identity *identity, struct buf *url, struct err *err)
 {
     static const char *const domains[] = {".amazonaws.com", ".amazonaws.com.cn"};
     const char *given = s3_issuer_variable("AWS_ENDPOINT_URL_STS"), *region = identity->region;
     for (size_t i = 0; !given && i < sizeof domains / sizeof *domains; i++) {
-        if (!has_domain(identity->store_endpoint, domains[i]))
+        if (!s3_url_has_domain(identity->store_endpoint, domains[i]))
             continue;
         if (region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")])
             return err_set(err, ERR_REFUSED, "\"%s\" is not the name of a region", region);
@@ -138,8 +131,7 @@ int s3_issuer_find_sts(const struct s3_web_identity *identity, struct buf *url, 
         return 0;
     }
     given = given ? given : s3_issuer_variable("AWS_ENDPOINT_URL");
-    if (!given || strpbrk(given, "?#@") ||
-        (strncmp(given, "http://", 7) != 0 && strncmp(given, "https://", 8) != 0)) {
+    if (!s3_url_is_endpoint(given)) {
         err_set(err, ERR_REFUSED, "the endpoint of STS, which a web identity needs, is %s",
                 given ? "not of the form http(s)://HOST[:PORT]" : "not specified");
         return err_hint(err, "Specify it with AWS_ENDPOINT_URL_STS.");

@@ -4,9 +4,23 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/json/json.h"
 #include "base/json/json_split.h"
+
+bool s3_url_has_domain(const char *url, const char *domain)
+{
+    const char *host = strstr(url, "://") + strlen("://");
+    size_t len = strcspn(host, ":/"), domain_len = strlen(domain);
+    return len > domain_len && strncasecmp(host + len - domain_len, domain, domain_len) == 0;
+}
+
+bool s3_url_is_endpoint(const char *url)
+{
+    return url && !strpbrk(url, "?#@") &&
+           (strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0);
+}
 
 void s3_put_escaped(struct buf *out, const char *text, bool is_path)
 {

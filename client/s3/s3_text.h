@@ -17,6 +17,10 @@ struct s3_credentials {
     time_t expires_at_s;                        /* It is 0 if the credentials have no known end. */
 };
 
+/* Returns true for an HTTP or HTTPS URL without a login, a query and a fragment. Accepts NULL. */
+bool s3_url_is_endpoint(const char *url);
+/* Returns true if the host of an endpoint ends with `domain`, which begins with a dot. */
+bool s3_url_has_domain(const char *url, const char *domain);
 /* Appends `text` percent-encoded as SigV4 requires. If `is_path` is true, slashes are not encoded.
  */
 void s3_put_escaped(struct buf *out, const char *text, bool is_path);
