@@ -704,7 +704,6 @@ static int run_stored(struct task *task, struct session *s, struct portal *p,
     if (rc)
         return rc;
     p->position += n;
-    p->sent_any |= n > 0;
     target->done = !p->exec && (!rows_max || n < rows_max);
     return 0;
 }
@@ -778,7 +777,6 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
         p->position += batch_count(batch);
         rc = deliver(task, s, p, target, batch, err);
         batch_destroy(batch);
-        p->sent_any = true;
         if (!rc)
             rc = check_memory(p, err);
         if (rc)

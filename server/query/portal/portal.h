@@ -38,7 +38,7 @@ struct portal {
     struct result_shape shape; /* with the client's formats */
     bool bound;                /* by a Bind message, which gave the formats; else the plan does */
     uint8_t state;
-    bool is_cursor, scroll, no_scroll, hold, binary, sent_any;
+    bool is_cursor, scroll, no_scroll, hold, binary;
     bool timing;         /* EXPLAIN ANALYZE */
     uint64_t explain_ns; /* The execution time that auto_explain.h has measured. */
     bool pinned;         /* its statement runs: the end of its transaction does not drop it */
