@@ -248,9 +248,9 @@ list_simulations() {
     simulation cluster_lists cluster --seeds 1..4 --lists
     simulation cluster_rewrites cluster --seeds 1..2 --changes retype,primary,foreign,tablets --backup \
         --optimizations online_rewrite_bytes=eager
-    simulation cluster_jobs cluster --seeds 60..62 --optimizations eager,session_handoff=normal \
+    simulation cluster_jobs cluster --seeds 60..62 --optimizations eager \
         --changes concurrently,primary,tablets,retype,column,truncate,foreign
-    simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager,session_handoff=normal
+    simulation cluster_lists_eager cluster --seeds 5..7 --lists --optimizations eager
     simulation cluster_recovery cluster --seeds 1..12 --recovery
     simulation cluster_failovers cluster --seeds 1..2 --failovers
     simulation cluster_handovers cluster --seeds 3..4 --failovers \
@@ -265,15 +265,15 @@ list_simulations() {
     simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \
         --optimizations sparse_heartbeat_nodes=eager
     simulation cluster_policies cluster --seeds 1..2 --policies --ms 8000
-    simulation cluster_queries cluster --seeds 1..2 --queries --lanes --optimizations eager,session_handoff=normal
+    simulation cluster_queries cluster --seeds 1..2 --queries --lanes --optimizations eager
     simulation cluster_commit_costs cluster --seeds 1..1 --commit-costs
     simulation cluster_load cluster --seeds 1..1 --load
     simulation cluster_forwarding cluster --seeds 1..3 --forwarding
     simulation cluster_forwarding_calm cluster --seeds 1..2 --forwarding --calm
-    simulation cluster_handoff cluster --seeds 1..3 --handoff
-    simulation cluster_handoff_calm cluster --seeds 1..1 --handoff --calm
+    simulation cluster_distant cluster --seeds 1..3 --distant
+    simulation cluster_distant_calm cluster --seeds 1..1 --distant --calm
     simulation cluster_targets cluster --seeds 1..1 --targets
-    simulation cluster_handoff_lists cluster --seeds 1..1 --lists --optimizations session_handoff=eager
+    simulation cluster_distant_lists cluster --seeds 1..1 --lists --optimizations handoff_round_trip_us=0
     simulation cluster_sequence cluster --seeds 1..4 --sequence
     simulation cluster_sequence_calm cluster --seeds 1..2 --sequence --calm --members --ms 2000
     simulation cluster_lanes cluster --seeds 1..2 --lanes --twice --ms 500

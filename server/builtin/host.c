@@ -308,16 +308,16 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         answer_int(a, s->pid);
         return 0;
     case HOST_PG_POSTMASTER_START_TIME:
-        answer_int(a, (int64_t)(session_origin_node(s).boot_us - SQL_EPOCH_US));
+        answer_int(a, (int64_t)(s->node->boot_us - SQL_EPOCH_US));
         return 0;
     case HOST_PG_CONF_LOAD_TIME:
-        answer_int(a, (int64_t)(session_origin_node(s).loaded_us - SQL_EPOCH_US));
+        answer_int(a, (int64_t)(atomic_load(&s->node->loaded_us) - SQL_EPOCH_US));
         return 0;
     case HOST_PG_CONTROL_SYSTEM:
         answer_control_system(a, s->node);
         return 0;
     case HOST_PG_RELOAD_CONF:
-        host_ask_reload(s);
+        atomic_store(&s->node->reload_asked, true);
         answer_bool(a, true);
         return 0;
     case HOST_PG_IS_IN_RECOVERY:
@@ -331,11 +331,11 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         return 0;
     case HOST_INET_SERVER_PORT:
     case HOST_INET_CLIENT_PORT:
-        answer_port(a, host_address(s, func == HOST_INET_SERVER_PORT));
+        answer_port(a, func == HOST_INET_SERVER_PORT ? s->node->sql_address : s->client_address);
         return 0;
     case HOST_INET_SERVER_ADDR:
     case HOST_INET_CLIENT_ADDR:
-        answer_address(a, host_address(s, func == HOST_INET_SERVER_ADDR));
+        answer_address(a, func == HOST_INET_SERVER_ADDR ? s->node->sql_address : s->client_address);
         return 0;
     case HOST_PG_MY_TEMP_SCHEMA:
         answer_int(a, a->view->temp_oid);
@@ -412,8 +412,6 @@ static void answer_cancel(struct task *task, struct host_answer *a, bool termina
     int32_t pid = a->args[0].u.i32;
     struct activity_end end = {.pid = pid > 0 ? (uint32_t)pid : 0, .terminate = terminate};
     char word[8];
-    if (end.pid == s->pid && session_handoff(s)) /* It must act before the statement ends. */
-        end.pid = session_handoff(s)->own_pid;
     end.is_conflict = terminate && sql_node_is_in_recovery(s->node) &&
                       session_settings_plain(s->settings, TOOL_SESSION_RECOVERY, word, sizeof word);
     session_bar_retries(s);
@@ -490,9 +488,7 @@ static int dump_call(struct task *task, struct host_answer *a, enum host_func fu
     if (func == HOST_PG_LOGICAL_EMIT_MESSAGE_TEXT || func == HOST_PG_LOGICAL_EMIT_MESSAGE_BYTEA)
         return host_publication_emit_message(task, a, err);
     if (func >= HOST_SLOT_DROP && func <= HOST_SLOT_RESET_STATISTICS)
-        return session_announce_effect(task_running(), a->host->session, err)
-                   ? err->code
-                   : a->host->session->node->replication->call(a, func, err);
+        return a->host->session->node->replication->call(a, func, err);
     if (func >= HOST_PG_CURRENT_WAL_LSN && func <= HOST_PG_CURRENT_WAL_FLUSH_LSN)
         return host_server_call(a, func, err);
     if (func == HOST_PG_GET_SEQUENCE_DATA)
@@ -564,8 +560,7 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_LO_CREAT ... HOST_LO_PUT:
         return s->above->large_call(task, s, h->read, func, args, arena, out, err);
     case HOST_JOB_RESULT ... HOST_JOB_END:
-        rc = session_announce_effect(task_running(), s, err);
-        return rc ? rc : job_sql_call(task, s, func, args, arena, out, err);
+        return job_sql_call(task, s, func, args, arena, out, err);
     case HOST_PG_EXTENSION_CONFIG_DUMP ... HOST_UNINSTALL_EXTENSION:
         answer_text(&a, ""); /* void */
         return s->above->extension_call(task, s, func, args, err);

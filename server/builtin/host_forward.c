@@ -10,13 +10,24 @@ static bool is_cached_sequence(const struct host_answer *a)
     return obj && obj->relation && obj->relation->sequence && obj->relation->sequence->cache > 1;
 }
 
+/* A statement that returns to its origin after nextval leaves a gap in the sequence. Only the round
+ * trips to a distant leader are worth that risk. */
+static bool may_draw_value(const struct session *s)
+{
+    if (s->forward->is_plain_insert)
+        return true;
+
+    session_forward_only_if_distant(s);
+    return !session_is_proxy(s) || s->forward->is_distant;
+}
+
 /* A function that is not listed runs at the origin, which is always correct. */
 static bool works_in_proxy(const struct host_answer *a, enum host_func func)
 {
     const struct session *s = a->host->session;
     switch (func) {
-    case HOST_NEXTVAL: /* A statement that returns to its origin later would skip the value. */
-        return s->forward->is_plain_insert && !session_must_return(s) && !is_cached_sequence(a);
+    case HOST_NEXTVAL:
+        return may_draw_value(s) && !session_must_return(s) && !is_cached_sequence(a);
     case HOST_CURRVAL:
     case HOST_LASTVAL:
     case HOST_CURRENT_DATABASE:
@@ -35,6 +46,8 @@ static bool works_in_proxy(const struct host_answer *a, enum host_func func)
     case HOST_PG_GET_SERIAL_SEQUENCE:
     case HOST_FORMAT_TYPE:
     case HOST_SEARCH_STEPS:
+    case HOST_UUIDV7:
+    case HOST_UUIDV7_SHIFTED:
         return true;
     default:
         return false;
@@ -45,21 +58,6 @@ int host_check_forwarding(const struct host_answer *a, enum host_func func, stru
 {
     const struct session *s = a->host->session;
     return s->forward && !works_in_proxy(a, func) ? session_require_origin(s, err) : 0;
-}
-
-void host_ask_reload(const struct session *s)
-{
-    if (session_handoff(s))
-        session_handoff(s)->asks_reload = true;
-    else
-        atomic_store(&s->node->reload_asked, true);
-}
-
-const char *host_address(const struct session *s, bool of_server)
-{
-    if (!of_server)
-        return s->client_address;
-    return session_handoff(s) ? session_handoff(s)->node.sql_address : s->node->sql_address;
 }
 
 int64_t *host_uuid_ticks(struct session *s)

@@ -8,9 +8,5 @@
 /* Calls session_require_origin unless the function gives the same result in a proxy session. */
 int host_check_forwarding(const struct host_answer *a, enum host_func func,
                           struct err *err) MUST_CHECK;
-/* Returns the address of the session's client, or of the node to which it is connected. */
-const char *host_address(const struct session *s, bool of_server);
-/* Makes the node to which the session's client is connected read its settings file again. */
-void host_ask_reload(const struct session *s);
 
 #endif

@@ -8,7 +8,6 @@
 #include "planner/catalog/publication/publication.h"
 #include "server/catalog/session_catalog.h"
 #include "server/session/replication_hooks.h"
-#include "server/session/session_forward.h"
 #include "server/session/session_retry.h"
 #include "server/session/session_standby.h"
 #include "server/session/session_txid.h"
@@ -131,8 +130,6 @@ static int commit_message(struct task *task, struct host_answer *a, hlc_time *co
                           struct err *err)
 {
     struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
-    if (session_announce_effect(task, a->host->session, err))
-        return err->code;
     session_bar_retries(a->host->session);
     struct kv_txn *txn = kv_txn_begin(a->host->session->node->kv, &options);
     if (!append_message(task, a, txn, err))

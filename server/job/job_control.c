@@ -2,7 +2,6 @@
 #include "base/runtime/wait_event.h"
 #include "base/utf8.h"
 #include "server/job/job_int.h"
-#include "server/session/session_forward.h"
 #include "storage/tablet/store.h"
 
 enum { POLL_MS_MAX = 200, CANCEL_MS_MAX = 10000, NOTICE_MS = 2000 };
@@ -140,7 +139,7 @@ int job_submit(struct task *task, struct session *s, const struct job_spec *spec
                struct err *err)
 {
     struct creation c = {s, spec};
-    if (session_announce_effect(task, s, err) || create_beside(task, &c, err))
+    if (create_beside(task, &c, err))
         return err->code;
     if (!job_kind_is_external(spec->kind))
         job_node_start(s->node, c.id);
@@ -335,7 +334,7 @@ static int stop_waiting(struct task *task, struct session *s, struct job_record 
     struct job_ending ending = {JOB_CANCELED, *err};
     unsigned long long id = record->id;
     struct err failure;
-    if (!session_loses_node(s) && task_check(task, &failure)) {
+    if (!s->node->stopping && task_check(task, &failure)) {
         task_cancel_clear(task);
         task_deadline_set(task, env_mono_ns(task->env) + CANCEL_MS_MAX * JOB_MS, ERR_QUERY_CANCELED,
                           "canceling the job took too long");

@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "server/job/job_int.h"
 #include "server/session/audit.h"
-#include "server/session/session_forward.h"
 
 enum {
     REPORT_MS_MIN = 100,
@@ -157,7 +156,7 @@ static void run_once(struct job_runner *r)
         r->ending->state = JOB_SUCCEEDED;
         return;
     }
-    if (session_loses_node(r->job.s))
+    if (node->stopping)
         return;
     /* Another node that is stopping sends admin_shutdown too. */
     bool is_remote_stop =
@@ -168,7 +167,7 @@ static void run_once(struct job_runner *r)
         log_event(node->log, LOG_INFO, "job_delayed", LOG_U64("id", r->job.id), LOG_ERR(&err));
         rc = task_sleep(r->task, (r->futile_count + 1) * JOB_MS * RETRY_MS, &err);
     }
-    if (rc && !session_loses_node(r->job.s))
+    if (rc && !node->stopping)
         *r->ending = job_ending_of(&err);
 }
 
@@ -258,7 +257,7 @@ static int drive(struct job_runner *r, struct job_record *committed, struct err 
             return err->code;
         if (r->record.state == JOB_RUNNING && r->ending->state == JOB_RUNNING)
             run_once(r);
-        if (session_loses_node(r->job.s) && r->ending->state == JOB_RUNNING)
+        if (node->stopping && r->ending->state == JOB_RUNNING)
             return fail_stopping(err);
         if (r->ending->state != JOB_RUNNING) {
             bool has_client = r->job.epoch == JOB_FIRST_EPOCH;
@@ -331,7 +330,7 @@ static int drive_in_transaction(struct job_runner *r, struct err *err)
             *err = r->ending->error;
             return err->code;
         }
-        if (session_loses_node(r->job.s))
+        if (node->stopping)
             return fail_stopping(err);
         if (job_store_read_record(r->task, node, r->job.id, &r->record, err))
             return err->code;

@@ -67,7 +67,7 @@ static void add_tablet(void *set, const struct kv_tablet_size *size)
 static void add_session(struct record_set *set, const struct session *s)
 {
     const struct session_progress *progress = &s->monitor.progress;
-    if (session_is_vacant(s))
+    if (session_is_proxy(s) && s->activity != SESSION_ACTIVE)
         return;
     struct record_key key = {RECORD_SESSION, .db_oid = s->db_oid, .role_oid = s->session_role_oid,
                              .id = s->pid};
@@ -126,7 +126,7 @@ static void add_tenants(struct record_set *set, struct core *core)
         if (!s->share || !s->share->tenant)
             continue;
         double *values = get_tenant_values(set, s->share->tenant);
-        values[TENANT_SESSION_COUNT] += !session_has_origin(s);
+        values[TENANT_SESSION_COUNT] += !session_is_proxy(s);
         values[TENANT_WAITING_COUNT] += admit_waits_for(&s->ticket) != ADMIT_WAIT_NONE;
     }
 }

@@ -8,7 +8,6 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "server/catalog/node_catalog.h"
-#include "server/session/session_forward.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"
@@ -185,16 +184,10 @@ void counters_add_searches(void *session, uint32_t table_oid, uint64_t storage, 
     values[RELATION_ROWS_READ] += rows;
 }
 
-/* The proxies of single statements and the node's own sessions have no client address. */
-static bool serves_client(const struct session *s)
-{
-    return s->started && *s->client_address;
-}
-
-/* A session that was handed off is counted at its origin. */
+/* Proxies and the node's own sessions have no client address. */
 static bool is_client(const struct session *s)
 {
-    return serves_client(s) && !session_handoff(s);
+    return s->started && *s->client_address;
 }
 
 static double measure_session_ms(const struct session *s, const double *database)
@@ -225,7 +218,7 @@ void counters_end_session(struct session *s)
 
 void counters_end_transaction(struct session *s, bool is_committed)
 {
-    if (s->txn.settings && s->settings->s.track_counts && serves_client(s))
+    if (s->txn.settings && s->settings->s.track_counts && is_client(s))
         counters_get_database(s)->values[is_committed ? DATABASE_COMMITS : DATABASE_ROLLBACKS]++;
     s->monitor.idle_since_ns = 0;
     s->monitor.schema_notes = NULL;

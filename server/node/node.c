@@ -317,7 +317,6 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     node->ddl_ready = !rc;
     serve_monitoring(&node->sql);
     forward_serve(&node->sql);
-    pgwire_serve_handoffs(&node->sql);
     role_call_serve(&node->sql);
     first_start_serve(node);
     session_txids_open(&node->sql);

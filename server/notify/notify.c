@@ -112,11 +112,6 @@ int notify_send(struct session *s, const char *channel, const char *payload, str
     return rc;
 }
 
-bool notify_is_listening(const struct session *s)
-{
-    return s->notify && s->notify->subscriber;
-}
-
 const char *notify_next_channel(const struct session *s, size_t *at)
 {
     const struct subscriber *l = s->notify ? s->notify->subscriber : NULL;

@@ -43,8 +43,6 @@ int notify_listen(struct task *task, struct session *s, const char *channel,
 void notify_unlisten(struct session *s, const char *channel); /* A NULL channel means UNLISTEN *. */
 int notify_send(struct session *s, const char *channel, const char *payload,
                 struct err *err) MUST_CHECK;
-/* Returns true if the session listens on a channel, or will once its transaction has committed. */
-bool notify_is_listening(const struct session *s);
 /* Iterates over the channels that the session listens on, in the order in which it subscribed. *at
  * must start at 0. Returns NULL at the end. */
 const char *notify_next_channel(const struct session *s, size_t *at);

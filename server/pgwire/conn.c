@@ -34,7 +34,7 @@ static struct pg_conn *find_conn(const struct session *s)
 uint64_t pgwire_buffered_bytes(const struct session *s)
 {
     const struct pg_conn *c = find_conn(s);
-    return c ? c->budgeted_bytes + (c->sock ? sock_queued_bytes(c->sock) : 0) : 0;
+    return c ? c->budgeted_bytes + sock_queued_bytes(c->sock) : 0;
 }
 
 void pgwire_end_for_memory(struct session *s, const char *message)
@@ -43,24 +43,13 @@ void pgwire_end_for_memory(struct session *s, const char *message)
     if (!c)
         return;
     err_set(&c->end_error, ERR_OUT_OF_MEMORY, "%s", message);
-    if (c->is_writing && c->sock)
+    if (c->is_writing)
         sock_shutdown(c->sock);
     if (c->task)
         task_cancel(c->task, ERR_OUT_OF_MEMORY, message);
 }
 
 /* ---- bytes ---- */
-
-void conn_drop_output(struct pg_conn *c)
-{
-    c->flushed += c->out.len;
-    c->out_sent = c->notice_end = 0;
-    core_timer_stop(c->core, &c->notice_timer);
-    buf_reset(&c->out);
-    if (c->out.cap > 4 * FLUSH_BYTES)
-        buf_done(&c->out);
-    conn_track_buffers(c);
-}
 
 int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
 {
@@ -70,8 +59,6 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
     if (!unsent)
         return 0;
     conn_track_buffers(c);
-    if (c->proxy)
-        return handoff_proxy_flush(task, c->proxy, err);
     c->is_writing = true;
     uint8_t outer = wait_event_begin(task, WAIT_EVENT_CLIENT_WRITE);
     int rc = sock_write(task, c->sock, c->out.data + c->out_sent, unsent, err);
@@ -81,7 +68,13 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
     /* A wait that was cancelled has sent nothing: answers of earlier statements are still here. */
     if (rc && !c->broken)
         return rc;
-    conn_drop_output(c);
+    c->flushed += c->out.len;
+    c->out_sent = c->notice_end = 0;
+    core_timer_stop(c->core, &c->notice_timer);
+    buf_reset(&c->out);
+    if (c->out.cap > 4 * FLUSH_BYTES)
+        buf_done(&c->out);
+    conn_track_buffers(c);
     return rc;
 }
 
@@ -89,11 +82,6 @@ void conn_send_early(struct pg_conn *c, size_t end)
 {
     if (c->broken || c->is_writing || end <= c->out_sent)
         return;
-    if (!c->sock) {
-        if (c->proxy)
-            handoff_proxy_send_early(c->proxy, end);
-        return;
-    }
     struct file_iov iov = {c->out.data + c->out_sent, end - c->out_sent};
     struct err err;
     c->broken = sock_queue(c->sock, &iov, 1, &err) != 0;
@@ -152,9 +140,7 @@ int conn_need(struct task *task, struct pg_conn *c, size_t n, bool *got, struct 
         size_t least = c->phase == CONN_STARTUP ? 0 : READ_BYTES;
         make_room(task, c, missing < least ? least : missing < 1024 * 1024 ? missing : 1024 * 1024);
         uint8_t outer = wait_event_begin(task, WAIT_EVENT_CLIENT_READ);
-        size_t room = c->in_cap - c->in_len;
-        rc = c->proxy ? handoff_proxy_read(task, c->proxy, c->in + c->in_len, room, &here, err)
-                      : sock_read(task, c->sock, c->in + c->in_len, room, &here, err);
+        rc = sock_read(task, c->sock, c->in + c->in_len, c->in_cap - c->in_len, &here, err);
         wait_event_end(task, outer);
         if (rc)
             return rc;
@@ -230,11 +216,10 @@ int conn_read_message(struct task *task, struct pg_conn *c, char *type, struct b
 
 /* ---- life ---- */
 
-void conn_close(struct task *task, struct pg_conn *c)
+static void close_conn(struct task *task, struct pg_conn *c)
 {
     task_deadline_set(task, TASK_FOREVER, ERR_QUERY_CANCELED, "");
     task_cancel_clear(task);
-    handoff_origin_close(task, c);
     core_timer_stop(c->core, &c->idle_timer);
     if (c->session) {
         struct session *s = c->session;
@@ -246,8 +231,7 @@ void conn_close(struct task *task, struct pg_conn *c)
     }
     core_timer_stop(c->core, &c->notice_timer);
     conn_send_early(c, c->out.len);
-    if (c->sock)
-        sock_close(c->sock);
+    sock_close(c->sock);
     buf_done(&c->out);
     buf_done(&c->sent_description);
     free(c->in);
@@ -282,14 +266,8 @@ static int handle_messages(struct task *task, struct pg_conn *c, bool *over, str
             return rc;
         }
         task->round_trips = 0;
-        if (c->proxy || !handoff_origin_relay(task, c, type, &body))
-            rc = message_handle(task, c, type, &body, over, err);
-        if (c->proxy)
-            handoff_proxy_count(c->proxy, task->round_trips);
-        else
-            metric_add(c->core->metrics, METRIC_sql_round_trips, task->round_trips);
-        if (c->choice.key)
-            handoff_origin_observe(task, c, type);
+        rc = message_handle(task, c, type, &body, over, err);
+        metric_add(c->core->metrics, METRIC_sql_round_trips, task->round_trips);
         let_message_go(c);
         conn_track_buffers(c);
         if (c->charged_bytes) {
@@ -310,19 +288,9 @@ static void wake_conn(struct sock *sock, void *arg)
                                     c->session ? c->session->share->tag : (struct task_tag){0});
 }
 
-void conn_interrupt(struct pg_conn *c)
-{
-    if (c->task)
-        task_cancel(c->task, ERR_ADMIN_SHUTDOWN, "the connection is ending");
-    else
-        core_timer_start(c->core, &c->idle_timer, 0);
-}
-
 void conn_notified(struct session_client *client)
 {
     struct pg_conn *c = container_of(client, struct pg_conn, client);
-    if (c->proxy)
-        handoff_proxy_wake(c->proxy);
     if (c->task || c->ending || !notify_is_waiting(c->session))
         return;
     c->notified = true;
@@ -393,15 +361,13 @@ static void join_strangers(struct pg_conn *c)
 
 /* ---- between messages ---- */
 
-int64_t conn_idle_timeout_ms(const struct pg_conn *c)
+static void idle_too_long(struct core *core, struct core_timer *timer)
 {
-    const struct settings *set = &c->session->settings->s;
-    return session_status(c->session) == 'I' ? set->idle_session_timeout
-                                             : set->idle_in_transaction_session_timeout;
-}
-
-void conn_end_for_idleness(struct pg_conn *c)
-{
+    struct pg_conn *c = container_of(timer, struct pg_conn, idle_timer);
+    if (c->is_stranger)
+        drop_stranger(c);
+    if (c->task || !c->session)
+        return;
     if (c->ending)
         ; /* ended by an administrator */
     else if (session_status(c->session) != 'I')
@@ -411,16 +377,6 @@ void conn_end_for_idleness(struct pg_conn *c)
         err_set(&c->end_error, ERR_IDLE_SESSION_TIMEOUT,
                 "terminating connection due to idle-session timeout");
     c->ending = true;
-}
-
-static void idle_too_long(struct core *core, struct core_timer *timer)
-{
-    struct pg_conn *c = container_of(timer, struct pg_conn, idle_timer);
-    if (c->is_stranger)
-        drop_stranger(c);
-    if (c->task || !c->session)
-        return;
-    conn_end_for_idleness(c);
     sock_on_readable(c->sock, NULL, NULL);
     wake_conn(c->sock, c);
 }
@@ -452,8 +408,10 @@ static void go_idle(struct pg_conn *c)
     if (is_short && !c->out.len)
         buf_done(&c->out);
     conn_track_buffers(c);
+    const struct settings *set = &c->session->settings->s;
     keep_alive(c);
-    int64_t ms = handoff_is_away(c) ? 0 : conn_idle_timeout_ms(c);
+    int64_t ms = session_status(c->session) == 'I' ? set->idle_session_timeout
+                                                   : set->idle_in_transaction_session_timeout;
     if (ms > 0 && !c->notified)
         c->idle_since = env_mono_ns(c->node->env);
     c->notified = false;
@@ -472,12 +430,6 @@ static int read_more(struct task *task, struct pg_conn *c, bool *over, struct er
     int rc = conn_need(task, c, 1, &got, err);
     *over = !got;
     return rc;
-}
-
-int conn_serve_input(struct task *task, struct pg_conn *c, bool *over, struct err *err)
-{
-    int rc = read_more(task, c, over, err);
-    return rc || *over ? rc : handle_messages(task, c, over, err);
 }
 
 static void end_for_stop(struct pg_conn *c)
@@ -516,15 +468,15 @@ static void run_conn(struct task *task, void *arg)
         go_idle(c);
         return;
     }
-    handoff_origin_close(task, c);
     if (rc)
         fatal(c, &err);
     else if (c->ending && !over)
         fatal(c, &c->end_error);
-    conn_close(task, c);
+    close_conn(task, c);
 }
 
-struct pg_conn *conn_create(struct core *core, struct sql_node *node, struct sock *take_sock)
+void pgwire_accept(struct core *core, struct sql_node *node, const struct proxy_list *proxies,
+                   struct sock *take_sock)
 {
     struct pg_conn *c = mem_budget_zalloc(BUDGET_CONNECTIONS, 1, sizeof *c);
     c->client.ops = &conn_client_ops;
@@ -536,13 +488,6 @@ struct pg_conn *conn_create(struct core *core, struct sql_node *node, struct soc
     struct sql_core *sc = sql_core_of(core);
     sc->n_connections++;
     list_push_back(&sc->connections, &c->link);
-    return c;
-}
-
-void pgwire_accept(struct core *core, struct sql_node *node, const struct proxy_list *proxies,
-                   struct sock *take_sock)
-{
-    struct pg_conn *c = conn_create(core, node, take_sock);
     c->proxies = proxy_list_has_peer(proxies, c->sock) ? proxies : NULL;
     join_strangers(c);
     sock_on_readable(c->sock, wake_conn, c);
@@ -557,14 +502,11 @@ bool pgwire_stop_core(struct core *core)
     list_each_safe(struct pg_conn, c, &sc->connections, link)
     {
         mono_ns now = env_mono_ns(c->node->env);
-        bool is_at_work = c->phase == CONN_READY && !session_is_vacant(c->session) &&
-                          (c->task || session_status(c->session) != 'I');
+        bool is_at_work = c->phase == CONN_READY && (c->task || session_status(c->session) != 'I');
         c->stop_by = c->stop_by ? c->stop_by : now + STOP_GRACE_NS;
         if (c->ending || (is_at_work && now < c->stop_by))
             continue;
         end_for_stop(c);
-        if (c->proxy)
-            handoff_proxy_wake(c->proxy);
         if (c->task && c->phase == CONN_STARTUP) {
             drop_stranger(c);
         } else if (c->task) {

@@ -78,9 +78,7 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
     }
     if (is_error) {
         metric_add(c->core->metrics, METRIC_sql_errors, 1);
-        statement_log_error(c->node, c->session,
-                            c->sock ? sock_peer(c->sock) : c->session->client_address, e,
-                            severity[0] == 'F');
+        statement_log_error(c->node, c->session, sock_peer(c->sock), e, severity[0] == 'F');
     }
     size_t at = message_begin(c, is_error ? 'E' : 'N');
     char number[16];
@@ -231,8 +229,6 @@ static void client_terminate(struct session_client *client)
     else
         err_set(&c->end_error, ERR_ADMIN_SHUTDOWN,
                 "terminating connection due to administrator command");
-    if (c->proxy)
-        handoff_proxy_wake(c->proxy);
     if (!c->task)
         core_timer_start(c->core, &c->idle_timer, 0);
 }
@@ -613,7 +609,7 @@ static int handle_extended(struct task *task, struct pg_conn *c, char type, stru
  * finish. A connection that is ending sends its output when it closes. */
 static int send_reply(struct task *task, struct pg_conn *c, struct err *err)
 {
-    if (c->ending || c->proxy) /* A proxy's request ends here, and its answer follows. */
+    if (c->ending)
         return 0;
     if (!conn_pending(c) || c->out.len >= FLUSH_BYTES)
         return conn_flush(task, c, err);
@@ -645,8 +641,6 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
         handle_sync(task, c);
         return send_reply(task, c, err);
     case 'H':
-        if (c->proxy && conn_pending(c))
-            conn_send_early(c, c->out.len);
         return conn_flush(task, c, err);
     case 'd':
     case 'c':

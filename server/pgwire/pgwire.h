@@ -33,8 +33,6 @@ struct sock;
 /* Serves the connection; owns the socket. On its core. `proxies` may be NULL. */
 void pgwire_accept(struct core *core, struct sql_node *node, const struct proxy_list *proxies,
                    struct sock *take_sock);
-/* Lets other nodes hand sessions to this one (handoff_int.h). Call it before rpc_listen. */
-void pgwire_serve_handoffs(struct sql_node *node);
 /* Asks every connection of the running core to end; true when none is left. One that is at work
  * has a moment to end its transaction: call again. */
 bool pgwire_stop_core(struct core *core);

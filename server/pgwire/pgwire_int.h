@@ -4,17 +4,14 @@
 
 #include <string.h>
 
-#include "parser/statement_kind.h"
 #include "server/pgwire/pgwire.h"
 #include "server/replication/replication.h"
-#include "server/statement/handoff.h"
 
 enum {
     STARTUP_BYTES_MAX = 10000,
     FLUSH_BYTES = 64 * 1024,
     READ_BYTES = 16 * 1024,
     FIRST_READ_BYTES = 1024,
-    MESSAGE_HEAD_BYTES = 5, /* The type and the length. */
 };
 
 enum conn_phase { CONN_STARTUP, CONN_READY, CONN_CLOSED };
@@ -26,7 +23,7 @@ struct pg_conn {
     struct login_facts *facts; /* NULL: --insecure, or not looked at yet */
     struct sql_node *node;
     struct core *core;
-    struct sock *sock; /* It is NULL in a proxy. */
+    struct sock *sock;
     const struct proxy_list *proxies; /* It is set while a PROXY header is awaited. */
     struct session *session;
     struct task *task; /* NULL: idle */
@@ -60,10 +57,6 @@ struct pg_conn {
     size_t notice_end;           /* The offset in `out` after the last notice. */
     bool is_writing;             /* conn_flush is waiting for the socket. */
     struct buf sent_description; /* The RowDescription of an attempt that was taken back. */
-    /* handoff_int.h */
-    struct handoff_origin *origin; /* It is NULL until the session is first handed off. */
-    struct handoff_proxy *proxy;   /* It is set if this is the proxy of another node's session. */
-    struct handoff_choice choice;  /* Its key is set while a transaction is being measured. */
 };
 
 extern const struct session_client_ops conn_client_ops;
@@ -94,43 +87,6 @@ void conn_notified(struct session_client *client);
 /* True when a whole message is here; *type its kind. */
 bool conn_peek(const struct pg_conn *c, char *type);
 void conn_leave_strangers(struct pg_conn *c);
-/* Empties the output buffer after its contents have been sent. */
-void conn_drop_output(struct pg_conn *c);
-
-/* ---- life (conn.c) ---- */
-struct pg_conn *conn_create(struct core *core, struct sql_node *node, struct sock *take_sock);
-/* Destroys the session and frees the connection. */
-void conn_close(struct task *task, struct pg_conn *c);
-/* Reads once, and handles messages until no input is pending. *over: the client has left. */
-int conn_serve_input(struct task *task, struct pg_conn *c, bool *over, struct err *err) MUST_CHECK;
-/* Makes the fiber of a connection notice that `ending` is set. */
-void conn_interrupt(struct pg_conn *c);
-/* Returns the idle timeout that applies in the session's present state, or 0 if there is none. */
-int64_t conn_idle_timeout_ms(const struct pg_conn *c);
-void conn_end_for_idleness(struct pg_conn *c);
-
-/* ---- handoff_origin.c ---- */
-/* Has the message that was just read, and those that belong to the same request, handled by the
- * session's proxy. Returns false if the caller must handle the message. */
-bool handoff_origin_relay(struct task *task, struct pg_conn *c, char type,
-                          const struct buf_reader *body);
-/* Counts a message that this node has handled while c->choice.key is set. */
-void handoff_origin_observe(struct task *task, struct pg_conn *c, char type);
-bool handoff_is_away(const struct pg_conn *c);
-/* Closes the stream to the proxy, if there is one, which rolls back the proxy's transaction. */
-void handoff_origin_close(struct task *task, struct pg_conn *c);
-
-/* ---- handoff_proxy.c: what a proxy has in place of a socket ---- */
-/* Acts as sock_read. It answers the request first if it has to wait. */
-int handoff_proxy_read(struct task *task, struct handoff_proxy *p, void *out, size_t len,
-                       size_t *got, struct err *err) MUST_CHECK;
-/* Sends the output only if there is much of it, because the rest goes with the answer. */
-int handoff_proxy_flush(struct task *task, struct handoff_proxy *p, struct err *err) MUST_CHECK;
-void handoff_proxy_send_early(struct handoff_proxy *p, size_t end);
-/* Adds to the round trips that the answer reports. */
-void handoff_proxy_count(struct handoff_proxy *p, uint32_t round_trips);
-/* Makes an idle proxy look for notifications, and for a reason to end. */
-void handoff_proxy_wake(struct handoff_proxy *p);
 
 /* ---- startup.c ---- */
 /* One packet before the session, with all that it leads to. *over: nothing more is to be said. */

@@ -13,9 +13,7 @@
 #include "server/lock/object_lock.h"
 #include "server/sequence/sequence_delegate.h"
 #include "server/sequence/sequence_lease.h"
-#include "server/session/session_forward.h"
 #include "server/session/session_retry.h"
-#include "storage/tablet/store.h"
 
 /* ---- what a session remembers ---- */
 
@@ -33,7 +31,6 @@ struct seq_memory {
     bool is_cached;
     hlc_time cached_version;
     uint64_t cached_catalog_read;
-    hlc_time cached_at; /* The node's clock before the values were drawn. */
     uint64_t statement_us; /* of the client's statement that drew last, */
     uint32_t n_draws;      /* and how often it has */
     uint64_t adopted_us;   /* The last statement that took `last` from a worker. */
@@ -409,7 +406,6 @@ static int draw(struct task *task, struct session *s, const struct catalog_view 
         m->is_cached = may_cache;
         m->cached_version = now->version;
         m->cached_catalog_read = catalog_read;
-        m->cached_at = may_cache ? hlc_now(store_hlc(s->node->store)) : 0;
         rc = draw_from(task, s, view, now, changer, n, m, err);
     }
     cat_object_unref(now);
@@ -490,43 +486,6 @@ void sequence_currvals_take(struct session *s, struct buf_reader *in)
         ((struct session_sequences *)s->sequences)->last_oid = last_oid;
 }
 
-void sequence_session_put(struct session *s, bool gives_cache, struct buf *out)
-{
-    uint64_t catalog_read = node_catalog_read_at(s->node->catalog);
-    sequence_currvals_put(s, out);
-    for (struct seq_memory *m = s->sequences ? s->sequences->first : NULL; m; m = m->next) {
-        if (!gives_cache || !m->is_cached || !m->n_ahead || m->cached_catalog_read != catalog_read)
-            continue;
-        buf_put_le32(out, m->oid);
-        buf_put_le64(out, (uint64_t)m->ahead);
-        buf_put_le64(out, m->n_ahead);
-        buf_put_le64(out, (uint64_t)m->increment);
-        buf_put_le64(out, m->cached_version);
-        buf_put_le64(out, m->cached_at);
-        m->n_ahead = 0;
-    }
-    buf_put_le32(out, 0);
-}
-
-void sequence_session_take(struct session *s, struct buf_reader *in)
-{
-    uint64_t catalog_read = node_catalog_read_at(s->node->catalog);
-    sequence_discard(s);
-    sequence_currvals_take(s, in);
-    for (uint32_t oid; (oid = buf_take_le32(in));) {
-        struct seq_memory *m = need_memory(s, oid);
-        m->is_cached = true;
-        m->ahead = (int64_t)buf_take_le64(in);
-        m->n_ahead = buf_take_le64(in);
-        m->increment = (int64_t)buf_take_le64(in);
-        m->cached_version = buf_take_le64(in);
-        m->cached_at = buf_take_le64(in);
-        m->cached_catalog_read = catalog_read;
-        if (catalog_read > m->cached_at) /* This node's reload may hide a RESTART. */
-            m->n_ahead = 0;
-    }
-}
-
 void sequence_currvals_adopt(struct session *s, const struct session *worker)
 {
     const struct session_sequences *all = worker->sequences;
@@ -597,8 +556,8 @@ static int set_value(struct task *task, struct sequence_row *row, const struct c
 }
 
 /* Work that has seen the position of a sequence and then sets it cannot be repeated, because it
- * would see the new position. This also holds for the origin of a session that was handed off. */
-static int bar_observers(struct task *task, struct session *s, uint32_t oid, struct err *err)
+ * would see the new position. */
+static void bar_observers(struct session *s, uint32_t oid)
 {
     const struct seq_memory *m = find_memory(s, oid);
     uint64_t seen_at = s->sequences ? s->sequences->peeked_at : 0;
@@ -607,7 +566,6 @@ static int bar_observers(struct task *task, struct session *s, uint32_t oid, str
 
     for (struct retry_point *p = s->retry_point; p; p = p->outer)
         p->is_barred |= p->number <= seen_at;
-    return seen_at ? session_announce_effect(task, s, err) : 0;
 }
 
 int sequence_setval(struct task *task, struct session *s, const struct catalog_view *view,
@@ -630,8 +588,8 @@ int sequence_setval(struct task *task, struct session *s, const struct catalog_v
         return rc;
     end_loan(task, s, find_memory(s, oid));
     init_row(&row, s, now, changer);
-    rc = bar_observers(task, s, oid, err);
-    rc = rc ? rc : set_value(task, &row, now, value, is_called, err);
+    bar_observers(s, oid);
+    rc = set_value(task, &row, now, value, is_called, err);
     cat_object_unref(now);
     struct seq_memory *m = is_called ? need_memory(s, oid) : find_memory(s, oid);
     if (!rc && m) {

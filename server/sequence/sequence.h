@@ -39,10 +39,6 @@ uint64_t sequence_call_count(const struct session *s);
 /* Copy the values of currval and lastval between a session and its proxy (session_forward.h). */
 void sequence_currvals_put(const struct session *s, struct buf *out);
 void sequence_currvals_take(struct session *s, struct buf_reader *in);
-/* The same for a session that is handed off (statement/handoff.h), whose state is replaced. With
- * `gives_cache`, the values that the session has cached go to the reader. */
-void sequence_session_put(struct session *s, bool gives_cache, struct buf *out);
-void sequence_session_take(struct session *s, struct buf_reader *in);
 /* Sets currval and lastval as if the session had made the worker's calls. Among the workers of one
  * statement, the value that is furthest along counts. */
 void sequence_currvals_adopt(struct session *s, const struct session *worker);

@@ -169,8 +169,6 @@ void activity_describe(const struct session *s, struct session_info *out)
 static void describe_session(struct session *s, struct arena *arena, struct session_info *out)
 {
     activity_describe(s, out);
-    if (session_handoff(s)) /* This marks the row for merge_proxies. */
-        out->connected_us = 0;
     if (session_has_txid(s) && !session_is_proxy(s))
         out->xid = (uint32_t)session_txid(s);
     if (s->txn.kv && s->txn.ran_statement && s->txn.isolation != KV_READ_COMMITTED &&
@@ -189,7 +187,7 @@ static void list_core(struct task *task, void *arg)
     struct list_call *call = arg;
     list_each(struct session, s, &core->sessions, link)
     {
-        if (!session_is_vacant(s))
+        if (!session_is_proxy(s) || s->activity == SESSION_ACTIVE)
             describe_session(s, call->arena, add_info(call));
     }
 }
@@ -455,7 +453,7 @@ static int list_others(struct task *task, struct sql_node *node, struct list_cal
 
 static bool is_proxy(const struct session_info *info)
 {
-    return !info->connected_us || strcmp(info->state, SESSION_STATE_PROXY) == 0;
+    return strcmp(info->state, SESSION_STATE_PROXY) == 0;
 }
 
 static int compare_infos(const void *a, const void *b)
@@ -465,7 +463,7 @@ static int compare_infos(const void *a, const void *b)
 }
 
 /* Removes the proxies from a sorted list. A proxy has the process ID of its origin, which shows the
- * proxy's wait and locks as its own. A session that was handed off has all its state there. */
+ * proxy's wait and locks as its own. */
 static void merge_proxies(struct list_call *call)
 {
     uint32_t n = 0;
@@ -473,10 +471,6 @@ static void merge_proxies(struct list_call *call)
         struct session_info *origin = n ? &call->infos[n - 1] : NULL;
         if (!is_proxy(info)) {
             call->infos[n++] = *info;
-        } else if (origin && origin->pid == info->pid && !info->connected_us) {
-            uint64_t connected_us = origin->connected_us;
-            *origin = *info;
-            origin->connected_us = connected_us;
         } else if (origin && origin->pid == info->pid && strcmp(origin->state, "active") == 0) {
             memcpy(origin->wait_type, info->wait_type, sizeof origin->wait_type);
             memcpy(origin->wait_event, info->wait_event, sizeof origin->wait_event);

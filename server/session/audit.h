@@ -1,10 +1,10 @@
 /* audit.h: the audit log, which records logins, statements and denied access as one JSON line per
  * event in the server log.
  *
- * The cluster setting `audit` lists the classes of events to record. The node that runs the
- * client's session writes the line before it answers the client. A line contains names and
- * SQLSTATEs, but never data values. Constants are removed from the statement text
- * (parser/redact.h), and an error's message is included only if it reports denied access.
+ * The cluster setting `audit` lists the classes of events to record. The node that the client is
+ * connected to writes the line before it answers the client. A line contains names and SQLSTATEs,
+ * but never data values. Constants are removed from the statement text (parser/redact.h), and an
+ * error's message is included only if it reports denied access.
  */
 #ifndef CAIRN_SERVER_SESSION_AUDIT_H
 #define CAIRN_SERVER_SESSION_AUDIT_H

@@ -289,7 +289,7 @@ void session_activity_end(struct session *s)
 {
     report_finalization(s);
     transaction_timeout_update(s);
-    uint64_t now_us = session_wall_us(s);
+    uint64_t now_us = env_wall_us(s->node->env);
     session_admission_end(s, now_us - s->statement_us);
     s->deadline = 0;
     if (s->task) {

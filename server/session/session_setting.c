@@ -12,7 +12,7 @@
 #include "base/utf8.h"
 #include "server/session/pg_setting.h"
 #include "server/session/plpgsql_setting.h"
-#include "server/session/session_forward.h"
+#include "server/session/session.h"
 #include "server/session/session_role.h"
 #include "server/session/session_standby.h"
 #include "server/session/setting_restore.h"
@@ -741,7 +741,6 @@ bool session_settings_equal(const struct session_settings *a, const struct sessi
 void session_settings_encode(const struct session_settings *s, struct buf *out)
 {
     buf_put(out, &s->s, sizeof s->s);
-    buf_put(out, s->source, sizeof s->source);
     buf_put_le32(out, s->role_oid);
     buf_put_le32(out, s->session_role_oid);
     buf_put_u8(out, s->env.missing_formats);
@@ -750,7 +749,6 @@ void session_settings_encode(const struct session_settings *s, struct buf *out)
         const struct session_custom *custom = custom_settings_at(s->custom, i);
         buf_put_sized(out, custom->name, strlen(custom->name) + 1);
         buf_put_sized(out, custom->value, strlen(custom->value) + 1);
-        buf_put_u8(out, custom->source);
     }
 }
 
@@ -781,40 +779,29 @@ static bool find_shown_zone(const char *name, struct zone_cache *zones, const st
            strcmp(tz_name(*zone), name) == 0;
 }
 
-struct session_settings *session_settings_decode(struct buf_reader *in, struct zone_cache *zones)
+bool session_settings_adopt(struct session *s, struct buf_reader *in)
 {
-    const uint8_t *values = buf_take(in, sizeof(struct settings) + SETTING_COUNT);
+    const uint8_t *values = buf_take(in, sizeof(struct settings));
     if (!values)
-        return NULL;
+        return false;
     struct session_settings *next = session_settings_create();
     memcpy(&next->s, values, sizeof next->s);
-    memcpy(next->source, values + sizeof next->s, sizeof next->source);
     next->role_oid = buf_take_le32(in);
     next->session_role_oid = buf_take_le32(in);
     next->env.missing_formats = buf_take_u8(in) & LOCALE_USE_ALL;
     for (uint32_t n = buf_take_le32(in); n && !in->bad; n--) {
         const char *name = take_string(in);
         put_custom(next, name, take_string(in));
-        set_source(next, name, buf_take_u8(in));
+        set_source(next, name, SETTING_FROM_SESSION);
     }
     const struct tz *zone = NULL;
-    if (in->bad || !find_shown_zone(next->s.TimeZone, zones, &zone)) {
+    if (in->bad || !find_shown_zone(next->s.TimeZone, session_zones(s), &zone)) {
         session_settings_unref(next);
-        return NULL;
+        return false;
     }
     derive(next, zone);
-    return next;
-}
-
-bool session_settings_adopt(struct session *s, struct buf_reader *in)
-{
-    struct session_settings *next = session_settings_decode(in, session_zones(s));
-    if (!next)
-        return false;
     /* This node's defaults must not replace any value. */
     memset(next->source, SETTING_FROM_SESSION, sizeof next->source);
-    for (uint32_t i = 0; i < next->n_custom; i++)
-        set_custom_source(next, custom_settings_at(next->custom, i), SETTING_FROM_SESSION);
     take_over(&s->settings_session, session_settings_ref(next));
     take_over(&s->settings, next);
     s->type_env = s->settings->env;

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/session/session_forward.h"
+#include "server/session/session.h"
 #include "server/session/session_standby.h"
 #include "server/session/transaction_timeout.h"
 #include "storage/kv_serial.h"
@@ -75,8 +75,6 @@ struct kv_txn *session_kv(struct session *s)
     } else {
         options.isolation = (enum kv_isolation)t->isolation;
         t->kv = kv_txn_begin(s->node->kv, &options);
-        if (session_handoff(s))
-            session_handoff(s)->begin(session_handoff(s), t->kv);
     }
     if (t->isolation == KV_SERIALIZABLE)
         kv_txn_declare(t->kv, session_stays_read_only(s), t->deferrable);
@@ -193,8 +191,6 @@ int txn_check_allowed(const struct session *s, const struct ast_node *node, stru
             kind == AST_TRANS_ROLLBACK_TO || kind == AST_TRANS_PREPARE)
             return 0;
     }
-    if (s->txn.loss == TXN_LOSS_UNREPORTED)
-        return session_report_loss(err);
     return err_set(
         err, ERR_IN_FAILED_SQL_TRANSACTION,
         "current transaction is aborted, commands ignored until end of transaction block");

@@ -173,8 +173,7 @@ void statement_log_error(struct sql_node *node, struct session *s, const char *c
         audit_refusal(s, error);
     if (s && error->code == ERR_SERIALIZATION_FAILURE)
         metric_add(s->core->metrics, METRIC_txn_serialization_failures, 1);
-    /* The error is fatal for a session that was handed off, whose proxy logs the statement. */
-    if (s && rpc_crash_is_cause(error) && !is_fatal)
+    if (s && rpc_crash_is_cause(error))
         log_crashed_statement(s);
     if (s)
         s->has_syntax_error |= error->code == ERR_SYNTAX_ERROR;

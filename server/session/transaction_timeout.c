@@ -27,20 +27,3 @@ void transaction_timeout_update(struct session *s)
     core_timer_start(s->core, &s->transaction_timer,
                      env_mono_ns(s->node->env) + (timeout_ms * 1000000));
 }
-
-uint64_t transaction_timeout_left_ns(const struct session *s)
-{
-    if (!core_timer_is_armed(&s->transaction_timer))
-        return 0;
-    mono_ns now = env_mono_ns(s->node->env);
-    return s->transaction_timer.node.key > now ? s->transaction_timer.node.key - now : 1;
-}
-
-void transaction_timeout_resume(struct session *s, uint64_t left_ns)
-{
-    core_timer_stop(s->core, &s->transaction_timer);
-    if (!left_ns)
-        return;
-    core_timer_init(&s->transaction_timer, end_session);
-    core_timer_start(s->core, &s->transaction_timer, env_mono_ns(s->node->env) + left_ns);
-}

@@ -15,8 +15,5 @@
 /* Starts or stops the session's timer. Call it after a transaction has begun, failed or ended, and
  * after the settings have changed. A timer that is already running keeps its deadline. */
 void transaction_timeout_update(struct session *s);
-/* These two move the timer to another node. A time of 0 means that the timer does not run. */
-uint64_t transaction_timeout_left_ns(const struct session *s);
-void transaction_timeout_resume(struct session *s, uint64_t left_ns);
 
 #endif

@@ -1,11 +1,22 @@
-/* forward.h: runs a statement on the node that leads its data (transactions.md, X1 to X7).
+/* forward.h: runs a statement on the node that leads its data (transactions.md, X1 to X8).
  *
- * A procedure, or a statement with triggers, foreign keys or joins, pays a round trip for each
- * step on a node that does not lead its data. If such a statement is alone in its transaction, the
- * client's session (the origin) sends it to a proxy session at the leader, which runs and commits
- * it. The decision is based on earlier runs of the same text on the origin's core.
+ * A session, and each of its transaction blocks, stays on the node of its client. Storage sends its
+ * reads and locks to the leaders, and restores the locks at a new leader. A block therefore
+ * survives the loss of any other node, but pays a round trip for each step.
  *
- *     forward.c          decides, and learns from each run
+ * There is one exception. If a statement or a query string is a whole transaction, the client's
+ * session (the origin) may send it to a proxy session at the leader, which runs and commits it. The
+ * client gets no output before the outcome is known. If the proxy's node dies, the origin looks the
+ * outcome up in storage (recover_status in forward_channel.c):
+ *
+ *     not committed   The origin runs the statement itself, and the client notices nothing.
+ *     committed       The origin returns the result, which the proxy has sent before its commit.
+ *     otherwise       Without the outcome or the result, the statement fails with 40003.
+ *
+ * A node that stops returns its proxies' statements to their origins. The session always continues.
+ *
+ *     forward.c          which statements a proxy can run
+ *     forward_choice.c   which of them gain, judged from earlier runs of the same text on this core
  *     forward_channel.c  the origin's side of the protocol
  *     forward_proxy.c    the leader's side
  *     forward_wire.c     the messages
@@ -46,17 +57,13 @@ bool forward_try(struct task *task, struct session *s, struct forward_run *run, 
                  struct err *err);
 void forward_end(struct task *task, struct session *s, struct forward_run *run);
 
-/* Commits like txn_commit. Unless `tag` is NULL, the commit is the last step of the request,
- * and only the command tag follows it. The tag of a Sync is "". */
-int forward_commit_last(struct task *task, struct session *s, const char *tag,
-                        struct err *err) MUST_CHECK;
-
 /* The following hooks are called only if s->forward is set. */
 
 /* Called when the client's statement has run a plan to its end, before the commit. */
 void forward_note_plan(struct session *s, const struct portal *p, const char *tag);
-/* Called before a utility command, and with a NULL `node` for a string of several statements. Only
- * CALL can run in a proxy. */
+/* Called before a string of several statements. */
+int forward_note_string(struct session *s, struct err *err) MUST_CHECK;
+/* Called before a utility command. Only CALL and DO can run in a proxy. */
 int forward_note_command(struct session *s, const struct ast_node *node,
                          struct err *err) MUST_CHECK;
 /* Called by every commit after the deferred triggers. An error aborts the transaction. */

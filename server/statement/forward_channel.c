@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/rpc/rpc_replaced.h"
+#include "server/builtin/host.h"
 #include "server/catalog/node_catalog.h"
 #include "server/sequence/sequence.h"
 #include "server/statement/forward_int.h"
@@ -100,6 +100,7 @@ static struct channel *take_channel(struct task *task, struct session *s, node_i
     struct forward_core *core = s->sql_core->forward;
     struct forward_login login = {s->db_oid, s->who.login_role_oid};
     memcpy(login.database, s->database, strlen(s->database));
+
     close_idle_channels(task, core, FORWARD_CHANNEL_IDLE_NS);
     list_each(struct channel, c, &core->channels, link)
     {
@@ -109,6 +110,7 @@ static struct channel *take_channel(struct task *task, struct session *s, node_i
             return c;
         }
     }
+
     struct rpc_call call = {.to = node,
                             .method = FORWARD_METHOD,
                             .cls = RPC_STATEMENT,
@@ -118,6 +120,7 @@ static struct channel *take_channel(struct task *task, struct session *s, node_i
     struct err ignored;
     if (rpc_stream_open(task, s->node->rpc, &call, &stream, &ignored))
         return NULL;
+
     struct channel *c = mem_zalloc(1, sizeof *c);
     *c = (struct channel){.stream = stream, .node = node, .login = login};
     list_node_init(&c->link);
@@ -128,11 +131,13 @@ static void release_channel(struct exchange *x)
 {
     struct channel *c = x->channel;
     struct forward_core *core = x->s->sql_core->forward;
-    if (!x->is_done || !x->done.next.slot || atomic_load(&x->s->node->stopping) ||
+    bool has_next_ticket = x->is_done && x->done.next.slot;
+    if (!has_next_ticket || atomic_load(&x->s->node->stopping) ||
         rpc_stream_is_outdated(c->stream)) {
         close_channel(x->task, c);
         return;
     }
+
     c->ticket = x->done.next;
     c->idle_since = x->task->core->now;
     list_push_front(&core->channels, &c->link);
@@ -144,9 +149,8 @@ static void release_channel(struct exchange *x)
 
 /* Returns the commit timestamp of the last DDL that this node was told of, or 0 if it has read the
  * whole catalog since then. */
-hlc_time forward_catalog_version(struct sql_node *node)
+static hlc_time last_announced_change(struct node_catalog *nc)
 {
-    struct node_catalog *nc = node->catalog;
     lock_take(&nc->lock);
     hlc_time version = catalog_version(nc->current);
     version = version > nc->read_ts ? version : 0;
@@ -154,31 +158,26 @@ hlc_time forward_catalog_version(struct sql_node *node)
     return version;
 }
 
-static bool is_binding_small(const struct portal *p)
-{
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; p && i < p->n_params; i++) {
-        const struct datum *d = &p->params[i];
-        bytes += sizeof *d + (!d->null && d->kind == PHYS_BYTES ? d->u.bytes.len : 0);
-    }
-    return bytes <= (uint64_t)OPTIMIZATION(run_at_leader_bytes);
-}
-
-static int send_request(struct exchange *x, const struct forward_run *run, uint32_t group)
+static int send_request(struct exchange *x, const struct forward_run *run,
+                        const struct forward_target *target)
 {
     struct session *s = x->s;
     struct channel *c = x->channel;
+
     struct forward_request head;
-    struct buf msg = {0};
     memset(&head, 0, sizeof head);
     head.clock = hlc_now(store_hlc(s->node->store));
-    head.catalog_version = forward_catalog_version(s->node);
+    head.catalog_version = last_announced_change(s->node->catalog);
     head.wall_us = env_wall_us(s->node->env);
     head.transaction_start_us = s->txn.start_us;
     head.pid = s->pid;
-    head.anchor_group = c->ticket.anchor_group = group;
+    head.anchor_group = c->ticket.anchor_group = target->group;
+    head.is_distant = target->is_distant;
+    head.uuid_ticks = *host_uuid_ticks(s);
     head.has_settings = !c->settings || !session_settings_equal(c->settings, s->settings);
     head.has_portal = run->portal != NULL;
+
+    struct buf msg = {0};
     buf_put_u8(&msg, FORWARD_REQUEST);
     buf_put(&msg, &head, sizeof head);
     if (head.has_settings)
@@ -189,6 +188,7 @@ static int send_request(struct exchange *x, const struct forward_run *run, uint3
     buf_put_sized(&msg, run->text, run->len);
     if (run->portal)
         forward_put_binding(&msg, run->portal);
+
     int rc = rpc_stream_send(x->task, c->stream, msg.data, msg.len, NULL, 0, x->err);
     buf_done(&msg);
     return rc;
@@ -248,6 +248,7 @@ static bool pass_on_cancel(struct exchange *x)
     struct task *task = x->task;
     if (x->is_canceled || !task_check(task, NULL))
         return false;
+
     x->is_canceled = true;
     x->cancel_code = task->cancel_code ? task->cancel_code : task->deadline_code;
     x->cancel_message = task->cancel_code ? task->cancel_message : task->deadline_message;
@@ -266,37 +267,35 @@ static void await_answer(struct exchange *x)
         else
             goes_on = got == RPC_GOT && take_message(x, &message);
     }
+
     if (x->is_canceled) {
         task_deadline_set(x->task, TASK_FOREVER, ERR_QUERY_CANCELED, "");
         task_cancel(x->task, (enum err_code)x->cancel_code, x->cancel_message);
     }
 }
 
-bool forward_fetch_result(struct task *task, struct sql_node *sql, node_id node, uint16_t method,
-                          const struct kv_txn_id *txn, struct rpc_reply *reply)
+/* Asks the proxy's node for the result of a committed transaction, for about a second. */
+static void fetch_result(struct exchange *x, const struct kv_txn_id *txn, node_id leader)
 {
     enum { ATTEMPTS = 10 };
-    struct rpc_call call = {.to = node,
-                            .method = method,
+    struct rpc_call call = {.to = leader,
+                            .method = FORWARD_METHOD_RESULT,
                             .cls = RPC_STATEMENT,
                             .msg = txn,
                             .msg_len = sizeof *txn,
                             .timeout_ns = FORWARD_SECOND / 2};
-    struct err err;
-    task_mask(task);
-    int rc = rpc_call(task, sql->rpc, &call, reply, &err);
-    for (int i = 1; rc && rc != ERR_NO_DATA && i < ATTEMPTS; i++)
-        if (!task_sleep(task, FORWARD_SECOND / 10, &err))
-            rc = rpc_call(task, sql->rpc, &call, reply, &err);
-    task_unmask(task);
-    return !rc;
-}
-
-static void fetch_result(struct exchange *x, const struct kv_txn_id *txn, node_id leader)
-{
     struct rpc_reply reply;
-    if (!forward_fetch_result(x->task, x->s->node, leader, FORWARD_METHOD_RESULT, txn, &reply))
+    struct err err;
+
+    task_mask(x->task);
+    int rc = rpc_call(x->task, x->s->node->rpc, &call, &reply, &err);
+    for (int i = 1; rc && rc != ERR_NO_DATA && i < ATTEMPTS; i++)
+        if (!task_sleep(x->task, FORWARD_SECOND / 10, &err))
+            rc = rpc_call(x->task, x->s->node->rpc, &call, &reply, &err);
+    task_unmask(x->task);
+    if (rc)
         return;
+
     struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
     if (buf_take_u8(&in) == FORWARD_RESULT)
         take_result(x, &in, reply.payload, reply.payload_len);
@@ -307,16 +306,21 @@ static void fetch_result(struct exchange *x, const struct kv_txn_id *txn, node_i
 static uint8_t recover_status(struct exchange *x, const struct kv_commit_ticket *ticket,
                               node_id leader)
 {
+    /* The lookup aborts a transaction that has not committed. Without a ticket, none can have. */
     enum kv_ticket_outcome outcome =
         ticket->slot ? kv_ticket_resolve(x->task, x->s->node->kv, ticket, x->sent_at)
                      : KV_TICKET_ABORTED;
+
     if (outcome == KV_TICKET_COMMITTED && !x->has_result)
         fetch_result(x, &ticket->txn, leader);
     if (outcome == KV_TICKET_COMMITTED && x->has_result)
         return FORWARD_COMMITTED;
+
+    /* A result that was sent ahead is void. After an abort, the origin runs the statement. */
     x->has_result = false;
     if (outcome == KV_TICKET_ABORTED)
         return FORWARD_DECLINED;
+
     err_set(x->err, ERR_STATEMENT_COMPLETION_UNKNOWN,
             "lost the connection to node %u, which was running the statement", leader);
     err_detail(x->err, outcome == KV_TICKET_COMMITTED
@@ -332,6 +336,7 @@ static void deliver(struct exchange *x)
     struct err trouble;
     if (x->done.status == FORWARD_COMMITTED)
         err_clear(x->err);
+
     /* The proxy knows only that the origin has canceled the statement, and not why. */
     if (x->is_canceled && x->err->code == ERR_QUERY_CANCELED) {
         memcpy(trouble.where, x->err->where, sizeof trouble.where);
@@ -340,8 +345,11 @@ static void deliver(struct exchange *x)
     }
     if (!x->has_result)
         return;
+
     struct buf_reader sequences = buf_reader_of(x->sequences.data, x->sequences.len);
     sequence_currvals_take(s, &sequences);
+    *host_uuid_ticks(s) = x->result.uuid_ticks;
+
     /* A cancel must not turn a commit into an error. Only a broken connection can fail this. */
     task_mask(x->task);
     if (forward_send_output(x->task, s, &x->output, &trouble))
@@ -352,20 +360,22 @@ static void deliver(struct exchange *x)
 }
 
 void forward_channel_run(struct task *task, struct session *s, const struct forward_run *run,
-                         node_id leader, uint32_t group, struct forward_answer *answer,
+                         const struct forward_target *target, struct forward_answer *answer,
                          struct err *err)
 {
     struct exchange x = {.task = task, .s = s, .err = err};
     *answer = (struct forward_answer){.done.status = FORWARD_RETURNED};
-    x.channel = is_binding_small(run->portal) ? take_channel(task, s, leader) : NULL;
+    x.channel = take_channel(task, s, target->node);
     if (!x.channel)
         return;
+
     x.sent_at = kv_send_time_now(s->node->kv);
-    int rc = send_request(&x, run, group);
+    int rc = send_request(&x, run, target);
     /* A send fails either because the stream was already broken, or halfway by a cancel. */
     bool is_sent = !rc || task_check(task, NULL);
     if (!rc)
         await_answer(&x);
+
     struct kv_commit_ticket ticket = x.channel->ticket;
     release_channel(&x);
     if (x.is_done) {
@@ -373,14 +383,16 @@ void forward_channel_run(struct task *task, struct session *s, const struct forw
         task->round_trips += x.done.round_trips;
     } else {
         x.done = (struct forward_done){0};
-        x.done.status = is_sent ? recover_status(&x, &ticket, leader) : FORWARD_RETURNED;
+        x.done.status = is_sent ? recover_status(&x, &ticket, target->node) : FORWARD_RETURNED;
     }
-    if (x.done.status == FORWARD_COMMITTED || x.done.status == FORWARD_FAILED) {
+
+    if (forward_is_final(x.done.status)) {
         deliver(&x);
         answer->usage = x.has_result ? x.result.usage : answer->usage;
     } else if (task_check(task, err)) {
         x.done.status = FORWARD_FAILED;
     }
+
     answer->done = x.done;
     buf_done(&x.sequences);
     buf_done(&x.output);

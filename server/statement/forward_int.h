@@ -3,7 +3,6 @@
 #define CAIRN_SERVER_STATEMENT_FORWARD_INT_H
 
 #include "server/statement/forward_wire.h"
-#include "server/statement/handoff.h"
 #include "storage/tablet/node_set.h"
 
 #define FORWARD_SECOND UINT64_C(1000000000)
@@ -11,30 +10,11 @@
 #define FORWARD_CHANNEL_IDLE_NS (30 * FORWARD_SECOND)
 #define FORWARD_PROXY_IDLE_NS (45 * FORWARD_SECOND)
 
-enum { HANDOFF_RESULTS_MAX = 256 };
-
-/* What a core keeps for handoffs (handoff_choice.c). */
-struct handoff_core {
-    struct intmap hints;     /* Maps the hash of a statement to its struct handoff_hint. */
-    struct intmap databases; /* Maps the OID of a database to its struct group_list. */
-    uint64_t catalog_number; /* Both maps are valid for this version of the node's catalog. */
-    mono_ns checked_until;   /* has_distant_node is computed again after this time. */
-    bool has_distant_node;
-    uint32_t proxy_count, next_result;
-    struct handoff_result results[HANDOFF_RESULTS_MAX]; /* Those of closed proxies. */
-};
-void handoff_core_init(struct handoff_core *core);
-void handoff_core_done(struct handoff_core *core);
-/* Returns true if `node` is in another region, and this node's region leads a table of the
- * session's database. */
-bool handoff_is_out_of_region(const struct session *s, node_id node);
-
 struct forward_core {
-    struct handoff_core handoff;
-
     /* The state of this core as an origin. */
     struct intmap hints;      /* Maps the hash of a statement to its struct forward_hint. */
-    uint64_t catalog_number;  /* The hints are valid for this version of the node's catalog. */
+    struct intmap databases;  /* Maps the OID of a database to the groups of its tables. */
+    uint64_t catalog_number;  /* Both maps are valid for this version of the node's catalog. */
     mono_ns hints_used_until; /* After this time no hint is looked up until one is updated. */
     struct list channels;     /* The idle channels, most recently used first. */
     struct core_timer sweep_timer;
@@ -51,15 +31,13 @@ struct forward_core {
     bool is_saturated;
 };
 
-/* Hashes the text without its numbers and quoted strings. Two different statements may get the same
- * key, because a hint affects only where a statement is tried first. */
-uint64_t forward_hash_text(const struct session *s, const char *text, size_t len);
-/* Returns the node that leads the group, or 0 if it is unknown. */
-node_id forward_leader_of(const struct session *s, uint32_t group);
-/* Returns true if `leader` is another node, which can and will run a proxy. */
-bool forward_accepts_statements(const struct session *s, node_id leader);
-/* The leader does not count a proxy's requests, so that leaders still follow their clients. */
-void forward_count_requests(struct session *s, const struct kv_usage *usage);
+/* Where a statement is sent. */
+struct forward_target {
+    node_id node;
+    uint32_t group; /* The expected anchor group, which `node` leads. */
+    bool is_distant;
+    uint64_t hint_key;
+};
 
 /* What the origin learns from a statement that it has sent to a proxy. */
 struct forward_answer {
@@ -67,11 +45,20 @@ struct forward_answer {
     struct kv_usage usage;
 };
 
-/* Runs the statement in a proxy on `leader`. `group` is its expected anchor group. If the status is
- * FORWARD_COMMITTED or FORWARD_FAILED, the statement is over, and an error is in *err. After any
- * other status, nothing was committed or sent to the client. */
+/* Returns false if the statement should run on this node. Otherwise it sets *target. */
+bool forward_choose(const struct session *s, const struct forward_run *run,
+                    struct forward_target *target);
+/* These two record a run on this node and a run in a proxy, for later choices. */
+void forward_learn_here(const struct session *s, const struct forward_run *run,
+                        uint32_t round_trips);
+void forward_learn_there(const struct session *s, const struct forward_target *target,
+                         const struct forward_answer *answer);
+void forward_forget_hints(struct forward_core *core);
+
+/* Runs the statement in a proxy. If the answer's status is final, the statement is over, and an
+ * error is in *err. After any other status, nothing was committed or sent to the client. */
 void forward_channel_run(struct task *task, struct session *s, const struct forward_run *run,
-                         node_id leader, uint32_t group, struct forward_answer *answer,
+                         const struct forward_target *target, struct forward_answer *answer,
                          struct err *err);
 void forward_channels_init(struct forward_core *core);
 void forward_channels_close(struct task *task, struct forward_core *core);

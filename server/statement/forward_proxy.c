@@ -12,16 +12,21 @@
 #include "base/config/optimization.h"
 #include "base/err_text.h"
 #include "base/mem.h"
+#include "server/builtin/host.h"
 #include "server/catalog/node_catalog.h"
 #include "server/sequence/sequence.h"
+#include "server/session/activity.h"
 #include "server/session/session_admission.h"
 #include "server/statement/forward_int.h"
 #include "server/statement/statement_int.h"
 #include "storage/kv_savepoint.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_link.h"
 #include "types/type/collator.h"
 
 enum { PROXIES_MAX = 256, CLOSED_PROXIES_MAX = 64, RETIRED_SLOTS_MAX = 4096 };
+/* A ticket expires long before the record of its abort does (transactions.md, X5). */
+#define TICKET_LIFE_NS (120 * FORWARD_SECOND)
 /* The slot of a closed proxy is not reused while its origin may still look up an outcome. */
 #define SLOT_REST_NS (120 * FORWARD_SECOND)
 #define LOAD_SAMPLE_NS (FORWARD_SECOND / 4)
@@ -100,9 +105,12 @@ static void keep_message(struct session_client *client, const struct err *err, c
         forward_put_notice(&p->output, err, severity);
 }
 
-/* The tag is needed before the commit, so it comes from forward_proxy_set_tag. */
-static void ignore_tag(struct session_client *client, const char *tag)
+/* The last tag is needed before the commit, so it comes from forward_proxy_set_tag instead. */
+static void keep_tag(struct session_client *client, const char *tag)
 {
+    struct proxy *p = proxy_of(client);
+    if (p->s->txn.has_next_statement)
+        forward_put_tag(&p->output, tag);
 }
 
 static void ignore_parameter(struct session_client *client, const char *name, const char *value)
@@ -136,7 +144,7 @@ static void close_after_statement(struct session_client *client)
 
 static const struct session_client_ops proxy_ops = {.describe = keep_description,
                                                     .rows = keep_rows,
-                                                    .complete = ignore_tag,
+                                                    .complete = keep_tag,
                                                     .empty = refuse_empty,
                                                     .error = keep_message,
                                                     .parameter = ignore_parameter,
@@ -151,6 +159,8 @@ static int send_result(struct task *task, struct proxy *p, struct err *err)
 {
     struct buf *msg = &p->result_message;
     p->result.usage = p->state.usage;
+    p->result.uuid_ticks = *host_uuid_ticks(p->s);
+
     buf_reset(msg);
     buf_put_u8(msg, FORWARD_RESULT);
     buf_put(msg, &p->result, sizeof p->result);
@@ -172,7 +182,7 @@ static void issue_ticket(struct proxy *p, struct kv_txn_id txn)
 static bool is_ticket_valid(const struct proxy *p, const struct kv_commit_ticket *wanted)
 {
     static const struct kv_commit_ticket none;
-    bool is_fresh = env_mono_ns(p->node->env) - p->ticket_issued_ns < FORWARD_TICKET_LIFE_NS;
+    bool is_fresh = env_mono_ns(p->node->env) - p->ticket_issued_ns < TICKET_LIFE_NS;
     return kv_ticket_covers(p->node->kv, p->origin_has_ticket && is_fresh ? &p->ticket : &none,
                             wanted);
 }
@@ -184,6 +194,7 @@ static int confirm_commit(struct task *task, struct kv_commit_guard *guard,
     struct proxy *p = container_of(guard, struct proxy, guard);
     if (send_result(task, p, err))
         return err->code;
+
     while (!is_ticket_valid(p, wanted)) {
         uint8_t msg[1 + sizeof p->ticket] = {FORWARD_TICKET};
         issue_ticket(p, wanted->txn);
@@ -195,6 +206,7 @@ static int confirm_commit(struct task *task, struct kv_commit_guard *guard,
             if (task_park(task, TASK_FOREVER) == PARK_CANCELED)
                 return task_cancel_error(task, err);
     }
+
     wanted->slot = p->ticket.slot;
     p->committing = wanted->txn;
     return task_check(task, err);
@@ -213,12 +225,14 @@ int forward_proxy_before_commit(struct task *task, struct session *s, struct err
         return session_require_origin(s, err);
     if (!s->txn.kv)
         return 0;
+
     /* A forced return must not skip sequence values or repeat a wait for a lock. */
     if (OPTIMIZATION(run_at_leader_returned) && !sequence_call_count(s) &&
         !kv_txn_has_waited(s->txn.kv)) {
         p->is_returned = true;
         return err_set(err, ERR_QUERY_CANCELED, "a return of the statement was forced");
     }
+
     kv_txn_set_guard(s->txn.kv, &p->guard);
     return 0;
 }
@@ -239,13 +253,26 @@ static bool is_saturated(struct proxy *p, const struct core *core)
     return fc->is_saturated && !OPTIMIZATION_IS_FORCED(run_at_leader);
 }
 
-bool forward_has_catalog(struct sql_node *node, hlc_time version)
+static bool has_catalog(struct sql_node *node, hlc_time version)
 {
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     bool has = catalog_version(catalog) >= version;
     catalog_unref(catalog);
     return has;
+}
+
+/* A distant origin read its clock up to a round trip ago. Clocks that may agree are taken to agree,
+ * or clock_timestamp() could be earlier than in a transaction for which the statement has waited. */
+static int64_t estimate_clock_offset_us(const struct proxy *p, const struct forward_request *head)
+{
+    int64_t least = (int64_t)(head->wall_us - env_wall_us(p->node->env));
+    if (least > 0 || !head->is_distant)
+        return least;
+
+    int64_t most =
+        least + (int64_t)store_round_trip_us(p->node->store, activity_pid_node(head->pid));
+    return most < 0 ? most : 0;
 }
 
 /* Gives the proxy the state of the origin's session. Returns false if that fails. */
@@ -258,11 +285,15 @@ static bool assume_session(struct proxy *p, const struct forward_request *head,
     if (head->has_settings)
         prepared_drop(s, "");        /* Its constants were read with the old settings. */
     s->defaults = p->node->defaults; /* The origin's node provides the defaults. */
+
     s->pid = s->kv_client.process = head->pid;
     sequence_discard(s);
     sequence_currvals_take(s, in);
+    *host_uuid_ticks(s) = head->uuid_ticks;
+
     (void)!hlc_merge(store_hlc(p->node->store), head->clock);
-    p->state.clock_offset_us = (int64_t)(head->wall_us - env_wall_us(p->node->env));
+    p->state.clock_offset_us = estimate_clock_offset_us(p, head);
+    p->state.is_distant = head->is_distant;
     p->ticket.anchor_group = head->anchor_group;
     return !in->bad;
 }
@@ -286,11 +317,13 @@ static int bind_portal(struct task *task, struct proxy *p, const char *text, siz
          session_parse(task, s, "", text, len, b->types, b->n_params, &p->error)) ||
         session_bind(task, s, &nulls, &p->error))
         return p->error.code;
+
     struct portal *portal = portal_find(s, "");
     if (!result_shape_same(&portal->shape, &b->shape))
         return session_unsupported(&p->error, "a change of the result type");
     for (uint32_t i = 0; i < b->shape.n; i++)
         portal->shape.columns[i].format = b->shape.columns[i].format;
+
     /* The origin may have read the values with another version of their types. */
     portal->view_number = 0;
     return portal_set_params(s, portal, b->values, b->n_params);
@@ -306,6 +339,7 @@ static void run_portal(struct task *task, struct proxy *p, const char *text, siz
                                         : bind_portal(task, p, text, len, &binding, arena);
     /* The origin has already bound the statement, so such an error concerns only the proxy. */
     p->is_returned = rc && rc != ERR_LOCK_NOT_AVAILABLE && rc != ERR_DEADLOCK_DETECTED;
+
     if (!rc)
         rc = session_execute(task, s, "", 0, true, &p->error);
     if (rc) {
@@ -324,10 +358,16 @@ static uint8_t status_of(const struct proxy *p)
         return FORWARD_UNKNOWN;
     if (!code)
         return FORWARD_COMMITTED;
+    if (p->is_closing)
+        return FORWARD_DECLINED;
     if (session_must_return(p->s))
         return FORWARD_NEEDS_ORIGIN;
-    if (p->is_closing || code == ERR_ADMIN_SHUTDOWN || code == ERR_CANNOT_CONNECT_NOW ||
-        code == ERR_SYSTEM_ERROR || code == ERR_OUT_OF_MEMORY || collator_lacks_library(&p->error))
+
+    /* The origin's node may not have this node's trouble. */
+    bool is_unavailable =
+        code == ERR_ADMIN_SHUTDOWN || code == ERR_CANNOT_CONNECT_NOW || code == ERR_SYSTEM_ERROR;
+    bool lacks_resource = code == ERR_OUT_OF_MEMORY || collator_lacks_library(&p->error);
+    if (is_unavailable || lacks_resource)
         return FORWARD_DECLINED;
     return p->is_returned ? FORWARD_RETURNED : FORWARD_FAILED;
 }
@@ -342,15 +382,21 @@ static uint8_t run_request(struct task *task, struct proxy *p)
     forward_take(&in, &head, sizeof head);
     p->is_closing |= !assume_session(p, &head, &in) || !atomic_load(&p->node->accepting);
     const uint8_t *bytes = buf_take_sized(&in, &len);
-    if (p->is_closing || in.bad || is_saturated(p, task->core))
+    if (p->is_closing || in.bad)
         return FORWARD_DECLINED;
-    if (!forward_has_catalog(p->node, head.catalog_version))
+
+    /* A distant origin would hold its locks for many round trips, which helps no busy leader. */
+    if (is_saturated(p, task->core) && !head.is_distant)
+        return FORWARD_DECLINED;
+    if (!has_catalog(p->node, head.catalog_version))
         return FORWARD_RETURNED;
+
     arena_init(&arena, &s->account);
     const char *text = arena_strndup(&arena, (const char *)bytes, len);
     txn_enter(s, false);
     s->txn.start_us = head.transaction_start_us;
     kv_txn_adopt_id(session_kv(s), &p->ticket.txn);
+
     if (head.has_portal)
         run_portal(task, p, text, len, &in, &arena);
     else
@@ -364,7 +410,6 @@ static void reset_statement(struct proxy *p)
 {
     buf_reset(&p->output);
     memset(&p->result, 0, sizeof p->result);
-    forward_proxy_set_tag(p->s, "CALL");
     p->state = (struct session_forward){.is_proxy = true};
     p->is_returned = p->has_sent_result = false;
     p->committing = (struct kv_txn_id){0};
@@ -377,6 +422,7 @@ static void run_worker(struct task *task, void *arg)
     struct forward_done done;
     struct buf msg = {0};
     struct err err;
+
     uint32_t own_pid = p->s->pid;
     reset_statement(p);
     memset(&done, 0, sizeof done);
@@ -385,18 +431,21 @@ static void run_worker(struct task *task, void *arg)
     done.has_late_notice = forward_has_late_notice(p->s);
     done.round_trips = task->round_trips;
     done.clock = hlc_last(store_hlc(p->node->store));
+
     p->is_closing |= done.status == FORWARD_UNKNOWN;
     issue_ticket(p, kv_txn_reserve_id(p->node->kv));
     p->origin_has_ticket = true; /* It has by the time that it sends another request. */
     if (!p->is_closing)
         done.next = p->ticket;
+
     buf_put_u8(&msg, FORWARD_DONE);
     buf_put(&msg, &done, sizeof done);
     if (done.status == FORWARD_FAILED) {
         forward_put_error(&msg, &p->error);
         err_text_release(&p->error);
     }
-    bool needs_result = done.status <= FORWARD_FAILED && !p->has_sent_result;
+
+    bool needs_result = forward_is_final(done.status) && !p->has_sent_result;
     p->is_running = false;
     p->idle_since = task->core->now;
     if ((needs_result && send_result(task, p, &err)) ||
@@ -420,6 +469,7 @@ bool forward_proxies_stop(struct forward_core *core)
     {
         p->is_closing = true;
         is_idle &= !p->is_running;
+        atomic_store(&p->state.needs_origin, true); /* No EXCEPTION clause may catch the cancel. */
         cancel_statement(p);
     }
     return is_idle;
@@ -466,30 +516,34 @@ static void receive_messages(struct task *task, struct proxy *p)
         goes_on = !task_is_cancelled(task) && now >= until &&
                   (p->is_running || now < p->idle_since + FORWARD_PROXY_IDLE_NS);
     }
+
     task_deadline_set(task, TASK_FOREVER, ERR_QUERY_CANCELED, "");
     cancel_statement(p);
     if (p->worker)
         task_join(task, p->worker);
 }
 
-uint64_t forward_slot_take(struct sql_core *core, mono_ns now)
+static uint64_t take_slot(struct proxy *p, mono_ns now)
 {
-    struct buf *retired = &core->forward->retired_slots;
+    struct buf *retired = &p->core->retired_slots;
     struct retired_slot oldest = {.since = now};
     if (retired->len)
         memcpy(&oldest, retired->data, sizeof oldest);
-    if (now - oldest.since >= SLOT_REST_NS) {
-        buf_consume(retired, sizeof oldest);
-        return oldest.slot;
-    }
-    bool has_room = retired->len < RETIRED_SLOTS_MAX * sizeof oldest;
-    return has_room ? kv_slot_reserve(core->node->kv) : 0;
+    if (now - oldest.since < SLOT_REST_NS)
+        return kv_slot_reserve(p->node->kv);
+    buf_consume(retired, sizeof oldest);
+    return oldest.slot;
 }
 
-void forward_slot_retire(struct sql_core *core, uint64_t slot, mono_ns now)
+static bool has_room(const struct forward_core *core, mono_ns now)
 {
-    struct retired_slot retired = {slot, now};
-    buf_put(&core->forward->retired_slots, &retired, sizeof retired);
+    struct retired_slot oldest;
+    if (core->n_proxies >= PROXIES_MAX)
+        return false;
+    if (core->retired_slots.len < RETIRED_SLOTS_MAX * sizeof oldest)
+        return true;
+    memcpy(&oldest, core->retired_slots.data, sizeof oldest);
+    return now - oldest.since >= SLOT_REST_NS;
 }
 
 static int open_session(struct task *task, struct proxy *p, const struct forward_login *login,
@@ -507,6 +561,7 @@ static int open_session(struct task *task, struct proxy *p, const struct forward
     catalog_unref(catalog);
     if (rc)
         return rc;
+
     p->s->forward = &p->state;
     /* A proxy is not a connection, so it does not count toward max_connections. */
     atomic_fetch_sub(&p->node->n_sessions, 1);
@@ -517,11 +572,14 @@ static int open_session(struct task *task, struct proxy *p, const struct forward
 
 static void run_proxy(struct task *task, struct proxy *p)
 {
+    p->ticket.slot = take_slot(p, task->core->now);
     issue_ticket(p, kv_txn_reserve_id(p->node->kv));
     list_push_back(&p->core->proxies, &p->link);
     p->core->n_proxies++;
     receive_messages(task, p);
     p->core->n_proxies--;
+    struct retired_slot retired = {p->ticket.slot, task->core->now};
+    buf_put(&p->core->retired_slots, &retired, sizeof retired);
     atomic_fetch_add(&p->node->n_sessions, 1);
     session_destroy(task, p->s);
     list_remove(&p->link);
@@ -548,10 +606,9 @@ static int serve_stream(struct task *task, void *ctx, const struct rpc_in *in,
     struct forward_login login;
     if (in->msg_len != sizeof login)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed request for a proxy session");
-    bool has_room = atomic_load(&node->accepting) && core->n_proxies < PROXIES_MAX;
-    uint64_t slot = has_room ? forward_slot_take(sql_core_of(task->core), task->core->now) : 0;
-    if (!slot)
+    if (!atomic_load(&node->accepting) || !has_room(core, task->core->now))
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "this node accepts no more proxy sessions");
+
     memcpy(&login, in->msg, sizeof login);
     struct proxy *p = mem_zalloc(1, sizeof *p);
     p->client.ops = &proxy_ops;
@@ -560,18 +617,19 @@ static int serve_stream(struct task *task, void *ctx, const struct rpc_in *in,
     p->node = node;
     p->core = core;
     p->stream = stream;
-    p->ticket.slot = slot;
     p->receiver = task;
     p->idle_since = task->core->now;
+
     int rc = open_session(task, p, &login, err);
     if (!rc)
         run_proxy(task, p);
-    forward_slot_retire(sql_core_of(task->core), p->ticket.slot, task->core->now);
     buf_done(&p->request);
     if (!p->committing.number) {
         free_proxy(p);
         return rc;
     }
+
+    /* The origin may have missed the result, and ask for it again. */
     forward_proxies_trim(core, CLOSED_PROXIES_MAX - 1);
     list_push_back(&core->closed_proxies, &p->link);
     core->n_closed_proxies++;

@@ -6,7 +6,7 @@
 
 #include "base/err_text.h"
 
-enum record_kind { RECORD_DESCRIPTION = 1, RECORD_ROW, RECORD_NOTICE };
+enum record_kind { RECORD_DESCRIPTION = 1, RECORD_ROW, RECORD_NOTICE, RECORD_TAG };
 
 void forward_take(struct buf_reader *in, void *out, size_t size)
 {
@@ -77,7 +77,7 @@ void forward_take_error(struct buf_reader *in, struct err *err)
 
 /* ---- parameters and columns ---- */
 
-void forward_put_shape(struct buf *out, const struct result_shape *shape)
+static void put_shape(struct buf *out, const struct result_shape *shape)
 {
     buf_put_u8(out, shape->has_rows);
     buf_put_le32(out, shape->n);
@@ -91,7 +91,7 @@ void forward_put_shape(struct buf *out, const struct result_shape *shape)
     }
 }
 
-void forward_take_shape(struct buf_reader *in, struct arena *arena, struct result_shape *shape)
+static void take_shape(struct buf_reader *in, struct arena *arena, struct result_shape *shape)
 {
     shape->has_rows = buf_take_u8(in);
     shape->n = take_count(in);
@@ -137,7 +137,7 @@ void forward_put_binding(struct buf *out, const struct portal *p)
         buf_put_le32(out, p->prepared->types[i]);
         put_datum(out, &p->params[i]);
     }
-    forward_put_shape(out, &p->shape);
+    put_shape(out, &p->shape);
 }
 
 void forward_take_binding(struct buf_reader *in, struct arena *arena, struct forward_binding *out)
@@ -149,7 +149,7 @@ void forward_take_binding(struct buf_reader *in, struct arena *arena, struct for
         out->types[i] = buf_take_le32(in);
         take_datum(in, &out->values[i]);
     }
-    forward_take_shape(in, arena, &out->shape);
+    take_shape(in, arena, &out->shape);
 }
 
 /* ---- output ---- */
@@ -157,7 +157,13 @@ void forward_take_binding(struct buf_reader *in, struct arena *arena, struct for
 void forward_put_description(struct buf *out, const struct result_shape *shape)
 {
     buf_put_u8(out, RECORD_DESCRIPTION);
-    forward_put_shape(out, shape);
+    put_shape(out, shape);
+}
+
+void forward_put_tag(struct buf *out, const char *tag)
+{
+    buf_put_u8(out, RECORD_TAG);
+    put_text(out, tag);
 }
 
 void forward_put_notice(struct buf *out, const struct err *notice, const char *severity)
@@ -229,10 +235,18 @@ static void send_description(struct session *s, struct buf_reader *in)
     struct arena arena;
     struct result_shape shape;
     arena_init(&arena, &s->account);
-    forward_take_shape(in, &arena, &shape);
+    take_shape(in, &arena, &shape);
     if (!in->bad)
         s->client->ops->describe(s->client, &shape);
     arena_done(&arena);
+}
+
+static void send_tag(struct session *s, struct buf_reader *in)
+{
+    char tag[FORWARD_TAG_BYTES];
+    take_text(in, tag, sizeof tag);
+    if (!in->bad)
+        s->client->ops->complete(s->client, tag);
 }
 
 static void send_notice(struct session *s, struct buf_reader *in)
@@ -257,6 +271,8 @@ int forward_send_output(struct task *task, struct session *s, const struct buf *
             send_description(s, &in);
         else if (kind == RECORD_NOTICE)
             send_notice(s, &in);
+        else if (kind == RECORD_TAG)
+            send_tag(s, &in);
         else if (kind != RECORD_ROW)
             in.bad = true;
         else if (send_row(task, s, &in, err))

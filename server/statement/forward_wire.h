@@ -42,16 +42,19 @@ struct forward_request {
     hlc_time catalog_version; /* The proxy's catalog must not be older. */
     uint64_t wall_us;
     int64_t transaction_start_us;
+    int64_t uuid_ticks;
     uint32_t pid;
     uint32_t anchor_group; /* This completes the ticket from the last DONE. */
     bool has_settings;
     bool has_portal;
+    bool is_distant;
 };
 
 /* The start of a RESULT. The values of currval follow, and the output is the RPC payload. */
 struct forward_result {
     struct kv_usage usage;
-    char tag[FORWARD_TAG_BYTES];
+    int64_t uuid_ticks;
+    char tag[FORWARD_TAG_BYTES]; /* The tag of the last statement, which follows the commit. */
 };
 
 enum forward_status {
@@ -62,6 +65,12 @@ enum forward_status {
     FORWARD_RETURNED,     /* It was rolled back for a reason that is unlikely to last. */
     FORWARD_UNKNOWN,      /* The proxy could not determine the outcome of its commit. */
 };
+
+/* Returns true if the client is told this outcome, so that the statement does not run again. */
+static inline bool forward_is_final(uint8_t status)
+{
+    return status == FORWARD_COMMITTED || status == FORWARD_FAILED;
+}
 
 struct forward_done {
     struct kv_commit_ticket next; /* Its slot is 0 if the stream ends. */
@@ -76,9 +85,6 @@ void forward_take(struct buf_reader *in, void *out, size_t size);
 void forward_put_error(struct buf *out, const struct err *err);
 void forward_take_error(struct buf_reader *in, struct err *err);
 
-void forward_put_shape(struct buf *out, const struct result_shape *shape);
-void forward_take_shape(struct buf_reader *in, struct arena *arena, struct result_shape *shape);
-
 /* The parameters and result columns of a bound portal. */
 struct forward_binding {
     uint32_t n_params;
@@ -89,8 +95,9 @@ struct forward_binding {
 void forward_put_binding(struct buf *out, const struct portal *p);
 void forward_take_binding(struct buf_reader *in, struct arena *arena, struct forward_binding *out);
 
-/* A statement's output is a sequence of records, which the following three functions append. */
+/* A statement's output is a sequence of records, which the following four functions append. */
 void forward_put_description(struct buf *out, const struct result_shape *shape);
+void forward_put_tag(struct buf *out, const char *tag);
 void forward_put_notice(struct buf *out, const struct err *notice, const char *severity);
 /* Converts the values to the client's formats. Stops early once `out` is longer than `limit`. */
 int forward_put_rows(struct buf *out, size_t limit, const struct type_env *env,

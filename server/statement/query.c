@@ -34,7 +34,7 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
                           struct err *err)
 {
     uint64_t mark = s->client->ops->mark(s->client);
-    if (whole && !session_has_origin(s)) /* A proxy commits only through its guard (X3). */
+    if (whole && !session_is_proxy(s)) /* A proxy commits only through its guard (X3). */
         kv_txn_expect_commit(session_kv(s));
     for (;;) {
         int rc = portal_run_retrying(task, s, p, target, whole != NULL, err);
@@ -48,7 +48,7 @@ static int run_and_commit(struct task *task, struct session *s, struct portal *p
         bool may_retry = whole && s->txn.kv && kv_txn_wrote(s->txn.kv);
         if (commit) {
             bool is_postponed = kv_has_postponed_writes(s->txn.kv);
-            rc = forward_commit_last(task, s, tag, err);
+            rc = txn_commit(task, s, err);
             if (rc && is_postponed)
                 portal_cut_detail(s, p->plan, err);
             if (rc && is_postponed && p->shape.has_rows) /* A failed write returns no rows. */
@@ -121,7 +121,7 @@ static int run_utility_statement(struct task *task, struct session *s, const str
                             .last = last};
     int rc = utility_execute(task, &u, err);
     if (!rc && last && !txn_in_block(s) && s->txn.settings)
-        rc = forward_commit_last(task, s, u.tag, err);
+        rc = txn_commit(task, s, err);
     if (!rc)
         s->client->ops->complete(s->client, u.tag);
     return rc;
@@ -161,7 +161,7 @@ static int run_parsed(struct task *task, struct session *s, struct prepared *who
         rc = reserved_name_check(task, s, whole->whole, whole->whole_len, err);
     if (rc)
         return rc;
-    if (result.count > 1 && s->forward && forward_note_command(s, NULL, err))
+    if (result.count > 1 && s->forward && forward_note_string(s, err))
         return err->code;
     statement_report_names(task, s, &result);
     log_statement_parsed(task, s, &result);
@@ -560,9 +560,7 @@ int session_describe_statement(struct task *task, struct session *s, const char 
 static struct portal *need_portal(struct session *s, const char *name, struct err *err)
 {
     struct portal *p = portal_find(s, name);
-    if (!p && s->txn.loss == TXN_LOSS_UNREPORTED)
-        (void)session_report_loss(err);
-    else if (!p)
+    if (!p)
         err_set(err, ERR_INVALID_CURSOR_NAME, "portal \"%s\" does not exist", name);
     return p;
 }
@@ -595,7 +593,7 @@ static int run_utility(struct task *task, struct session *s, struct portal *p, b
     int rc = utility_execute(task, &u, err);
     s->params = NULL;
     if (!rc && (last || s->txn.apart) && !txn_in_block(s) && s->txn.settings)
-        rc = forward_commit_last(task, s, last && !in_parts ? u.tag : NULL, err);
+        rc = txn_commit(task, s, err);
     p->stores = true;
     p->state = rc ? PORTAL_FAILED : PORTAL_DONE;
     p->tag = arena_strdup(&p->arena, u.tag);

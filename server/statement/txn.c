@@ -166,9 +166,6 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         if (rc)
             portal_drop_since(task, s, 0, false);
     }
-    /* No ticket covers the notifications of a transaction that has written nothing. */
-    if (!rc && t->notify && !commit_ts)
-        rc = session_announce_effect(task, s, err);
     notify_end(task, s,
                !rc                                      ? NOTIFY_COMMITTED
                : rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? NOTIFY_UNKNOWN
@@ -223,8 +220,6 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
 
 void txn_fail(struct task *task, struct session *s)
 {
-    if (s->txn.loss)
-        s->txn.loss = TXN_LOSS_REPORTED;
     if (s->txn.block == TXN_FAILED)
         return;
     if (s->txn.block != TXN_BLOCK) {
@@ -255,7 +250,7 @@ int session_sync(struct task *task, struct session *s, struct err *err)
 {
     if (txn_in_block(s) || !s->txn.settings)
         return 0;
-    return forward_commit_last(task, s, "", err);
+    return txn_commit(task, s, err);
 }
 
 /* ---- statements ---- */
@@ -281,10 +276,9 @@ static void chain_block(struct session *s, const struct session_txn *before)
     s->txn.deferrable = before->deferrable;
 }
 
-static int end_block(struct task *task, struct utility_run *u,
-                     const struct ast_transaction_stmt *stmt, bool commit, struct err *err)
+static int end_block(struct task *task, struct session *s, const struct ast_transaction_stmt *stmt,
+                     bool commit, char *tag, struct err *err)
 {
-    struct session *s = u->s;
     struct session_txn before = s->txn;
     if (!txn_in_block(s)) {
         if (stmt->chain)
@@ -296,14 +290,12 @@ static int end_block(struct task *task, struct utility_run *u,
     }
     bool commits = commit && s->txn.block != TXN_FAILED;
     if (!commits)
-        memcpy(u->tag, "ROLLBACK", sizeof "ROLLBACK");
+        memcpy(tag, "ROLLBACK", sizeof "ROLLBACK");
     int rc = 0;
     if (commits)
-        rc = forward_commit_last(task, s, u->last && !stmt->chain ? u->tag : NULL, err);
+        rc = txn_commit(task, s, err);
     else
         txn_abort(task, s);
-    if (before.loss == TXN_LOSS_UNREPORTED && stmt->kind != AST_TRANS_ROLLBACK)
-        return session_report_loss(err);
     if (!rc && stmt->chain)
         chain_block(s, &before);
     return rc;
@@ -335,12 +327,11 @@ static int check_detachable(const struct session *s, struct err *err)
 }
 
 /* The block ends, however that goes. */
-static int prepare_block(struct task *task, struct utility_run *u,
-                         const struct ast_transaction_stmt *stmt, struct err *err)
+static int prepare_block(struct task *task, struct session *s,
+                         const struct ast_transaction_stmt *stmt, char *tag, struct err *err)
 {
-    struct session *s = u->s;
     if (s->txn.block != TXN_BLOCK)
-        return end_block(task, u, stmt, false, err);
+        return end_block(task, s, stmt, false, tag, err);
     int rc = session_forbid_recovery(s, "PREPARE TRANSACTION", err);
     if (!rc)
         rc = fire_deferred(task, s, err);
@@ -348,8 +339,6 @@ static int prepare_block(struct task *task, struct utility_run *u,
         rc = prepared_txn_check(task, s, stmt->name, err);
     if (!rc)
         rc = check_detachable(s, err);
-    if (!rc)
-        rc = session_announce_effect(task, s, err);
     if (!rc)
         rc = sequence_settle(task, s, err);
     if (!rc && s->txn.kv && kv_txn_wrote(s->txn.kv))
@@ -400,8 +389,6 @@ static int savepoint_statement(struct task *task, struct session *s,
         return 0;
     }
     struct session_savepoint *sp = find_savepoint(s, stmt->name);
-    if (!sp && s->txn.loss)
-        return session_report_loss(err);
     if (!sp)
         return err_set(err, ERR_INVALID_SAVEPOINT, "savepoint \"%s\" does not exist", stmt->name);
     while (s->txn.savepoints != sp)
@@ -437,18 +424,17 @@ int txn_statement(struct task *task, struct utility_run *u, const struct ast_tra
         return begin_block(s, stmt, err);
     case AST_TRANS_COMMIT:
     case AST_TRANS_ROLLBACK:
-        return end_block(task, u, stmt, stmt->kind == AST_TRANS_COMMIT, err);
+        return end_block(task, s, stmt, stmt->kind == AST_TRANS_COMMIT, u->tag, err);
     case AST_TRANS_SAVEPOINT:
     case AST_TRANS_RELEASE:
     case AST_TRANS_ROLLBACK_TO:
         return savepoint_statement(task, s, stmt, err);
     case AST_TRANS_PREPARE:
-        return prepare_block(task, u, stmt, err);
+        return prepare_block(task, s, stmt, u->tag, err);
     case AST_TRANS_COMMIT_PREPARED:
     case AST_TRANS_ROLLBACK_PREPARED:
         if (session_forbid_block(s, u->tag, err) || session_view_refresh(task, s, err) ||
-            (stmt->kind == AST_TRANS_COMMIT_PREPARED && session_forbid_recovery(s, u->tag, err)) ||
-            session_announce_effect(task, s, err))
+            (stmt->kind == AST_TRANS_COMMIT_PREPARED && session_forbid_recovery(s, u->tag, err)))
             return err->code;
         return prepared_txn_finish(task, s, stmt->name, stmt->kind == AST_TRANS_COMMIT_PREPARED,
                                    err);

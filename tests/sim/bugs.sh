@@ -103,9 +103,9 @@ if [ "${2:-all}" = all ]; then
     cluster locks-unchecked 256 60 "--lists --optimizations lock_reclaim=off"
     cluster ticket-unasked $((1 << 46)) 3 --forwarding
     cluster ticket-unconfirmed $((1 << 47)) 5 --forwarding
-    cluster handoff-unasked $((1 << 46)) 5 --handoff
+    cluster distant-unasked $((1 << 46)) 5 --distant
     cluster lists-stamps-unawaited 2097152 4 --lists
-    cluster lists-lease-unrevoked $((1 << 56)) 4 "--lists --optimizations eager,session_handoff=normal --ms 2000"
+    cluster lists-lease-unrevoked $((1 << 56)) 4 "--lists --optimizations eager --ms 2000"
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
     cluster copy-newest-only $((1 << 50)) 5 "--changes tablets"
     cluster copy-keeps-hash $((1 << 51)) 30 "--changes colocate"

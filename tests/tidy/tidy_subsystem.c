@@ -34,7 +34,7 @@ static const struct subsystem subsystems[] = {
     {"server/check/", {"check.h"}},
     {"server/backup/", {"backup.h"}},
     {"server/large_object/", {"large_object.h"}},
-    {"server/statement/", {"statement.h", "handoff.h"}},
+    {"server/statement/", {"statement.h"}},
     {"server/replication/", {"replication.h"}},
     {"server/maintenance/", {"maintenance.h"}},
     {"server/pgwire/", {"pgwire.h"}},

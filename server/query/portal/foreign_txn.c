@@ -221,9 +221,7 @@ static int prepare_commit(struct task *task, struct session *s, struct err *err)
     if (!s->txn.foreign_txns)
         return 0;
     /* A postponed write may still violate a constraint. */
-    if (kv_flush_writes(task, s->txn.kv, err))
-        return err->code;
-    return session_announce_effect(task, s, err);
+    return kv_flush_writes(task, s->txn.kv, err);
 }
 
 int foreign_txn_commit(struct task *task, struct session *s, bool *has_committed, struct err *err)

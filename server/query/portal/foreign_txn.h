@@ -13,8 +13,7 @@
  * F4. Whatever aborts the local transaction aborts the remote ones.
  * F5. The remote transactions commit just before the local one. Once one of them may have committed
  *     writes, any failure is reported as statement_completion_unknown (40003), which is final.
- * F6. A forwarded statement returns to its origin before it uses a server. A session that was
- *     handed off announces the remote commit, so that its origin does not repeat the request.
+ * F6. A forwarded statement returns to its origin before it uses a server.
  *
  * These are the places that run something again, with the rules that cover them:
  *
@@ -22,7 +21,7 @@
  *     retry_point.c and job_host.c, a transaction that was lost or failed to commit   F4, F5
  *     insert.c, upsert_batch.c and lock_order.c, a batch of rows                      F1, F3
  *     ddl_rewrite_job.c, an online rewrite in a transaction block                     F1, F3
- *     forward.c and handoff.h, a request whose proxy returned it or was lost          F6
+ *     forward.c, a statement whose proxy returned it or was lost                      F6
  *
  * Storage also repeats requests, and the gateway repeats lost fragments. Neither uses a server.
  */

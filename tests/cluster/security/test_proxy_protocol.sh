@@ -16,8 +16,7 @@ done
 
 (umask 077 && head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n' >"$DIR/secret")
 for n in 1 2 3; do
-    node_up $n --join "$(rpc_of 1),$(rpc_of 2),$(rpc_of 3)" --join-secret-file "$DIR/secret" --proxy-from 127.0.0.2/31 \
-        -c debug_optimizations=session_handoff=eager -c leader_follows_workload=off
+    node_up $n --join "$(rpc_of 1),$(rpc_of 2),$(rpc_of 3)" --join-secret-file "$DIR/secret" --proxy-from 127.0.0.2/31
 done
 for n in 1 2 3; do said $n '^ready'; done
 
@@ -59,16 +58,7 @@ check 'version 1' '127.0.0.8|127.0.0.8|t' "$(via 127.0.0.8 "$V1" app -c "$WHO")"
 check 'version 2 with a TLV' '127.0.0.9|127.0.0.9|t' "$(via 127.0.0.9 "$V2" app -c "$WHO")"
 check 'IPv6' '2001:db8::7|2001:db8::7|t' "$(via 127.0.0.1 "$IPV6" app -c "$WHO")"
 check 'the audit log' 1 "$(grep -a '^{"audit":' "$DIR/n1.log" | grep '"address":"127.0.0.9:' | grep -c scram-sha-256)"
-handoffs() { curl -s "http://$(http_of "$1")/metrics" | sed -n 's/^cairn_sql_handoffs_total //p'; }
-# hands_off NODE PORT succeeds if the node has handed the session to the leader of the table.
-hands_off() {
-    before=$(handoffs "$1")
-    via 127.0.0.9 "$2" app -c BEGIN -c 'TABLE t' -c "$WHO" -c COMMIT >"$DIR/handed"
-    [ "$(handoffs "$1")" -gt "$before" ]
-}
-either_hands_off() { hands_off 1 "$V2" || hands_off 2 "$V2_NODE2"; }
-eventually either_hands_off
-check 'a session on another node' '127.0.0.9|127.0.0.9|t' "$(cat "$DIR/handed")"
+check 'a session on another node' '127.0.0.9|127.0.0.9|t' "$(via 127.0.0.9 "$V2_NODE2" app -c "$WHO")"
 
 # ---- a cancel request ----
 PGPASSWORD=secret psql -X -h 127.0.0.8 -p "$V2" -U app cairn -c 'SELECT pg_sleep(1000)' >"$DIR/canceled" 2>&1 &

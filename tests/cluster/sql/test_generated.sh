@@ -4,7 +4,7 @@
 # SEEDS, GENERATORS and OPTIMIZATIONS select other runs.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/postgres_source.sh"
-export OPTIMIZATIONS="${OPTIMIZATIONS-eager,retry,session_handoff=normal}" CORES=2
+export OPTIMIZATIONS="${OPTIMIZATIONS-eager,retry}" CORES=2
 start_cluster "$1"
 start_postgres 'fsync = off' 'jit = off' "timezone = 'UTC'"
 eventually sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce"

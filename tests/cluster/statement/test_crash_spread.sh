@@ -42,15 +42,11 @@ crashes() {
     [ "${failed:?}" = 0 ] || end_rounds
 
     victim=$(dead_nodes)
-    logger=$victim
-    if [ "$method" != handoff ]; then
-        check "$method: the session" 'goes on' "$(tail -n 1 "$DIR/output")"
-        logger=$origin
-    fi
+    check "$method: the session" 'goes on' "$(tail -n 1 "$DIR/output")"
     check "$method: the request" 1 \
         "$(last_event "$origin" request_crashed_node | grep -c "peer=$victim method=$method")"
     check "$method: the stack trace" 1 "$(last_event "$victim" node_crashed | grep -c "$frame")"
-    check "$method: the statement" 1 "$(last_event "$logger" statement_crashed | grep -cF "$text")"
+    check "$method: the statement" 1 "$(last_event "$origin" statement_crashed | grep -cF "$text")"
     LD_PRELOAD=$bugs start_node "$victim"
 }
 
@@ -85,11 +81,6 @@ for victim in 1 2 3; do
     check "a job on node $victim ends only that node" "$victim" "$(dead_nodes)"
     LD_PRELOAD=$bugs start_node "$victim"
 done
-
-eventually status status
-stop_cluster
-OPTIMIZATIONS=session_handoff=eager LD_PRELOAD=$bugs start_cluster "$BUILD"
-crashes handoff crash_on.so 'CALL work' -c 'CALL work(1003)'
 
 eventually status status
 stop_cluster

@@ -173,8 +173,8 @@ static void run_clients(struct task *task, void *arg)
         forward_check_slow_links(f);
     else if (f->w->config->fence)
         forward_check_fence(f);
-    else if (f->w->config->handoff)
-        handoff_scene_run(f);
+    else if (f->w->config->distant)
+        distant_scene_run(f);
     else if (f->w->config->calm)
         forward_check_behavior(f);
     else

@@ -33,6 +33,8 @@ void forward_scene_injure(struct sim *sim, void *arg);
 /* Returns how many statements the origin's node has forwarded. */
 int64_t forward_scene_count(const struct forward_scene *f);
 void forward_scene_pause(struct forward_scene *f, uint64_t ns);
+/* Checks that both clients get the same answer, and returns whether the origin forwarded it. */
+bool forward_scene_compare(struct forward_scene *f, const char *text);
 /* Checks in a calm cluster that forwarded statements behave like local ones. */
 void forward_check_behavior(struct forward_scene *f);
 /* Checks that statements take effect once if their node is frozen until their outcomes expire. */
@@ -42,12 +44,10 @@ void forward_check_slow_links(struct forward_scene *f);
 /* Checks that a session that has lost an advisory lock is ended and commits nothing. */
 void forward_check_fence(struct forward_scene *f);
 
-/* The delay of each message in the scenario of `--handoff`, which makes all nodes distant. */
-#define HANDOFF_DELAY_NS (5 * SIM_MS)
-void handoff_scene_run(struct forward_scene *f);
-/* Returns how often the origin's node has handed a session off. */
-int64_t handoff_scene_count(const struct forward_scene *f);
-/* Checks in a calm cluster that sessions that are handed off behave like local ones. */
-void handoff_check_behavior(struct forward_scene *f);
+/* The delay of each message in the scenario of `--distant`, which makes all nodes distant. */
+#define DISTANT_DELAY_NS (5 * SIM_MS)
+void distant_scene_run(struct forward_scene *f);
+/* Checks in a calm cluster that statements at a distant leader behave like local ones. */
+void distant_check_behavior(struct forward_scene *f);
 
 #endif

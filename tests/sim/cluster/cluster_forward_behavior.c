@@ -144,6 +144,11 @@ static bool compare(struct forward_scene *f, sender *send, const char *text)
     return forward_scene_count(f) > before;
 }
 
+bool forward_scene_compare(struct forward_scene *f, const char *text)
+{
+    return compare(f, send_text, text);
+}
+
 static int64_t read_tally(struct forward_scene *f)
 {
     forward_scene_must(f, &f->near, "SELECT n FROM tally WHERE id = 3");

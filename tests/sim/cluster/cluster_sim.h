@@ -52,7 +52,7 @@ struct cluster_config {
     bool lists;       /* Clients append to lists, and leaderships are also transferred. */
     bool round_trips; /* Round trips are measured instead: cluster_round_trips.c. */
     bool forwarding;  /* Statements run at the leader instead: cluster_forward.h. */
-    bool handoff;     /* With `forwarding`, whole sessions move instead: cluster_handoff.c. */
+    bool distant;     /* With `forwarding`, the nodes are far apart: cluster_distant.c. */
     bool freeze;      /* With `forwarding`, a node is frozen instead: cluster_freeze.c. */
     bool failovers;   /* Clients that never retry run instead: cluster_failover.c. */
     bool slow_links;  /* With `forwarding`, the links are slow instead: cluster_slow.c. */

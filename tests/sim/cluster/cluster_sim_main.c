@@ -31,7 +31,7 @@
  *       --freeze                   a node is frozen until its commits are forgotten
  *       --failovers                open transactions must survive the loss of their leader
  *       --slow-links               the links are slow or long
- *       --handoff                  sessions move to a distant leader; with --calm, like local ones
+ *       --distant                  like --forwarding, with nodes that are far apart
  *       --fence                    the holder of an advisory lock is cut off or paused; every
  *                                  third seed runs a single node whose disk stalls
  *       --links                    links and connections fail partly
@@ -117,7 +117,7 @@ static int usage(void)
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
-                    "[--slow-links] [--handoff] [--fence] [--targets] "
+                    "[--slow-links] [--distant] [--fence] [--targets] "
                     "[--regions] [--links] [--commit-costs] [--load] [--verbose]\n");
     return 2;
 }
@@ -232,8 +232,8 @@ static bool take_flag(struct orders *o, const char *name)
             return *flags[i].is_set = true;
     if (!strcmp(name, "--forwarding"))
         return c->forwarding = true;
-    if (!strcmp(name, "--handoff"))
-        return c->handoff = c->forwarding = true;
+    if (!strcmp(name, "--distant"))
+        return c->distant = c->forwarding = true;
     if (!strcmp(name, "--failovers"))
         return c->failovers = c->calm = true;
     if (!strcmp(name, "--slow-links"))

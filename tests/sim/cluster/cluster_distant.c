@@ -1,9 +1,9 @@
-/* cluster_handoff.c: sessions that are handed to a distant leader (transactions.md, X8 to X11).
+/* cluster_distant.c: transactions whose leader is far away (transactions.md, X8).
  *
  * A client runs transactions that add their number to two tables without keys. At a random moment
  * of one, the connection between the two nodes breaks, or the leader fails. Each transaction must
  * take effect as the client was told, and the session must keep its state. With --calm, the checks
- * of cluster_handoff_behavior.c run instead.
+ * of cluster_distant_behavior.c run instead.
  */
 #include <string.h>
 
@@ -12,19 +12,15 @@
 #include "storage/tablet/store_link.h"
 #include "tests/sim/cluster/cluster_forward.h"
 
-enum { ROUNDS = 16, RUNS = 2, TRANSACTIONS = ROUNDS * RUNS };
-enum shape { ALONE, BLOCK, TWO_COMMITS, SAVEPOINT, SHAPES };
-
-int64_t handoff_scene_count(const struct forward_scene *f)
-{
-    return metric_total(f->origin->node->runtime->metrics, METRIC_sql_handoffs);
-}
+enum { ROUNDS = 16, RUNS = 3, TRANSACTIONS = ROUNDS * RUNS };
+enum shape { ALONE, STRING, BLOCK, TWO_COMMITS, SAVEPOINT, SHAPES };
 
 /* Returns the result of the first statement that does not succeed, or of the last one. */
 static enum sql_result run_shape(struct forward_scene *f, enum shape shape, uint32_t id)
 {
     static const char *const shapes[SHAPES][7] = {
-        [ALONE] = {"SELECT append(?), set_config('app.last', '?', false)"},
+        [ALONE] = {"SELECT append(?)"},
+        [STRING] = {"INSERT INTO heads VALUES (?); TABLE total; INSERT INTO tails VALUES (?)"},
         [BLOCK] = {"BEGIN", "INSERT INTO heads VALUES (?)", "SET app.last = ?",
                    "INSERT INTO tails VALUES (?)", "COMMIT"},
         [TWO_COMMITS] = {"DO $$ BEGIN PERFORM append(?); SET app.last = ?; COMMIT;"
@@ -35,11 +31,8 @@ static enum sql_result run_shape(struct forward_scene *f, enum shape shape, uint
     enum sql_result result = SQL_DONE;
     for (size_t i = 0; i < 7 && shapes[shape][i] && result == SQL_DONE; i++) {
         struct buf text = {0};
-        if (shape == ALONE) /* A query is handed off only after it has run here. */
-            buf_put_text(&text, "INSERT INTO total SELECT 0 FROM (");
         for (const char *at = shapes[shape][i]; *at; at++)
             *at == '?' ? buf_printf(&text, "%u", id) : buf_put(&text, at, 1);
-        buf_put_text(&text, shape == ALONE ? ") t" : "");
         result = sql_run(f->task, &f->far, "%s", buf_text(&text));
         buf_done(&text);
     }
@@ -50,26 +43,30 @@ static enum sql_result run_shape(struct forward_scene *f, enum shape shape, uint
 static uint8_t run_transaction(struct forward_scene *f, enum shape shape, uint32_t id)
 {
     struct sql_client *c = &f->far;
-    c->extended = id / RUNS % 2;
+    bool is_forwarded = shape <= STRING;
+    c->extended = shape != STRING && id / RUNS % 2;
     enum sql_result result = run_shape(f, shape, id);
     c->extended = false;
     if (result == SQL_LOST || strcmp(c->sqlstate, "40003") == 0) {
-        if (strcmp(c->sqlstate, "40003") != 0 || (!f->may_lose_result && shape != TWO_COMMITS))
+        if (strcmp(c->sqlstate, "40003") != 0 || !f->may_lose_result || !is_forwarded)
             cluster_work_fail(f->w->work, "transaction %u ended with %s %s", id, c->sqlstate,
                               c->message);
         return FATE_UNKNOWN;
     }
     if (result == SQL_REFUSED) {
         work_judge(f->w->work, c, "a transaction");
-        if (shape == ALONE && strstr(c->message, "was running"))
-            cluster_work_fail(f->w->work, "statement %u was not run again", id);
+        if (shape != SAVEPOINT) /* Only that shape is SERIALIZABLE. */
+            cluster_work_fail(f->w->work, "transaction %u failed: %s", id, c->message);
         forward_scene_must(f, c, "ROLLBACK");
     } else if (strcmp(c->tag, "ROLLBACK") == 0) {
         cluster_work_fail(f->w->work, "transaction %u was rolled back without an error", id);
     }
     forward_scene_must(f, c, "EXECUTE last");
+    if (is_forwarded)
+        return FATE_DONE;
+
     bool has_committed = sql_number(c, 0) == id;
-    if (has_committed != (result == SQL_DONE) && !(has_committed && shape == TWO_COMMITS))
+    if (has_committed != (result == SQL_DONE))
         cluster_work_fail(f->w->work, "transaction %u left app.last = %s", id, sql_cell(c, 0));
     return has_committed ? FATE_DONE : FATE_NOT;
 }
@@ -98,7 +95,7 @@ static void check_faults(struct forward_scene *f)
 {
     struct prng *prng = sim_prng(f->w->sim);
     uint8_t fates[TRANSACTIONS + 1] = {0};
-    int64_t handoffs = 0;
+    int64_t forwarded = 0;
     forward_scene_must(f, &f->near,
                        "CREATE TABLE heads (id int); CREATE TABLE tails (id int);"
                        "CREATE TABLE total (n int); INSERT INTO total VALUES (0);"
@@ -106,22 +103,25 @@ static void check_faults(struct forward_scene *f)
                        "  INSERT INTO heads VALUES (id); INSERT INTO tails VALUES (id); RETURN id;"
                        "END $$");
     for (uint32_t round = 0; round < ROUNDS && !f->w->result->failed; round++) {
-        enum shape shape = (enum shape)prng_below(prng, SHAPES);
+        enum shape shape = (enum shape)(round % SHAPES);
         uint32_t id = (round * RUNS) + 1;
-        int64_t before = handoff_scene_count(f);
+        int64_t before = forward_scene_count(f);
         forward_scene_must(f, &f->far, "PREPARE last AS SELECT current_setting('app.last', true)");
         f->may_lose_result = false;
+        fates[id] = run_transaction(f, shape, id);
+        id++;
+
         uint64_t start = sim_now(f->w->sim);
         fates[id] = run_transaction(f, shape, id);
-        handoffs += handoff_scene_count(f) > before;
+        forwarded += forward_scene_count(f) > before;
         sim_after(f->w->sim, prng_below(prng, sim_now(f->w->sim) - start), forward_scene_injure, f);
         fates[id + 1] = run_transaction(f, shape, id + 1);
         forward_scene_pause(f, 2500 * SIM_MS);
         forward_scene_take_places(f);
     }
     check_effects(f, fates);
-    if (handoffs < ROUNDS / 2)
-        cluster_work_fail(f->w->work, "only %lld sessions were handed off", (long long)handoffs);
+    if (forwarded < ROUNDS / SHAPES)
+        cluster_work_fail(f->w->work, "only %lld were forwarded", (long long)forwarded);
 }
 
 static void reset_link(struct sim *sim, void *arg)
@@ -134,12 +134,9 @@ static void reset_link(struct sim *sim, void *arg)
 static void check_setval(struct forward_scene *f, const char *position)
 {
     forward_scene_must(f, &f->near, "DROP SEQUENCE IF EXISTS moved; CREATE SEQUENCE moved");
-    int64_t handoffs = handoff_scene_count(f);
     sim_after(f->w->sim, SIM_SECOND, reset_link, f);
     sql_run(f->task, &f->far, "INSERT INTO total VALUES (linger(setval('moved', %s + 100)))",
             position);
-    if (handoff_scene_count(f) == handoffs)
-        cluster_work_fail(f->w->work, "the call of setval was not handed off");
 
     forward_scene_pause(f, 2500 * SIM_MS);
     forward_scene_take_places(f);
@@ -148,21 +145,58 @@ static void check_setval(struct forward_scene *f, const char *position)
         cluster_work_fail(f->w->work, "setval of %s left %s", position, sql_cell(&f->near, 0));
 }
 
-void handoff_scene_run(struct forward_scene *f)
+enum loss { LOSS_STOP, LOSS_RESET, LOSS_CRASH, LOSSES };
+
+/* An open block and a session with a temporary table do not depend on the leader's node. */
+static void check_loss(struct forward_scene *f, enum loss loss)
+{
+    forward_scene_take_places(f);
+    forward_scene_must(f, &f->far, "BEGIN");
+    forward_scene_must(f, &f->far, "UPDATE total SET n = 7");
+    forward_scene_must(f, &f->far, "CREATE TEMP TABLE staged (id int) ON COMMIT DROP");
+    forward_scene_must(f, &f->far, "COMMIT");
+    forward_scene_must(f, &f->far, "DISCARD ALL");
+
+    int64_t before = metric_total(f->origin->node->runtime->metrics, METRIC_sql_round_trips);
+    forward_scene_must(f, &f->far, "SELECT 1");
+    if (metric_total(f->origin->node->runtime->metrics, METRIC_sql_round_trips) != before)
+        cluster_work_fail(f->w->work, "SELECT 1 needed another node");
+
+    forward_scene_must(f, &f->far, "BEGIN");
+    forward_scene_must(f, &f->far, "UPDATE total SET n = n + 1");
+    if (loss == LOSS_STOP)
+        world_stop(f->w, f->leader->i, 3 * SIM_SECOND);
+    else if (loss == LOSS_CRASH)
+        world_crash(f->w, f->leader->i, 3 * SIM_SECOND);
+    else
+        reset_link(f->w->sim, f);
+    forward_scene_pause(f, 5 * SIM_SECOND);
+
+    forward_scene_must(f, &f->far, "UPDATE total SET n = n + 1; COMMIT");
+    forward_scene_must(f, &f->far, "TABLE total");
+    if (sql_number(&f->far, 0) != 9)
+        cluster_work_fail(f->w->work, "the block left %s", sql_cell(&f->far, 0));
+}
+
+void distant_scene_run(struct forward_scene *f)
 {
     for (uint32_t from = 0; from < f->w->n; from++)
         for (uint32_t to = 0; to < f->w->n; to++)
-            sim_net_link_delay(f->w->sim, from, to, HANDOFF_DELAY_NS, HANDOFF_DELAY_NS);
+            sim_net_link_delay(f->w->sim, from, to, DISTANT_DELAY_NS, DISTANT_DELAY_NS);
     forward_scene_pause(f, 5 * SIM_SECOND);
     if (store_node_is_distant(f->origin->node->store, store_node_id(f->leader->node->store)))
         cluster_work_fail(f->w->work, "a short delay has made a near node distant");
     forward_scene_pause(f, 30 * SIM_SECOND);
     if (f->w->config->calm) {
-        handoff_check_behavior(f);
+        distant_check_behavior(f);
         return;
     }
 
     check_faults(f);
+    for (enum loss loss = 0; loss < LOSSES; loss++)
+        check_loss(f, loss);
+
+    forward_scene_take_places(f);
     forward_scene_must(f, &f->near,
                        "CREATE FUNCTION linger(n bigint) RETURNS bigint LANGUAGE plpgsql AS "
                        "'BEGIN PERFORM pg_sleep(2); RETURN n; END'");

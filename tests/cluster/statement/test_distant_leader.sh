@@ -1,14 +1,13 @@
 #!/bin/sh
-# The answers of SQL stay the same when every transaction is handed to the leader. The files run
+# The answers of SQL stay the same when every other node counts as distant. The files run
 # through a node that leads nothing. With ALL=1, these are all files of tests/sql/pg, or those of
 # SQL_FOLDER.
 . "$(dirname "$0")/../support/common.sh"
-export OPTIMIZATIONS=session_handoff=eager TABLETS=1 FIXED_LEADERS=1
+export OPTIMIZATIONS=handoff_round_trip_us=0 TABLETS=1 FIXED_LEADERS=1
 use_ram_disk
 start_cluster "$1"
 sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce" -c "CREATE TABLE probe (a int)" || exit 1
 origin=$(($(leader_of probe) % 3 + 1))
-sql "$(node_url "$origin")" -c "DROP TABLE probe" || exit 1
 URLS=$(node_url "$origin")
 
 # run NAME COMMAND...: checks the command's last line, which is "N passed, N failed".
@@ -19,16 +18,17 @@ run() {
     check "$name" "0 failed" "$(sed -n '$s/.*passed, \([0-9]* failed\).*/\1/p' "$DIR/results")"
 }
 
-check "a block is shown once, with its TLS" "active|t" "$(sql "$URLS" -c BEGIN -c \
-    "SELECT state, ssl AND version LIKE 'TLS%' FROM pg_stat_activity JOIN pg_stat_ssl USING (pid)
-     WHERE pid = pg_backend_pid()" -c COMMIT)"
+is_forwarding() {
+    sql "$URLS" -c 'INSERT INTO probe VALUES (1); DELETE FROM probe' &&
+        curl -s "$(node_http "$origin")/metrics" | grep -q '^cairn_sql_handoffs_total [1-9]'
+}
+eventually is_forwarding
+sql "$URLS" -c "DROP TABLE probe" || exit 1
 
 [ -n "${ALL:-}" ] || export SQL_FOLDER=statement
-# Each file has its own session, because one that has used a temporary table is no longer handed off.
+# Each file has its own session, because one that has used a temporary table forwards nothing.
 for file in $(pg_files); do
     run "$file" slt_everywhere "$1" "$file"
 done
 run "the protocol transcripts" "$1/tests/sql/wire" --url "$URLS" tests/sql/wire/*.wire
-check "sessions were handed off" 1 "$(curl -s "$(node_http "$origin")/metrics" |
-    awk '$1 == "cairn_sql_handoffs_total" { print ($2 > 0) }')"
 end_rounds
