@@ -94,6 +94,7 @@ int object_wait_more(struct task *task, struct session *s, struct object_wait *w
     w->passes = !rc && kv_txn_may_jump_queue(txn);
     if (w->passes)
         return 0;
+
     if (!rc && env_mono_ns(s->node->env) >= w->until)
         rc = err_set(err, ERR_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
     if (!rc)
@@ -138,10 +139,12 @@ static bool is_stale(struct session *s, const uint32_t *oids, const uint8_t *mod
     uint64_t number;
     if (session_catalog_number(s) == s->view_state.number)
         return false;
+
     struct catalog *now = session_catalog_get(s, &number);
     bool stale = false;
     for (uint32_t i = 0; i < n && !stale; i++)
         stale = catalog_find(now, oids[i]) != catalog_find(s->view.catalog, oids[i]);
+
     /* A new replication slot waits only for the writers that already have their locks. */
     if (!stale && n && memchr(modes, KV_ROW_EXCLUSIVE, n)) {
         struct catalog_view newest = s->view;
@@ -196,6 +199,7 @@ static int wait_for_turn(struct task *task, struct session *s, uint32_t oid, uin
     l->place = object_marks_place(&s->node->locks->marks);
     int rc = wait_for_mark(task, s, oid, mode, err);
     l->place = 0;
+
     /* The transaction holds no locks, so drop its lock state. The commit checks that the node has
      * held its catalog lease since that state was created, and time spent only waiting need not
      * count. */
@@ -214,6 +218,7 @@ void object_give_turn(struct session *s, uint32_t oid)
     if (!object_marks_take_turn(&s->node->locks->marks, &waiter, object_modes_held(l, oid),
                                 env_mono_ns(s->node->env)))
         return;
+
     l->place = 0;
     object_remember(s, oid, waiter.mode);
     /* Clear the wait now. Otherwise the deadlock detector could see a false cycle before the
@@ -240,14 +245,19 @@ static uint32_t take_unblocked(struct session *s, const uint32_t *oids, const ui
     for (uint32_t k = 0; is_hashed && l && k < l->n; k++)
         if (!l->held[k].waits)
             add_to_set(&held, l->held[k].oid, l->held[k].mode);
+
     uint32_t i = 0;
     for (; i < n; i++) {
         struct object_mark met;
-        if (!modes[i] || (oids[i] < CATALOG_OID_FIRST && oids[i] != OID_PUBLIC))
+        bool is_built_in = oids[i] < CATALOG_OID_FIRST && oids[i] != OID_PUBLIC;
+        if (!modes[i] || is_built_in)
             continue;
-        if (is_hashed ? add_to_set(&held, oids[i], modes[i])
-                      : object_modes_held(s->txn.locks, oids[i]) >> modes[i] & 1)
+
+        bool is_held = is_hashed ? add_to_set(&held, oids[i], modes[i])
+                                 : object_modes_held(s->txn.locks, oids[i]) >> modes[i] & 1;
+        if (is_held)
             continue;
+
         if (has_marks && is_blocked_by_mark(s, oids[i], modes[i], &met))
             break;
         object_remember(s, oids[i], modes[i]);
@@ -262,18 +272,22 @@ int object_use(struct task *task, struct session *s, const uint32_t *oids, const
     int rc = catalog_lease_hold_for(task, s, err);
     if (rc)
         return rc;
+
     uint32_t before = object_lock_count(s);
     /* Nothing else runs on this core until the last lock is recorded. A transaction that later
      * requests a strong lock on one of the objects therefore finds this session when it searches
      * the core for users of the object. */
     uint32_t blocked = take_unblocked(s, oids, modes, n);
     if (blocked < n) {
+        /* The blocker may change the objects, so the caller plans again after the wait. */
         object_unlock_to(task, s, before);
         *stale = true;
         if (nowait)
             return object_refuse_waiting(s, oids[blocked], err);
         return wait_for_turn(task, s, oids[blocked], modes[blocked], err);
     }
+
+    /* DDL may have committed between the planning and the locks. */
     *stale = is_stale(s, oids, modes, n);
     if (*stale)
         object_unlock_to(task, s, before);
@@ -291,6 +305,7 @@ int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t m
     }
     if (!object_modes_cover(object_modes_held(s->txn.locks, oid), mode))
         object_remember(s, oid, mode);
+
     uint64_t number;
     struct catalog *now = session_catalog_number(s) == s->view_state.number
                               ? catalog_ref(s->view.catalog)
@@ -333,11 +348,13 @@ bool object_await_change(struct task *task, struct session *s, const struct ast_
     bool meant = strncmp(state, "42", 2) == 0 || strncmp(state, "22", 2) == 0;
     if (!meant || !stmt || !object_marks_any(&s->node->locks->marks))
         return false;
+
     arena_init(&arena, NULL);
     ast_walk((struct ast_node *)stmt, &arena, find_changing, &named);
     arena_done(&arena);
     if (!named.oid)
         return false;
+
     struct err why;
     int rc = wait_for_mark(task, s, named.oid, KV_ACCESS_SHARE, &why);
     if (rc)

@@ -209,6 +209,7 @@ void notify_end(struct task *task, struct session *s, enum notify_outcome outcom
     struct subscriber *l = n->subscriber;
     struct notify_part *parts = n->parts;
     n->parts = NULL;
+
     bool may_wait = l != NULL;
     for (struct notify_part *part = parts; part; part = part->next) {
         if (!may_wait)
@@ -216,14 +217,17 @@ void notify_end(struct task *task, struct session *s, enum notify_outcome outcom
         /* This comes before any wait, because listeners elsewhere may be waiting for it. */
         relay_tell_outcome(task, part->txn, outcome);
     }
+
     if (l && outcome == NOTIFY_COMMITTED)
         change_channels(task, s, l, parts ? &parts->id : NULL);
+
     /* As in PostgreSQL, notifications that arrived during a transaction that unsubscribed from all
      * channels are discarded. */
     if (l && !l->channels.count) {
         relay_unlisten(l);
         n->subscriber = NULL;
     }
+
     while (parts) {
         struct notify_part *part = parts;
         parts = part->next;

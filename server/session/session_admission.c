@@ -78,15 +78,20 @@ static void add_queues(struct task *task, struct session_share *share)
 static void favor_administrator(struct session *s)
 {
     enum { POOL_SHARE = 16 };
-    if (!s->who.is_superuser || s->is_background ||
-        !(mem_budget_pressure() || s->core->metrics->values[METRIC_sql_statements_queued]))
+    if (!s->who.is_superuser || s->is_background)
         return;
+    bool is_overloaded =
+        mem_budget_pressure() || s->core->metrics->values[METRIC_sql_statements_queued];
+    if (!is_overloaded)
+        return;
+
     list_each(struct session, other, &s->sql_core->sessions, link)
     {
         if (other != s && other->ticket.task && other->role_oid == s->role_oid &&
             !other->is_background)
             return;
     }
+
     s->ticket.base_bytes += s->node->memory.limit_bytes / POOL_SHARE;
     s->ticket.check_bytes += s->node->memory.limit_bytes / POOL_SHARE;
 }
@@ -96,10 +101,12 @@ void session_admission_begin(struct task *task, struct session *s)
     struct tenant *tenant = s->share->tenant;
     if (task->ticket || s->ticket.task)
         return;
+
     if (tenant)
         tenant_refresh(tenant);
     if (tenant && task->tenant != tenant)
         assign_task(task, s->share);
+
     struct admit_statement statement = {.account = &s->account,
                                         .limit_bytes = session_statement_limit(s),
                                         .in_transaction = txn_in_block(s) && s->txn.kv};
@@ -107,6 +114,7 @@ void session_admission_begin(struct task *task, struct session *s)
     if (tenant && !s->settings->s.max_active_statements)
         statement.used_slots = &tenant->shared->used_slots;
     admit_begin(task, s->node->admit_queue, &s->ticket, &statement);
+
     favor_administrator(s);
     if (tenant)
         add_queues(task, s->share);
@@ -120,6 +128,7 @@ void session_admission_end(struct session *s, uint64_t elapsed_us)
     admit_end(&s->ticket);
     if (!task || !s->share->tenant)
         return;
+
     uint64_t last_run_ns =
         elapsed_us < MEASURED_US_MIN ? 0 : env_mono_ns(task->env) - task->resumed;
     tag->recent_ns = fair_queue_decay(task->tag.recent_ns + last_run_ns);

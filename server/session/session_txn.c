@@ -18,18 +18,23 @@ static uint8_t isolation_of(int choice) /* `choice` is a default_transaction_iso
 void txn_enter(struct session *s, bool implicit_block)
 {
     struct session_txn *t = &s->txn;
-    if (!t->settings) {
+    bool is_first_statement = !t->settings;
+    if (is_first_statement) {
+        /* A rollback returns to these settings. */
         session_settings_follow(s);
         t->settings = session_settings_ref(s->settings);
         t->settings_session = session_settings_ref(s->settings_session);
-        t->start_us = session_clock(s);
+
         t->isolation = isolation_of(s->settings->s.default_transaction_isolation);
         t->uncommitted = s->settings->s.default_transaction_isolation == 0;
         t->read_only = s->settings->s.default_transaction_read_only;
         t->deferrable = s->settings->s.default_transaction_deferrable;
+
+        t->start_us = session_clock(s);
         s->transaction_us = env_wall_us(s->node->env);
         t->portals = s->portal_count;
     }
+
     t->read_only |= sql_node_is_in_recovery(s->node);
     transaction_timeout_update(s);
     if (implicit_block && t->block == TXN_NONE)
@@ -63,12 +68,14 @@ struct kv_txn *session_kv(struct session *s)
 {
     struct session_txn *t = &s->txn;
     struct kv_txn_options options = session_kv_options(s);
+
     /* A prepared transaction has no session, so the wait for it takes place in the storage. */
     if (t->locks && t->locks->patience_ms) {
         options.lock_timeout_ns = t->locks->patience_ms * 1000000;
         /* The wait may end before deadlock_timeout, and its repetitions would hide a deadlock. */
         options.deadlock_ns = 1000000;
     }
+
     if (t->kv) {
         kv_txn_set_deadline(t->kv, options.deadline_ns, options.lock_timeout_ns);
         kv_txn_set_deadlock(t->kv, options.deadlock_ns);
@@ -76,6 +83,7 @@ struct kv_txn *session_kv(struct session *s)
         options.isolation = (enum kv_isolation)t->isolation;
         t->kv = kv_txn_begin(s->node->kv, &options);
     }
+
     if (t->isolation == KV_SERIALIZABLE)
         kv_txn_declare(t->kv, session_stays_read_only(s), t->deferrable);
     return t->kv;
@@ -97,6 +105,7 @@ int session_forbid_block(struct session *s, const char *what, struct err *err)
     if (s->txn.pipelined)
         return err_set(err, ERR_ACTIVE_SQL_TRANSACTION, "%s cannot be executed within a pipeline",
                        what);
+
     s->txn.apart = true;
     return 0;
 }
@@ -112,6 +121,7 @@ static int set_isolation(struct session *s, const char *word, bool of_session, s
 {
     if (of_session)
         return session_setting_set(s, "default_transaction_isolation", word, false, err);
+
     uint8_t level = strcasecmp(word, "serializable") == 0      ? KV_SERIALIZABLE
                     : strcasecmp(word, "repeatable read") == 0 ? KV_REPEATABLE_READ
                                                                : KV_READ_COMMITTED;
@@ -122,6 +132,7 @@ static int set_isolation(struct session *s, const char *word, bool of_session, s
         return err_hint(err, "Available values: serializable, repeatable read, read committed, "
                              "read uncommitted.");
     }
+
     if (level != s->txn.isolation) {
         if (!s->txn.ran_statement && s->txn.savepoints)
             return err_set(
@@ -131,8 +142,47 @@ static int set_isolation(struct session *s, const char *word, bool of_session, s
             return err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
                            "SET TRANSACTION ISOLATION LEVEL must be called before any query");
     }
+
     s->txn.isolation = level;
     s->txn.uncommitted = strcasecmp(word, "read uncommitted") == 0;
+    return 0;
+}
+
+static int set_read_only(struct session *s, bool on, bool of_session, struct err *err)
+{
+    if (of_session)
+        return session_setting_set(s, "default_transaction_read_only", on ? "on" : "off", false,
+                                   err);
+
+    bool allows_writes_again = !on && s->txn.read_only;
+    if (allows_writes_again && s->txn.savepoints)
+        return err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
+                       "cannot set transaction read-write mode inside a read-only transaction");
+    if (allows_writes_again && s->txn.ran_statement)
+        return err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
+                       "transaction read-write mode must be set before any query");
+    if (!on && sql_node_is_in_recovery(s->node))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "cannot set transaction read-write mode during recovery");
+
+    s->txn.read_only = on;
+    return 0;
+}
+
+static int set_deferrable(struct session *s, bool on, bool of_session, struct err *err)
+{
+    if (of_session)
+        return session_setting_set(s, "default_transaction_deferrable", on ? "on" : "off", false,
+                                   err);
+
+    if (s->txn.savepoints)
+        return err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
+                       "SET TRANSACTION [NOT] DEFERRABLE cannot be called within a subtransaction");
+    if (s->txn.ran_statement)
+        return err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
+                       "SET TRANSACTION [NOT] DEFERRABLE must be called before any query");
+
+    s->txn.deferrable = on;
     return 0;
 }
 
@@ -147,33 +197,9 @@ int txn_set_modes(struct session *s, const struct ast_list *options, bool of_ses
             const char *word = const_text(e->arg);
             rc = set_isolation(s, word ? word : "", of_session, err);
         } else if (strcmp(e->name, "transaction_read_only") == 0) {
-            if (of_session)
-                rc = session_setting_set(s, "default_transaction_read_only", on ? "on" : "off",
-                                         false, err);
-            else if (!on && s->txn.read_only && s->txn.savepoints)
-                rc = err_set(
-                    err, ERR_ACTIVE_SQL_TRANSACTION,
-                    "cannot set transaction read-write mode inside a read-only transaction");
-            else if (!on && s->txn.read_only && s->txn.ran_statement)
-                rc = err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
-                             "transaction read-write mode must be set before any query");
-            else if (!on && sql_node_is_in_recovery(s->node))
-                rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                             "cannot set transaction read-write mode during recovery");
-            else
-                s->txn.read_only = on;
-        } else if (of_session) {
-            rc = session_setting_set(s, "default_transaction_deferrable", on ? "on" : "off", false,
-                                     err);
-        } else if (s->txn.savepoints) {
-            rc = err_set(
-                err, ERR_ACTIVE_SQL_TRANSACTION,
-                "SET TRANSACTION [NOT] DEFERRABLE cannot be called within a subtransaction");
-        } else if (s->txn.ran_statement) {
-            rc = err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
-                         "SET TRANSACTION [NOT] DEFERRABLE must be called before any query");
+            rc = set_read_only(s, on, of_session, err);
         } else {
-            s->txn.deferrable = on;
+            rc = set_deferrable(s, on, of_session, err);
         }
         if (rc)
             return rc;
@@ -185,6 +211,7 @@ int txn_check_allowed(const struct session *s, const struct ast_node *node, stru
 {
     if (s->txn.block != TXN_FAILED)
         return 0;
+
     if (ast_is(transaction_stmt, node)) {
         enum ast_transaction_kind kind = ast_to(transaction_stmt, node)->kind;
         if (kind == AST_TRANS_COMMIT || kind == AST_TRANS_ROLLBACK ||
