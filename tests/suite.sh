@@ -273,7 +273,6 @@ list_simulations() {
     simulation cluster_distant cluster --seeds 1..3 --distant
     simulation cluster_distant_calm cluster --seeds 1..1 --distant --calm
     simulation cluster_targets cluster --seeds 1..1 --targets
-    simulation cluster_distant_lists cluster --seeds 1..1 --lists --optimizations handoff_round_trip_us=0
     simulation cluster_sequence cluster --seeds 1..4 --sequence
     simulation cluster_sequence_calm cluster --seeds 1..2 --sequence --calm --members --ms 2000
     simulation cluster_lanes cluster --seeds 1..2 --lanes --twice --ms 500

@@ -14,11 +14,7 @@ static bool is_cached_sequence(const struct host_answer *a)
  * trips to a distant leader are worth that risk. */
 static bool may_draw_value(const struct session *s)
 {
-    if (s->forward->is_plain_insert)
-        return true;
-
-    session_forward_only_if_distant(s);
-    return !session_is_proxy(s) || s->forward->is_distant;
+    return s->forward->is_plain_insert || session_forward_only_if_distant(s);
 }
 
 /* A function that is not listed runs at the origin, which is always correct. */
@@ -28,6 +24,8 @@ static bool works_in_proxy(const struct host_answer *a, enum host_func func)
     switch (func) {
     case HOST_NEXTVAL:
         return may_draw_value(s) && !session_must_return(s) && !is_cached_sequence(a);
+    case HOST_PG_NOTIFY:
+        return session_forward_only_if_distant(s);
     case HOST_CURRVAL:
     case HOST_LASTVAL:
     case HOST_CURRENT_DATABASE:

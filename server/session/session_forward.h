@@ -36,10 +36,12 @@ static inline bool session_is_proxy(const struct session *s)
     return s->forward && s->forward->is_proxy;
 }
 
-/* Records that the statement is worth forwarding only to a distant leader. s->forward must be set. */
-static inline void session_forward_only_if_distant(const struct session *s)
+/* Records that the statement is forwarded only to a distant leader. Returns false if it is running
+ * in a near proxy nevertheless. s->forward must be set. */
+static inline bool session_forward_only_if_distant(const struct session *s)
 {
     atomic_store_explicit(&s->forward->only_if_distant, true, memory_order_relaxed);
+    return !s->forward->is_proxy || s->forward->is_distant;
 }
 
 /* Returns true if `s` is a proxy whose statement must be rolled back and run at the origin. */

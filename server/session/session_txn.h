@@ -5,8 +5,6 @@
 #include "base/arena.h"
 #include "storage/kv.h"
 
-/* Whether a failed block ran on another node that was lost, and whether its client knows that. */
-enum txn_loss { TXN_NOT_LOST, TXN_LOSS_UNREPORTED, TXN_LOSS_REPORTED };
 enum txn_block { TXN_NONE, TXN_IMPLICIT, TXN_BLOCK, TXN_FAILED };
 
 struct session_savepoint {
@@ -25,7 +23,6 @@ struct session_savepoint {
 
 struct session_txn {
     uint8_t block; /* enum txn_block */
-    uint8_t loss;  /* enum txn_loss */
     bool read_only, deferrable;
     uint8_t isolation;       /* enum kv_isolation */
     bool uncommitted;        /* asked for as READ UNCOMMITTED, which is called so and is none */

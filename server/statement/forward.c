@@ -96,11 +96,11 @@ static bool is_run_portable(const struct session *s, const struct forward_run *r
            parameter_bytes(p) <= (uint64_t)OPTIMIZATION(run_at_leader_bytes);
 }
 
-bool forward_has_late_notice(const struct session *s)
+bool forward_has_late_notice(const struct session *s, uint64_t saved_us)
 {
     mono_ns first = s->forward->first_notice_ns;
     uint64_t delay_ns = (uint64_t)OPTIMIZATION(notice_delay_ms) * 1000000;
-    return first && env_mono_ns(s->node->env) - first >= delay_ns;
+    return first && env_mono_ns(s->node->env) - first >= delay_ns + (saved_us * 1000);
 }
 
 /* ---- one run ---- */
@@ -239,20 +239,32 @@ int forward_note_string(struct session *s, struct err *err)
     return s->settings->s.statement_timeout ? session_require_origin(s, err) : 0;
 }
 
+/* Returns the tag of a command that a proxy can run, or NULL for any other. */
+static const char *portable_command_tag(const struct session *s, const struct ast_node *node)
+{
+    switch (ast_tag_of(node)) {
+    case AST_call_stmt:
+        return backup_call_is(node) ? NULL : "CALL";
+    case AST_do_stmt:
+        return session_forward_only_if_distant(s) ? "DO" : NULL;
+    case AST_notify_stmt:
+        return session_forward_only_if_distant(s) ? "NOTIFY" : NULL;
+    default:
+        return NULL;
+    }
+}
+
 int forward_note_command(struct session *s, const struct ast_node *node, struct err *err)
 {
-    bool is_call = ast_is(call_stmt, node) && !backup_call_is(node);
-    bool is_do = ast_is(do_stmt, node);
+    const char *tag = portable_command_tag(s, node);
     bool is_from_client = !s->routine_depth;
-    if (!is_call && !is_do) {
+    if (!tag) {
         s->forward->is_excluded |= is_from_client;
         return session_require_origin(s, err);
     }
 
-    if (is_do)
-        session_forward_only_if_distant(s);
     if (is_from_client && session_is_proxy(s))
-        forward_proxy_set_tag(s, is_do ? "DO" : "CALL");
+        forward_proxy_set_tag(s, tag);
     return 0;
 }
 

@@ -134,7 +134,7 @@ static bool accepts_statements(const struct session *s, node_id leader)
            store_node_alive(node->store, leader);
 }
 
-/* Returns an array that tells for each group whether it stores a table of the session's database. */
+/* Returns an array that tells for each group whether it has a table of the session's database. */
 static const bool *database_groups(const struct session *s)
 {
     struct intmap *databases = &s->sql_core->forward->databases;
@@ -220,8 +220,10 @@ void forward_learn_here(const struct session *s, const struct forward_run *run,
     if (atomic_load(&state->only_if_distant) && !target.is_distant)
         return;
 
+    uint64_t saved_us =
+        target.is_distant ? round_trips * store_round_trip_us(s->node->store, target.node) : 0;
     uint64_t output_bytes = s->client->ops->mark(s->client) - run->output_mark;
-    bool needs_origin = atomic_load(&state->needs_origin) || forward_has_late_notice(s) ||
+    bool needs_origin = atomic_load(&state->needs_origin) || forward_has_late_notice(s, saved_us) ||
                         output_bytes > (uint64_t)OPTIMIZATION(run_at_leader_bytes) / 2;
 
     /* A proxy costs CPU time, which a single saved round trip repays only over a distance. */

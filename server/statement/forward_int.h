@@ -70,8 +70,8 @@ void forward_proxies_trim(struct forward_core *core, uint32_t count);
 void forward_proxy_set_tag(struct session *s, const char *tag);
 int forward_proxy_before_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
-/* Returns true if the statement's first notice would have been sent before the statement's end. A
- * proxy cannot do that. */
-bool forward_has_late_notice(const struct session *s);
+/* Returns true if the statement's first notice would have been sent before the statement's end,
+ * even if it had ended `saved_us` earlier. A proxy cannot do that. */
+bool forward_has_late_notice(const struct session *s, uint64_t saved_us);
 
 #endif

@@ -263,7 +263,7 @@ static bool has_catalog(struct sql_node *node, hlc_time version)
 }
 
 /* A distant origin read its clock up to a round trip ago. Clocks that may agree are taken to agree,
- * or clock_timestamp() could be earlier than in a transaction for which the statement has waited. */
+ * or clock_timestamp() could be earlier than in a transaction for which the proxy has waited. */
 static int64_t estimate_clock_offset_us(const struct proxy *p, const struct forward_request *head)
 {
     int64_t least = (int64_t)(head->wall_us - env_wall_us(p->node->env));
@@ -428,7 +428,7 @@ static void run_worker(struct task *task, void *arg)
     memset(&done, 0, sizeof done);
     done.status = run_request(task, p);
     p->s->pid = own_pid;
-    done.has_late_notice = forward_has_late_notice(p->s);
+    done.has_late_notice = forward_has_late_notice(p->s, 0);
     done.round_trips = task->round_trips;
     done.clock = hlc_last(store_hlc(p->node->store));
 

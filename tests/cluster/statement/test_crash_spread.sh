@@ -84,7 +84,7 @@ done
 
 eventually status status
 stop_cluster
-rm -r "$DIR/nodes" "${IMMUNE_DIR:?}"/*
+rm -r "$DIR/nodes"
 export NODES=1
 LD_PRELOAD=$bugs start_cluster "$BUILD"
 sql "$(node_url 1)" -c 'CREATE TABLE t AS SELECT 1001::float8 AS x' || exit 1

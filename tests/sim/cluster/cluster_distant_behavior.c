@@ -70,6 +70,24 @@ static void check_return(struct forward_scene *f)
     expect(f, sql_number(&f->far, 0) == 2, "it did not take effect once", "SET");
 }
 
+/* A session gets its own notification once, whether the proxy commits or returns the statement. */
+static void check_notification(struct forward_scene *f, int id, bool is_forwarded)
+{
+    struct buf messages = {0};
+    int64_t before = forward_scene_count(f);
+    f->far.transcript = &messages;
+    (void)sql_run(f->task, &f->far, "UPDATE tally SET n = 0 WHERE id >= %d; NOTIFY news", id);
+    f->far.transcript = NULL;
+
+    uint32_t count = 0;
+    for (size_t at = 0; at < messages.len; at += 1 + load_be32(messages.data + at + 1))
+        count += messages.data[at] == 'A';
+    expect(f, count == 1 && strcmp(f->far.tag, "NOTIFY") == 0, "it did not notify once", "NOTIFY");
+    expect(f, forward_scene_count(f) == before + is_forwarded, "it ran on the wrong node",
+           "NOTIFY");
+    buf_done(&messages);
+}
+
 /* Each statement of a string has the whole statement_timeout. */
 static void check_timeout(struct forward_scene *f)
 {
@@ -81,6 +99,26 @@ static void check_timeout(struct forward_scene *f)
     expect(f, !forward_scene_compare(f, text), "it was forwarded with a timeout", text);
 }
 
+/* A leader that stops returns a waiting statement, which must not see that as a cancel. */
+static void check_stop(struct forward_scene *f)
+{
+    static const char text[] = "DO $$ BEGIN UPDATE tally SET n = 4; UPDATE tally SET n = 5;"
+                               "EXCEPTION WHEN query_canceled THEN NULL; END $$";
+    forward_scene_take_places(f);
+    forward_scene_must(f, &f->far, text);
+    expect(f, forward_scene_compare(f, text), "it was not forwarded", text);
+
+    forward_scene_must(f, &f->near, "UPDATE tally SET n = 0");
+    forward_scene_must(f, &f->near, "BEGIN; UPDATE tally SET n = 1");
+    forward_scene_send(f, &f->far, text);
+    forward_scene_pause(f, 100 * SIM_MS);
+    world_stop(f->w, f->leader->i, 3 * SIM_SECOND);
+    expect(f, sql_await(f->task, &f->far, 'Z', NULL) == SQL_DONE, "it failed", text);
+
+    forward_scene_must(f, &f->far, "SELECT min(n) FROM tally");
+    expect(f, sql_number(&f->far, 0) == 5, "it had no effect", text);
+}
+
 void distant_check_behavior(struct forward_scene *f)
 {
     forward_scene_must(f, &f->near, setup);
@@ -88,5 +126,12 @@ void distant_check_behavior(struct forward_scene *f)
     for (size_t i = 0; i < sizeof requests / sizeof *requests; i++)
         check_request(f, &requests[i]);
     check_return(f);
+
+    forward_scene_must(f, &f->far, "LISTEN news");
+    check_notification(f, 1, false);
+    check_notification(f, 1, true);
+    check_notification(f, 9, false);
+
     check_timeout(f);
+    check_stop(f);
 }
