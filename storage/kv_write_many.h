@@ -46,7 +46,7 @@ void kv_forgo_announcements(struct kv_txn *txn);
 /* Declares that the statement that began last may wait after a row has failed its recheck. Its
  * further locks announce no writes for rows that have changed since they were read (W4). */
 void kv_expect_further_waits(struct kv_txn *txn);
-/* Adds to the number of locks that the transaction has taken in bulk for exclusion constraints,
+/* Adds to the number of ranges that the transaction has locked in bulk for exclusion constraints,
  * and returns the sum. */
 uint64_t kv_count_ranges(struct kv_txn *txn, uint32_t count);
 /* Returns a counter that increases for each row that is locked for writing (W4), and decreases when

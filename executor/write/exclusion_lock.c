@@ -7,7 +7,7 @@
  * binary tree over all 64-bit positions. A writer takes exclusive locks on the tree nodes that make
  * up its range, and shared locks on their ancestors. Overlapping ranges conflict in at least one
  * node. Disjoint ranges, such as bookings of one room for consecutive hours, do not block each
- * other. A write that cannot afford these locks takes larger nodes, where they are free.
+ * other. A large write locks one range around those of its rows.
  *
  * The nodes of a tree of networks are their prefixes, and the elements of arrays are children of
  * the root. A lock on the root is always sufficient, and other operators take it.
@@ -17,7 +17,6 @@
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/runtime/compute.h"
-#include "base/sort.h"
 #include "executor/item_key.h"
 #include "executor/write/exclusion.h"
 #include "storage/kv_key_lock.h"
@@ -33,8 +32,8 @@ enum {
     PART_LOCKS_MAX = 16384, /* So does a batch with more prefixes or elements. */
 };
 
-/* A range of positions in the tree of `values`, including both ends. */
-struct extent {
+/* The smallest range that contains the ranges of a large write in one tree. */
+struct hull {
     uint64_t values, low, high;
 };
 
@@ -43,12 +42,10 @@ struct lock_plan {
     struct item_list own, shared;
     struct buf key;
     uint64_t values;    /* The hash of the current row's values that are compared with =. */
-    bool is_escalated;  /* The gaps between ranges may be locked too. */
+    bool is_escalated;  /* Ranges are collected in `hulls`. */
     bool is_too_costly; /* Each row must lock the root of its tree instead. */
-    struct extent *extents;
-    uint32_t extent_count, tree_count;
-    uint64_t locks_max;            /* The planning of ranges stops beyond this number of locks. */
-    struct item_list busy;         /* The keys of larger nodes that other writers are using. */
+    uint32_t hull_count;
+    struct hull hulls[HULLS_MAX];
     uint64_t prefixes[2 * LEVELS]; /* The last node of each depth that a network has shared. */
 };
 
@@ -73,93 +70,34 @@ static void add_node(struct lock_plan *l, struct item_list *to, uint32_t depth, 
     add_key(l, to, hash_combine(hash_combine(l->values, depth), depth ? place >> (64 - depth) : 0));
 }
 
-/* ---- ranges ---- */
-
-static int compare_extents(const void *a, const void *b, void *ctx)
-{
-    const struct extent *x = a, *y = b;
-    if (x->values != y->values)
-        return x->values < y->values ? -1 : 1;
-    return (x->low > y->low) - (x->low < y->low);
-}
-
-/* Sorts the extents, and joins those that have no gap between them. */
-static void merge_extents(struct lock_plan *l)
-{
-    sort_stable(l->extents, l->extent_count, sizeof *l->extents, compare_extents, NULL, NULL);
-    struct extent *last = l->extents;
-    l->tree_count = 1;
-    for (const struct extent *next = last + 1; next < l->extents + l->extent_count; next++) {
-        bool is_new_tree = next->values != last->values;
-        l->tree_count += is_new_tree;
-        if (is_new_tree || (next->low > last->high && next->low - last->high > 1))
-            *++last = *next;
-        else if (next->high > last->high)
-            last->high = next->high;
-    }
-    l->extent_count = (uint32_t)(last - l->extents) + 1;
-}
-
-static bool contains(const struct extent *extent, uint64_t first, uint64_t last)
-{
-    return extent && extent->low <= first && last <= extent->high;
-}
-
-static bool is_busy(const struct lock_plan *l, const struct bytes_view *key)
-{
-    compute_tick(l->busy.n);
-    for (uint32_t i = 0; i < l->busy.n; i++)
-        if (view_equal(&l->busy.items[i], key))
-            return true;
-    return false;
-}
-
-/* Adds the locks below a node for the extents in [from, to). A node within `hull`, which may be
- * NULL, is locked with its gaps unless it is busy. The recursion ends after LEVELS steps. */
-static void add_extents(struct lock_plan *l, uint32_t depth, uint64_t first,
-                        const struct extent *from, const struct extent *to,
-                        const struct extent *hull)
+static void add_range(struct lock_plan *l, uint32_t depth, uint64_t first, uint64_t low,
+                      uint64_t high)
 {
     uint64_t last = first | (depth < LEVELS ? UINT64_MAX >> depth : 0);
-    while (from < to && from->high < first)
-        from++;
-    while (from < to && to[-1].low > last)
-        to--;
-    if (from == to || l->own.n + l->shared.n > l->locks_max)
+    if (last < low || first > high)
         return;
-
-    compute_tick(LEVELS);
-    bool is_exact = depth >= LEVELS || contains(from, first, last);
-    if (is_exact || contains(hull, first, last)) {
-        add_node(l, &l->own, depth, first);
-        if (is_exact || !is_busy(l, &l->own.items[l->own.n - 1]))
-            return;
-        l->own.n--;
-        hull = NULL;
-    }
-
-    add_node(l, &l->shared, depth, first);
-    add_extents(l, depth + 1, first, from, to, hull);
-    add_extents(l, depth + 1, first | UINT64_C(1) << (LEVELS - 1 - depth), from, to, hull);
+    bool within = low <= first && last <= high;
+    add_node(l, within ? &l->own : &l->shared, depth, first);
+    if (within || depth >= LEVELS)
+        return;
+    add_range(l, depth + 1, first, low, high);
+    add_range(l, depth + 1, first | UINT64_C(1) << (LEVELS - 1 - depth), low, high);
 }
 
-static void plan_ranges(struct lock_plan *l)
+static void extend_hull(struct lock_plan *l, uint64_t low, uint64_t high)
 {
-    const struct extent *end = l->extents + l->extent_count;
-    l->own.n = l->shared.n = 0;
-    for (const struct extent *from = l->extents, *to = from; from < end; from = to) {
-        while (to < end && to->values == from->values)
-            to++;
-        struct extent hull = {.high = UINT64_MAX};
-        if (l->tree_count <= HULLS_MAX)
-            hull = (struct extent){.low = from->low, .high = to[-1].high};
-
-        l->values = from->values;
-        add_extents(l, 0, 0, from, to, l->is_escalated ? &hull : NULL);
+    for (struct hull *hull = l->hulls; hull < l->hulls + l->hull_count; hull++) {
+        if (hull->values != l->values)
+            continue;
+        hull->low = low < hull->low ? low : hull->low;
+        hull->high = high > hull->high ? high : hull->high;
+        return;
     }
-}
 
-/* ---- other values ---- */
+    l->is_too_costly = l->hull_count == HULLS_MAX;
+    if (!l->is_too_costly)
+        l->hulls[l->hull_count++] = (struct hull){l->values, low, high};
+}
 
 static void add_network(struct lock_plan *l, const struct datum *value)
 {
@@ -216,8 +154,12 @@ static int add_value(struct lock_plan *l, const struct plan_exclusion_key *key, 
 {
     if (key->kind == PLAN_EXCLUDE_OVERLAP) {
         uint64_t low, high;
-        if (item_range_places(key->type_oid, &value, l->own.arena, &low, &high))
-            l->extents[l->extent_count++] = (struct extent){l->values, low, high};
+        if (!item_range_places(key->type_oid, &value, l->own.arena, &low, &high))
+            return 0;
+        if (l->is_escalated)
+            extend_hull(l, low, high);
+        else
+            add_range(l, 0, 0, low, high);
         return 0;
     }
 
@@ -259,10 +201,15 @@ static int plan_inverted(struct lock_plan *l, const struct index_input *in, uint
     }
 
     if (locks_roots)
-        l->own.n = l->shared.n = 0;
+        l->own.n = l->shared.n = l->hull_count = 0;
     for (uint32_t i = 0; locks_roots && i < in->n; i++) {
         l->values = hash_equal_values(l, in, in->rows[i]);
         add_node(l, &l->own, 0, 0);
+    }
+
+    for (uint32_t i = 0; i < l->hull_count; i++) {
+        l->values = l->hulls[i].values;
+        add_range(l, 0, 0, l->hulls[i].low, l->hulls[i].high);
     }
     return 0;
 }
@@ -282,54 +229,24 @@ static int plan_ordered(struct lock_plan *l, const struct index_input *in, uint3
     return rc;
 }
 
-/* ---- locking ---- */
-
-/* Locks `keys`. With KV_SKIP_LOCKED, adds keys that other transactions have locked to `busy`, and
- * sends no further request once it has any. */
-static int lock_keys(struct exec *x, const struct lock_plan *l, const struct item_list *keys,
-                     struct kv_lock_request request, struct item_list *busy, struct err *err)
+/* Locks `keys`. With KV_SKIP_LOCKED, sets *busy to the first key that another transaction has
+ * locked. *busy is NULL if no key was skipped. */
+static int lock_keys(struct exec *x, struct kv_lock_request request, const struct item_list *keys,
+                     const struct bytes_view **busy, struct err *err)
 {
-    struct kv_read read = kv_read_now(x->env.txn, &x->read);
-    read.isolation = KV_READ_COMMITTED;
-    request.schema = l->index->schema;
-    request.read = &read;
-    request.without_row = true;
-
     uint8_t results[BATCH_ROWS];
     int rc = 0;
-    for (uint32_t at = 0; at < keys->n && !rc && !busy->n; at += BATCH_ROWS) {
+    *busy = NULL;
+    for (uint32_t at = 0; at < keys->n && !rc && !*busy; at += BATCH_ROWS) {
         struct batch *changed = NULL;
         request.keys = keys->items + at;
         request.n_rows = keys->n - at < BATCH_ROWS ? keys->n - at : BATCH_ROWS;
         rc = kv_lock(x->env.task, x->env.txn, &request, results, &changed, err);
         batch_destroy(changed);
-        for (uint32_t i = 0; !rc && i < request.n_rows; i++)
+        for (uint32_t i = 0; !rc && !*busy && i < request.n_rows; i++)
             if (results[i] == KV_ROW_SKIPPED)
-                item_list_push(busy, request.keys[i]);
+                *busy = &request.keys[i];
     }
-    return rc;
-}
-
-/* Takes all locks in `l`, or none if it skips a key. Then l->busy has such keys, and request->mode
- * is the mode that they need. */
-static int try_locks(struct exec *x, struct lock_plan *l, struct kv_lock_request *request,
-                     uint32_t since, struct err *err)
-{
-    if (l->is_escalated)
-        plan_ranges(l);
-    item_list_sort(&l->own);
-    item_list_sort(&l->shared);
-    l->busy.n = 0;
-
-    request->wait = l->shared.n || l->is_escalated ? KV_SKIP_LOCKED : KV_WAIT;
-    request->mode = KV_LOCK_SHARE;
-    int rc = lock_keys(x, l, &l->shared, *request, &l->busy, err);
-    if (!rc && !l->busy.n) {
-        request->mode = KV_LOCK_UPDATE;
-        rc = lock_keys(x, l, &l->own, *request, &l->busy, err);
-    }
-    if (!rc && l->busy.n)
-        kv_unlock_since(x->env.task, x->env.txn, since);
     return rc;
 }
 
@@ -346,53 +263,50 @@ static int pause_randomly(struct task *task, mono_ns attempt_start, struct err *
 /* Takes all locks in `l`. If there are shared locks and a key is busy, releases the locks taken so
  * far, waits for that key and starts over. A waiting writer thus holds none of its other locks, so
  * two transactions that write one row each cannot deadlock. */
-static int lock_all(struct exec *x, struct lock_plan *l, struct err *err)
+static int lock_all(struct exec *x, const struct lock_plan *l, struct err *err)
 {
+    struct kv_read read = kv_read_now(x->env.txn, &x->read);
+    struct kv_lock_request request = {
+        .schema = l->index->schema, .read = &read, .without_row = true};
     uint32_t since = kv_savepoint(x->env.txn);
+    const struct bytes_view *busy = NULL;
+    read.isolation = KV_READ_COMMITTED;
     for (bool is_first = true;; is_first = false) {
         mono_ns start = env_mono_ns(x->env.task->env);
-        struct kv_lock_request request = {0};
-        int rc = try_locks(x, l, &request, since, err);
-        if (!rc && l->busy.n && l->is_escalated) /* The second plan avoids the busy nodes. */
-            rc = try_locks(x, l, &request, since, err);
-        if (rc || !l->busy.n)
+        request.wait = l->shared.n ? KV_SKIP_LOCKED : KV_WAIT;
+        request.mode = KV_LOCK_SHARE;
+        int rc = lock_keys(x, request, &l->shared, &busy, err);
+        if (!rc && !busy) {
+            request.mode = KV_LOCK_UPDATE;
+            rc = lock_keys(x, request, &l->own, &busy, err);
+        }
+        if (rc || !busy)
             return rc;
+
+        kv_unlock_since(x->env.task, x->env.txn, since);
         if (!is_first && pause_randomly(x->env.task, start, err))
             return err->code;
 
-        struct item_list one = {.items = l->busy.items, .n = 1};
-        l->busy.n = 0;
+        struct item_list one = {.items = (struct bytes_view *)busy, .n = 1};
         request.wait = KV_WAIT;
-        if (lock_keys(x, l, &one, request, &l->busy, err) || task_check(x->env.task, err))
-            return err->code;
+        if ((rc = lock_keys(x, request, &one, &busy, err)) || (rc = task_check(x->env.task, err)))
+            return rc;
     }
 }
 
 /* A range takes dozens of locks, which a load cannot afford. A series of bookings must not block
- * others, however, so each transaction has an allowance for its larger writes. Those locks are too
- * few to make it spill (B1). */
-static int lock_ranges(struct exec *x, struct lock_plan *l, struct err *err)
+ * others, however, so each transaction has an allowance for its larger writes. */
+static bool must_escalate(struct kv_txn *txn, uint32_t row_count)
 {
-    enum { ALLOWANCE_FACTOR = 2048 };
+    enum { ALLOWANCE_FACTOR = 16 };
     uint64_t rows_max = (uint64_t)OPTIMIZATION(exclusion_range_lock_rows);
-    bool is_large = l->extent_count > rows_max;
-    uint64_t locks_left = rows_max * ALLOWANCE_FACTOR - kv_count_ranges(x->env.txn, 0);
-    l->locks_max = is_large ? locks_left : UINT64_MAX;
-    merge_extents(l);
-    plan_ranges(l);
-
-    l->is_escalated = l->own.n + l->shared.n > l->locks_max;
-    l->locks_max = UINT64_MAX;
-    if (is_large && !l->is_escalated)
-        kv_count_ranges(x->env.txn, l->own.n + l->shared.n);
-    return lock_all(x, l, err);
+    return row_count > rows_max && kv_count_ranges(txn, row_count) > rows_max * ALLOWANCE_FACTOR;
 }
 
 int exclusion_lock(struct target *t, uint32_t index, const struct index_input *in,
                    struct arena *arena, struct err *err)
 {
-    struct lock_plan l = {.index = &t->indexes[index]};
-    l.own.arena = l.shared.arena = l.busy.arena = arena;
+    struct lock_plan l = {.index = &t->indexes[index], .own.arena = arena, .shared.arena = arena};
     const struct exclusion *e = l.index->exclusion;
     struct kv_txn *txn = t->x->env.txn;
     kv_yield_count_rows(txn, in->n);
@@ -401,17 +315,15 @@ int exclusion_lock(struct target *t, uint32_t index, const struct index_input *i
     if (l.index->plan->items.n) {
         bool is_shared = kv_may_have_other_writers(txn, l.index->schema);
         uint32_t tree_key = is_shared ? find_tree_key(e, &t->x->plan->plan) : e->plan->keys.n;
-        l.extents = arena_array(arena, struct extent, in->n);
+        l.is_escalated = must_escalate(txn, in->n);
         rc = plan_inverted(&l, in, tree_key, err);
     } else {
         for (uint32_t i = 0; i < in->n && !rc; i++)
             rc = plan_ordered(&l, in, in->rows[i], err);
     }
 
-    if (!rc && l.extent_count)
-        rc = lock_ranges(t->x, &l, err);
-    else if (!rc && l.own.n)
-        rc = lock_all(t->x, &l, err);
     buf_done(&l.key);
-    return rc;
+    item_list_sort(&l.own);
+    item_list_sort(&l.shared);
+    return rc || l.own.n == 0 ? rc : lock_all(t->x, &l, err);
 }
