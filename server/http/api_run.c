@@ -87,7 +87,8 @@ static int convert_array(struct task *task, struct arena *arena, const char **te
     int rc = api_body_convert_array(*text, &literal, err);
     compute_close(task, computes);
     if (!rc)
-        *text = arena_take_text(arena, &literal);
+        *text = arena_strdup(arena, buf_text(&literal));
+    buf_done(&literal);
     return rc;
 }
 

@@ -156,7 +156,8 @@ static int read_filters(struct ddl *d, struct ast_node *const *filters, uint32_t
     for (uint32_t i = 0; !rc && i < ast_count(values); i++)
         rc = add_tag(d, ast_string_at(values, i), &list, err);
     if (!rc && values)
-        *tags = arena_take_text(d->arena, &list);
+        *tags = arena_strdup(d->arena, buf_text(&list));
+    buf_done(&list);
     return rc;
 }
 
