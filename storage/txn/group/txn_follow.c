@@ -333,7 +333,7 @@ void txn_group_started(struct txn_group *g, raft_term term)
     struct group_state_item item;
     struct txn_command c;
     assert(!g->leading && term > g->term);
-    assert(!g->locks.txns.count && !g->reads);
+    assert(!g->locks.txns.count && !g->newest_read);
     g->leading = true;
     g->term = term;
     g->grace = GRACE_DUE;

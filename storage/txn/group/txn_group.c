@@ -58,11 +58,7 @@ static void drop_reads(struct txn_group *g)
     read_leases_stop(g);
     mem_budget_free(BUDGET_HISTORY, g->outcomes);
     g->outcomes = NULL;
-    if (g->reads) {
-        read_cache_done(g->reads);
-        free(g->reads);
-        g->reads = NULL;
-    }
+    g->newest_read = 0;
 }
 
 void txn_group_destroy(struct txn_group *g)
@@ -147,21 +143,16 @@ bool txn_group_is_leading(const struct txn_group *g, raft_term term)
     return g->leading && g->term == term;
 }
 
-void txn_group_note_read(struct txn_group *g, uint64_t storage, uint16_t shard,
-                         const struct kv_span *span, hlc_time ts, const struct kv_txn_id *reader)
+void txn_group_note_read(struct txn_group *g, hlc_time ts)
 {
     assert(g->leading && ts); /* invariant 3 */
-    if (!g->reads) {
-        g->reads = mem_alloc(sizeof *g->reads);
-        read_cache_init(g->reads, g->read_floor);
-    }
-    read_cache_raise(g->reads, storage, shard, span, ts, reader);
+    if (ts > g->newest_read)
+        g->newest_read = ts;
 }
 
 hlc_time txn_group_choose_ts(struct txn_group *g)
 {
-    hlc_time above =
-        g->reads && g->reads->newest > g->read_floor ? g->reads->newest : g->read_floor;
+    hlc_time above = g->newest_read > g->read_floor ? g->newest_read : g->read_floor;
     hlc_time ts = hlc_now(g->kv->hlc);
     if (ts <= above) {
         hlc_merge_trusted(g->kv->hlc, above);

@@ -33,7 +33,6 @@
 #include "storage/txn/group/counter_table.h"
 #include "storage/txn/group/kv_core.h"
 #include "storage/txn/group/lock_table.h"
-#include "storage/txn/group/read_cache.h"
 #include "storage/txn/group/resolve_queue.h"
 #include "storage/txn/group/serial_table.h"
 
@@ -69,7 +68,7 @@ struct txn_group {
     uint32_t settling_count; /* The transactions that txn_settle.c is working on. */
     struct lock_table locks;
     struct resolve_queue resolves;
-    struct read_cache *reads; /* NULL until something is read */
+    hlc_time newest_read; /* The read cache: the latest read of this leadership, or 0 (R2). */
     struct replaced_log replaced;
     struct counter_table counters;
     struct counter_writer counter_writer;
@@ -120,8 +119,7 @@ void txn_group_stopped(struct txn_group *g);
 bool txn_group_is_here(const struct txn_group *g);
 bool txn_group_is_leading(const struct txn_group *g, raft_term term);
 /* The read is above every write to come at or below ts. */
-void txn_group_note_read(struct txn_group *g, uint64_t storage, uint16_t shard,
-                         const struct kv_span *span, hlc_time ts, const struct kv_txn_id *reader);
+void txn_group_note_read(struct txn_group *g, hlc_time ts);
 /* Above every read, applied or prepared timestamp here. */
 hlc_time txn_group_choose_ts(struct txn_group *g);
 /* Returns a readable timestamp at or above every commit that the group has applied (F10). */

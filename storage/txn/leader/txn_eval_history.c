@@ -104,7 +104,7 @@ static int close_timestamp(struct task *task, struct txn_group *g, const struct 
         int code = txn_check_read(task, g, &read, id.storage, result, err);
         if (code || result->status != TXN_OK)
             return code;
-        txn_group_note_read(g, id.storage, id.shard, &(struct kv_span){0}, ts, &call->txn);
+        txn_group_note_read(g, ts);
         struct lock_txn *other = find_unfinished(g, ts, doubts);
         if (!other || g->kv->faults & TXN_FAULT_HISTORY_UNWAITED)
             return 0;

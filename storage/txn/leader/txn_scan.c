@@ -463,9 +463,8 @@ static int note_reading(struct txn_group *g, const struct kv_read *read,
                         const struct txn_scan_spec *spec, struct txn_result *result,
                         struct err *err)
 {
-    for (uint32_t i = 0; i < spec->n_spans; i++)
-        txn_group_note_read(g, spec->schema->id, spec->shard, &spec->spans[i], read->read_ts,
-                            &read->txn);
+    if (spec->n_spans)
+        txn_group_note_read(g, read->read_ts);
     if (read->isolation != KV_SERIALIZABLE)
         return 0;
     struct txn_touch touch = {&read->txn, read->read_ts, spec->schema->id, spec->spans,

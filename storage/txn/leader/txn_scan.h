@@ -2,7 +2,7 @@
  * R2 to R7.
  *
  * txn_scan_open does, on the group's core and in this order: checks leadership, lease, read limit,
- * GC threshold and schema; raises the read cache over every span; waits out each published or
+ * GC threshold and schema; records the timestamp of the read; waits out each published or
  * prepared row at or below the limit in them, looking again from the start after each wait; copies
  * the transaction's own provisional rows and pins the tablet's snapshot with no yield after the
  * last look; checks the lease once more. From then on the scan is a fixed set of rows: it may be
