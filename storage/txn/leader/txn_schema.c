@@ -2,7 +2,6 @@
  * version that the request was planned with. */
 #include <assert.h>
 
-#include "base/config/optimization.h"
 #include "storage/kv_retry.h"
 #include "storage/txn/leader/txn_leader.h"
 
@@ -60,11 +59,8 @@ int txn_check_table_locks(struct task *task, struct txn_group *g, const struct t
         txn_result_elsewhere(g, result); /* The transaction ended while this request was waiting. */
         return 0;
     }
-    if (may_pass(g, use, user, row)) {
-        if (use->notes && !OPTIMIZATION(weak_table_locks) && use->table >= PLACE_SYSTEM_STORAGES)
-            lock_uses_show(&g->locks, use->table);
+    if (may_pass(g, use, user, row))
         return 0;
-    }
     assert(row); /* A conflict implies that the table has an entry in the lock table. */
     struct lock_txn *ending = find_ending(use, user, row);
     if (!ending) {
