@@ -32,12 +32,6 @@ static bool is_judged(const struct applying *a)
 
 /* ---- looking at the state store ------------------------------------------------------------- */
 
-static bool get_state(const struct group *group, const uint8_t *key, uint32_t len,
-                      const uint8_t **value, size_t *value_len)
-{
-    return group_state_get(group, key, len, value, value_len);
-}
-
 uint32_t txn_state_generation(const struct group *group)
 {
     const uint8_t *value;
@@ -51,7 +45,7 @@ bool txn_state_record(const struct group *group, const struct kv_txn_id *txn,
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    return get_state(group, key, txn_key_make(key, 'R', txn), &value, &len) &&
+    return group_state_get(group, key, txn_key_make(key, 'R', txn), &value, &len) &&
            txn_record_decode(value, len, out);
 }
 
@@ -61,8 +55,17 @@ bool txn_state_prepared(const struct group *group, const struct kv_txn_id *txn,
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    return get_state(group, key, txn_key_make(key, 'P', txn), &value, &len) &&
+    return group_state_get(group, key, txn_key_make(key, 'P', txn), &value, &len) &&
            txn_command_decode(value, len, out);
+}
+
+bool txn_state_bulk(const struct group *group, uint64_t storage, struct txn_bulk *out)
+{
+    uint8_t key[TXN_KEY_MAX];
+    const uint8_t *value;
+    size_t len;
+    return group_state_get(group, key, txn_key_storage(key, 'B', storage), &value, &len) &&
+           (!out || txn_bulk_decode(value, len, out));
 }
 
 hlc_time txn_state_young(const struct group *group, uint64_t storage, uint8_t *made)
@@ -70,7 +73,7 @@ hlc_time txn_state_young(const struct group *group, uint64_t storage, uint8_t *m
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    if (!get_state(group, key, txn_key_storage(key, 'Y', storage), &value, &len) || len != 9)
+    if (!group_state_get(group, key, txn_key_storage(key, 'Y', storage), &value, &len) || len != 9)
         return 0;
     *made = value[8];
     return load_le64(value);
@@ -83,7 +86,7 @@ uint64_t txn_state_gates(const struct group *group, const struct kv_txn_id *txn,
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    if (!get_state(group, key, txn_key_make(key, 'K', txn), &value, &len) ||
+    if (!group_state_get(group, key, txn_key_make(key, 'K', txn), &value, &len) ||
         !txn_command_decode(value, len, &c) || !(c.flags & TXN_GATES))
         return 0;
     if (kept)
@@ -103,7 +106,8 @@ static bool find_slot(const struct group *group, const struct kv_txn_id *txn, ui
     const uint8_t *value;
     size_t len;
     return session &&
-           get_state(group, key, txn_key_slot(key, txn, TXN_SLOT_OF(session)), &value, &len) &&
+           group_state_get(group, key, txn_key_slot(key, txn, TXN_SLOT_OF(session)), &value,
+                           &len) &&
            txn_slot_decode(value, len, out);
 }
 
@@ -113,7 +117,7 @@ static bool find_marker(const struct group *group, const struct kv_txn_id *txn,
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    return get_state(group, key, txn_key_make(key, 'M', txn), &value, &len) &&
+    return group_state_get(group, key, txn_key_make(key, 'M', txn), &value, &len) &&
            txn_marker_decode(value, len, out);
 }
 
@@ -123,7 +127,7 @@ static bool find_forbid(const struct group *group, const struct kv_txn_id *txn,
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    return get_state(group, key, txn_key_make(key, 'F', txn), &value, &len) &&
+    return group_state_get(group, key, txn_key_make(key, 'F', txn), &value, &len) &&
            txn_forbid_decode(value, len, out);
 }
 
@@ -132,7 +136,7 @@ bool txn_state_held(const struct group *group, const struct kv_txn_id *txn, stru
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    return get_state(group, key, txn_key_make(key, 'H', txn), &value, &len) &&
+    return group_state_get(group, key, txn_key_make(key, 'H', txn), &value, &len) &&
            txn_held_decode(value, len, out);
 }
 
@@ -408,7 +412,8 @@ static void put_prepared(struct applying *a, const uint8_t *bytes, size_t size)
     const uint8_t *old;
     size_t old_len;
     hlc_time from = a->c->ts;
-    if (get_state(a->group, key, key_len, &old, &old_len) && txn_prepared_from(old, old_len) < from)
+    if (group_state_get(a->group, key, key_len, &old, &old_len) &&
+        txn_prepared_from(old, old_len) < from)
         from = txn_prepared_from(old, old_len);
     assert(from); /* readers are held from there on (C7) */
     struct buf value = {0};
@@ -577,7 +582,7 @@ static bool apply_resolve(struct applying *a, const struct txn_finish *f)
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    get_state(a->group, key, txn_key_make(key, 'P', &f->txn), &value, &len);
+    group_state_get(a->group, key, txn_key_make(key, 'P', &f->txn), &value, &len);
     buf_put(&copy, value, len);
     if (f->outcome == TXN_COMMITTED && txn_command_decode(copy.data, copy.len, &prepared))
         apply_items(a, &prepared, f->ts);

@@ -56,6 +56,8 @@ bool txn_state_prepared(const struct group *group, const struct kv_txn_id *txn,
                         struct txn_command *out);
 /* The side tablet of a transaction, if it has one here. */
 bool txn_state_held(const struct group *group, const struct kv_txn_id *txn, struct txn_held *out);
+/* Returns whether the physical table has an unfinished bulk load. `out` may be NULL. */
+bool txn_state_bulk(const struct group *group, uint64_t storage, struct txn_bulk *out);
 /* Since when a storage is there, 0: for longer than any snapshot. made: enum txn_made. */
 hlc_time txn_state_young(const struct group *group, uint64_t storage, uint8_t *made);
 /* The number of the transaction's table locks here, 0: none. kept may be NULL. */

@@ -2,6 +2,7 @@
 #include "storage/txn/entry/txn_copy.h"
 
 #include "base/arena.h"
+#include "storage/txn/entry/txn_apply.h"
 
 enum { TS_BYTES = 8, ORIGIN_HEAD_BYTES = 16 };
 
@@ -95,12 +96,8 @@ void txn_copy_apply(struct group_apply *apply, const struct txn_command *command
 
 bool txn_copy_is_filling(const struct group *group, storage_id storage)
 {
-    uint8_t key[TXN_KEY_MAX];
-    const uint8_t *value;
-    size_t len;
     struct txn_bulk bulk;
-    return group_state_get(group, key, txn_key_storage(key, 'B', storage), &value, &len) &&
-           txn_bulk_decode(value, len, &bulk) && bulk.has_versions;
+    return txn_state_bulk(group, storage, &bulk) && bulk.has_versions;
 }
 
 bool txn_copy_find_origin(const struct group *group, storage_id storage,

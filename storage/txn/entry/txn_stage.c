@@ -6,6 +6,7 @@
 #include "base/varint.h"
 #include "storage/sst/sst_compress.h"
 #include "storage/tablet/recovery_record.h"
+#include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/entry/txn_table_hold.h"
 
@@ -123,12 +124,8 @@ static void store_job(struct group_apply *apply, uint64_t id, const struct job_s
 
 static bool is_staged(const struct group *group, uint64_t job, storage_id table)
 {
-    uint8_t key[TXN_KEY_MAX];
-    const uint8_t *value;
-    size_t len;
     struct txn_bulk bulk;
-    return group_state_get(group, key, txn_key_storage(key, 'B', table), &value, &len) &&
-           txn_bulk_decode(value, len, &bulk) && !bulk.txn.gateway && bulk.txn.number == job;
+    return txn_state_bulk(group, table, &bulk) && !bulk.txn.gateway && bulk.txn.number == job;
 }
 
 static void mark_staged(struct group_apply *apply, uint64_t job, storage_id table,

@@ -26,20 +26,17 @@ struct node_set gateway_fence_missing(const struct txn_group *g)
 
 bool gateway_fence_raise(struct task *task, struct txn_group *g, struct node_set nodes)
 {
-    struct lock_name fence = {g->term, g->locks.incarnation_next};
-    struct buf entry = {0};
-    struct txn_answer answer;
-    struct err ignored; /* The caller tries again. */
-    uint8_t status = TXN_FAILED;
     if (node_set_is_empty(nodes))
         return true;
+
+    struct lock_name fence = {g->term, g->locks.incarnation_next};
     if (g->kv->faults & TXN_FAULT_GATEWAY_UNFENCED)
         fence = (struct lock_name){0};
+
     raft_term term = g->term;
+    struct buf entry = {0};
     txn_fence_encode(nodes, store_nodes(g->kv->store), fence, &entry);
-    int code = txn_group_propose(task, g, &entry, &status, &answer, &ignored);
-    buf_done(&entry);
-    return !code && status == TXN_OK && txn_group_is_leading(g, term);
+    return txn_group_try_propose(task, g, &entry) == TXN_OK && txn_group_is_leading(g, term);
 }
 
 bool gateway_fence_exclude(struct task *task, struct txn_group *g, const struct kv_txn_id *id)

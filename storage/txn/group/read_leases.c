@@ -112,9 +112,6 @@ static bool is_logged(const struct txn_group *g, uint64_t table, bool is_referen
 static void log_key(struct task *task, struct txn_group *g, struct leased_table *table, uint8_t op)
 {
     struct buf entry = {0};
-    struct txn_answer answer;
-    struct err err;
-    uint8_t status;
     raft_term term = g->term;
     txn_command_begin(&entry, &(struct txn_command){.kind = TXN_LEASE, .n_items = 1}, NULL);
     txn_item_put(&entry, &(struct txn_item){.storage = table->id,
@@ -122,8 +119,8 @@ static void log_key(struct task *task, struct txn_group *g, struct leased_table 
                                             .data = (const uint8_t *)"R",
                                             .data_len = op == LOCK_OP_PUT && table->has_limits});
     table->is_logging = true;
-    (void)!txn_group_propose(task, g, &entry, &status, &answer, &err);
-    buf_done(&entry);
+    uint8_t status = txn_group_try_propose(task, g, &entry);
+
     /* An entry with an unknown outcome may still be applied, so it keeps blocking leases. */
     if (txn_group_is_leading(g, term) && status != TXN_UNSURE)
         table->is_logging = false;

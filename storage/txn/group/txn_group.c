@@ -198,6 +198,14 @@ static void note_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm 
     *(bool *)arg = true;
 }
 
+bool txn_group_has_table(const struct txn_group *g, uint64_t storage)
+{
+    bool has_tablets = false;
+    if (!txn_state_bulk(g->group, storage, NULL))
+        group_tablet_each(g->group, storage, note_tablet, &has_tablets);
+    return has_tablets;
+}
+
 /* Whether a command has bulk rows of a transaction that is committing or has committed. A late copy
  * of such a request would mark the table as unfinished again, and upkeep would then drop it. */
 static bool is_late_bulk(struct txn_group *g, const struct buf *command)
@@ -213,13 +221,10 @@ static bool is_late_bulk(struct txn_group *g, const struct buf *command)
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
-    bool has_tablets = false;
     /* The table may have been dropped since, with its tablets retired for a backup. */
     if (group_state_get(g->group, key, txn_key_storage(key, 'D', item.storage), &value, &len))
         return true;
-    if (!group_state_get(g->group, key, txn_key_storage(key, 'B', item.storage), &value, &len))
-        group_tablet_each(g->group, item.storage, note_tablet, &has_tablets);
-    return has_tablets;
+    return txn_group_has_table(g, item.storage);
 }
 
 /* Status OK: it was accepted. p has its callback, and perhaps a cut. */
@@ -275,6 +280,16 @@ int txn_group_propose(struct task *task, struct txn_group *g, const struct buf *
     if (*status == TXN_OK)
         await_proposal(&p, status);
     return code;
+}
+
+uint8_t txn_group_try_propose(struct task *task, struct txn_group *g, struct buf *take_command)
+{
+    struct txn_answer answer;
+    struct err ignored;
+    uint8_t status;
+    int code = txn_group_propose(task, g, take_command, &status, &answer, &ignored);
+    buf_done(take_command);
+    return code ? TXN_FAILED : status;
 }
 
 /* awaited: NULL, or what p is the base of: then its end is waited for. */

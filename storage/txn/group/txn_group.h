@@ -152,6 +152,12 @@ struct txn_behind {
 int txn_propose_behind(struct task *task, struct txn_group *g, const struct buf *command,
                        struct txn_behind *behind, uint8_t *status, struct err *err) MUST_CHECK;
 
+/* Calls txn_group_propose for background work that tries again later, and returns the status. */
+uint8_t txn_group_try_propose(struct task *task, struct txn_group *g, struct buf *take_command);
+
+/* Returns whether the physical table has tablets here, and its creation has committed. */
+bool txn_group_has_table(const struct txn_group *g, uint64_t storage);
+
 /* txn_settle.c. A big transaction has committed: brings its rows home in the background. */
 void txn_settle_start(struct txn_group *g, const struct kv_txn_id *txn);
 

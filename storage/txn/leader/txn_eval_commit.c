@@ -62,14 +62,6 @@ static bool find_answer(struct committing *c, struct txn_answer *answer)
     return false;
 }
 
-static bool has_bulk_rows(const struct txn_group *g, uint64_t storage)
-{
-    uint8_t key[TXN_KEY_MAX];
-    const uint8_t *value;
-    size_t len;
-    return group_state_get(g->group, key, txn_key_storage(key, 'B', storage), &value, &len);
-}
-
 /* An index that is altered was filled beside its writers, and is ready for new snapshots from then
  * on. Programs of level 1 would not keep the trace. */
 static uint8_t how_made(const struct committing *c, uint64_t storage,
@@ -133,7 +125,7 @@ static uint32_t put_holder(struct committing *c, const struct lock_holder *h, bo
                             .data_len = value ? value->len : 0};
     /* Bulk rows made the tablets, maybe in an older form. Programs of level 1 leave them so at a
      * CREATE, and would lose what newer columns hold: they are told to alter them first. */
-    bool twice = item.op == LOCK_OP_CREATE && has_bulk_rows(c->g, item.storage);
+    bool twice = item.op == LOCK_OP_CREATE && txn_state_bulk(c->g->group, item.storage, NULL);
     if (twice) {
         item.op = LOCK_OP_ALTER;
         txn_item_put(out, &item);

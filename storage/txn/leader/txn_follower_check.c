@@ -24,10 +24,8 @@ static bool is_locked(const struct txn_group *g, uint64_t table)
  * applied (B6), and at timestamps before its creation (S18). */
 static bool existed_at(const struct txn_group *g, uint64_t storage, hlc_time ts)
 {
-    uint8_t key[TXN_KEY_MAX], made;
-    const uint8_t *value;
-    size_t len;
-    return !group_state_get(g->group, key, txn_key_storage(key, 'B', storage), &value, &len) &&
+    uint8_t made;
+    return !txn_state_bulk(g->group, storage, NULL) &&
            txn_state_young(g->group, storage, &made) <= ts;
 }
 

@@ -5,20 +5,15 @@
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/tablet/place.h"
 
-/* Bulk loads write and remove rows without row locks. */
-static bool is_being_loaded(const struct txn_group *g, uint64_t storage)
-{
-    uint8_t key[TXN_KEY_MAX];
-    const uint8_t *value;
-    size_t len;
-    return group_state_get(g->group, key, txn_key_storage(key, 'B', storage), &value, &len);
-}
-
 bool txn_inherit_is_allowed(const struct txn_group *g, const struct lsm *lsm)
 {
     const struct kv_schema *schema = lsm ? lsm_schema(lsm) : NULL;
-    return schema && schema->home == schema->id && schema->id >= PLACE_SYSTEM_STORAGES &&
-           store_level(g->kv->store) >= KV_LEVEL_LIVE_DATA && !is_being_loaded(g, schema->id);
+    bool is_user_table =
+        schema && schema->home == schema->id && schema->id >= PLACE_SYSTEM_STORAGES;
+
+    /* Bulk loads write and remove rows without row locks. */
+    return is_user_table && store_level(g->kv->store) >= KV_LEVEL_LIVE_DATA &&
+           !txn_state_bulk(g->group, schema->id, NULL);
 }
 
 int txn_inherit_shorten(struct task *task, struct txn_group *g, const struct txn_item *row,

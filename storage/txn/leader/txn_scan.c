@@ -361,12 +361,8 @@ static void pin_sides(struct txn_scan *scan, struct txn_group *g, const struct k
 static hlc_time find_bulk_ts(const struct txn_group *g, const struct kv_read *read,
                              uint64_t storage)
 {
-    uint8_t key[TXN_KEY_MAX];
-    const uint8_t *value;
-    size_t len;
     struct txn_bulk bulk;
-    if (!group_state_get(g->group, key, txn_key_storage(key, 'B', storage), &value, &len) ||
-        !txn_bulk_decode(value, len, &bulk) || !kv_txn_id_equal(&bulk.txn, &read->txn) ||
+    if (!txn_state_bulk(g->group, storage, &bulk) || !kv_txn_id_equal(&bulk.txn, &read->txn) ||
         bulk.has_versions)
         return 0;
     return 2 * (hlc_time)read->read_seq - 1;

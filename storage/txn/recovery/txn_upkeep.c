@@ -331,9 +331,6 @@ static void tend_markers(struct task *task, struct txn_group *g, raft_term term)
 {
     struct old_marker markers[UPKEEP_BATCH];
     struct buf command = {0};
-    struct txn_answer answer;
-    struct err err;
-    uint8_t status;
     uint32_t n = list_markers(g, markers), dropped = 0, silent_group = 0;
     txn_command_begin(&command, &(struct txn_command){.kind = TXN_FINISH}, NULL);
     for (uint32_t i = 0; i < n && txn_group_is_leading(g, term); i++) {
@@ -350,8 +347,9 @@ static void tend_markers(struct task *task, struct txn_group *g, raft_term term)
     }
     txn_command_set_items(&command, dropped);
     if (dropped && txn_group_is_leading(g, term))
-        (void)!txn_group_propose(task, g, &command, &status, &answer, &err);
-    buf_done(&command);
+        txn_group_try_propose(task, g, &command);
+    else
+        buf_done(&command);
 }
 
 /* ---- bulk rows ------------------------------------------------------------------------------ */
@@ -382,9 +380,6 @@ static void tend_bulk(struct task *task, struct txn_group *g, raft_term term)
     struct kv_txn_id owner, again;
     uint64_t storage, storage_again;
     uint32_t filling;
-    struct txn_answer answer;
-    struct err err;
-    uint8_t status;
     if (!find_orphan(g, &owner, &filling, &storage) ||
         (!is_gateway_gone(g->kv, &owner) && txn_gateway_knows(task, g->kv, &owner)) ||
         !txn_group_is_leading(g, term) || !find_orphan(g, &again, &filling, &storage_again) ||
@@ -407,8 +402,7 @@ static void tend_bulk(struct task *task, struct txn_group *g, raft_term term)
                                               .op = LOCK_OP_DROP,
                                               .data = bytes.data,
                                               .data_len = (uint32_t)bytes.len});
-    (void)!txn_group_propose(task, g, &command, &status, &answer, &err);
-    buf_done(&command);
+    txn_group_try_propose(task, g, &command);
     buf_done(&bytes);
 }
 
@@ -434,12 +428,8 @@ static void tend_spilled(struct task *task, struct txn_group *g, raft_term term)
     uint8_t status = TXN_OK;
     while (status == TXN_OK && txn_group_is_leading(g, term) && find_spilled(g, &drop.txn)) {
         struct buf command = {0};
-        struct txn_answer answer;
-        struct err err;
         txn_command_begin(&command, &drop, NULL);
-        if (txn_group_propose(task, g, &command, &status, &answer, &err))
-            status = TXN_FAILED;
-        buf_done(&command);
+        status = txn_group_try_propose(task, g, &command);
     }
 }
 
@@ -543,9 +533,6 @@ static void tend_threshold(struct task *task, struct txn_group *g)
     hlc_time traces_old = find_old_traces(g);
     hlc_time threshold = choose_threshold(g->kv);
     struct buf command = {0};
-    struct txn_answer answer;
-    struct err err;
-    uint8_t status;
     hlc_time hold = txn_stage_oldest_hold(g->group, hlc_now(g->kv->hlc));
     threshold = hold < threshold ? hold : threshold;
     hold = txn_hold_floor(g->group, hlc_now(g->kv->hlc));
@@ -559,9 +546,8 @@ static void tend_threshold(struct task *task, struct txn_group *g)
         return;
     }
     txn_command_begin(&command, &head, NULL);
-    if (!txn_group_propose(task, g, &command, &status, &answer, &err) && status == TXN_OK)
+    if (txn_group_try_propose(task, g, &command) == TXN_OK)
         g->gc_applied = group_applied(g->group);
-    buf_done(&command);
 }
 
 /* ---- the fiber ------------------------------------------------------------------------------ */
