@@ -76,6 +76,17 @@ bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64
     return txn_is_named(g, lock_table_txn(&g->locks, id), lock_epoch, incarnation);
 }
 
+int txn_forbid_repeat(struct txn_group *g, const struct txn_call *call, struct txn_result *result,
+                      struct err *err)
+{
+    if (!txn_has_locks(g, &call->txn, result->lock_epoch, result->incarnation))
+        return 0;
+    result->retry = KV_RETRY_STATEMENT;
+    return err_set(err, ERR_SERIALIZATION_FAILURE,
+                   "could not serialize access: group %u accepted only part of a write",
+                   group_id(g->group));
+}
+
 struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *call,
                                  struct txn_result *result, struct err *err)
 {

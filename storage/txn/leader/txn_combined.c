@@ -31,20 +31,6 @@ static struct txn_call make_call(const struct txn_call *call, const struct txn_o
 
 /* ---- combined requests ---- */
 
-/* The sender repeats a request that was turned away. If the transaction still has its locks, the
- * repeat would collide with the rows of the operations that are done, so the statement must start
- * again instead (transactions.md, L6). */
-static int forbid_repeat(struct txn_group *g, const struct txn_call *call,
-                         struct txn_result *result, struct err *err)
-{
-    if (!txn_has_locks(g, &call->txn, result->lock_epoch, result->incarnation))
-        return 0;
-    result->retry = KV_RETRY_STATEMENT;
-    return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "could not serialize access: group %u accepted only part of a write",
-                   group_id(g->group));
-}
-
 /* Executes the COMMIT at the end of a combined request. Whatever goes wrong here, the request must
  * not be turned away, because the sender would repeat it and collide with its own rows. */
 static void eval_final_commit(struct task *task, struct txn_group *g, const struct txn_call *commit,
@@ -86,7 +72,7 @@ int txn_eval_combined(struct task *task, struct txn_group *g, const struct txn_c
         }
         code = eval_operation(task, g, &inner, result, err);
         if (!code && result->status != TXN_OK && responses.len)
-            code = forbid_repeat(g, call, result, err);
+            code = txn_forbid_repeat(g, call, result, err);
         if (code || result->status != TXN_OK)
             break;
         buf_put_sized(&responses, result->body.data, result->body.len);

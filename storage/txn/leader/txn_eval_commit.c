@@ -83,22 +83,6 @@ static bool needs_gate(uint8_t op)
     return op == LOCK_OP_ALTER || op == LOCK_OP_DROP;
 }
 
-/* On the table the storage belongs to: nobody else changes it meanwhile (S16). */
-static bool has_strong_lock(const struct txn_group *g, const struct lock_txn *txn,
-                            const struct lock_value *change)
-{
-    uint64_t table = kv_schema_encoded_home(change->data, change->len);
-    const struct lock_row *row = lock_table_find(&g->locks, table, LOCK_SHARD_CHANGES, "", 0);
-    if (!row)
-        return false;
-    list_each(struct lock_holder, h, &row->holders, row_link)
-    {
-        if (h->txn == txn && h->mode >= KV_SHARE_UPDATE_EXCLUSIVE && h->mode <= KV_ACCESS_EXCLUSIVE)
-            return true;
-    }
-    return false;
-}
-
 /* Returns the number of items. */
 static uint32_t put_holder(struct committing *c, const struct lock_holder *h, bool changes,
                            struct buf *out)
@@ -112,7 +96,9 @@ static uint32_t put_holder(struct committing *c, const struct lock_holder *h, bo
     uint16_t n_void = c->g->kv->faults & TXN_FAULT_VOID_KEPT ? 0 : c->call->n_void;
     if (row->writer == h->txn)
         value = lock_value_seen(row, UINT32_MAX, c->call->voided, n_void);
-    assert(!change || !value || !needs_gate(value->op) || has_strong_lock(c->g, h->txn, value));
+    /* No other transaction changes the table meanwhile (S16). */
+    assert(!change || !value || !needs_gate(value->op) ||
+           txn_find_strong_lock(c->g, h->txn, kv_schema_encoded_home(value->data, value->len)));
     if (!value && (change || !c->prepare))
         return 0; /* a lock alone needs no log once everything is decided */
     struct txn_item item = {.storage = row->space->storage,

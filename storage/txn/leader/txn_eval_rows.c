@@ -1,4 +1,4 @@
-/* The leader's answers about rows: writing, locking, storage changes, bulk rows. */
+/* The leader's answers about rows: writing and locking them. */
 #include <assert.h>
 
 #include "base/config/optimization.h"
@@ -19,7 +19,9 @@ struct serving {
     struct txn_group *g;
     const struct txn_call *call;
     struct txn_result *result;
-    struct lock_txn *txn;
+    struct lock_txn *txn; /* It is valid while the next two values are current. */
+    raft_term term;
+    uint64_t incarnation;
     uint64_t storage;
     uint32_t version;
     uint8_t wait;
@@ -38,10 +40,10 @@ struct serving {
 };
 
 /* After a wait: whoever ended the transaction meanwhile freed it. */
-static void check_still_there(struct serving *s, raft_term term, uint64_t incarnation)
+static void check_still_there(struct serving *s)
 {
-    struct lock_txn *now = s->txn ? lock_table_txn(&s->g->locks, &s->call->txn) : NULL;
-    if (!txn_group_is_leading(s->g, term) || (s->txn && (!now || now->incarnation != incarnation)))
+    const struct lock_txn *now = lock_table_txn(&s->g->locks, &s->call->txn);
+    if (!txn_group_is_leading(s->g, s->term) || !now || now->incarnation != s->incarnation)
         txn_result_elsewhere(s->g, s->result);
 }
 
@@ -50,8 +52,6 @@ static int need_tablet(struct serving *s, uint16_t shard, struct err *err)
 {
     if (s->lsm_known && s->lsm_shard == shard)
         return 0;
-    uint64_t incarnation = s->txn ? s->txn->incarnation : 0;
-    raft_term term = s->g->term;
     bool is_write = s->call->op == TXN_OP_WRITE, for_write = s->call->flags & TXN_CALL_FOR_WRITE;
     struct txn_use use = {.txn = &s->call->txn,
                           .deadline_ns = s->call->deadline_ns,
@@ -61,10 +61,10 @@ static int need_tablet(struct serving *s, uint16_t shard, struct err *err)
                           .mode = is_write || for_write ? KV_ROW_EXCLUSIVE : KV_ROW_SHARE,
                           .notes = true,
                           .is_replay = s->call->is_replay};
-    if (is_write && for_write && s->txn)
+    if (is_write && for_write)
         use.version = txn_buffered_write_version(s->g, s->txn, &use);
     int code = txn_check_schema(s->task, s->g, &use, &s->lsm, s->result, err);
-    check_still_there(s, term, incarnation);
+    check_still_there(s);
     s->lsm_known = code == 0 && s->result->status == TXN_OK;
     s->lsm_shard = shard;
     return code;
@@ -77,20 +77,19 @@ static int meet_spilled(struct serving *s, uint16_t shard, const uint8_t *key, u
 {
     struct lock_table *locks = &s->g->locks;
     const struct txn_call *call = s->call;
-    raft_term term = s->g->term;
-    uint64_t moves, incarnation = s->txn->incarnation;
+    uint64_t moves;
     bool waited = true;
     int code = 0;
     *spilled = (struct txn_spill_lock){0};
     while (!code && waited && !list_is_empty(&locks->spilled)) {
         moves = locks->moves;
         code = txn_spill_meet(s->task, s->g, call, s->storage, shard, key, key_len, &waited, err);
-        check_still_there(s, term, incarnation);
+        check_still_there(s);
         if (!code && s->result->status == TXN_OK && s->txn->spill) {
             code = txn_spill_find(s->task, s->g, &call->txn, call->voided, call->n_void, s->storage,
                                   shard, key, key_len, spilled, err);
             waited |= spilled->waited;
-            check_still_there(s, term, incarnation);
+            check_still_there(s);
         }
         if (code || s->result->status != TXN_OK)
             return code;
@@ -110,11 +109,9 @@ static int meet_spilled(struct serving *s, uint16_t shard, const uint8_t *key, u
 /* Waits until a latch of an index build may have ended (index-builds.md, N3). */
 static int await_backfill(struct serving *s, uint16_t shard, struct err *err)
 {
-    uint64_t incarnation = s->txn->incarnation;
-    raft_term term = s->g->term;
     wait_queue_wait_always(s->task, &s->g->claim_news);
     s->lsm_known = false;
-    check_still_there(s, term, incarnation);
+    check_still_there(s);
     return s->result->status == TXN_OK ? need_tablet(s, shard, err) : 0;
 }
 
@@ -226,7 +223,7 @@ static int find_own(struct serving *s, uint8_t *own_op, struct err *err)
     if (code || !row->own.waited)
         return code;
     s->lsm_known = false;
-    check_still_there(s, s->claim.term, s->claim.incarnation);
+    check_still_there(s);
     return s->result->status == TXN_OK ? need_tablet(s, row->shard, err) : 0;
 }
 
@@ -239,16 +236,14 @@ static int find_newest(struct serving *s, const uint8_t *key, uint32_t key_len,
         return 0;
     if (!s->lsm || (!bytes && lsm_newest_now(s->lsm, key, key_len, info)))
         return 0;
-    uint64_t incarnation = s->txn ? s->txn->incarnation : 0;
-    raft_term term = s->g->term;
     mono_ns resumed = s->task->resumed;
     struct lsm_unread row = {key, key_len, txn_unread_columns(s->call)};
     int code = bytes ? lsm_unread_get(s->task, s->lsm, &row, info, bytes, err)
                      : lsm_newest(s->task, s->lsm, key, key_len, info, err);
-    if (!code && txn_group_is_leading(s->g, term))
+    if (!code && txn_group_is_leading(s->g, s->term))
         txn_prefetch_rows(s->task, &s->prefetch, resumed, s->g->group, s->storage, bytes != NULL);
     s->lsm_known = false; /* its storage may have been dropped meanwhile */
-    check_still_there(s, term, incarnation);
+    check_still_there(s);
     return code;
 }
 
@@ -302,24 +297,17 @@ static int spill_if_big(struct serving *s, struct err *err)
 
 /* ---- writing -------------------------------------------------------------------------------- */
 
-/* V2. met: the version of a row that was in the way of an insert; 0: the span is written. */
-static int mark_span(struct serving *s, struct kv_span span, hlc_time met, struct err *err)
-{
-    if (s->call->isolation != KV_SERIALIZABLE)
-        return 0;
-    struct txn_touch touch = {&s->call->txn, s->call->read_ts, s->storage, &span, 1, !met};
-    touch.seq = s->call->seq;
-    return met ? txn_serial_note_duplicate(s->g, &touch, met, s->result, err)
-               : txn_take_predicate_locks(s->g, &touch, s->result, err);
-}
-
+/* V2. met: the version of a row that was in the way of an insert; 0: the row is written. */
 static int mark_row(struct serving *s, const uint8_t *key, uint32_t key_len, hlc_time met,
                     struct err *err)
 {
     if (s->call->isolation != KV_SERIALIZABLE)
         return 0;
-    return mark_span(s, (struct kv_span){.start = key, .start_len = key_len, .point = true}, met,
-                     err);
+    struct kv_span span = {.start = key, .start_len = key_len, .point = true};
+    struct txn_touch touch = {&s->call->txn, s->call->read_ts, s->storage, &span, 1, !met};
+    touch.seq = s->call->seq;
+    return met ? txn_serial_note_duplicate(s->g, &touch, met, s->result, err)
+               : txn_take_predicate_locks(s->g, &touch, s->result, err);
 }
 
 /* Somebody else holds the row without having written it. Then a committed row is there to stay, as
@@ -433,11 +421,9 @@ static void note_reinsert(struct serving *s, const struct lock_row *row, struct 
 
 static int shorten_row(struct serving *s, const struct txn_item *row, bool is_own, struct err *err)
 {
-    uint64_t incarnation = s->txn->incarnation;
-    raft_term term = s->g->term;
     int code = txn_unread_complete(s->task, s->g, s->call, row, is_own, &s->shortened, err);
     s->lsm_known = false;
-    check_still_there(s, term, incarnation);
+    check_still_there(s);
     return code;
 }
 
@@ -516,10 +502,10 @@ static int begin_serving(struct serving *s, struct buf_reader *in, struct err *e
     s->txn = txn_find_or_add(s->g, s->call, s->result, err);
     if (!s->txn)
         return ERR_SERIALIZATION_FAILURE;
-    uint64_t incarnation = s->txn->incarnation;
-    raft_term term = s->g->term;
+    s->term = s->g->term;
+    s->incarnation = s->txn->incarnation;
     if (txn_claim_await(s->task, s->g, &s->call->txn, UINT32_MAX))
-        check_still_there(s, term, incarnation);
+        check_still_there(s);
     return 0;
 }
 
@@ -530,23 +516,19 @@ static bool pace(struct serving *s, uint64_t row)
     enum { ROWS = 32, UNITS = 50 };
     if (row % ROWS != ROWS - 1)
         return true;
-    uint64_t incarnation = s->txn->incarnation;
-    raft_term term = s->g->term;
     task_tick(s->task, ROWS * UNITS);
     s->lsm_known = false;
-    check_still_there(s, term, incarnation);
+    check_still_there(s);
     return s->result->status == TXN_OK;
 }
 
 /* While it is copied others run. False: somebody ended the transaction meanwhile. */
 static bool copy_ahead(struct serving *s, const uint8_t *data, size_t len)
 {
-    uint64_t incarnation = s->txn->incarnation;
-    raft_term term = s->g->term;
     s->block = arena_block(len);
     task_copy(s->task, s->block, data, len);
     s->lsm_known = false;
-    check_still_there(s, term, incarnation);
+    check_still_there(s);
     return s->result->status == TXN_OK;
 }
 
@@ -569,20 +551,6 @@ static void write_claim(struct serving *s, uint8_t op, struct buf_reader *in)
     }
     memset(buf_extend(&s->result->body, c->n), KV_ROW_OK, c->n);
     in->at = s->claimed->data + s->claimed->data_len;
-}
-
-/* A request that is sent away comes again. Where its locks stand it would meet the rows it has done
- * (L6), so the statement has to start over. */
-static int forbid_repeat(struct serving *s, struct err *err)
-{
-    struct txn_result *result = s->result;
-    if (result->status == TXN_OK || !result->body.len ||
-        !txn_has_locks(s->g, &s->call->txn, result->lock_epoch, result->incarnation))
-        return 0;
-    result->retry = KV_RETRY_STATEMENT;
-    return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "could not serialize access: group %u accepted only part of a write",
-                   group_id(s->g->group));
 }
 
 int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -633,7 +601,8 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "write request is malformed");
     assert(code || result->status != TXN_OK || result->body.len == n); /* an answer a row */
     code = code ? code : spill_if_big(&s, err);
-    return code ? code : forbid_repeat(&s, err);
+    bool is_partial = !code && result->status != TXN_OK && result->body.len;
+    return is_partial ? txn_forbid_repeat(g, call, result, err) : code;
 }
 
 /* ---- locking -------------------------------------------------------------------------------- */
@@ -664,8 +633,6 @@ static int find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts
         buf_put(moved_to, replaced->moved_to, replaced->moved_to_len);
     if (s->g->reinserted_ts <= read_ts)
         return 0;
-    uint64_t incarnation = s->txn->incarnation;
-    raft_term term = s->g->term;
     struct lsm_version_info info = {.ts = *ts};
     int code = 0;
     while (!code && s->result->status == TXN_OK && info.ts > read_ts) {
@@ -682,9 +649,9 @@ static int find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts
             code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, moved_to, err);
         }
         task_tick(s->task, 50);
-        check_still_there(s, term, incarnation);
+        check_still_there(s);
     }
-    check_still_there(s, term, incarnation);
+    check_still_there(s);
     s->lsm_known = false;
     s->lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
     return code;
@@ -785,15 +752,13 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
 
 static void put_changed(struct serving *s, const struct buf *bytes)
 {
-    uint64_t incarnation = s->txn->incarnation;
-    raft_term term = s->g->term;
     s->result->body.task = s->task;
     buf_put_sized(&s->result->body, bytes->data, bytes->len);
     mem_tag_buf(BUDGET_RPC, bytes);
     mem_tag_buf(BUDGET_RPC, &s->result->body);
     s->result->body.task = NULL;
     if (s->result->body.len > BUF_LONG)
-        check_still_there(s, term, incarnation);
+        check_still_there(s);
 }
 
 /* U6. Answers for each remaining key of the request whether another transaction has written it. */
@@ -855,10 +820,8 @@ static int read_version(struct serving *s, struct replaced_key key, hlc_time ts,
     if (!lsm || s->result->status != TXN_OK)
         return 0;
 
-    uint64_t incarnation = s->txn->incarnation;
-    raft_term term = s->g->term;
     int code = lsm_get(s->task, lsm, key.key, key.key_len, ts, info, bytes, err);
-    check_still_there(s, term, incarnation);
+    check_still_there(s);
     return code;
 }
 
@@ -1011,109 +974,4 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     if (code || result->status != TXN_OK || s.txn->lock_count == 1)
         return code;
     return spill_if_big(&s, err);
-}
-
-/* ---- storage changes ------------------------------------------------------------------------ */
-
-/* The last of a storage's shards here; -1: none. */
-static void note_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
-{
-    *(int *)arg = shard;
-}
-
-/* Committed already, and not merely holding bulk rows of this very transaction. */
-static bool is_created(const struct txn_group *g, uint64_t storage)
-{
-    uint8_t key[TXN_KEY_MAX];
-    const uint8_t *value;
-    size_t len;
-    if (group_state_get(g->group, key, txn_key_storage(key, 'B', storage), &value, &len))
-        return false;
-    int shard = -1;
-    group_tablet_each(g->group, storage, note_tablet, &shard);
-    return shard >= 0;
-}
-
-/* Those who change a storage hold a lock of its table. From a gateway of the first version it is
- * only here, in memory, which is what that counts on. */
-static uint8_t change_lock(const struct serving *s, uint64_t table, uint8_t op,
-                           const uint8_t *schema, size_t len)
-{
-    int shard = -1;
-    const struct lock_row *row = lock_table_find(&s->g->locks, table, LOCK_SHARD_CHANGES, "", 0);
-    const struct kv_schema *now = NULL;
-    if (row)
-        list_each(struct lock_holder, h, &row->holders,
-                  row_link) if (h->txn == s->txn && h->mode >= KV_SHARE_UPDATE_EXCLUSIVE &&
-                                h->mode <= KV_ACCESS_EXCLUSIVE) return h->mode;
-    group_tablet_each(s->g->group, s->storage, note_tablet, &shard);
-    if (op == LOCK_OP_ALTER && shard >= 0)
-        now = group_tablet_schema(s->g->group, s->storage, (uint16_t)shard);
-    bool same_form = now && kv_version_form(now->version) ==
-                                kv_version_form(kv_schema_encoded_version(schema, len));
-    return same_form ? KV_SHARE : KV_ACCESS_EXCLUSIVE;
-}
-
-static int lock_storage(struct serving *s, uint64_t storage, uint8_t mode, struct lock_row **row,
-                        struct err *err)
-{
-    struct lock_table *locks = &s->g->locks;
-    bool granted = lock_acquire(locks, s->txn, storage, LOCK_SHARD_CHANGES, "", 0, mode, row);
-    if (granted)
-        return 0;
-    int code = txn_wait_lock(s->task, s->g, s->call, s->txn, *row, mode, s->wait, &granted,
-                             s->result, err);
-    *row = granted ? lock_table_find(locks, storage, LOCK_SHARD_CHANGES, "", 0) : NULL;
-    return code;
-}
-
-static int fail_exists(uint64_t storage, struct err *err)
-{
-    return err_set(err, ERR_DUPLICATE_OBJECT, "physical table %llu already exists",
-                   (unsigned long long)storage);
-}
-
-int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_call *call,
-                    struct txn_result *result, struct err *err)
-{
-    struct serving s = {.task = task, .g = g, .call = call, .result = result};
-    struct buf_reader in = buf_reader_of(call->body, call->body_len);
-    uint8_t op = buf_take_u8(&in);
-    uint8_t creation = buf_take_u8(&in);
-    s.storage = buf_take_varint(&in);
-    s.txn = txn_find_or_add(g, call, result, err);
-    if (!s.txn)
-        return ERR_SERIALIZATION_FAILURE;
-    if (in.bad || creation > LOCK_CREATES_FROZEN)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "storage change is malformed");
-    /* A late copy of the request must not lock the table that its transaction has created. */
-    if (op == LOCK_OP_CREATE && is_created(g, s.storage))
-        return fail_exists(s.storage, err);
-    struct lock_row *row;
-    uint64_t table =
-        op == LOCK_OP_CREATE ? s.storage : kv_schema_encoded_home(in.at, buf_reader_left(&in));
-    lock_uses_show(&g->locks, table);
-    uint8_t mode = change_lock(&s, table, op, in.at, buf_reader_left(&in));
-    int code = lock_storage(&s, table, mode, &row, err);
-    if (!code && row)
-        code = lock_storage(&s, s.storage, LOCK_CHANGE, &row, err);
-    if (code || !row)
-        return code;
-    if (op == LOCK_OP_CREATE && is_created(g, s.storage))
-        return fail_exists(s.storage, err);
-    assert(mode >= KV_SHARE_UPDATE_EXCLUSIVE && !(row->writer && row->writer != s.txn));
-    code = op == LOCK_OP_DROP ? mark_span(&s, (struct kv_span){0}, 0, err) : 0;
-    if (code)
-        return code;
-    if (op == LOCK_OP_DROP)
-        serial_note_drop(&g->serial, &call->txn, s.storage);
-    /* A storage this transaction made is still made by its commit, in its newest form. */
-    const struct lock_value *own =
-        row->writer == s.txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void) : NULL;
-    if (own && own->op == LOCK_OP_CREATE && op == LOCK_OP_ALTER)
-        op = LOCK_OP_CREATE;
-    creation = own && own->creation > creation ? own->creation : creation;
-    lock_value_put(&g->locks, s.txn, row, call->seq, op, in.at, (uint32_t)buf_reader_left(&in));
-    row->value->creation = creation;
-    return op == LOCK_OP_DROP ? 0 : txn_memory_check(g, &call->txn, err);
 }

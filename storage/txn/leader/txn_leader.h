@@ -56,6 +56,8 @@ int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_cal
  * have served reads (transactions.md, R6). */
 int txn_wait_for_floor(struct task *task, struct txn_group *g, struct err *err) MUST_CHECK;
 
+/* Returns the mode of a strong lock that the transaction holds on the table, or 0. */
+uint8_t txn_find_strong_lock(const struct txn_group *g, const struct lock_txn *txn, uint64_t table);
 /* Acquires a strong table lock (txn_table_lock.c). The response is the number that identifies the
  * transaction's table locks in this group. */
 int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -123,6 +125,11 @@ bool txn_is_named(const struct txn_group *g, const struct lock_txn *txn, uint64_
  * `incarnation`. */
 bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64_t lock_epoch,
                    uint64_t incarnation);
+/* Handles a write that is turned away after some of its rows. If the transaction still has its
+ * locks, a repeat would collide with those rows, so the function fails with serialization_failure
+ * (40001) and KV_RETRY_STATEMENT (transactions.md, L6). Otherwise it returns 0. */
+int txn_forbid_repeat(struct txn_group *g, const struct txn_call *call, struct txn_result *result,
+                      struct err *err) MUST_CHECK;
 /* Returns whether this replica is the leader and has a valid lease, so that it may serve a read. If
  * not, it sets result->status accordingly. */
 bool txn_is_serving(const struct txn_group *g, struct txn_result *result);

@@ -23,6 +23,20 @@ static bool is_table_lock(const struct lock_holder *h)
            !(h->row->writer == h->txn && h->row->value && h->row->value->op == LOCK_OP_CREATE);
 }
 
+uint8_t txn_find_strong_lock(const struct txn_group *g, const struct lock_txn *txn, uint64_t table)
+{
+    const struct lock_row *row = lock_table_find(&g->locks, table, LOCK_SHARD_CHANGES, "", 0);
+    if (!row)
+        return 0;
+
+    list_each(struct lock_holder, h, &row->holders, row_link)
+    {
+        if (h->txn == txn && h->mode >= KV_SHARE_UPDATE_EXCLUSIVE && h->mode <= KV_ACCESS_EXCLUSIVE)
+            return h->mode;
+    }
+    return 0;
+}
+
 /* Returns whether the lock was taken in the rolled-back sequence number range from `since` to `to`,
  * inclusive. */
 static bool is_in_rolled_back_range(const struct lock_holder *h, uint32_t since, uint32_t to)
