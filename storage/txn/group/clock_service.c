@@ -45,8 +45,8 @@ static int64_t later(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-int txn_eval_clock(struct txn_group *g, const struct txn_call *call, struct txn_result *result,
-                   struct err *err)
+int txn_eval_clock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                   struct txn_result *result, struct err *err)
 {
     struct kv *kv = g->kv;
     struct clock_service *service = &g->clock_service;

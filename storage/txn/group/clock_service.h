@@ -36,7 +36,7 @@ static inline uint64_t clock_with_drift(uint64_t duration)
 bool clock_service_is_used(const struct kv *kv);
 /* Called periodically at the leader of the system group, so that an idle service becomes ready. */
 void clock_service_maintain(struct txn_group *g);
-int txn_eval_clock(struct txn_group *g, const struct txn_call *call, struct txn_result *result,
-                   struct err *err) MUST_CHECK;
+int txn_eval_clock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                   struct txn_result *result, struct err *err) MUST_CHECK;
 
 #endif

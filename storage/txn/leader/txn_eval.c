@@ -173,7 +173,8 @@ static int eval_enroll(struct task *task, struct txn_group *g, const struct txn_
     return 0;
 }
 
-static int eval_look(struct txn_group *g, const struct txn_call *call, struct txn_result *result)
+static int eval_look(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err)
 {
     struct txn_answer answer = {.verdict = TXN_NONE};
     struct txn_record record;
@@ -212,7 +213,8 @@ static int eval_abort(struct task *task, struct txn_group *g, const struct txn_c
     return 0;
 }
 
-static int eval_cancel(struct txn_group *g, const struct txn_call *call)
+static int eval_cancel(struct task *task, struct txn_group *g, const struct txn_call *call,
+                       struct txn_result *result, struct err *err)
 {
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     if (txn)
@@ -251,140 +253,59 @@ static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
     return g->lull && locks && !lock_table_txn(&g->locks, &call->txn);
 }
 
-static int eval_session_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
-                             struct txn_result *result, struct err *err)
-{
-    if (call->op == TXN_OP_KEEP)
-        return txn_eval_keep(task, g, call, result, err);
-    if (call->op == TXN_OP_ADVISORY_HOLDERS)
-        return txn_eval_advisory_holders(g, call, result, err);
-    txn_eval_kept(g, call, result);
-    return 0;
-}
+typedef int handler_fn(struct task *task, struct txn_group *g, const struct txn_call *call,
+                       struct txn_result *result, struct err *err);
 
-static int eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
-                     struct txn_result *result, struct err *err)
-{
-    return call->flags & TXN_CALL_KEY_LISTS ? txn_eval_key_lists(task, g, call, result, err)
-                                            : txn_eval_lock(task, g, call, result, err);
-}
-
-/* Serves the requests that write rows without row locks. */
-static int eval_unlocked_rows(struct task *task, struct txn_group *g, const struct txn_call *call,
-                              struct txn_result *result, struct err *err)
-{
-    if (call->op == TXN_OP_BACKFILL)
-        return txn_eval_backfill(task, g, call, result, err);
-    return call->op == TXN_OP_VOID ? txn_eval_void(task, g, call, result, err)
-                                   : txn_eval_bulk(task, g, call, result, err);
-}
-
-/* Serves the requests that keep, list and take over the transactions of PREPARE TRANSACTION. */
-static int eval_prepared(struct task *task, struct txn_group *g, const struct txn_call *call,
-                         struct txn_result *result, struct err *err)
-{
-    if (call->op == TXN_OP_ADOPT)
-        return txn_eval_adopt(g, call, result, err);
-    return call->op == TXN_OP_PARK ? txn_eval_park(task, g, call, result, err)
-                                   : txn_eval_parked(task, g, call, result, err);
-}
-
-static int eval_table_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
-                           struct txn_result *result, struct err *err)
-{
-    if (call->op == TXN_OP_DRAIN)
-        return txn_eval_drain(task, g, call, result, err);
-    return call->op == TXN_OP_GATE ? txn_eval_table_lock(task, g, call, result, err)
-                                   : txn_eval_table_lock_wait(task, g, call, result, err);
-}
-
-static int eval_sequence(struct task *task, struct txn_group *g, const struct txn_call *call,
-                         struct txn_result *result, struct err *err)
-{
-    return call->op == TXN_OP_COUNTER ? txn_eval_counter(task, g, call, result, err)
-                                      : txn_eval_delegate(task, g, call, result, err);
-}
-
-/* Serves the requests that read past changes, and refuses unknown ones. */
-static int dispatch_history(struct task *task, struct txn_group *g, const struct txn_call *call,
-                            struct txn_result *result, struct err *err)
-{
-    switch (call->op) {
-    case TXN_OP_HISTORY:
-    case TXN_OP_COPY_READ:
-    case TXN_OP_HISTORY_HELD:
-    case TXN_OP_HISTORY_MARKED:
-    case TXN_OP_HISTORY_WITHOUT:
-        return txn_eval_history(task, g, call, result, err);
-    case TXN_OP_COPY_CONFLICTS:
-        return txn_eval_copy_conflicts(task, g, call, result, err);
-    case TXN_OP_JOURNAL:
-        return txn_eval_journal(task, g, call, result, err);
-    default:
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "unknown transaction request %u", call->op);
-    }
-}
+static handler_fn *const handlers[] = {
+    [TXN_OP_OPEN] = eval_open,
+    [TXN_OP_WRITE] = txn_eval_write,
+    [TXN_OP_LOCK] = txn_eval_lock,
+    [TXN_OP_BATCH] = txn_eval_combined,
+    [TXN_OP_CHANGE] = txn_eval_change,
+    [TXN_OP_COMMIT] = txn_eval_commit,
+    [TXN_OP_PREPARE] = txn_eval_commit,
+    [TXN_OP_PROPOSE] = eval_propose,
+    [TXN_OP_BULK] = txn_eval_bulk,
+    [TXN_OP_COPY] = txn_eval_bulk,
+    [TXN_OP_VOID] = txn_eval_void,
+    [TXN_OP_BACKFILL] = txn_eval_backfill,
+    [TXN_OP_READ_INDEX] = txn_eval_read_index,
+    [TXN_OP_CLOCK] = txn_eval_clock,
+    [TXN_OP_LOOK] = eval_look,
+    [TXN_OP_ABORT] = eval_abort,
+    [TXN_OP_CANCEL] = eval_cancel,
+    [TXN_OP_UNLOCK] = txn_eval_unlock,
+    [TXN_OP_GATE] = txn_eval_table_lock,
+    [TXN_OP_GATE_WAIT] = txn_eval_table_lock_wait,
+    [TXN_OP_DRAIN] = txn_eval_drain,
+    [TXN_OP_KEEP] = txn_eval_keep,
+    [TXN_OP_KEPT] = txn_eval_kept,
+    [TXN_OP_ADVISORY_HOLDERS] = txn_eval_advisory_holders,
+    [TXN_OP_COUNTER] = txn_eval_counter,
+    [TXN_OP_DELEGATE] = txn_eval_delegate,
+    [TXN_OP_ENROLL] = eval_enroll,
+    [TXN_OP_CERTIFY] = txn_eval_certify,
+    [TXN_OP_DEFER] = txn_eval_defer,
+    [TXN_OP_PARK] = txn_eval_park,
+    [TXN_OP_ADOPT] = txn_eval_adopt,
+    [TXN_OP_PARKED] = txn_eval_parked,
+    [TXN_OP_HISTORY] = txn_eval_history,
+    [TXN_OP_HISTORY_HELD] = txn_eval_history,
+    [TXN_OP_HISTORY_MARKED] = txn_eval_history,
+    [TXN_OP_HISTORY_WITHOUT] = txn_eval_history,
+    [TXN_OP_COPY_READ] = txn_eval_history,
+    [TXN_OP_COPY_CONFLICTS] = txn_eval_copy_conflicts,
+    [TXN_OP_JOURNAL] = txn_eval_journal,
+};
 
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,
                          struct txn_result *result, struct err *err)
 {
-    switch ((enum txn_op)call->op) {
-    case TXN_OP_OPEN:
-        return eval_open(task, g, call, result, err);
-    case TXN_OP_WRITE:
-        return txn_eval_write(task, g, call, result, err);
-    case TXN_OP_LOCK:
-        return eval_lock(task, g, call, result, err);
-    case TXN_OP_BATCH:
-        return txn_eval_combined(task, g, call, result, err);
-    case TXN_OP_CHANGE:
-        return txn_eval_change(task, g, call, result, err);
-    case TXN_OP_COMMIT:
-    case TXN_OP_PREPARE:
-        return txn_eval_commit(task, g, call, result, err);
-    case TXN_OP_PROPOSE:
-        return eval_propose(task, g, call, result, err);
-    case TXN_OP_BULK:
-    case TXN_OP_COPY:
-    case TXN_OP_VOID:
-    case TXN_OP_BACKFILL:
-        return eval_unlocked_rows(task, g, call, result, err);
-    case TXN_OP_READ_INDEX:
-        return txn_eval_read_index(task, g, call, result, err);
-    case TXN_OP_CLOCK:
-        return txn_eval_clock(g, call, result, err);
-    case TXN_OP_LOOK:
-        return eval_look(g, call, result);
-    case TXN_OP_ABORT:
-        return eval_abort(task, g, call, result, err);
-    case TXN_OP_CANCEL:
-        return eval_cancel(g, call);
-    case TXN_OP_UNLOCK:
-        return txn_eval_unlock(task, g, call, result, err);
-    case TXN_OP_GATE:
-    case TXN_OP_DRAIN:
-    case TXN_OP_GATE_WAIT:
-        return eval_table_lock(task, g, call, result, err);
-    case TXN_OP_KEEP:
-    case TXN_OP_KEPT:
-    case TXN_OP_ADVISORY_HOLDERS:
-        return eval_session_lock(task, g, call, result, err);
-    case TXN_OP_COUNTER:
-    case TXN_OP_DELEGATE:
-        return eval_sequence(task, g, call, result, err);
-    case TXN_OP_ENROLL:
-        return eval_enroll(task, g, call, result, err);
-    case TXN_OP_CERTIFY:
-        return txn_eval_certify(task, g, call, result, err);
-    case TXN_OP_DEFER:
-        return txn_eval_defer(task, g, call, result, err);
-    case TXN_OP_PARK:
-    case TXN_OP_ADOPT:
-    case TXN_OP_PARKED:
-        return eval_prepared(task, g, call, result, err);
-    default:
-        return dispatch_history(task, g, call, result, err);
-    }
+    if (call->op >= sizeof handlers / sizeof *handlers || !handlers[call->op])
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "unknown transaction request %u", call->op);
+    if (call->op == TXN_OP_LOCK && call->flags & TXN_CALL_KEY_LISTS)
+        return txn_eval_key_lists(task, g, call, result, err);
+    return handlers[call->op](task, g, call, result, err);
 }
 
 int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call,

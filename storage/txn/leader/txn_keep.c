@@ -94,7 +94,7 @@ static struct bytes_view take_key(struct buf_reader *in)
     return view_of(in->bad ? (const uint8_t *)"" : key, in->bad ? 0 : (uint32_t)len);
 }
 
-int txn_eval_advisory_holders(struct txn_group *g, const struct txn_call *call,
+int txn_eval_advisory_holders(struct task *task, struct txn_group *g, const struct txn_call *call,
                               struct txn_result *result, struct err *err)
 {
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
@@ -116,7 +116,8 @@ int txn_eval_advisory_holders(struct txn_group *g, const struct txn_call *call,
     return 0;
 }
 
-void txn_eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_result *result)
+int txn_eval_kept(struct task *task, struct txn_group *g, const struct txn_call *call,
+                  struct txn_result *result, struct err *err)
 {
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     struct kv_txn_id id = call->txn;
@@ -130,4 +131,5 @@ void txn_eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_
             result->status = TXN_BUSY;
         buf_put_u8(&result->body, held);
     }
+    return 0;
 }

@@ -43,7 +43,7 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
                      struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_delegate(struct task *task, struct txn_group *g, const struct txn_call *call,
                       struct txn_result *result, struct err *err) MUST_CHECK;
-int txn_eval_advisory_holders(struct txn_group *g, const struct txn_call *call,
+int txn_eval_advisory_holders(struct task *task, struct txn_group *g, const struct txn_call *call,
                               struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_counter(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err) MUST_CHECK;
@@ -77,7 +77,8 @@ int txn_drop_table_locks(struct task *task, struct txn_group *g, struct lock_txn
                          struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;
-void txn_eval_kept(struct txn_group *g, const struct txn_call *call, struct txn_result *result);
+int txn_eval_kept(struct task *task, struct txn_group *g, const struct txn_call *call,
+                  struct txn_result *result, struct err *err) MUST_CHECK;
 
 /* ---- large transactions (txn_spill.h) ---- */
 

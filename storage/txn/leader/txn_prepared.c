@@ -123,8 +123,8 @@ int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call 
     return code;
 }
 
-int txn_eval_adopt(struct txn_group *g, const struct txn_call *call, struct txn_result *result,
-                   struct err *err)
+int txn_eval_adopt(struct task *task, struct txn_group *g, const struct txn_call *call,
+                   struct txn_result *result, struct err *err)
 {
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     struct kv_txn_id id = kv_txn_id_take(&in);

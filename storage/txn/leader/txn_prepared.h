@@ -18,8 +18,8 @@
 
 int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;
-int txn_eval_adopt(struct txn_group *g, const struct txn_call *call, struct txn_result *result,
-                   struct err *err) MUST_CHECK;
+int txn_eval_adopt(struct task *task, struct txn_group *g, const struct txn_call *call,
+                   struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_parked(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err) MUST_CHECK;
 
