@@ -27,6 +27,7 @@ static bool can_write_ahead(const struct txn_group *g, const struct txn_command 
     struct txn_item item;
     if (buf_reader_left(&in) > RELEASED_BYTES_MAX)
         return false;
+
     for (uint32_t i = 0; i < prepared->n_items && txn_item_take(&in, &item); i++) {
         if (item.op == LOCK_OP_NONE || item.op == LOCK_OP_CHANGE_SET)
             continue;
@@ -62,23 +63,30 @@ static void release(struct txn_group *g, struct lock_txn *txn, const struct txn_
     hlc_merge_trusted(g->kv->hlc, ts);
     if (ts > g->newest_ts)
         g->newest_ts = ts;
+
     write_ahead(g, prepared, ts);
     replaced_log_add(&g->replaced, txn->replaced, ts);
     txn->replaced = NULL;
+
     lock_txn_release_rows(&g->locks, txn, ts);
 }
 
 void early_release_commit(struct txn_group *g, const struct txn_finish *resolve)
 {
     struct lock_txn *txn = lock_table_txn(&g->locks, &resolve->txn);
-    struct txn_command prepared;
-    if (!txn || txn->phase != LOCK_PREPARED || txn->is_resolve_queued ||
-        resolve_queue_is_full(&g->resolves) || !txn_state_prepared(g->group, &txn->id, &prepared) ||
-        prepared.epoch != resolve->epoch)
+    bool awaits_resolve = txn && txn->phase == LOCK_PREPARED && !txn->is_resolve_queued;
+    if (!awaits_resolve || resolve_queue_is_full(&g->resolves))
         return;
+
+    /* The notice must be about the attempt that is prepared here. */
+    struct txn_command prepared;
+    if (!txn_state_prepared(g->group, &txn->id, &prepared) || prepared.epoch != resolve->epoch)
+        return;
+
     txn->is_resolve_queued = true;
     if (OPTIMIZATION(early_release) && is_ordinary(g, txn) && can_write_ahead(g, &prepared))
         release(g, txn, &prepared, resolve->ts);
+
     /* A lock that is left is a table lock, which some request is probably waiting for. */
     bool may_wait = txn->is_released && !txn->lock_count && !g->lull;
     resolve_queue_add(&g->resolves, g->term, resolve, may_wait);

@@ -80,6 +80,7 @@ void read_leases_start(struct txn_group *g)
         table->has_limits = item.value_len > 0;
         if (!table->has_limits)
             continue;
+
         /* The longer wait lets the wall clock reach the limit, so that the clock need not jump. */
         hlc_time now = hlc_now(g->kv->hlc), start_ts = larger(g->read_floor, now);
         uint64_t lead_us = hlc_micros(start_ts) - hlc_micros(now);
@@ -148,11 +149,13 @@ void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id, bo
     struct leased_table *table = intmap_get(&g->leased_tables, id);
     if (!g->leading || (!table && !is_reference && g->leased_tables.count >= TABLES_MAX))
         return;
+
     if (!table)
         table = add_table(g, id);
     table->requested_us = clock_us(g);
     if (table->is_logging || is_logged(g, id, is_reference) || !is_quiet(g, table, is_reference))
         return;
+
     table->has_limits |= is_reference;
     table->granted_us = clock_us(g);
     log_key(task, g, table, LOCK_OP_PUT);
@@ -163,15 +166,18 @@ bool read_leases_grant(struct txn_group *g, uint64_t id, const struct kv_txn_id 
 {
     struct leased_table *table = intmap_get(&g->leased_tables, id);
     bool is_reference = limit_ts != 0;
-    if (!table || table->is_logging || !is_logged(g, id, is_reference) ||
-        !is_quiet(g, table, is_reference) || holder->gateway == g->kv->self ||
-        holder->gateway > TXN_NODES_MAX)
+    bool is_other_node = holder->gateway != g->kv->self && holder->gateway <= TXN_NODES_MAX;
+    bool is_known_to_successors = table && !table->is_logging && is_logged(g, id, is_reference);
+    if (!is_other_node || !is_known_to_successors || !is_quiet(g, table, is_reference))
         return false;
+
+    /* The holder's earlier process cannot give up its lease any more. */
     struct lease *lease = &table->leases[holder->gateway];
     if (lease->limit_ts && lease->boot_epoch != holder->boot_epoch) {
         table->inherited_until_us = larger(table->inherited_until_us, lease->until_us);
         table->inherited_limit_ts = larger(table->inherited_limit_ts, lease->limit_ts);
     }
+
     table->granted_us = clock_us(g);
     table->has_limits |= is_reference;
     /* Each grant changes this time, by which revoke_at_node recognizes it. */
@@ -226,6 +232,7 @@ static bool send_revocation(struct task *task, struct txn_group *g, uint64_t tab
                             .timeout_ns = timeout_us * 1000};
     if (rpc_call(task, g->kv->rpc, &call, &reply, &err))
         return false;
+
     /* A holder that has restarted has forgotten the snapshots that it has served. */
     bool is_known =
         reply.msg_len == REVOCATION_BYTES && load_le32(reply.msg + 8) == lease->boot_epoch;
@@ -249,10 +256,12 @@ static int revoke_at_node(struct task *task, void *arg, uint32_t node, struct er
     uint64_t now_us = clock_us(r->g);
     if (now_us >= lease.until_us)
         return 0;
+
     if (!send_revocation(task, r->g, r->table, node, &lease, lease.until_us - now_us)) {
         r->must_wait = true;
         return 0;
     }
+
     /* If the caller's transaction has ended meanwhile, the node may have a new lease. */
     table = intmap_get(&r->g->leased_tables, r->table);
     if (table && table->leases[node].until_us == lease.until_us)
@@ -273,10 +282,12 @@ int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id, stru
             hlc_merge_trusted(g->kv->hlc, find_limit(table));
             break;
         }
+
         struct node_set holders = NODE_SET_EMPTY;
         for (node_id node = 1; node <= TXN_NODES_MAX; node++)
             if (now_us < table->leases[node].until_us)
                 node_set_add(&holders, node);
+
         struct revocation r = {g, id, node_set_is_empty(holders)};
         code = node_fan_out(task, "revoke_lease", holders, revoke_at_node, &r, err);
         if (!code && r.must_wait)

@@ -86,9 +86,11 @@ void resolve_queue_add(struct resolve_queue *queue, raft_term term,
     mono_ns now = core_running()->now;
     may_wait &= OPTIMIZATION_CHOOSES(lazy_resolution, now < queue->busy_until);
     queue->busy_until = now + DELAY_NS;
+
     queue->term = term;
     txn_finish_put_compact(&queue->items, resolve);
     queue->count++;
+
     if (may_wait && !resolve_queue_is_full(queue))
         start_timer(queue);
     else

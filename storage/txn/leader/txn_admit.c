@@ -87,22 +87,33 @@ int txn_forbid_repeat(struct txn_group *g, const struct txn_call *call, struct t
                    group_id(g->group));
 }
 
+/* Returns whether the request may add locks to `txn`, which is NULL if there is no entry yet. */
+static bool may_add_locks(struct txn_group *g, const struct lock_txn *txn,
+                          const struct txn_call *call)
+{
+    if (call->incarnation && !txn_is_named(g, txn, call->lock_epoch, call->incarnation))
+        return false;
+
+    /* A duplicate of the first request may arrive after PREPARE TRANSACTION. The locks may by then
+     * belong to the transaction that runs COMMIT PREPARED or ROLLBACK PREPARED. */
+    if (!txn)
+        return !txn_is_kept(g, &call->txn);
+
+    /* The locks of a request that arrives after ROLLBACK TO would count as released (L8). */
+    bool is_rolled_back = call->seq < txn->seq;
+    bool is_ending = txn->phase != LOCK_ACTIVE || txn->parked || txn->dropping;
+    return !is_rolled_back && !is_ending;
+}
+
 struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *call,
                                  struct txn_result *result, struct err *err)
 {
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
-    bool lost = call->incarnation && !txn_is_named(g, txn, call->lock_epoch, call->incarnation);
-    /* Reject a delayed duplicate of the first request of a transaction that has since run PREPARE
-     * TRANSACTION. Its locks may now be listed under the ID of the transaction that runs COMMIT
-     * PREPARED or ROLLBACK PREPARED. */
-    lost |= txn ? txn->parked : txn_is_kept(g, &call->txn);
-    /* Reject an abandoned request that arrives after ROLLBACK TO. Its locks would be treated as
-     * already released (transactions.md, L8). */
-    lost |= txn && call->seq < txn->seq;
-    if (lost || (txn && (txn->phase != LOCK_ACTIVE || txn->dropping))) {
+    if (!may_add_locks(g, txn, call)) {
         txn_fail_locks_lost(result, err);
         return NULL;
     }
+
     if (!txn) {
         /* Only a transaction's first request to this group, which carries no incarnation number,
          * may create its lock table entry (transactions.md, L3). */
@@ -112,15 +123,18 @@ struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *cal
         txn->session = call->session;
         txn->anchor_group = call->anchor_group;
     }
+
     if (call->op == TXN_OP_LOCK && call->session)
         txn->family = call->session;
     /* Some lock requests name READ COMMITTED whatever the level of their transaction is. */
     if (call->isolation > txn->isolation)
         txn->isolation = call->isolation;
+
     /* A transaction's requests are served one at a time (transactions.md, L6). */
     assert(!txn->running || txn->running == call->request);
     txn->running = call->request;
     txn->seq = call->seq;
+
     result->lock_epoch = g->term;
     result->incarnation = txn->incarnation;
     return txn;

@@ -48,11 +48,12 @@ static int eval_operation(struct task *task, struct txn_group *g, const struct t
 {
     int code =
         call->op == TXN_OP_BATCH ? fail_malformed(err) : txn_eval(task, g, call, result, err);
-    if (code || result->status != TXN_OK || call->op != TXN_OP_WRITE ||
-        !(call->flags & TXN_CALL_FINDS_WRITERS) ||
-        txn_first_unwritten_row(&result->body) == result->body.len)
+    if (code || result->status != TXN_OK)
         return code;
-    return txn_duplicate_retry(task, g, call, result, err);
+
+    bool may_retry = call->op == TXN_OP_WRITE && call->flags & TXN_CALL_FINDS_WRITERS;
+    bool has_duplicate = may_retry && txn_first_unwritten_row(&result->body) < result->body.len;
+    return has_duplicate ? txn_duplicate_retry(task, g, call, result, err) : 0;
 }
 
 int txn_eval_combined(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -64,27 +65,34 @@ int txn_eval_combined(struct task *task, struct txn_group *g, const struct txn_c
     struct buf responses = {0};
     int code = 0;
     result->lock_epoch = result->incarnation = 0;
+
     while (txn_operation_take(&in, &operation)) {
         struct txn_call inner = make_call(&outer, &operation);
         if (inner.op == TXN_OP_COMMIT) {
             eval_final_commit(task, g, &inner, &responses);
             break;
         }
+
         code = eval_operation(task, g, &inner, result, err);
         if (!code && result->status != TXN_OK && responses.len)
             code = txn_forbid_repeat(g, call, result, err);
         if (code || result->status != TXN_OK)
             break;
         buf_put_sized(&responses, result->body.data, result->body.len);
-        if (inner.op == TXN_OP_WRITE && txn_first_unwritten_row(&result->body) < result->body.len &&
-            !(g->kv->faults & TXN_FAULT_BATCH_IGNORES_CONFLICT))
+
+        /* The later operations assume that every row was written. */
+        bool has_conflict =
+            inner.op == TXN_OP_WRITE && txn_first_unwritten_row(&result->body) < result->body.len;
+        if (has_conflict && !(g->kv->faults & TXN_FAULT_BATCH_IGNORES_CONFLICT))
             break;
+
         /* The later operations fail if the locks of this one are lost in between (L3). */
         if (result->incarnation) {
             outer.lock_epoch = result->lock_epoch;
             outer.incarnation = result->incarnation;
         }
     }
+
     buf_done(&result->body);
     result->body = responses;
     result->clock = hlc_last(g->kv->hlc);
@@ -127,12 +135,14 @@ static int apply_write(struct task *task, struct txn_group *g, const struct txn_
         return txn_fail_locks_lost(result, err);
     if (write->number <= txn->buffered_applied)
         return 0;
+
     /* An old sequence number means that the write was rolled back while this request traveled. If
      * the sender still waits, it repeats the request without the write. */
     if (txn->running || write->seq < txn->seq) {
         result->status = TXN_BUSY;
         return 0;
     }
+
     struct txn_call call = make_call(carrier, write);
     call.seq = write->seq;
     call.request = BUFFERED_REQUEST;
@@ -140,12 +150,14 @@ static int apply_write(struct task *task, struct txn_group *g, const struct txn_
     txn = find_locks(g, carrier);
     if (txn && txn->running == BUFFERED_REQUEST)
         txn->running = 0;
+
     if (code)
         return translate_failure(result, code, err);
     if (result->status != TXN_OK)
         return 0;
     if (!txn)
         return txn_fail_locks_lost(result, err);
+
     txn->buffered_applied = write->number;
     return 0;
 }
@@ -158,23 +170,28 @@ int txn_apply_buffered_writes(struct task *task, struct txn_group *g, struct txn
     struct txn_result inner = {0};
     struct txn_operation write;
     size_t len = 0;
+
     carrier.lock_epoch = buf_take_varint(&in);
     carrier.incarnation = buf_take_varint(&in);
     const uint8_t *bytes = buf_take_sized(&in, &len);
     struct buf_reader writes = buf_reader_of(bytes, in.bad ? 0 : len);
+
     call->flags &= (uint16_t)~TXN_CALL_WITH_WRITES;
     call->body = in.at;
     call->body_len = buf_reader_left(&in);
+
     int code = in.bad ? fail_malformed(err) : 0;
     if (g->grace != GRACE_OVER)
         inner.status = TXN_BUSY;
+
     /* A repeated commit finds its outcome without the locks, and a first one is refused. */
-    if (!code && txn_is_serving(g, &inner) &&
-        (find_locks(g, &carrier) || !txn_op_logs_rows(call->op)))
-        while (!code && inner.status == TXN_OK && txn_operation_take(&writes, &write))
-            code = apply_write(task, g, &carrier, &write, &inner, err);
+    bool applies = !code && txn_is_serving(g, &inner) &&
+                   (find_locks(g, &carrier) || !txn_op_logs_rows(call->op));
+    while (applies && !code && inner.status == TXN_OK && txn_operation_take(&writes, &write))
+        code = apply_write(task, g, &carrier, &write, &inner, err);
     if (!code && writes.bad)
         code = fail_malformed(err);
+
     result->status = code ? TXN_FAILED : inner.status;
     result->retry = inner.retry;
     result->hint = inner.hint;

@@ -12,9 +12,11 @@ static hlc_time close_below_commits(const struct txn_group *g, uint64_t table, h
 {
     if (g->kv->faults & TXN_FAULT_CLOSES_ABOVE_COMMITS)
         return ts;
+
     /* A transaction that changes the table's definition need not have written its rows. */
     if (table && lock_table_find(&g->locks, table, LOCK_SHARD_CHANGES, "", 0))
         table = 0;
+
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (txn && txn->phase != LOCK_ACTIVE && txn->prep_ts <= ts &&
@@ -32,13 +34,15 @@ static void put_closed(struct txn_group *g, const struct table_list *tables, uin
     hlc_time now = hlc_now(g->kv->hlc), limit = group_read_limit(g->group);
     hlc_time ts = now < limit ? now : limit;
     hlc_time lease_limit = flags & READ_INDEX_REFERENCES ? reference_limit(now) : 0;
+
     for (uint32_t i = 0; i < tables->n; i++) {
         hlc_time closed = close_below_commits(g, tables->ids[i], ts);
         buf_put_le64(out, closed);
-        buf_put_u8(out, flags & READ_INDEX_LEASES && closed == now &&
-                            read_leases_grant(g, tables->ids[i], sender, lease_limit));
+        bool may_lease = flags & READ_INDEX_LEASES && closed == now;
+        buf_put_u8(out, may_lease && read_leases_grant(g, tables->ids[i], sender, lease_limit));
     }
     buf_put_le64(out, close_below_commits(g, 0, ts));
+
     /* Unlike group_applied, this includes a large entry that is still being applied, and that may
      * have ended some transactions already. */
     buf_put_le64(out, g->applied);
@@ -58,8 +62,10 @@ int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn
     }
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "read index request is malformed");
+
     for (uint32_t i = 0; flags & READ_INDEX_LEASES && i < tables.n; i++)
         read_leases_prepare(task, g, tables.ids[i], flags & READ_INDEX_REFERENCES);
+
     raft_index applied = g->applied;
     if (flags & READ_INDEX_OPENS) {
         struct txn_call open = *call;
@@ -72,14 +78,17 @@ int txn_eval_read_index(struct task *task, struct txn_group *g, const struct txn
     }
     if (!txn_is_serving(g, result))
         return 0;
+
     /* The body lists the undecided transactions. If entries were applied, the request has waited
      * for the holder of a table lock, which may have committed in other groups only. */
     bool needs_clock = result->body.len || g->applied != applied;
     put_closed(g, &tables, flags, &call->txn, &result->body);
     if (flags & READ_INDEX_FLOOR)
         buf_put_le64(&result->body, needs_clock ? result->clock : txn_group_find_floor(g));
+
     /* The leader may have been paused since the check above (R5). */
-    if (txn_is_serving(g, result) && known_index < g->applied && call->txn.gateway != g->kv->self)
+    bool is_sender_behind = known_index < g->applied && call->txn.gateway != g->kv->self;
+    if (txn_is_serving(g, result) && is_sender_behind)
         group_announce_commit(g->group);
     return 0;
 }

@@ -83,10 +83,12 @@ static int run_open(struct first_scan *f, struct err *err)
         int code = txn_serve(f->task, f->g, &open, f->result, err);
         if (code || f->result->status != TXN_OK)
             return code;
+
         txn_use_snapshot(f->g->kv, f->call->group, f->result, &f->arena, &f->request.read);
         if (open.flags)
             f->request.read.read_ts = f->result->clock;
     }
+
     buf_put_le64(&f->answer, f->request.read.read_ts);
     buf_put_sized(&f->answer, f->result->body.data, f->result->body.len);
     return 0;
@@ -99,12 +101,14 @@ static int run_scan(struct first_scan *f, struct err *err)
                                       f->result, err);
     if (code || f->result->status != TXN_OK)
         return code;
+
     /* More rows are locked faster by the request that writes them. A long response is not worth
      * keeping for duplicates. */
     if (f->found.count > (uint64_t)OPTIMIZATION(write_unlocked_rows) || rows->len > BUF_LONG) {
         f->found.count = 0;
         buf_reset(&f->found.keys);
     }
+
     buf_put_sized(&f->answer, f->found.keys.data, f->found.keys.len);
     f->answer.task = f->task;
     buf_put_sized(&f->answer, rows->data, rows->len);
@@ -123,8 +127,9 @@ static int run_lock(struct first_scan *f, struct err *err)
     buf_put_u8(&body, f->head.wait);
     buf_put_varint(&body, f->found.count);
     buf_put(&body, f->found.keys.data, f->found.keys.len);
-    struct txn_call lock = *f->call;
     buf_put_le64(&body, f->request.spec.schema->unread_columns);
+
+    struct txn_call lock = *f->call;
     lock.flags |= TXN_CALL_UNREAD_COLUMNS;
     lock.op = TXN_OP_LOCK;
     lock.read_ts = f->request.read.read_ts;
@@ -141,6 +146,7 @@ static int run_steps(struct first_scan *f, struct err *err)
     struct buf_reader in = buf_reader_of(f->call->body, f->call->body_len);
     if (!take_head(&in, &f->head))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "first scan request is malformed");
+
     int code = txn_scan_request_decode(in.at, buf_reader_left(&in), &f->arena, &f->request, err);
     if (!code)
         code = run_open(f, err);
@@ -148,9 +154,11 @@ static int run_steps(struct first_scan *f, struct err *err)
         code = run_scan(f, err);
     if (code || f->result->status != TXN_OK)
         return code;
+
     /* Without a row to lock, the transaction gets no entry in the lock table. */
     if (f->found.count)
         return run_lock(f, err);
+
     struct buf rows = f->result->body;
     f->result->body = f->answer;
     f->answer = rows;
@@ -165,9 +173,11 @@ int txn_first_scan_serve(struct task *task, struct txn_group *g, const struct tx
     buf_reset(&result->body);
     result->status = TXN_OK;
     result->retry = KV_RETRY_NONE;
+
     int code = run_steps(&f, err);
     if (code)
         result->status = TXN_FAILED;
+
     buf_done(&f.found.keys);
     buf_done(&f.answer);
     arena_done(&f.arena);

@@ -35,11 +35,15 @@ bool txn_follower_has_rows(struct txn_group *g, const struct kv_schema *schema, 
     uint64_t index;
     if (!closed_covers(&g->closed, schema->home, ts, &index) || !group_has_applied(g->group, index))
         return false;
+
     /* The minor version must match too. An index that is built concurrently is incomplete until the
      * entry that raises it has been applied (S17). */
     const struct kv_schema *stored = group_tablet_schema(g->group, schema->id, shard);
-    return stored && stored->version == schema->version && ts >= group_gc_threshold(g->group) &&
-           existed_at(g, schema->id, ts) && !is_locked(g, schema->home);
+    if (!stored || stored->version != schema->version)
+        return false;
+
+    bool has_history = ts >= group_gc_threshold(g->group) && existed_at(g, schema->id, ts);
+    return has_history && !is_locked(g, schema->home);
 }
 
 bool txn_follower_can_read(struct txn_group *g, const struct kv_read *read,
@@ -48,6 +52,7 @@ bool txn_follower_can_read(struct txn_group *g, const struct kv_read *read,
     uint32_t group = group_id(g->group);
     if (!kv_read_is_opened(read, group) || !txn_follower_has_rows(g, schema, shard, read->read_ts))
         return false;
+
     /* These transactions were prepared at or below the snapshot, and may have been acknowledged
      * before it. Because the snapshot is closed, those that wrote the table are resolved here. */
     *limit = read->read_ts;

@@ -49,16 +49,24 @@ int txn_replica_serve(struct task *task, struct txn_group *g, const struct txn_c
         return 0;
     if (call->op == TXN_OP_SCAN)
         return txn_scan_serve(task, g, call, result, err);
+
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint8_t question = buf_take_u8(&in);
     uint64_t staleness_us = buf_take_le64(&in);
     in.bad |= call->op != TXN_OP_READ_INDEX || question > REPLICA_STALE;
-    hlc_time ts = in.bad || !read_index_replica(g->kv, call->group) ? 0
-                  : question == REPLICA_LEASE                       ? find_lease(g, &in)
-                  : question == REPLICA_REFERENCE                   ? find_references(g, &in)
-                                                  : find_stale(task, g, staleness_us, &in);
+
+    hlc_time ts;
+    if (in.bad || !read_index_replica(g->kv, call->group))
+        ts = 0;
+    else if (question == REPLICA_LEASE)
+        ts = find_lease(g, &in);
+    else if (question == REPLICA_REFERENCE)
+        ts = find_references(g, &in);
+    else
+        ts = find_stale(task, g, staleness_us, &in);
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request to a replica is malformed");
+
     result->status = TXN_OK;
     buf_put_le64(&result->body, ts);
     return 0;

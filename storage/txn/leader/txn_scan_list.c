@@ -54,9 +54,11 @@ int txn_scan_list_serve(struct task *task, struct txn_group *g, const struct txn
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     for (; list.count < TXN_SCAN_LIST_MAX && buf_reader_left(&in) && !in.bad; list.count++)
         list.scans[list.count].request = buf_take_sized(&in, &list.scans[list.count].request_len);
+
     int code = in.bad || buf_reader_left(&in) || !list.count
                    ? err_set(err, ERR_PROTOCOL_VIOLATION, "list of scan requests is malformed")
                    : fan_out(task, "listed_scan", list.count, serve_one, &list, err);
+
     const struct txn_result *outcome = code ? list.failed : list.declined;
     buf_reset(&result->body);
     if (!code && !outcome)
@@ -65,6 +67,7 @@ int txn_scan_list_serve(struct task *task, struct txn_group *g, const struct txn
     result->retry = outcome ? outcome->retry : KV_RETRY_NONE;
     result->hint = outcome ? outcome->hint : 0;
     result->clock = outcome ? outcome->clock : hlc_last(g->kv->hlc);
+
     for (uint32_t i = 0; i < list.count; i++)
         buf_done(&list.scans[i].result.body);
     return code;

@@ -26,9 +26,12 @@ static bool may_pass(struct txn_group *g, const struct txn_use *use, struct lock
         return true;
     if (use->mode > KV_ACCESS_SHARE)
         return lock_is_free(&g->locks, user, use->table, LOCK_SHARD_CHANGES, "", 0, use->mode);
-    list_each(struct lock_holder, h, &row->holders,
-              row_link) if (h->txn != user &&
-                            lock_tables_conflict(h->mode, use->mode)) return false;
+
+    list_each(struct lock_holder, h, &row->holders, row_link)
+    {
+        if (h->txn != user && lock_tables_conflict(h->mode, use->mode))
+            return false;
+    }
     return true;
 }
 
@@ -59,9 +62,11 @@ int txn_check_table_locks(struct task *task, struct txn_group *g, const struct t
         txn_result_elsewhere(g, result); /* The transaction ended while this request was waiting. */
         return 0;
     }
+
     if (may_pass(g, use, user, row))
         return 0;
     assert(row); /* A conflict implies that the table has an entry in the lock table. */
+
     struct lock_txn *ending = find_ending(use, user, row);
     if (!ending) {
         result->retry = KV_RETRY_GATE;
@@ -69,11 +74,13 @@ int txn_check_table_locks(struct task *task, struct txn_group *g, const struct t
                 "could not serialize access due to a concurrent change of the table");
         return err_detail(err, KV_TABLE_LOCKED_DETAIL);
     }
+
     bool ended;
     hlc_time ts;
     int code = txn_wait_end(task, g, ending, use->deadline_ns, &ended, &ts, err);
     if (code)
         return code;
+
     *waited = true;
     if (!ended)
         txn_result_elsewhere(g, result);
@@ -101,16 +108,21 @@ int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use
         if (code || result->status != TXN_OK)
             return code;
     }
+
     /* Any group can hold the advisory locks of a catalog table (kv_advisory.h). */
     if (!schema && use->storage < PLACE_SYSTEM_STORAGES && use->mode == KV_ROW_SHARE &&
         group_id(g->group) != PLACE_SYSTEM_GROUP) {
         *lsm = NULL;
         return 0;
     }
+
+    /* A reader accepts any minor version, but a writer must know all indexes. */
     bool fits = schema && kv_version_form(schema->version) == kv_version_form(use->version);
     bool writes = use->mode >= KV_ROW_EXCLUSIVE && !use->is_replay;
-    if ((!fits || (writes && schema->version != use->version)) && !is_changing(g, use))
+    bool is_outdated = !fits || (writes && schema->version != use->version);
+    if (is_outdated && !is_changing(g, use))
         return txn_fail_schema(use->storage, result, err);
+
     *lsm = group_tablet(g->group, use->storage, use->shard);
     if (use->txn->gateway != g->kv->self)
         group_tablet_count_request(g->group, use->storage, use->shard);

@@ -54,40 +54,49 @@ static bool answer_duplicate(struct txn_group *g, const struct txn_call *call,
     struct lock_txn *txn = call->request ? lock_table_txn(&g->locks, &call->txn) : NULL;
     if (!txn || (call->incarnation && !txn_is_named(g, txn, call->lock_epoch, call->incarnation)))
         return false;
-    if (txn->running == call->request || call->request < txn->request ||
-        call->request < txn->running) {
-        /* The original is still being served, or this duplicate is so old that no sender waits for
-         * it. */
+
+    /* No sender waits for a request that a later one has overtaken. */
+    bool is_overtaken = call->request < txn->request || call->request < txn->running;
+    if (is_overtaken || call->request == txn->running) {
         result->status = TXN_BUSY;
         return true;
     }
-    if (txn->request != call->request)
-        return false;
-    *code = txn_result_decode(txn->reply.data, txn->reply.len, result, err);
-    return true;
+
+    bool is_answered = call->request == txn->request;
+    if (is_answered)
+        *code = txn_result_decode(txn->reply.data, txn->reply.len, result, err);
+    return is_answered;
 }
 
 static void save_response(struct task *task, struct txn_group *g, const struct txn_call *call,
                           const struct txn_result *result, const struct err *err)
 {
-    struct buf reply = {.task = task};
+    if (!call->request)
+        return;
+
     /* Encoding a long response yields, so it is done before the transaction is looked up. */
-    if (call->request && result->body.len > BUF_LONG)
+    struct buf reply = {.task = task};
+    if (result->body.len > BUF_LONG)
         txn_result_encode(result, err, &reply);
     reply.task = NULL;
     mem_tag_buf(BUDGET_LOCKS, &reply);
-    struct lock_txn *txn = call->request ? lock_table_txn(&g->locks, &call->txn) : NULL;
+
+    struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     if (!txn || txn->running != call->request) {
         buf_done(&reply);
         return;
     }
+
     txn->running = 0;
     wake_duplicates(g, txn);
     assert(call->request >= txn->request); /* Requests complete in the order of their numbers. */
+
+    /* A request that was turned away must be executed when it comes again. */
     if (result->status != TXN_OK && result->status != TXN_FAILED) {
         buf_done(&reply);
         return;
     }
+
     txn->request = call->request;
     if (reply.len) {
         buf_done(&txn->reply);
@@ -118,6 +127,7 @@ static int serve_with_writes(struct task *task, struct txn_group *g, const struc
     int code = txn_apply_buffered_writes(task, g, &rest, result, err);
     if (code || result->status != TXN_OK)
         return redirect_if_unreadable(task, g, result, code);
+
     raft_term term = g->term;
     code = txn_serve(task, g, &rest, result, err);
     if (!result->lock_epoch) /* The gateway must know which leader has the writes. */
@@ -137,10 +147,12 @@ static int serve_scans(struct task *task, struct txn_group *g, const struct txn_
 static int serve_on_other_core(struct task *task, struct txn_group *g, const struct txn_call *call,
                                struct txn_result *result, struct err *err)
 {
-    int code = 0;
     result->status = TXN_BUSY;
-    if (!g->locks.summary || call->flags & ~TXN_CALL_SCAN_LIST || call->request)
+    bool only_reads = !call->request && !(call->flags & ~TXN_CALL_SCAN_LIST);
+    if (!g->locks.summary || !only_reads)
         return 0;
+
+    int code = 0;
     if (call->op == TXN_OP_OPEN)
         txn_shared_open(g, call, result);
     else if (call->op == TXN_OP_SCAN)
@@ -149,6 +161,7 @@ static int serve_on_other_core(struct task *task, struct txn_group *g, const str
         code = txn_first_scan_serve(task, g, call, result, err);
     if (!lsm_is_unreadable(code))
         return code;
+
     if (err)
         err_clear(err);
     result->status = TXN_BUSY; /* That core can pass the leadership to a healthy replica. */
@@ -168,33 +181,38 @@ static void await_lease(struct task *task, const struct txn_group *g)
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err)
 {
-    int code = 0;
     buf_reset(&result->body);
     result->status = TXN_OK;
     if (!txn_group_is_here(g))
         return serve_on_other_core(task, g, call, result, err);
+
     if (call->body_len > BUF_LONG)
         await_lease(task, g);
     if (call->flags & TXN_CALL_WITH_WRITES)
         return serve_with_writes(task, g, call, result, err);
     if (call->op == TXN_OP_SCAN)
         return redirect_if_unreadable(task, g, result, serve_scans(task, g, call, result, err));
+
     /* Merging the clock may wait, and a duplicate may be served in the meantime. The check for
      * duplicates must therefore come afterwards. */
-    if (call->clock && (code = txn_merge_clock(task, g, call->txn.gateway, call->clock, err))) {
+    int code = call->clock ? txn_merge_clock(task, g, call->txn.gateway, call->clock, err) : 0;
+    if (code) {
         *result = (struct txn_result){.status = TXN_FAILED, .body = result->body};
         return code;
     }
+
     if (!await_original(task, g, call)) {
         result->status = TXN_BUSY;
         return 0;
     }
     if (answer_duplicate(g, call, result, &code, err))
         return code;
+
     /* This request calls txn_serve again for its lock step, which saves the response. */
     if (call->op == TXN_OP_FIRST_SCAN)
         return redirect_if_unreadable(task, g, result,
                                       txn_first_scan_serve(task, g, call, result, err));
+
     code = redirect_if_unreadable(task, g, result, txn_eval(task, g, call, result, err));
     save_response(task, g, call, result, err);
     return code;
@@ -215,6 +233,7 @@ static bool needs_stable_leader(const struct txn_group *g, const struct txn_call
 {
     if (call->flags & TXN_CALL_UNLOGGED)
         return true;
+
     bool commits = g->lull && (call->op == TXN_OP_COMMIT || call->op == TXN_OP_PREPARE);
     const struct lock_txn *txn = commits ? lock_table_txn(&g->locks, &call->txn) : NULL;
     return txn && txn->is_unlogged && txn->spill;
@@ -230,13 +249,17 @@ static int serve_unlogged(struct task *task, struct txn_group *g, const struct t
         result->status = TXN_BUSY;
         return 0;
     }
+
+    /* While the request runs, the transaction cannot be handed over to another leader. */
     if (txn)
         txn->unlogged_requests++;
     int code = txn_serve(task, g, call, result, err);
     txn = lock_table_txn(&g->locks, &call->txn);
     if (txn && txn->incarnation == incarnation)
         txn->unlogged_requests--;
-    if (txn && !code && result->status == TXN_OK && call->flags & TXN_CALL_UNLOGGED)
+
+    bool has_succeeded = !code && result->status == TXN_OK;
+    if (txn && has_succeeded && call->flags & TXN_CALL_UNLOGGED)
         txn->is_unlogged = true;
     return code;
 }
@@ -248,13 +271,18 @@ static int serve_on_own_core(struct task *task, struct txn_group *g, const struc
     bool was_leading = g->leading;
     int code = needs_stable_leader(g, call) ? serve_unlogged(task, g, call, result, err)
                                             : txn_serve(task, g, call, result, err);
-    /* The clock tells the gateway that the request has spent its time at a leader. */
-    if (was_leading && !result->clock && !txn_group_is_leading(g, term))
-        result->clock = hlc_last(g->kv->hlc);
-    if (code != ERR_SERIALIZATION_FAILURE || result->retry != KV_RETRY_TXN ||
-        txn_group_is_leading(g, term))
+    if (txn_group_is_leading(g, term))
         return code;
-    /* The locks were lost with the leadership, and the successor may restore them. */
+
+    /* The clock tells the gateway that the request has spent its time at a leader. */
+    if (was_leading && !result->clock)
+        result->clock = hlc_last(g->kv->hlc);
+
+    bool has_lost_locks = code == ERR_SERIALIZATION_FAILURE && result->retry == KV_RETRY_TXN;
+    if (!has_lost_locks)
+        return code;
+
+    /* The successor may restore the locks, so the transaction need not fail yet. */
     if (err)
         err_clear(err);
     result->retry = KV_RETRY_NONE;
@@ -267,6 +295,7 @@ int txn_serve_covered(struct task *task, struct txn_group *g, const struct txn_c
 {
     if (call->flags & TXN_CALL_AT_REPLICA)
         return txn_replica_serve(task, g, call, result, err);
+
     int code = txn_group_is_here(g) ? serve_on_own_core(task, g, call, result, err)
                                     : txn_serve(task, g, call, result, err);
     if (reads_newest_rows(call) && (code || result->status == TXN_OK))
@@ -274,46 +303,57 @@ int txn_serve_covered(struct task *task, struct txn_group *g, const struct txn_c
     return code;
 }
 
+/* Serves a decoded request of another node. `out` is NULL if the sender expects no response. */
+static void answer_call(struct task *task, struct kv *kv, node_id sender, struct txn_call *call,
+                        struct rpc_out *out)
+{
+    struct txn_result result = {0};
+    struct err failed;
+    err_clear(&failed);
+
+    struct txn_group *g = txn_local_group(kv, call->group);
+    if (!g)
+        result.status = TXN_ELSEWHERE;
+    else if (txn_ask_local(task, kv, g, call, &result, &failed))
+        result.status = TXN_FAILED;
+    if (result.status == TXN_FAILED && !failed.code)
+        err_set(&failed, ERR_INTERNAL_ERROR, "transaction request %u failed without a reason",
+                call->op);
+
+    if (out && txn_body_is_payload(kv, sender, result.body.len)) {
+        out->payload = result.body;
+        result.body = (struct buf){0};
+    }
+    if (out)
+        txn_result_encode(&result, &failed, &out->msg);
+    buf_done(&result.body);
+}
+
 static int serve_call(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
                       struct err *err)
 {
     struct kv *kv = ctx;
+    task->cls = TASK_TXN; /* Some requests arrive on the connections of other classes. */
+
     struct arena arena;
     struct txn_call call;
-    struct txn_result result = {0};
-    struct err failed;
     arena_init(&arena, NULL);
-    err_clear(&failed);
-    task->cls = TASK_TXN; /* Some requests arrive on the connections of other classes. */
     int code = txn_call_decode(in->msg, in->msg_len, env_mono_ns(kv->env), &arena, &call, err);
+    if (in->payload_len) {
+        call.body = in->payload;
+        call.body_len = in->payload_len;
+    }
+
     /* A numbered request cannot be executed twice, so a broken connection must either keep it from
      * starting or let it finish. The gateway then fetches the response with a duplicate (L6). */
     if (!code && call.request && out) {
         out->outlives_connection = true;
         code = task_check(task, err);
     }
+
     /* A gateway repeats a bulk request only if the response is lost (L6), so no copy is early. */
-    if (!code && !(in->is_early_copy && call.op == TXN_OP_BULK)) {
-        if (in->payload_len) {
-            call.body = in->payload;
-            call.body_len = in->payload_len;
-        }
-        struct txn_group *g = txn_local_group(kv, call.group);
-        if (!g)
-            result.status = TXN_ELSEWHERE;
-        else if (txn_ask_local(task, kv, g, &call, &result, &failed))
-            result.status = TXN_FAILED;
-        if (result.status == TXN_FAILED && !failed.code)
-            err_set(&failed, ERR_INTERNAL_ERROR, "transaction request %u failed without a reason",
-                    call.op);
-        if (out && txn_body_is_payload(kv, in->from, result.body.len)) {
-            out->payload = result.body;
-            result.body = (struct buf){0};
-        }
-        if (out)
-            txn_result_encode(&result, &failed, &out->msg);
-    }
-    buf_done(&result.body);
+    if (!code && !(in->is_early_copy && call.op == TXN_OP_BULK))
+        answer_call(task, kv, in->from, &call, out);
     arena_done(&arena);
     return code;
 }

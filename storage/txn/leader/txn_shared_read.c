@@ -25,6 +25,7 @@ void txn_shared_open(struct txn_group *g, const struct txn_call *call, struct tx
     if (!term || atomic_load(&summary->undecided_count) ||
         hlc_merge(g->kv->hlc, call->clock) != HLC_OK)
         return;
+
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     while (buf_reader_left(&in)) {
         storage_id table = buf_take_varint(&in);
@@ -33,10 +34,12 @@ void txn_shared_open(struct txn_group *g, const struct txn_call *call, struct tx
             !lock_summary_is_table_free(summary, table))
             return;
     }
+
     hlc_time clock = hlc_now(g->kv->hlc);
     struct kv_hold hold = {.lock_epoch = call->lock_epoch, .incarnation = call->incarnation};
     if (!confirm(g, term, call->incarnation ? &hold : NULL))
         return;
+
     result->status = TXN_OK;
     result->retry = KV_RETRY_NONE;
     result->hint = 0;
@@ -69,18 +72,25 @@ struct lsm_snapshot *txn_shared_pin(struct task *task, struct txn_group *g,
                                     const struct kv_read *read, const struct txn_scan_spec *spec)
 {
     uint32_t group = group_id(g->group);
-    /* Merging the snapshot into the clock takes the place of the timestamp cache (R2). */
-    if (!g->locks.summary || read->isolation == KV_SERIALIZABLE || read->omits_committed ||
-        has_pending_commits(read, group) || hlc_merge(g->kv->hlc, read->read_ts) != HLC_OK)
+    bool needs_lock_table = read->isolation == KV_SERIALIZABLE || read->omits_committed ||
+                            has_pending_commits(read, group);
+    if (!g->locks.summary || needs_lock_table)
         return NULL;
+
+    /* Merging the snapshot into the clock takes the place of the timestamp cache (R2). */
+    if (hlc_merge(g->kv->hlc, read->read_ts) != HLC_OK)
+        return NULL;
+
     raft_term term = group_shared_lease(g->group, read->read_ts);
     if (!term || !is_settled(g, read, spec))
         return NULL;
+
     struct lsm_snapshot *snapshot = group_take_shared(g->group, spec->schema, spec->shard, read);
     if (!snapshot) {
         group_request_share(task, g->group, spec->schema->id, spec->shard);
         snapshot = group_take_shared(g->group, spec->schema, spec->shard, read);
     }
+
     /* A table that was created or rewritten during the request is too young (S18). */
     if (read->read_ts >= g->young && confirm(g, term, kv_read_hold(read, group)))
         return snapshot;

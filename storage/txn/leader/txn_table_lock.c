@@ -48,8 +48,11 @@ static bool has_table_locks_since(const struct lock_txn *txn, uint32_t since, ui
 {
     if (txn->table_lock_seq < since)
         return false;
-    list_each(struct lock_holder, h, &txn->holders,
-              txn_link) if (is_table_lock(h) && is_in_rolled_back_range(h, since, to)) return true;
+    list_each(struct lock_holder, h, &txn->holders, txn_link)
+    {
+        if (is_table_lock(h) && is_in_rolled_back_range(h, since, to))
+            return true;
+    }
     return false;
 }
 
@@ -79,6 +82,7 @@ static void encode_record(const struct txn_group *g, const struct lock_txn *txn,
                                .session = txn->started,
                                .ts = txn_state_gates(g->group, &txn->id, &kept),
                                .n_items = count};
+
     size_t kept_len = head.ts ? buf_reader_left(&kept.items) : 0;
     bool only_adds = kept_len && kept_len < items->len && OPTIMIZATION(table_lock_additions) &&
                      store_level(g->kv->store) >= LOCK_ADDITIONS_LEVEL &&
@@ -88,6 +92,7 @@ static void encode_record(const struct txn_group *g, const struct lock_txn *txn,
         head.flags |= TXN_ADDS;
         head.n_items -= kept.n_items;
     }
+
     txn_command_begin(entry, &head, NULL);
     if (count)
         buf_put(entry, items->data + omitted_len, items->len - omitted_len);
@@ -118,6 +123,7 @@ static int record_table_locks(struct task *task, struct txn_group *g, struct loc
     }
     encode_record(g, txn, &items, n, &entry);
     buf_done(&items);
+
     assert(txn->phase == LOCK_ACTIVE && !txn->dropping);
     /* From now on, only a later log entry can end the transaction in this group. */
     txn->kept = txn->gated = true;
@@ -125,10 +131,12 @@ static int record_table_locks(struct task *task, struct txn_group *g, struct loc
     buf_done(&entry);
     if (code || result->status != TXN_OK)
         return code;
+
     /* The replicated record of the transaction's table locks exists exactly if it still holds some,
      * unless the transaction ended in the meantime. */
     assert(answer.verdict != TXN_DONE || !n == !txn_state_gates(g->group, &id, NULL) ||
            !lock_table_txn(&g->locks, &id) || g->kv->faults);
+
     /* An earlier version of the table lock record was still being replicated, so the sender must
      * retry. */
     if (answer.verdict == TXN_STALE)
@@ -221,10 +229,12 @@ static int acquire_in_memory(struct task *task, struct txn_group *g, const struc
     *txn = NULL;
     if (!requester)
         return ERR_SERIALIZATION_FAILURE;
+
     /* Do not return the identity of the in-memory lock table entry (`lock_epoch` and `incarnation`)
      * to the sender. A logged table lock survives the loss of that entry. */
     if (!call->incarnation)
         result->lock_epoch = result->incarnation = 0;
+
     if (!(g->kv->faults & TXN_FAULT_WRITERS_PASSED))
         lock_uses_show(&g->locks, storage);
     bool granted =
@@ -234,6 +244,7 @@ static int acquire_in_memory(struct task *task, struct txn_group *g, const struc
         if (code || !granted)
             return code;
     }
+
     requester = lock_table_txn(&g->locks, &call->txn);
     if (requester && call->op == TXN_OP_GATE) {
         int code = revoke_read_leases(task, g, requester, storage, result, err);
@@ -242,6 +253,14 @@ static int acquire_in_memory(struct task *task, struct txn_group *g, const struc
     }
     *txn = requester;
     return 0;
+}
+
+/* Asserts that the conflicting users of a table have ended before its lock was granted (S6). */
+static void assert_granted(const struct txn_group *g, const struct lock_txn *txn, uint64_t storage,
+                           uint8_t mode)
+{
+    assert(has_no_conflicting_users(g, txn, storage, mode) || g->kv->faults);
+    assert(mode < KV_SHARE || has_no_writers(g, txn, storage) || g->kv->faults);
 }
 
 int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -254,6 +273,7 @@ int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn
     struct lock_txn *txn;
     if (in.bad || mode < KV_SHARE_UPDATE_EXCLUSIVE || mode > KV_ACCESS_EXCLUSIVE)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a table lock is malformed");
+
     bool several = buf_reader_left(&in) > 0;
     int code = acquire_in_memory(task, g, call, storage, mode, wait, &txn, result, err);
     uint64_t incarnation = txn ? txn->incarnation : 0;
@@ -266,27 +286,27 @@ int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn
     }
     if (code || !txn)
         return code;
+
     if (txn->dropping) /* The transaction was aborted while it was waiting. */
         return txn_fail_locks_lost(result, err);
-    assert(has_no_conflicting_users(g, txn, storage, mode) || g->kv->faults);
-    /* All writers have ended before a SHARE or stronger lock is granted (transactions.md, S6). */
-    assert(mode < KV_SHARE || has_no_writers(g, txn, storage) || g->kv->faults);
-    if (!several && is_recorded(g, &txn->id, storage, mode))
-        code = 0;
-    /* The transaction's earlier table locks were lost, and logging a new table lock record must not
-     * hide that (transactions.md, S16). */
-    else if (known && known != txn_state_gates(g->group, &txn->id, NULL))
-        code = txn_fail_locks_lost(result, err);
-    else
+    assert_granted(g, txn, storage, mode);
+
+    if (several || !is_recorded(g, &txn->id, storage, mode)) {
+        /* A new record must not hide that the transaction's earlier table locks were lost (S16). */
+        if (known && known != txn_state_gates(g->group, &txn->id, NULL))
+            return txn_fail_locks_lost(result, err);
         code = record_table_locks(task, g, txn, 1, 0, result, err);
-    /* A granted lock is in the replicated state (transactions.md, S7). */
-    assert(code || result->status != TXN_OK || is_recorded(g, &call->txn, storage, mode) ||
-           !lock_table_txn(&g->locks, &call->txn) || g->kv->faults);
-    if (!code)
-        answer_number(g, &call->txn, result);
-    if (!code && several && result->status == TXN_OK)
+    }
+    if (code || result->status != TXN_OK)
+        return code;
+
+    /* A granted lock is in the replicated state (S7). */
+    assert(is_recorded(g, &call->txn, storage, mode) || !lock_table_txn(&g->locks, &call->txn) ||
+           g->kv->faults);
+    answer_number(g, &call->txn, result);
+    if (several)
         buf_put_u8(&result->body, 1);
-    return code;
+    return 0;
 }
 
 /* Waits until each listed table could be locked in the listed mode. Each lock is released as soon
@@ -342,14 +362,17 @@ int txn_eval_drain(struct task *task, struct txn_group *g, const struct txn_call
     struct lock_row *row;
     if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request to wait for writers is malformed");
+
     int code = wait_for_change(task, g, call, table, result, err);
     if (code || result->status != TXN_OK)
         return code;
+
     struct lock_txn *txn = txn_find_or_add(g, call, result, err);
     if (!txn)
         return ERR_SERIALIZATION_FAILURE;
     if (!call->incarnation)
         result->lock_epoch = result->incarnation = 0;
+
     lock_uses_gather(&g->locks, table, version, &call->txn, sizeof call->txn);
     bool granted = lock_acquire(&g->locks, txn, table, LOCK_SHARD_CHANGES, &call->txn,
                                 sizeof call->txn, KV_SHARE, &row);
@@ -375,10 +398,15 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint32_t since = buf_take_le32(&in);
     uint64_t known = buf_reader_left(&in) ? buf_take_le64(&in) : 0;
-    if (!txn || is_stale_unlock(txn, call) || txn->dropping || in.bad ||
-        (call->incarnation && !txn_is_named(g, txn, call->lock_epoch, call->incarnation)) ||
-        (known && known != txn_state_gates(g->group, &call->txn, NULL)))
-        return 0; /* If locks were lost, COMMIT will detect that. */
+    if (!txn || is_stale_unlock(txn, call) || txn->dropping || in.bad)
+        return 0;
+
+    bool has_row_locks =
+        !call->incarnation || txn_is_named(g, txn, call->lock_epoch, call->incarnation);
+    bool has_table_locks = !known || known == txn_state_gates(g->group, &call->txn, NULL);
+    if (!has_row_locks || !has_table_locks)
+        return 0; /* COMMIT will detect the loss. */
+
     int code = 0;
     txn->seq = call->seq; /* From now on, requests with an earlier sequence number are refused. */
     if (txn_state_gates(g->group, &call->txn, NULL) && has_table_locks_since(txn, since, call->seq))
@@ -386,10 +414,12 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     txn = lock_table_txn(&g->locks, &call->txn);
     if (code || result->status != TXN_OK || !txn || is_stale_unlock(txn, call))
         return code;
+
     lock_release_since(&g->locks, txn, since, call->seq);
     result->lock_epoch = g->term;
     txn_end_announced_writes(txn);
     serial_roll_back(&g->serial, &call->txn, since);
+
     answer_number(g, &call->txn, result);
     if (call->flags & TXN_CALL_ASKS_REMOVED)
         buf_put_u8(&result->body, txn->lasting_seq < since);

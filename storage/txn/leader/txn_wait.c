@@ -83,6 +83,7 @@ static uint32_t check_blockers(struct txn_group *g, struct lock_waiter *waiter,
         uint32_t lost_group = find_lost_group(g, blockers[i]);
         if (lost_group)
             return lost_group;
+
         if (blockers[i]->phase != LOCK_ACTIVE)
             continue;
         waits_for_running = true;
@@ -90,6 +91,7 @@ static uint32_t check_blockers(struct txn_group *g, struct lock_waiter *waiter,
          * transaction still exists. */
         blockers[i]->in_the_way = true;
     }
+
     if (waits_for_running)
         wait_report_update(report, blockers, n);
     else
@@ -97,8 +99,8 @@ static uint32_t check_blockers(struct txn_group *g, struct lock_waiter *waiter,
     return 0;
 }
 
-/* Waits until the queued waiter is granted or has failed. Removes it from the queue if it returns
- * an error. */
+/* Waits until the queued waiter is granted or has failed. After an error, the waiter is still in
+ * the queue. */
 static int await_grant(struct task *task, struct txn_group *g, const struct txn_call *call,
                        struct lock_waiter *waiter, struct wait_report *report, struct err *err)
 {
@@ -106,32 +108,30 @@ static int await_grant(struct task *task, struct txn_group *g, const struct txn_
     uint64_t start = env_mono_ns(env), tick = start + wait_tick_ns(g->kv);
     uint64_t lock_until = call->lock_timeout_ns ? start + call->lock_timeout_ns : TASK_FOREVER;
     uint64_t until = call->deadline_ns ? call->deadline_ns : TASK_FOREVER;
+
     while (!waiter->granted && !waiter->failed) {
         uint64_t now = env_mono_ns(env);
         if (now >= lock_until && lock_only_settles(waiter->txn, waiter->row, waiter->mode))
             lock_until = now + TXN_MS;
-        if (now >= lock_until || now >= until) {
-            lock_wait_cancel(&g->locks, waiter);
+        if (now >= lock_until || now >= until)
             return fail_deadline(lock_until <= until, err);
-        }
+
         uint64_t next = lock_until < until ? lock_until : until;
         enum park_result parked = task_park(task, tick < next ? tick : next);
         if (waiter->granted || waiter->failed)
             break;
-        if (parked == PARK_CANCELED) {
-            lock_wait_cancel(&g->locks, waiter);
+        if (parked == PARK_CANCELED)
             return task_cancel_error(task, err);
-        }
+
         /* A reported blocker may have made way. Its edge must be gone before it waits itself. */
         if (env_mono_ns(env) >= tick)
             tick = find_next_tick(g->kv);
         else if (parked != PARK_WOKEN || !report->sent.len)
             continue;
+
         uint32_t lost_group = check_blockers(g, waiter, report);
-        if (lost_group) {
-            lock_wait_cancel(&g->locks, waiter);
+        if (lost_group)
             return fail_in_doubt(lost_group, err);
-        }
     }
     return 0;
 }
@@ -164,6 +164,7 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
     if ((wait == KV_NOWAIT || call->is_replay) && !settles)
         return err_set(err, ERR_LOCK_NOT_AVAILABLE, "could not obtain lock on %s",
                        row->space->shard == LOCK_SHARD_CHANGES ? "relation" : "row");
+
     raft_term term = g->term;
     uint64_t incarnation = txn->incarnation;
     struct txn_sleeper sleeper = {task};
@@ -174,25 +175,27 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
     lock_wait(&g->locks, &waiter, txn, row, mode);
     if (row->space->shard == LOCK_SHARD_CHANGES)
         resolve_queue_flush(&g->resolves);
+
     int code = await_grant(task, g, call, &waiter, &report, err);
+    if (code)
+        lock_wait_cancel(&g->locks, &waiter);
     if (waiter.granted)
         wait_report_withdraw(&report);
     wait_report_done(&report);
     if (code)
         return code;
+
     if (waiter.failed == TXN_WAIT_LOST || !txn_group_is_leading(g, term)) {
         txn_result_elsewhere(g, result);
         return 0;
     }
-    if (waiter.failed) {
+
+    /* The transaction may also have ended between the grant and this fiber's turn. */
+    if (waiter.failed || !txn_has_locks(g, &call->txn, term, incarnation)) {
         result->retry = KV_RETRY_TXN;
-        return fail_wait(waiter.failed, err);
+        return fail_wait(waiter.failed ? waiter.failed : ERR_SERIALIZATION_FAILURE, err);
     }
-    struct lock_txn *now = lock_table_txn(&g->locks, &call->txn);
-    if (!now || now->incarnation != incarnation) {
-        result->retry = KV_RETRY_TXN;
-        return fail_wait(ERR_SERIALIZATION_FAILURE, err);
-    }
+
     *granted = true;
     return 0;
 }
@@ -208,12 +211,14 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
     lock_watch_add(&watch, other);
     if (other->is_resolve_queued)
         resolve_queue_flush(&g->resolves);
+
     while (!watch.ended) {
         uint64_t now = env_mono_ns(env);
         if (now >= until) {
             lock_watch_remove(&watch);
             return fail_deadline(false, err);
         }
+
         uint64_t tick = now + wait_tick_ns(g->kv);
         enum park_result parked = task_park(task, tick < until ? tick : until);
         if (watch.ended)
@@ -222,6 +227,7 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
             lock_watch_remove(&watch);
             return task_cancel_error(task, err);
         }
+
         if (is_long_undecided(g, other))
             txn_recover_start(g, other);
         uint32_t lost_group = find_lost_group(g, other);
@@ -230,6 +236,7 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
             return fail_in_doubt(lost_group, err);
         }
     }
+
     *ended = txn_group_is_leading(g, term);
     /* The clock has passed the commit timestamp, so a new snapshot sees the commit. */
     assert(!*ended || watch.outcome_ts <= hlc_last(g->kv->hlc));

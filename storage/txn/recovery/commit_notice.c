@@ -31,12 +31,14 @@ static bool deliver(struct kv *kv, uint32_t group, const struct txn_finish *reso
         early_release_commit(g, resolve);
         return true;
     }
+
     /* kv_node_stop sets `stopping` and then waits for this count, so the group stays open. */
     atomic_fetch_add(&kv->background, 1);
     if (atomic_load(&kv->stopping)) {
         txn_background_done(kv);
         return false;
     }
+
     struct posted_notice *posted = mem_alloc(sizeof *posted);
     *posted = (struct posted_notice){.g = g, .resolve = *resolve};
     core_post(store_group_core(kv->store, group), &posted->msg, receive_posted);
@@ -52,6 +54,7 @@ bool commit_notice_send(struct kv_core *core, uint32_t group, const struct txn_f
         return false;
     if (route.leader_node == kv->self)
         return deliver(kv, group, resolve);
+
     struct buf notice = {0};
     buf_put_varint(&notice, group);
     txn_finish_put_compact(&notice, resolve);
