@@ -10,6 +10,7 @@ void group_withdraw_lease(struct group *group)
     if (!atomic_load_explicit(&group->shared_lease.term, memory_order_relaxed))
         return;
     atomic_store(&group->shared_lease.term, 0);
+
     /* A reader has merged its snapshot into the clock before it looks at the lease. So either it
      * sees no lease, or this timestamp is above its snapshot (R26). */
     hlc_time last_read = hlc_now(&group->store->hlc);
@@ -34,12 +35,14 @@ void group_publish_lease(struct group *group, bool is_leader)
     raft_term published = atomic_load_explicit(&lease->term, memory_order_relaxed);
     if (group->store->runtime->core_count == 1)
         return;
+
     uint64_t until_us = raft_lease_until_us(group->raft);
     /* A quiescent group renews nothing. The next read must reach its core to wake it up. */
     if (!is_leader || !until_us || raft_deadline_us(group->raft) == RAFT_NEVER) {
         group_withdraw_lease(group);
         return;
     }
+
     publish_bound(&lease->until_us, until_us, REPUBLISH_US);
     publish_bound(&lease->read_limit, raft_read_limit(group->raft), hlc_make(REPUBLISH_US, 0));
     if (published != group->term)

@@ -44,12 +44,14 @@ bool gateway_fence_exclude(struct task *task, struct txn_group *g, const struct 
     const struct lock_txn *txn = lock_table_txn(&g->locks, id);
     uint32_t boot_epoch = id->gateway == g->kv->self ? g->kv->boot_epoch
                                                      : store_node_epoch(g->kv->store, id->gateway);
-    if (!txn || boot_epoch > id->boot_epoch ||
-        !gateway_fence_admits(g, id->gateway, gateway_lock_name(g, txn)))
+    bool has_restarted = boot_epoch > id->boot_epoch; /* Its lock log is then gone. */
+    if (!txn || has_restarted || !gateway_fence_admits(g, id->gateway, gateway_lock_name(g, txn)))
         return true;
+
     uint64_t incarnation = txn->incarnation;
     if (!gateway_fence_raise(task, g, node_set_of(id->gateway)))
         return false;
+
     txn = lock_table_txn(&g->locks, id);
     return !txn || txn->incarnation == incarnation;
 }

@@ -43,8 +43,10 @@ bool handover_preserves_predicates(const struct txn_group *g)
 
 static void put_predicates(struct txn_group *g, struct buf *out)
 {
-    if ((list_is_empty(&g->serial.open) && !g->serial.n_ended) || !handover_preserves_predicates(g))
+    bool is_empty = list_is_empty(&g->serial.open) && !g->serial.n_ended;
+    if (is_empty || !handover_preserves_predicates(g))
         return;
+
     /* A commit that drops a table may be applied between two leaders (transactions.md, V8). */
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
@@ -58,11 +60,17 @@ static void put_unlogged(const struct txn_group *g, struct buf *out)
 {
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
-        if (!txn || !txn->is_unlogged || txn->phase == LOCK_PREPARED || txn->parked ||
-            txn->dropping || !handover_preserves(g, txn) ||
-            out->len + txn->bytes > IMAGES_BYTES_MAX ||
-            !mem_budget_stays_below(MEM_PRESSURE_REFUSE, out->len + txn->bytes))
+        if (!txn || !txn->is_unlogged)
             continue;
+
+        bool is_left_to_log = txn->phase == LOCK_PREPARED || txn->parked || txn->dropping;
+        if (is_left_to_log || !handover_preserves(g, txn))
+            continue;
+
+        size_t bytes = out->len + txn->bytes;
+        if (bytes > IMAGES_BYTES_MAX || !mem_budget_stays_below(MEM_PRESSURE_REFUSE, bytes))
+            continue;
+
         txn_id_put(out, &txn->id);
         buf_put_varint(out, gateway_lock_name(g, txn).epoch);
         buf_put_varint(out, gateway_lock_name(g, txn).incarnation);
@@ -79,6 +87,7 @@ void handover_save(struct txn_group *g)
     handover_discard(g);
     put_predicates(g, &predicates);
     put_unlogged(g, &transactions);
+
     if (predicates.len || transactions.len) {
         buf_put_varint(&handover->bytes, hlc_last(g->kv->hlc));
         buf_put_sized(&handover->bytes, predicates.data, predicates.len);
@@ -88,6 +97,7 @@ void handover_save(struct txn_group *g)
         handover->saved_ns = env_mono_ns(g->kv->env);
         handover->is_awaited = true;
     }
+
     buf_done(&predicates);
     buf_done(&transactions);
 }
@@ -141,6 +151,7 @@ bool handover_restore_predicates(struct txn_group *g, const struct buf *handover
     (void)txn_take_nested(&in);
     if (!buf_reader_left(&predicates) || !serial_image_take(&g->serial, predicates))
         return false;
+
     hlc_merge_trusted(g->kv->hlc, clock);
     g->inherited = 0; /* The prepared transactions have their predicate locks again. */
     apply_ends(g, in);
@@ -157,6 +168,7 @@ bool handover_restore_locks(struct txn_group *g, const struct buf *handover, str
     (void)txn_take_nested(&in);
     struct buf_reader transactions = txn_take_nested(&in);
     (void)txn_state_held(g->group, &txn->id, &held);
+
     while (buf_reader_left(&transactions) && !transactions.bad) {
         struct kv_txn_id id = txn_id_take(&transactions);
         uint64_t epoch = buf_take_varint(&transactions);

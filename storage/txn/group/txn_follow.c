@@ -17,10 +17,12 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
     struct lock_txn *txn = lock_table_txn(&g->locks, id);
     if (!txn || txn->settling || (unprepared_only && txn->phase != LOCK_ACTIVE))
         return;
+
     if (outcome_ts && txn->isolation == KV_SERIALIZABLE)
         serial_note_applied(&g->serial, id, outcome_ts);
     if (txn->incarnation < g->inherited && outcome_ts > g->serial.untracked_ts)
         g->serial.untracked_ts = outcome_ts;
+
     if (outcome_ts) {
         replaced_log_add(&g->replaced, txn->replaced, outcome_ts);
         txn->replaced = NULL;
@@ -28,6 +30,7 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
         if (txn->has_change_set)
             journal_news_send(g);
     }
+
     if (outcome_ts && txn->spill_batches) {
         lock_txn_settle(&g->locks, txn, outcome_ts);
         txn_settle_start(g, id);
@@ -59,11 +62,14 @@ static void follow_finish(void *arg, const struct txn_finish *finish, bool taken
     if (ts)
         hlc_merge_trusted(g->kv->hlc, ts);
     note_commit(g, ts, applied->answer.young);
-    if (g->leading && finish->what == TXN_RESOLVE && taken)
+    if (!g->leading)
+        return;
+
+    if (finish->what == TXN_RESOLVE && taken)
         txn_group_keep_outcome(g, &finish->txn, ts);
-    if (g->leading && finish->what == TXN_RESOLVE && (taken || finish->outcome == TXN_ABORTED))
+    if (finish->what == TXN_RESOLVE && (taken || finish->outcome == TXN_ABORTED))
         end_txn(g, &finish->txn, ts, !taken);
-    if (g->leading && finish->what == TXN_DROP_KEPT)
+    if (finish->what == TXN_DROP_KEPT)
         end_txn(g, &finish->txn, 0, true);
 }
 
@@ -268,11 +274,13 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
         txn_parked_adopt(g, txn, &c->txn);
         txn->discards = c->n_items == 1;
     }
+
     if (!txn)
         txn = lock_table_txn_add(&g->locks, &c->txn);
     txn->session = c->session;
     txn->has_change_set = c->flags & TXN_CHANGE_SET;
     txn->anchor_group = c->anchor_group;
+
     for (uint32_t i = 0; !finishes_prepared && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct txn_held held;
         if (item.op == LOCK_OP_GATES || item.op == LOCK_OP_PARKED || item.op == LOCK_OP_CHANGE_SET)
@@ -283,6 +291,7 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
                 load_spilled(g, txn, &held);
             continue;
         }
+
         struct lock_row *row =
             item.shard == LOCK_SHARD_CHANGES ? load_change(g, txn, &item) : load_row(g, txn, &item);
         if (!row || item.op == LOCK_OP_NONE)
@@ -291,6 +300,7 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
         if (item.op == LOCK_OP_CREATE && item.mode >= TXN_MADE)
             row->value->creation = (uint8_t)(item.mode - TXN_MADE);
     }
+
     /* Readers at or above the timestamp of the transaction's first Prepare entry must wait for its
      * outcome (transactions.md, C7). */
     assert(from && from <= c->ts);
@@ -311,6 +321,7 @@ static void load_kept(struct txn_group *g, const struct txn_command *c)
     txn->parked = txn_parked_item(c, &item);
     txn->parked_anchor = c->anchor_group;
     txn->family = txn->gated || txn->parked ? 0 : c->session;
+
     for (uint32_t i = 0; txn->parked && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct lock_row *row = i ? load_row(g, txn, &item) : NULL;
         /* Point to the row values in the group's replicated state instead of copying them. Copying
@@ -319,6 +330,7 @@ static void load_kept(struct txn_group *g, const struct txn_command *c)
         if (row && item.op != LOCK_OP_NONE)
             lock_value_borrow(&g->locks, txn, row, item.op, item.data, item.data_len);
     }
+
     for (uint32_t i = 0; !txn->parked && i < c->n_items && txn_item_take(&in, &item); i++) {
         txn->seq = item.data_len == 4 ? load_le32(item.data) : 0;
         load_lock(g, txn, item.storage, &item, item.mode);
@@ -327,16 +339,44 @@ static void load_kept(struct txn_group *g, const struct txn_command *c)
         lock_txn_count_parked(&g->locks, txn, lock_txn_measure(txn));
 }
 
-void txn_group_started(struct txn_group *g, raft_term term)
+/* Enters the transactions of the replicated state into the lock table: those with logged locks, the
+ * prepared ones, and the committed ones whose spilled rows are not in their tables yet. */
+static void load_transactions(struct txn_group *g)
 {
     struct group_state_iter it;
     struct group_state_item item;
     struct txn_command c;
+    group_state_seek(g->group, &it, "K", 1, NULL, 0);
+    while (group_state_next(&it, &item))
+        if (txn_command_decode(item.value, item.value_len, &c) &&
+            !(g->kv->faults & TXN_FAULT_KEPT_DROPPED))
+            load_kept(g, &c);
+
+    group_state_seek(g->group, &it, "P", 1, NULL, 0);
+    while (group_state_next(&it, &item))
+        if (txn_command_decode(item.value, item.value_len, &c))
+            load_prepared(g, &c, txn_prepared_from(item.value, item.value_len));
+    g->inherited = g->locks.incarnation_next;
+
+    struct txn_held held;
+    struct kv_txn_id id;
+    group_state_seek(g->group, &it, "H", 1, NULL, 0);
+    while (group_state_next(&it, &item))
+        if (txn_held_decode(item.value, item.value_len, &held) && held.ts &&
+            txn_key_read(item.key, item.key_len, &id))
+            load_settling(g, &id, &held);
+}
+
+void txn_group_started(struct txn_group *g, raft_term term)
+{
     assert(!g->leading && term > g->term);
     assert(!g->locks.txns.count && !g->newest_read);
     g->leading = true;
     g->term = term;
     g->grace = GRACE_DUE;
+
+    /* This leader does not know what its predecessors have read and written. It assumes that they
+     * did so at the latest possible timestamps (R6). */
     g->read_floor = group_read_floor(g->group);
     serial_table_raise(&g->serial, g->read_floor > g->newest_ts ? g->read_floor : g->newest_ts);
     g->serial.untracked_ts = hlc_last(g->kv->hlc);
@@ -346,27 +386,14 @@ void txn_group_started(struct txn_group *g, raft_term term)
     g->traces_old = g->traces_mark_ns = 0;
     g->reinserted_ts = hlc_last(g->kv->hlc);
     read_leases_start(g);
+
+    struct group_state_iter it;
+    struct group_state_item item;
     group_state_seek(g->group, &it, "Y", 1, NULL, 0);
     while (group_state_next(&it, &item))
         if (item.value_len == 9 && load_le64(item.value) > g->young)
             g->young = load_le64(item.value);
-    if (g->kv->faults & TXN_FAULT_PREPARED_DROPPED)
-        return;
-    group_state_seek(g->group, &it, "K", 1, NULL, 0);
-    while (group_state_next(&it, &item))
-        if (txn_command_decode(item.value, item.value_len, &c) &&
-            !(g->kv->faults & TXN_FAULT_KEPT_DROPPED))
-            load_kept(g, &c);
-    group_state_seek(g->group, &it, "P", 1, NULL, 0);
-    while (group_state_next(&it, &item))
-        if (txn_command_decode(item.value, item.value_len, &c))
-            load_prepared(g, &c, txn_prepared_from(item.value, item.value_len));
-    g->inherited = g->locks.incarnation_next;
-    struct txn_held held;
-    struct kv_txn_id id;
-    group_state_seek(g->group, &it, "H", 1, NULL, 0);
-    while (group_state_next(&it, &item))
-        if (txn_held_decode(item.value, item.value_len, &held) && held.ts &&
-            txn_key_read(item.key, item.key_len, &id))
-            load_settling(g, &id, &held);
+
+    if (!(g->kv->faults & TXN_FAULT_PREPARED_DROPPED))
+        load_transactions(g);
 }

@@ -58,18 +58,21 @@ static bool seems_alive(const struct kv *kv, node_id node)
 static bool ask(struct task *task, const struct reclaim *r, node_id node, const struct buf *tail,
                 struct rpc_reply *reply)
 {
-    struct kv *kv = r->g->kv;
-    bool is_stranger = !store_node_alive(kv->store, node) && !store_node_epoch(kv->store, node);
-    uint64_t deadline_ns = choose_deadline(kv, PATIENCE_NS);
     struct buf request = {0};
-    struct err ignored; /* The node is fenced, whatever the cause is. */
-    bool is_answered = false;
     buf_put_varint(&request, group_id(r->g->group));
     buf_put_varint(&request, r->term);
     buf_put(&request, tail->data, tail->len);
-    for (uint64_t now; is_running(r) && (now = env_mono_ns(kv->env)) < deadline_ns &&
-                       (is_stranger || seems_alive(kv, node));
-         is_stranger = false) {
+
+    /* A node that has never been heard of gets one short attempt. */
+    struct kv *kv = r->g->kv;
+    bool is_stranger = !store_node_alive(kv->store, node) && !store_node_epoch(kv->store, node);
+    uint64_t deadline_ns = choose_deadline(kv, PATIENCE_NS);
+    bool is_answered = false;
+    while (is_running(r) && (is_stranger || seems_alive(kv, node))) {
+        uint64_t now = env_mono_ns(kv->env);
+        if (now >= deadline_ns)
+            break;
+
         uint64_t until_ns = is_stranger ? choose_deadline(kv, STRANGER_PATIENCE_NS) : deadline_ns;
         struct rpc_call call = {.to = node,
                                 .method = TXN_METHOD_RECLAIM,
@@ -77,10 +80,13 @@ static bool ask(struct task *task, const struct reclaim *r, node_id node, const 
                                 .msg = request.data,
                                 .msg_len = request.len,
                                 .timeout_ns = until_ns - now};
+        struct err ignored; /* The node is fenced, whatever the cause is. */
         is_answered = !rpc_call(task, kv->rpc, &call, reply, &ignored);
         if (is_answered || task_sleep(task, RETRY_NS, &ignored))
             break;
+        is_stranger = false;
     }
+
     buf_done(&request);
     return is_answered;
 }
@@ -88,11 +94,13 @@ static bool ask(struct task *task, const struct reclaim *r, node_id node, const 
 static void restore(struct task *task, struct reclaim *r, struct gateway *gateway,
                     const struct txn_lock_report *report)
 {
-    enum txn_restored outcome = report->isolation == KV_SERIALIZABLE && !r->has_predicates
+    bool lacks_predicates = report->isolation == KV_SERIALIZABLE && !r->has_predicates;
+    enum txn_restored outcome = lacks_predicates
                                     ? TXN_IS_LOST
                                     : txn_restore(task, r->g, report, &r->handover, r->deadline_ns);
     r->restored_count += outcome == TXN_IS_RESTORED;
     r->lost_count += outcome == TXN_IS_LOST;
+
     /* A commit that is in the log is found there by later leaders too. */
     if (outcome == TXN_IS_LOST || (outcome == TXN_IS_IN_LOG && !report->slot))
         buf_put_varint(&gateway->lost, report->txn.number);
@@ -105,6 +113,7 @@ static bool take_page(struct task *task, struct reclaim *r, struct gateway *gate
     struct buf_reader handover = txn_take_nested(&in);
     struct txn_lock_report report;
     buf_put(&r->handover, handover.at, buf_reader_left(&handover));
+
     while (is_running(r) && txn_lock_report_take(&in, &report)) {
         if (report.isolation == KV_SERIALIZABLE || report.flags & TXN_REPORT_UNLOGGED)
             txn_lock_report_put(&gateway->postponed, &report);
@@ -129,12 +138,14 @@ static int collect(struct task *task, void *arg, uint32_t index, struct err *err
         buf_done(&cursor);
         if (!is_answered)
             break;
+
         struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
         core = buf_take_varint(&in);
         after = buf_take_varint(&in);
         is_answered = take_page(task, r, gateway, in);
         rpc_reply_done(&reply);
     } while (is_answered && after);
+
     if (!is_answered)
         node_set_add(&r->to_fence, gateway->node);
     return 0;
@@ -150,6 +161,7 @@ static int conclude(struct task *task, void *arg, uint32_t index, struct err *er
         restore(task, r, gateway, &report);
     if (!gateway->lost.len || node_set_has(r->to_fence, gateway->node))
         return 0;
+
     struct buf tail = {0};
     struct rpc_reply reply;
     buf_put_varint(&tail, 0);
@@ -168,6 +180,7 @@ static void end_grace_period(struct task *task, const struct reclaim *r, uint64_
     struct txn_group *g = r->g;
     g->grace = GRACE_OVER;
     handover_discard(g);
+
     metric_add(task_core(task)->metrics, METRIC_txn_failovers_survived, r->restored_count);
     metric_add(task_core(task)->metrics, METRIC_txn_failovers_lost, r->lost_count);
     if (r->restored_count || r->lost_count)
@@ -185,13 +198,20 @@ static void run_reclaim(struct task *task, void *arg)
     uint64_t began_ns = env_mono_ns(kv->env);
     task_mask(task);
     r->deadline_ns = choose_deadline(kv, BUDGET_NS);
+
+    /* The previous leader's handover arrives with its reports, so the transactions that need it are
+     * restored in a second pass. */
     (void)!fan_out(task, "kv_reclaim", r->gateway_count, collect, r, &ignored);
     r->has_predicates = is_running(r) && handover_restore_predicates(r->g, &r->handover);
     (void)!fan_out(task, "kv_reclaim", r->gateway_count, conclude, r, &ignored);
+
+    /* The fences must be in the log before any lock is granted. Otherwise a later leader could
+     * restore the locks of a silent gateway on rows that have changed since. */
     while (is_running(r) && !gateway_fence_raise(task, r->g, r->to_fence))
         (void)!task_sleep(task, RETRY_NS, &ignored);
     if (is_running(r))
         end_grace_period(task, r, began_ns);
+
     task_unmask(task);
     for (uint32_t i = 0; i < r->gateway_count; i++) {
         buf_done(&r->gateways[i].postponed);
@@ -207,10 +227,12 @@ void txn_reclaim_start(struct txn_group *g)
     struct kv *kv = g->kv;
     if (g->grace != GRACE_DUE || !atomic_load(&kv->ready) || atomic_load(&kv->stopping))
         return;
+
     struct node_set nodes = txn_fence_nodes(g->group), missing = gateway_fence_missing(g);
     g->grace = node_set_is_empty(nodes) && node_set_is_empty(missing) ? GRACE_OVER : GRACE_RUNNING;
     if (g->grace == GRACE_OVER)
         return;
+
     struct reclaim *r = mem_zalloc(1, sizeof *r + node_set_count(nodes) * sizeof *r->gateways);
     r->g = g;
     r->term = g->term;

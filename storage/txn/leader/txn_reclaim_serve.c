@@ -44,9 +44,12 @@ static int serve_reclaim(struct task *task, void *ctx, const struct rpc_in *in, 
     answer.lost = request;
     if (request.bad || !out || !answer.group || answer.group > TXN_GROUP_ID_MAX)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request of a new leader is malformed");
-    if (!answer.after && !buf_reader_left(&request) && txn_local_group(kv, answer.group))
+
+    bool is_first_page = !answer.after && !buf_reader_left(&request);
+    if (is_first_page && txn_local_group(kv, answer.group))
         core_call(task, store_group_core(kv->store, answer.group), task->cls, collect_handover,
                   &answer);
+
     if (core >= kv->n_cores) /* This node has restarted with fewer cores. */
         answer.after = 0;
     for (; core < kv->n_cores; core++) {
@@ -54,6 +57,7 @@ static int serve_reclaim(struct task *task, void *ctx, const struct rpc_in *in, 
         if (answer.after)
             break;
     }
+
     buf_put_varint(&out->msg, answer.after ? core : 0);
     buf_put_varint(&out->msg, answer.after);
     buf_put_sized(&out->msg, answer.handover.data, answer.handover.len);

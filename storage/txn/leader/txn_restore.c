@@ -40,6 +40,7 @@ static bool is_undecided_at_anchor(const struct restore *r)
     struct err ignored;
     if (!look.session || look.group == group_id(r->g->group))
         return true;
+
     bool is_undecided = !txn_send(r->task, r->g->kv, &look, true, &result, &ignored) &&
                         txn_answer_decode(result.body.data, result.body.len, &answer) &&
                         (answer.verdict == TXN_NONE || answer.verdict == TXN_STAGING);
@@ -57,6 +58,7 @@ static bool drop_spilled_rows(const struct restore *r)
     uint8_t status = TXN_FAILED;
     if (!txn_state_held(r->g->group, &r->report->txn, &held))
         return true;
+
     txn_command_begin(&entry, &(struct txn_command){.kind = TXN_SPILL_DROP, .txn = r->report->txn},
                       NULL);
     int code = txn_propose_patiently(r->task, r->g, &entry, &status, &answer, &ignored);
@@ -86,12 +88,14 @@ static bool replay_operation(const struct restore *r, const struct txn_operation
                             .body = operation->body,
                             .body_len = operation->body_len,
                             .is_replay = true};
+
     struct txn_result result = {0};
     struct err err;
     err_clear(&err);
     int code = call.op == TXN_OP_WRITE  ? txn_eval_write(r->task, r->g, &call, &result, &err)
                : call.op == TXN_OP_LOCK ? txn_eval_lock(r->task, r->g, &call, &result, &err)
                                         : txn_eval_change(r->task, r->g, &call, &result, &err);
+
     bool is_done = !code && result.status == TXN_OK &&
                    txn_first_unwritten_row(&result.body) == result.body.len;
     if (code)
@@ -108,15 +112,18 @@ static bool replay(const struct restore *r, struct lock_txn *txn)
     bool is_large = buf_reader_left(&in) > SMALL_LOG_BYTES;
     uint32_t seq = txn->seq; /* That of its table locks, which came from the log. */
     txn->seq = 0;
+
     for (struct txn_operation operation; txn_operation_take(&in, &operation);) {
         task_tick(r->task, OPERATION_WORK_UNITS);
-        if ((is_large && env_mono_ns(r->g->kv->env) > r->deadline_ns) ||
-            !replay_operation(r, &operation))
+        bool is_too_late = is_large && env_mono_ns(r->g->kv->env) > r->deadline_ns;
+        if (is_too_late || !replay_operation(r, &operation))
             return false;
     }
+
     txn = find_txn(r);
     if (!txn || in.bad)
         return false;
+
     seq = txn->seq > seq ? txn->seq : seq;
     txn->seq = seq < report->buffered_seq ? seq : report->buffered_seq;
     txn->request = report->request;
@@ -134,9 +141,16 @@ enum txn_restored txn_restore(struct task *task, struct txn_group *g,
     bool is_logged = !(report->flags & TXN_REPORT_UNLOGGED);
     if (is_in_log(&r))
         return TXN_IS_IN_LOG;
-    if (!gateway_fence_admits(g, report->txn.gateway, report->name) ||
-        !is_undecided_at_anchor(&r) || (is_logged && !drop_spilled_rows(&r)) || is_in_log(&r))
+
+    /* If the locks are older than their gateway's fence, others may have written the rows since. */
+    if (!gateway_fence_admits(g, report->txn.gateway, report->name))
         return TXN_IS_LOST;
+
+    /* Both steps can wait, so the log is checked again afterwards. */
+    bool is_ready = is_undecided_at_anchor(&r) && (!is_logged || drop_spilled_rows(&r));
+    if (!is_ready || is_in_log(&r))
+        return TXN_IS_LOST;
+
     struct lock_txn *txn = lock_table_txn(&g->locks, &report->txn);
     if (!txn)
         txn = lock_table_txn_add(&g->locks, &report->txn);
@@ -144,6 +158,7 @@ enum txn_restored txn_restore(struct task *task, struct txn_group *g,
     txn->started = report->started;
     txn->anchor_group = report->anchor_group;
     txn->isolation = report->isolation;
+
     bool is_restored =
         is_logged ? replay(&r, txn) : handover_restore_locks(g, handover, txn, report->name);
     txn = find_txn(&r);
@@ -152,6 +167,7 @@ enum txn_restored txn_restore(struct task *task, struct txn_group *g,
         txn->first_incarnation = report->name.incarnation;
         return TXN_IS_RESTORED;
     }
+
     if (txn && !txn->kept) /* Locks in the log end when the gateway aborts. */
         txn_group_end(g, txn, ERR_SERIALIZATION_FAILURE);
     return TXN_IS_LOST;
