@@ -69,7 +69,6 @@ struct lsm_node_config {
     uint32_t open_files_max;                            /* 0 = 256 */
     uint32_t compactions_max;                           /* at once; 0 = 1 */
     uint32_t core_count;                                /* The cores that use lsm_share.h. */
-    uint64_t compaction_bytes_per_s;                    /* pace; 0 = unpaced */
     const _Atomic uint32_t *level; /* the cluster's: what files may be like; NULL = the first */
     void (*on_fatal)(void *arg, const struct err *err); /* any thread */
     void *fatal_arg;
@@ -88,10 +87,10 @@ bool lsm_node_is_throttling(const struct lsm_node *node);
 bool lsm_node_is_full(const struct lsm_node *node);
 
 struct lsm_node_stats {
-    uint64_t cache_bytes, cache_hits, cache_misses, cache_evictions;
+    uint64_t cache_bytes, cache_hits, cache_misses;
     uint64_t memtable_bytes, frozen_bytes;
     uint64_t flushes, flushed_bytes, compactions, compacted_bytes_in, compacted_bytes_out;
-    uint64_t versions_dropped, open_files, corrupt_blocks;
+    uint64_t open_files, corrupt_blocks;
 };
 void lsm_node_stats_get(struct lsm_node *node, struct lsm_node_stats *out);
 

@@ -6,6 +6,7 @@
 #include "base/encoding/key.h"
 #include "base/encoding/row_inherit.h"
 #include "base/mem_budget.h"
+#include "storage/kv_schema.h"
 
 void lsm_carry_init(struct lsm_carry *carry, const struct kv_schema *schema)
 {
@@ -28,7 +29,7 @@ void lsm_carry_hold(struct lsm_carry *carry, const struct sst_row *row)
     carry->in_key = arena_array(arena, bool, count);
     carry->is_inherited = arena_memdup(arena, row->is_inherited, count * sizeof(bool));
     for (uint16_t i = 0; i < count; i++) {
-        carry->in_key[i] = sst_schema_in_key(carry->schema, i);
+        carry->in_key[i] = kv_schema_is_key(carry->schema, i);
         if (!carry->in_key[i])
             carry->values[i] = datum_copy(&row->values[i], arena);
     }

@@ -7,7 +7,7 @@
 #include "storage/lsm/lsm_steps.h"
 
 /* Runs become one, with one job for each step (lsm_steps.h). A job works in slices of SLICE_BYTES
- * of output, so that it can be paced, and ended when the tablet goes. The version installed at its
+ * of output, so that it can be ended when the tablet goes. The version installed at its
  * end is the current one minus inputs plus outputs: flushes go on meanwhile. */
 
 enum { SLICE_BYTES = 8 << 20 };
@@ -158,7 +158,6 @@ static void install_output(struct lsm *lsm, struct compact_job *job)
     lsm->stats.bytes_compacted += bytes_out;
     atomic_fetch_add(&lsm->node->compacted_in, job->bytes_in);
     atomic_fetch_add(&lsm->node->compacted_out, bytes_out);
-    atomic_fetch_add(&lsm->node->dropped, job->rows_dropped);
 }
 
 /* Everything older than the newest input, in its key span, is an input: then tombstones may go. */
@@ -167,27 +166,14 @@ static bool is_bottom(const struct lsm_version *v, const struct lsm_pick *pick)
     return pick->first_run + pick->n_runs == v->n_runs;
 }
 
-static int pace(struct task *task, struct compact_job *job, uint64_t from_ns, uint64_t slices,
-                struct err *err)
-{
-    uint64_t rate = job->lsm->node->config.compaction_bytes_per_s;
-    if (!rate)
-        return 0;
-    uint64_t due = from_ns + slices * SLICE_BYTES * 1000000000ull / rate;
-    return task_sleep_until(task, due, err);
-}
-
 static int run_job(struct task *task, struct compact_job *job, struct err *err)
 {
-    uint64_t from = env_mono_ns(task->env), slices = 0;
     int code = 0;
     while (code == 0 && !job->ended && !job->lsm->closing && !atomic_load(&job->lsm->dropped)) {
         job_run(task, run_slice, job);
         code = job->code;
         if (code)
             *err = job->err;
-        else if (!job->ended)
-            code = pace(task, job, from, ++slices, err);
     }
     return code;
 }

@@ -24,7 +24,6 @@ struct flush_job {
     hlc_time horizon;
     bool bottom;
     struct lsm_out out;
-    uint64_t dropped;
     struct tombstone_log tombstones;
     bool *is_inherited; /* A flag for each column of the current row. */
     int code;
@@ -73,7 +72,6 @@ static int decode_node(struct flush_job *job, const struct mem_node *n, struct d
 static int drop_node(struct flush_job *job, const struct mem_node *n, struct datum *values)
 {
     struct sst_row row = {.key = mem_node_key(n), .key_len = n->key_len};
-    job->dropped++;
     if (n->deleted || !(job->out.carry.is_held || row_inherits(mem_node_row(n), n->row_len)))
         return 0;
     int code = decode_node(job, n, values, &row);
@@ -285,7 +283,6 @@ static void install_flush(struct lsm *lsm, struct flush_job *job, uint64_t max_i
     lsm->memtable_work = 0;
     lsm->stats.flushes++;
     atomic_fetch_add(&lsm->node->flushes, 1);
-    atomic_fetch_add(&lsm->node->dropped, job->dropped);
     lsm_enforce_budget(lsm->node);
 }
 

@@ -157,7 +157,7 @@ static int append_block_row(struct task *task, const struct lsm_snapshot *s,
         if (c->column_id >= SST_COLUMN_MOVED)
             break;
         int at = kv_schema_column(schema, c->column_id);
-        if (at < 0 || (wanted && !wanted[at]) || sst_schema_in_key(schema, (uint16_t)at))
+        if (at < 0 || (wanted && !wanted[at]) || kv_schema_is_key(schema, (uint16_t)at))
             continue;
         struct datum d;
         code = sst_file_value(task, &values, f->file->sst, f->block, c, f->row, &arena, &d, err);

@@ -172,7 +172,7 @@ struct lsm_node {
     struct lsm_share_map *share_maps; /* One for each core. */
     _Atomic uint64_t mem_bytes; /* live memtables */
     _Atomic uint64_t frozen_bytes;
-    _Atomic uint64_t flushes, flushed_bytes, compactions, compacted_in, compacted_out, dropped;
+    _Atomic uint64_t flushes, flushed_bytes, compactions, compacted_in, compacted_out;
     _Atomic bool disk_full; /* the last flush found no space */
     _Atomic bool failed;
     _Atomic uint32_t excess_runs; /* The maximum among the tablets. */

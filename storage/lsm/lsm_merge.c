@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/mem_budget.h"
+#include "storage/kv_schema.h"
 
 void lsm_merge_init(struct lsm_merge *m, const struct kv_schema *schema, size_t n_sources)
 {
@@ -14,7 +15,7 @@ void lsm_merge_init(struct lsm_merge *m, const struct kv_schema *schema, size_t 
     m->is_inherited = mem_zalloc(schema->n_columns + 1u, sizeof *m->is_inherited);
     m->in_key = mem_zalloc(schema->n_columns + 1u, sizeof *m->in_key);
     for (uint16_t i = 0; i < schema->n_columns; i++)
-        m->in_key[i] = sst_schema_in_key(schema, i);
+        m->in_key[i] = kv_schema_is_key(schema, i);
     arena_init(&m->arena, mem_budget_for_arena(BUDGET_COMPACTION));
 }
 

@@ -332,7 +332,6 @@ void lsm_node_stats_get(struct lsm_node *node, struct lsm_node_stats *out)
         .cache_bytes = s.cache.bytes,
         .cache_hits = s.cache.hits,
         .cache_misses = s.cache.misses,
-        .cache_evictions = s.cache.evictions,
         .memtable_bytes = atomic_load(&node->mem_bytes),
         .frozen_bytes = atomic_load(&node->frozen_bytes),
         .flushes = atomic_load(&node->flushes),
@@ -340,7 +339,6 @@ void lsm_node_stats_get(struct lsm_node *node, struct lsm_node_stats *out)
         .compactions = atomic_load(&node->compactions),
         .compacted_bytes_in = atomic_load(&node->compacted_in),
         .compacted_bytes_out = atomic_load(&node->compacted_out),
-        .versions_dropped = atomic_load(&node->dropped),
         .open_files = s.open_files,
         .corrupt_blocks = s.corrupt_blocks,
     };

@@ -456,7 +456,6 @@ static void put_back(struct manifest *m, struct manifest_commit *list)
         m->tail = &last->next;
     m->head = list;
     m->lane_busy = false;
-    m->stats.waits_for_space++;
     lock_give(&m->lock);
 }
 
@@ -643,7 +642,6 @@ static bool next_record(struct manifest *m, const struct log_copy copies[2], uin
         return true;
     if (!decode_record(copies[1].data.data, copies[1].data.len, offset, generation, r))
         return false;
-    m->stats.repaired_records++;
     return true;
 }
 
@@ -845,7 +843,6 @@ static int remove_orphans(struct task *task, struct manifest *m, bool sst, struc
             continue;
         snprintf(path, sizeof path, "%s/%s", dir, entries[i].name);
         code = fs_unlink(task, path, &result, err);
-        m->stats.orphans_removed++;
     }
     free(entries);
     return code;

@@ -149,9 +149,6 @@ bool manifest_tablet(struct manifest *manifest, struct tablet_id id,
 
 struct manifest_stats {
     uint64_t edits, bytes, rewrites, generation;
-    uint64_t repaired_records; /* read from the second copy at recovery */
-    uint64_t orphans_removed;
-    uint64_t waits_for_space; /* how often a full disk held edits back */
 };
 void manifest_stats_get(struct manifest *manifest, struct manifest_stats *out);
 

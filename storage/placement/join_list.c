@@ -88,13 +88,3 @@ int join_list_find(const struct join_list *list, const char *address)
             return (int)i;
     return -1;
 }
-
-bool join_list_equal(const struct join_list *a, const struct join_list *b)
-{
-    if (a->count != b->count)
-        return false;
-    for (uint32_t i = 0; i < a->count; i++)
-        if (strcmp(a->addresses[i], b->addresses[i]) != 0)
-            return false;
-    return true;
-}

@@ -21,7 +21,6 @@ struct join_list {
 int join_list_parse(const char *text, struct join_list *out, struct err *err) MUST_CHECK;
 /* -1: not in it. */
 int join_list_find(const struct join_list *list, const char *address);
-bool join_list_equal(const struct join_list *a, const struct join_list *b);
 /* "host:port", "[::1]:port"; host receives the name without brackets. */
 int join_address_split(const char *address, char *host, size_t host_size, uint16_t *port,
                        struct err *err) MUST_CHECK;

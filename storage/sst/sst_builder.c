@@ -71,14 +71,6 @@ struct sst_builder {
     size_t n_paged;
 };
 
-bool sst_schema_in_key(const struct kv_schema *schema, uint16_t i)
-{
-    for (uint16_t k = 0; k < schema->n_key; k++)
-        if (schema->key[k].column == i)
-            return true;
-    return false;
-}
-
 static struct key_part part_of(const struct kv_schema *schema, uint16_t k)
 {
     const struct kv_key_part *p = &schema->key[k];
@@ -118,7 +110,7 @@ static void set_up_columns(struct sst_builder *b)
         const struct kv_column *c = &s->columns[b->source[i]];
         enc_build_init(&b->cols[i], c->id, c->kind, c->dec_scale);
         b->zone_cols[i] = (struct zone_column){.column_id = c->id, .kind = c->kind};
-        b->in_key[i] = sst_schema_in_key(s, i);
+        b->in_key[i] = kv_schema_is_key(s, i);
     }
     enc_build_init(&b->cols[s->n_columns], SST_COLUMN_MOVED, PHYS_BYTES, -1);
     enc_build_init(&b->cols[s->n_columns + 1], SST_COLUMN_TS, PHYS_INT64, -1);

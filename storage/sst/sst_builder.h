@@ -75,7 +75,7 @@ int sst_builder_finish(struct task *task, struct sst_builder *take_b, struct are
 void sst_builder_abort(struct task *task, struct sst_builder *take_b);
 
 /* Hash of one row for that check: key bytes, timestamp, moved_to, and every non-null value outside
- * of the key with its column id. in_key: sst_schema_in_key of each column. */
+ * of the key with its column id. in_key: kv_schema_is_key of each column. */
 uint64_t sst_row_hash(const struct kv_schema *schema, const bool *in_key,
                       const struct sst_row *row);
 
@@ -83,7 +83,5 @@ uint64_t sst_row_hash(const struct kv_schema *schema, const bool *in_key,
  * says. Key columns are set null. */
 int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
                    struct datum *values, struct err *err) MUST_CHECK;
-/* Whether column i of the schema is part of its key. */
-bool sst_schema_in_key(const struct kv_schema *schema, uint16_t i);
 
 #endif

@@ -125,9 +125,6 @@ void group_state_put(struct group_apply *apply, const void *key, size_t key_len,
                      size_t value_len);
 /* False when there was no such key. */
 bool group_state_del(struct group_apply *apply, const void *key, size_t key_len);
-/* How many keys in [start, end) went; end_len 0 = to the end. */
-size_t group_state_del_span(struct group_apply *apply, const void *start, size_t start_len,
-                            const void *end, size_t end_len);
 
 /* A tablet that exists already keeps its rows and gets the schema if that is newer: bulk rows make
  * it before the transaction that creates it, and may alter it, has committed. The schema is copied.

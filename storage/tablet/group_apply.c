@@ -330,29 +330,6 @@ bool group_state_del(struct group_apply *apply, const void *key, size_t key_len)
     return state_map_del(&apply->group->state, key, key_len);
 }
 
-size_t group_state_del_span(struct group_apply *apply, const void *start, size_t start_len,
-                            const void *end, size_t end_len)
-{
-    struct state_map *map = &apply->group->state;
-    struct buf key = {0};
-    size_t count = 0;
-    const struct state_node *node;
-    while ((node = state_map_seek(map, start, start_len)) != NULL) {
-        size_t len;
-        const uint8_t *at = state_node_key(node, &len);
-        size_t n = len < end_len ? len : end_len;
-        int c = n ? memcmp(at, end, n) : 0;
-        if (end_len && (c > 0 || (c == 0 && len >= end_len)))
-            break;
-        buf_reset(&key);
-        buf_put(&key, at, len);
-        state_map_del(map, key.data, key.len);
-        count++;
-    }
-    buf_done(&key);
-    return count;
-}
-
 bool group_state_get(const struct group *group, const void *key, size_t key_len,
                      const uint8_t **value, size_t *value_len)
 {

@@ -434,7 +434,6 @@ static void note_sync(struct wal *wal, uint64_t began_ns)
     wal->stats.sync_ns_sum += now - began_ns;
     if (now - began_ns > wal->stats.sync_ns_max)
         wal->stats.sync_ns_max = now - began_ns;
-    wal->stats.last_sync_at_ns = now;
     lock_give(&wal->lock);
 }
 
@@ -760,7 +759,6 @@ static void append_marker(struct wal *wal)
     struct wal_rec rec = {.type = WAL_REC_CLOSE};
     wal_encode(wal, &rec, NULL);
     wal->marked = wal_pos_of(wal->tail_segment, wal->tail_offset);
-    wal->stats.closing_markers++;
     wal_start_lane_job(wal);
 }
 
@@ -882,7 +880,6 @@ void wal_stats_get(struct wal *wal, struct wal_stats *out)
         out->segments++;
         out->log_bytes += seg->size_bytes;
     }
-    out->spare_segments = wal->spares_ready;
     out->cached_bytes = wal->cached_bytes;
     out->index_bytes = wal->slot_bytes + wal->cache_cap * sizeof *wal->cache;
     out->has_pending = !list_is_empty(&wal->chunks) || wal->lane_busy;

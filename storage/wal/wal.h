@@ -195,11 +195,10 @@ struct wal_stats {
     uint64_t appended_bytes, appended_records, batches, syncs;
     uint64_t refused_busy; /* appends answered WAL_BUSY because too much was pending */
     uint64_t sync_ns_sum, sync_ns_max;
-    uint64_t segments, spare_segments, log_bytes;
+    uint64_t segments, log_bytes;
     uint64_t cached_bytes, cache_hits, cache_misses;
     uint64_t index_bytes;
-    uint64_t copied_records, closing_markers;
-    uint64_t last_sync_at_ns; /* env_mono_ns of the last success: liveness watches it */
+    uint64_t copied_records;
     bool has_pending;         /* something waits for the writer */
     wal_pos durable;
 };
@@ -207,9 +206,7 @@ void wal_stats_get(struct wal *wal, struct wal_stats *out);
 
 /* What recovery met, for the log and for tests. */
 struct wal_recovery {
-    uint64_t records, entries, segments, cut_bytes;
-    uint64_t rewritten_records;
-    uint32_t damaged_records; /* corruption proven by durable_lsn */
+    uint64_t records, entries, segments;
     uint32_t quarantined_groups;
     /* Where damage of unknown ownership begins; 0 = there is none. A group that should be here and
      * is not listed has lost its log and hard state. */

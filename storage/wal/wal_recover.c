@@ -298,7 +298,6 @@ static void find_tail(struct recovery *r)
         d->proven = d->from < r->tail && !is_void(r, d->from);
         if (!d->proven)
             continue;
-        r->wal->recovery.damaged_records++;
         if (!d->known && !r->lost_unknown)
             r->lost_unknown = d->from;
     }
@@ -432,11 +431,8 @@ static void replay(struct recovery *r, struct seg_file *seg, wal_pos pos, enum w
     struct wal *wal = r->wal;
     if (is_void(r, pos))
         return;
-    if (pos >= r->tail) {
-        if (rec)
-            wal->recovery.cut_bytes += end - pos;
+    if (pos >= r->tail)
         return;
-    }
     if (check == WAL_REC_BAD_BODY) {
         struct wal_group *g = rec->group ? wal_group_need(wal, rec->group) : NULL;
         if (g)
@@ -457,7 +453,6 @@ static void replay(struct recovery *r, struct seg_file *seg, wal_pos pos, enum w
                                                       : wal_group_need(wal, rec->group);
     wal_pos new_pos = wal_encode(wal, &again, g);
     apply_record(r, rec, pos, new_pos);
-    wal->recovery.rewritten_records++;
 }
 
 /* Cuts a group's entries at the first hole. */
@@ -791,7 +786,7 @@ int wal_recover(struct task *task, struct wal *wal, struct err *err)
     free(r.voids);
     free(r.unread);
     if (code == 0) {
-        wal->stats = (struct wal_stats){.last_sync_at_ns = env_mono_ns(wal->env)};
+        wal->stats = (struct wal_stats){0};
         wal->marked = wal->idle_seen = 0;
         wal->batch = 1; /* what recovery did is durable */
         list_each(struct wal_segment, seg, &wal->segments, link) seg->readers = 0;

@@ -190,7 +190,14 @@ static void apply_scratch(struct store_machine *m, struct group_apply *apply, ra
     uint32_t reg = buf_take_le32(in);
     if (reset) {
         group_tablet_drop(apply, storage, 0);
-        group_state_del_span(apply, "x", 1, "y", 1);
+        for (struct group_state_item item;;) {
+            struct group_state_iter it;
+            group_state_seek(group_apply_group(apply), &it, "x", 1, NULL, 0);
+            if (!group_state_next(&it, &item))
+                break;
+            memcpy(key, item.key, sizeof key);
+            group_state_del(apply, key, sizeof key);
+        }
     }
     group_tablet_create(apply, machine_schema(storage, &schema), 0);
     store_be32(key + 1, reg);

@@ -199,7 +199,9 @@ static void test_lists(void **state)
     struct err err = {0};
     assert_int_equal(join_list_parse("n1:7000,n2:7000", &a, &err), 0);
     assert_int_equal(join_list_parse(" n2:7000 , n1:7000", &b, &err), 0);
-    assert_true(join_list_equal(&a, &b));
+    assert_int_equal(a.count, b.count);
+    for (uint32_t i = 0; i < a.count; i++)
+        assert_string_equal(a.addresses[i], b.addresses[i]);
     assert_int_equal(join_list_find(&a, "n2:7000"), 1);
     assert_int_equal(join_list_find(&a, "n3:7000"), -1);
     const char *bad[] = {"", "n1", "n1:", ":7000", "n1:x", "n1:70000", "n1:1,,n2:1", "n1:1,n1:1",
