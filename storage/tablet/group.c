@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/mem_budget.h"
 #include "raft/raft_spare.h"
 #include "storage/tablet/group_flow.h"
 #include "storage/tablet/group_int.h"
@@ -314,7 +315,7 @@ static void close_tablets(struct task *task, struct group *group)
 {
     for (size_t i = 0; i < group->tablets.count; i++) {
         lsm_close(task, group->tablets.items[i]->lsm);
-        free(group->tablets.items[i]);
+        mem_budget_free(BUDGET_TABLETS, group->tablets.items[i]);
     }
     free(group->tablets.items);
 }
