@@ -470,14 +470,6 @@ static void step_wake(struct raft *r, struct raft_effects *out)
         raft_acknowledge(r, out, RAFT_FLAG_WAKE);
 }
 
-static void step_unreachable(struct raft *r, raft_replica_id peer)
-{
-    struct raft_progress *pr = raft_progress_of(r, peer);
-
-    if (pr != NULL && pr->state == PEER_REPLICATE)
-        raft_progress_probe(r, pr);
-}
-
 static void step_campaign(struct raft *r, struct raft_effects *out)
 {
     raft_wake(r, out);
@@ -508,8 +500,6 @@ static void dispatch(struct raft *r, const struct raft_event *event, struct raft
     case RAFT_EV_TRANSFER: raft_on_transfer(r, out, event->peer); break;
     case RAFT_EV_STEP_DOWN: raft_step_down(r, out); break;
     case RAFT_EV_CAMPAIGN: step_campaign(r, out); break;
-    case RAFT_EV_SUPPORT: raft_on_support(r, out, event); break;
-    case RAFT_EV_UNREACHABLE: step_unreachable(r, event->peer); break;
     case RAFT_EV_WAKE: step_wake(r, out); break;
     case RAFT_EV_COMMIT_ALL: step_commit_all(r, out); break;
     default: assert(!"unknown event");

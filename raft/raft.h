@@ -103,7 +103,6 @@ struct raft_config {
     uint32_t quiesce_ms;         /* idle this long: stop exchanging heartbeats; 0 = never */
     uint32_t stall_ms;           /* 0 = 1000: a leader whose log gets nowhere for longer resigns */
     uint32_t outrun_ms;          /* 0 = half of it: the same, if the others commit without it */
-    bool liveness_external;      /* support comes by RAFT_EV_SUPPORT alone (per node pair) */
 
     uint32_t append_bytes_max;      /* one message; 0 = 256 KiB */
     uint32_t inflight_count_max;    /* unanswered appends to a peer; 0 = 128 */
@@ -145,8 +144,6 @@ enum raft_event_kind {
     RAFT_EV_TRANSFER,        /* leader moves to `peer` (0 = the best one) */
     RAFT_EV_STEP_DOWN,       /* leader resigns: the node is stopping */
     RAFT_EV_CAMPAIGN,        /* try to become leader now, if nobody's support forbids it */
-    RAFT_EV_SUPPORT,         /* liveness of a node pair changed */
-    RAFT_EV_UNREACHABLE,     /* sending to `peer` failed */
     RAFT_EV_WAKE,            /* somebody needs this group: end quiescence */
     RAFT_EV_COMMIT_ALL,      /* Commits the whole log of a past epoch, for a recovery. */
 };
@@ -154,7 +151,6 @@ enum raft_event_kind {
 struct raft_event {
     uint8_t kind; /* enum raft_event_kind */
     bool ok;
-    bool ended; /* SUPPORT: this moment, whatever until_us said before */
     bool is_paced; /* The leader follows raft_flow.h, which all members must support. */
     uint64_t now_us;
     uint64_t read_limit;   /* HLC + max_clock_offset, sent with heartbeats; 0 = as before */
@@ -169,11 +165,6 @@ struct raft_event {
     raft_index index;  /* APPLIED, COMPACT, INSTALLED, SNAPSHOT_STATUS */
     uint64_t seq;      /* PERSISTED */
     uint64_t read_id;  /* READ: the driver's name for it, returned in the read state */
-    uint32_t node_id;  /* SUPPORT */
-    bool given;        /* SUPPORT: we support the node; otherwise it supports us */
-    uint64_t epoch;    /* SUPPORT given: the node's boot epoch. Else: the node's name for this
-                          uninterrupted period of support; rises with its boots and every lapse */
-    uint64_t until_us; /* SUPPORT: by our clock */
     struct raft_message *message;     /* MESSAGE; entries are shared, the struct stays yours */
     struct raft_entry **entries;      /* PROPOSE (index and term are set here), LOADED; borrowed */
     size_t entries_count;             /* LOADED entries start at the load's first index */

@@ -73,8 +73,7 @@ struct raft_progress {
     uint64_t snapshot_retry_us;
     uint64_t epoch;            /* newest boot heard of */
     uint64_t acked_epoch;      /* boot in which it acknowledged an entry of our term */
-    uint64_t acked_sent_us;    /* newest append of ours that such an answer had heard */
-    uint64_t support_until_us; /* internal liveness: sending time + support */
+    uint64_t support_until_us; /* sending time + support */
     uint64_t last_heard_us; /* an election and the end of quiescence count as hearing it */
     uint64_t answered_us;   /* here they do not */
     uint64_t level_us;      /* it holds all that was committed then; 0 = not known */
@@ -104,14 +103,6 @@ struct raft_pending_read {
     uint64_t read_id;
     uint64_t round;   /* confirmed when a quorum repeated it; 0 = round not begun */
     raft_index index; /* 0 = until an own-term entry is committed */
-};
-
-struct raft_node_support { /* external liveness */
-    uint32_t node_id;
-    uint64_t period;           /* of support received */
-    uint64_t period_known_us;  /* since when we know of it */
-    uint64_t given_until_us;
-    uint64_t received_until_us;
 };
 
 #define RAFT_HELD_MAX 32
@@ -149,8 +140,6 @@ struct raft {
         uint64_t epoch;
         uint64_t until_us;
     } supported;
-    struct raft_node_support nodes[RAFT_MEMBERS_MAX];
-    uint8_t nodes_count;
     /* heard from the leader of this term, repeated in every answer */
     uint64_t heard_sent_us, heard_round, heard_read_limit;
     uint64_t promised_read_limit; /* largest ever heard in this boot */
@@ -260,7 +249,6 @@ uint64_t raft_support_until(const struct raft *r); /* given; 0 = none */
 bool raft_is_supporting(const struct raft *r);     /* or silent after boot */
 void raft_hear_leader(struct raft *r, const struct raft_message *msg);
 void raft_on_release(struct raft *r, struct raft_effects *out, const struct raft_message *msg);
-void raft_on_support(struct raft *r, struct raft_effects *out, const struct raft_event *event);
 void raft_hear_answer(struct raft *r, struct raft_progress *pr, const struct raft_message *msg);
 void raft_update_lease(struct raft *r);
 bool raft_has_contact(const struct raft *r); /* leader: a quorum was heard lately */

@@ -3,50 +3,9 @@
 
 #include "raft/raft_int.h"
 
-static bool is_members_node(const struct raft *r, uint32_t node_id)
-{
-    for (int i = 0; i < r->conf.count; i++) {
-        if (r->conf.members[i].node_id == node_id)
-            return true;
-    }
-    return node_id == r->supported.node_id;
-}
-
-static struct raft_node_support *node_support(struct raft *r, uint32_t node_id, bool add)
-{
-    for (int i = 0; i < r->nodes_count; i++) {
-        if (r->nodes[i].node_id == node_id)
-            return &r->nodes[i];
-    }
-    if (!add)
-        return NULL;
-    if (r->nodes_count < RAFT_MEMBERS_MAX) {
-        r->nodes[r->nodes_count] = (struct raft_node_support){.node_id = node_id};
-        return &r->nodes[r->nodes_count++];
-    }
-    /* There is a place for every member's node: one of a former member goes. */
-    for (int i = 0; i < r->nodes_count; i++) {
-        if (!is_members_node(r, r->nodes[i].node_id)) {
-            r->nodes[i] = (struct raft_node_support){.node_id = node_id};
-            return &r->nodes[i];
-        }
-    }
-    return NULL;
-}
-
 uint64_t raft_support_until(const struct raft *r)
 {
-    if (r->supported.replica == 0)
-        return 0;
-    if (!r->config.liveness_external)
-        return r->supported.until_us;
-    if (r->supported.until_us == 0) /* released */
-        return 0;
-    for (int i = 0; i < r->nodes_count; i++) {
-        if (r->nodes[i].node_id == r->supported.node_id)
-            return r->nodes[i].given_until_us;
-    }
-    return 0;
+    return r->supported.replica == 0 ? 0 : r->supported.until_us;
 }
 
 bool raft_is_supporting(const struct raft *r)
@@ -82,9 +41,7 @@ void raft_hear_leader(struct raft *r, const struct raft_message *msg)
         r->heard_read_limit = msg->read_limit;
     if (msg->read_limit > r->promised_read_limit)
         r->promised_read_limit = msg->read_limit;
-    raft_schedule_election(r, raft_support_until(r) > r->supported.until_us
-                                  ? raft_support_until(r)
-                                  : r->supported.until_us);
+    raft_schedule_election(r, r->supported.until_us);
 }
 
 static void end_support(struct raft *r, struct raft_effects *out)
@@ -113,51 +70,6 @@ void raft_on_release(struct raft *r, struct raft_effects *out, const struct raft
         end_support(r, out);
 }
 
-/* A period of support that lapsed may have let its giver vote for another leader, which the
- * node-wide support of a later period knows nothing of: the giver counts again once it answered an
- * append sent in the new period. */
-static void receive_support(struct raft *r, struct raft_effects *out,
-                            struct raft_node_support *node, uint64_t period, uint64_t until_us)
-{
-    if (period < node->period)
-        return;
-    if (period > node->period) {
-        node->period = period;
-        node->period_known_us = r->now_us;
-        node->received_until_us = 0;
-        if (r->role == RAFT_LEADER)
-            raft_wake(r, out);
-    }
-    if (until_us == 0 || until_us > node->received_until_us)
-        node->received_until_us = until_us;
-    if (r->role == RAFT_LEADER)
-        raft_update_lease(r);
-}
-
-void raft_on_support(struct raft *r, struct raft_effects *out, const struct raft_event *event)
-{
-    struct raft_node_support *node = node_support(r, event->node_id, true);
-    uint64_t until = event->ended ? 0 : event->until_us;
-    bool ours;
-
-    if (node == NULL)
-        return;
-    if (!event->given) {
-        receive_support(r, out, node, event->epoch, until);
-        return;
-    }
-    if (event->ended || until > node->given_until_us)
-        node->given_until_us = until;
-    ours = r->supported.replica != 0 && r->supported.node_id == event->node_id;
-    if (!r->config.liveness_external || !ours || r->role == RAFT_LEADER)
-        return;
-    if (event->ended || event->epoch > r->supported.epoch) {
-        end_support(r, out);
-    } else if (r->role == RAFT_FOLLOWER && r->supported.until_us != 0) {
-        raft_schedule_election(r, node->given_until_us);
-    }
-}
-
 /* ---- the leader's side ---- */
 
 static uint64_t support_received(const struct raft *r, int member)
@@ -168,15 +80,7 @@ static uint64_t support_received(const struct raft *r, int member)
         return RAFT_NEVER;
     if (pr->quarantined || pr->acked_epoch == 0 || pr->acked_epoch != pr->epoch)
         return 0;
-    if (!r->config.liveness_external)
-        return pr->support_until_us;
-    for (int i = 0; i < r->nodes_count; i++) {
-        const struct raft_node_support *node = &r->nodes[i];
-
-        if (node->node_id == r->conf.members[member].node_id)
-            return pr->acked_sent_us >= node->period_known_us ? node->received_until_us : 0;
-    }
-    return 0;
+    return pr->support_until_us;
 }
 
 void raft_update_lease(struct raft *r)
@@ -204,11 +108,8 @@ void raft_hear_answer(struct raft *r, struct raft_progress *pr, const struct raf
         from_us = 0;
     if (from_us > pr->echoed_us)
         pr->echoed_us = from_us;
-    if (msg->match >= r->term_start) {
+    if (msg->match >= r->term_start)
         pr->acked_epoch = msg->from_epoch;
-        if (from_us > pr->acked_sent_us)
-            pr->acked_sent_us = msg->sent_us;
-    }
     if (from_us != 0 && from_us + support_us > pr->support_until_us)
         pr->support_until_us = from_us + support_us;
     if (msg->round > pr->acked_round && msg->round <= r->round)

@@ -281,17 +281,12 @@ void sim_restart(struct raft_sim *s, struct sim_node *n)
     }
     n->up = n->started_once = true;
     n->applied = n->disk.checkpoint.index;
-    memset(n->given_until, 0, sizeof(n->given_until));
-    memset(n->given_period, 0, sizeof(n->given_period));
-    n->silent_until = start.boot_us == 0 ? 0 : start.now_us + config.support_ms * 1000u;
     n->paused_until = n->timer_at = 0;
     n->role_term = 0;
     sim_log(s, "node %d starts, epoch %llu term %llu", n->at, (unsigned long long)n->epoch,
             (unsigned long long)n->disk.hard_state.term);
     obey(s, n);
     schedule_tick(s, n);
-    if (config.liveness_external)
-        sim_net_ping(s, n);
 }
 
 /* ---- faults ---- */
@@ -482,10 +477,8 @@ static void nemesis(struct raft_sim *s)
         break;
     case 10: duel(s); break;
     default:
-        if (n->up && n->paused_until <= s->now)
-            sim_step(s, n, (struct raft_event){
-                               .kind = sim_chance(s, 500) ? RAFT_EV_CAMPAIGN : RAFT_EV_UNREACHABLE,
-                               .peer = sim_random(s, 5) + 1});
+        if (n->up && n->paused_until <= s->now && sim_chance(s, 500))
+            sim_step(s, n, (struct raft_event){.kind = RAFT_EV_CAMPAIGN});
     }
 }
 
@@ -530,12 +523,6 @@ static void run_node_event(struct raft_sim *s, struct sim_node *n, struct sim_ev
                                            .index = event->b,
                                            .ok = event->ok});
         break;
-    case SIM_PING:
-        if (event->from == event->node)
-            sim_net_ping(s, n);
-        else
-            sim_net_on_ping(s, n, event);
-        break;
     case SIM_STALK: sim_hit_leader(s, n); break;
     case SIM_FLUSH:
         if (n->unflushed)
@@ -549,7 +536,6 @@ static void run_node_event(struct raft_sim *s, struct sim_node *n, struct sim_ev
         if (!s->calm)
             sim_step(s, n, (struct raft_event){.kind = RAFT_EV_CAMPAIGN});
         break;
-    case SIM_PONG: sim_net_on_pong(s, n, event); break;
     default: break;
     }
 }
@@ -559,9 +545,8 @@ static void run_event(struct raft_sim *s, struct sim_event *event)
     struct sim_node *n = &s->nodes[event->node];
     bool of_life = event->kind == SIM_DISK || event->kind == SIM_TICK ||
                    event->kind == SIM_APPLIED || event->kind == SIM_LOAD ||
-                   event->kind == SIM_STATUS || event->kind == SIM_PONG ||
-                   event->kind == SIM_STALK || event->kind == SIM_FLUSH ||
-                   (event->kind == SIM_PING && event->from == event->node);
+                   event->kind == SIM_STATUS || event->kind == SIM_STALK ||
+                   event->kind == SIM_FLUSH;
 
     s->now = event->at;
     s->result->events++;
@@ -720,7 +705,6 @@ static void draw_params(struct raft_sim *s)
     p->ack_hunt_per_mille = DRAW(s, 0, 0, 0, 10, 50);
     p->stalker_per_mille = DRAW(s, 0, 0, 300, 800);
     p->config.quiesce_ms = DRAW(s, 0, 0, 100);
-    p->config.liveness_external = sim_chance(s, 250);
     p->config.uncommitted_bytes_max = DRAW(s, 0, 600, 6000);
     if (sim_chance(s, 400)) {
         /* Narrow windows: only where a round trip is short can they carry the clients' load. */

@@ -1,5 +1,5 @@
 /* raft_sim_int.h: the simulated world, shared by raft_sim.c (events, nodes), raft_sim_disk.c,
- * raft_sim_net.c (network and liveness), raft_sim_check.c (checkers, clients, changes). */
+ * raft_sim_net.c (network), raft_sim_check.c (checkers, clients, changes). */
 #ifndef CAIRN_TESTS_SIM_RAFT_SIM_INT_H
 #define CAIRN_TESTS_SIM_RAFT_SIM_INT_H
 
@@ -12,7 +12,7 @@
 
 enum sim_event_kind {
     SIM_MESSAGE, SIM_DISK, SIM_TICK, SIM_APPLIED, SIM_LOAD, SIM_STATUS, SIM_CLIENT,
-    SIM_NEMESIS, SIM_RESTART, SIM_RESUME, SIM_PING, SIM_PONG,
+    SIM_NEMESIS, SIM_RESTART, SIM_RESUME,
     SIM_STALK, SIM_CAMPAIGN, SIM_BOUNCE, SIM_FLUSH, SIM_CHANGE,
 };
 
@@ -71,9 +71,6 @@ struct sim_node {
     struct raft_effects effects;
     bool unflushed; /* effects of several steps wait to be obeyed together */
     struct sim_disk disk;
-    uint64_t given_until[SIM_NODES_MAX]; /* node-pair liveness: support given, by our clock */
-    uint64_t given_period[SIM_NODES_MAX];
-    uint64_t silent_until; /* no support in the first interval after a start */
     raft_index applied;
     uint8_t role;
     raft_term role_term;
@@ -188,9 +185,6 @@ void sim_net_send(struct raft_sim *s, struct sim_node *n, const struct raft_mess
 void sim_net_snapshot(struct raft_sim *s, struct sim_node *n,
                       const struct raft_snapshot_request *request);
 void sim_net_deliver(struct raft_sim *s, struct sim_node *n, struct sim_event *event);
-void sim_net_ping(struct raft_sim *s, struct sim_node *n);
-void sim_net_on_ping(struct raft_sim *s, struct sim_node *n, const struct sim_event *event);
-void sim_net_on_pong(struct raft_sim *s, struct sim_node *n, const struct sim_event *event);
 void sim_net_partition(struct raft_sim *s);
 void sim_net_heal(struct raft_sim *s);
 void sim_net_slow_links(struct raft_sim *s);

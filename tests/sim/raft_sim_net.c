@@ -1,4 +1,4 @@
-/* The simulated network, snapshot streams, and node-pair liveness where a run uses it. */
+/* The simulated network and snapshot streams. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -141,67 +141,6 @@ void sim_net_snapshot(struct raft_sim *s, struct sim_node *n,
         free(msg);
     }
     free(meta);
-}
-
-/* ---- liveness of node pairs ---- */
-
-void sim_net_ping(struct raft_sim *s, struct sim_node *n)
-{
-    sim_push(s, (struct sim_event){
-                    .at = s->now + s->params.config.heartbeat_ms * 1000,
-                    .kind = SIM_PING,
-                    .node = n->at,
-                    .from = n->at,
-                    .life = n->life});
-    for (int to = 0; to < s->nodes_count; to++) {
-        if (to != n->at && !is_lost(s, n->at, to))
-            sim_push(s, (struct sim_event){.at = s->now + draw_delay(s, n->at, to),
-                                           .kind = SIM_PING,
-                                           .node = (uint8_t)to,
-                                           .from = n->at,
-                                           .a = sim_node_now(s, n),
-                                           .b = n->epoch});
-    }
-}
-
-void sim_net_on_ping(struct raft_sim *s, struct sim_node *n, const struct sim_event *event)
-{
-    uint64_t support_us = (uint64_t)s->params.config.support_ms * 1000;
-    uint64_t now = sim_node_now(s, n);
-
-    if (!n->up || s->blocked[event->from][event->node])
-        return;
-    if (now < n->silent_until)
-        return;
-    if (now >= n->given_until[event->from])
-        n->given_period[event->from]++;
-    n->given_until[event->from] = now + support_us;
-    sim_step(s, n, (struct raft_event){.kind = RAFT_EV_SUPPORT,
-                                       .given = true,
-                                       .node_id = event->from + 1u,
-                                       .epoch = event->b,
-                                       .until_us = now + support_us});
-    if (!is_lost(s, n->at, event->from))
-        sim_push(s, (struct sim_event){.at = s->now + draw_delay(s, n->at, event->from),
-                                       .kind = SIM_PONG,
-                                       .node = event->from,
-                                       .from = n->at,
-                                       .life = s->nodes[event->from].life,
-                                       .a = event->a,
-                                       .b = n->epoch * 100000 + n->given_period[event->from],
-                                       .ok = s->nodes[event->from].epoch == event->b});
-}
-
-void sim_net_on_pong(struct raft_sim *s, struct sim_node *n, const struct sim_event *event)
-{
-    uint64_t support_us = (uint64_t)s->params.config.support_ms * 999; /* drift taken off */
-
-    if (!n->up || !event->ok)
-        return;
-    sim_step(s, n, (struct raft_event){.kind = RAFT_EV_SUPPORT,
-                                       .node_id = event->from + 1u,
-                                       .epoch = event->b,
-                                       .until_us = event->a + support_us});
 }
 
 /* ---- partitions ---- */

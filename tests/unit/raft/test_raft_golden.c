@@ -4,7 +4,7 @@
  * empty line. Lines with '#' are remarks. Nothing happens by itself: messages wait in a network
  * until delivered, writes in a disk until persisted, the clock moves when told.
  *
- *   nodes N [learners=K] [external] [quiesce=MS] [append=BYTES] [inflight=N] [uncommitted=BYTES]
+ *   nodes N [learners=K] [quiesce=MS] [append=BYTES] [inflight=N] [uncommitted=BYTES]
  *           [spare=K]             replicas that the first configuration does not name
  *   time MS                       moves the clock
  *   tick N | campaign N | wake N | stepdown N
@@ -21,7 +21,6 @@
  *   snapshot A->B | snapstatus N PEER ok|lost | installed N [failed] | load N
  *   inject A->B kind [transfer] field=value...
  *   crash N | restart N [uptime=MS] [lose=log|hard] [forget_hs] [keep=INDEX]
- *   support N given|received NODE EPOCH MS|ended
  *   limit N VALUE                 read limit told with N's next events
  *   status N | lease N | peers N
  *
@@ -539,7 +538,6 @@ static void cmd_nodes(struct world *w, const char *args)
 
     w->count = (int)(voters + option(args, "learners="));
     w->config.group_id = 1;
-    w->config.liveness_external = strstr(args, "external") != NULL;
     w->config.quiesce_ms = option(args, "quiesce=");
     w->config.append_bytes_max = option(args, "append=");
     w->config.inflight_count_max = option(args, "inflight=");
@@ -669,20 +667,6 @@ static void cmd_load(struct world *w, struct node *n)
                                    .entries_count = count});
 }
 
-static void cmd_support(struct world *w, struct node *n, const char *args)
-{
-    char way[16] = "", until[16] = "";
-    unsigned node = 0, epoch = 0;
-
-    sscanf(args, "%15s %u %u %15s", way, &node, &epoch, until);
-    step(w, n, (struct raft_event){.kind = RAFT_EV_SUPPORT,
-                                   .given = strcmp(way, "given") == 0,
-                                   .node_id = node,
-                                   .epoch = epoch,
-                                   .ended = strcmp(until, "ended") == 0,
-                                   .until_us = BASE_US + strtoull(until, NULL, 10) * 1000});
-}
-
 static void cmd_status(struct world *w, struct node *n)
 {
     struct raft_status st;
@@ -745,10 +729,9 @@ struct simple_command {
 };
 
 static const struct simple_command simple_commands[] = {
-    {"tick", RAFT_EV_TICK},         {"campaign", RAFT_EV_CAMPAIGN},
-    {"wake", RAFT_EV_WAKE},         {"stepdown", RAFT_EV_STEP_DOWN},
-    {"read", RAFT_EV_READ},         {"unreachable", RAFT_EV_UNREACHABLE},
-    {"transfer", RAFT_EV_TRANSFER}, {"compact", RAFT_EV_COMPACT},
+    {"tick", RAFT_EV_TICK},          {"campaign", RAFT_EV_CAMPAIGN}, {"wake", RAFT_EV_WAKE},
+    {"stepdown", RAFT_EV_STEP_DOWN}, {"read", RAFT_EV_READ},         {"transfer", RAFT_EV_TRANSFER},
+    {"compact", RAFT_EV_COMPACT},
 };
 
 static bool run_simple(struct world *w, const char *name, struct node *n, const char *args)
@@ -797,8 +780,6 @@ static bool run_on_node(struct world *w, const char *name, struct node *n, const
         cmd_crash(n);
     else if (strcmp(name, "restart") == 0)
         cmd_restart(w, n, args);
-    else if (strcmp(name, "support") == 0)
-        cmd_support(w, n, args);
     else if (strcmp(name, "limit") == 0)
         n->limit = strtoull(args, NULL, 10);
     else if (strcmp(name, "status") == 0)
