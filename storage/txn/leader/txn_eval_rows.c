@@ -532,27 +532,6 @@ static bool copy_ahead(struct serving *s, const uint8_t *data, size_t len)
     return s->result->status == TXN_OK;
 }
 
-/* A new claim whose rows have no past that a write minds: write_row would take each as it is. */
-static bool is_claim_plain(const struct serving *s)
-{
-    return s->claimed && OPTIMIZATION(spill_unchecked_rows) && s->claimed == s->claim.rows &&
-           !s->claim.may_be_own && !s->claim.may_be_committed &&
-           s->call->isolation != KV_SERIALIZABLE;
-}
-
-/* `in` goes on behind its rows. */
-static void write_claim(struct serving *s, uint8_t op, struct buf_reader *in)
-{
-    struct txn_claim *c = &s->claim;
-    for (uint32_t i = 0; i < c->n; i++) {
-        s->claimed = &c->rows[i];
-        s->txn->moved_rows |= op == KV_DELETE && s->claimed->data_len;
-        put_value(s, NULL, choose_lock_op(op), NULL, 0);
-    }
-    memset(buf_extend(&s->result->body, c->n), KV_ROW_OK, c->n);
-    in->at = s->claimed->data + s->claimed->data_len;
-}
-
 int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call *call,
                    struct txn_result *result, struct err *err)
 {
@@ -571,11 +550,6 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
     for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
         if ((code = claim_next(&s, in, n - i, err)) || result->status != TXN_OK)
             break;
-        if (is_claim_plain(&s)) {
-            write_claim(&s, op, &in);
-            i += s.claim.n - 1;
-            continue;
-        }
         size_t key_len, data_len;
         uint8_t answer = KV_ROW_OK;
         uint16_t shard = (uint16_t)buf_take_varint(&in);

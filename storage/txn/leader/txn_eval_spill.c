@@ -133,7 +133,7 @@ int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *cal
     if (!s.txn->spill) {
         storage_id side;
         s.txn->has_spilled_early = s.txn->bytes < g->kv->spill_bytes;
-        if (!s.txn->spill_filter && OPTIMIZATION(spill_unchecked_rows))
+        if (!s.txn->spill_filter)
             s.txn->spill_filter = mem_budget_zalloc(BUDGET_LOCKS, 1, sizeof(struct spill_filter));
         code = kv_storage_id_next(task, g->kv, &side, err);
         look_again(&s);
