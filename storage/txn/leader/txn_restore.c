@@ -3,7 +3,7 @@
 #include "storage/txn/group/gateway_fence.h"
 #include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/txn_prepared_set.h"
-#include "storage/txn/leader/txn_combined.h"
+#include "storage/txn/leader/txn_announce.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/route/txn_route.h"

@@ -13,7 +13,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/txn/group/read_leases.h"
-#include "storage/txn/leader/txn_combined.h"
+#include "storage/txn/leader/txn_announce.h"
 #include "storage/txn/leader/txn_leader.h"
 
 static bool is_table_lock(const struct lock_holder *h)
