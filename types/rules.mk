@@ -1,12 +1,16 @@
-# Generated for types/: the by-name orders of functions and operators, the tables of the encodings, stop words.
+# Generated for types/: the OIDs and by-name orders of functions and operators, the tables of the encodings, stop words.
 GEN_HDR_types := $(B)/gen/types/func/func_index.h $(B)/gen/types/charset/charset_tables.h \
-                 $(B)/gen/types/search/stop_words.h $(B)/gen/libxml
+                 $(B)/gen/types/func/func_oid.h $(B)/gen/types/search/stop_words.h $(B)/gen/libxml
 
 $(B)/gen/types/func/func_index.h: tools/types_index.c $(B)/gen/types/builtin/func.def \
 		$(B)/gen/types/builtin/oper.def
 	@mkdir -p $(@D)
 	@$(HOST_CC) -std=gnu11 -I$(B)/gen -o $(B)/gen/types_index tools/types_index.c
 	@$(B)/gen/types_index > $@.new && mv $@.new $@
+$(B)/gen/types/func/func_oid.h: tools/func_oids.awk $(B)/gen/types/builtin/type.def \
+		$(B)/gen/types/builtin/func.def types/func/func_routine.def $(B)/gen/types/builtin/oper.def
+	@mkdir -p $(@D)
+	@LC_ALL=C awk -f $^ > $@.new && mv $@.new $@
 $(B)/gen/types/charset/charset_tables.h: tools/charset_tables.c types/charset/charset.def types/charset/charset_diff.def
 	@mkdir -p $(@D)
 	@$(HOST_CC) -std=gnu11 -O1 -I. -o $(B)/gen/charset_tables tools/charset_tables.c

@@ -5,8 +5,9 @@
 #include "executor/exec_int.h"
 #include "planner/catalog/routine.h"
 #include "types/func/aggregate/agg_combine.h"
+#include "types/func/func_oid.h"
 
-enum { AGG_ARRAY_AGG = 2335, STATE_ALIGNMENT = 16 };
+enum { STATE_ALIGNMENT = 16 };
 enum { ARG_ROW, ARG_CALL, ARG_INITIAL, ARG_COUNT };
 
 struct folder {
@@ -89,7 +90,7 @@ static int step_rows(const struct agg_call *call, const struct vec *args, const 
 
 void agg_fold_prepare(struct exec *x, struct agg_call *call, bool is_window)
 {
-    if (call->agg->oid != AGG_ARRAY_AGG || call->n_args != ARG_COUNT)
+    if (call->agg->oid != FN_ARRAY_AGG_ANYNONARRAY || call->n_args != ARG_COUNT)
         return;
 
     struct folder *folder = op_alloc(x, sizeof *folder);

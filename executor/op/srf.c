@@ -10,6 +10,7 @@
 
 #include "base/runtime/compute.h"
 #include "executor/op/srf_pages.h"
+#include "types/func/func_oid.h"
 #include "types/func/func_rows.h"
 #include "types/func/json/json_rows.h"
 #include "types/func/string/regex_matches.h"
@@ -289,7 +290,6 @@ static int next_time(struct exec *x, struct generator *g, struct err *err)
 {
     /* timestamp + interval by the engine's own function, so that months and zones are one
      * implementation. */
-    enum { FUNC_DATE_ADD_IN_ZONE = 6222 };
     bool tz = g->func != SRF_TIMESTAMP;
     uint32_t type = tz ? TYPE_TIMESTAMPTZ : TYPE_TIMESTAMP;
     const struct oper_info *plus = oper_exact("+", type, TYPE_INTERVAL);
@@ -303,7 +303,7 @@ static int next_time(struct exec *x, struct generator *g, struct err *err)
     struct expr *next = expr_oper(&scratch, plus, a, b);
     if (g->func == SRF_TIMESTAMPTZ_IN_ZONE) {
         struct expr *args[] = {a, b, expr_const(&scratch, TYPE_TEXT, -1, &g->zone)};
-        next = expr_call(&scratch, FUNC_DATE_ADD_IN_ZONE, type, args, 3);
+        next = expr_call(&scratch, FN_DATE_ADD_TIMESTAMPTZ_INTERVAL_TEXT, type, args, 3);
     }
     int rc = expr_eval_tree(x->env.task, &x->expr_env, next, &scratch, &sum, err);
     if (rc == 0)

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/runtime/compute.h"
+#include "types/func/func_oid.h"
 
 struct datum hstore_key(struct jsonb h, uint32_t i)
 {
@@ -197,12 +198,11 @@ static void hstore_key_append(const struct bytes_view *v, struct buf *out)
     jsonb_key_append(jsonb_of(v), out);
 }
 
-enum { FUNC_HSTORE_ASSIGN = 8446 };
-
 const struct type_module hstore_form = {.in = hstore_in,
                                         .out = hstore_out,
                                         .recv = hstore_recv,
                                         .send = hstore_send,
                                         .key_append = hstore_key_append,
                                         .is_jsonb = true,
-                                        .key_assignment = FUNC_HSTORE_ASSIGN};
+                                        .key_assignment =
+                                            FN_HSTORE_SUBSCRIPT_ASSIGN_HSTORE_TEXT_TEXT};

@@ -1,5 +1,6 @@
 /* The hstore functions with kernels of their own. The others use those of jsonb (see hstore.h). */
 #include "extensions/hstore/hstore.h"
+#include "types/func/func_oid.h"
 #include "types/func/kern_row.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
@@ -45,7 +46,6 @@ ROW_KERNEL(hstore_from_text)
 /* Assigns to a subscript. The arguments are the hstore, the new value and the key. */
 ROW_KERNEL(hstore_subscript_assign)
 {
-    enum { FUNC_HSTORE_CONCAT = 8380 };
     if (r->arg[2].null)
         return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED,
                        "hstore subscript in assignment must not be null");
@@ -54,7 +54,7 @@ ROW_KERNEL(hstore_subscript_assign)
     if (hstore_end(hstore_add(&b, r->arg[2], r->arg[1], err), &b, &parts[1], err))
         return err->code;
     return parts[0].null ? give(r, parts[1])
-                         : kern_row_call(r, FUNC_HSTORE_CONCAT, parts, &r->out, err);
+                         : kern_row_call(r, FN_HS_CONCAT_HSTORE_HSTORE, parts, &r->out, err);
 }
 
 static int give_pairs(struct kern_row *r, struct array *keys, struct array *values, uint32_t n,

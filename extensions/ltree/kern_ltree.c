@@ -1,5 +1,6 @@
 /* Functions and operators of ltree and lquery. */
 #include "extensions/ltree/ltree.h"
+#include "types/func/func_oid.h"
 #include "types/func/kern_row.h"
 #include "types/type/scalar/input_rules.h"
 #include "types/type/scalar/text.h"
@@ -96,7 +97,6 @@ static void put_argument(struct kern_row *r, uint32_t arg)
 /* With a second argument, which is the seed, the hash has 64 bits. */
 ROW_KERNEL(hash_ltree)
 {
-    enum { FUNC_HASHTEXT = 400, FUNC_HASHTEXT_EXTENDED = 448 };
     struct path p = path_at(r, 0);
     bool is_extended = r->n_args == 2;
     uint64_t hash = 1 + (is_extended && !p.n ? (uint64_t)r->arg[1].u.i64 : 0);
@@ -105,8 +105,7 @@ ROW_KERNEL(hash_ltree)
     for (int64_t i = 0; i < p.n; i++) {
         struct datum args[] = {labels_of(&p, i, i + 1), r->arg[r->n_args - 1]}, part;
         if (compute_check(4, err) ||
-            kern_row_call(r, is_extended ? FUNC_HASHTEXT_EXTENDED : FUNC_HASHTEXT, args, &part,
-                          err))
+            kern_row_call(r, is_extended ? FN_HASHTEXTEXTENDED : FN_HASHTEXT, args, &part, err))
             return err->code;
         hash = 31 * hash + (uint64_t)(is_extended ? part.u.i64 : part.u.i32);
     }

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "planner/bind/bound_write.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/shape_assign.h"
 #include "types/type/type_module.h"
 
-enum { FUNC_ARRAY_ASSIGN = 12962, FUNC_ARRAY_ASSIGN_SLICE = 12963, FUNC_JSONB_ASSIGN = 12964 };
 enum { STEPS_MAX = 32 };
 
 /* One step of an assignment path: either a field name or a run of consecutive subscripts. */
@@ -174,7 +174,7 @@ static int assign_jsonb(struct binder *b, struct scope *s, const struct step *st
             return err->code;
     }
     struct expr *args[] = {old, value, path, expr_const_bool(b->arena, numbered)};
-    *out = expr_call(b->arena, FUNC_JSONB_ASSIGN, TYPE_JSONB, args, 4);
+    *out = expr_call(b->arena, FN_CAIRN_JSONB_ASSIGN, TYPE_JSONB, args, 4);
     return 0;
 }
 
@@ -228,7 +228,8 @@ static int assign_items(struct binder *b, const struct assignment *a, const stru
     memcpy(item->args + 1, upper->args, upper->n_args * sizeof(struct expr *));
     rc = make_part(b, a, step, item, &args[1], err);
     if (!rc)
-        *out = expr_call(b->arena, step->is_slice ? FUNC_ARRAY_ASSIGN_SLICE : FUNC_ARRAY_ASSIGN,
+        *out = expr_call(b->arena,
+                         step->is_slice ? FN_CAIRN_ARRAY_ASSIGN_SLICE : FN_CAIRN_ARRAY_ASSIGN,
                          old->type, args, step->is_slice ? 4 : 3);
     return rc;
 }

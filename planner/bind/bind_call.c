@@ -10,6 +10,7 @@
 #include "planner/bind/schema_helper.h"
 #include "planner/bind/sort_by.h"
 #include "planner/catalog/catalog_type.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/extension.h"
@@ -311,9 +312,8 @@ static void order_distinct(struct binder *b, struct expr *e)
 /* min and max of rows need an order for every field. */
 static int check_row_extreme(struct binder *b, const struct expr *e, struct err *err)
 {
-    enum { FUNC_MAX_RECORD = 6373, FUNC_MIN_RECORD = 6374 };
     struct target *fields = NULL;
-    if (e->func != FUNC_MAX_RECORD && e->func != FUNC_MIN_RECORD)
+    if (e->func != FN_MAX_RECORD && e->func != FN_MIN_RECORD)
         return 0;
     for (uint32_t i = 0, n = bind_record_fields(b, e->args[0], &fields); i < n; i++)
         if (!catalog_type_is_ordered(b->view, fields[i].expr->type))
@@ -707,12 +707,12 @@ static void unnest_string(struct binder *b, struct expr *e)
 /* json_populate_recordset is unnest of a function that may be given a null. */
 static int unnest_populated(struct binder *b, struct expr *e, struct err *err)
 {
-    enum { FUNC_UNNEST = 2331, FUNC_JSON_ROWS = 12760, FUNC_JSONB_ROWS = 12761 };
-    uint32_t rows = e->args[1]->type == TYPE_JSON ? FUNC_JSON_ROWS : FUNC_JSONB_ROWS;
+    uint32_t rows = e->args[1]->type == TYPE_JSON ? FN_CAIRN_POPULATE_ROWS_ANYELEMENT_JSON
+                                                  : FN_CAIRN_POPULATE_ROWS_ANYELEMENT_JSONB;
     uint32_t domain = bind_domain_of(b, e->args[0]);
     e->args[0] = expr_call(b->arena, rows, array_type_of(e->type), e->args, 2);
     e->n_args = 1;
-    e->func = FUNC_UNNEST;
+    e->func = FN_UNNEST_ANYARRAY;
     return domain ? b->check_domain(b, &e->args[0], domain | USER_TYPE_ARRAY, err) : 0;
 }
 

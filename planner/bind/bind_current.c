@@ -6,8 +6,9 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/relkind.h"
+#include "types/func/func_oid.h"
 
-enum { FUNC_CURSOR_KEY = 12996, KEYS_MAX = 3 + 32 };
+enum { KEYS_MAX = 3 + 32 };
 
 static struct expr *make_number(struct binder *b, uint32_t type, int64_t value)
 {
@@ -157,7 +158,7 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
         struct expr *args[] = {cursor, make_number(b, TYPE_OID, rel->object->oid), keys[0],
                                make_number(b, TYPE_INT8, i),
                                make_number(b, TYPE_OID, keys[i]->type)};
-        struct expr *kept = expr_call(b->arena, FUNC_CURSOR_KEY, keys[i]->type, args, 5);
+        struct expr *kept = expr_call(b->arena, FN_CURSOR_KEY, keys[i]->type, args, 5);
         bool is_optional = keys[i]->op == EXPR_COLUMN &&
                            rel->columns[keys[i]->index].attnum == CATALOG_ROWID &&
                            inherit_has_children(b->view, rel->object);
@@ -172,7 +173,7 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
 
 static bool find_cursor_key(const struct expr *e, void *is_found, bool *stop)
 {
-    if (e->op == EXPR_FUNC && e->func == FUNC_CURSOR_KEY)
+    if (e->op == EXPR_FUNC && e->func == FN_CURSOR_KEY)
         *stop = *(bool *)is_found = true;
     return true;
 }

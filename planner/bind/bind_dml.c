@@ -19,9 +19,8 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/deparse/partition_identity.h"
 #include "planner/catalog/relkind.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
-
-enum { FUNC_NEXTVAL = 1574 };
 
 /* ---- stored expressions and defaults ---- */
 
@@ -71,11 +70,11 @@ int bind_stored_value(struct binder *b, const struct cat_object *table, uint32_t
 
 static int make_nextval(struct binder *b, uint32_t sequence, struct expr **out, struct err *err)
 {
-    if (bug_if(!func_info(FUNC_NEXTVAL), err))
+    if (bug_if(!func_info(FN_NEXTVAL), err))
         return err->code;
     struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = sequence};
     struct expr *arg = expr_const(b->arena, TYPE_REGCLASS, -1, &oid);
-    *out = expr_call(b->arena, FUNC_NEXTVAL, TYPE_INT8, &arg, 1);
+    *out = expr_call(b->arena, FN_NEXTVAL, TYPE_INT8, &arg, 1);
     return 0;
 }
 

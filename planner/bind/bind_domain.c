@@ -7,9 +7,9 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
 
-enum { FUNC_DOMAIN_CHECK = 12960, FUNC_DOMAIN_CHECK_ITEMS = 12961 };
 /* Limits the nesting of domains within domain checks, counting any enclosing views. */
 enum { DOMAIN_DEPTH_MAX = 64 };
 
@@ -42,7 +42,7 @@ static struct expr *make_test(struct binder *b, struct expr *passes, const struc
                            make_text(b, schema ? schema : ""), make_text(b, shown->name),
                            make_text(b, constraint)};
     buf_done(&name);
-    return expr_call(b->arena, FUNC_DOMAIN_CHECK, TYPE_BOOL, args, 5);
+    return expr_call(b->arena, FN_CAIRN_DOMAIN_CHECK, TYPE_BOOL, args, 5);
 }
 
 struct tests {
@@ -105,7 +105,7 @@ static void add_items_test(struct binder *b, struct tests *t, uint32_t domain)
 {
     struct datum oid = datum_i64(domain);
     struct expr *args[] = {t->value, expr_const(b->arena, TYPE_OID, -1, &oid)};
-    add_test(b, t, expr_call(b->arena, FUNC_DOMAIN_CHECK_ITEMS, TYPE_BOOL, args, 2));
+    add_test(b, t, expr_call(b->arena, FN_CAIRN_DOMAIN_CHECK_ITEMS, TYPE_BOOL, args, 2));
 }
 
 /* Adds a test for each constraint of the domain `declared`, starting with those of its base domain.

@@ -8,9 +8,10 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/deparse/routine_def.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 
-enum { FUNC_UNNEST = 2331, FUNC_INTERNAL_FIRST = 10000 };
+enum { FUNC_INTERNAL_FIRST = 10000 };
 
 struct search {
     const struct binder *b;
@@ -124,7 +125,7 @@ static uint32_t of_call(struct search *s, const struct expr *e)
         return only_domain(s, call.result);
     if (!f || !e->n_args)
         return 0;
-    if (e->func == FUNC_UNNEST)
+    if (e->func == FN_UNNEST_ANYARRAY)
         return of_unnested(s, e->args[0]);
     if (f->kind == 'w' && routine_type_is_polymorphic(f->result))
         return of_polymorphic(s, f, e);
@@ -176,7 +177,7 @@ static uint32_t of_column(struct search *s, const struct rel *rel, uint32_t colu
     case REL_VALUES:
         return rel->rows ? of_all(s, rel->rows + column, rel->n_rows, rel->n_columns) : 0;
     case REL_FUNCTION:
-        if (column || !rel->n_args || (rel->func && rel->func != FUNC_UNNEST))
+        if (column || !rel->n_args || (rel->func && rel->func != FN_UNNEST_ANYARRAY))
             return 0;
         return rel->func ? of_unnested(s, rel->args[0]) : find_domain(s, rel->args[0]);
     case REL_TABLE:

@@ -18,6 +18,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/system_user.h"
 #include "planner/catalog/stored_tree.h"
+#include "types/func/func_oid.h"
 #include "types/func/type_family.h"
 #include "types/type/array.h"
 #include "types/type/type_module.h"
@@ -512,9 +513,9 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
     if (arg->type != type && arg->type != TYPE_UNKNOWN)
         arg->position = (int32_t)c->node.at + 1;
     /* The cast that XMLSERIALIZE implies must not truncate. */
-    enum { FUNC_XMLSERIALIZE = 12747, FUNC_XMLSERIALIZE_INDENT = 12751 };
-    bool is_implied = arg->op == EXPR_FUNC && c->node.at == c->arg->at && typmod >= 0 &&
-                      (arg->func == FUNC_XMLSERIALIZE || arg->func == FUNC_XMLSERIALIZE_INDENT);
+    bool is_implied =
+        arg->op == EXPR_FUNC && c->node.at == c->arg->at && typmod >= 0 &&
+        (arg->func == FN_XMLSERIALIZE_XML_BOOL || arg->func == FN_XMLSERIALIZE_XML_BOOL_BOOL);
     rc =
         coerce_to(b, arg, type, typmod, is_implied ? COERCE_ASSIGNMENT : COERCE_EXPLICIT, out, err);
     if (rc == 0 && *out == arg && base == type &&
@@ -694,8 +695,8 @@ static int bind_name_char(struct binder *b, struct scope *s, const struct ast_a_
         rc = coerce_to(b, e, TYPE_TEXT, -1, COERCE_EXPLICIT, &args[0], err);
     args[2] = unit;
     if (rc == 0) /* substr(text, int, int) */
-        rc = coerce_to(b, expr_call(b->arena, 877, TYPE_TEXT, args, 3), TYPE_CHAR, -1,
-                       COERCE_EXPLICIT, out, err);
+        rc = coerce_to(b, expr_call(b->arena, FN_SUBSTR_TEXT_INT4_INT4, TYPE_TEXT, args, 3),
+                       TYPE_CHAR, -1, COERCE_EXPLICIT, out, err);
     return rc;
 }
 

@@ -13,9 +13,8 @@
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/privilege/policy.h"
 #include "planner/plan/plan_write.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
-
-enum { FUNC_POLICY_CHECK = 12969 };
 
 /* The state for applying policies to one relation. It lists the policies that apply to the
  * accessing role. */
@@ -326,7 +325,7 @@ static struct expr *make_check(struct policy_state *g, struct expr *condition, c
                      is_using ? " (USING expression)" : "", g->access->object->name);
     struct datum message = datum_bytes(text, (uint32_t)strlen(text));
     struct expr *args[2] = {condition, expr_const(arena, TYPE_TEXT, -1, &message)};
-    return expr_call(arena, FUNC_POLICY_CHECK, TYPE_BOOL, args, 2);
+    return expr_call(arena, FN_CAIRN_POLICY_CHECK, TYPE_BOOL, args, 2);
 }
 
 /* Builds the checks for `commands`: one for all permissive policies together, then one for each

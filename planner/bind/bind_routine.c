@@ -12,6 +12,7 @@
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/extension_seal.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
 
 /* ---- lookup ---- */
@@ -148,7 +149,6 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
                       const struct ast_func_call *written, struct expr *const *args,
                       struct expr **out, struct err *err)
 {
-    enum { FUNC_UNNEST = 2331 };
     struct routine_call call = resolve_types(b, func, args);
     bind_access_call(b, func->info.oid);
     if (ast_count(written->name) > 1)
@@ -180,7 +180,7 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
     *out = e;
     if (call.returns_set) {
         *out = expr_new(b->arena, EXPR_SRF, result, -1, 1);
-        (*out)->func = FUNC_UNNEST;
+        (*out)->func = FN_UNNEST_ANYARRAY;
         (*out)->args[0] = e;
     }
     return 0;

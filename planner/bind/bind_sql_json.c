@@ -10,10 +10,9 @@
 #include "planner/bind/bind_type.h"
 #include "planner/bind/bind_version.h"
 #include "planner/bind/coerce_user.h"
+#include "types/func/func_oid.h"
 #include "types/func/json/json_query.h"
 #include "types/type/array.h"
-
-enum { FUNC_CONVERT_FROM = 1714, FUNC_CONVERT_TO = 1717 };
 
 static bool is_json(uint32_t type)
 {
@@ -43,7 +42,7 @@ static struct expr *recode(struct binder *b, uint32_t func, struct expr *e)
 static int read_as(struct binder *b, struct expr **e, uint32_t type, struct err *err)
 {
     if ((*e)->type == TYPE_BYTEA)
-        *e = recode(b, FUNC_CONVERT_FROM, *e);
+        *e = recode(b, FN_CONVERT_FROM, *e);
     return coerce_to(b, *e, type, -1, COERCE_EXPLICIT, e, err);
 }
 
@@ -124,7 +123,7 @@ static int convert_result(struct binder *b, const struct json_result *result, st
     if (result->base == TYPE_BYTEA) {
         if (read_as(b, e, TYPE_TEXT, err))
             return err->code;
-        *e = recode(b, FUNC_CONVERT_TO, *e);
+        *e = recode(b, FN_CONVERT_TO, *e);
     }
     return coerce_to(b, *e, result->declared, result->typmod, COERCE_ASSIGNMENT, e, err);
 }

@@ -6,15 +6,14 @@
 #include "planner/bind/resolve_int.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_type.h"
-
-enum { AGG_ARRAY_AGG = 2335 };
+#include "types/func/func_oid.h"
 
 const struct func_info *bind_collecting_aggregate(struct binder *b, struct expr *const *args,
                                                   uint32_t n, struct expr **row)
 {
     *row = expr_new(b->arena, EXPR_ROW, TYPE_RECORD, -1, n);
     memcpy((void *)(*row)->args, args, n * sizeof(struct expr *));
-    return func_info(AGG_ARRAY_AGG);
+    return func_info(FN_ARRAY_AGG_ANYNONARRAY);
 }
 
 /* Returns the collation of an aggregate's arguments, or 0 if they have none or conflict. */

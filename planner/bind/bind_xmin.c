@@ -6,15 +6,9 @@
 #include "base/runtime/compute.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/variable.h"
+#include "types/func/func_oid.h"
 #include "types/func/row_version.h"
 
-enum {
-    FUNC_INT8_MOD = 945,
-    FUNC_AGE = 1181,
-    FUNC_INT8_AND = 1904,
-    FUNC_BOOL_TO_INT4 = 2558,
-    FUNC_TXID_IF_ASSIGNED = 3348
-};
 /* The number of casts and subqueries through which a value is followed to its source. */
 enum { STEPS_MAX = 32 };
 
@@ -29,8 +23,8 @@ static bool is_call_of(const struct expr *e, const char *name_start)
 /* Returns whether `e` only converts its first argument, or takes the lowest 32 bits of it. */
 static bool is_cast(const struct expr *e)
 {
-    bool is_modulo = e->op == EXPR_FUNC && e->func == FUNC_INT8_MOD;
-    if (is_modulo || (e->op == EXPR_FUNC && e->func == FUNC_INT8_AND))
+    bool is_modulo = e->op == EXPR_FUNC && e->func == FN_INT8MOD;
+    if (is_modulo || (e->op == EXPR_FUNC && e->func == FN_INT8AND))
         return e->args[1]->op == EXPR_CONST &&
                e->args[1]->value.u.i64 == (int64_t)UINT32_MAX + is_modulo;
     if (e->op == EXPR_FUNC)
@@ -165,7 +159,7 @@ static struct expr *make_integer(struct binder *b, uint32_t type, int64_t value)
 static struct expr *make_full_id(struct binder *b)
 {
     struct expr *call = expr_new(b->arena, EXPR_FUNC, TYPE_INT8, -1, 0);
-    call->func = FUNC_TXID_IF_ASSIGNED;
+    call->func = FN_TXID_CURRENT_IF_ASSIGNED;
     return call;
 }
 
@@ -173,7 +167,7 @@ static struct expr *make_short_id(struct binder *b)
 {
     struct expr *args[] = {make_full_id(b), make_integer(b, TYPE_INT8, UINT32_MAX)};
     struct expr *xid = expr_new(b->arena, EXPR_RELABEL, TYPE_XID, -1, 1);
-    xid->args[0] = expr_call(b->arena, FUNC_INT8_AND, TYPE_INT8, args, 2);
+    xid->args[0] = expr_call(b->arena, FN_INT8AND, TYPE_INT8, args, 2);
     return xid;
 }
 
@@ -222,7 +216,7 @@ bool bind_xmin_determines(const struct binder *b, const struct expr *key, const 
     if (e->op != EXPR_FUNC || e->func != FUNC_IS_OWN_ROW || e->args[1]->op != EXPR_COLUMN)
         return false;
 
-    const struct expr *xmin = key->op == EXPR_FUNC && key->func == FUNC_AGE ? key->args[0] : key;
+    const struct expr *xmin = key->op == EXPR_FUNC && key->func == FN_AGE_XID ? key->args[0] : key;
     return is_same_rel(find_source(b, xmin).table, bind_rel(b, e->args[1]->rel));
 }
 
@@ -326,7 +320,7 @@ static bool is_wraparound_age(const struct expr *e)
 
 static bool is_age(const struct binder *b, const struct expr *e)
 {
-    return e->op == EXPR_FUNC && e->func == FUNC_AGE && is_user_row(find_source(b, e->args[0]));
+    return e->op == EXPR_FUNC && e->func == FN_AGE_XID && is_user_row(find_source(b, e->args[0]));
 }
 
 /* Replaces *age, which was counted as refused before its use was known, by 0 or 1. */
@@ -337,7 +331,7 @@ static void rewrite_age(struct binder *b, struct scope *s, struct expr **age)
         return;
 
     struct expr *is_older = expr_not(b->arena, is_own);
-    *age = expr_call(b->arena, FUNC_BOOL_TO_INT4, TYPE_INT4, &is_older, 1);
+    *age = expr_call(b->arena, FN_INT4_BOOL, TYPE_INT4, &is_older, 1);
     (*age)->extra = is_own; /* This marks the call for bind_xmin_note_sort. */
     b->xmin.refused_count--;
 }
@@ -453,7 +447,7 @@ void bind_xmin_note_sort(struct binder *b, const struct expr *e, bool is_descend
 
     /* The ascending order of the text only makes a result repeatable, in PostgreSQL too. */
     bool is_text = e->type == TYPE_TEXT || e->type == TYPE_VARCHAR;
-    if (e->op == EXPR_FUNC && e->func == FUNC_BOOL_TO_INT4 && e->extra)
+    if (e->op == EXPR_FUNC && e->func == FN_INT4_BOOL && e->extra)
         b->xmin.refused_count++;
     else if (!is_text || is_descending)
         refuse_order(b, e);

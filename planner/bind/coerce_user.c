@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/public_type.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 
 /* ---- tracking the domain of a value ---- */
@@ -31,8 +32,7 @@ struct expr *bind_as_base(struct binder *b, struct expr *e)
 
 struct expr *bind_domain_typeof(struct binder *b, struct expr *call)
 {
-    enum { FUNC_OIDEQ = 184, FUNC_PG_TYPEOF = 1619 };
-    if (call->op != EXPR_FUNC || call->func != FUNC_PG_TYPEOF)
+    if (call->op != EXPR_FUNC || call->func != FN_PG_TYPEOF)
         return call;
     uint32_t domain = bind_domain_of(b, call->args[0]), type = call->args[0]->type;
     struct datum shown = datum_i64(domain ? domain : public_type_oid(b->view, type));
@@ -43,7 +43,7 @@ struct expr *bind_domain_typeof(struct binder *b, struct expr *call)
         return result;
     /* The two OIDs differ, so NULLIF only has the argument evaluated. */
     struct expr *both = expr_new(b->arena, EXPR_NULLIF, TYPE_REGTYPE, -1, 2);
-    both->func = FUNC_OIDEQ;
+    both->func = FN_OIDEQ;
     both->args[0] = result;
     both->args[1] = call;
     return both;

@@ -15,14 +15,13 @@
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/database.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/collator_nested.h"
 #include "types/type/extension.h"
 
-enum { FUNC_PG_COLLATION_FOR = 3162, FUNC_TEXTLIKE = 850, FUNC_TEXTNLIKE = 851 };
 /* The text columns of system catalogs have the collation "C", and those of system views do not. */
 enum { OID_FIRST_SYSTEM_VIEW = 10000 };
-enum { FUNC_COLLATED_SMALLER = 12718, FUNC_COLLATED_LARGER = 12719 };
 
 static uint32_t own_collation(uint32_t type)
 {
@@ -261,6 +260,13 @@ static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, st
     return e;
 }
 
+const struct expr *collate_peel(const struct expr *e, uint32_t *collation)
+{
+    bool is_key = e->op == EXPR_FUNC && e->func == FN_CAIRN_COLLATED && e->n_args == 2;
+    *collation = is_key ? e->index : 0;
+    return is_key && e->index ? e->args[0] : e;
+}
+
 struct expr *collate_bare(struct expr *text)
 {
     while (text->op == EXPR_RELABEL && collator_takes(text->args[0]->type) &&
@@ -285,7 +291,7 @@ int collate_wrap(struct binder *b, struct expr **e, uint32_t collation, struct e
         require_version(
             b, type_is_folded_text((*e)->type) ? COLLATION_REACH_LEVEL : KV_LEVEL_LIVE_DATA,
             collation);
-    *e = make_call(b, FUNC_COLLATED, TYPE_COLLATED, text, collation, 2);
+    *e = make_call(b, FN_CAIRN_COLLATED, TYPE_COLLATED, text, collation, 2);
     (*e)->index = collation;
     return 0;
 }
@@ -400,7 +406,7 @@ int collate_key(struct binder *b, struct expr **e, bool equality_only, struct er
 
 struct expr *collate_text_of(struct binder *b, struct expr *value, const struct expr *like)
 {
-    struct expr *e = expr_call(b->arena, FUNC_COLLATED_TEXT, TYPE_TEXT, &value, 1);
+    struct expr *e = expr_call(b->arena, FN_CAIRN_COLLATED_TEXT, TYPE_TEXT, &value, 1);
     e->derivation = COLLATE_NONE;
     if (collation_is_nondeterministic(b->view, like->collation))
         e->collation = like->collation; /* The planner reads it, also below a relabeling. */
@@ -419,7 +425,7 @@ struct expr *collate_text_of(struct binder *b, struct expr *value, const struct 
 
 struct expr *collate_original(struct binder *b, struct expr *value, const struct expr *like)
 {
-    if (value->op == EXPR_FUNC && value->func == FUNC_COLLATED)
+    if (value->op == EXPR_FUNC && value->func == FN_CAIRN_COLLATED)
         return value->args[0];
     if (value->op != EXPR_CONST || value->value.null)
         return collator_is_string(like->type) ? collate_text_of(b, value, like) : NULL;
@@ -441,7 +447,8 @@ static int wrap_args(struct binder *b, struct expr *e, uint32_t collation, struc
 /* Converts the arguments of `e`, which are a value and an array to compare it with. */
 static int wrap_with_items(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
 {
-    e->args[1] = make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[1], collation, 2);
+    e->args[1] =
+        make_call(b, FN_CAIRN_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[1], collation, 2);
     if (collate_wrap(b, e->args, collation, err))
         return err->code;
     collate_row_describe(b, e->args, 2, collation);
@@ -501,7 +508,7 @@ static enum use use_of(const struct func_info *f, const struct expr *e)
 static struct expr *change_case(struct binder *b, struct expr *text, uint32_t collation,
                                 enum collator_case to)
 {
-    struct expr *e = make_call(b, FUNC_COLLATED_CASE, TYPE_TEXT, text, collation, 3);
+    struct expr *e = make_call(b, FN_CAIRN_COLLATED_CASE, TYPE_TEXT, text, collation, 3);
     struct datum which = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)to};
     e->args[2] = expr_const(b->arena, TYPE_INT4, -1, &which);
     return e;
@@ -541,7 +548,6 @@ static int reject_nondeterministic(struct binder *b, const struct expr *e, const
 static int search_collated(struct binder *b, struct expr *e, const char *name, uint32_t collation,
                            struct err *err)
 {
-    enum { FUNC_COLLATED_LIKE = 12733 }; /* The other counterparts follow in this order. */
     static const char *const searches[] = {"textlike bpcharlike namelike like",
                                            "textnlike bpcharnlike namenlike notlike",
                                            "strpos position",
@@ -555,7 +561,7 @@ static int search_collated(struct binder *b, struct expr *e, const char *name, u
     for (uint32_t i = 0; e->op == EXPR_FUNC && i < sizeof searches / sizeof *searches; i++) {
         if (!is_among(name, searches[i]) || extension_has(e->func))
             continue;
-        const struct func_info *f = func_info(FUNC_COLLATED_LIKE + i);
+        const struct func_info *f = func_info(FN_CAIRN_COLLATED_LIKE + i);
         struct expr *call = make_call(b, f->oid, f->result, e->args[0], collation, f->n_args);
         for (uint32_t k = 2; k < f->n_args; k++)
             call->args[k] =
@@ -578,7 +584,7 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
     if (use == USE_PICKS) {
         if (stay_unwrapped(b, e->args, 1, collation))
             return 0;
-        e->func = strcmp(f->name, "min") == 0 ? FUNC_COLLATED_MIN : FUNC_COLLATED_MAX;
+        e->func = strcmp(f->name, "min") == 0 ? FN_CAIRN_COLLATED_MIN : FN_CAIRN_COLLATED_MAX;
         return pick_collated(b, e, collation, err);
     }
     if (loose && (use == USE_SEARCHES || use == USE_FOLDS))
@@ -586,7 +592,7 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
     if (use == USE_FOLDS && e->op == EXPR_FUNC) {
         for (uint32_t i = 0; i < e->n_args; i++)
             e->args[i] = change_case(b, e->args[i], collation, COLLATOR_LOWER);
-        e->func = strstr(f->name, "nlike") ? FUNC_TEXTNLIKE : FUNC_TEXTLIKE;
+        e->func = strstr(f->name, "nlike") ? FN_TEXTNLIKE : FN_TEXTLIKE;
         e->oper = 0;
     } else if (use == USE_CASE) {
         *e = *change_case(b, e->args[0], collation,
@@ -610,7 +616,7 @@ static int hash_keys(struct binder *b, struct expr *e, struct err *err)
             continue;
         if (!collator_takes((*arg)->type))
             return reject_nondeterministic(b, e, "hashing arrays", err);
-        *arg = make_call(b, FUNC_COLLATED_KEY, TYPE_BYTEA, *arg, collation, 2);
+        *arg = make_call(b, FN_CAIRN_COLLATED_KEY, TYPE_BYTEA, *arg, collation, 2);
     }
     return 0;
 }
@@ -753,11 +759,11 @@ static int apply_to_support_call(struct binder *b, struct expr *e, const char *n
     if (compares_names ||
         is_among(name, "bttextcmp bpcharcmp citext_cmp btarraycmp jsonb_cmp btrecordcmp "
                        "range_cmp multirange_cmp")) {
-        e->func = FUNC_COLLATED_CMP;
+        e->func = FN_CAIRN_COLLATED_CMP;
         return wrap_args(b, e, collation, err);
     }
     if (strstr(name, "_smaller") || strstr(name, "_larger")) {
-        e->func = strstr(name, "_smaller") ? FUNC_COLLATED_SMALLER : FUNC_COLLATED_LARGER;
+        e->func = strstr(name, "_smaller") ? FN_CAIRN_COLLATED_SMALLER : FN_CAIRN_COLLATED_LARGER;
         return pick_collated(b, e, collation, err);
     }
     return strcmp(name, "width_bucket") == 0 ? wrap_with_items(b, e, collation, err) : 0;
@@ -793,10 +799,9 @@ static int apply_locale(struct binder *b, struct expr *e, const struct func_info
 /* Makes `e` return the strings of the TYPE_COLLATED elements that `call` returns. */
 static void take_originals(struct binder *b, struct expr *e, struct expr *call)
 {
-    enum { FUNC_COLLATED_ORIGINALS = 12780 };
     call->type = TYPE_COLLATED_ARRAY;
     set_state(call, (struct collate_state){0});
-    e->func = FUNC_COLLATED_ORIGINALS;
+    e->func = FN_CAIRN_COLLATED_ORIGINALS;
     e->n_args = 1;
     e->args = arena_memdup(b->arena, &call, sizeof(struct expr *));
 }
@@ -809,7 +814,7 @@ static int search_items(struct binder *b, struct expr *e, const char *name, uint
     struct expr *call = expr_clone(b->arena, e);
     for (struct expr **arg = call->args; arg < call->args + call->n_args; arg++) {
         if (array_element_type((*arg)->type))
-            *arg = make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, *arg, collation, 2);
+            *arg = make_call(b, FN_CAIRN_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, *arg, collation, 2);
         else if ((*arg)->type != TYPE_INT4 && collate_wrap(b, arg, collation, err))
             return err->code;
     }
@@ -833,7 +838,7 @@ static int sort_collated(struct binder *b, struct expr *e, struct collate_state 
         return 0;
     struct expr *sorted = expr_clone(b->arena, e);
     sorted->args[0] =
-        make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[0], collation, 2);
+        make_call(b, FN_CAIRN_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[0], collation, 2);
     take_originals(b, e, sorted);
     return 0;
 }
@@ -1020,7 +1025,7 @@ static int derive(void *arg)
         declare(w->b, e, ((const struct sub_link *)e->extra)->query->targets[0].expr->collation);
     if (declared_collation(w->b, e))
         declare(w->b, e, declared_collation(w->b, e));
-    if (e->op == EXPR_FUNC && e->func == FUNC_PG_COLLATION_FOR)
+    if (e->op == EXPR_FUNC && e->func == FN_PG_COLLATION_FOR)
         return answer_collation_for(w->b, e, w->err);
     if (e->op == EXPR_ROW_COMPARE)
         return apply_to_rows(w->b, e, w->err);
@@ -1034,7 +1039,7 @@ int collate_expr(struct binder *b, struct expr *e, struct err *err)
         b->collates = (declared && declared != own_collation(e->type)) ||
                       (type_is_user(e->type) && collate_row_has_order(b, e)) ||
                       (type_is_user(e->type) && collate_row_is_nondeterministic(b, e)) ||
-                      (e->op == EXPR_FUNC && e->func == FUNC_PG_COLLATION_FOR);
+                      (e->op == EXPR_FUNC && e->func == FN_PG_COLLATION_FOR);
     }
     return b->collates ? derive_child(&(struct walk){.b = b, .err = err}, e, NULL) : 0;
 }

@@ -21,17 +21,6 @@
 #include "planner/bind/binder.h"
 #include "planner/catalog/collation.h"
 
-enum {
-    FUNC_COLLATED = 12700,
-    FUNC_COLLATED_KEY = 12701,
-    FUNC_COLLATED_ITEMS = 12702,
-    FUNC_COLLATED_TEXT = 12703,
-    FUNC_COLLATED_CASE = 12704,
-    FUNC_COLLATED_MIN = 12711,
-    FUNC_COLLATED_MAX = 12712,
-    FUNC_COLLATED_CMP = 12717
-};
-
 /* How an expression got its collation (expr.derivation), in order of increasing precedence. */
 enum collate_derivation {
     COLLATE_UNSEEN,
@@ -154,12 +143,7 @@ int collate_recursion(struct binder *b, const struct cte *cte, const struct quer
 
 /* If `e` is collated(x), returns x and sets *collation to its collation. Otherwise returns `e` and
  * sets *collation to 0. The planner uses this function. */
-static inline const struct expr *collate_peel(const struct expr *e, uint32_t *collation)
-{
-    bool is_key = e->op == EXPR_FUNC && e->func == FUNC_COLLATED && e->n_args == 2;
-    *collation = is_key ? e->index : 0;
-    return is_key && e->index ? e->args[0] : e;
-}
+const struct expr *collate_peel(const struct expr *e, uint32_t *collation);
 
 /* Returns x if `e` is collated(x) under the database's locale, and otherwise `e`. */
 static inline const struct expr *collate_peel_locale(const struct expr *e)

@@ -4,6 +4,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
+#include "types/func/func_oid.h"
 #include "types/type/collator_nested.h"
 
 /* ---- wrapping a query in another ---- */
@@ -219,7 +220,7 @@ static struct expr *make_key_of_group(struct expr *e, void *ctx, struct err *err
 {
     const struct grouped *g = ctx;
     struct expr *group = NULL;
-    if (e->op != EXPR_FUNC || e->func != FUNC_COLLATED)
+    if (e->op != EXPR_FUNC || e->func != FN_CAIRN_COLLATED)
         return e;
     for (uint32_t i = 0; i < g->q->n_group; i++) {
         if (expr_equal(g->q->group[i], e->args[0]))

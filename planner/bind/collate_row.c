@@ -2,6 +2,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
@@ -27,7 +28,7 @@ static struct expr *find_source(const struct binder *b, const struct expr *e)
             q = q->arms[0];
         return q && e->index < q->n_targets ? q->targets[e->index].expr : NULL;
     }
-    if (e->op == EXPR_FUNC && (e->func == FUNC_COLLATED || e->func == FUNC_COLLATED_TEXT))
+    if (e->op == EXPR_FUNC && (e->func == FN_CAIRN_COLLATED || e->func == FN_CAIRN_COLLATED_TEXT))
         return e->args[0];
     if (e->op == EXPR_FIELD || e->op == EXPR_LET || e->op == EXPR_FUNC)
         return NULL;

@@ -3,11 +3,10 @@
 
 #include "planner/bind/collate.h"
 #include "planner/catalog/database.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/collator_tag.h"
 #include "types/type/module/range.h"
-
-enum { FUNC_TEXTCAT = 1258, FUNC_SUBSTRING_REGEX = 2073, FUNC_SUBSTRING_SIMILAR = 2074 };
 
 static void add_tag(struct binder *b, struct expr **arg, const char *rules)
 {
@@ -18,10 +17,10 @@ static void add_tag(struct binder *b, struct expr **arg, const char *rules)
     struct datum value = datum_bytes(bytes.data, (uint32_t)bytes.len);
     struct expr *tag = expr_const(b->arena, TYPE_TEXT, -1, &value), *text = *arg;
     buf_done(&bytes);
-    *arg =
-        array_element_type(text->type)
-            ? expr_call(b->arena, FUNC_COLLATED_ITEMS, text->type, (struct expr *[]){text, tag}, 2)
-            : expr_call(b->arena, FUNC_TEXTCAT, text->type, (struct expr *[]){tag, text}, 2);
+    *arg = array_element_type(text->type)
+               ? expr_call(b->arena, FN_CAIRN_COLLATED_ITEMS, text->type,
+                           (struct expr *[]){text, tag}, 2)
+               : expr_call(b->arena, FN_TEXTCAT, text->type, (struct expr *[]){tag, text}, 2);
     (*arg)->position = text->position;
     (*arg)->collation = text->collation;
     (*arg)->derivation = text->derivation ? text->derivation : COLLATE_NONE;
@@ -51,8 +50,8 @@ static bool takes_regex(const struct func_info *f)
         (strcmp(f->name, "replace") == 0 || strcmp(f->name, "split_part") == 0))
         return true;
     return (f->args[1] == TYPE_TEXT || type_is_folded_text(f->args[1])) &&
-           (strstr(f->name, "regex") || f->oid == FUNC_SUBSTRING_REGEX ||
-            f->oid == FUNC_SUBSTRING_SIMILAR);
+           (strstr(f->name, "regex") || f->oid == FN_SUBSTRING_TEXT_TEXT ||
+            f->oid == FN_SUBSTRING_TEXT_TEXT_TEXT);
 }
 
 /* Returns the position of the document or query that a text search function parses, or -1. */

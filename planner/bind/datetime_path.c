@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "types/func/func.h"
+#include "types/func/func_oid.h"
 
-enum { FUNC_TEXTCAT = 1258, SILENT_ARGUMENT = 3 };
+enum { SILENT_ARGUMENT = 3 };
 
 struct findings {
     bool has_method, may_have_predicate;
@@ -55,7 +56,7 @@ static struct expr *pin_call(struct expr *e, void *arena, struct err *err)
     struct datum zero = datum_bytes("", 1);
     struct expr *parts[] = {e->args[1], expr_const(arena, TYPE_TEXT, -1, &zero)};
     e = expr_clone(arena, e);
-    e->args[1] = expr_call(arena, FUNC_TEXTCAT, TYPE_JSONPATH, parts, 2);
+    e->args[1] = expr_call(arena, FN_TEXTCAT, TYPE_JSONPATH, parts, 2);
     return e;
 }
 

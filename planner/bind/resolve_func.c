@@ -21,6 +21,7 @@
 #include "planner/catalog/routine.h"
 #include "planner/catalog/search_path.h"
 #include "types/func/builtin_version.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
@@ -74,8 +75,7 @@ static uint32_t schema_of(const struct func_info *f)
 /* A stand-in for pg_extension_config_dump, which earlier releases lacked, keeps being called. */
 static bool hides_built_in(const struct binder *b, uint32_t schema, uint32_t func)
 {
-    enum { FUNC_EXTENSION_CONFIG_DUMP = 3086 };
-    return func == FUNC_EXTENSION_CONFIG_DUMP ||
+    return func == FN_PG_EXTENSION_CONFIG_DUMP ||
            search_path_precedes(b->view, schema, catalog_builtin_schema(b->view, func));
 }
 
@@ -666,8 +666,7 @@ static int resolve_call(struct binder *b, const struct ast_list *name, struct ca
     if (rc || !*func)
         return rc;
     bind_access_call(b, (*func)->oid);
-    enum { FUNC_TXID_CURRENT_SNAPSHOT = 2944, FUNC_PG_CURRENT_SNAPSHOT = 5061 };
-    if ((*func)->oid == FUNC_TXID_CURRENT_SNAPSHOT || (*func)->oid == FUNC_PG_CURRENT_SNAPSHOT)
+    if ((*func)->oid == FN_TXID_CURRENT_SNAPSHOT || (*func)->oid == FN_PG_CURRENT_SNAPSHOT)
         b->shows_snapshot = b->calls_stable = true; /* The snapshot must hold for all tables. */
     b->calls_stable |= reads_at_snapshot(*func);
     if (!bind_stored_func(*func))

@@ -11,9 +11,9 @@
 #include "planner/bind/rule_context.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/routine.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
 
-enum { FUNC_BOOLEQ = 60 };
 enum taker { TAKER_ANY, TAKER_RULE, TAKER_RULE_OR_TRIGGER };
 
 /* ---- which views are updatable ---- */
@@ -233,7 +233,7 @@ static void shield_subqueries(struct binder *b, struct query *q)
         if (e->type != TYPE_BOOL || !(expr_traits(e) & EXPR_HAS_SUBQUERY))
             continue;
         struct expr *args[2] = {e, expr_const_bool(b->arena, true)};
-        q->targets[i].expr = expr_call(b->arena, FUNC_BOOLEQ, TYPE_BOOL, args, 2);
+        q->targets[i].expr = expr_call(b->arena, FN_BOOLEQ, TYPE_BOOL, args, 2);
     }
 }
 

@@ -10,6 +10,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/routine_def.h"
 #include "planner/catalog/text_search.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/extension.h"
@@ -215,8 +216,7 @@ static bool is_syntax(const struct tree_place *place)
 /* PostgreSQL prints SUBSTRING(text FROM pattern) as an ordinary call. */
 static bool has_keywords(const struct ast_func_call *call, const struct func_info *func)
 {
-    enum { FUNC_SUBSTRING_PATTERN = 2073 };
-    return call->form == AST_FORM_SQL && !(func && func->oid == FUNC_SUBSTRING_PATTERN);
+    return call->form == AST_FORM_SQL && !(func && func->oid == FN_SUBSTRING_TEXT_TEXT);
 }
 
 static enum detail detail_in_call(const struct canonical *c, const struct ast_func_call *call,

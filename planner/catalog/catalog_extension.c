@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "planner/catalog/collation.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
 
 /* An extension that scripts have created can have the name of one that is now compiled in. */
@@ -56,9 +57,9 @@ uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid)
 bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const char *schema)
 {
     /* This function is built in, and is also found in the schema of its extension. */
-    enum { OID_STAT_STATEMENTS_RESET = 12956, OID_STAT_STATEMENTS_RESET_MINMAX = 12957 };
-    if ((oid == OID_STAT_STATEMENTS_RESET || oid == OID_STAT_STATEMENTS_RESET_MINMAX) && schema &&
-        strcmp(schema, "pg_catalog") != 0)
+    if ((oid == FN_PG_STAT_STATEMENTS_RESET_OID_OID_INT8 ||
+         oid == FN_PG_STAT_STATEMENTS_RESET_OID_OID_INT8_BOOL) &&
+        schema && strcmp(schema, "pg_catalog") != 0)
         oid = EXTENSION_PG_STAT_STATEMENTS;
     if (!extension_has(oid))
         return !schema || strcmp(schema, "pg_catalog") == 0;

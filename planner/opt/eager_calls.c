@@ -16,26 +16,10 @@
 #include "planner/opt/node/order_key.h"
 #include "planner/opt/node/speculation.h"
 #include "types/expr/imply.h"
+#include "types/func/func_oid.h"
 #include "types/type/user_type.h"
 
 enum { CALLS_MAX = 64, KEYS_MAX = 16 };
-/* The OIDs in func.def and oper.def. */
-enum {
-    FUNC_INT4_TO_INT8 = 481,
-    FUNC_INT2_TO_INT8 = 754,
-    FUNC_NUMERIC_TO_INT8 = 1779,
-    FUNC_INT8_TO_NUMERIC = 1781,
-    FUNC_SUM_INT8 = 2107,
-    FUNC_SUM_INT4 = 2108,
-    FUNC_SUM_INT2 = 2109,
-    FUNC_SUM_NUMERIC = 2114,
-    FUNC_MAX_INT8 = 2115,
-    FUNC_COUNT_ANY = 2147,
-    FUNC_COUNT_STAR = 2803,
-    OPER_INT8_MULTIPLY = 686,
-    OPER_NUMERIC_MULTIPLY = 1760,
-    OPER_NUMERIC_DIVIDE = 1761
-};
 
 /* If an aggregation is expected to read at most this many rows, it is taken to have no group of
  * 2^31 rows. */
@@ -106,9 +90,9 @@ static bool is_narrow(const struct expr *e)
 static struct expr *make_sum(struct arena *arena, struct expr *arg, struct expr *filter)
 {
     if (is_narrow(arg))
-        return make_call(arena, arg->type == TYPE_INT2 ? FUNC_SUM_INT2 : FUNC_SUM_INT4, TYPE_INT8,
-                         arg, filter);
-    return make_call(arena, arg->type == TYPE_INT8 ? FUNC_SUM_INT8 : FUNC_SUM_NUMERIC, TYPE_NUMERIC,
+        return make_call(arena, arg->type == TYPE_INT2 ? FN_SUM_INT2 : FN_SUM_INT4, TYPE_INT8, arg,
+                         filter);
+    return make_call(arena, arg->type == TYPE_INT8 ? FN_SUM_INT8 : FN_SUM_NUMERIC, TYPE_NUMERIC,
                      arg, filter);
 }
 
@@ -123,12 +107,10 @@ static struct expr *make_cast(struct arena *arena, uint32_t func, uint32_t type,
 static struct expr *convert(struct arena *arena, struct expr *e, uint32_t type)
 {
     if (is_narrow(e))
-        e = make_cast(arena, e->type == TYPE_INT2 ? FUNC_INT2_TO_INT8 : FUNC_INT4_TO_INT8,
-                      TYPE_INT8, e);
+        e = make_cast(arena, e->type == TYPE_INT2 ? FN_INT8_INT2 : FN_INT8_INT4, TYPE_INT8, e);
     if (e->type == type)
         return e;
-    return make_cast(arena, type == TYPE_INT8 ? FUNC_NUMERIC_TO_INT8 : FUNC_INT8_TO_NUMERIC, type,
-                     e);
+    return make_cast(arena, type == TYPE_INT8 ? FN_INT8_NUMERIC : FN_NUMERIC_INT8, type, e);
 }
 
 static struct expr *make_bigint(struct arena *arena, int64_t value)
@@ -169,7 +151,7 @@ static struct factor multiply(struct arena *arena, struct factor a, struct facto
         return a.expr ? a : b;
     bool fits = a.is_small && b.is_small;
     uint32_t type = fits ? TYPE_INT8 : TYPE_NUMERIC;
-    const struct oper_info *oper = oper_info(fits ? OPER_INT8_MULTIPLY : OPER_NUMERIC_MULTIPLY);
+    const struct oper_info *oper = oper_info(fits ? OPR_INT8MUL : OPR_NUMERIC_MUL);
     return (struct factor){
         expr_oper(arena, oper, convert(arena, a.expr, type), convert(arena, b.expr, type))};
 }
@@ -265,7 +247,7 @@ static bool add_call(struct eager_query *q, const struct expr *written)
         return false;
     if (is_divided_average(call)) {
         add_measure(q, make_sum(arena, call->args[0], call->agg->filter));
-        call = make_call(arena, FUNC_COUNT_ANY, TYPE_INT8, call->args[0], call->agg->filter);
+        call = make_call(arena, FN_COUNT_ANY, TYPE_INT8, call->args[0], call->agg->filter);
     }
     add_measure(q, call);
     return !q->is_refused;
@@ -463,7 +445,7 @@ static struct expr *combine(struct step *s, const struct eager_measure *m, struc
 {
     bool has_disjoint_parts = s->q->anchor && !s->set;
     if (is_distinct(m) && !has_disjoint_parts)
-        return add_partial(s, make_call(s->arena, FUNC_MAX_INT8, TYPE_INT8, value, filter));
+        return add_partial(s, make_call(s->arena, FN_MAX_INT8, TYPE_INT8, value, filter));
     if (m->kind == PLAIN_EXTREME)
         return add_partial(s, make_call(s->arena, m->call->func, m->call->type, value, filter));
     return add_partial(s, make_sum(s->arena, value, filter));
@@ -508,7 +490,7 @@ static struct expr *make_column_null(struct expr *e, void *arena, struct err *er
 
 static struct expr *count_rows(struct step *s)
 {
-    return start_call(s, make_call(s->arena, FUNC_COUNT_STAR, TYPE_INT8, NULL, NULL));
+    return start_call(s, make_call(s->arena, FN_COUNT, TYPE_INT8, NULL, NULL));
 }
 
 /* Returns the partial result of `call` as it is read above the next join. If a LEFT JOIN finds no
@@ -646,7 +628,7 @@ static struct expr *make_result(struct step *s, const struct expr *call, uint32_
     enum plain_aggregate kind = classify_aggregate(call);
     struct expr *result = compute_measure(s, (*measure)++);
     if (is_divided_average(call))
-        return expr_oper(arena, oper_info(OPER_NUMERIC_DIVIDE), convert(arena, result, call->type),
+        return expr_oper(arena, oper_info(OPR_NUMERIC_DIV), convert(arena, result, call->type),
                          convert(arena, compute_measure(s, (*measure)++), call->type));
     if (kind != PLAIN_EXTREME)
         result = convert(arena, result, call->type);

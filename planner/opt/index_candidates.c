@@ -13,6 +13,7 @@
 #include "planner/opt/index_advisor.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/opt/node/estimate.h"
+#include "types/func/func_oid.h"
 
 enum {
     ROWS_LEAST = 1000,
@@ -90,8 +91,8 @@ static bool put_constant(const struct planner *p, const struct expr *e, struct b
 /* Under a locale, lower and upper have become calls of one function with further arguments. */
 static bool is_case_mapping(const struct expr *e)
 {
-    return e->op == EXPR_FUNC && e->func == FUNC_COLLATED_CASE && e->args[2]->op == EXPR_CONST &&
-           e->args[2]->value.u.i32 <= COLLATOR_UPPER;
+    return e->op == EXPR_FUNC && e->func == FN_CAIRN_COLLATED_CASE &&
+           e->args[2]->op == EXPR_CONST && e->args[2]->value.u.i32 <= COLLATOR_UPPER;
 }
 
 /* Appends an expression of built-in, immutable functions. Returns false for any other one. */

@@ -8,6 +8,7 @@
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/order_key.h"
 #include "planner/opt/node/param_probe.h"
+#include "types/func/func_oid.h"
 
 struct expr *limit_constant(struct planner *p, int64_t value)
 {
@@ -117,7 +118,7 @@ static void note_shift(struct window_sight *s, const struct expr *call)
         return;
     }
     int64_t rows = offset ? offset->value.u.i32 : 1;
-    rows = call->func < FUNC_LEAD ? -rows : rows;
+    rows = call->func < FN_LEAD_ANYELEMENT ? -rows : rows;
     if (rows > s->rows_ahead)
         s->rows_ahead = rows;
     s->looks_ahead |= rows > 0 && s->q->windows[s->window].n_partition;
@@ -131,10 +132,10 @@ static bool find_look_ahead(const struct expr *e, void *arg, bool *stop)
         return true;
     if (func_info(e->func)->kind == 'a')
         s->looks_ahead |= s->q->windows[s->window].end_kind > CURRENT_ROW;
-    else if (e->func >= FUNC_LAG && e->func <= FUNC_LEAD_WITH_DEFAULT)
+    else if (e->func >= FN_LAG_ANYELEMENT && e->func <= FN_LEAD_ANYCOMPATIBLE_INT4_ANYCOMPATIBLE)
         note_shift(s, e);
     else
-        s->looks_ahead |= e->func < FUNC_ROW_NUMBER || e->func > FUNC_DENSE_RANK;
+        s->looks_ahead |= e->func < FN_ROW_NUMBER || e->func > FN_DENSE_RANK;
     return true;
 }
 

@@ -5,8 +5,6 @@
 #include "planner/opt/node/opt.h"
 
 enum { PREFIX_MAX = 3 };
-enum { FUNC_ROW_NUMBER = 3100, FUNC_RANK = 3101, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
-enum { FUNC_LEAD = 3109, FUNC_LEAD_WITH_DEFAULT = 3111 };
 
 /* The minimum cost in microseconds of processing one row in the operators above FROM. */
 #define ROW_ABOVE 0.01

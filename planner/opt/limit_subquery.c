@@ -5,6 +5,7 @@
 #include "planner/opt/limit_int.h"
 #include "planner/opt/limit_pushdown.h"
 #include "planner/opt/node/order_key.h"
+#include "types/func/func_oid.h"
 
 static bool has_own_order(const struct query *q)
 {
@@ -140,7 +141,7 @@ static struct expr *read_last_number(struct planner *p, const struct rel *rel,
     struct expr *e = expr_new(p->arena, EXPR_GREATEST, TYPE_INT8, -1, 2);
     struct err ignored;
     e->args[0] = limit_constant(p, 1);
-    if (call->op != EXPR_WINDOW || (call->func != FUNC_ROW_NUMBER && call->func != FUNC_RANK) ||
+    if (call->op != EXPR_WINDOW || (call->func != FN_ROW_NUMBER && call->func != FN_RANK) ||
         !(e->args[1] = fit_value(p, term->args[1], TYPE_INT8)) ||
         expr_fold(p->arena, e, p->opt->env, false, &e, &ignored))
         return NULL;
@@ -173,7 +174,7 @@ static bool ranks_sorted_rows(const struct pnode *window)
         if (!expr_equal(sort->sort[i].expr, window->sort[i].expr))
             return false;
     for (uint32_t i = 0; i < window->n_calls; i++)
-        if (window->calls[i]->func < FUNC_ROW_NUMBER || window->calls[i]->func > FUNC_DENSE_RANK)
+        if (window->calls[i]->func < FN_ROW_NUMBER || window->calls[i]->func > FN_DENSE_RANK)
             return false;
     return true;
 }

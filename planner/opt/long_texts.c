@@ -4,9 +4,8 @@
 #include "base/config/optimization.h"
 #include "planner/bind/collate.h"
 #include "types/func/builtin_version.h"
+#include "types/func/func_oid.h"
 #include "types/type/collator_order.h"
-
-enum { FUNC_COLLATED_LEAST = 12788, FUNC_COLLATED_GREATEST = 12789 };
 
 /* Returns whether ICU can compare texts under the rules of `key` without building their keys. */
 static bool may_compare_directly(const struct expr *key)
@@ -38,17 +37,17 @@ static bool all_nodes_have(const struct planner *p, uint32_t func)
 struct expr **long_texts_replace_extremes(struct planner *p, struct expr **calls, uint32_t n_calls,
                                           const struct pnode *rows)
 {
-    if (!p->b->has_locale || !all_nodes_have(p, FUNC_COLLATED_LEAST))
+    if (!p->b->has_locale || !all_nodes_have(p, FN_CAIRN_COLLATED_LEAST))
         return calls;
     struct expr **out = arena_memdup(p->arena, calls, n_calls * sizeof(struct expr *));
     for (uint32_t i = 0; i < n_calls; i++) {
         const struct expr *call = calls[i];
-        if ((call->func != FUNC_COLLATED_MIN && call->func != FUNC_COLLATED_MAX) ||
+        if ((call->func != FN_CAIRN_COLLATED_MIN && call->func != FN_CAIRN_COLLATED_MAX) ||
             call->agg->distinct || call->agg->n_order || !is_long_key(p, call->args[0], rows))
             continue;
         out[i] = expr_clone(p->arena, call);
-        out[i]->func =
-            call->func == FUNC_COLLATED_MIN ? FUNC_COLLATED_LEAST : FUNC_COLLATED_GREATEST;
+        out[i]->func = call->func == FN_CAIRN_COLLATED_MIN ? FN_CAIRN_COLLATED_LEAST
+                                                           : FN_CAIRN_COLLATED_GREATEST;
         out[i]->args = call->args[0]->args;
         out[i]->n_args = 2;
     }
@@ -57,12 +56,13 @@ struct expr **long_texts_replace_extremes(struct planner *p, struct expr **calls
 
 struct expr *long_texts_restore_extreme(struct planner *p, struct expr *call)
 {
-    if (call->func != FUNC_COLLATED_LEAST && call->func != FUNC_COLLATED_GREATEST)
+    if (call->func != FN_CAIRN_COLLATED_LEAST && call->func != FN_CAIRN_COLLATED_GREATEST)
         return call;
-    struct expr *key = expr_call(p->arena, FUNC_COLLATED, TYPE_COLLATED, call->args, 2);
+    struct expr *key = expr_call(p->arena, FN_CAIRN_COLLATED, TYPE_COLLATED, call->args, 2);
     struct expr *keyed = expr_clone(p->arena, call);
     key->index = COLLATION_DATABASE;
-    keyed->func = call->func == FUNC_COLLATED_LEAST ? FUNC_COLLATED_MIN : FUNC_COLLATED_MAX;
+    keyed->func =
+        call->func == FN_CAIRN_COLLATED_LEAST ? FN_CAIRN_COLLATED_MIN : FN_CAIRN_COLLATED_MAX;
     keyed->args[0] = key;
     keyed->n_args = 1;
     return keyed;

@@ -11,6 +11,7 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/node/opt.h"
+#include "types/func/func_oid.h"
 
 static bool is_listed(struct expr *const *list, uint32_t n, const struct expr *e)
 {
@@ -138,13 +139,13 @@ struct spelling_search {
 
 static bool is_text_of_key(const struct expr *e)
 {
-    return e->op == EXPR_FUNC && e->func == FUNC_COLLATED_TEXT;
+    return e->op == EXPR_FUNC && e->func == FN_CAIRN_COLLATED_TEXT;
 }
 
 static bool find_spelling(const struct expr *e, void *arg, bool *stop)
 {
     struct spelling_search *search = arg;
-    if (e->op == EXPR_FUNC && e->func == FUNC_COLLATED && is_text_of_key(e->args[0]) &&
+    if (e->op == EXPR_FUNC && e->func == FN_CAIRN_COLLATED && is_text_of_key(e->args[0]) &&
         e->args[0]->collation == e->index)
         return false;
     search->is_found |=

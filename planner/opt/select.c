@@ -15,6 +15,7 @@
 #include "planner/opt/sum_offsets.h"
 #include "planner/opt/window_order.h"
 #include "planner/rewrite/recheck.h"
+#include "types/func/func_oid.h"
 
 /* ---- collecting sub-expressions ---- */
 
@@ -376,23 +377,21 @@ static int guard_infinity(struct planner *p, const struct window_spec *w, struct
 /* Times of day are apart by hours: months and days of the offset do not count. */
 static int drop_days(struct planner *p, struct expr *by, struct expr **out, struct err *err)
 {
-    enum { FUNC_INTERVAL_TRUNC = 1218, FUNC_INTERVAL_FINITE = 1390 };
     struct datum day = datum_bytes("day", 3);
     struct expr *args[2] = {expr_const(p->arena, TYPE_TEXT, -1, &day), by};
-    struct expr *days = expr_call(p->arena, FUNC_INTERVAL_TRUNC, TYPE_INTERVAL, args, 2);
+    struct expr *days = expr_call(p->arena, FN_DATE_TRUNC_TEXT_INTERVAL, TYPE_INTERVAL, args, 2);
     struct expr *choice = *out = expr_new(p->arena, EXPR_CASE, TYPE_INTERVAL, -1, 3);
-    choice->args[0] = expr_call(p->arena, FUNC_INTERVAL_FINITE, TYPE_BOOL, &by, 1);
+    choice->args[0] = expr_call(p->arena, FN_ISFINITE_INTERVAL, TYPE_BOOL, &by, 1);
     choice->args[2] = by;
     return call_oper(p, "-", by, days, &choice->args[1], err);
 }
 
 static struct expr *extract_field(struct planner *p, const char *field, struct expr *from)
 {
-    enum { FUNC_EXTRACT_TIMETZ = 6201, FUNC_EXTRACT_INTERVAL = 6204 };
     struct datum name = datum_bytes(field, (uint32_t)strlen(field));
     struct expr *args[2] = {expr_const(p->arena, TYPE_TEXT, -1, &name), from};
     return expr_call(p->arena,
-                     from->type == TYPE_TIMETZ ? FUNC_EXTRACT_TIMETZ : FUNC_EXTRACT_INTERVAL,
+                     from->type == TYPE_TIMETZ ? FN_EXTRACT_TEXT_TIMETZ : FN_EXTRACT_TEXT_INTERVAL,
                      TYPE_NUMERIC, args, 2);
 }
 
@@ -810,7 +809,7 @@ static struct pnode *add_sorted_texts(struct planner *p, const struct query *q, 
     for (uint32_t i = 0; p->b->collates && i < q->n_sort + q->n_distinct_on; i++) {
         struct expr *key =
             q->targets[i < q->n_sort ? q->sort[i].target : q->distinct_on[i - q->n_sort]].expr;
-        if (key->op == EXPR_FUNC && key->func == FUNC_COLLATED && node_find(node, key) < 0 &&
+        if (key->op == EXPR_FUNC && key->func == FN_CAIRN_COLLATED && node_find(node, key) < 0 &&
             !(expr_traits(key) & EXPR_HAS_SRF) &&
             (expr_traits(key) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)))
             node = node_with(p, node, key->args, 1);

@@ -7,13 +7,11 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/node/opt.h"
+#include "types/func/func_oid.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/numeric/numeric.h"
 
 enum {
-    FUNC_TIMESTAMP_PART = 2021,
-    FUNC_EXTRACT_DATE = 6199,
-    FUNC_EXTRACT_TIMESTAMP = 6202,
     YEAR_MAX = 9999,
 };
 
@@ -25,8 +23,9 @@ static bool is_constant(const struct expr *e)
 /* Returns the column of which `e` is the year, or NULL. */
 static struct expr *find_column(const struct expr *e)
 {
-    if (e->op != EXPR_FUNC || (e->func != FUNC_TIMESTAMP_PART && e->func != FUNC_EXTRACT_DATE &&
-                               e->func != FUNC_EXTRACT_TIMESTAMP))
+    if (e->op != EXPR_FUNC ||
+        (e->func != FN_DATE_PART_TEXT_TIMESTAMP && e->func != FN_EXTRACT_TEXT_DATE &&
+         e->func != FN_EXTRACT_TEXT_TIMESTAMP))
         return NULL;
     const struct bytes_view *unit = &e->args[0]->value.u.bytes;
     bool is_year = is_constant(e->args[0]) && unit->len == 4 &&

@@ -2,8 +2,7 @@
 #include "planner/rewrite/param_conditions.h"
 
 #include "planner/opt/node/param_probe.h"
-
-enum { FUNC_UNNEST = 2331 };
+#include "types/func/func_oid.h"
 
 static void probe_size(struct planner *p, struct expr *e)
 {
@@ -66,7 +65,7 @@ static int probe_join(struct planner *p, struct join_node *j, struct err *err)
 {
     if (!j)
         return 0;
-    if (j->is_leaf && p->b->rels[j->rel]->func == FUNC_UNNEST)
+    if (j->is_leaf && p->b->rels[j->rel]->func == FN_UNNEST_ANYARRAY)
         probe_size(p, p->b->rels[j->rel]->args[0]);
     /* Whether a FULL JOIN is accepted depends on the form of its condition. */
     if ((j->type != PLAN_JOIN_FULL && probe_condition(p, &j->on, err)) ||
@@ -116,7 +115,7 @@ int probe_query(struct planner *p, struct query *q, struct err *err)
     probe_size(p, q->limit);
     probe_size(p, q->offset);
     for (uint32_t i = 0; q->has_srf && i < q->n_targets; i++)
-        if (q->targets[i].expr->func == FUNC_UNNEST)
+        if (q->targets[i].expr->func == FN_UNNEST_ANYARRAY)
             probe_size(p, q->targets[i].expr->args[0]);
     if (probe_join(p, q->from, err) || probe_condition(p, &q->where, err) ||
         probe_sort_keys(p, q, err))

@@ -6,6 +6,7 @@
 #include "planner/bind/bind_current.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/rewrite/used.h"
+#include "types/func/func_oid.h"
 
 static const uint32_t INPUT_REL = UINT32_MAX - 2;
 
@@ -239,13 +240,12 @@ static struct expr *find_ctid_suffix(struct builder *b, const struct rel *rel)
 /* A ctid is made of the row's key, which an update keeps. The suffix tells the versions apart. */
 static struct expr *add_ctid_suffix(struct expr *e, void *builder, struct err *err)
 {
-    enum { FUNC_BYTEACAT = 2011 };
     struct builder *b = builder;
     const struct rel *rel = e->op == EXPR_COLUMN ? bind_rel(b->p->b, e->rel) : NULL;
     if (!rel || rel->columns[e->index].attnum != REL_KEY)
         return e;
     struct expr *parts[] = {e, find_ctid_suffix(b, rel)};
-    return parts[1] ? expr_call(b->p->arena, FUNC_BYTEACAT, TYPE_BYTEA, parts, 2) : e;
+    return parts[1] ? expr_call(b->p->arena, FN_BYTEACAT, TYPE_BYTEA, parts, 2) : e;
 }
 
 /* ---- the partners of IN, ANY and EXISTS ---- */

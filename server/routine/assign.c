@@ -6,6 +6,7 @@
 #include "base/runtime/stack.h"
 #include "server/routine/extra_checks.h"
 #include "server/routine/routine_int.h"
+#include "types/func/func_oid.h"
 #include "types/func/kern_row.h"
 #include "types/type/array_assign.h"
 #include "types/type/shape_assign.h"
@@ -243,7 +244,6 @@ static int replace_part(const struct update *u, const struct pl_step *rest, uint
 
 static int update_slice(const struct update *u)
 {
-    enum { FUNC_ARRAY_ASSIGN_SLICE = 12963 };
     const struct pl_step *step = u->step;
     struct datum bounds[2];
     int rc = 0;
@@ -261,7 +261,7 @@ static int update_slice(const struct update *u)
         }
         bounds[is_upper] = array_end(&list, &u->f->scratch);
     }
-    return rc ? rc : replace_part(u, step, FUNC_ARRAY_ASSIGN_SLICE, bounds);
+    return rc ? rc : replace_part(u, step, FN_CAIRN_ARRAY_ASSIGN_SLICE, bounds);
 }
 
 /* Appends a subscript of jsonb to `path` as text, and reports whether it was an integer. */
@@ -285,7 +285,6 @@ static int add_json_key(struct frame *f, const struct pl_sql *sql, struct array_
 
 static int update_json(const struct update *u)
 {
-    enum { FUNC_JSONB_ASSIGN = 12964 };
     const struct pl_step *step = u->step;
     struct array_builder path;
     bool starts_as_array = false, is_number = false;
@@ -299,7 +298,7 @@ static int update_json(const struct update *u)
     }
     struct datum place[] = {array_end(&path, &u->f->scratch),
                             {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = starts_as_array}};
-    return rc ? rc : replace_part(u, step, FUNC_JSONB_ASSIGN, place);
+    return rc ? rc : replace_part(u, step, FN_CAIRN_JSONB_ASSIGN, place);
 }
 
 static int update_key(const struct update *u)

@@ -3,6 +3,7 @@
 #include "types/expr/expr.h"
 #include "types/expr/program_int.h"
 #include "types/expr/setting_reader.h"
+#include "types/func/func_oid.h"
 #include "types/func/math/small_numeric.h"
 #include "types/type/array.h"
 
@@ -543,13 +544,12 @@ static int finish_plain(struct compiler *c, struct frame *f, struct err *err)
  * is a numeric division. Returns -1 otherwise. */
 static int32_t find_compared_scale(const struct compiler *c)
 {
-    enum { FUNC_NUMERIC_EQ = 1718, FUNC_NUMERIC_LE = 1723, FUNC_NUMERIC_DIV = 1727 };
     const struct expr *e = c->frames[c->n_frames - 1].e;
-    if (e->func != FUNC_NUMERIC_DIV || c->n_frames < 2 || !OPTIMIZATION(compared_quotient))
+    if (e->func != FN_NUMERIC_DIV || c->n_frames < 2 || !OPTIMIZATION(compared_quotient))
         return -1;
     const struct frame *parent = &c->frames[c->n_frames - 2];
-    if (parent->e->op != EXPR_FUNC || parent->e->func < FUNC_NUMERIC_EQ ||
-        parent->e->func > FUNC_NUMERIC_LE)
+    if (parent->e->op != EXPR_FUNC || parent->e->func < FN_NUMERIC_EQ ||
+        parent->e->func > FN_NUMERIC_LE)
         return -1;
     const struct expr *other = parent->e->args[parent->stage == 1];
     if (other->op != EXPR_CONST || other->value.null)

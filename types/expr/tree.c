@@ -4,6 +4,7 @@
 #include "types/type/array.h"
 
 #include "base/runtime/compute.h"
+#include "types/func/func_oid.h"
 #include "types/type/collator.h"
 #include "types/type/extension.h"
 #include "types/type/user_type.h"
@@ -385,13 +386,11 @@ uint64_t expr_hash(const struct expr *e)
 /* Volatile, but no call can tell whether another ran before it. */
 static bool is_independent(uint32_t func)
 {
-    enum { FUNC_RANDOM = 1598, FUNC_GEN_RANDOM_UUID = 3432, FUNC_UUIDV4 = 6428 };
-    return func == FUNC_RANDOM || func == FUNC_GEN_RANDOM_UUID || func == FUNC_UUIDV4;
+    return func == FN_RANDOM || func == FN_GEN_RANDOM_UUID || func == FN_UUIDV4;
 }
 
 uint32_t expr_func_traits(uint32_t func)
 {
-    enum { FUNC_SET_CONFIG = 2078 };
     const struct func_info *f = func_info(func);
     if (!f)
         return EXPR_FALLIBLE;
@@ -408,7 +407,7 @@ uint32_t expr_func_traits(uint32_t func)
         t |= EXPR_HAS_HOST;
     if (f->volatility == 'v' && (f->flags & FUNC_HOST) && strcmp(f->name, "routine") == 0)
         t |= EXPR_SEES_WRITES; /* func_routine.def */
-    if (func == FUNC_SET_CONFIG)
+    if (func == FN_SET_CONFIG)
         t |= EXPR_SETS_SETTING;
     return t;
 }
@@ -456,9 +455,8 @@ static uint32_t search_traits(const struct expr *e)
 /* The constructors of SQL/JSON print their arguments, and the elements of those that are arrays. */
 static uint32_t json_traits(const struct expr *e)
 {
-    enum { FUNC_JSON_CONSTRUCT = 12781 };
     uint32_t traits = 0;
-    for (uint32_t i = 0; e->func == FUNC_JSON_CONSTRUCT && i < e->n_args; i++) {
+    for (uint32_t i = 0; e->func == FN_CAIRN_JSON_CONSTRUCT && i < e->n_args; i++) {
         uint32_t type = e->args[i]->type, element = array_element_type(type);
         traits |= text_traits(element ? element : type, false);
     }
@@ -468,15 +466,14 @@ static uint32_t json_traits(const struct expr *e)
 /* text || any and any || text are declared stable for the sake of a few types' text. */
 static uint32_t call_traits(const struct expr *e)
 {
-    enum { FUNC_TEXTANYCAT = 2003, FUNC_ANYTEXTCAT = 2004, FUNC_COLLATED = 12700 };
     /* The database's locale orders every value, so its comparisons are leakproof like others. */
-    if (e->func == FUNC_COLLATED && e->index == COLLATION_DATABASE)
+    if (e->func == FN_CAIRN_COLLATED && e->index == COLLATION_DATABASE)
         return 0;
     uint32_t traits = expr_func_traits(e->func) | search_traits(e) | json_traits(e);
-    if (e->func != FUNC_TEXTANYCAT && e->func != FUNC_ANYTEXTCAT)
+    if (e->func != FN_TEXTANYCAT && e->func != FN_ANYTEXTCAT)
         return traits;
     return (traits & ~(uint32_t)EXPR_HAS_STABLE) |
-           text_traits(e->args[e->func == FUNC_TEXTANYCAT]->type, false);
+           text_traits(e->args[e->func == FN_TEXTANYCAT]->type, false);
 }
 
 static uint32_t sub_traits(const struct expr *e)

@@ -1,24 +1,23 @@
 /* pg_input_is_valid and pg_input_error_info, which try a type's input function. */
 #include "base/err_text.h"
+#include "types/func/func_oid.h"
 #include "types/func/input_error.h"
 #include "types/func/kern_row.h"
 #include "types/stored/stored_name.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
 
-enum { FUNC_PG_BASETYPE = 6315, FUNC_TO_REGTYPEMOD = 6317 };
-
 static int find_type(struct kern_row *r, struct user_field *out, struct err *err)
 {
     struct datum declared, typmod, base;
     if (type_in(r->call->env, TYPE_REGTYPE, -1, (const char *)row_data(r, 1), row_len(r, 1),
                 r->arena, &declared, err) ||
-        kern_row_call(r, FUNC_TO_REGTYPEMOD, &r->arg[1], &typmod, err))
+        kern_row_call(r, FN_TO_REGTYPEMOD, &r->arg[1], &typmod, err))
         return err->code;
     uint32_t type = (uint32_t)declared.u.i64,
              element = type_is_user(type) ? array_element_type(type) : 0;
     declared.u.i64 = element ? element : type;
-    if (kern_row_call(r, FUNC_PG_BASETYPE, &declared, &base, err))
+    if (kern_row_call(r, FN_PG_BASETYPE, &declared, &base, err))
         return err->code;
     uint32_t plain = public_type_resolve((uint32_t)base.u.i64);
     out->type = element ? array_type_of(plain) : plain;

@@ -3,11 +3,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "types/func/func_oid.h"
 #include "types/func/kern.h"
 #include "types/func/kern_row.h"
 #include "types/type/module/xml.h"
-
-enum { FUNC_ENCODE = 1946 };
 
 static const char *chars_of(const struct datum *d)
 {
@@ -190,7 +189,7 @@ static int put_bytes(struct kern_row *r, const struct datum *value, struct buf *
         return err->code;
     bool hex = how && strcasecmp(how, "hex") == 0;
     struct datum args[] = {*value, hex ? datum_bytes("hex", 3) : datum_bytes("base64", 6)};
-    if (kern_row_call(r, FUNC_ENCODE, args, &coded, err))
+    if (kern_row_call(r, FN_ENCODE, args, &coded, err))
         return err->code;
     for (uint32_t i = 0; i < coded.u.bytes.len && !compute_byte(i); i++) {
         char c = chars_of(&coded)[i];

@@ -3,12 +3,14 @@
 
 #include <string.h>
 
-enum { FUNC_UNACCENT = 8182, FUNC_SEARCH_STEPS = 12770 };
+#include "types/func/func_oid.h"
+
+enum { FUNC_UNACCENT = 8182 };
 
 int chain_load(struct kern_row *r, uint32_t oid, struct chain *chains, struct err *err)
 {
     struct datum steps, arg = datum_i64(oid);
-    if (kern_row_call(r, FUNC_SEARCH_STEPS, &arg, &steps, err))
+    if (kern_row_call(r, FN_CAIRN_SEARCH_STEPS, &arg, &steps, err))
         return err->code;
     if (steps.null)
         return err_set(err, ERR_UNDEFINED_OBJECT, "text search configuration %u does not exist",

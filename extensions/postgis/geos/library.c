@@ -8,15 +8,16 @@
 #include "base/mem.h"
 #include "base/os/shared_object.h"
 #include "extensions/postgis/geos/operation.h"
+#include "types/func/func_oid.h"
 #include "types/func/isolated_batch.h"
 
-enum { RING_VERTICES_MIN = 4, FUNC_GEOS_VERSION = 7811 };
+enum { RING_VERTICES_MIN = 4 };
 
 static struct {
     struct isolated_version version;
     struct geos_library library;
     GEOSContextHandle_t context; /* It is NULL until the library is loaded. */
-} geos = {{"GEOS", FUNC_GEOS_VERSION}};
+} geos = {{"GEOS", FN_POSTGIS_GEOS_VERSION}};
 
 /* ---- loading ---- */
 

@@ -8,12 +8,12 @@
 #include "base/mem.h"
 #include "extensions/postgis/projection/proj_library.h"
 #include "extensions/postgis/projection/reference_system.h"
+#include "types/func/func_oid.h"
 #include "types/func/isolated_batch.h"
 
 enum {
     KEPT_MAX = 256, /* This covers both directions of all zones of UTM. */
-    TEXT_BYTES = 512,
-    FUNC_PROJ_VERSION = 7889,
+    TEXT_BYTES = 512
 };
 
 struct transformation {
@@ -30,7 +30,7 @@ static struct {
     char full_version[TEXT_BYTES]; /* It includes the version of the EPSG data. */
     char directory[TEXT_BYTES];    /* It contains proj.db, and ends with a slash. */
     struct transformation *kept;   /* The most recently used one comes first. */
-} proj = {{"PROJ", FUNC_PROJ_VERSION}};
+} proj = {{"PROJ", FN_POSTGIS_PROJ_VERSION}};
 
 /* ---- files: a definition can name any path as a grid, a model or a list of systems ---- */
 

@@ -15,6 +15,7 @@
 #include "planner/catalog/system/system_rows_routine.h"
 #include "types/func/aggregate/agg.h"
 #include "types/func/func.h"
+#include "types/func/func_oid.h"
 #include "types/index/index_class.h"
 #include "types/type/module/range.h"
 #include "types/type/type.h"
@@ -395,7 +396,6 @@ void make_pg_collation(struct system_rows *rows)
 
 void make_pg_language(struct system_rows *rows)
 {
-    enum { FUNC_PLPGSQL_CALL_HANDLER = 12967 };
     static const struct {
         uint32_t oid;
         const char *name;
@@ -412,7 +412,7 @@ void make_pg_language(struct system_rows *rows)
         system_row_bool(rows, "lanispl", languages[i].oid == LANGUAGE_PLPGSQL);
         system_row_bool(rows, "lanpltrusted", languages[i].trusted);
         if (languages[i].oid == LANGUAGE_PLPGSQL)
-            system_row_int(rows, "lanplcallfoid", FUNC_PLPGSQL_CALL_HANDLER);
+            system_row_int(rows, "lanplcallfoid", FN_PLPGSQL_CALL_HANDLER);
         system_row_acl(rows, "lanacl", ACL_OF_LANGUAGE, languages[i].oid, 0);
     }
 }

@@ -12,8 +12,7 @@
 #include "planner/catalog/system/system_rows_access.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/system_layout.h"
-
-enum { FUNC_DOMAIN_IN = 2597, FUNC_DOMAIN_RECV = 2598 };
+#include "types/func/func_oid.h"
 
 /* Adds the pg_type row of `t`. `obj` is the type's catalog object, or NULL for a built-in type. */
 static void add_type(struct system_rows *rows, const struct type_info *t,
@@ -55,8 +54,8 @@ static struct type_info describe_domain(const struct cat_column *base)
     struct type_info t = *type_info(base->type_oid);
     t.kind = 'd';
     t.preferred = false;
-    t.in = FUNC_DOMAIN_IN;
-    t.recv = FUNC_DOMAIN_RECV;
+    t.in = FN_DOMAIN_IN;
+    t.recv = FN_DOMAIN_RECV;
     t.elem = t.modin = t.modout = 0;
     t.collation = base->collation;
     return t;

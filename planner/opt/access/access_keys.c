@@ -10,6 +10,7 @@
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/node/box_terms.h"
 #include "planner/plan/plan_index.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/type_module.h"
 
@@ -96,7 +97,7 @@ static bool is_ascii_constant(const struct expr *e)
 static const struct expr *peel_case(struct planner *p, const struct expr *term, int side)
 {
     const struct expr *e = term->args[side];
-    if (side || !p->b->has_locale || e->op != EXPR_FUNC || e->func != FUNC_COLLATED_CASE ||
+    if (side || !p->b->has_locale || e->op != EXPR_FUNC || e->func != FN_CAIRN_COLLATED_CASE ||
         !is_ascii_constant(e->args[1]) || e->args[2]->op != EXPR_CONST ||
         e->args[2]->value.u.i32 != COLLATOR_LOWER || strcmp(oper_info(term->oper)->name, "~~") != 0)
         return e;

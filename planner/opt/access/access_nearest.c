@@ -9,9 +9,10 @@
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/node/box_terms.h"
 #include "planner/plan/plan_index.h"
+#include "types/func/func_oid.h"
 #include "types/index/index_class.h"
 
-enum { PARTITION_ENTRIES = 256, OPER_FLOAT8_MINUS = 592 };
+enum { PARTITION_ENTRIES = 256 };
 
 /* Times in microseconds: to start, and to score an entry, fetch a row or compute a distance. */
 static const double start_us = 30, entry_us = 0.02, entry_dimension_us = 0.00005, fetch_us = 2,
@@ -50,7 +51,7 @@ static bool is_cutoff(const struct expr *term, const struct expr *distance)
         return expr_equal(less, distance);
     /* The second form is true for NaN, which an exact order must not lose. */
     return !box_term_space_of_distance(distance) && is_row_independent(less) &&
-           more->op == EXPR_FUNC && more->oper == OPER_FLOAT8_MINUS &&
+           more->op == EXPR_FUNC && more->oper == OPR_FLOAT8MI &&
            is_row_independent(more->args[0]) && expr_equal(more->args[1], distance);
 }
 

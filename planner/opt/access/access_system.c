@@ -14,6 +14,7 @@
 #include "planner/catalog/system_table.h"
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/node/estimate.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/collator_tag.h"
 
@@ -22,7 +23,7 @@
  * in a small table costs little more than a scan. */
 enum { SYSTEM_ROWS = 200, KEYED_ROWS = 10000, SCHEMA_ROWS = 40, NAME_ROWS = 20, PART_ROWS = 5 };
 
-enum { FUNC_NAMEREGEXEQ = 79, FUNC_TEXTLIKE = 850, FUNC_NAMELIKE = 858, PARAMETER_VALUES = 5 };
+enum { PARAMETER_VALUES = 5 };
 
 /* What a condition says about one column of the table. */
 struct condition {
@@ -46,9 +47,8 @@ static bool suits_column(const struct expr *column, uint32_t type)
 /* Returns the column of the scanned table that `e` reads unchanged, or NULL. */
 static const struct expr *find_column(const struct pnode *n, const struct expr *e)
 {
-    enum { FUNC_NAME_TEXT = 406, FUNC_NAME_VARCHAR = 1401 };
     e = expr_bare(e);
-    if (e->op == EXPR_FUNC && (e->func == FUNC_NAME_TEXT || e->func == FUNC_NAME_VARCHAR))
+    if (e->op == EXPR_FUNC && (e->func == FN_TEXT_NAME || e->func == FN_VARCHAR_NAME))
         e = expr_bare(e->args[0]);
     return e->op == EXPR_COLUMN && e->rel == n->rel->number ? e : NULL;
 }
@@ -97,7 +97,7 @@ static bool is_equality(const struct expr *term)
 static bool read_values(struct planner *p, const struct pnode *n, const struct expr *term,
                         struct expr **values, struct condition *c)
 {
-    bool is_regex = term->op == EXPR_FUNC && term->func == FUNC_NAMEREGEXEQ;
+    bool is_regex = term->op == EXPR_FUNC && term->func == FN_NAMEREGEXEQ;
     if (!is_regex && !((term->op == EXPR_FUNC || term->op == EXPR_IN) && is_equality(term)))
         return false;
     uint32_t side = term->op == EXPR_FUNC && !is_regex && !find_column(n, term->args[0]);
@@ -172,7 +172,7 @@ static enum system_key read_condition(struct planner *p, const struct pnode *n, 
                                       struct condition *c)
 {
     bool is_like =
-        term->op == EXPR_FUNC && (term->func == FUNC_NAMELIKE || term->func == FUNC_TEXTLIKE);
+        term->op == EXPR_FUNC && (term->func == FN_NAMELIKE || term->func == FN_TEXTLIKE);
     bool is_read = is_like                      ? read_pattern(p, n, term, c)
                    : term->op == EXPR_ANY_ARRAY ? read_array(p, n, term, c)
                                                 : read_alternatives(p, n, term, c);

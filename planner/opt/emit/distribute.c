@@ -7,6 +7,7 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/opt/emit/portable.h"
+#include "types/func/func_oid.h"
 
 enum {
     DEPTH_MAX = 100, /* Deeper operators are left to distribute_scan. */
@@ -128,11 +129,10 @@ static void add_scan(struct planner *p, struct pnode *n, struct ways *out)
 /* Returns whether `e` only converts its argument to a wider type with the same equality. */
 static bool is_widening(const struct expr *e)
 {
-    enum { FUNC_INT2_TO_INT4 = 313, FUNC_INT4_TO_INT8 = 481, FUNC_INT2_TO_INT8 = 754 };
     if (e->op == EXPR_RELABEL)
         return e->type == TYPE_TEXT && e->args[0]->type == TYPE_VARCHAR;
-    return e->op == EXPR_FUNC && (e->func == FUNC_INT2_TO_INT4 || e->func == FUNC_INT4_TO_INT8 ||
-                                  e->func == FUNC_INT2_TO_INT8);
+    return e->op == EXPR_FUNC &&
+           (e->func == FN_INT4_INT2 || e->func == FN_INT8_INT4 || e->func == FN_INT8_INT2);
 }
 
 static struct way project(struct planner *p, const struct pnode *n, const struct way *below)

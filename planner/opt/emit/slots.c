@@ -18,6 +18,7 @@
 #include "planner/opt/subquery_minmax.h"
 #include "planner/plan/plan_subplan.h"
 #include "types/expr/expr.h"
+#include "types/func/func_oid.h"
 
 enum { SLOT_REL = 0xfffffff0 };
 
@@ -329,14 +330,13 @@ static int32_t slot_of(void *ctx, const struct expr *column)
 /* Sets *found if `e` calls a routine, or a function of host.def other than nextval. */
 static bool find_session_call(const struct expr *e, void *found, bool *stop)
 {
-    enum { FUNC_NEXTVAL = 1574 };
     static const uint32_t host_funcs[] = {
 #define HOST(NAME, oid, waits) oid,
 #include "types/expr/host.def"
 #undef HOST
     };
     const struct func_info *f = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
-    if (!f || !(f->flags & (FUNC_HOST | FUNC_WAITS)) || f->oid == FUNC_NEXTVAL)
+    if (!f || !(f->flags & (FUNC_HOST | FUNC_WAITS)) || f->oid == FN_NEXTVAL)
         return true;
     *stop = f->flags & FUNC_WAITS; /* Every call of a routine may wait. */
     for (size_t i = 0; i < sizeof host_funcs / sizeof *host_funcs; i++)

@@ -12,18 +12,12 @@
 #include "base/utf8.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/like_prefix.h"
 #include "types/type/user_type.h"
 
-enum {
-    ROW_PARTS_MAX = 8,
-    QUERIES_MAX = 8,
-    FUNC_BOOLEQ = 60,
-    FUNC_TEXTLIKE = 850,
-    FUNC_TIDEQ = 1292,
-    FUNC_STARTS_WITH = 3696
-};
+enum { ROW_PARTS_MAX = 8, QUERIES_MAX = 8 };
 
 /* Returns whether `e` can be computed before a scan starts, so that it can bound an index. That
  * includes a subquery that does not read the current row. Such a subquery also stays in the scan's
@@ -204,7 +198,7 @@ static bool read_truth(const struct reader *r, const struct expr *e, bool truth,
 
 struct expr *unwrap_comparison(struct planner *p, const struct expr *term)
 {
-    bool compares = term->op == EXPR_FUNC && term->func == FUNC_BOOLEQ &&
+    bool compares = term->op == EXPR_FUNC && term->func == FN_BOOLEQ &&
                     term->args[1]->op == EXPR_CONST && !term->args[1]->value.null;
     if (!(compares || term->op == EXPR_NOT) || !OPTIMIZATION(boolean_bounds))
         return NULL;
@@ -343,9 +337,9 @@ static bool read_or_bound(const struct reader *r, const struct expr *term, struc
 
 enum plan_bound_form find_pattern_form(const struct expr *term)
 {
-    if (term->op != EXPR_FUNC || (term->func != FUNC_TEXTLIKE && term->func != FUNC_STARTS_WITH))
+    if (term->op != EXPR_FUNC || (term->func != FN_TEXTLIKE && term->func != FN_STARTS_WITH))
         return PLAN_BOUND_VALUE;
-    return term->func == FUNC_TEXTLIKE ? PLAN_BOUND_LIKE_PATTERN : PLAN_BOUND_PREFIX;
+    return term->func == FN_TEXTLIKE ? PLAN_BOUND_LIKE_PATTERN : PLAN_BOUND_PREFIX;
 }
 
 static struct expr *text_const(struct planner *p, const struct buf *text)
@@ -367,7 +361,7 @@ uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr
     if (pattern->op != EXPR_CONST || pattern->value.null)
         return 0;
     struct datum range[2];
-    like_prefix_range(&pattern->value.u.bytes, term->func == FUNC_TEXTLIKE, p->arena, range);
+    like_prefix_range(&pattern->value.u.bytes, term->func == FN_TEXTLIKE, p->arena, range);
     buf_put(&text, view_data(&range[0].u.bytes), range[0].u.bytes.len);
     if (text.len)
         ends[n++] = text_const(p, &text);
@@ -433,7 +427,7 @@ struct expr *find_ctid_key(const struct planner *p, const struct expr *e)
 
 int find_ctid_side(const struct planner *p, const struct rel *rel, const struct expr *term)
 {
-    if (term->func != FUNC_TIDEQ || term->sub || !OPTIMIZATION(ctid_lookup))
+    if (term->func != FN_TIDEQ || term->sub || !OPTIMIZATION(ctid_lookup))
         return -1;
     int side_count = term->op == EXPR_FUNC ? 2 : term->op == EXPR_IN || term->op == EXPR_ANY_ARRAY;
     for (int side = 0; side < side_count; side++) {

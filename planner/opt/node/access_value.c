@@ -8,6 +8,7 @@
 #include "planner/opt/node/access_term.h"
 #include "types/func/type_family.h"
 
+#include "types/func/func_oid.h"
 #include "types/type/numeric/numeric.h"
 
 static bool is_int_type(uint32_t t)
@@ -109,11 +110,11 @@ static struct expr *narrow_constant(struct planner *p, struct expr *value,
  * that stores the numeric column `subject`. */
 static bool fits_scale(const struct expr *value, const struct expr *subject)
 {
-    enum { INT4_DIGITS = 10, FUNC_INT4_NUMERIC = 1740, FUNC_INT2_NUMERIC = 1782 };
+    enum { INT4_DIGITS = 10 };
     struct type_storage to = type_storage(TYPE_NUMERIC, subject->typmod);
     int32_t room = to.kind == PHYS_INT64 ? NUMERIC_DEC64_DIGITS : NUMERIC_DEC128_DIGITS;
     if (value->op == EXPR_FUNC)
-        return (value->func == FUNC_INT4_NUMERIC || value->func == FUNC_INT2_NUMERIC) &&
+        return (value->func == FN_NUMERIC_INT4 || value->func == FN_NUMERIC_INT2) &&
                INT4_DIGITS + to.dec_scale <= room;
     if ((value->op != EXPR_COLUMN && value->op != EXPR_OUTER) || value->typmod < 4)
         return false;

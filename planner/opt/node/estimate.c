@@ -17,6 +17,7 @@
 #include "planner/opt/node/box_terms.h"
 #include "planner/opt/node/param_probe.h"
 #include "types/expr/imply.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/collator_order.h"
 
@@ -211,15 +212,14 @@ double exprs_distinct(struct planner *p, struct expr *const *es, uint32_t n, dou
 
 double function_rows(uint32_t func, struct expr *const *args, double otherwise)
 {
-    enum { FUNC_SUBSCRIPTS = 1192, FUNC_UNNEST = 2331 };
-    if ((func == FUNC_UNNEST || func == FUNC_SUBSCRIPTS) &&
+    if ((func == FN_UNNEST_ANYARRAY || func == FN_GENERATE_SUBSCRIPTS_ANYARRAY_INT4) &&
         (expr_traits(args[0]) & (EXPR_HAS_COLUMN | EXPR_HAS_OUTER)))
         return fmax(count_items(args[0]), 1);
     enum { JSON_ROWS = 100 }; /* As in PostgreSQL. */
     const struct func_info *info = func_info(func);
     if (info && strncmp(info->name, "json", strlen("json")) == 0)
         return JSON_ROWS;
-    if (func != FUNC_UNNEST)
+    if (func != FN_UNNEST_ANYARRAY)
         return otherwise;
     /* A large transition table has at least the rows of its first page. */
     if (args[0]->op == EXPR_FUNC && routine_is_caller(args[0]->func) &&

@@ -2,6 +2,7 @@
 #include "planner/opt/node/order_key.h"
 
 #include "planner/bind/collate.h"
+#include "types/func/func_oid.h"
 
 struct expr *order_key_value(const struct expr *key)
 {
@@ -58,7 +59,7 @@ struct expr_order order_key_of_extreme(struct planner *p, const struct expr *cal
     bool is_max = oper_strategy(agg_info(call->func)->sort_oper) == STRATEGY_GT;
     /* The aggregate takes its result out of its argument. The binder hides the collation of that
      * argument if an index key lacks the value. Such an index can still find the row. */
-    if (key->op == EXPR_FUNC && key->func == FUNC_COLLATED && !key->index) {
+    if (key->op == EXPR_FUNC && key->func == FN_CAIRN_COLLATED && !key->index) {
         struct expr *sorted = order_key_make(p, key->args[0]);
         if (order_key_value(sorted) == key->args[0] && sorted != key->args[0] &&
             expr_equal(sorted->args[1], key->args[1]))

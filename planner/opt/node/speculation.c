@@ -5,18 +5,10 @@
 
 #include "planner/bind/collate.h"
 #include "planner/opt/node/cost_inputs.h"
+#include "types/func/func_oid.h"
 #include "types/type/numeric/numeric.h"
 
 enum {
-    FUNC_NUMERIC_ADD = 1724,
-    FUNC_NUMERIC_DIV = 1727,
-    FUNC_AVG_INT8 = 2100,
-    FUNC_AVG_NUMERIC = 2103,
-    FUNC_SUM_INT8 = 2107,
-    FUNC_SUM_INT2 = 2109,
-    FUNC_SUM_NUMERIC = 2114,
-    FUNC_COUNT_ANY = 2147,
-    FUNC_COUNT_STAR = 2803,
     /* A numeric has 131,072 digits and a declared one at most 2,000, so this many operations on
      * declared ones cannot overflow. */
     OPERATIONS_MAX = 32
@@ -33,7 +25,7 @@ bool has_exact_equality(const struct expr *e)
 /* Returns whether `e` is the sort key of an exact value under a deterministic collation. */
 static bool is_exact_sort_key(const struct expr *e)
 {
-    if (e->op != EXPR_FUNC || e->func != FUNC_COLLATED || e->args[1]->op != EXPR_CONST)
+    if (e->op != EXPR_FUNC || e->func != FN_CAIRN_COLLATED || e->args[1]->op != EXPR_CONST)
         return false;
     const struct bytes_view *rules = &e->args[1]->value.u.bytes;
     return has_exact_equality(e->args[0]) && rules->len && view_data(rules)[0] != 'n';
@@ -44,11 +36,11 @@ enum plain_aggregate classify_aggregate(const struct expr *call)
     uint32_t f = call->func;
     if (call->agg->n_order)
         return PLAIN_NONE;
-    if (f == FUNC_COUNT_ANY || f == FUNC_COUNT_STAR)
+    if (f == FN_COUNT_ANY || f == FN_COUNT)
         return PLAIN_COUNT;
-    if ((f >= FUNC_SUM_INT8 && f <= FUNC_SUM_INT2) || f == FUNC_SUM_NUMERIC)
+    if ((f >= FN_SUM_INT8 && f <= FN_SUM_INT2) || f == FN_SUM_NUMERIC)
         return PLAIN_SUM;
-    if (f >= FUNC_AVG_INT8 && f <= FUNC_AVG_NUMERIC)
+    if (f >= FN_AVG_INT8 && f <= FN_AVG_NUMERIC)
         return PLAIN_AVG;
     const struct agg_info *info = agg_info(f);
     if (!info || !info->sort_oper || call->n_args != 1)
@@ -59,7 +51,7 @@ enum plain_aggregate classify_aggregate(const struct expr *call)
 
 static bool is_arithmetic(const struct expr *e)
 {
-    return e->op == EXPR_FUNC && e->func >= FUNC_NUMERIC_ADD && e->func <= FUNC_NUMERIC_DIV;
+    return e->op == EXPR_FUNC && e->func >= FN_NUMERIC_ADD && e->func <= FN_NUMERIC_DIV;
 }
 
 /* Returns the magnitude of a numeric constant, or -1 if `e` is not one. */
@@ -97,7 +89,7 @@ static bool is_safe_call(const struct expr *e)
                ((a == TYPE_DATE && b == TYPE_TIMESTAMP) || (a == TYPE_TIMESTAMP && b == TYPE_DATE));
     }
     expr_walk(e, find_unbounded, &is_unbounded);
-    return !is_unbounded && (e->func != FUNC_NUMERIC_DIV || constant_magnitude(e->args[1]) > 0);
+    return !is_unbounded && (e->func != FN_NUMERIC_DIV || constant_magnitude(e->args[1]) > 0);
 }
 
 struct verdict {

@@ -10,9 +10,8 @@
  */
 #include "base/runtime/compute.h"
 #include "types/func/aggregate/agg_int.h"
+#include "types/func/func_oid.h"
 #include "types/type/collator_order.h"
-
-enum { FUNC_COLLATED_GREATEST = 12789 };
 
 /* The state of one call of a function below. */
 struct comparer {
@@ -28,7 +27,7 @@ static int offer(struct comparer *c, struct agg_state_collated *state,
     if (state->best.has) {
         if (collator_order_compare(&c->order, text, &state->best.value.u.bytes, &order, err))
             return err->code;
-        if (c->call->agg->oid == FUNC_COLLATED_GREATEST ? order <= 0 : order >= 0)
+        if (c->call->agg->oid == FN_CAIRN_COLLATED_GREATEST ? order <= 0 : order >= 0)
             return 0;
     } else {
         if (!c->rules) {

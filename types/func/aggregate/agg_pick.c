@@ -3,6 +3,7 @@
 #include "base/runtime/compute.h"
 #include "types/func/aggregate/agg_combine.h"
 #include "types/func/aggregate/agg_int.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 
 /* ---- min, max -------------------------------------------------------------------------------- */
@@ -29,8 +30,7 @@ void agg_keep_value(const struct agg_call *call, struct agg_state_greatest *st,
 /* any_value shares the state of max, but keeps its first value. */
 static bool keeps_first(const struct agg_call *call)
 {
-    enum { FUNC_ANY_VALUE = 6291 };
-    return call->agg->oid == FUNC_ANY_VALUE;
+    return call->agg->oid == FN_ANY_VALUE;
 }
 
 static bool is_unsigned(const struct agg_call *call)

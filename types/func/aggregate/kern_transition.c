@@ -2,9 +2,10 @@
  * in user-defined aggregates. The built-in aggregates of agg.def do not call them. */
 #include <math.h>
 
+#include "types/func/func_oid.h"
 #include "types/func/kern_row.h"
 
-enum { FUNC_INT8PL = 463, FUNC_NUMERIC_DIV = 1727, FUNC_INT8_NUMERIC = 1781, STATE_MAX = 6 };
+enum { STATE_MAX = 6 };
 
 static int64_t integer_at(const struct kern_row *r, uint32_t arg)
 {
@@ -14,8 +15,7 @@ static int64_t integer_at(const struct kern_row *r, uint32_t arg)
 
 static int give_sum(struct kern_row *r, int64_t a, int64_t b, struct err *err)
 {
-    return kern_row_call(r, FUNC_INT8PL, (struct datum[]){datum_i64(a), datum_i64(b)}, &r->out,
-                         err);
+    return kern_row_call(r, FN_INT8PL, (struct datum[]){datum_i64(a), datum_i64(b)}, &r->out, err);
 }
 
 ROW_KERNEL(int8inc)
@@ -87,10 +87,10 @@ ROW_KERNEL(int8_avg)
         return err->code;
     if (s[0].u.i64 == 0)
         return give_null(r);
-    if (kern_row_call(r, FUNC_INT8_NUMERIC, &s[1], &both[0], err) ||
-        kern_row_call(r, FUNC_INT8_NUMERIC, &s[0], &both[1], err))
+    if (kern_row_call(r, FN_NUMERIC_INT8, &s[1], &both[0], err) ||
+        kern_row_call(r, FN_NUMERIC_INT8, &s[0], &both[1], err))
         return err->code;
-    return kern_row_call(r, FUNC_NUMERIC_DIV, both, &r->out, err);
+    return kern_row_call(r, FN_NUMERIC_DIV, both, &r->out, err);
 }
 
 /* Combines the state in argument 0 with state `b` and sets the result. A state is {N, Sx, Sxx} or

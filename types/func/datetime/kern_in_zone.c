@@ -1,4 +1,5 @@
 /* date_add and date_subtract in a named time zone, and AT LOCAL. */
+#include "types/func/func_oid.h"
 #include "types/func/kern_row.h"
 #include "types/func/zone.h"
 #include "types/type/datetime/datetime.h"
@@ -21,20 +22,18 @@ ROW_KERNEL(timestamptz_pl_interval_at_zone)
 
 ROW_KERNEL(timestamptz_mi_interval_at_zone)
 {
-    enum { FUNC_INTERVAL_NEGATE = 1168 };
     struct datum negated;
-    int rc = kern_row_call(r, FUNC_INTERVAL_NEGATE, &r->arg[1], &negated, err);
+    int rc = kern_row_call(r, FN_INTERVAL_UM, &r->arg[1], &negated, err);
     return rc ? rc : add_in_zone(r, &negated, err);
 }
 
 ROW_KERNEL(at_local)
 {
-    enum { FUNC_TIMETZ_AT_OFFSET = 2038 };
     const struct func_info *info = r->call->info;
     const struct type_env *env = r->call->env;
     if (info->result != TYPE_TIMETZ)
         return kern_row_call(r, cast_find(info->args[0], info->result)->func, r->arg, &r->out, err);
     struct interval offset = {tz_at(env->zone, env->now_us).seconds * INT64_C(1000000), 0, 0};
     struct datum args[] = {interval_datum(&offset, r->arena), r->arg[0]};
-    return kern_row_call(r, FUNC_TIMETZ_AT_OFFSET, args, &r->out, err);
+    return kern_row_call(r, FN_TIMEZONE_INTERVAL_TIMETZ, args, &r->out, err);
 }

@@ -1,6 +1,7 @@
 /* json_populate_record and jsonb_populate_record, which convert a JSON object to a row of a
  * composite type. */
 #include "base/runtime/stack.h"
+#include "types/func/func_oid.h"
 #include "types/func/input_error.h"
 #include "types/func/json/json_rows.h"
 #include "types/func/json/kern_json.h"
@@ -9,13 +10,6 @@
 #include "types/type/scalar/scalar_io.h"
 #include "types/type/type_module.h"
 #include "types/type/user_type.h"
-
-enum {
-    FUNC_JSON_EACH = 3958,
-    FUNC_JSONB_EACH = 3208,
-    FUNC_JSON_ELEMENTS = 3955,
-    FUNC_JSONB_ELEMENTS = 3219
-};
 
 struct source {
     const struct type_env *env;
@@ -81,7 +75,8 @@ static int read_array(const struct source *s, const struct user_field *f, const 
     struct array_builder b;
     struct datum next[2];
     bool more, nested = false;
-    int rc = json_rows_open(&rows, s->binary ? FUNC_JSONB_ELEMENTS : FUNC_JSON_ELEMENTS, json, err);
+    int rc = json_rows_open(&rows, s->binary ? FN_JSONB_ARRAY_ELEMENTS : FN_JSON_ARRAY_ELEMENTS,
+                            json, err);
     array_begin(&b, item.type);
     for (bool first = true;
          !rc && !(rc = json_rows_next(&rows, s->arena, next, &more, err)) && more; first = false) {
@@ -116,7 +111,7 @@ static int find_members(const struct source *s, const struct datum *json,
     struct json_rows rows;
     struct datum member[2];
     bool more;
-    int rc = json_rows_open(&rows, s->binary ? FUNC_JSONB_EACH : FUNC_JSON_EACH, json, err);
+    int rc = json_rows_open(&rows, s->binary ? FN_JSONB_EACH : FN_JSON_EACH, json, err);
     for (uint32_t i = 0; i < n; i++)
         given[i].null = true;
     while (!rc && !(rc = json_rows_next(&rows, s->arena, member, &more, err)) && more) {
@@ -266,8 +261,8 @@ ROW_KERNEL(json_populate_rows)
     struct datum item[2];
     if (r->arg[1].null)
         return give_null(r);
-    int rc =
-        json_rows_open(&items, binary ? FUNC_JSONB_ELEMENTS : FUNC_JSON_ELEMENTS, &r->arg[1], err);
+    int rc = json_rows_open(&items, binary ? FN_JSONB_ARRAY_ELEMENTS : FN_JSON_ARRAY_ELEMENTS,
+                            &r->arg[1], err);
     array_begin(&rows, r->call->arg_types[0]);
     while (!rc && !(rc = json_rows_next(&items, r->arena, item, &more, err)) && more &&
            !(rc = populate(r, item, err))) {

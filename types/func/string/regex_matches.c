@@ -1,6 +1,7 @@
 /* regex_matches.c: matches one after the other. */
 #include "types/func/string/regex_matches.h"
 
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/scalar/text.h"
 
@@ -89,16 +90,9 @@ int regex_matches_piece(struct regex_matches *m, struct datum *piece, bool *more
 
 /* ---- set-returning functions --------------------------------------------------------------- */
 
-enum {
-    FUNC_MATCHES = 2763,
-    FUNC_MATCHES_FLAGS = 2764,
-    FUNC_SPLIT = 2765,
-    FUNC_SPLIT_FLAGS = 2766,
-};
-
 bool regex_rows_is(uint32_t func)
 {
-    return func >= FUNC_MATCHES && func <= FUNC_SPLIT_FLAGS;
+    return func >= FN_REGEXP_MATCHES_TEXT_TEXT && func <= FN_REGEXP_SPLIT_TO_TABLE_TEXT_TEXT_TEXT;
 }
 
 int regex_rows_open(struct regex_rows *rows, uint32_t func, const struct datum *args, uint32_t n,
@@ -106,7 +100,7 @@ int regex_rows_open(struct regex_rows *rows, uint32_t func, const struct datum *
 {
     struct regex_options options = {.flags = REGEX_ARE};
     int rc = n > 2 ? regex_options_read(&args[2].u.bytes, &options, err) : 0;
-    rows->splits = func >= FUNC_SPLIT;
+    rows->splits = func >= FN_REGEXP_SPLIT_TO_TABLE_TEXT_TEXT;
     rows->global = options.global;
     rows->ended = false;
     if (rc == 0 && rows->splits && options.global)
