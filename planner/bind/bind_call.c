@@ -11,6 +11,7 @@
 #include "planner/bind/sort_by.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/func/func_oid.h"
+#include "types/func/func_trait.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/extension.h"
@@ -761,9 +762,10 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
         if (stored)
             return bind_routine_call(b, stored, call, r->args, out, err);
         *out = make_expr(b, EXPR_SRF, r);
-        if (strcmp(func->name, "string_to_table") == 0)
+        if (func->oid == FN_STRING_TO_TABLE_TEXT_TEXT ||
+            func->oid == FN_STRING_TO_TABLE_TEXT_TEXT_TEXT)
             unnest_string(b, *out);
-        return strstr(func->name, "_populate_recordset") ? unnest_populated(b, *out, err) : 0;
+        return func->traits & TRAIT_POPULATES ? unnest_populated(b, *out, err) : 0;
     }
     if (stored) {
         rc = bind_routine_call(b, stored, call, r->args, out, err);
@@ -782,7 +784,7 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
     *out = expr_call(b->arena, func->oid, r->type, r->args, r->n);
     if (call->form == AST_FORM_SQL)
         (*out)->form = EXPR_FORM_SQL_SYNTAX;
-    return strstr(func->name, "_populate_record") ? check_populated(b, out, err) : 0;
+    return func->traits & TRAIT_POPULATES ? check_populated(b, out, err) : 0;
 }
 
 /* information_schema._pg_expandarray(a) gives pairs: x, an element, and n, its place. JDBC asks for

@@ -6,7 +6,9 @@
 #include "base/runtime/compute.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/variable.h"
+#include "planner/catalog/routine.h"
 #include "types/func/func_oid.h"
+#include "types/func/func_trait.h"
 #include "types/func/row_version.h"
 
 /* The number of casts and subqueries through which a value is followed to its source. */
@@ -14,10 +16,9 @@ enum { STEPS_MAX = 32 };
 
 /* ---- where a value comes from ---- */
 
-static bool is_call_of(const struct expr *e, const char *name_start)
+static bool is_call_with(const struct expr *e, uint32_t traits)
 {
-    const struct func_info *f = e->op == EXPR_FUNC || e->op == EXPR_AGG ? func_info(e->func) : NULL;
-    return f && strncmp(f->name, name_start, strlen(name_start)) == 0;
+    return (e->op == EXPR_FUNC || e->op == EXPR_AGG) && func_has_trait(e->func, traits);
 }
 
 /* Returns whether `e` only converts its first argument, or takes the lowest 32 bits of it. */
@@ -109,11 +110,13 @@ static bool visit_value(const struct expr *e, void *arg, bool *stop)
 {
     struct id_search *search = arg;
     const struct binder *b = search->b;
-    bool is_stored_value = e->op == EXPR_SUBQUERY || is_call_of(e, "current_setting");
-    search->is_certain |= is_call_of(e, "txid_current") || is_call_of(e, "pg_current_xact_id");
-    search->is_possible |= search->is_certain || is_call_of(e, "routine") ||
-                           (e->op == EXPR_PARAM && b->opt->variables) ||
-                           (is_stored_value && !b->view_depth);
+    bool is_setting = e->op == EXPR_FUNC && (e->func == FN_CURRENT_SETTING_TEXT ||
+                                             e->func == FN_CURRENT_SETTING_TEXT_BOOL);
+    bool is_stored_value = e->op == EXPR_SUBQUERY || is_setting;
+    search->is_certain |= is_call_with(e, TRAIT_OWN_XID);
+    search->is_possible |=
+        search->is_certain || (e->op == EXPR_FUNC && routine_is_caller(e->func)) ||
+        (e->op == EXPR_PARAM && b->opt->variables) || (is_stored_value && !b->view_depth);
 
     const struct expr *definition = find_definition(b, e);
     if (definition && search->step_count++ < STEPS_MAX)
@@ -382,17 +385,7 @@ static struct expr *rewrite_operator(struct binder *b, struct scope *s, struct e
  * argument. */
 static bool needs_real_id(const struct expr *e)
 {
-    static const char *const names[] = {"age",
-                                        "max",
-                                        "min",
-                                        "txid_status",
-                                        "pg_xact_",
-                                        "txid_visible_in_snapshot",
-                                        "pg_visible_in_snapshot"};
-    for (size_t i = 0; e->n_args && i < sizeof names / sizeof *names; i++)
-        if (is_call_of(e, names[i]))
-            return true;
-    return false;
+    return e->n_args && is_call_with(e, TRAIT_NEEDS_REAL_XID | TRAIT_MIN | TRAIT_MAX);
 }
 
 static void rewrite_comparison(struct binder *b, struct scope *s, struct expr **e)
@@ -412,7 +405,7 @@ static bool compares_age(const struct binder *b, const struct expr *e)
 
 static bool is_extreme_age(const struct binder *b, const struct expr *e)
 {
-    bool is_extreme = is_call_of(e, "max") || is_call_of(e, "min");
+    bool is_extreme = is_call_with(e, TRAIT_MIN | TRAIT_MAX);
     return is_extreme && e->n_args == 1 && is_age(b, e->args[0]);
 }
 

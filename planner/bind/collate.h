@@ -40,7 +40,7 @@ struct collate_state {
     enum collate_derivation derivation;
 };
 
-/* ---- expressions (collate.c) ---- */
+/* ---- expressions (collate.c, collate_state.c, collate_key.c and collate_call.c) ---- */
 /* Derives the collations of all nodes of the newly bound expression `e`, and rewrites the
  * operations that depend on them. */
 int collate_expr(struct binder *b, struct expr *e, struct err *err) MUST_CHECK;

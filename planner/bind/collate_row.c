@@ -3,6 +3,7 @@
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/func/func_oid.h"
+#include "types/func/func_trait.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
@@ -108,7 +109,7 @@ static bool find_older_search(const struct expr *e, void *search, bool *stop)
 {
     struct search *s = search;
     const struct func_info *func = e->op == EXPR_FUNC && e->n_args > 1 ? func_info(e->func) : NULL;
-    if (func && e->args[0]->type == TYPE_COLLATED_ARRAY && strcmp(func->name, "array_sort") != 0)
+    if (func && e->args[0]->type == TYPE_COLLATED_ARRAY && func->collation_use != USE_SORTS_ITEMS)
         s->is_found = *stop = collation_reach_of(s->view, e->args[0]->index) == REACH_QUERIES;
     return true;
 }

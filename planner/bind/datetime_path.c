@@ -5,6 +5,7 @@
 
 #include "types/func/func.h"
 #include "types/func/func_oid.h"
+#include "types/func/func_trait.h"
 
 enum { SILENT_ARGUMENT = 3 };
 
@@ -32,10 +33,9 @@ static bool inspect_path(const struct expr *e, void *findings, bool *stop)
 
 static bool depends_on_version(const struct expr *e)
 {
-    static const char prefix[] = "jsonb_path_";
     const struct func_info *func = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
     struct findings found = {0};
-    if (!func || strncmp(func->name, prefix, strlen(prefix)) != 0)
+    if (!func || !(func->traits & TRAIT_EVALUATES_PATH))
         return false;
     expr_walk(e->args[1], inspect_path, &found);
     const struct expr *silent = e->n_args > SILENT_ARGUMENT ? e->args[SILENT_ARGUMENT] : NULL;

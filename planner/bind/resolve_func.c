@@ -22,6 +22,7 @@
 #include "planner/catalog/search_path.h"
 #include "types/func/builtin_version.h"
 #include "types/func/func_oid.h"
+#include "types/func/func_trait.h"
 #include "types/stored/stored_name.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
@@ -346,16 +347,16 @@ static int coerce_args(struct binder *b, const struct candidate *c, struct call_
         struct expr **arg = &call->items[i];
         uint32_t want = resolve_polymorphic(c->types, call->items, call->n, c->types[i]);
         bool unknown = (*arg)->type == TYPE_UNKNOWN;
-        if (want == TYPE_ANY && unknown && strcmp(c->func->src, "pg_typeof") == 0) {
+        if (want == TYPE_ANY && unknown && c->func->oid == FN_PG_TYPEOF) {
             rc = (*arg)->op == EXPR_CONST ? keep_unknown(b, arg, err) : 0;
             continue;
         }
         /* "any" tells nothing about a parameter. Only the XML constructors assume text. */
         if (want == TYPE_ANY && unknown && (*arg)->op == EXPR_PARAM && b->opt->params_extend &&
-            strncmp(c->func->name, "xml", 3) != 0 && !b->param_types[(*arg)->index])
+            !(c->func->traits & TRAIT_ASSUMES_TEXT) && !b->param_types[(*arg)->index])
             return err_set(err, ERR_INDETERMINATE_DATATYPE,
                            "could not determine data type of parameter $%u", (*arg)->index + 1);
-        if (want == TYPE_RECORD && strcmp(c->func->name, "record_send") == 0)
+        if (want == TYPE_RECORD && c->func->oid == FN_RECORD_SEND)
             bind_keep_unknown_fields(b, *arg);
         if (unknown && (want == TYPE_ANY || want == TYPE_ANYELEMENT || want == TYPE_ANYCOMPATIBLE))
             want = TYPE_TEXT;
@@ -455,20 +456,6 @@ static int check_names(struct binder *b, const struct call_args *call, const str
     return 0;
 }
 
-/* Returns whether a built-in function reads tables at the snapshot of the calling statement. */
-static bool reads_at_snapshot(const struct func_info *func)
-{
-    static const char *const names[] = {"lo_get",       "lo_open",    "query_to_xml",
-                                        "table_to_xml", "ts_rewrite", "ts_stat"};
-    for (size_t i = 0; func->flags & FUNC_WAITS && i < sizeof names / sizeof *names; i++)
-        if (strcmp(func->name, names[i]) == 0)
-            return true;
-    return false;
-}
-
-/* These functions trust their arguments, so SQL cannot name them. */
-enum { FUNC_BINDER_ONLY_FIRST = 12780, FUNC_BINDER_ONLY_LAST = 12799 };
-
 /* Returns how many of that name there are. */
 static uint32_t add_built_in(struct binder *b, struct choice *choice, const char *name,
                              const char *schema, const struct call_args *call, bool with_newer)
@@ -476,9 +463,7 @@ static uint32_t add_built_in(struct binder *b, struct choice *choice, const char
     uint32_t first, found = 0;
     for (uint32_t i = 0, n = func_find(name, strlen(name), &first); i < n; i++) {
         const struct func_info *f = func_by_name(first + i);
-        /* Its 42501 would put a text of the caller's choice into the audit log. */
-        bool is_hidden = strcmp(f->name, "cairn_policy_check") == 0;
-        is_hidden |= f->oid >= FUNC_BINDER_ONLY_FIRST && f->oid <= FUNC_BINDER_ONLY_LAST;
+        bool is_hidden = f->traits & TRAIT_BINDER_ONLY;
         is_hidden |= !with_newer && builtin_is_after_15(f->oid);
         if (is_hidden || !catalog_builtin_is_in(b->view, f->oid, schema))
             continue;
@@ -668,7 +653,7 @@ static int resolve_call(struct binder *b, const struct ast_list *name, struct ca
     bind_access_call(b, (*func)->oid);
     if ((*func)->oid == FN_TXID_CURRENT_SNAPSHOT || (*func)->oid == FN_PG_CURRENT_SNAPSHOT)
         b->shows_snapshot = b->calls_stable = true; /* The snapshot must hold for all tables. */
-    b->calls_stable |= reads_at_snapshot(*func);
+    b->calls_stable |= ((*func)->traits & TRAIT_READS_TABLES) != 0;
     if (!bind_stored_func(*func))
         bind_version_use_func(b, *func);
     if (!bind_stored_func(*func) && extension_has((*func)->oid))

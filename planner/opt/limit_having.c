@@ -1,9 +1,9 @@
 /* limit_having.c: judges whether a HAVING clause lets an ordinary group pass. */
 #include <math.h>
-#include <string.h>
 
 #include "planner/opt/limit_int.h"
 #include "planner/opt/node/estimate.h"
+#include "types/func/func_trait.h"
 
 /* A condition is common if this share of the groups is expected to pass it. */
 #define COMMON_SHARE 0.2
@@ -15,12 +15,6 @@ struct call_test {
     const struct expr *call;
     uint32_t side;
 };
-
-static bool is_call_of(const struct call_test *test, const char *name)
-{
-    const struct func_info *info = func_info(test->call->func);
-    return info && strcmp(info->name, name) == 0;
-}
 
 /* Returns the share of the rows that pass the test if `value` replaces its call, or 0. */
 static double estimate_share(const struct call_test *test, struct expr *value)
@@ -52,24 +46,25 @@ static double estimate_groups_share(const struct call_test *test, double group_r
     struct err ignored;
     if (test->call->agg->filter)
         return 0;
-    if (is_call_of(test, "count"))
+    if (func_has_trait(test->call->func, TRAIT_COUNT))
         return estimate_count_share(test, group_rows);
     struct expr *value = test->call->n_args == 1 ? test->call->args[0] : NULL;
     if (!value || !column_facts_of(p, value, &facts))
         return 0;
-    if (is_call_of(test, "sum") &&
+    if (func_has_trait(test->call->func, TRAIT_SUM) &&
         resolve_oper_name(p->b, "*", value, limit_constant(p, (int64_t)ceil(group_rows)), NULL,
                           &value, &ignored))
         return 0;
-    if (is_call_of(test, "sum") || is_call_of(test, "avg"))
+    if (func_has_trait(test->call->func, TRAIT_SUM | TRAIT_AVG))
         return estimate_share(test, value);
-    if (!is_call_of(test, "min") && !is_call_of(test, "max"))
+    if (!func_has_trait(test->call->func, TRAIT_MIN | TRAIT_MAX))
         return 0;
     enum opclass_strategy strategy = oper_strategy(test->term->oper);
     bool is_lower_bound = (strategy == STRATEGY_GT || strategy == STRATEGY_GE) == (test->side == 0);
     double share = estimate_share(test, value);
-    return is_lower_bound == is_call_of(test, "max") ? 1 - pow(1 - share, group_rows)
-                                                     : pow(share, group_rows);
+    return is_lower_bound == func_has_trait(test->call->func, TRAIT_MAX)
+               ? 1 - pow(1 - share, group_rows)
+               : pow(share, group_rows);
 }
 
 static bool is_common(struct planner *p, struct expr *term, double group_rows)

@@ -5,13 +5,13 @@
  * for all rows it could tell apart (a group's keys, a window's partition, what DISTINCT ON goes
  * by), and nothing counts the rows behind it (LIMIT, EXCEPT).
  */
-#include <string.h>
 
 #include "base/config/optimization.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/node/opt.h"
 #include "types/func/func_oid.h"
+#include "types/func/func_trait.h"
 
 static bool is_listed(struct expr *const *list, uint32_t n, const struct expr *e)
 {
@@ -55,9 +55,7 @@ static bool check_column(const struct expr *e, void *arg, bool *stop)
 
 static bool find_image_comparison(const struct expr *e, void *found, bool *stop)
 {
-    static const char prefix[] = "record_image_";
-    const struct func_info *f = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
-    *stop = *(bool *)found |= f && strncmp(f->name, prefix, sizeof prefix - 1) == 0;
+    *stop = *(bool *)found |= e->op == EXPR_FUNC && func_has_trait(e->func, TRAIT_COMPARES_IMAGES);
     return true;
 }
 

@@ -12,7 +12,7 @@ struct row {
 };
 
 #define FUNC(oid, name, kind, volatility, flags, variadic, result, cost, n_args, n_defaults, args, \
-             src, kernel, version)                                                                 \
+             src, kernel, version, ...)                                                            \
     {oid, BUILTIN_FUNC, version},
 #define OPER(oid, name, left, right, result, func, commutator, negator, rest, join, merge, hash,   \
              version)                                                                              \

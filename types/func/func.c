@@ -5,7 +5,10 @@
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "types/func/func_index.h" /* generated */
+#include "types/func/func_oid.h"
+#include "types/func/func_trait.h"
 #include "types/func/kern.h"
+#include "types/type/collator.h"
 #include "types/type/user_type.h"
 
 /* kernels.h declares only the kernels of func.def. This adds those of the extensions. */
@@ -36,7 +39,7 @@
 #undef FUNC
 
 #define FUNC(oid_, name_, kind_, vol_, flags_, variadic_, result_, cost_, n_args_, n_def_, args_,  \
-             src_, k_, ...)                                                                        \
+             src_, k_, version_, ...)                                                              \
     {.oid = oid_,                                                                                  \
      .name = name_,                                                                                \
      .kind = kind_,                                                                                \
@@ -49,7 +52,8 @@
      .args = args_of_##oid_,                                                                       \
      .cost = cost_,                                                                                \
      .src = src_,                                                                                  \
-     .kernel = k_},
+     .kernel = k_,                                                                                 \
+     __VA_ARGS__},
 static const struct func_info funcs[] = {
 #include "types/builtin/func.def"
 };

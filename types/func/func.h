@@ -47,6 +47,7 @@ enum func_flags {
 
 struct func_info {
     uint32_t oid;
+    uint32_t traits; /* enum func_trait */
     const char *name;
     char kind;       /* prokind: f function, a aggregate, w window, p procedure */
     char volatility; /* i immutable, s stable, v volatile */
@@ -58,6 +59,8 @@ struct func_info {
     uint32_t result;
     const uint32_t *args; /* [n_args] */
     uint16_t cost;
+    uint8_t collation_use, case_mapping; /* See func_trait.h. */
+    uint32_t counterpart;
     const char *src;    /* prosrc */
     func_kernel kernel; /* NULL: catalogued but not callable as a function (0A000) */
     int (*row)(struct kern_row *r, struct err *err); /* what kernel_rows calls for each row */

@@ -13,6 +13,7 @@
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/emit/range_join.h"
 #include "planner/opt/node/foreign_scan.h"
+#include "types/func/func_oid.h"
 #include "types/type/collator_tag.h"
 #include "types/type/icu_library.h"
 
@@ -150,7 +151,8 @@ static void print_func(struct planner *p, const struct expr *e, struct buf *out)
                : e->agg && e->agg->distinct ? "DISTINCT "
                                             : "");
     /* The further arguments of array_agg are internal (bind_fold). */
-    bool is_collector = e->agg && f && strcmp(f->name, "array_agg") == 0;
+    bool is_collector =
+        e->agg && (e->func == FN_ARRAY_AGG_ANYNONARRAY || e->func == FN_ARRAY_AGG_ANYARRAY);
     print_list(p, e->args, is_collector ? 1 : e->n_args, ", ", out);
     buf_put_text(out, ")");
 }

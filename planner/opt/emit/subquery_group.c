@@ -6,10 +6,10 @@
 #include "planner/opt/emit/subquery_group.h"
 
 #include <math.h>
-#include <string.h>
 
 #include "base/config/optimization.h"
 #include "planner/opt/node/speculation.h"
+#include "types/func/func_trait.h"
 #include "types/type/array.h"
 
 enum { DEPTH_MAX = 16, EFFECTS = EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_WAITS };
@@ -34,24 +34,11 @@ static uint32_t traits_of(struct expr *const *exprs, uint32_t n)
     return traits;
 }
 
-/* Returns whether an aggregate call is known to return NULL for no rows. */
-static bool is_null_if_empty(const struct expr *call)
-{
-    static const char *const names[] = {
-        "array_agg", "avg",      "bit_and",         "bit_or",      "bool_and",         "bool_or",
-        "every",     "json_agg", "json_object_agg", "jsonb_agg",   "jsonb_object_agg", "max",
-        "min",       "stddev",   "stddev_pop",      "stddev_samp", "string_agg",       "sum",
-        "var_pop",   "var_samp", "variance"};
-    for (size_t i = 0; call->func < CATALOG_OID_FIRST && i < sizeof names / sizeof *names; i++)
-        if (strcmp(func_info(call->func)->name, names[i]) == 0)
-            return true;
-    return false;
-}
-
 static bool may_copy_aggregate(const struct pnode *n)
 {
     for (uint32_t i = 0; i < n->n_calls; i++)
-        if (classify_aggregate(n->calls[i]) != PLAIN_COUNT && !is_null_if_empty(n->calls[i]))
+        if (classify_aggregate(n->calls[i]) != PLAIN_COUNT &&
+            !func_has_trait(n->calls[i]->func, TRAIT_NULL_IF_EMPTY))
             return false;
     return !n->n_sets && !n->n_sort && n->agg_mode == PLAN_AGG_COMPLETE &&
            n->n_outs == n->n_group + n->n_calls &&

@@ -18,6 +18,7 @@
 #include "planner/opt/node/param_probe.h"
 #include "types/expr/imply.h"
 #include "types/func/func_oid.h"
+#include "types/func/func_trait.h"
 #include "types/type/array.h"
 #include "types/type/collator_order.h"
 
@@ -216,8 +217,7 @@ double function_rows(uint32_t func, struct expr *const *args, double otherwise)
         (expr_traits(args[0]) & (EXPR_HAS_COLUMN | EXPR_HAS_OUTER)))
         return fmax(count_items(args[0]), 1);
     enum { JSON_ROWS = 100 }; /* As in PostgreSQL. */
-    const struct func_info *info = func_info(func);
-    if (info && strncmp(info->name, "json", strlen("json")) == 0)
+    if (func_has_trait(func, TRAIT_EXPANDS_JSON))
         return JSON_ROWS;
     if (func != FN_UNNEST_ANYARRAY)
         return otherwise;

@@ -2,6 +2,7 @@
 # for each item of syntax that can be stored.
 BEGIN { FS = "[(), ]+" }
 $1 == "FUNC" {
+    sub(/, \.[a-z_]+ = .*/, ")") # The traits follow the version.
     match($0, /ARGS\([^)]*\)/)
     print $(NF - 1), "func", $2, $3, substr($0, RSTART, RLENGTH), $(NF - 2) == "NOK"
 }

@@ -1,0 +1,59 @@
+/* collate_int.h: what the files that derive and apply collations share. */
+#ifndef CAIRN_PLANNER_BIND_COLLATE_INT_H
+#define CAIRN_PLANNER_BIND_COLLATE_INT_H
+
+#include "planner/bind/collate.h"
+
+/* ---- collate_state.c ---- */
+/* Returns the default collation of a type, or 0 if the type is not collatable. */
+uint32_t collate_of_type(uint32_t type);
+/* Gives `e` a collation. A type that is not collatable gets none. */
+void collate_set_state(struct expr *e, struct collate_state state);
+/* The collation "C" of the type name wins over a database's locale, also after a cast to text. */
+void collate_imply_own(const struct binder *b, struct expr *e);
+/* Gives `e` the collation `oid` that a column, field or domain was declared with. "C" may stem
+ * from a name, so it is weak unless the caller knows better. */
+void collate_declare(struct binder *b, struct expr *e, uint32_t oid);
+/* Returns the name of a collation for a message. */
+const char *collate_name_of(struct binder *b, uint32_t oid);
+/* Fails with indeterminate_collation (42P22). */
+int collate_report_undecided(struct binder *b, const struct expr *e, struct err *err) MUST_CHECK;
+/* Records that the definition being stored needs this cluster version. */
+void collate_require_version(struct binder *b, uint32_t version, uint32_t collation);
+
+/* ---- collate_key.c ---- */
+/* Returns whether a collation also orders the strings inside rows and other nested values. */
+bool collate_orders_rows(uint32_t collation);
+/* Returns the call func(arg, the collation's rules, ...). The caller sets further arguments. */
+struct expr *collate_make_call(struct binder *b, uint32_t func, uint32_t type, struct expr *arg,
+                               uint32_t collation, uint32_t n_args);
+/* Returns whether the order of a collation, or only its equality, differs from that of bytes. */
+bool collate_matters(const struct binder *b, uint32_t collation, bool equality_only);
+/* Returns true if one of the operands is not a string, and the text keeps ignoring their waived
+ * collation. */
+bool collate_stays_unwrapped(struct binder *b, struct expr *const *operands, uint32_t n,
+                             uint32_t collation);
+/* Returns whether the operands are rows with a nondeterministic collation in a field. */
+bool collate_fields_decide_equality(struct binder *b, struct expr *const *operands, uint32_t n);
+/* Returns whether the operands are rows that their fields' collations order. */
+bool collate_fields_decide_order(struct binder *b, struct expr *const *operands, uint32_t n);
+/* Returns the collation that orders operands whose merged collation is `collation`. */
+uint32_t collate_order_of_operands(struct binder *b, struct expr *const *operands, uint32_t n,
+                                   uint32_t collation);
+/* Converts all arguments of `e` to TYPE_COLLATED. */
+int collate_wrap_args(struct binder *b, struct expr *e, uint32_t collation,
+                      struct err *err) MUST_CHECK;
+/* Converts the arguments of `e`, which are a value and an array to compare it with. */
+int collate_wrap_with_items(struct binder *b, struct expr *e, uint32_t collation,
+                            struct err *err) MUST_CHECK;
+/* Rewrites an expression that returns one of its arguments, such as GREATEST or max, to choose
+ * among TYPE_COLLATED values and convert the result back to a string. */
+int collate_pick(struct binder *b, struct expr *e, uint32_t collation, struct err *err) MUST_CHECK;
+
+/* ---- collate_call.c ---- */
+/* Rewrites the node `e` if its result depends on a collation. `in` is the merged collation of its
+ * arguments. */
+int collate_apply(struct binder *b, struct expr *e, struct collate_state in,
+                  struct err *err) MUST_CHECK;
+
+#endif
