@@ -16,16 +16,6 @@ static struct expr *make_number(struct binder *b, uint32_t type, int64_t value)
     return expr_const(b->arena, type, -1, &d);
 }
 
-/* Returns a reference to the column of `rel` with this attribute number, or NULL if there is none.
- */
-static struct expr *find_column(struct binder *b, struct rel *rel, int32_t attnum)
-{
-    for (uint32_t i = 0; i < rel->n_columns; i++)
-        if (rel->columns[i].attnum == attnum)
-            return rel_column_expr(b, rel, i);
-    return NULL;
-}
-
 /* The list of a statement is a prefix of that of a cursor, even if only one of them has ONLY. */
 static uint32_t list_keys(struct binder *b, struct rel *rel, bool is_cursor,
                           struct expr *out[KEYS_MAX])
@@ -34,20 +24,20 @@ static uint32_t list_keys(struct binder *b, struct rel *rel, bool is_cursor,
     const struct cat_index *key = r->n_indexes && r->indexes[0].primary ? r->indexes : NULL;
     uint32_t n = 0;
     out[n++] = make_number(b, TYPE_INT8, r->schema ? (int64_t)r->schema->home : 0);
-    out[n++] = rel->partitioned ? find_column(b, rel, REL_TABLEOID)
+    out[n++] = rel->partitioned ? rel_attnum_expr(b, rel, REL_TABLEOID)
                                 : make_number(b, TYPE_OID, rel->object->oid);
     /* Reading the encoded key would rule out an index-only scan. */
     if (!key || inherit_has_children(b->view, rel->object))
-        out[n++] = find_column(b, rel, REL_KEY);
+        out[n++] = rel_attnum_expr(b, rel, REL_KEY);
     if (r->hidden_rowid && !rel->partitioned)
-        out[n++] = find_column(b, rel, CATALOG_ROWID);
+        out[n++] = rel_attnum_expr(b, rel, CATALOG_ROWID);
     else if (r->hidden_rowid && is_cursor && !r->partition_key.n)
         out[n++] = expr_const_null(b->arena, TYPE_INT8, -1);
     /* Do not use the primary key of an inheritance parent, because a child table need not have that
      * key and may contain nulls in its columns. */
     bool is_parent = !is_cursor && rel->partitioned && !r->partition_key.n;
     for (uint32_t i = 0; key && !is_parent && i < key->n_keys && n < KEYS_MAX; i++)
-        out[n++] = find_column(b, rel, key->keys[i].attnum);
+        out[n++] = rel_attnum_expr(b, rel, key->keys[i].attnum);
     return n;
 }
 

@@ -143,14 +143,6 @@ static struct scope *find_owner(struct scope *s, const struct rel *table)
     return NULL;
 }
 
-static struct expr *find_column(struct binder *b, struct rel *table, int32_t attnum)
-{
-    for (uint32_t i = 0; i < table->n_columns; i++)
-        if (table->columns[i].attnum == attnum)
-            return rel_column_expr(b, table, i);
-    return NULL;
-}
-
 static struct expr *make_integer(struct binder *b, uint32_t type, int64_t value)
 {
     struct datum narrow = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)value};
@@ -189,7 +181,7 @@ static struct expr *make_own_test(struct binder *b, struct scope *s, struct sour
                          expr_clone(b->arena, source.xmin), make_short_id(b));
 
     struct scope *owner = source.is_indirect ? NULL : find_owner(s, table);
-    struct expr *key = owner ? find_column(b, table, REL_KEY) : NULL;
+    struct expr *key = owner ? rel_attnum_expr(b, table, REL_KEY) : NULL;
     if (!key || table->object->relation->is_foreign || is_same_rel(b->xmin.conflicting, table))
         return NULL;
 
@@ -207,7 +199,7 @@ static struct expr *make_own_test(struct binder *b, struct scope *s, struct sour
     bool may_be_grouped = owner->clause == CLAUSE_SELECT || owner->clause == CLAUSE_HAVING ||
                           owner->clause == CLAUSE_ORDER;
     struct scope *level = may_be_grouped ? owner : s;
-    struct expr *oid = find_column(b, table, REL_TABLEOID);
+    struct expr *oid = rel_attnum_expr(b, table, REL_TABLEOID);
     struct expr *args[] = {oid ? scope_outer(b, level, owner, oid)
                                : make_integer(b, TYPE_OID, table->object->oid),
                            scope_outer(b, level, owner, key)};

@@ -215,6 +215,8 @@ int bind_record_field(struct binder *b, struct expr *e, const char *name, const 
                       struct expr **out, struct err *err) MUST_CHECK;
 
 struct expr *rel_column_expr(struct binder *b, struct rel *rel, uint32_t at);
+/* Returns a reference to the column with this attribute number, or NULL if there is none. */
+struct expr *rel_attnum_expr(struct binder *b, struct rel *rel, int32_t attnum);
 /* For what is stored: a column of s's own FROM by name; NULL: it has none there. */
 struct ast_node *scope_column_name(struct binder *b, struct scope *s, const struct expr *column);
 struct scope_rel *scope_find_rel(struct scope *s, const char *schema, const char *name);

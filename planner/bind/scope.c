@@ -146,15 +146,6 @@ struct expr *scope_outer(struct binder *b, struct scope *from, struct scope *own
     return make_outer(b, above, params[q->n_params++].slot);
 }
 
-struct expr *rel_column_expr(struct binder *b, struct rel *rel, uint32_t at)
-{
-    const struct rel_column *c = &rel->columns[at];
-    struct expr *e = expr_column(b->arena, rel->number, at, c->type, c->typmod);
-    if (e->collation && (b->collates || (c->collation && c->collation != e->collation)))
-        collate_column(b, rel, e);
-    return e;
-}
-
 /* *again: another one is called so, too. */
 static int find_in_rel(struct rel *rel, const char *name, bool *again)
 {
