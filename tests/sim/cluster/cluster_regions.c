@@ -218,8 +218,8 @@ _Noreturn static void run_cluster(const struct cluster_config *config)
         struct region_machine *m = &w.machines[i];
         m->w = &w;
         snprintf(m->host, sizeof m->host, "node%u", i + 1);
-        snprintf(m->sql, sizeof m->sql, "%s:%d", m->host, CLUSTER_SQL_PORT);
-        snprintf(m->rpc, sizeof m->rpc, "%s:7500", m->host);
+        snprintf(m->sql, sizeof m->sql, "node%u:%d", i + 1, CLUSTER_SQL_PORT);
+        snprintf(m->rpc, sizeof m->rpc, "node%u:7500", i + 1);
         buf_printf(&join, "%s%s", i ? "," : "", m->rpc);
     }
     for (uint32_t i = 0; i < REGION_MACHINES; i++)
