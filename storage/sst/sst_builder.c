@@ -71,13 +71,6 @@ struct sst_builder {
     size_t n_paged;
 };
 
-static struct key_part part_of(const struct kv_schema *schema, uint16_t k)
-{
-    const struct kv_key_part *p = &schema->key[k];
-    const struct kv_column *c = &schema->columns[p->column];
-    return (struct key_part){c->kind, p->desc, p->nulls_first, c->dec_scale};
-}
-
 struct sort_columns {
     const struct kv_schema *schema;
 };
@@ -117,7 +110,7 @@ static void set_up_columns(struct sst_builder *b)
     b->keys->n_parts = s->n_key;
     for (uint16_t k = 0; k < s->n_key; k++) {
         b->keys->parts[k].column_id = s->columns[s->key[k].column].id;
-        b->keys->parts[k].part = part_of(s, k);
+        b->keys->parts[k].part = kv_schema_key_part(s, k);
         for (uint16_t i = 0; i < s->n_columns; i++)
             if (b->source[i] == s->key[k].column)
                 b->key_col[k] = i;

@@ -243,13 +243,6 @@ struct group_proposal {
  * call order. */
 enum group_propose_result group_propose_start(struct group *group, struct group_proposal *proposal);
 
-/* The waiting form. *result tells whether it was accepted; when it was, *outcome, and `answer`
- * (appended to; may be NULL) for APPLIED. Cancelled or past its deadline after acceptance: returns
- * the task's error, *outcome is GROUP_UNKNOWN. */
-int group_propose(struct task *task, struct group *group, const void *bytes, size_t size_bytes,
-                  raft_term expected_term, enum group_propose_result *result,
-                  enum group_outcome *outcome, struct buf *answer, struct err *err) MUST_CHECK;
-
 /* ---- leading ---- */
 
 uint32_t group_id(const struct group *group);

@@ -209,6 +209,14 @@ static inline bool group_is_dropping(const struct group *group)
 {
     return group->tablets.drops || group->tablets.pending_drop_count;
 }
+/* Returns whether nothing waits for the group's instance of Raft, so that it can be replaced. */
+static inline bool group_may_restart_raft(const struct group *group)
+{
+    bool is_writing = group->writes.pending_count || group->writes.head;
+    bool is_serving = group->started_term || group->turn.is_marked || group->reads;
+    bool is_state_stable = group_is_settled(group) && !group_is_dropping(group);
+    return !is_writing && !is_serving && is_state_stable && !group->applied.has_refused;
+}
 void group_tablet_use(struct group_tablet *tablet);
 void group_tablet_unuse(struct group_tablet *tablet);
 

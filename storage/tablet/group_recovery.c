@@ -46,10 +46,7 @@ uint32_t store_epoch_to_start(const struct store *store, uint32_t group_id)
 /* A repair of a corrupt tablet may continue, because it cannot end without another replica. */
 static bool is_quiet(const struct group *group)
 {
-    return !group->started_term && !group->turn.is_marked &&
-           group->busy == (group->repair.task != NULL) && !group->writes.pending_count &&
-           !group->writes.head && !group->reads && !group->applied.has_refused &&
-           group_is_settled(group) && !group_is_dropping(group);
+    return group->busy == (group->repair.task != NULL) && group_may_restart_raft(group);
 }
 
 /* Renumbers the replica's checkpoint as the first of the new epoch, with this node as the only

@@ -16,10 +16,8 @@
 
 static bool is_idle(const struct group *group)
 {
-    return group->role != RAFT_LEADER && !group->started_term && !group->stopped &&
-           !group->turn.is_marked && !group->busy && !group->writes.pending_count &&
-           !group->writes.head && !group->reads && !group->applied.has_refused &&
-           group_is_settled(group) && !group_is_dropping(group);
+    return group->role != RAFT_LEADER && !group->stopped && !group->busy &&
+           group_may_restart_raft(group);
 }
 
 /* Returns whether the group has a leader and this replica is still a voter in the Raft

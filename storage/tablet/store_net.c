@@ -88,23 +88,26 @@ static void end_turn(struct core *core, struct core_defer *defer)
     store_flush(sc);
 }
 
+/* Sends the messages and empties the buffer. Raft repeats what is dropped on the way. */
+static void send_messages(struct store_core *sc, struct rpc_call frame, struct buf *messages)
+{
+    frame.method = STORE_METHOD_RAFT;
+    frame.payload = messages->data;
+    frame.payload_len = messages->len;
+    (void)rpc_send(sc->core, sc->store->rpc, &frame);
+    buf_reset(messages);
+}
+
 static void send_frame(struct store_core *sc, uint32_t node)
 {
     struct store_out *out = &sc->out[node];
-    struct rpc_call message = {.to = node,
-                               .method = STORE_METHOD_RAFT,
-                               .cls = RPC_CONSENSUS,
-                               .payload = out->bytes.data,
-                               .payload_len = out->bytes.len};
-    /* What is dropped here raft sends again; nothing else to do about it. */
-    (void)rpc_send(sc->core, sc->store->rpc, &message);
+    send_messages(sc, (struct rpc_call){.to = node, .cls = RPC_CONSENSUS}, &out->bytes);
     out->count = 0;
     out->has_entries = false;
     if (out->bytes.cap > FRAME_BYTES_KEPT) {
         buf_done(&out->bytes);
         buf_init(&out->bytes);
     }
-    buf_reset(&out->bytes);
 }
 
 static void merge_spare(struct store_out *out)
@@ -114,33 +117,6 @@ static void merge_spare(struct store_out *out)
     buf_put(&out->bytes, out->spare.data, out->spare.len);
     buf_reset(&out->spare);
     out->count++;
-}
-
-static void send_spare_frame(struct store_core *sc, uint32_t node)
-{
-    struct buf *spare = &sc->out[node].spare;
-    struct rpc_call message = {.to = node,
-                               .method = STORE_METHOD_RAFT,
-                               .cls = RPC_CONSENSUS,
-                               .msg = "S",
-                               .msg_len = 1,
-                               .payload = spare->data,
-                               .payload_len = spare->len};
-    (void)rpc_send(sc->core, sc->store->rpc, &message);
-    buf_reset(spare);
-}
-
-static void send_urgent_frame(struct store_core *sc, uint32_t node)
-{
-    struct buf *urgent = &sc->out[node].urgent;
-    struct rpc_call message = {.to = node,
-                               .method = STORE_METHOD_RAFT,
-                               .cls = RPC_LIVENESS,
-                               .payload = urgent->data,
-                               .payload_len = urgent->len};
-    if (atomic_load(&sc->store->peers[node].was_alive)) /* Otherwise it gets no entries either. */
-        (void)rpc_send(sc->core, sc->store->rpc, &message);
-    buf_reset(urgent);
 }
 
 static bool is_vote(const struct raft_message *message)
@@ -154,16 +130,20 @@ void store_flush(struct store_core *sc)
     bool all_compete = now >= sc->compete_at && !OPTIMIZATION_IS_FORCED(batched_spare_appends);
     for (uint32_t node = 1; node <= sc->store->n_nodes; node++) {
         struct store_out *out = &sc->out[node];
+        if (out->urgent.len && !atomic_load(&sc->store->peers[node].was_alive))
+            buf_reset(&out->urgent); /* The node gets no entries either. */
         if (out->urgent.len)
-            send_urgent_frame(sc, node);
+            send_messages(sc, (struct rpc_call){.to = node, .cls = RPC_LIVENESS}, &out->urgent);
         if (all_compete && out->spare.len)
             sc->compete_at = now + SPARE_DELAY_NS;
         if (all_compete || out->has_entries)
             merge_spare(out);
         if (out->count)
             send_frame(sc, node);
-        if (out->spare.len)
-            send_spare_frame(sc, node);
+        if (out->spare.len) {
+            struct rpc_call spare = {.to = node, .cls = RPC_CONSENSUS, .msg = "S", .msg_len = 1};
+            send_messages(sc, spare, &out->spare);
+        }
     }
 }
 

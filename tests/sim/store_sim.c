@@ -11,6 +11,7 @@
 #include "storage/tablet/place.h"
 #include "tests/sim/store_invariants.h"
 #include "tests/sim/store_sim_int.h"
+#include "tests/support/group_propose.h"
 
 enum { PORT = 26257 };
 

@@ -10,6 +10,7 @@
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 #include "tests/sim/store_machine.c"
+#include "tests/support/group_propose.h"
 #include "tests/support/rt_test.h"
 
 enum { NODES_MAX = 3, GROUP = 2, DATA_GROUPS = 3 };

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "storage/txn/group/txn_group.h"
+#include "tests/support/group_propose.h"
 #include "tests/unit/storage/kv_cluster.h"
 
 enum { STORAGE = 20001 };

@@ -8,6 +8,7 @@
 
 #include "storage/tablet/group_int.h"
 #include "storage/txn/entry/txn_command.h"
+#include "tests/support/group_propose.h"
 #include "tests/unit/storage/kv_cluster.h"
 
 /* A command as a later version might write it. */
