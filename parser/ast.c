@@ -524,3 +524,20 @@ char *ast_dump(struct arena *arena, const struct ast_node *node, bool positions)
     }
     return dump.text;
 }
+
+bool ast_has_string(const struct ast_list *names, const char *name)
+{
+    for (uint32_t i = 0; i < ast_count(names); i++)
+        if (strcmp(ast_string_at(names, i), name) == 0)
+            return true;
+    return false;
+}
+
+bool ast_ends_in_star(const struct ast_node *value)
+{
+    const struct ast_list *path = ast_is(column_ref, value) ? ast_to(column_ref, value)->fields
+                                  : ast_is(a_indirection, value)
+                                      ? ast_to(a_indirection, value)->indirection
+                                      : NULL;
+    return path && ast_is(star, path->items[ast_count(path) - 1]);
+}

@@ -213,5 +213,9 @@ uint32_t ast_depth(struct ast_node *root, struct arena *scratch);
 /* "(a_expr kind=op name=(\"+\") args=(...))": for tests and debugging. positions adds @start-end.
  */
 char *ast_dump(struct arena *arena, const struct ast_node *node, bool positions);
+/* Returns whether a list of strings contains `name`. */
+bool ast_has_string(const struct ast_list *names, const char *name);
+/* Returns whether an output expression is *, t.* or (x).*. */
+bool ast_ends_in_star(const struct ast_node *value);
 
 #endif

@@ -150,6 +150,16 @@ void print_list(struct printer *p, const struct ast_list *list, const char *sepa
     }
 }
 
+void print_bracketed(struct printer *p, const char *before, const struct ast_list *list)
+{
+    if (!list)
+        return;
+    print_text(p, before);
+    print_text(p, "(");
+    print_list(p, list, ", ");
+    print_text(p, ")");
+}
+
 void print_dotted(struct printer *p, const struct ast_list *name)
 {
     for (uint32_t i = 0; i < ast_count(name); i++) {
@@ -233,15 +243,6 @@ static const struct type_word *find_type_word(const struct ast_type_name *type)
     return NULL;
 }
 
-static void print_typmods(struct printer *p, const struct ast_list *typmods)
-{
-    if (!typmods)
-        return;
-    print_text(p, "(");
-    print_list(p, typmods, ", ");
-    print_text(p, ")");
-}
-
 static bool is_int_const(const struct ast_node *n)
 {
     return ast_is(a_const, n) && ast_to(a_const, n)->kind == AST_CONST_INT;
@@ -293,11 +294,11 @@ static void print_type_base(struct printer *p, const struct ast_type_name *type)
     const struct type_word *word = find_type_word(type);
     if (word) {
         print_text(p, word->word);
-        print_typmods(p, type->typmods);
+        print_bracketed(p, "", type->typmods);
         print_text(p, word->after);
     } else if (!print_interval(p, type)) {
         print_dotted(p, type->names);
-        print_typmods(p, type->typmods);
+        print_bracketed(p, "", type->typmods);
     }
 }
 

@@ -26,6 +26,8 @@ void print_list(struct printer *p, const struct ast_list *list, const char *sepa
 void print_dotted(struct printer *p, const struct ast_list *name);   /* a.b.c */
 void print_strings(struct printer *p, const struct ast_list *names); /* a, b, c */
 void print_columns(struct printer *p, const struct ast_list *names); /* " (a, b)" or nothing */
+/* Prints `before` and "(a, b)", or nothing if the list is NULL. */
+void print_bracketed(struct printer *p, const char *before, const struct ast_list *list);
 void print_operator(struct printer *p, const struct ast_list *name);
 void print_clause(struct printer *p, const char *before, const void *node); /* both or neither */
 void print_targets(struct printer *p, const struct ast_list *targets);

@@ -128,15 +128,6 @@ static void print_range_subselect(struct printer *p, const void *node)
     print_clause(p, before_alias(p), r->alias);
 }
 
-static void print_function_columns(struct printer *p, const struct ast_list *columns)
-{
-    if (!columns)
-        return;
-    print_text(p, "(");
-    print_list(p, columns, ", ");
-    print_text(p, ")");
-}
-
 static void print_range_function(struct printer *p, const void *node)
 {
     const struct ast_range_function *r = node;
@@ -152,7 +143,7 @@ static void print_range_function(struct printer *p, const void *node)
     if (r->alias || r->column_defs)
         print_text(p, r->alias ? before_alias(p) : " AS ");
     print_child(p, r->alias);
-    print_function_columns(p, r->column_defs);
+    print_bracketed(p, "", r->column_defs);
 }
 
 static void print_range_function_item(struct printer *p, const void *node)
@@ -167,7 +158,7 @@ static void print_range_function_item(struct printer *p, const void *node)
     }
     if (r->column_defs)
         print_text(p, " AS ");
-    print_function_columns(p, r->column_defs);
+    print_bracketed(p, "", r->column_defs);
 }
 
 static void print_range_table_sample(struct printer *p, const void *node)

@@ -195,16 +195,6 @@ static void print_explain_stmt(struct printer *p, const void *node)
 
 /* ---- prepared statements and cursors ---- */
 
-static void print_bracketed(struct printer *p, const char *before, const struct ast_list *list)
-{
-    if (!list)
-        return;
-    print_text(p, before);
-    print_text(p, "(");
-    print_list(p, list, ", ");
-    print_text(p, ")");
-}
-
 static void print_prepare_stmt(struct printer *p, const void *node)
 {
     const struct ast_prepare_stmt *s = node;

@@ -367,15 +367,6 @@ static void print_partition_bound(struct printer *p, const void *node)
     }
 }
 
-static void print_typed_elements(struct printer *p, const struct ast_list *elements)
-{
-    if (!elements)
-        return;
-    print_text(p, " (");
-    print_list(p, elements, ", ");
-    print_text(p, ")");
-}
-
 static void print_create_stmt(struct printer *p, const void *node)
 {
     const struct ast_create_stmt *s = node;
@@ -386,21 +377,17 @@ static void print_create_stmt(struct printer *p, const void *node)
     print_child(p, s->relation);
     if (s->of_type) {
         print_clause(p, " OF ", s->of_type);
-        print_typed_elements(p, s->elements);
+        print_bracketed(p, " ", s->elements);
     } else if (s->partition_of) {
         print_clause(p, " PARTITION OF ", s->partition_of);
-        print_typed_elements(p, s->elements);
+        print_bracketed(p, " ", s->elements);
         print_clause(p, " ", s->bound);
     } else {
         print_text(p, " (");
         print_list(p, s->elements, ", ");
         print_text(p, ")");
     }
-    if (s->inherits) {
-        print_text(p, " INHERITS (");
-        print_list(p, s->inherits, ", ");
-        print_text(p, ")");
-    }
+    print_bracketed(p, " INHERITS ", s->inherits);
     print_clause(p, " ", s->partition_by);
     print_named(p, " SERVER ", s->server);
     print_foreign_options(p, " ", s->foreign_options);
@@ -449,11 +436,7 @@ static void print_index_stmt(struct printer *p, const void *node)
     print_text(p, " (");
     print_list(p, s->params, ", ");
     print_text(p, ")");
-    if (s->including) {
-        print_text(p, " INCLUDE (");
-        print_list(p, s->including, ", ");
-        print_text(p, ")");
-    }
+    print_bracketed(p, " INCLUDE ", s->including);
     print_text(p, s->nulls_not_distinct ? " NULLS NOT DISTINCT" : "");
     print_with_options(p, s->options);
     print_named(p, " TABLESPACE ", s->tablespace);

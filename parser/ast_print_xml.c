@@ -103,7 +103,7 @@ bool print_xml_form(struct printer *p, const struct ast_func_call *c)
     return true;
 }
 
-static void print_bracketed(struct printer *p, const char *before, const struct ast_node *value)
+static void print_parenthesized(struct printer *p, const char *before, const struct ast_node *value)
 {
     if (!value)
         return;
@@ -118,8 +118,8 @@ void print_xml_column(struct printer *p, const void *node)
     print_name(p, c->name);
     print_text(p, c->type ? " " : " FOR ORDINALITY");
     print_child(p, c->type);
-    print_bracketed(p, " DEFAULT ", c->default_value);
-    print_bracketed(p, " PATH ", c->path);
+    print_parenthesized(p, " DEFAULT ", c->default_value);
+    print_parenthesized(p, " PATH ", c->path);
     print_text(p, c->not_null ? " NOT NULL" : "");
 }
 
@@ -128,12 +128,12 @@ void print_xml_table(struct printer *p, const void *node)
     const struct ast_xml_table *t = node;
     print_text(p, t->lateral ? "LATERAL XMLTABLE(" : "XMLTABLE(");
     for (uint32_t i = 0; i < ast_count(t->namespaces); i += 2) {
-        print_bracketed(p, i ? ", " : "XMLNAMESPACES (", t->namespaces->items[i + 1]);
+        print_parenthesized(p, i ? ", " : "XMLNAMESPACES (", t->namespaces->items[i + 1]);
         print_text(p, " AS ");
         print_name(p, text_at(t->namespaces, i));
     }
-    print_bracketed(p, t->namespaces ? "), " : "", t->path);
-    print_bracketed(p, " PASSING ", t->document);
+    print_parenthesized(p, t->namespaces ? "), " : "", t->path);
+    print_parenthesized(p, " PASSING ", t->document);
     print_text(p, " COLUMNS ");
     print_list(p, t->columns, ", ");
     print_text(p, ")");

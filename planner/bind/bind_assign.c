@@ -124,8 +124,7 @@ int bind_part_type(struct binder *b, const struct cat_column *whole, const struc
 static int bind_index(struct binder *b, struct scope *s, const struct ast_node *node,
                       int32_t otherwise, struct expr **out, struct err *err)
 {
-    struct datum left_out = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = otherwise};
-    *out = expr_const(b->arena, TYPE_INT4, -1, &left_out);
+    *out = expr_const_int(b->arena, TYPE_INT4, otherwise);
     if (!node)
         return 0;
     int rc = bind_expr(b, s, node, out, err);

@@ -10,12 +10,6 @@
 
 enum { KEYS_MAX = 3 + 32 };
 
-static struct expr *make_number(struct binder *b, uint32_t type, int64_t value)
-{
-    struct datum d = datum_i64(value);
-    return expr_const(b->arena, type, -1, &d);
-}
-
 /* The list of a statement is a prefix of that of a cursor, even if only one of them has ONLY. */
 static uint32_t list_keys(struct binder *b, struct rel *rel, bool is_cursor,
                           struct expr *out[KEYS_MAX])
@@ -23,9 +17,9 @@ static uint32_t list_keys(struct binder *b, struct rel *rel, bool is_cursor,
     const struct cat_relation *r = rel->object->relation;
     const struct cat_index *key = r->n_indexes && r->indexes[0].primary ? r->indexes : NULL;
     uint32_t n = 0;
-    out[n++] = make_number(b, TYPE_INT8, r->schema ? (int64_t)r->schema->home : 0);
+    out[n++] = expr_const_int(b->arena, TYPE_INT8, r->schema ? (int64_t)r->schema->home : 0);
     out[n++] = rel->partitioned ? rel_attnum_expr(b, rel, REL_TABLEOID)
-                                : make_number(b, TYPE_OID, rel->object->oid);
+                                : expr_const_int(b->arena, TYPE_OID, rel->object->oid);
     /* Reading the encoded key would rule out an index-only scan. */
     if (!key || inherit_has_children(b->view, rel->object))
         out[n++] = rel_attnum_expr(b, rel, REL_KEY);
@@ -116,9 +110,7 @@ static int match_unless_null(struct binder *b, struct expr *row_id, struct expr 
 {
     struct expr *terms[2];
     for (int is_upper = 0; is_upper < 2; is_upper++) {
-        struct expr *bound = expr_new(b->arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
-        bound->args[0] = kept;
-        bound->args[1] = make_number(b, TYPE_INT8, is_upper ? INT64_MAX : INT64_MIN);
+        struct expr *bound = expr_int8_or(b->arena, kept, is_upper ? INT64_MAX : INT64_MIN);
         if (resolve_oper_name(b, is_upper ? "<=" : ">=", row_id, bound, NULL, &terms[is_upper],
                               err))
             return err->code;
@@ -145,9 +137,9 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
     for (uint32_t i = 1; i < n; i++) {
         if (!keys[i])
             return err_set(err, ERR_INTERNAL_ERROR, "key %u of a table is not known", i);
-        struct expr *args[] = {cursor, make_number(b, TYPE_OID, rel->object->oid), keys[0],
-                               make_number(b, TYPE_INT8, i),
-                               make_number(b, TYPE_OID, keys[i]->type)};
+        struct expr *args[] = {cursor, expr_const_int(b->arena, TYPE_OID, rel->object->oid),
+                               keys[0], expr_const_int(b->arena, TYPE_INT8, i),
+                               expr_const_int(b->arena, TYPE_OID, keys[i]->type)};
         struct expr *kept = expr_call(b->arena, FN_CURSOR_KEY, keys[i]->type, args, 5);
         bool is_optional = keys[i]->op == EXPR_COLUMN &&
                            rel->columns[keys[i]->index].attnum == CATALOG_ROWID &&

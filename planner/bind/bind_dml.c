@@ -156,15 +156,6 @@ static const struct cat_column *find_target_column(struct binder *b, const struc
     return c;
 }
 
-/* The live column at a position of the full row. */
-static const struct cat_column *column_at_position(const struct cat_relation *r, uint32_t at)
-{
-    for (uint32_t i = 0; i < r->n_columns; i++)
-        if (!r->columns[i].dropped && at-- == 0)
-            return &r->columns[i];
-    return NULL;
-}
-
 static int open_scope(struct binder *b, struct scope *s, const struct ast_with_clause *with,
                       struct err *err)
 {
@@ -205,7 +196,7 @@ static int bind_insert_columns(struct binder *b, const struct rel *rel,
     *out = arena_array(b->arena, const struct cat_column *, *n + 1);
     for (uint32_t i = 0; i < *n; i++) {
         if (!columns) {
-            (*out)[i] = column_at_position(r, i);
+            (*out)[i] = cat_live_column(r, i);
             continue;
         }
         const struct ast_res_target *t = ast_to(res_target, columns->items[i]);
@@ -429,7 +420,7 @@ static int make_insert_row(struct binder *b, struct query *q, struct rel *target
             return err->code;
     }
     for (uint32_t i = 0; i < width; i++) {
-        const struct cat_column *c = column_at_position(r, i);
+        const struct cat_column *c = cat_live_column(r, i);
         int rc = !row[i] ? bind_target_default(b, target, c, stmt->overriding, true, &row[i], err)
                  : c->domain_oid ? coerce_column(b, row[i], c, &row[i], err)
                                  : 0;
@@ -666,7 +657,7 @@ int bind_set_list(struct binder *b, struct scope *s, const struct ast_list *list
     }
     for (uint32_t i = 0; i < width && !rc; i++)
         if (row.in_parts[i])
-            rc = coerce_column(b, row.values[i], column_at_position(target->object->relation, i),
+            rc = coerce_column(b, row.values[i], cat_live_column(target->object->relation, i),
                                &row.values[i], err);
     return rc;
 }

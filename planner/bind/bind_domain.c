@@ -103,8 +103,7 @@ static bool has_constraints(struct binder *b, uint32_t declared)
 
 static void add_items_test(struct binder *b, struct tests *t, uint32_t domain)
 {
-    struct datum oid = datum_i64(domain);
-    struct expr *args[] = {t->value, expr_const(b->arena, TYPE_OID, -1, &oid)};
+    struct expr *args[] = {t->value, expr_const_int(b->arena, TYPE_OID, domain)};
     add_test(b, t, expr_call(b->arena, FN_CAIRN_DOMAIN_CHECK_ITEMS, TYPE_BOOL, args, 2));
 }
 

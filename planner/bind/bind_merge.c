@@ -37,12 +37,6 @@ struct merge_state {
     struct expr ***rows; /* For each WHEN clause, the row that its UPDATE or INSERT writes. */
 };
 
-static struct expr *make_number(struct binder *b, uint32_t number)
-{
-    struct datum value = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)number};
-    return expr_const(b->arena, TYPE_INT4, -1, &value);
-}
-
 static int check_reachable(const struct merge_state *m, struct err *err)
 {
     bool ended[2][2] = {{false}};
@@ -102,15 +96,6 @@ static struct expr *last_column(struct binder *b, struct rel *rel)
     return rel_column_expr(b, rel, rel->n_columns - 1);
 }
 
-/* Tests whether a pair has a row on the side of `marker`. */
-static struct expr *test_side(struct binder *b, struct expr *marker, bool is_present)
-{
-    struct expr *test = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-    test->sub = is_present;
-    test->args[0] = marker;
-    return test;
-}
-
 /* Joins *side with a relation of one row, whose column *marker is never null. */
 static int add_marker(struct merge_state *m, struct join_node **side, struct expr **marker,
                       struct err *err)
@@ -142,7 +127,7 @@ static int keep_unmatched_targets(struct merge_state *m, struct err *err)
     join->type = join->type == PLAN_JOIN_LEFT ? PLAN_JOIN_FULL : PLAN_JOIN_LEFT;
     join->left = join->right;
     join->right = marked;
-    struct expr *terms[] = {test_side(b, m->marker, false), m->q->recheck};
+    struct expr *terms[] = {expr_null_test(b->arena, m->marker, false), m->q->recheck};
     m->q->recheck = expr_or(b->arena, terms, 2);
     m->target_only = (struct scope){
         .parent = m->both.parent, .level = &m->both, .query = m->q, .ctes = m->both.ctes};
@@ -227,10 +212,11 @@ static int bind_condition(struct merge_state *m, const struct ast_merge_when *wh
                           struct expr **out, struct err *err)
 {
     struct binder *b = m->b;
-    struct expr *terms[3] = {test_side(b, m->target_marker, when->matched || when->by_source)};
+    struct expr *terms[3] = {
+        expr_null_test(b->arena, m->target_marker, when->matched || when->by_source)};
     uint32_t count = 1;
     if (m->marker)
-        terms[count++] = test_side(b, m->marker, !when->by_source);
+        terms[count++] = expr_null_test(b->arena, m->marker, !when->by_source);
     if (when->condition && bind_bool(b, scope_of(m, when), when->condition, CLAUSE_WHERE, "WHEN",
                                      &terms[count++], err))
         return err->code;
@@ -272,19 +258,21 @@ static int bind_whens(struct merge_state *m, struct err *err)
     struct merge *merge = m->q->merge;
     struct expr *choice = merge->choice =
         expr_new(b->arena, EXPR_CASE, TYPE_INT4, -1, m->n * 2 + 1);
-    choice->args[choice->n_args - 1] = make_number(b, 0);
+    choice->args[choice->n_args - 1] = expr_const_int(b->arena, TYPE_INT4, 0);
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < m->n; i++) {
         const struct ast_merge_when *when = m->whens[i];
-        choice->args[i * 2 + 1] = make_number(b, when->action == AST_MERGE_NOTHING ? 0 : i + 1);
+        choice->args[i * 2 + 1] =
+            expr_const_int(b->arena, TYPE_INT4, when->action == AST_MERGE_NOTHING ? 0 : i + 1);
         rc = bind_condition(m, when, &choice->args[i * 2], err);
         if (rc == 0)
-            rc = resolve_oper_name(b, "=", merge->chosen, make_number(b, i + 1), &when->node,
-                                   &m->is_chosen[i], err);
+            rc =
+                resolve_oper_name(b, "=", merge->chosen, expr_const_int(b->arena, TYPE_INT4, i + 1),
+                                  &when->node, &m->is_chosen[i], err);
         if (rc == 0 && when->action == AST_MERGE_UPDATE)
             rc = bind_set_list(b, scope_of(m, when), when->targets, m->target, &m->rows[i], err);
         if (rc == 0 && when->action == AST_MERGE_INSERT) {
-            merge->insert_number = make_number(b, i + 1);
+            merge->insert_number = expr_const_int(b->arena, TYPE_INT4, i + 1);
             rc = bind_inserted(m, when, &m->rows[i], err);
         }
     }

@@ -29,12 +29,6 @@ struct policy_state {
     int rc;
 };
 
-static struct expr *both(struct binder *b, struct expr *first, struct expr *second)
-{
-    struct expr *terms[2] = {first, second};
-    return !first ? second : !second ? first : expr_and(b->arena, terms, 2);
-}
-
 /* ---- binding one condition ---- */
 
 /* Returns a copy of `rel` whose alias and columns have the names that they had when the condition
@@ -170,9 +164,9 @@ static struct expr *bind_guard(struct policy_state *g, const char *commands)
     for (const char *command = commands; *command; command++) {
         for (uint32_t i = 0; i < g->n; i++)
             if (g->policies[i]->policy->restrictive)
-                guard =
-                    both(g->b, guard, bind_condition(g, g->policies[i]->policy, *command, false));
-        guard = both(g->b, guard, bind_permissive(g, *command, false));
+                guard = expr_both(g->b->arena, guard,
+                                  bind_condition(g, g->policies[i]->policy, *command, false));
+        guard = expr_both(g->b->arena, guard, bind_permissive(g, *command, false));
     }
     if (!g->rc)
         g->rc = expr_fold(g->b->arena, guard, g->b->opt->env, false, &guard, g->err);
@@ -213,18 +207,18 @@ struct expr *bind_behind_guard(struct binder *b, const struct rel *target, struc
         struct expr *term = where->op == EXPR_AND ? where->args[i] : where;
         join_count += row_mask_is_join_term(target, term);
         if (row_mask_is_leakproof(target, term))
-            guard = both(b, guard, term);
+            guard = expr_both(b->arena, guard, term);
         else
-            leaky = both(b, leaky, term);
+            leaky = expr_both(b->arena, leaky, term);
     }
     /* The only key of a join must stay an equality, or all pairs of rows would be compared. */
     int key = leaky && join_count == 1 ? row_mask_find_key(target, leaky) : -1;
     if (key >= 0 && term_is_leakproof(leaky->args[1 - key])) {
         leaky = expr_clone(b->arena, leaky);
         leaky->args[key] = row_mask_value(b, again, leaky->args[key]);
-        return both(b, guard, leaky);
+        return expr_both(b->arena, guard, leaky);
     }
-    return leaky ? both(b, guard, row_mask_value(b, again, leaky)) : guard;
+    return leaky ? expr_both(b->arena, guard, row_mask_value(b, again, leaky)) : guard;
 }
 
 /* ---- a table that is read ---- */
@@ -295,7 +289,7 @@ static struct expr *guard_rows(struct policy_state *g, const char *commands, str
     if (is_true(guard))
         return where;
     if (is_evaluated_by_scan(guard))
-        return both(g->b, guard, where);
+        return expr_both(g->b->arena, guard, where);
     bool is_needed_again = where && !row_mask_is_leakproof(g->rel, where);
     return bind_behind_guard(g->b, g->rel, guard, is_needed_again ? bind_guard(g, commands) : NULL,
                              where);

@@ -6,6 +6,7 @@
 #include "base/cluster_version.h"
 #include "planner/bind/bind_variable.h"
 #include "planner/bind/bind_version.h"
+#include "planner/bind/row_mask.h"
 #include "planner/bind/write_view.h"
 
 static const char *const default_names[RETURNED_ROWS] = {"old", "new"};
@@ -127,23 +128,13 @@ static struct expr *test_existence(struct binder *b, struct query *q, enum retur
     return e;
 }
 
-static struct expr *only_if(struct binder *b, struct expr *condition, struct expr *value)
-{
-    struct expr *e = expr_new(b->arena, EXPR_CASE, value->type, value->typmod, 2);
-    e->args[0] = condition;
-    e->args[1] = value;
-    e->collation = value->collation;
-    return e;
-}
-
 static struct expr *find_tableoid(struct binder *b, struct query *q, enum returned_row which)
 {
     struct rel *source = q->conflict ? b->rels[q->target_rel] : find_source(b, q, which);
     for (uint32_t i = 0; i < source->n_columns; i++)
         if (source->columns[i].attnum == REL_TABLEOID)
             return rel_column_expr(b, source, i);
-    struct datum oid = datum_i64(source->object->oid);
-    return expr_const(b->arena, TYPE_OID, -1, &oid);
+    return expr_const_int(b->arena, TYPE_OID, source->object->oid);
 }
 
 /* Adds a level that defines `row`, and returns its values for the caller to fill. */
@@ -181,7 +172,7 @@ static void complete_values(struct binder *b, const struct rel *row, struct rel 
         values[row->n_visible].expr = rel_column_expr(b, base, base->n_visible);
     values[row->n_columns - 1].expr = expr_const_bool(b->arena, true);
     for (uint32_t i = 0; i < row->n_columns; i++)
-        values[i].expr = only_if(b, exists, values[i].expr);
+        values[i].expr = row_mask_value(b, exists, values[i].expr);
 }
 
 static int define_row(struct binder *b, struct query *q, enum returned_row which, struct rel *row,

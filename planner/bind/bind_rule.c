@@ -192,10 +192,9 @@ static void define_old_and_new(struct rule_state *a, struct query *user)
     }
 }
 
-static bool find_column(const struct expr *e, void *found, bool *stop)
+static bool is_column(const struct expr *e)
 {
-    *stop = *(bool *)found |= e->op == EXPR_COLUMN;
-    return true;
+    return e->op == EXPR_COLUMN;
 }
 
 /* Removes the original statement's target table from the subquery that supplies OLD and NEW, if
@@ -206,7 +205,7 @@ static void drop_unused_target(struct rule_state *a)
     struct query *q = a->rows->query;
     bool reads = q->where || !q->from || !q->from->is_leaf || a->q->command == PLAN_INSERT;
     for (uint32_t i = 0; i < q->n_targets; i++)
-        expr_walk(q->targets[i].expr, find_column, &reads);
+        reads |= expr_contains(q->targets[i].expr, is_column);
     if (!reads)
         q->from = NULL;
 }
@@ -341,12 +340,6 @@ static int read_rule(struct rule_state *a, const struct cat_object *rule, const 
     return a->q && a->names[NEW] ? find_generated(a, err) : 0;
 }
 
-static struct expr *both(struct binder *b, struct expr *first, struct expr *second)
-{
-    struct expr *terms[2] = {first, second};
-    return first ? expr_and(b->arena, terms, 2) : second;
-}
-
 /* ---- RETURNING ---- */
 
 struct substitution {
@@ -466,10 +459,11 @@ static int apply_action(struct rule_state *a, const struct rule_passed *passed, 
         struct expr *again;
         if (bind_condition(a, action, &again, err))
             return err->code;
-        action->recheck = both(b, action->recheck ? action->recheck : action->where, again);
+        action->recheck =
+            expr_both(b->arena, action->recheck ? action->recheck : action->where, again);
     }
     if (condition)
-        a->reader->where = both(b, a->reader->where, condition);
+        a->reader->where = expr_both(b->arena, a->reader->where, condition);
     define_old_and_new(a, a->reader);
     if (pass_returning(a, action, err))
         return err->code;
@@ -525,9 +519,9 @@ int bind_rule_exception(struct binder *b, struct query *q, const struct cat_obje
     leave_rule(b, outer);
     if (rc)
         return rc;
-    q->where = both(b, q->where, fails);
+    q->where = expr_both(b->arena, q->where, fails);
     if (q->recheck)
-        q->recheck = both(b, q->recheck, fails);
+        q->recheck = expr_both(b->arena, q->recheck, fails);
     define_old_and_new(&a, q);
     return 0;
 }

@@ -686,18 +686,10 @@ static int bind_values(struct binder *b, struct scope *s, const struct ast_selec
 
 /* ---- set operations ---- */
 
-static uint32_t count_visible(const struct query *q)
-{
-    uint32_t n = 0;
-    while (n < q->n_targets && !q->targets[n].junk)
-        n++;
-    return n;
-}
-
 /* The query as the FROM of one that only passes its columns on. */
 static struct query *wrap_query(struct binder *b, struct query *inner)
 {
-    uint32_t n = count_visible(inner);
+    uint32_t n = query_output_count(inner);
     struct rel *rel = bind_new_rel(b, REL_SUBQUERY, "*SELECT*");
     rel->query = inner;
     rel->n_columns = rel->n_visible = n;
@@ -758,8 +750,8 @@ static int bind_set_operation(struct binder *b, struct scope *s, const struct as
         if (rc)
             return rc;
         if (i == 0)
-            n = count_visible(q->arms[0]);
-        if (count_visible(q->arms[i]) != n) {
+            n = query_output_count(q->arms[0]);
+        if (query_output_count(q->arms[i]) != n) {
             err_set(err, ERR_SYNTAX_ERROR, "each %s query must have the same number of columns",
                     what);
             return bind_error(b, stmt->arms->items[i], err);

@@ -26,8 +26,7 @@ static bool is_string(uint32_t type)
 
 struct expr *bind_sql_json_int(struct binder *b, int32_t value)
 {
-    struct datum datum = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = value};
-    return expr_const(b->arena, TYPE_INT4, -1, &datum);
+    return expr_const_int(b->arena, TYPE_INT4, value);
 }
 
 /* Converts between text and its UTF-8 bytes. */

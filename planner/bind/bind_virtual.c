@@ -44,9 +44,7 @@ static struct expr *null_if_absent(struct binder *b, struct rel *table, struct e
     while (key && table->columns[key].attnum != REL_KEY)
         key--;
     struct expr *e = expr_new(b->arena, EXPR_CASE, value->type, value->typmod, 2);
-    e->args[0] = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-    e->args[0]->sub = true;
-    e->args[0]->args[0] = rel_column_expr(b, table, key);
+    e->args[0] = expr_null_test(b->arena, rel_column_expr(b, table, key), true);
     e->args[1] = value;
     e->collation = value->collation;
     return e;

@@ -7,18 +7,10 @@
 #include "planner/bind/stored_context.h"
 #include "types/type/array.h"
 
-static uint32_t count_columns(const struct query *q)
-{
-    uint32_t n = 0;
-    while (n < q->n_targets && !q->targets[n].junk)
-        n++;
-    return n;
-}
-
 static int name_columns(struct binder *b, struct cte *cte, const struct query *q,
                         const struct ast_common_table_expr *def, struct err *err)
 {
-    uint32_t n = q->in_with ? q->n_returning : count_columns(q);
+    uint32_t n = q->in_with ? q->n_returning : query_output_count(q);
     if (ast_count(def->columns) > n) {
         err_set(err, ERR_INVALID_COLUMN_REFERENCE,
                 "WITH query \"%s\" has %u columns available but %u columns specified", def->name, n,
@@ -98,11 +90,11 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
     rc = bind_query(b, &level, stmt->arms->items[ast_count(stmt->arms) - 1], false, &q->arms[1],
                     err);
     cte->in_recursion = false;
-    if (rc == 0 && cte->n_added && count_columns(q->arms[1]) + cte->n_added == cte->n_columns)
+    if (rc == 0 && cte->n_added && query_output_count(q->arms[1]) + cte->n_added == cte->n_columns)
         rc = bind_search_step(b, def, cte, bind_expr, &q->arms[1], err);
     if (rc)
         return rc;
-    if (count_columns(q->arms[1]) != cte->n_columns)
+    if (query_output_count(q->arms[1]) != cte->n_columns)
         return err_set(err, ERR_SYNTAX_ERROR,
                        "each UNION query must have the same number of columns");
     for (uint32_t i = 0; i < cte->n_columns; i++) {

@@ -143,13 +143,6 @@ static struct scope *find_owner(struct scope *s, const struct rel *table)
     return NULL;
 }
 
-static struct expr *make_integer(struct binder *b, uint32_t type, int64_t value)
-{
-    struct datum narrow = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)value};
-    struct datum wide = datum_i64(value);
-    return expr_const(b->arena, type, -1, type == TYPE_INT4 ? &narrow : &wide);
-}
-
 /* Returns the transaction's ID as a bigint. It is null if the transaction has none. */
 static struct expr *make_full_id(struct binder *b)
 {
@@ -160,7 +153,7 @@ static struct expr *make_full_id(struct binder *b)
 
 static struct expr *make_short_id(struct binder *b)
 {
-    struct expr *args[] = {make_full_id(b), make_integer(b, TYPE_INT8, UINT32_MAX)};
+    struct expr *args[] = {make_full_id(b), expr_const_int(b->arena, TYPE_INT8, UINT32_MAX)};
     struct expr *xid = expr_new(b->arena, EXPR_RELABEL, TYPE_XID, -1, 1);
     xid->args[0] = expr_call(b->arena, FN_INT8AND, TYPE_INT8, args, 2);
     return xid;
@@ -201,7 +194,7 @@ static struct expr *make_own_test(struct binder *b, struct scope *s, struct sour
     struct scope *level = may_be_grouped ? owner : s;
     struct expr *oid = rel_attnum_expr(b, table, REL_TABLEOID);
     struct expr *args[] = {oid ? scope_outer(b, level, owner, oid)
-                               : make_integer(b, TYPE_OID, table->object->oid),
+                               : expr_const_int(b->arena, TYPE_OID, table->object->oid),
                            scope_outer(b, level, owner, key)};
     return scope_outer(b, s, level, expr_call(b->arena, FUNC_IS_OWN_ROW, TYPE_BOOL, args, 2));
 }
@@ -451,7 +444,7 @@ void bind_xmin_output(struct binder *b, struct scope *s, uint32_t earlier_count,
         return;
 
     struct datum no_key = datum_bytes("", 0);
-    struct expr *args[] = {make_integer(b, TYPE_OID, 0),
+    struct expr *args[] = {expr_const_int(b->arena, TYPE_OID, 0),
                            expr_const(b->arena, TYPE_BYTEA, -1, &no_key)};
     struct expr *failure = expr_call(b->arena, FUNC_IS_OWN_ROW, TYPE_BOOL, args, 2);
     *column = make_case(b, failure, *column, expr_const_null(b->arena, (*column)->type, -1));

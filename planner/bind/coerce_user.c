@@ -109,9 +109,7 @@ struct expr *bind_named_row(struct binder *b, uint32_t type, const struct target
 
 struct expr *bind_is_null(struct binder *b, struct expr *e, bool negated)
 {
-    struct expr *test = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-    test->args[0] = e;
-    test->sub = negated;
+    struct expr *test = expr_null_test(b->arena, e, negated);
     if (type_is_record(e->type)) {
         test->args[0] = expr_new(b->arena, EXPR_RELABEL, TYPE_BYTEA, -1, 1);
         test->args[0]->args[0] = e;

@@ -49,8 +49,7 @@ static struct expr *change_case(struct binder *b, struct expr *text, uint32_t co
                                 enum collator_case to)
 {
     struct expr *e = collate_make_call(b, FN_CAIRN_COLLATED_CASE, TYPE_TEXT, text, collation, 3);
-    struct datum which = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)to};
-    e->args[2] = expr_const(b->arena, TYPE_INT4, -1, &which);
+    e->args[2] = expr_const_int(b->arena, TYPE_INT4, (int32_t)to);
     return e;
 }
 

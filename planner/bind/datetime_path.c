@@ -43,12 +43,6 @@ static bool depends_on_version(const struct expr *e)
            (found.may_have_predicate || !silent || silent->op != EXPR_CONST || silent->value.u.b);
 }
 
-static bool find_call(const struct expr *e, void *is_found, bool *stop)
-{
-    *(bool *)is_found = *stop = depends_on_version(e);
-    return true;
-}
-
 static struct expr *pin_call(struct expr *e, void *arena, struct err *err)
 {
     if (!depends_on_version(e))
@@ -68,10 +62,7 @@ int datetime_path_pin(const struct binder *b, struct expr **e, struct err *err)
 
 int datetime_path_check(const struct binder *b, const struct expr *e, struct err *err)
 {
-    bool is_found = false;
-    if (b->view->pg_version >= PG_18)
-        expr_walk(e, find_call, &is_found);
-    if (!is_found)
+    if (b->view->pg_version < PG_18 || !expr_contains(e, depends_on_version))
         return 0;
     err_set(err, ERR_FEATURE_NOT_SUPPORTED,
             ".datetime() without a template is not supported in a new index or a partition key "

@@ -242,6 +242,15 @@ struct query {
     bool updates_settings; /* It is a query that stands for an UPDATE (settings_update.h). */
 };
 
+/* Returns the number of targets that are not junk. They come first. */
+static inline uint32_t query_output_count(const struct query *q)
+{
+    uint32_t n = 0;
+    while (n < q->n_targets && !q->targets[n].junk)
+        n++;
+    return n;
+}
+
 struct plan_list_u32 {
     uint32_t n;
     uint32_t *items;

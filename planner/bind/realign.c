@@ -207,22 +207,15 @@ static int add_qualifier(struct ast_node *node, void *column_name)
     return 0;
 }
 
-static bool has_name(const struct ast_list *names, const char *name)
-{
-    for (uint32_t i = 0; i < ast_count(names); i++)
-        if (strcmp(ast_string_at(names, i), name) == 0)
-            return true;
-    return false;
-}
-
 static int find_use(struct ast_node *node, void *column_name)
 {
     const struct column_name *name = column_name;
-    if (ast_is(join_expr, node) && has_name(ast_to(join_expr, node)->using_columns, name->column))
+    if (ast_is(join_expr, node) &&
+        ast_has_string(ast_to(join_expr, node)->using_columns, name->column))
         return -1;
     const struct ast_list *path =
         ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
-    if (!path || (path->count > 1 && !has_name(name->qualifiers, ast_string_at(path, 0))))
+    if (!path || (path->count > 1 && !ast_has_string(name->qualifiers, ast_string_at(path, 0))))
         return 0;
     const struct ast_node *last = path->items[path->count - 1];
     return ast_is(star, last) || strcmp(ast_to(string, last)->text, name->column) == 0 ? -1 : 0;

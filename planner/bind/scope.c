@@ -223,9 +223,7 @@ static struct expr *tableoid_of(struct binder *b, struct scope *s, struct scope 
         if (rel->columns[i].attnum != REL_KEY)
             continue;
         struct expr *if_present = expr_new(b->arena, EXPR_CASE, TYPE_OID, -1, 2);
-        if_present->args[0] = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-        if_present->args[0]->sub = true;
-        if_present->args[0]->args[0] = rel_column_expr(b, rel, i);
+        if_present->args[0] = expr_null_test(b->arena, rel_column_expr(b, rel, i), true);
         if_present->args[1] = value;
         return scope_outer(b, s, owner, if_present);
     }

@@ -503,18 +503,12 @@ int write_view_excluded(struct binder *b, const struct rel *target, struct rel *
 
 /* ---- the views' conditions ---- */
 
-static struct expr *add_term(struct binder *b, struct expr *first, struct expr *second)
-{
-    struct expr *both[2] = {first, second};
-    return !first ? second : !second ? first : expr_and(b->arena, both, 2);
-}
-
 /* Prepends the WHERE conditions of `view` and its underlying views to `where`. The innermost view's
  * condition comes first, because it may protect the others from rows that they must not see. */
 static struct expr *add_conditions(struct binder *b, struct rel *view, struct expr *where)
 {
     for (; is_view(view); view = rel_below(b, view))
-        where = add_term(b, view->query->where, where);
+        where = expr_both(b->arena, view->query->where, where);
     return where;
 }
 
@@ -526,7 +520,7 @@ static int restrict_by(struct binder *b, struct rel *target, struct rel *view, s
     for (uint32_t depth = 0; is_view(view); view = rel_below(b, view), depth++) {
         struct rel *again;
         if (!view->query->is_barrier || !view->query->where) {
-            *where = add_term(b, view->query->where, *where);
+            *where = expr_both(b->arena, view->query->where, *where);
             continue;
         }
         if (bind_again(b, target->through, target, &again, err))

@@ -773,3 +773,11 @@ const struct kv_schema *catalog_storage_schema(storage_id id)
         return NULL;
     return &schemas[id - CATALOG_OBJECT];
 }
+
+const struct cat_column *cat_live_column(const struct cat_relation *r, uint32_t at)
+{
+    for (uint32_t i = 0; i < r->n_columns; i++)
+        if (!r->columns[i].dropped && at-- == 0)
+            return &r->columns[i];
+    return NULL;
+}

@@ -392,6 +392,8 @@ const struct cat_column *cat_column_named(const struct cat_relation *r,
                                           const char *name); /* NULL = none; skips dropped */
 const struct cat_column *cat_column_at(const struct cat_relation *r,
                                        int32_t attnum); /* NULL = none */
+/* Returns the column at a position among those that are not dropped, or NULL. */
+const struct cat_column *cat_live_column(const struct cat_relation *r, uint32_t at);
 
 /* The physical schemas of the fixed catalog storages (CATALOG_OBJECT, ...): same on every node. */
 const struct kv_schema *catalog_storage_schema(storage_id id);

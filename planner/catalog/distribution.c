@@ -113,11 +113,6 @@ const char *distribution_refusal(const struct cat_relation *r, const struct cat_
     return NULL;
 }
 
-static bool is_integer(uint32_t type)
-{
-    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
-}
-
 static bool is_text(uint32_t type)
 {
     return type == TYPE_TEXT || type == TYPE_VARCHAR;
@@ -128,7 +123,7 @@ static uint64_t hash_type_of(const struct cat_column *column)
     uint32_t type = column->type_oid;
     if (type == TYPE_NUMERIC)
         return (uint64_t)(uint32_t)column->typmod << 32 | type;
-    return is_integer(type) ? TYPE_INT8 : is_text(type) ? TYPE_TEXT : type;
+    return type_is_integer(type) ? TYPE_INT8 : is_text(type) ? TYPE_TEXT : type;
 }
 
 bool distribution_hashes_alike(const struct cat_column *a, const struct cat_column *b)

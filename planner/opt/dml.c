@@ -416,12 +416,6 @@ static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, s
     return 0;
 }
 
-static bool find_setting_reader(const struct expr *e, void *found, bool *stop)
-{
-    *stop = *(bool *)found |= setting_reader_is_call(e);
-    return true;
-}
-
 /* A row trigger may change a setting, like any volatile function. Calls that read settings must
  * then take turns with the rows that are written. */
 static void note_triggers(struct planner *p, const struct query *q)
@@ -429,12 +423,12 @@ static void note_triggers(struct planner *p, const struct query *q)
     const struct rel *rel = p->b->rels[q->target_rel];
     bool reads = false;
     for (uint32_t i = 0; i < q->n_returning; i++)
-        expr_walk(q->returning[i].expr, find_setting_reader, &reads);
+        reads |= expr_contains(q->returning[i].expr, setting_reader_is_call);
     for (uint32_t i = 0; i < q->n_targets; i++)
-        expr_walk(q->targets[i].expr, find_setting_reader, &reads);
+        reads |= expr_contains(q->targets[i].expr, setting_reader_is_call);
     for (uint32_t i = 0; q->set_exprs && i < rel->n_visible; i++)
         if (q->set_exprs[i])
-            expr_walk(q->set_exprs[i], find_setting_reader, &reads);
+            reads |= expr_contains(q->set_exprs[i], setting_reader_is_call);
     /* The triggers of a view or of a partitioned table do not belong to an operator's target. */
     if (p->value_needs &&
         (is_view(rel) || (rel->partitioned && dispatch_has_triggers(p, rel->object))))

@@ -113,35 +113,13 @@ static struct expr *convert(struct arena *arena, struct expr *e, uint32_t type)
     return make_cast(arena, type == TYPE_INT8 ? FN_INT8_NUMERIC : FN_NUMERIC_INT8, type, e);
 }
 
-static struct expr *make_bigint(struct arena *arena, int64_t value)
-{
-    struct datum constant = datum_i64(value);
-    return expr_const(arena, TYPE_INT8, -1, &constant);
-}
-
-static struct expr *replace_null(struct arena *arena, struct expr *count, int64_t value)
-{
-    struct expr *e = expr_new(arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
-    e->args[0] = count;
-    e->args[1] = make_bigint(arena, value);
-    return e;
-}
-
-static struct expr *make_not_null(struct arena *arena, struct expr *arg)
-{
-    struct expr *e = expr_new(arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-    e->sub = 1;
-    e->args[0] = arg;
-    return e;
-}
-
 /* Returns the condition under which the count `call` counts a row, or NULL if it counts all. */
 static struct expr *make_counted(struct arena *arena, const struct expr *call)
 {
     struct expr *terms[2] = {call->agg->filter};
     uint32_t count = terms[0] != NULL;
     if (call->n_args)
-        terms[count++] = make_not_null(arena, call->args[0]);
+        terms[count++] = expr_null_test(arena, call->args[0], true);
     return count ? expr_and(arena, terms, count) : NULL;
 }
 
@@ -503,7 +481,7 @@ static struct expr *pad(struct step *s, const struct expr *call, struct expr *pa
     if (!is_padded(s->q, s->set) || call->agg->distinct)
         return partial;
     if (classify_aggregate(call) == PLAIN_COUNT) {
-        value = make_bigint(s->arena, 1);
+        value = expr_const_int(s->arena, TYPE_INT8, 1);
         condition = make_counted(s->arena, call);
     } else {
         value = classify_aggregate(call) == PLAIN_SUM ? convert(s->arena, call->args[0], call->type)
@@ -518,7 +496,7 @@ static struct expr *pad(struct step *s, const struct expr *call, struct expr *pa
         padding = folded;
     if (padding->op == EXPR_CONST && padding->value.null)
         return partial;
-    return make_case(p, make_not_null(s->arena, count_rows(s)), partial, padding);
+    return make_case(p, expr_null_test(s->arena, count_rows(s), true), partial, padding);
 }
 
 static struct expr **compute_arms(struct step *s, uint32_t measure)
@@ -552,7 +530,7 @@ static const struct eager_grouping *compute_states(struct step *s, double rows)
     g->has_small_counts = !s->below_count && rows <= SMALL_ROWS_MAX;
     g->count = is_count_read(q, s->set) ? count_rows(s) : NULL;
     if (g->count && is_padded(q, s->set))
-        g->count = replace_null(s->arena, g->count, 1);
+        g->count = expr_int8_or(s->arena, g->count, 1);
     g->states = arena_array(s->arena, struct state, q->measure_count + 1);
     for (uint32_t i = 0; i < q->measure_count; i++) {
         const struct eager_measure *m = &q->measures[i];
@@ -632,7 +610,7 @@ static struct expr *make_result(struct step *s, const struct expr *call, uint32_
                          convert(arena, compute_measure(s, (*measure)++), call->type));
     if (kind != PLAIN_EXTREME)
         result = convert(arena, result, call->type);
-    return kind == PLAIN_COUNT ? replace_null(arena, result, 0) : result;
+    return kind == PLAIN_COUNT ? expr_int8_or(arena, result, 0) : result;
 }
 
 struct pnode *eager_finish(struct eager_query *q, const struct eager_plan *plan)

@@ -283,14 +283,6 @@ bool eager_read_inputs(struct eager_query *q, const struct query *query)
     return !q->is_refused;
 }
 
-static bool is_listed(struct expr *const *list, uint32_t count, const struct expr *e)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (expr_equal(list[i], e))
-            return true;
-    return false;
-}
-
 void eager_reuse_subquery(struct planner *p, const struct eager_input *input, struct unit *out)
 {
     const struct planned_subquery *planned = p->known[input->tree->rel].planned;
@@ -298,10 +290,10 @@ void eager_reuse_subquery(struct planner *p, const struct eager_input *input, st
     if (!planned)
         return;
     for (uint32_t i = 0; i < planned->n_terms; i++)
-        if (!is_listed(input->terms.items, input->terms.count, planned->terms[i]))
+        if (!expr_is_listed(input->terms.items, input->terms.count, planned->terms[i]))
             return;
     for (uint32_t i = 0; i < input->terms.count; i++)
-        if (!is_listed(planned->terms, planned->n_terms, input->terms.items[i]))
+        if (!expr_is_listed(planned->terms, planned->n_terms, input->terms.items[i]))
             append_terms(p, &rest, input->terms.items[i]);
     *out = planned->unit;
     out->node = node_filter(p, out->node, rest.items, rest.count);
@@ -364,7 +356,7 @@ static void find_group_key(const struct eager_query *q, struct eager_input *inpu
     for (uint64_t rest = input->columns; rest; rest &= rest - 1) {
         uint32_t target = q->columns[eager_first(rest)].expr->index;
         if (target < sub->n_targets &&
-            is_listed(sub->group, sub->n_group, sub->targets[target].expr))
+            expr_is_listed(sub->group, sub->n_group, sub->targets[target].expr))
             columns |= rest & -rest;
     }
     if ((uint32_t)__builtin_popcountll(columns) >= sub->n_group)

@@ -110,11 +110,8 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
     /* Exclude rows with a NULL key. They never match, and the set would have to search them one by
      * one. */
     for (uint32_t i = 0; i < k.n; i++) {
-        struct expr *both[2] = {expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1),
-                                set->query->where};
-        both[0]->sub = 1;
-        both[0]->args[0] = k.values[i].expr;
-        set->query->where = expr_and(p->arena, both, both[1] ? 2 : 1);
+        struct expr *has_key = expr_null_test(p->arena, k.values[i].expr, true);
+        set->query->where = expr_both(p->arena, has_key, set->query->where);
     }
     struct pnode *each, *all;
     struct err ignored;
@@ -144,11 +141,8 @@ bool exists_needs_recheck(struct planner *p, const struct sub_link *link)
 struct expr *exists_answer(struct planner *p, struct expr *in)
 {
     struct expr **terms = arena_array(p->arena, struct expr *, in->n_args + 1);
-    for (uint32_t i = 0; i < in->n_args; i++) {
-        terms[i] = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-        terms[i]->sub = 1;
-        terms[i]->args[0] = in->args[i];
-    }
+    for (uint32_t i = 0; i < in->n_args; i++)
+        terms[i] = expr_null_test(p->arena, in->args[i], true);
     terms[in->n_args] = in;
     return expr_and(p->arena, terms, in->n_args + 1);
 }

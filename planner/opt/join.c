@@ -310,11 +310,9 @@ static int plan_right(struct planner *p, struct join_node *j, struct join_reques
     return rc;
 }
 
-static bool find_correlated(const struct expr *e, void *found, bool *stop)
+static bool is_correlated_subquery(const struct expr *e)
 {
-    if (e->op == EXPR_SUBQUERY && (expr_traits(e) & EXPR_HAS_COLUMN))
-        *stop = *(bool *)found = true;
-    return true;
+    return e->op == EXPR_SUBQUERY && (expr_traits(e) & EXPR_HAS_COLUMN);
 }
 
 /* Returns whether `term` should wait for the joins that only drop rows. It should if it has a
@@ -344,8 +342,7 @@ static uint32_t take_subqueries(struct planner *p, struct join_node *j, struct e
     split_terms(p->arena, j->on, &terms, &n, &cap);
     *out = arena_array(p->arena, struct expr *, n + 1);
     for (uint32_t i = 0; i < n; i++) {
-        bool correlated = false;
-        expr_walk(terms[i], find_correlated, &correlated);
+        bool correlated = expr_contains(terms[i], is_correlated_subquery);
         if (correlated)
             (*out)[taken++] = terms[i];
         else
@@ -387,8 +384,7 @@ static uint32_t hold_catalog_terms(struct planner *p, const struct join_node *j,
         return n_terms;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < n_terms; i++) {
-        bool correlated = false;
-        expr_walk(terms[i], find_correlated, &correlated);
+        bool correlated = expr_contains(terms[i], is_correlated_subquery);
         if (correlated && !(expr_traits(terms[i]) & EXPR_HAS_VOLATILE))
             add_term(p, late, terms[i]);
         else

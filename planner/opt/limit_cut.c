@@ -12,8 +12,7 @@
 
 struct expr *limit_constant(struct planner *p, int64_t value)
 {
-    struct datum d = datum_i64(value);
-    return expr_const(p->arena, TYPE_INT8, -1, &d);
+    return expr_const_int(p->arena, TYPE_INT8, value);
 }
 
 struct expr *limit_capped(struct planner *p, struct expr *count)
@@ -34,9 +33,7 @@ struct expr *limit_count_taken(struct planner *p, const struct query *q)
         return NULL;
     if (!q->offset)
         return q->limit;
-    struct expr *offset = expr_new(p->arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
-    offset->args[0] = q->offset;
-    offset->args[1] = limit_constant(p, 0);
+    struct expr *offset = expr_int8_or(p->arena, q->offset, 0);
     if (resolve_oper_name(p->b, "+", limit_capped(p, q->limit), limit_capped(p, offset), NULL, &sum,
                           &ignored) ||
         expr_fold(p->arena, sum, p->opt->env, false, &sum, &ignored))

@@ -757,11 +757,9 @@ static int plan_union_extreme(struct limited *l, const struct expr *call, struct
     struct planner *p = l->p;
     struct expr_order *key = arena_new(p->arena, struct expr_order);
     struct expr **terms = arena_array(p->arena, struct expr *, l->n_terms + 1);
-    struct expr *has_value = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-    has_value->sub = 1;
     *key = order_key_of_extreme(p, call);
     key->nulls_first = key->desc;
-    has_value->args[0] = key->expr;
+    struct expr *has_value = expr_null_test(p->arena, key->expr, true);
     for (uint32_t i = 0; i < l->n_terms; i++)
         terms[i] = l->terms[i];
     terms[l->n_terms++] = has_value;

@@ -77,7 +77,7 @@ void limit_expose_subquery(struct limited *l)
     uint32_t capacity = 0;
     for (; !j->is_leaf && j->type == PLAN_JOIN_INNER && j->left && !j->right; j = j->left)
         if (j->on)
-            where = where ? expr_and(l->p->arena, (struct expr *[]){j->on, where}, 2) : j->on;
+            where = expr_both(l->p->arena, j->on, where);
     if (j == l->q->from || !j->is_leaf || l->p->b->rels[j->rel]->kind != REL_SUBQUERY ||
         l->q->n_params)
         return;

@@ -86,12 +86,6 @@ static struct expr *make_oid(struct planner *p, const struct cat_object *table)
 
 /* ---- dispatching rows to several writers ---- */
 
-static struct expr *make_way_number(struct planner *p, uint32_t number)
-{
-    struct datum value = datum_i64(number);
-    return expr_const(p->arena, TYPE_OID, -1, &value);
-}
-
 struct pnode *dispatch_create(struct planner *p, struct query *q, struct pnode *rows,
                               struct expr *const *conditions, uint32_t count,
                               enum plan_route_order order)
@@ -103,9 +97,9 @@ struct pnode *dispatch_create(struct planner *p, struct query *q, struct pnode *
     struct expr *way = expr_new(p->arena, EXPR_CASE, TYPE_OID, -1, count * 2 - 1);
     for (size_t i = 0; i + 1 < count; i++) {
         way->args[i * 2] = conditions[i];
-        way->args[i * 2 + 1] = make_way_number(p, (uint32_t)i);
+        way->args[i * 2 + 1] = expr_const_int(p->arena, TYPE_OID, (uint32_t)i);
     }
-    way->args[way->n_args - 1] = make_way_number(p, count - 1);
+    way->args[way->n_args - 1] = expr_const_int(p->arena, TYPE_OID, count - 1);
     if (count == 1)
         way = way->args[0];
     struct pnode *n = node_new(p, PLAN_OP_ROUTE, add_values(p, rows, &route->oid, &way, 1), NULL);

@@ -13,14 +13,6 @@
 #include "types/func/func_oid.h"
 #include "types/func/func_trait.h"
 
-static bool is_listed(struct expr *const *list, uint32_t n, const struct expr *e)
-{
-    for (uint32_t i = 0; i < n; i++)
-        if (expr_equal(list[i], e))
-            return true;
-    return false;
-}
-
 static bool column_goes_in(const struct query *q, uint32_t at)
 {
     const struct expr *e = q->targets[at].expr;
@@ -33,7 +25,7 @@ static bool column_goes_in(const struct query *q, uint32_t at)
     for (uint32_t i = 0; i < q->n_distinct_on; i++)
         listed |= q->distinct_on[i] == at;
     for (uint32_t w = 0; w < q->n_windows; w++)
-        listed &= is_listed(q->windows[w].partition, q->windows[w].n_partition, e);
+        listed &= expr_is_listed(q->windows[w].partition, q->windows[w].n_partition, e);
     return listed;
 }
 
@@ -53,20 +45,17 @@ static bool check_column(const struct expr *e, void *arg, bool *stop)
     return c->go_in;
 }
 
-static bool find_image_comparison(const struct expr *e, void *found, bool *stop)
+static bool is_image_comparison(const struct expr *e)
 {
-    *stop = *(bool *)found |= e->op == EXPR_FUNC && func_has_trait(e->func, TRAIT_COMPARES_IMAGES);
-    return true;
+    return e->op == EXPR_FUNC && func_has_trait(e->func, TRAIT_COMPARES_IMAGES);
 }
 
 /* Operators such as *= tell values apart that the query treats as one, like 1.0 and 1.00. */
 static bool splits_groups(const struct query *q, const struct expr *term)
 {
-    bool is_found = false;
-    if (q->distinct || q->n_distinct_on || q->n_windows || q->n_group ||
-        (q->set && q->set != SET_UNION_ALL))
-        expr_walk(term, find_image_comparison, &is_found);
-    return is_found;
+    bool compares_rows = q->distinct || q->n_distinct_on || q->n_windows || q->n_group ||
+                         (q->set && q->set != SET_UNION_ALL);
+    return compares_rows && expr_contains(term, is_image_comparison);
 }
 
 static bool term_goes_in(const struct query *q, uint32_t rel, const struct expr *term,

@@ -176,12 +176,6 @@ struct grouping_args {
     struct expr *bitmap;
 };
 
-static struct expr *const_i8(struct planner *p, int64_t v)
-{
-    struct datum d = datum_i64(v);
-    return expr_const(p->arena, TYPE_INT8, -1, &d);
-}
-
 static int call_oper(struct planner *p, const char *name, struct expr *a, struct expr *b,
                      struct expr **out, struct err *err)
 {
@@ -215,7 +209,7 @@ static struct expr *change_grouping(struct expr *e, void *arg, struct err *err)
     struct grouping_args *g = arg;
     if (e->op != EXPR_GROUPING)
         return e;
-    struct expr *sum = const_i8(g->p, 0);
+    struct expr *sum = expr_const_int(g->p->arena, TYPE_INT8, 0);
     for (uint32_t i = 0; i < e->n_args; i++) {
         uint32_t at = find_group_key(g->q, e->args[i]);
         if (at == g->q->n_group) {
@@ -232,8 +226,8 @@ static struct expr *change_grouping(struct expr *e, void *arg, struct err *err)
             continue;
         if (call_oper(g->p, ">>", g->bitmap, expr_const(g->p->arena, TYPE_INT4, -1, &shift), &bit,
                       err) ||
-            call_oper(g->p, "&", bit, const_i8(g->p, 1), &bit, err) ||
-            call_oper(g->p, "*", sum, const_i8(g->p, 2), &twice, err) ||
+            call_oper(g->p, "&", bit, expr_const_int(g->p->arena, TYPE_INT8, 1), &bit, err) ||
+            call_oper(g->p, "*", sum, expr_const_int(g->p->arena, TYPE_INT8, 2), &twice, err) ||
             call_oper(g->p, "+", twice, bit, &sum, err))
             return NULL;
     }
@@ -555,9 +549,7 @@ static struct pnode *rename_outs(struct planner *p, struct pnode *n, struct expr
 
 static int plan_set(struct planner *p, struct query *q, struct pnode **out, struct err *err)
 {
-    uint32_t n_outs = 0;
-    while (n_outs < q->n_targets && !q->targets[n_outs].junk)
-        n_outs++;
+    uint32_t n_outs = query_output_count(q);
     struct expr **outs = arena_array(p->arena, struct expr *, n_outs + 1);
     for (uint32_t i = 0; i < n_outs; i++)
         outs[i] = q->targets[i].expr;

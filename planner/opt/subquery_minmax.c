@@ -62,14 +62,6 @@ static bool read_comparison(struct comparison *c, uint8_t kind)
            is_decided_by_extreme(c->term, c->side, &c->by);
 }
 
-static struct expr *test_null(struct planner *p, struct expr *value, bool negated)
-{
-    struct expr *e = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-    e->sub = negated;
-    e->args[0] = value;
-    return e;
-}
-
 /* Returns a query for the compared values of the subquery's rows that also satisfy `term`. `term`
  * may be NULL. */
 static struct query *select_values(const struct comparison *c, struct expr *term)
@@ -87,13 +79,12 @@ static struct query *select_values(const struct comparison *c, struct expr *term
 
 static struct query *select_extreme(const struct comparison *c, bool desc)
 {
-    struct query *q = select_values(c, test_null(c->p, c->by.expr, true));
-    struct datum one = datum_i64(1);
+    struct query *q = select_values(c, expr_null_test(c->p->arena, c->by.expr, true));
     q->n_sort = 1;
     q->sort = arena_new(c->p->arena, struct sort_item);
     /* Place NULLs where a default index has them. */
     *q->sort = (struct sort_item){.desc = desc, .nulls_first = desc};
-    q->limit = expr_const(c->p->arena, TYPE_INT8, -1, &one);
+    q->limit = expr_const_int(c->p->arena, TYPE_INT8, 1);
     return q;
 }
 
@@ -116,7 +107,7 @@ static struct expr *quantify(const struct comparison *c, bool all, struct expr *
 {
     struct planner *p = c->p;
     struct expr *of_none = expr_const_bool(p->arena, all);
-    struct query *nulls = select_values(c, test_null(p, c->by.expr, false));
+    struct query *nulls = select_values(c, expr_null_test(p->arena, c->by.expr, false));
     struct expr *both[] = {compared, make_case(p, make_subquery_expr(p, PLAN_SUB_EXISTS, nulls),
                                                expr_const_null(p->arena, TYPE_BOOL, -1), of_none)};
     return make_case(p, make_subquery_expr(p, PLAN_SUB_EXISTS, select_values(c, NULL)),

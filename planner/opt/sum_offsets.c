@@ -27,9 +27,8 @@ static struct expr *factor_sum(struct expr *e, void *ctx, struct err *err)
     if (column->op != EXPR_COLUMN || constant->op != EXPR_CONST || constant->value.null ||
         constant->value.u.i32 < INT16_MIN || constant->value.u.i32 > INT16_MAX)
         return e;
-    struct datum offset = datum_i64(constant->value.u.i32);
     struct expr *product, *sum;
-    if (resolve_oper_name(p->b, "*", expr_const(p->arena, TYPE_INT8, -1, &offset),
+    if (resolve_oper_name(p->b, "*", expr_const_int(p->arena, TYPE_INT8, constant->value.u.i32),
                           with_argument(p, e, FN_COUNT_ANY, column), NULL, &product, err) ||
         resolve_oper_name(p->b, func == FN_INT24MI ? "-" : "+",
                           with_argument(p, e, FN_SUM_INT2, column), product, NULL, &sum, err))

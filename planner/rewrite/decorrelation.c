@@ -257,10 +257,9 @@ static struct expr *replace_call(struct expr *e, void *arg, struct err *err)
 
 static struct expr *replace_by_empty_result(struct expr *e, void *arena, struct err *err)
 {
-    struct datum zero = datum_i64(0);
     if (e->op != EXPR_AGG)
         return e;
-    return classify_aggregate(e) == PLAIN_COUNT ? expr_const(arena, TYPE_INT8, -1, &zero)
+    return classify_aggregate(e) == PLAIN_COUNT ? expr_const_int(arena, TYPE_INT8, 0)
                                                 : expr_const_null(arena, e->type, e->typmod);
 }
 

@@ -34,8 +34,7 @@ static struct expr *decide_switches(struct planner *p, struct expr *e)
 /* Handles the optional filter `a = coalesce($1, a)`. */
 static struct expr *decide_coalesce(struct planner *p, struct expr *e)
 {
-    struct expr *is_null = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-    is_null->args[0] = e->args[0];
+    struct expr *is_null = expr_null_test(p->arena, e->args[0], false);
     return e->args[0]->type == e->type && param_probe_truth(p->opt->probes, is_null) == PROBE_FALSE
                ? e->args[0]
                : e;
@@ -98,13 +97,12 @@ static int probe_sort_keys(struct planner *p, struct query *q, struct err *err)
 
 bool is_known_positive(struct planner *p, struct expr *count)
 {
-    struct datum zero = datum_i64(0);
     struct expr *test;
     struct err ignored;
     if (count->op == EXPR_CONST)
         return !count->value.null && count->value.u.i64 > 0;
-    return !resolve_oper_name(p->b, ">", count, expr_const(p->arena, TYPE_INT8, -1, &zero), NULL,
-                              &test, &ignored) &&
+    return !resolve_oper_name(p->b, ">", count, expr_const_int(p->arena, TYPE_INT8, 0), NULL, &test,
+                              &ignored) &&
            param_probe_truth(p->opt->probes, test) == PROBE_TRUE;
 }
 

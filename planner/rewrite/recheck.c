@@ -283,11 +283,6 @@ static struct expr *keep_key(struct builder *b, struct expr *equality, uint32_t 
     return test;
 }
 
-static struct expr *make_and(struct arena *arena, struct expr *first_or_null, struct expr *second)
-{
-    return first_or_null ? expr_and(arena, (struct expr *[]){first_or_null, second}, 2) : second;
-}
-
 /* Returns whether PostgreSQL turns the condition `e` into a join. */
 static bool is_join_subquery(const struct builder *b, const struct expr *e)
 {
@@ -344,7 +339,7 @@ static struct expr *require_old_match(struct builder *b, struct expr *e, struct 
     }
     struct target match = {apply_args(b, e, slots, condition), ""};
     if (original->kind == PLAN_SUB_ANY)
-        match.expr = make_and(arena, match.expr, q->targets[0].expr);
+        match.expr = expr_both(arena, match.expr, q->targets[0].expr);
     q->targets = arena_memdup(arena, &match, sizeof match);
     q->n_targets = 1;
     q->n_sort = q->n_distinct_on = 0;
@@ -382,11 +377,11 @@ static struct expr *keep_subquery_partner(struct builder *b, struct expr *e)
             !reads_any(term, &b->recheck->changing))
             continue;
         if (at >= 0)
-            keys = make_and(arena, keys, keep_key(b, term, (uint32_t)at));
+            keys = expr_both(arena, keys, keep_key(b, term, (uint32_t)at));
         else if (!(e->sub & EXPR_SUB_VOLATILE)) /* A copy would run the subquery again. */
-            others = make_and(arena, others, terms[i]);
+            others = expr_both(arena, others, terms[i]);
     }
-    return make_and(arena, keys, others ? require_old_match(b, e, others) : e);
+    return expr_both(arena, keys, others ? require_old_match(b, e, others) : e);
 }
 
 /* Makes the subqueries of a condition behave like the joins that they are in PostgreSQL. */

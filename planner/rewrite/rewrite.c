@@ -39,12 +39,6 @@ void split_terms(struct arena *arena, struct expr *e, struct expr ***terms, uint
         (*terms)[(*n)++] = e->op == EXPR_AND ? e->args[i] : e;
 }
 
-static struct expr *join_terms(struct arena *arena, struct expr *a, struct expr *b)
-{
-    struct expr *both[2] = {a, b};
-    return !a ? b : !b ? a : expr_and(arena, both, 2);
-}
-
 /* ---- replacing columns and slots ---- */
 
 struct slot_args {
@@ -565,7 +559,7 @@ static void lift_outer(struct planner *p, struct query *sub, struct join_node *j
     lift_outer(p, sub, j->right);
     if (!j->on || !(expr_traits(j->on) & EXPR_HAS_OUTER))
         return;
-    sub->where = join_terms(p->arena, j->on, sub->where);
+    sub->where = expr_both(p->arena, j->on, sub->where);
     j->on = NULL;
     if (!j->right)
         *j = *j->left;
@@ -708,7 +702,7 @@ static int unnest_term(struct planner *p, struct query *q, struct expr *term, bo
         if (negated && !exists)
             right = wrap_join(p, right, NULL, PLAN_JOIN_INNER, sub->where);
         else
-            on = join_terms(p->arena, match, sub->where);
+            on = expr_both(p->arena, match, sub->where);
     }
     q->from = wrap_join(p, q->from, right, negated ? PLAN_JOIN_ANTI : PLAN_JOIN_SEMI, on);
     q->from->null_aware = negated && !exists;
@@ -735,7 +729,7 @@ static void ask_before(struct planner *p, struct query *q)
              (expr_traits(terms[i]) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))))
             terms[kept++] = terms[i];
         else
-            q->where = join_terms(p->arena, q->where, terms[i]);
+            q->where = expr_both(p->arena, q->where, terms[i]);
     }
     semi->on = kept ? expr_and(p->arena, terms, kept) : NULL;
 }
@@ -775,7 +769,7 @@ static void lift_subqueries(struct planner *p, struct query *q, struct join_node
     split_terms(p->arena, j->on, &terms, &n, &cap);
     for (uint32_t i = 0; i < n; i++) {
         if (terms[i]->op == EXPR_SUBQUERY)
-            q->where = join_terms(p->arena, terms[i], q->where);
+            q->where = expr_both(p->arena, terms[i], q->where);
         else
             terms[kept++] = terms[i];
     }
@@ -812,7 +806,7 @@ static int unnest(struct planner *p, struct query *q, struct err *err)
             terms[kept++] = terms[i];
     }
     if (kept)
-        q->where = join_terms(p->arena, expr_and(p->arena, terms, kept), q->where);
+        q->where = expr_both(p->arena, expr_and(p->arena, terms, kept), q->where);
     if (q->recheck)
         drop_recheck(p, q, anti, n);
     return 0;

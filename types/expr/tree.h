@@ -143,6 +143,14 @@ struct expr *expr_oper(struct arena *arena, const struct oper_info *oper, struct
 struct expr *expr_and(struct arena *arena, struct expr *const *terms, uint32_t n);
 struct expr *expr_or(struct arena *arena, struct expr *const *terms, uint32_t n);
 struct expr *expr_not(struct arena *arena, struct expr *term);
+/* Returns a constant of type integer, or of a type that is stored in 64 bits, such as oid. */
+struct expr *expr_const_int(struct arena *arena, uint32_t type, int64_t value);
+/* Returns `value IS NULL`, or `value IS NOT NULL` if `negated` is set. */
+struct expr *expr_null_test(struct arena *arena, struct expr *value, bool negated);
+/* Returns COALESCE(value, otherwise) for a bigint. */
+struct expr *expr_int8_or(struct arena *arena, struct expr *value, int64_t otherwise);
+/* Returns `first AND second`. If one condition is NULL, returns the other. */
+struct expr *expr_both(struct arena *arena, struct expr *first, struct expr *second);
 /* A shallow copy with its own args array. */
 struct expr *expr_clone(struct arena *arena, const struct expr *e);
 /* A deep copy. */
@@ -157,6 +165,10 @@ uint64_t expr_hash(const struct expr *e); /* agrees with expr_equal; the same on
  * FILTER and ORDER BY of aggregates are visited too. */
 typedef bool (*expr_visit)(const struct expr *e, void *ctx, bool *stop);
 void expr_walk(const struct expr *e, expr_visit visit, void *ctx);
+/* Returns whether the list has an expression that equals `e`. */
+bool expr_is_listed(struct expr *const *list, uint32_t count, const struct expr *e);
+/* Returns whether `test` holds for `e` or for any node below it. */
+bool expr_contains(const struct expr *e, bool (*test)(const struct expr *e));
 /* Post-order rewrite: `change` gets a node whose children are already rewritten (the node is a
  * private copy if any child changed) and returns it or its replacement; NULL aborts with what it
  * put into err. */

@@ -100,14 +100,6 @@ struct unmark_args {
     bool natural; /* True if the query has a NATURAL join, which may refer to any column name. */
 };
 
-static bool has_name(const struct ast_list *names, const char *name)
-{
-    for (uint32_t i = 0; i < ast_count(names); i++)
-        if (strcmp(ast_string_at(names, i), name) == 0)
-            return true;
-    return false;
-}
-
 /* Collects the query's unqualified column names, WITH query names and join aliases. Unqualified
  * names occur because columns merged by JOIN USING belong to no table, and because older versions
  * stored no qualifiers. */
@@ -118,7 +110,7 @@ static int find_plain(struct ast_node *node, void *arg)
         ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
     const struct ast_join_expr *join = ast_is(join_expr, node) ? ast_to(join_expr, node) : NULL;
     if (ast_count(fields) == 1 && ast_is(string, fields->items[0]) &&
-        !has_name(a->plain, ast_string_at(fields, 0)))
+        !ast_has_string(a->plain, ast_string_at(fields, 0)))
         a->plain = ast_list_add(a->arena, a->plain, fields->items[0]);
     for (uint32_t i = 0; join && i < ast_count(join->using_columns); i++)
         a->plain = ast_list_add(a->arena, a->plain, join->using_columns->items[i]);
@@ -149,7 +141,7 @@ static bool is_taken(const struct unmark_args *a, const struct ast_list *pinned,
     for (uint32_t i = 0; i < ast_count(pinned); i++)
         if (strcmp(stored_name_alias(ast_string_at(pinned, i)).name, name) == 0)
             return true;
-    return has_name(a->plain, name);
+    return ast_has_string(a->plain, name);
 }
 
 /* Generates an alias for a column that was added after the view was created. The alias differs from
@@ -175,7 +167,7 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
     if (!obj)
         return;
     bool visible = system_layout_is_same(catalog_view_relation(a->view, NULL, obj->name), obj) &&
-                   !has_name(a->withs, obj->name);
+                   !ast_has_string(a->withs, obj->name);
     var->name = obj->name;
     var->schema = visible ? NULL : catalog_view_namespace_name(a->view, obj->namespace_oid);
     if (var->alias && !var->alias->columns && strcmp(var->alias->name, obj->name) == 0)
@@ -191,7 +183,8 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
         const char *name = c->dropped ? NULL : pinned_name(var->alias->columns, c->attnum);
         if (c->dropped)
             continue;
-        same &= name ? strcmp(c->name, name) == 0 : !a->natural && !has_name(a->plain, c->name);
+        same &=
+            name ? strcmp(c->name, name) == 0 : !a->natural && !ast_has_string(a->plain, c->name);
         plain = ast_list_add(
             a->arena, plain,
             ast_new_string(a->arena, name ? name : new_name(a, var->alias->columns, c)));
@@ -205,7 +198,7 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
 static void name_system_table(const struct unmark_args *a, struct ast_range_var *var)
 {
     const struct cat_object *meant = catalog_view_relation(a->view, "pg_catalog", var->name);
-    if (meant && !var->schema && !has_name(a->withs, var->name) &&
+    if (meant && !var->schema && !ast_has_string(a->withs, var->name) &&
         meant != catalog_view_relation(a->view, NULL, var->name))
         var->schema = "pg_catalog";
 }
@@ -340,7 +333,7 @@ static int find_named_by_join(struct ast_node *node, void *arg)
     const struct ast_list *fields =
         ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
     if (ast_count(fields) == 2 && ast_is(string, fields->items[1]) &&
-        has_name(a->joins, ast_string_at(fields, 0)))
+        ast_has_string(a->joins, ast_string_at(fields, 0)))
         a->plain = ast_list_add(a->arena, a->plain, fields->items[1]);
     return 0;
 }

@@ -60,15 +60,6 @@ static struct columns apply_alias(const struct lister *l, struct columns c,
     return renamed;
 }
 
-static bool is_star(const struct ast_node *value)
-{
-    const struct ast_list *path = ast_is(column_ref, value) ? ast_to(column_ref, value)->fields
-                                  : ast_is(a_indirection, value)
-                                      ? ast_to(a_indirection, value)->indirection
-                                      : NULL;
-    return path && ast_is(star, path->items[ast_count(path) - 1]);
-}
-
 static struct columns list_subquery(const struct lister *l, const struct ast_range_subselect *sub)
 {
     const struct ast_list *targets =
@@ -76,7 +67,7 @@ static struct columns list_subquery(const struct lister *l, const struct ast_ran
     struct columns all = {.is_complete = ast_count(targets) > 0};
     for (uint32_t i = 0; all.is_complete && i < ast_count(targets); i++) {
         const struct ast_res_target *target = ast_to(res_target, targets->items[i]);
-        all.is_complete = !is_star(target->val);
+        all.is_complete = !ast_ends_in_star(target->val);
         if (all.is_complete)
             add_name(l, &all, ast_output_name(target));
     }

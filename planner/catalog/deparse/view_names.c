@@ -26,15 +26,6 @@ static struct ast_select_stmt *first_arm(struct ast_select_stmt *query)
     return query;
 }
 
-static bool is_star(const struct ast_node *val)
-{
-    const struct ast_list *path = ast_is(column_ref, val) ? ast_to(column_ref, val)->fields
-                                  : ast_is(a_indirection, val)
-                                      ? ast_to(a_indirection, val)->indirection
-                                      : NULL;
-    return path && ast_is(star, path->items[ast_count(path) - 1]);
-}
-
 /* Fills n->before from the query's first SELECT. Returns false if a star makes the names unknown.
  */
 static bool read_names(struct names *n, const struct ast_select_stmt *first)
@@ -46,7 +37,7 @@ static bool read_names(struct names *n, const struct ast_select_stmt *first)
     for (uint32_t i = 0; i < count; i++) {
         const struct ast_res_target *t =
             ast_count(first->values) ? NULL : ast_to(res_target, first->targets->items[i]);
-        if (t && is_star(t->val))
+        if (t && ast_ends_in_star(t->val))
             return false;
         n->before[i] = t ? ast_output_name(t) : arena_printf(n->arena, "column%u", i + 1);
         n->changed |= strcmp(n->before[i], now(n, i)) != 0;

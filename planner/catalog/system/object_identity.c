@@ -45,14 +45,6 @@ static void set_type_pair(struct named *n, uint32_t first, uint32_t second)
     n->n_types = 2;
 }
 
-static const char *routine_noun(char kind)
-{
-    return kind == 'a'   ? "aggregate"
-           : kind == 'p' ? "procedure"
-           : kind == 'o' ? "operator"
-                         : "function";
-}
-
 static void read_routine(struct named *n, const struct cat_object *obj)
 {
     const struct cat_function *f = obj->function;
@@ -63,7 +55,7 @@ static void read_routine(struct named *n, const struct cat_object *obj)
     n->types = types;
     if (f->kind == 'o' && n->n_types == 1)
         set_type_pair(n, 0, types[0]);
-    n->noun = routine_noun(f->kind);
+    n->noun = routine_kind_name(f->kind);
     n->is_visible = routine_is_visible(n->view, obj);
 }
 
@@ -176,7 +168,7 @@ static void find_built_in_routine(struct named *n)
         n->address.class_oid == CLASS_OPERATOR ? oper_info(n->address.oid) : NULL;
     if (f) {
         set_built_in(n, f->name);
-        n->noun = routine_noun(f->kind);
+        n->noun = routine_kind_name(f->kind);
         n->n_types = f->n_args;
         n->types = f->args;
     } else if (o) {

@@ -372,18 +372,12 @@ static void add_span(struct planner *p, struct pnode *n, const struct access *a,
         set_side(s, a->high, true);
 }
 
-static struct expr *key_const(struct planner *p, uint32_t type, int64_t value)
-{
-    struct datum d = datum_i64(value);
-    return expr_const(p->arena, type, -1, &d);
-}
-
 /* The bound, but at most INT64_MAX. */
 static struct expr *clamp_unsigned(struct planner *p, struct expr *bound)
 {
     struct expr *least = expr_new(p->arena, EXPR_LEAST, bound->type, -1, 2);
     least->args[0] = bound;
-    least->args[1] = key_const(p, bound->type, INT64_MAX);
+    least->args[1] = expr_const_int(p->arena, bound->type, INT64_MAX);
     return least;
 }
 
@@ -393,12 +387,12 @@ static void split_unsigned_spans(struct planner *p, struct pnode *n, uint32_t ty
 {
     for (uint32_t i = 0, count = n->n_spans; i < count; i++) {
         struct pspan *small = &n->spans[i], *large = &n->spans[n->n_spans++];
-        small->low = small->low ? clamp_unsigned(p, small->low) : key_const(p, type, 0);
+        small->low = small->low ? clamp_unsigned(p, small->low) : expr_const_int(p->arena, type, 0);
         small->high = small->high ? clamp_unsigned(p, small->high) : NULL;
         small->low_incl = small->high_incl = true;
         *large = *small;
-        large->low = key_const(p, type, INT64_MIN);
-        large->high = key_const(p, type, -1);
+        large->low = expr_const_int(p->arena, type, INT64_MIN);
+        large->high = expr_const_int(p->arena, type, -1);
     }
 }
 
@@ -785,7 +779,7 @@ static struct pnode *limit_entries(struct planner *p, const struct pnode *path, 
     if (path->child[0])
         copy->child[0] = limit_entries(p, path->child[0], count);
     else
-        copy->limit = key_const(p, TYPE_INT8, count);
+        copy->limit = expr_const_int(p->arena, TYPE_INT8, count);
     return copy;
 }
 

@@ -24,8 +24,7 @@ bool is_extreme(const struct expr *call)
 
 static struct expr *limit_of_one(struct planner *p)
 {
-    struct datum one = datum_i64(1);
-    return expr_const(p->arena, TYPE_INT8, -1, &one);
+    return expr_const_int(p->arena, TYPE_INT8, 1);
 }
 
 static struct pnode *take_first(struct planner *p, struct pnode *rows)
@@ -130,8 +129,7 @@ static struct rel *find_only_relation(struct planner *p, const struct query *q,
      * condition (leakproof.h). */
     for (; from && !from->is_leaf && !from->right; from = from->left)
         if (from->on)
-            of_views =
-                of_views ? expr_and(p->arena, (struct expr *[]){from->on, of_views}, 2) : from->on;
+            of_views = expr_both(p->arena, from->on, of_views);
     struct rel *rel = from && from->is_leaf ? p->b->rels[from->rel] : NULL;
     if (!rel || rel->kind != REL_TABLE || rel->object->relation->system ||
         !(rel->partitioned || rel->object->relation->n_indexes))

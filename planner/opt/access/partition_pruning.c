@@ -326,11 +326,6 @@ static struct expr *bound_may_match(const struct level *l, const struct cat_text
     return all;
 }
 
-static bool is_integer(uint32_t type)
-{
-    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
-}
-
 /* Returns the single value that key column `part` must equal, provided that its type hashes like
  * the column's. Otherwise returns NULL. */
 static struct expr *find_hashed(const struct level *l, uint32_t part)
@@ -340,7 +335,7 @@ static struct expr *find_hashed(const struct level *l, uint32_t part)
         if (t->part != part || t->op != STRATEGY_EQ || t->n_values != 1)
             continue;
         uint32_t other = t->values[0]->type;
-        if (other == type || (is_integer(other) && is_integer(type)) ||
+        if (other == type || (type_is_integer(other) && type_is_integer(type)) ||
             (other == TYPE_TEXT && type == TYPE_VARCHAR))
             return t->values[0];
     }

@@ -63,8 +63,7 @@ static struct expr *count_rows_needed(struct planner *p, const struct pnode *n)
         return n->limit;
     if (!is_small_count(n->limit) || !is_small_count(n->offset))
         return NULL;
-    struct datum sum = datum_i64(n->limit->value.u.i64 + n->offset->value.u.i64);
-    return expr_const(p->arena, TYPE_INT8, -1, &sum);
+    return expr_const_int(p->arena, TYPE_INT8, n->limit->value.u.i64 + n->offset->value.u.i64);
 }
 
 /* Returns whether an aggregation rounds, so that its result shows the order of its input. */

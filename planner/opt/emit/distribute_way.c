@@ -154,11 +154,6 @@ struct way way_extend(struct planner *p, const struct way *below, const struct p
     return way;
 }
 
-static bool is_integer(uint32_t type)
-{
-    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
-}
-
 /* A shard is a range of hash values, so a table with a multiple of another table's shards divides
  * each of that table's shards evenly. */
 bool way_is_aligned(const struct way *a, const struct way *b)
@@ -173,7 +168,8 @@ bool way_is_aligned(const struct way *a, const struct way *b)
         (x->n_shards % y->n_shards && y->n_shards % x->n_shards))
         return false;
     if (hash_method_of(x) == KEY_HASH_VALUE)
-        return a->key_type == b->key_type || (is_integer(a->key_type) && is_integer(b->key_type));
+        return a->key_type == b->key_type ||
+               (type_is_integer(a->key_type) && type_is_integer(b->key_type));
     return a->key_type == b->key_type && x->key[0].desc == y->key[0].desc &&
            x->key[0].nulls_first == y->key[0].nulls_first &&
            sort_version_of(a->table) == sort_version_of(b->table);

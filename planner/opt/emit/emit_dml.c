@@ -27,14 +27,6 @@
 #include "planner/opt/node/value_needs.h"
 #include "planner/opt/partitioned.h"
 
-static const struct cat_column *live_column(const struct cat_relation *r, uint32_t at)
-{
-    for (uint32_t i = 0; i < r->n_columns; i++)
-        if (!r->columns[i].dropped && at-- == 0)
-            return &r->columns[i];
-    return NULL;
-}
-
 /* A pnode whose outs are the full row of `rel`: stored expressions are compiled against it. */
 static struct pnode *row_input(struct planner *p, const struct rel *rel)
 {
@@ -531,7 +523,7 @@ static int emit_generated(struct planner *p, const struct rel *rel, const struct
     const struct cat_relation *r = rel->object->relation;
     uint32_t width = row_width(r), *items = arena_array(p->arena, uint32_t, width + 1), n = 0;
     for (uint32_t i = 0; i < width; i++) {
-        const struct cat_column *c = live_column(r, i);
+        const struct cat_column *c = cat_live_column(r, i);
         struct plan_generated g = {.column = i};
         /* A value that a trigger assigns to a virtual column is discarded. */
         if (!c->generated_expr || (c->is_virtual && !dispatch_has_triggers(p, rel->object)))
@@ -583,7 +575,7 @@ static int emit_storages(struct planner *p, const struct rel *rel, const struct 
     uint32_t *not_null = arena_array(p->arena, uint32_t, total + 1);
     uint32_t *virtuals = arena_array(p->arena, uint32_t, total + 1), n_virtuals = 0;
     for (uint32_t i = 0; i < total; i++) {
-        const struct cat_column *c = live_column(r, i);
+        const struct cat_column *c = cat_live_column(r, i);
         struct plan_col col = emit_col(p, row->outs[i]);
         names[i] = plan_put_str(&p->pb, c ? c->name : "");
         cols[i] = plan_put(&p->pb, &col, sizeof col);
@@ -753,7 +745,7 @@ static bool sets_key(const struct rel *rel, struct expr *const *set)
                              k < r->indexes[i].n_keys;
              k++) {
             int32_t at = row_position(r, r->indexes[i].keys[k].attnum);
-            if (at < 0 || set[at] || live_column(r, (uint32_t)at)->generated_expr)
+            if (at < 0 || set[at] || cat_live_column(r, (uint32_t)at)->generated_expr)
                 return true;
         }
     return false;

@@ -110,9 +110,8 @@ static struct expr *test_found(const struct many *m)
         const struct rel_column *c = &m->rel->columns[i];
         if (c->attnum != key->attnum || type_is_record(c->type))
             continue;
-        struct expr *e = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-        e->sub = 1;
-        e->args[0] = expr_column(p->arena, m->rel->number, i, c->type, c->typmod);
+        struct expr *e = expr_null_test(
+            p->arena, expr_column(p->arena, m->rel->number, i, c->type, c->typmod), true);
         p->used[m->rel->number][i / 64] |= (uint64_t)1 << (i % 64);
         return e;
     }
@@ -132,8 +131,7 @@ static int plan_one(const struct many *m, bool is_exists, struct pnode **out, st
     }
     uint32_t n_order = is_exists || m->n_sort ? 0 : q->n_sort;
     struct expr *limit = p->limit, *offset = p->offset;
-    struct datum rows = datum_i64(m->repeats);
-    p->limit = m->n_sort ? NULL : expr_const(p->arena, TYPE_INT8, -1, &rows);
+    p->limit = m->n_sort ? NULL : expr_const_int(p->arena, TYPE_INT8, m->repeats);
     p->offset = NULL;
     int rc = plan_rel(p, m->rel, m->terms, m->n_terms, sort_keys(p, q), n_order, out, err);
     p->limit = limit;

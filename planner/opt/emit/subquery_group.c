@@ -181,7 +181,6 @@ static struct pnode *copy_aggregate(const struct grouping *g, const struct pnode
 {
     struct planner *p = g->p;
     struct pnode *n = node_new(p, PLAN_OP_AGGREGATE, child, NULL);
-    struct datum zero = datum_i64(0);
     n->group = concat(p, g->outer + g->n_params, 1, original->group, original->n_group);
     n->n_group = original->n_group + 1;
     n->calls = original->calls;
@@ -195,9 +194,7 @@ static struct pnode *copy_aggregate(const struct grouping *g, const struct pnode
     for (uint32_t i = 0; !original->n_group && i < n->n_calls; i++) {
         if (classify_aggregate(n->calls[i]) != PLAIN_COUNT)
             continue;
-        defs[i] = expr_new(p->arena, EXPR_COALESCE, TYPE_INT8, -1, 2);
-        defs[i]->args[0] = n->calls[i];
-        defs[i]->args[1] = expr_const(p->arena, TYPE_INT8, -1, &zero);
+        defs[i] = expr_int8_or(p->arena, n->calls[i], 0);
     }
     n = join_outer_rows(g, n, original->n_group ? PLAN_JOIN_INNER : PLAN_JOIN_LEFT);
     return project(g, n, defs, original);

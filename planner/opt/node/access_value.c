@@ -11,11 +11,6 @@
 #include "types/func/func_oid.h"
 #include "types/type/numeric/numeric.h"
 
-static bool is_int_type(uint32_t t)
-{
-    return t == TYPE_INT2 || t == TYPE_INT4 || t == TYPE_INT8;
-}
-
 static bool is_text_type(uint32_t t)
 {
     return t == TYPE_TEXT || t == TYPE_VARCHAR;
@@ -36,7 +31,7 @@ struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
         relabeled->args[0] = value;
         return relabeled;
     }
-    if (!is_int_type(value->type) || !is_int_type(type))
+    if (!type_is_integer(value->type) || !type_is_integer(type))
         return NULL;
     if (value->op == EXPR_CONST && !value->value.null) {
         struct datum d;
@@ -66,19 +61,13 @@ static struct expr *operate(struct planner *p, struct expr *a, const char *oper,
     return a && b && !resolve_oper_name(p->b, oper, a, b, NULL, &a, &ignored) ? a : NULL;
 }
 
-static struct expr *int8_const(struct planner *p, int64_t value)
-{
-    struct datum d = datum_i64(value);
-    return expr_const(p->arena, TYPE_INT8, -1, &d);
-}
-
 /* Returns an expression that casts an integer to the narrower `type`, and yields SQL NULL if it is
  * out of range. Such a value equals no key, just like NULL. */
 static struct expr *narrow_or_null(struct planner *p, struct expr *value, uint32_t type)
 {
     int64_t most = type == TYPE_INT2 ? INT16_MAX : INT32_MAX;
-    struct expr *fits[] = {operate(p, value, ">=", int8_const(p, -most - 1)),
-                           operate(p, value, "<=", int8_const(p, most))};
+    struct expr *fits[] = {operate(p, value, ">=", expr_const_int(p->arena, TYPE_INT8, -most - 1)),
+                           operate(p, value, "<=", expr_const_int(p->arena, TYPE_INT8, most))};
     struct expr *e = expr_new(p->arena, EXPR_CASE, type, -1, 2);
     e->args[1] = cast(p, value, type, -1);
     e->args[0] = fits[0] && fits[1] ? expr_and(p->arena, fits, 2) : NULL;
@@ -130,7 +119,7 @@ struct expr *fit_exactly(struct planner *p, struct expr *value, const struct exp
     struct expr *fitted = fit_value(p, value, to);
     if (fitted)
         return fitted;
-    if (is_int_type(from) && is_int_type(to))
+    if (type_is_integer(from) && type_is_integer(to))
         return equal && !(expr_traits(value) & EXPR_HAS_SUBQUERY) ? narrow_or_null(p, value, to)
                                                                   : cast(p, value, to, -1);
     /* A numeric column without a fixed scale can encode any numeric value as a key. */

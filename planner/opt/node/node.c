@@ -106,21 +106,16 @@ bool is_row_independent(const struct expr *e)
     return !found;
 }
 
-static bool find_unshared(const struct expr *e, void *found, bool *stop)
+static bool is_unshared(const struct expr *e)
 {
     const struct func_info *f = e->func ? func_info(e->func) : NULL;
-    *stop = e->op == EXPR_SUBQUERY ? e->n_args || (e->sub & EXPR_SUB_VARIES)
-                                   : f && f->volatility == 'v';
-    *(bool *)found |= *stop;
-    return true;
+    return e->op == EXPR_SUBQUERY ? e->n_args || (e->sub & EXPR_SUB_VARIES)
+                                  : f && f->volatility == 'v';
 }
 
 bool may_copy_expr(const struct expr *e)
 {
-    bool found = false;
-    if (e)
-        expr_walk(e, find_unshared, &found);
-    return !found;
+    return !e || !expr_contains(e, is_unshared);
 }
 
 /* With grouping sets, a subquery or a call may be a key, which is null in some of the rows. */

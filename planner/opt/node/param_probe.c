@@ -18,20 +18,17 @@ enum {
 };
 
 /* The fields of a row can change with the catalog, and its value cannot be read without it. */
-static bool find_unsuitable(const struct expr *e, void *found, bool *stop)
+static bool is_unsuitable(const struct expr *e)
 {
-    *stop = e->op == EXPR_COLUMN || e->op == EXPR_BOUND || e->op == EXPR_DEFAULT ||
-            type_is_record(e->type);
-    *(bool *)found |= *stop;
-    return true;
+    return e->op == EXPR_COLUMN || e->op == EXPR_BOUND || e->op == EXPR_DEFAULT ||
+           type_is_record(e->type);
 }
 
 /* Returns whether `e` reads only parameters, and has no other traits than `allowed`. */
 static bool is_computable(const struct expr *e, uint32_t allowed)
 {
-    bool is_unsuitable = false;
-    expr_walk(e, find_unsuitable, &is_unsuitable);
-    return !is_unsuitable && !(expr_traits(e) & ~(allowed | EXPR_FALLIBLE | EXPR_HAS_PARAM));
+    return !expr_contains(e, is_unsuitable) &&
+           !(expr_traits(e) & ~(allowed | EXPR_FALLIBLE | EXPR_HAS_PARAM));
 }
 
 bool param_probe_accepts(const struct expr *e)

@@ -10,11 +10,6 @@ enum {
         EXPR_HAS_VOLATILE | EXPR_WAITS | EXPR_HAS_SUBPLAN | EXPR_HAS_SUBQUERY | EXPR_HAS_HOST
 };
 
-static bool is_integer(uint32_t type)
-{
-    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
-}
-
 static bool have_common_order(uint32_t a, uint32_t b)
 {
     switch (a) {
@@ -29,7 +24,7 @@ static bool have_common_order(uint32_t a, uint32_t b)
     case TYPE_INET:
         return a == b;
     default:
-        return is_integer(a) && is_integer(b);
+        return type_is_integer(a) && type_is_integer(b);
     }
 }
 
