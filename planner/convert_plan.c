@@ -8,6 +8,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/opt/node/opt.h"
 
 static const char *value_of(const struct conversion *c, const struct cat_column *column)
@@ -50,7 +51,7 @@ bool conversion_keeps_key(const struct conversion *c)
 bool conversion_needs_check(const struct conversion *c, const struct cat_constraint *check)
 {
     const struct cat_relation *from = c->source->relation;
-    if (check->kind != 'c' || !check->validated)
+    if (check->kind != CONTYPE_CHECK || !check->validated)
         return false;
     for (uint32_t i = 0; i < check->n_columns; i++) {
         const struct cat_column *column = cat_column_at(c->target->relation, check->columns[i]);
@@ -88,7 +89,8 @@ static const struct cat_object *reduce_target(const struct conversion *c, struct
     r->constraints = arena_array(arena, struct cat_constraint, r->n_constraints + 1);
     r->n_constraints = 0;
     for (uint32_t i = 0; i < full->n_constraints; i++)
-        if (full->constraints[i].kind != 'c' || conversion_needs_check(c, &full->constraints[i]))
+        if (full->constraints[i].kind != CONTYPE_CHECK ||
+            conversion_needs_check(c, &full->constraints[i]))
             r->constraints[r->n_constraints++] = full->constraints[i];
     return copy;
 }

@@ -31,7 +31,8 @@ void bind_access_named(struct binder *b, struct rel *rel)
      * is needed regardless of the user, because the view's owner must have the same privileges on
      * the underlying relations. A foreign table in a view needs the role for its user mapping. */
     bool may_need_mapping = b->as_role && (rel->object->relation->is_foreign || rel->partitioned);
-    if (rel->object->relation->kind != 'v' && !may_need_mapping && role_is_superuser(b->view, role))
+    if (rel->object->relation->kind != RELKIND_VIEW && !may_need_mapping &&
+        role_is_superuser(b->view, role))
         return;
     struct rel_access *access = make_access(b, rel, role);
     access->commands = ACL_SELECT;
@@ -43,7 +44,7 @@ void bind_access_target(struct rel *rel, const char *verb)
     if (!rel->access)
         return;
     const struct cat_object *table = rel->access->object;
-    if (cat_relkind(table->relation) == 'm' && rel->access->role == table->owner) {
+    if (cat_relkind(table->relation) == RELKIND_MATVIEW && rel->access->role == table->owner) {
         /* Only REFRESH writes a materialized view as its owner. It works even if the owner has
          * revoked its own privileges, so no check is recorded. */
         rel->access = NULL;
@@ -58,7 +59,8 @@ void bind_access_target(struct rel *rel, const char *verb)
 
 struct rel *bind_access_below(const struct binder *b, const struct rel *rel)
 {
-    bool is_view = rel->kind == REL_SUBQUERY && rel->object && rel->object->relation->kind == 'v';
+    bool is_view =
+        rel->kind == REL_SUBQUERY && rel->object && rel->object->relation->kind == RELKIND_VIEW;
     const struct join_node *from = is_view && !rel->takes_writes ? rel->query->from : NULL;
     return from && from->is_leaf ? b->rels[from->rel] : NULL;
 }

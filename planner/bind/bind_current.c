@@ -123,7 +123,7 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
                     struct err *err)
 {
     struct rel *rel = b->rels[q->target_rel];
-    if (rel->kind != REL_TABLE || rel->through || rel->object->relation->kind == 'v' ||
+    if (rel->kind != REL_TABLE || rel->through || rel->object->relation->kind == RELKIND_VIEW ||
         rel->object->relation->system) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "WHERE CURRENT OF on a view is not implemented");
         return bind_error(b, &of->node, err);

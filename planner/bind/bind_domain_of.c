@@ -127,7 +127,7 @@ static uint32_t of_call(struct search *s, const struct expr *e)
         return 0;
     if (e->func == FN_UNNEST_ANYARRAY)
         return of_unnested(s, e->args[0]);
-    if (f->kind == 'w' && routine_type_is_polymorphic(f->result))
+    if (f->kind == PROKIND_WINDOW && routine_type_is_polymorphic(f->result))
         return of_polymorphic(s, f, e);
     /* An internal function, such as the assignment to an element, may add unchecked nulls. */
     bool keeps_elements = is_any_array(f->result) && f->oid < FUNC_INTERNAL_FIRST;

@@ -6,6 +6,7 @@
 #include "planner/bind/datetime_path.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/relation_part.h"
 #include "types/expr/imply.h"
 #include "types/func/library_version.h"
 
@@ -198,7 +199,8 @@ static int check_arbiter(const struct cat_relation *r, const struct cat_index *x
                          const struct ast_on_conflict *clause, struct err *err)
 {
     const struct cat_constraint *c = x->keys->oper ? index_constraint(r, x) : NULL;
-    if (c && (c->kind == 'x' || c->has_period) && clause->action != AST_CONFLICT_NOTHING)
+    if (c && (c->kind == CONTYPE_EXCLUSION || c->has_period) &&
+        clause->action != AST_CONFLICT_NOTHING)
         return err_set(err, ERR_WRONG_OBJECT_TYPE,
                        "ON CONFLICT DO UPDATE not supported with exclusion constraints");
     if (c && c->deferrable)

@@ -25,7 +25,7 @@ enum { SOURCE_BYTES_MAX = 4000, NESTING_MAX = 16 };
 
 static bool is_plain(const struct cat_function *f)
 {
-    bool plain = f->kind == 'f' && f->language == LANGUAGE_SQL && !f->returns_set &&
+    bool plain = f->kind == PROKIND_FUNCTION && f->language == LANGUAGE_SQL && !f->returns_set &&
                  !f->security_definer && !f->n_settings;
     for (const struct cat_param *p = f->params; p < f->params + f->n_params; p++)
         plain &= p->mode == 'i' || p->mode == 'v';
@@ -323,7 +323,7 @@ static struct expr *mark_immutable(struct expr *e, void *arg, struct err *err)
     if (search->is_found)
         return e;
     e = expr_clone(search->b->arena, e);
-    e->func = routine_caller(&(struct cat_function){.kind = 'f', .volatility = 'i'});
+    e->func = routine_caller(&(struct cat_function){.kind = PROKIND_FUNCTION, .volatility = 'i'});
     return e;
 }
 

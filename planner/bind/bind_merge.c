@@ -18,6 +18,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/row_mask.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/relkind.h"
 #include "types/type/user_type.h"
 
 struct merge_state {
@@ -78,17 +79,17 @@ static int find_target(struct merge_state *m, const struct ast_range_var *rv, st
     if (rc)
         return rc;
     const struct cat_object *obj = m->target->object;
-    if (obj->relation->kind == 'v' && !obj->relation->system)
+    if (obj->relation->kind == RELKIND_VIEW && !obj->relation->system)
         return open_view(m, rv, err);
-    if (obj->relation->kind == 'r') {
+    if (cat_is_table_like(obj->relation)) {
         m->target->access = NULL; /* The lookup above reads no rows, so it needs no privilege. */
         return bind_dml_target(m->b, rv, "merge into", &m->target, err);
     }
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot execute MERGE on relation \"%s\"", obj->name);
     return err_detail(err, "This operation is not supported for %s.",
-                      obj->relation->kind == 'v'   ? "views"
-                      : obj->relation->kind == 'S' ? "sequences"
-                                                   : "materialized views");
+                      obj->relation->kind == RELKIND_VIEW       ? "views"
+                      : obj->relation->kind == RELKIND_SEQUENCE ? "sequences"
+                                                                : "materialized views");
 }
 
 static struct expr *last_column(struct binder *b, struct rel *rel)

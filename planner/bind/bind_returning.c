@@ -8,6 +8,7 @@
 #include "planner/bind/bind_version.h"
 #include "planner/bind/row_mask.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/relkind.h"
 
 static const char *const default_names[RETURNED_ROWS] = {"old", "new"};
 
@@ -36,7 +37,7 @@ static int offer_row(struct binder *b, struct scope *s, const char *alias, struc
                      struct err *err)
 {
     const struct rel *named = write_view_named(b->rels[s->query->target_rel]);
-    *out = create_row(b, named, alias, named->object->relation->kind == 'r');
+    *out = create_row(b, named, alias, cat_is_table_like(named->object->relation));
     (*out)->access = named->access;
     (*out)->nullable = true;
     return scope_add_rel(b, s, *out, false, err);

@@ -68,7 +68,7 @@ static void inspect_use(void *ctx, const struct cat_use *use)
     if (!obj || use->is_constant)
         return;
     if (obj->function)
-        in->problem = obj->function->kind == 'o' ? user_operator : user_function;
+        in->problem = obj->function->kind == PROKIND_OPERATOR ? user_operator : user_function;
     else
         in->problem = obj->class_oid == CLASS_COLLATION ? user_collation : user_type;
 }

@@ -6,6 +6,7 @@
 #include "parser/parser.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/relkind.h"
 
 /* Returns the extension tsm_system_rows if it is installed and `sample` uses its method. */
 static const struct cat_object *find_extension(const struct binder *b,
@@ -22,7 +23,7 @@ static int check_form(struct binder *b, const struct ast_range_table_sample *sam
     const struct ast_range_var *rv = ast_to(range_var, sample->relation);
     const struct cat_object *table = catalog_view_relation(b->view, rv->schema, rv->name);
     const char *method = ast_string_at(sample->method, ast_count(sample->method) - 1);
-    if (is_cte || (table && (table->relation->kind != 'r' || table->relation->is_foreign)))
+    if (is_cte || (table && (!cat_is_table_like(table->relation) || table->relation->is_foreign)))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "TABLESAMPLE clause can only be applied to tables and materialized views");
     if (strcmp(method, "system") != 0 && strcmp(method, "bernoulli") != 0 &&

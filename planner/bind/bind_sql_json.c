@@ -93,7 +93,7 @@ int bind_sql_json_result(struct binder *b, const struct ast_type_name *type, uin
                            err))
         return err->code;
     out->base = catalog_type_base(b->view, out->declared, &out->typmod);
-    if (type_info(out->base)->kind == 'p')
+    if (type_info(out->base)->kind == TYPTYPE_PSEUDO)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "returning pseudo-types is not supported in SQL/JSON functions");
     if (format && !is_json(out->base) && !is_string(out->base))

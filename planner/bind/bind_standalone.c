@@ -161,7 +161,8 @@ int bind_function_of_types(const struct planner_options *options, const struct a
     if (resolve_func(&b, name, &args, NULL, &func, &out->result, err))
         return err->code;
     const struct stored_func *stored = func ? bind_stored_func(func) : NULL;
-    if (!func || func->kind != 'f' || (func->flags & FUNC_RETSET) || (!stored && !func->kernel))
+    if (!func || func->kind != PROKIND_FUNCTION || (func->flags & FUNC_RETSET) ||
+        (!stored && !func->kernel))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported here",
                        ast_string_at(name, ast_count(name) - 1));
     out->oid = func->oid;

@@ -8,6 +8,7 @@
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/system_layout.h"
 #include "types/stored/stored_name.h"
 
@@ -149,7 +150,7 @@ int bind_table_rel(struct binder *b, const struct ast_range_var *rv, struct rel 
     }
     if (!stored_name_is_marker(rv->name) && temp_check_access(b->view, obj, err))
         return err->code;
-    if (obj->relation->kind == 'c') {
+    if (obj->relation->kind == RELKIND_COMPOSITE) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is a composite type", obj->name);
         return bind_error(b, &rv->node, err);
     }

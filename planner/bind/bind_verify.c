@@ -62,7 +62,7 @@ int bind_verify(const struct planner_options *options, const struct cat_object *
     if (obj->function)
         return bound_body_verify(options, obj, arena, err);
     bind_init(&b, options, arena);
-    if (obj->type && obj->type->kind == 'd') {
+    if (obj->type && obj->type->kind == TYPTYPE_DOMAIN) {
         catalog_type_declare(b.view, obj->oid, -1, &of_domain);
         return bind_type_default(&b, &of_domain, &e, err);
     }

@@ -14,6 +14,7 @@
 #include "planner/catalog/deparse/join_alias.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule_policy.h"
 #include "planner/catalog/stored_tree.h"
@@ -258,7 +259,8 @@ static int adjust_alias(struct realignment *r, const struct item *item, const st
             return err_set(r->err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                            "cannot drop column %s of %s %s because other objects depend on it",
                            cat_column_at(r->old->relation, attnum)->name,
-                           r->new->kind == 'c' ? "composite type" : "table", r->old->name);
+                           r->new->kind == RELKIND_COMPOSITE ? "composite type" : "table",
+                           r->old->name);
         else
             r->is_changed = true;
         if (c && i + 1 < old->count && is_last_field(r, rel, at))

@@ -10,6 +10,7 @@
 #include "planner/bind/row_mask.h"
 #include "planner/bind/rule_context.h"
 #include "planner/catalog/catalog_lookup.h"
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
@@ -22,8 +23,8 @@ enum taker { TAKER_ANY, TAKER_RULE, TAKER_RULE_OR_TRIGGER };
  * handling them with a trigger or rule. */
 static bool is_view(const struct rel *rel)
 {
-    return rel->kind == REL_SUBQUERY && rel->object && rel->object->relation->kind == 'v' &&
-           !rel->takes_writes;
+    return rel->kind == REL_SUBQUERY && rel->object &&
+           rel->object->relation->kind == RELKIND_VIEW && !rel->takes_writes;
 }
 
 static struct rel *rel_below(const struct binder *b, const struct rel *view)

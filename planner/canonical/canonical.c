@@ -78,7 +78,7 @@ static int bind_tree(struct canonical *c, const struct cat_object *owner,
     b->records_refs = true; /* A materialized view may be named before it is populated. */
     if (ast_is(select_stmt, tree))
         return bind_query(b, NULL, tree, true, &c->query, c->err);
-    if (owner && owner->type && owner->type->kind == 'd') {
+    if (owner && owner->type && owner->type->kind == TYPTYPE_DOMAIN) {
         const struct cat_column *base = &owner->type->base;
         struct expr *value = expr_new(c->arena, EXPR_BOUND, base->type_oid, base->typmod, 0);
         return bind_domain_check(b, tree, bind_as_domain(b, value, base->domain_oid), &e, c->err);

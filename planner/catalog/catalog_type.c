@@ -13,6 +13,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/search_path.h"
 #include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
@@ -23,7 +24,7 @@ uint32_t cat_object_type(const struct cat_object *obj)
 {
     if (obj->type)
         return obj->oid;
-    bool has_rows = obj->relation && obj->relation->kind != 'S' &&
+    bool has_rows = obj->relation && obj->relation->kind != RELKIND_SEQUENCE &&
                     !(obj->relation->system && obj->oid >= SYSTEM_FUNCTION_OID_FIRST);
     return has_rows ? obj->oid | USER_TYPE_ROW : 0;
 }

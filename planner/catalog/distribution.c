@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/physical.h"
+#include "planner/catalog/relation_part.h"
 #include "types/type/type.h"
 
 /* ---- families ---- */
@@ -167,7 +168,7 @@ static int32_t shared_column(const struct catalog_view *view, const struct cat_o
                              const struct cat_constraint *c)
 {
     const struct cat_relation *r = table->relation;
-    if (c->kind != 'f' || c->ref_table == table->oid)
+    if (c->kind != CONTYPE_FOREIGN || c->ref_table == table->oid)
         return 0;
     const struct cat_object *parent = catalog_view_object(view, c->ref_table);
     const struct cat_column *key =

@@ -7,6 +7,7 @@
 
 #include "parser/output_name.h"
 #include "parser/parser.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/func/func.h"
 #include "types/stored/stored_name.h"
@@ -140,7 +141,7 @@ const struct cat_index *index_find_referenced(const struct cat_relation *r, cons
 bool index_is_unique(const struct cat_relation *r, const struct cat_index *x)
 {
     const struct cat_constraint *c = x->unique ? NULL : index_constraint(r, x);
-    return x->unique || (c && c->kind != 'x');
+    return x->unique || (c && c->kind != CONTYPE_EXCLUSION);
 }
 
 bool bound_uses(const char *bound, int32_t attnum)

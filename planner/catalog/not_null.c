@@ -8,13 +8,14 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/object_name.h"
+#include "planner/catalog/relkind.h"
 
 struct cat_column *not_null_next(const struct cat_object *obj, const struct cat_column *previous)
 {
     const struct cat_relation *r = obj->relation;
     if (obj->type)
         return !previous && obj->type->base.not_null ? &obj->type->base : NULL;
-    if (!r || r->kind != 'r' || r->system)
+    if (!r || !cat_is_table_like(r) || r->system)
         return NULL;
     for (size_t i = previous ? (size_t)(previous - r->columns) + 1 : 0; i < r->n_columns; i++)
         if (not_null_is_enforced(&r->columns[i]))

@@ -32,7 +32,7 @@ uint32_t operator_hint_find(const struct catalog_view *view, const struct cat_ob
     const struct cat_object *other;
     if (namespace_oid && routine_find(view, namespace_oid, name,
                                       routine_signature(types, f->n_params, arena), &other))
-        return other->function->kind == 'o' ? other->oid : 0;
+        return other->function->kind == PROKIND_OPERATOR ? other->oid : 0;
     const struct oper_info *built_in = oper_exact(name, f->n_params > 1 ? types[0] : 0, types[1]);
     return built_in ? built_in->oid : 0;
 }

@@ -71,10 +71,10 @@ bool routine_is_visible(const struct catalog_view *view, const struct cat_object
 
 const char *routine_kind_name(char kind)
 {
-    return kind == 'p'   ? "procedure"
-           : kind == 'a' ? "aggregate"
-           : kind == 'o' ? "operator"
-                         : "function";
+    return kind == PROKIND_PROCEDURE   ? "procedure"
+           : kind == PROKIND_AGGREGATE ? "aggregate"
+           : kind == PROKIND_OPERATOR  ? "operator"
+                                       : "function";
 }
 
 static const struct {

@@ -24,6 +24,7 @@
 
 #include "base/buf.h"
 #include "planner/catalog/catalog.h"
+#include "types/func/func.h"
 
 enum { LANGUAGE_SQL = 14, LANGUAGE_PLPGSQL = 15 };
 enum { ROUTINE_COST = 100, ROUTINE_ROWS = 1000 }; /* The defaults of COST and ROWS. */
@@ -117,7 +118,7 @@ static inline bool cat_param_is_output(const struct cat_param *p)
  * arguments for output parameters. */
 static inline bool cat_param_is_passed(const struct cat_function *f, const struct cat_param *p)
 {
-    return f->kind == 'p' || cat_param_is_input(p);
+    return f->kind == PROKIND_PROCEDURE || cat_param_is_input(p);
 }
 
 /* Returns the type of the individual arguments of a VARIADIC parameter of type `array`, or 0 if

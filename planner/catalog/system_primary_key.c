@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/system_layout.h"
 
 enum { KEY_COLUMNS_MAX = 4, CATALOG_OID_END = 10000 };
@@ -43,7 +44,7 @@ const struct cat_constraint *system_primary_key_of(const struct cat_object *tabl
         if (strcmp(keys[i].table, table->name) == 0)
             names = keys[i].columns;
     struct cat_constraint *key = arena_new(arena, struct cat_constraint);
-    key->kind = 'p';
+    key->kind = CONTYPE_PRIMARY;
     key->columns = arena_array(arena, int32_t, KEY_COLUMNS_MAX);
     for (; key->n_columns < KEY_COLUMNS_MAX && names[key->n_columns]; key->n_columns++) {
         const struct cat_column *column = cat_column_named(table->relation, names[key->n_columns]);

@@ -127,7 +127,7 @@ static bool find_look_ahead(const struct expr *e, void *arg, bool *stop)
     struct window_sight *s = arg;
     if (e->op != EXPR_WINDOW || e->index != s->window)
         return true;
-    if (func_info(e->func)->kind == 'a')
+    if (func_info(e->func)->kind == PROKIND_AGGREGATE)
         s->looks_ahead |= s->q->windows[s->window].end_kind > CURRENT_ROW;
     else if (e->func >= FN_LAG_ANYELEMENT && e->func <= FN_LEAD_ANYCOMPATIBLE_INT4_ANYCOMPATIBLE)
         note_shift(s, e);

@@ -5,6 +5,7 @@
 
 #include "planner/bind/bind_current.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/relkind.h"
 #include "planner/rewrite/used.h"
 #include "types/func/func_oid.h"
 
@@ -53,7 +54,7 @@ bool recheck_is_transparent(const struct rel *rel)
     const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
     /* The barrier around a table with policies has no counterpart in PostgreSQL. */
     return q && !rel->takes_writes && is_mergeable(q) &&
-           (!q->is_barrier || (rel->object && rel->object->relation->kind != 'v'));
+           (!q->is_barrier || (rel->object && rel->object->relation->kind != RELKIND_VIEW));
 }
 
 /* Returns whether `rel` is a lateral UNION ALL, outside any other, whose arms can gain columns. */

@@ -45,6 +45,15 @@ enum func_flags {
     FUNC_AFTER_15 = 64, /* an extension gained it later (builtin_is_after_15) */
 };
 
+/* The values of pg_proc.prokind. A user-defined operator is stored as a routine too. */
+enum {
+    PROKIND_FUNCTION = 'f',
+    PROKIND_AGGREGATE = 'a',
+    PROKIND_WINDOW = 'w',
+    PROKIND_PROCEDURE = 'p',
+    PROKIND_OPERATOR = 'o',
+};
+
 struct func_info {
     uint32_t oid;
     uint32_t traits; /* enum func_trait */

@@ -62,6 +62,9 @@ enum type_flags {
     TYPE_READS_SETTING = 64, /* its input, or its element's, calls type_env_is_on */
 };
 
+/* Values of pg_type.typtype. */
+enum { TYPTYPE_DOMAIN = 'd', TYPTYPE_PSEUDO = 'p', TYPTYPE_MULTIRANGE = 'm' };
+
 struct type_info {
     uint32_t oid;
     const char *name;

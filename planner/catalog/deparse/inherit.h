@@ -20,6 +20,7 @@
 #define CAIRN_PLANNER_CATALOG_DEPARSE_INHERIT_H
 
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/relation_part.h"
 
 static inline bool inherit_is_child(const struct cat_object *obj)
 {
@@ -45,7 +46,7 @@ uint32_t inherit_family(const struct catalog_view *v, const struct cat_object *t
 /* Returns true if child tables inherit the constraint. */
 static inline bool inherit_passes(const struct cat_constraint *c)
 {
-    return c->kind == 'c' && !c->no_inherit;
+    return c->kind == CONTYPE_CHECK && !c->no_inherit;
 }
 
 /* Returns the number of direct parents of `table` that have a column called `name`. */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/relation_part.h"
 #include "types/stored/stored_text.h"
 
 struct pair {
@@ -91,10 +92,10 @@ const struct cat_index *partition_match_index(const struct cat_object *from,
 static bool is_same_reference(struct pair t, const struct cat_constraint *a,
                               const struct cat_constraint *b)
 {
-    return b->kind == 'f' && a->ref_table == b->ref_table && a->n_columns == b->n_columns &&
-           a->match == b->match && a->on_update == b->on_update && a->on_delete == b->on_delete &&
-           a->has_period == b->has_period && a->deferrable == b->deferrable &&
-           a->initially_deferred == b->initially_deferred &&
+    return b->kind == CONTYPE_FOREIGN && a->ref_table == b->ref_table &&
+           a->n_columns == b->n_columns && a->match == b->match && a->on_update == b->on_update &&
+           a->on_delete == b->on_delete && a->has_period == b->has_period &&
+           a->deferrable == b->deferrable && a->initially_deferred == b->initially_deferred &&
            are_same_columns(t, a->columns, b->columns, a->n_columns) &&
            !memcmp(a->ref_columns, b->ref_columns, a->n_columns * sizeof *a->ref_columns);
 }
@@ -120,13 +121,14 @@ const struct cat_constraint *partition_match_constraint(const struct cat_object 
     const struct cat_constraint *c = constraint;
     uint32_t before = 0, by_index = match_by_index(from, c, to);
     for (const struct cat_constraint *k = own.a->constraints; k->oid != c->oid; k++)
-        before += c->kind == 'f' && is_same_reference(own, c, k);
+        before += c->kind == CONTYPE_FOREIGN && is_same_reference(own, c, k);
     for (uint32_t i = 0; i < both.b->n_constraints; i++) {
         const struct cat_constraint *other = &both.b->constraints[i];
-        if (c->kind == 'f'   ? is_same_reference(both, c, other) && before-- == 0
-            : c->kind == 'c' ? other->kind == 'c' && strcmp(other->name, c->name) == 0 &&
-                                   is_same_text(both, c->check_expr, other->check_expr)
-                             : other->oid == by_index)
+        if (c->kind == CONTYPE_FOREIGN ? is_same_reference(both, c, other) && before-- == 0
+            : c->kind == CONTYPE_CHECK
+                ? other->kind == CONTYPE_CHECK && strcmp(other->name, c->name) == 0 &&
+                      is_same_text(both, c->check_expr, other->check_expr)
+                : other->oid == by_index)
             return other;
     }
     return NULL;

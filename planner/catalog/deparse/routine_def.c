@@ -85,7 +85,7 @@ struct routine_call routine_call_declared(const struct cat_object *routine, stru
         call.columns[call.n_columns++] = (struct routine_column){name, p->type, -1};
     }
     /* A function with a single output parameter returns its value, not a record. */
-    if (call.n_columns == 1 && f->kind == 'f')
+    if (call.n_columns == 1 && f->kind == PROKIND_FUNCTION)
         call.n_columns = 0;
     return call;
 }
@@ -115,11 +115,11 @@ int routine_def_arguments(const struct catalog_view *view, const struct cat_func
     for (uint32_t i = 0; i < function->n_params && function->params[i].mode != 't'; i++) {
         const struct cat_param *p = &function->params[i];
         buf_printf(out, "%s%s", i ? ", " : "",
-                   p->mode == 'o'          ? "OUT "
-                   : p->mode == 'b'        ? "INOUT "
-                   : p->mode == 'v'        ? "VARIADIC "
-                   : function->kind == 'p' ? "IN "
-                                           : "");
+                   p->mode == 'o'                        ? "OUT "
+                   : p->mode == 'b'                      ? "INOUT "
+                   : p->mode == 'v'                      ? "VARIADIC "
+                   : function->kind == PROKIND_PROCEDURE ? "IN "
+                                                         : "");
         put_param(view, p, out);
         if (!defaults || !p->default_expr)
             continue;
@@ -267,16 +267,17 @@ int routine_def(const struct catalog_view *view, const struct cat_object *routin
                 struct err *err)
 {
     const struct cat_function *f = routine->function;
-    if (f->kind == 'a' || f->kind == 'o')
+    if (f->kind == PROKIND_AGGREGATE || f->kind == PROKIND_OPERATOR)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is an %s function", routine->name,
                        routine_kind_name(f->kind));
-    buf_printf(out, "CREATE OR REPLACE %s ", f->kind == 'p' ? "PROCEDURE" : "FUNCTION");
+    buf_printf(out, "CREATE OR REPLACE %s ",
+               f->kind == PROKIND_PROCEDURE ? "PROCEDURE" : "FUNCTION");
     routine_put_name(view, routine, true, out);
     buf_put_text(out, "(");
     if (routine_def_arguments(view, f, true, out, err))
         return err->code;
     buf_put_text(out, ")\n");
-    if (f->kind != 'p') {
+    if (f->kind != PROKIND_PROCEDURE) {
         buf_put_text(out, " RETURNS ");
         routine_def_result(view, f, out);
         buf_put_text(out, "\n");
@@ -290,7 +291,7 @@ int routine_def(const struct catalog_view *view, const struct cat_object *routin
         return rc;
     }
     struct buf quote = {0};
-    buf_put_text(&quote, f->kind == 'p' ? "$procedure" : "$function");
+    buf_put_text(&quote, f->kind == PROKIND_PROCEDURE ? "$procedure" : "$function");
     while (strstr(declared.source, buf_text(&quote)))
         buf_put_text(&quote, "x");
     buf_put_text(&quote, "$");

@@ -118,13 +118,10 @@ static void describe_relation(const struct catalog_view *v, const struct cat_obj
         out->for_public = is_closed_table(obj->name) ? 0 : ACL_SELECT;
     }
     out->relation = obj->relation;
-    out->kind = relkind == 'S' ? ACL_OF_SEQUENCE : relkind == 'c' ? ACL_OF_TYPE : ACL_OF_TABLE;
-    out->noun = relkind == 'S'   ? "sequence"
-                : relkind == 'c' ? "type"
-                : relkind == 'v' ? "view"
-                : relkind == 'f' ? "foreign table"
-                : relkind == 'm' ? "materialized view"
-                                 : "table";
+    out->kind = relkind == RELKIND_SEQUENCE    ? ACL_OF_SEQUENCE
+                : relkind == RELKIND_COMPOSITE ? ACL_OF_TYPE
+                                               : ACL_OF_TABLE;
+    out->noun = relkind == RELKIND_COMPOSITE ? "type" : relkind_noun(relkind);
 }
 
 bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
@@ -169,9 +166,9 @@ static bool find_type(const struct catalog_view *v, uint32_t oid, struct acl_sub
 {
     const struct cat_object *obj = catalog_type_object(v, oid);
     /* Released versions give a multirange type privileges of its own. */
-    if (obj && obj->type && obj->type->kind == 'm' && v->pg_version >= PG_18)
+    if (obj && obj->type && obj->type->kind == TYPTYPE_MULTIRANGE && v->pg_version >= PG_18)
         obj = catalog_view_object(v, obj->parent_oid);
-    if (obj && (obj->type || obj->relation->kind == 'c'))
+    if (obj && (obj->type || obj->relation->kind == RELKIND_COMPOSITE))
         return acl_subject_of(v, obj, out);
     if (obj) {
         describe_built_in(v, ACL_OF_TYPE, cat_object_type(obj), "type", obj->name, out);
@@ -190,8 +187,8 @@ static bool find_built_in(const struct catalog_view *v, enum acl_kind kind, uint
     static const char *const languages[] = {"internal", "c", "sql", "plpgsql"};
     const struct func_info *func = kind == ACL_OF_FUNCTION ? func_info(oid) : NULL;
     if (func) {
-        describe_built_in(v, kind, oid, func->kind == 'a' ? "aggregate" : "function", func->name,
-                          out);
+        describe_built_in(v, kind, oid, func->kind == PROKIND_AGGREGATE ? "aggregate" : "function",
+                          func->name, out);
         out->for_public = is_closed_function(func) ? 0 : ACL_EXECUTE;
         if (out->lists && out->lists->owner)
             out->owner = out->lists->owner;

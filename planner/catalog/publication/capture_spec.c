@@ -7,6 +7,7 @@
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/relation_part.h"
 #include "types/change/change_names.h"
 #include "types/type/user_type.h"
 
@@ -23,7 +24,7 @@ static bool is_primary(const struct cat_relation *relation, const struct cat_col
 {
     for (uint32_t i = 0; i < relation->n_constraints; i++) {
         const struct cat_constraint *key = &relation->constraints[i];
-        for (uint32_t k = 0; key->kind == 'p' && k < key->n_columns; k++)
+        for (uint32_t k = 0; key->kind == CONTYPE_PRIMARY && k < key->n_columns; k++)
             if (key->columns[k] == column->attnum)
                 return true;
     }

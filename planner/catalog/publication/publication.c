@@ -10,6 +10,7 @@
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/dependency.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/relation_part.h"
 #include "planner/catalog/relkind.h"
 
 /* All members have this name. Their signatures tell the publications apart. */
@@ -97,8 +98,9 @@ bool publication_may_have(const struct catalog_view *view, const struct cat_obje
 {
     /* The copy that a table rewrite fills has no owner. */
     return obj && obj->relation && obj->owner && !obj->relation->system &&
-           (cat_relkind(obj->relation) == 'r' || is_partitioned(obj)) && !obj->relation->unlogged &&
-           obj->namespace_oid != OID_PG_CATALOG && !temp_is_schema(view, obj->namespace_oid);
+           (cat_relkind(obj->relation) == RELKIND_TABLE || is_partitioned(obj)) &&
+           !obj->relation->unlogged && obj->namespace_oid != OID_PG_CATALOG &&
+           !temp_is_schema(view, obj->namespace_oid);
 }
 
 const struct cat_index *publication_identity_index(const struct cat_relation *relation)
@@ -107,7 +109,8 @@ const struct cat_index *publication_identity_index(const struct cat_relation *re
     for (uint32_t i = 0; i < relation->n_indexes; i++) {
         const struct cat_index *index = &relation->indexes[i];
         const struct cat_constraint *key = index_constraint(relation, index);
-        if (is_default ? key && key->kind == 'p' && !key->deferrable : index->identifies)
+        if (is_default ? key && key->kind == CONTYPE_PRIMARY && !key->deferrable
+                       : index->identifies)
             return index;
     }
     return NULL;

@@ -53,7 +53,7 @@ static void read_routine(struct named *n, const struct cat_object *obj)
         if (cat_param_is_input(&f->params[i]))
             types[n->n_types++] = f->params[i].type;
     n->types = types;
-    if (f->kind == 'o' && n->n_types == 1)
+    if (f->kind == PROKIND_OPERATOR && n->n_types == 1)
         set_type_pair(n, 0, types[0]);
     n->noun = routine_kind_name(f->kind);
     n->is_visible = routine_is_visible(n->view, obj);
@@ -86,13 +86,7 @@ static void read_stored(struct named *n, const struct cat_object *obj)
         set_type_pair(n, cat_cast_info(obj).from, cat_cast_info(obj).to);
     if (n->address.class_oid != CLASS_RELATION)
         return;
-    char kind = cat_relkind(obj->relation);
-    n->noun = kind == 'v'   ? "view"
-              : kind == 'm' ? "materialized view"
-              : kind == 'c' ? "composite type"
-              : kind == 'f' ? "foreign table"
-              : kind == 'S' ? "sequence"
-                            : "table";
+    n->noun = relkind_noun(cat_relkind(obj->relation));
     if (n->address.column && !(n->column = cat_column_at(obj->relation, n->address.column)))
         n->name = NULL;
 }

@@ -67,7 +67,7 @@ void add_stored_procs(struct system_rows *rows)
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_PROC, &at));) {
         const struct cat_function *f = obj->function;
-        if (f->kind == 'o')
+        if (f->kind == PROKIND_OPERATOR)
             continue;
         system_row_begin(rows);
         system_row_int(rows, "oid", obj->oid);
@@ -76,7 +76,8 @@ void add_stored_procs(struct system_rows *rows)
         system_row_int(rows, "proowner", obj->owner);
         system_row_acl(rows, "proacl", ACL_OF_FUNCTION, obj->oid, 0);
         struct routine_declaration declared = routine_alias_declaration(obj);
-        system_row_int(rows, "prolang", f->kind == 'a' ? AGGREGATE_LANGUAGE : declared.language);
+        system_row_int(rows, "prolang",
+                       f->kind == PROKIND_AGGREGATE ? AGGREGATE_LANGUAGE : declared.language);
         system_row_float(rows, "procost", f->cost);
         system_row_float(rows, "prorows", f->rows);
         system_row_char(rows, "prokind", f->kind);
@@ -89,9 +90,9 @@ void add_stored_procs(struct system_rows *rows)
         system_row_int(rows, "prorettype", public_type_oid(rows->view, f->result));
         add_params(rows, f);
         system_row_text(rows, "prosrc",
-                        f->kind == 'a' ? "aggregate_dummy"
-                        : f->sql_body  ? ""
-                                       : declared.source);
+                        f->kind == PROKIND_AGGREGATE ? "aggregate_dummy"
+                        : f->sql_body                ? ""
+                                                     : declared.source);
         system_row_text(rows, "probin", declared.library);
         system_row_text(rows, "prosqlbody", f->sql_body ? f->source : NULL);
         if (f->n_settings)
@@ -104,7 +105,7 @@ void add_stored_aggregates(struct system_rows *rows)
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_PROC, &at));) {
         const struct cat_function *f = obj->function;
-        if (f->kind != 'a')
+        if (f->kind != PROKIND_AGGREGATE)
             continue;
         system_row_begin(rows);
         system_row_int(rows, "aggfnoid", obj->oid);
@@ -123,7 +124,7 @@ void add_stored_operators(struct system_rows *rows)
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = system_rows_next(rows, CLASS_PROC, &at));) {
         const struct cat_function *f = obj->function;
-        if (f->kind != 'o' || !f->n_params)
+        if (f->kind != PROKIND_OPERATOR || !f->n_params)
             continue;
         system_row_begin(rows);
         system_row_int(rows, "oid", obj->oid);

@@ -3,6 +3,7 @@
 
 #include "planner/catalog/declared_size.h"
 #include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/relkind.h"
 #include "planner/stat/stat.h"
 
 enum { PAGE_BYTES = 8192 };
@@ -38,9 +39,12 @@ void system_rows_add_relation_size(struct system_rows *rows, const struct cat_ob
                                    char kind)
 {
     const struct cat_relation *r = obj->relation;
-    bool is_unknown = (kind == 'r' || kind == 'm' || kind == 'f') && !r->statistics;
+    bool is_unknown =
+        (kind == RELKIND_TABLE || kind == RELKIND_MATVIEW || kind == RELKIND_FOREIGN) &&
+        !r->statistics;
     system_rows_add_size(rows, r->schema, 0, is_unknown ? -1 : 0);
-    if (kind == 'p' && rows->source && rows->source->size && system_row_wants(rows, "reltuples"))
+    if (kind == RELKIND_PARTITIONED && rows->source && rows->source->size &&
+        system_row_wants(rows, "reltuples"))
         system_row_float(rows, "reltuples", (double)count_partition_rows(rows, obj));
     if (r->is_foreign && r->statistics)
         system_row_float(rows, "reltuples", (double)r->statistics->rows);

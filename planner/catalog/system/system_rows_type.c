@@ -52,7 +52,7 @@ static void add_type(struct system_rows *rows, const struct type_info *t,
 static struct type_info describe_domain(const struct cat_column *base)
 {
     struct type_info t = *type_info(base->type_oid);
-    t.kind = 'd';
+    t.kind = TYPTYPE_DOMAIN;
     t.preferred = false;
     t.in = FN_DOMAIN_IN;
     t.recv = FN_DOMAIN_RECV;
@@ -73,7 +73,8 @@ static void add_default(struct system_rows *rows, const char *bound)
 
 static void add_stored(struct system_rows *rows, const struct cat_object *obj, uint32_t type)
 {
-    const struct cat_column *base = obj->type && obj->type->kind == 'd' ? &obj->type->base : NULL;
+    const struct cat_column *base =
+        obj->type && obj->type->kind == TYPTYPE_DOMAIN ? &obj->type->base : NULL;
     struct type_info t = base ? describe_domain(base) : *type_info(type);
     struct type_info array = *type_info(USER_TYPE_ENUM | USER_TYPE_ARRAY);
     char name[64];

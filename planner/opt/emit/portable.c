@@ -143,7 +143,8 @@ static void check_window(struct search *s, const struct pnode *n)
 {
     for (uint32_t i = 0; i < n->n_calls; i++) {
         const struct agg_info *info = agg_info(n->calls[i]->func);
-        s->is_refused |= info ? info->order_matters : func_info(n->calls[i]->func)->kind == 'a';
+        s->is_refused |=
+            info ? info->order_matters : func_info(n->calls[i]->func)->kind == PROKIND_AGGREGATE;
         check_expr(s, n->calls[i]->agg->filter);
     }
     check_expr(s, n->window->start_offset);

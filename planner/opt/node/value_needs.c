@@ -5,6 +5,7 @@
 #include "base/encoding/row_inherit.h"
 #include "base/hash.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/relation_part.h"
 
 enum { NAME_BITS = 4096 };
 
@@ -115,7 +116,8 @@ static bool may_skip_index(const struct cat_index *index)
 static bool is_in_foreign_key(const struct cat_relation *r, int32_t attnum)
 {
     for (uint32_t i = 0; i < r->n_constraints; i++)
-        for (uint32_t k = 0; r->constraints[i].kind == 'f' && k < r->constraints[i].n_columns; k++)
+        for (uint32_t k = 0;
+             r->constraints[i].kind == CONTYPE_FOREIGN && k < r->constraints[i].n_columns; k++)
             if (r->constraints[i].columns[k] == attnum)
                 return true;
     return false;
