@@ -919,6 +919,24 @@ static int reduce_to_extreme_row(struct planner *p, const struct unit *l, const 
     return rc;
 }
 
+/* Offers the joins without hash keys. `deciding` is `r`, or its one row that decides the join. */
+static int offer_nested_loops(struct choice *c, const struct unit *l, const struct unit *r,
+                              const struct unit *deciding, const struct join_terms *t,
+                              struct err *err)
+{
+    const struct join_request *ask = c->ask;
+    /* The nested loop operator could run this join, but it is rejected as in PostgreSQL. */
+    if (ask->type == PLAN_JOIN_FULL && reads_relation(ask->terms, ask->n_terms))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "FULL JOIN is only supported with merge-joinable or hash-joinable join "
+                       "conditions");
+
+    offer(c, nested_join(c->p, l, deciding, ask->terms, ask->n_terms, t, ask->type), l, deciding);
+    if (ask->type == PLAN_JOIN_INNER && joins_by_boxes(ask))
+        offer(c, nested_join(c->p, r, l, ask->terms, ask->n_terms, t, ask->type), r, l);
+    return 0;
+}
+
 int join_units(struct planner *p, const struct unit *l, const struct unit *r,
                const struct join_request *ask, struct unit *out, struct err *err)
 {
@@ -929,10 +947,12 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
         rc = mem_check(p->arena->account, err);
     if (rc)
         return rc;
+
     *out = (struct unit){.rels = l->rels, .members = l->members | r->members};
     out->set = l->set && r->set ? l->set | r->set : 0;
     if (ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI)
         relset_join(&out->rels, &r->rels);
+
     struct unit fed = split_params(p, l, r, out);
     if (is_lateral(&fed)) {
         out->node =
@@ -941,31 +961,28 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
         out->unread = out->leads ? p->unread_in_order : 0;
         return 0;
     }
+
     classify_terms(p, ask->terms, ask->n_terms, &l->rels, &r->rels, &t);
     t.rows = ask->rows > 0 ? ask->rows : unit_rows(p, l, r, &t, ask->type);
     double given = row_hints_rows_or(p, out->set, 0);
     t.rows = given > 0 ? given : t.rows;
     out->excess = given > 0 ? 0 : find_excess(p, l, r, &t, ask->type);
+
     struct unit deciding;
     if ((rc = reduce_to_extreme_row(p, l, r, ask, &deciding, err)))
         return rc;
     offer_in_order(&c, l, &deciding, &t);
     if (out->leads)
         return 0;
-    if (t.n_hash)
+
+    if (t.n_hash) {
         offer_hash_joins(&c, l, r, &t);
-    if (t.n_hash && r->can_defer_subqueries)
-        offer_deferred_subqueries(&c, l, r, &t);
-    /* The nested loop operator could run this join, but it is rejected as in PostgreSQL. */
-    if (!t.n_hash && ask->type == PLAN_JOIN_FULL && reads_relation(ask->terms, ask->n_terms))
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "FULL JOIN is only supported with merge-joinable or hash-joinable join "
-                       "conditions");
-    if (!t.n_hash)
-        offer(&c, nested_join(p, l, &deciding, ask->terms, ask->n_terms, &t, ask->type), l,
-              &deciding);
-    if (!t.n_hash && ask->type == PLAN_JOIN_INNER && joins_by_boxes(ask))
-        offer(&c, nested_join(p, r, l, ask->terms, ask->n_terms, &t, ask->type), r, l);
+        if (r->can_defer_subqueries)
+            offer_deferred_subqueries(&c, l, r, &t);
+    } else if ((rc = offer_nested_loops(&c, l, r, &deciding, &t, err))) {
+        return rc;
+    }
+
     if (!ask->null_aware && OPTIMIZATION(lookup_join))
         offer_lookups(&c, l, r, &t);
     return 0;

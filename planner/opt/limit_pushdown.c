@@ -772,11 +772,38 @@ static int plan_union_extreme(struct limited *l, const struct expr *call, struct
     return rc;
 }
 
+/* Replaces *plan, which is the ordinary plan of `from`, by one that stops earlier if that is
+ * cheaper. If `from` is only the part of FROM that decides the first rows, joins the rest to it. */
+static int try_reading_less(struct limited *l, struct join_node *from, struct pnode **plan,
+                            struct err *err)
+{
+    const struct pnode *all = *plan;
+    int rc = 0;
+    if (l->taken)
+        rc = l->q->n_sort ? try_prefixes(l, from, plan, err) : try_free_orders(l, plan, err);
+    else if (may_sort_incrementally(l, all))
+        rc = try_incremental_sort(l, plan, err);
+    if (rc)
+        return rc;
+
+    if (from != l->q->from) {
+        *plan = take_first_rows(l, *plan);
+        return join_rest(l, from, plan, err);
+    }
+
+    if (*plan == all && may_try_other_plans(l, from, all))
+        rc = try_parents(l, plan, err);
+    if (rc || *plan != all || nearest_is_approximate(all))
+        return rc;
+    return plan_kept(l->p, l->q, l->terms, l->n_terms, plan, err);
+}
+
 int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, struct pnode **out, struct err *err)
 {
     struct limited l = {p, q, terms, n_terms, order, q->from ? limit_count_taken(p, q) : NULL};
     bool plain = limit_is_plain(q), is_exact = l.taken && plain && !q->with_ties;
+
     const struct expr *extreme = find_union_extreme(p, q);
     if (extreme)
         return plan_union_extreme(&l, extreme, out, err);
@@ -784,6 +811,7 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
         double rows = fmin(limit_value(q->limit, q->offset), INT32_MAX);
         return plan_under(&l, q->from, limit_constant(p, (int64_t)rows), NULL, q->n_sort, out, err);
     }
+
     if (is_exact) {
         limit_expose_subquery(&l);
         drop_fixed_keys(&l);
@@ -792,27 +820,14 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
     if (q->from && OPTIMIZATION(row_number_limit))
         limit_numbered(&l);
     int rc = is_exact ? limit_subquery(&l, err) : 0;
+
     *out = NULL;
     if (!rc && from == q->from && l.taken && !may_plan_again(p, from, &(uint32_t){0}))
         rc = try_parents(&l, out, err);
     if (rc || *out)
         return rc;
+
     rc = plan_nearest(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
                       plain ? q->n_sort : 0, out, err);
-    if (rc)
-        return rc;
-    const struct pnode *all = *out;
-    if (l.taken)
-        rc = q->n_sort ? try_prefixes(&l, from, out, err) : try_free_orders(&l, out, err);
-    else if (may_sort_incrementally(&l, all))
-        rc = try_incremental_sort(&l, out, err);
-    if (!rc && from != q->from) {
-        *out = take_first_rows(&l, *out);
-        return join_rest(&l, from, out, err);
-    }
-    if (!rc && *out == all && may_try_other_plans(&l, from, all))
-        rc = try_parents(&l, out, err);
-    return rc || *out != all || nearest_is_approximate(all)
-               ? rc
-               : plan_kept(p, q, l.terms, l.n_terms, out, err);
+    return rc ? rc : try_reading_less(&l, from, out, err);
 }

@@ -764,6 +764,17 @@ static int double_backslashes(struct ast_node *node, void *arena)
     return 0;
 }
 
+/* Shows the parameters in a routine's body by name. They are shown by number if a relation in the
+ * body has the routine's name, because a qualified name would then mean its column. */
+static struct ast_node *restore_parameters(struct unmark_args *args, struct ast_node *body)
+{
+    if (ast_walk(body, args->arena, find_relation_named, (void *)args->table->name))
+        return stored_tree_replace(args->arena, body, number_parameter, args);
+
+    ast_walk(body, args->arena, name_parameter, args);
+    return body;
+}
+
 int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t owner_oid,
                   bool is_query, struct arena *arena, struct shown_tree *out, struct err *err)
 {
@@ -775,6 +786,7 @@ int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t o
     const char *text = stored_tree_name_targets(view, bound, arena);
     if (parse_bound(text, is_query, arena, &tree.root, err))
         return err->code;
+
     if (view->env)
         tree.root = stored_tree_remove_casts(arena, tree.root, &casts);
     else if (!is_query)
@@ -785,6 +797,7 @@ int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t o
         ast_walk(tree.root, arena, shorten_outputs, NULL);
     if (view->analyzer && canonicalize(&args, casts, &tree, err))
         return err->code;
+
     if (is_query)
         ast_walk(tree.root, arena, find_plain, &args);
     if (args.joins)
@@ -794,16 +807,17 @@ int bound_to_tree(const struct catalog_view *view, const char *bound, uint32_t o
     ast_walk(tree.root, arena, unmark_node, &args);
     if (tree.is_canonical && view->doubles_backslashes)
         ast_walk(tree.root, arena, double_backslashes, arena);
-    if (args.table && args.table->function &&
-        ast_walk(tree.root, arena, find_relation_named, (void *)args.table->name))
-        tree.root = stored_tree_replace(arena, tree.root, number_parameter, &args);
-    else if (args.table && args.table->function)
-        ast_walk(tree.root, arena, name_parameter, &args);
-    if (is_query && args.table && args.table->relation && args.table->relation->view_query) {
+
+    if (args.table && args.table->function)
+        tree.root = restore_parameters(&args, tree.root);
+    bool defines_view =
+        is_query && args.table && args.table->relation && args.table->relation->view_query;
+    if (defines_view) {
         tree.root = view_name_columns(arena, tree.root, args.table);
         if (tree.is_canonical && view->pg_version >= PG_18)
             bare_columns_apply(arena, tree.root);
     }
+
     *out = tree;
     return 0;
 }
