@@ -191,17 +191,8 @@ static struct pnode *narrow(struct planner *p, struct pnode *before, const struc
     return n;
 }
 
-/* The cost of a subquery cache excludes its first child, which reads the rows of all keys. */
-static bool is_expensive(const struct pnode *n)
-{
-    for (const struct pnode *below = n; below; below = below->child[0])
-        if (below->kind == PLAN_OP_KEPT && below->child[0]->cost > n->cost)
-            n = below->child[0];
-    return n->cost >= OPTIMIZATION(column_pruning_cost);
-}
-
 struct pnode *narrow_plan(struct planner *p, struct pnode *root)
 {
     guided_search_record(p, root); /* Each plan and subplan comes here straight from the search. */
-    return is_expensive(root) ? narrow(p, root, NULL, 0) : root;
+    return narrow(p, root, NULL, 0);
 }
