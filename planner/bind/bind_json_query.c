@@ -7,6 +7,7 @@
 #include "planner/bind/bind_sql_json.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "types/func/func_oid.h"
 #include "types/func/json/json_path_zone.h"
 #include "types/func/json/json_query.h"
 #include "types/type/array.h"
@@ -285,7 +286,7 @@ int bind_json_query(struct binder *b, struct scope *s, const struct ast_func_cal
         return err->code;
     args[ARG_QUERIES] = make_bytes(b, TYPE_BYTEA, q, sizeof *q);
     uint32_t func =
-        is_immutable(b, &bound, args[ARG_PATH]) ? FUNC_JSON_QUERY : FUNC_JSON_QUERY_STABLE;
+        is_immutable(b, &bound, args[ARG_PATH]) ? FN_CAIRN_JSON_QUERY : FN_CAIRN_JSON_QUERY_STABLE;
     if (json_query_has_default(q)) {
         struct expr *record = expr_new(b->arena, EXPR_BOUND, TYPE_RECORD, -1, 0);
         *out = expr_new(b->arena, EXPR_LET, q->type, q->typmod, 2);
@@ -411,7 +412,7 @@ static struct rel *make_rows(const struct table *t, struct expr **args)
     buf_done(&queries);
     buf_done(&tag);
     struct rel *rows = bind_new_rel(t->b, REL_FUNCTION, "json_table");
-    rows->func = FUNC_JSON_TABLE;
+    rows->func = FN_CAIRN_JSON_TABLE;
     rows->args = args;
     rows->n_args = ARG_COUNT;
     rows->n_columns = rows->n_visible = 1;

@@ -146,7 +146,8 @@ struct expr *bind_sql_json_container(struct binder *b, int32_t flags, struct exp
         args[i + 1] = items[i];
         is_immutable &= has_immutable_text(items[i]->type);
     }
-    return expr_call(b->arena, is_immutable ? FUNC_JSON_CONSTRUCT : FUNC_JSON_CONSTRUCT_STABLE,
+    return expr_call(b->arena,
+                     is_immutable ? FN_CAIRN_JSON_CONSTRUCT : FN_CAIRN_JSON_CONSTRUCT_STABLE,
                      TYPE_JSON, args, count + 1);
 }
 
@@ -191,7 +192,7 @@ static int bind_container(struct binder *b, struct scope *s, const struct ast_fu
     /* PostgreSQL allows no array here in an index, so it could not restore such a dump. */
     for (uint32_t i = 0; i < count; i++)
         if (array_element_type(items[i]->type))
-            (*out)->func = FUNC_JSON_CONSTRUCT_STABLE;
+            (*out)->func = FN_CAIRN_JSON_CONSTRUCT_STABLE;
     return convert_result(b, &result, out, err);
 }
 
@@ -265,7 +266,7 @@ static int bind_json_conversion(struct binder *b, struct scope *s, const struct 
     if (read_as(b, out, TYPE_JSON, err) || find_result(b, call, TYPE_TEXT, &result, err))
         return err->code;
     if (needs_unique)
-        *out = expr_call(b->arena, FUNC_JSON_UNIQUE, TYPE_JSON, out, 1);
+        *out = expr_call(b->arena, FN_CAIRN_JSON_UNIQUE, TYPE_JSON, out, 1);
     if (function == SQL_JSON_PARSE)
         return 0;
     if (is_string(result.base))
@@ -292,7 +293,7 @@ int bind_sql_json_test(struct binder *b, struct scope *s, const struct ast_json_
                        type_name(args[0]->type, b->arena));
     if (read_as(b, args, TYPE_TEXT, err))
         return err->code;
-    *out = expr_call(b->arena, FUNC_IS_JSON, TYPE_BOOL, args, 3);
+    *out = expr_call(b->arena, FN_CAIRN_IS_JSON, TYPE_BOOL, args, 3);
     return 0;
 }
 

@@ -81,7 +81,7 @@ static struct source find_source(const struct binder *b, const struct expr *e)
 {
     bool is_indirect = false;
     for (uint32_t step = 0; e && step < STEPS_MAX; step++) {
-        if (e->op == EXPR_FUNC && e->func == FUNC_ROW_VERSION && e->extra)
+        if (e->op == EXPR_FUNC && e->func == FN_CAIRN_ROW_VERSION && e->extra)
             return (struct source){e, e->extra, is_indirect};
         if (is_field(b, e))
             return (struct source){e, NULL, is_indirect};
@@ -122,7 +122,7 @@ static bool visit_value(const struct expr *e, void *arg, bool *stop)
     if (definition && search->step_count++ < STEPS_MAX)
         expr_walk(definition, visit_value, search);
     *stop = search->is_certain;
-    return e->op != EXPR_FUNC || e->func != FUNC_ROW_VERSION;
+    return e->op != EXPR_FUNC || e->func != FN_CAIRN_ROW_VERSION;
 }
 
 static struct id_search search_id(const struct binder *b, const struct expr *e)
@@ -196,12 +196,12 @@ static struct expr *make_own_test(struct binder *b, struct scope *s, struct sour
     struct expr *args[] = {oid ? scope_outer(b, level, owner, oid)
                                : expr_const_int(b->arena, TYPE_OID, table->object->oid),
                            scope_outer(b, level, owner, key)};
-    return scope_outer(b, s, level, expr_call(b->arena, FUNC_IS_OWN_ROW, TYPE_BOOL, args, 2));
+    return scope_outer(b, s, level, expr_call(b->arena, FN_IS_OWN_ROW, TYPE_BOOL, args, 2));
 }
 
 bool bind_xmin_determines(const struct binder *b, const struct expr *key, const struct expr *e)
 {
-    if (e->op != EXPR_FUNC || e->func != FUNC_IS_OWN_ROW || e->args[1]->op != EXPR_COLUMN)
+    if (e->op != EXPR_FUNC || e->func != FN_IS_OWN_ROW || e->args[1]->op != EXPR_COLUMN)
         return false;
 
     const struct expr *xmin = key->op == EXPR_FUNC && key->func == FN_AGE_XID ? key->args[0] : key;
@@ -446,7 +446,7 @@ void bind_xmin_output(struct binder *b, struct scope *s, uint32_t earlier_count,
     struct datum no_key = datum_bytes("", 0);
     struct expr *args[] = {expr_const_int(b->arena, TYPE_OID, 0),
                            expr_const(b->arena, TYPE_BYTEA, -1, &no_key)};
-    struct expr *failure = expr_call(b->arena, FUNC_IS_OWN_ROW, TYPE_BOOL, args, 2);
+    struct expr *failure = expr_call(b->arena, FN_IS_OWN_ROW, TYPE_BOOL, args, 2);
     *column = make_case(b, failure, *column, expr_const_null(b->arena, (*column)->type, -1));
     b->xmin.refused_count = earlier_count;
 }

@@ -16,6 +16,7 @@
 #include "planner/catalog/system_layout.h"
 #include "planner/catalog/system_table.h"
 #include "types/func/builtin_version.h"
+#include "types/func/func_oid.h"
 #include "types/func/row_version.h"
 #include "types/stored/stored_name.h"
 #include "types/type/module/tid.h"
@@ -289,13 +290,13 @@ static int find_xmin(struct binder *b, struct scope *s, struct scope *owner, str
         return bind_error(b, at, err);
     }
     if (bind_stores(b) && b->opt->newest)
-        bind_version_raise(b->opt->newest, builtin_version(BUILTIN_FUNC, FUNC_ROW_VERSION),
+        bind_version_raise(b->opt->newest, builtin_version(BUILTIN_FUNC, FN_CAIRN_ROW_VERSION),
                            "column", "xmin");
     bind_access_read_system(b, rel);
     struct expr *row = bind_whole_row(b, rel);
     if (system_layout_public_oid(rel->object->oid) == CLASS_RELATION)
         omit_estimates(b, rel->object->relation, row);
-    struct expr *digest = expr_call(b->arena, FUNC_ROW_VERSION, TYPE_XID, &row, 1);
+    struct expr *digest = expr_call(b->arena, FN_CAIRN_ROW_VERSION, TYPE_XID, &row, 1);
     digest->extra = rel; /* See bind_xmin.c. */
     b->xmin.is_used = true;
     *out = scope_outer(b, s, owner, digest);

@@ -10,6 +10,7 @@
 #include "planner/opt/partitioned.h"
 #include "planner/rewrite/recheck.h"
 #include "types/expr/setting_reader.h"
+#include "types/func/func_oid.h"
 #include "types/func/row_version.h"
 
 struct carried {
@@ -447,7 +448,7 @@ struct key_search {
 static bool find_written_key(const struct expr *e, void *arg, bool *stop)
 {
     struct key_search *s = arg;
-    if (s->skips_own_tests && e->op == EXPR_FUNC && e->func == FUNC_IS_OWN_ROW &&
+    if (s->skips_own_tests && e->op == EXPR_FUNC && e->func == FN_IS_OWN_ROW &&
         e->args[1]->rel == s->target)
         return false;
     const struct rel *rel = e->op == EXPR_COLUMN ? bind_rel(s->p->b, e->rel) : NULL;
@@ -459,7 +460,7 @@ static bool find_written_key(const struct expr *e, void *arg, bool *stop)
 static struct expr *answer_own_test(struct expr *e, void *arg, struct err *err)
 {
     struct key_search search = *(const struct key_search *)arg;
-    if (e->op == EXPR_FUNC && e->func == FUNC_IS_OWN_ROW)
+    if (e->op == EXPR_FUNC && e->func == FN_IS_OWN_ROW)
         expr_walk(e->args[1], find_written_key, &search);
     return search.is_found ? expr_const_bool(search.p->arena, true) : e;
 }

@@ -12,6 +12,7 @@
 #include "server/routine/transition_table.h"
 #include "server/sequence/sequence.h"
 #include "server/session/session_role.h"
+#include "types/func/func_oid.h"
 #include "types/func/row_version.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
@@ -203,7 +204,7 @@ static int call_rows(struct func_call *call, struct invocation *run, struct err 
 
 int routine_call_kernel(struct func_call *call, struct err *err)
 {
-    if (call->info->oid == FUNC_IS_OWN_ROW)
+    if (call->info->oid == FN_IS_OWN_ROW)
         return row_xmin_test_rows(call, err);
 
     const struct session_host *host = (const struct session_host *)call->host;

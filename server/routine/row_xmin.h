@@ -5,7 +5,7 @@
 #include "executor/trigger_host.h"
 #include "server/routine/frame_int.h"
 
-/* The kernel of FUNC_IS_OWN_ROW. It asks storage once for each run of rows of one table. */
+/* The kernel of FN_IS_OWN_ROW. It asks storage once for each run of rows of one table. */
 int row_xmin_test_rows(struct func_call *call, struct err *err) MUST_CHECK;
 /* Sets NEW.xmin and OLD.xmin for a trigger of the given type, after NEW and OLD have been set. The
  * value is the transaction's ID for its own row, the digest for a committed row, and 0 for a row

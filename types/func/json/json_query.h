@@ -1,6 +1,6 @@
 /* json_query.h: what the binder passes to the kernels of SQL/JSON.
  *
- * The functions FUNC_JSON_QUERY and FUNC_JSON_TABLE take a document, a path, an object of
+ * The functions FN_CAIRN_JSON_QUERY and FN_CAIRN_JSON_TABLE take a document, a path, an object of
  * variables, an object with the type names of some variables (json_path.h), and a bytea.
  * The bytea has one struct json_query, or one for each path and column of a table, each followed by
  * its path. It is never stored, and only nodes of the same build exchange it. */
@@ -10,16 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum {
-    FUNC_JSON_CONSTRUCT = 12781, /* Takes enum json_construct_flags, and the keys and values. */
-    FUNC_JSON_CONSTRUCT_STABLE = 12782,
-    FUNC_IS_JSON =
-        12783, /* Takes a text, a mask of enum json_event, and whether keys must differ. */
-    FUNC_JSON_UNIQUE = 12784,
-    FUNC_JSON_QUERY = 12785,
-    FUNC_JSON_QUERY_STABLE = 12786,
-    FUNC_JSON_TABLE = 12787,
-};
+/* cairn_json_construct takes enum json_construct_flags, and the keys and values. cairn_is_json
+ * takes a text, a mask of enum json_event, and whether keys must differ. */
 
 enum json_construct_flags {
     JSON_MAKES_OBJECT = 1,
