@@ -6,7 +6,8 @@
 #include "base/column.h"
 #include "base/err.h"
 
-/* FN_CAIRN_ROW_VERSION takes a row, and returns its digest. FN_IS_OWN_ROW takes a table's OID and a row's key. */
+/* FN_CAIRN_ROW_VERSION takes a row, and returns its digest.
+ * FN_IS_OWN_ROW takes a table's OID and a row's key. */
 
 /* Computes the digest of a row. `text` is a scratch buffer. */
 int row_version_digest(const struct bytes_view *record, struct buf *text, int64_t *digest,
