@@ -153,7 +153,7 @@ static void run_transfer(struct task *task, void *arg)
 {
     struct transfer *transfer = arg;
     const struct web_request *request = transfer->request;
-    struct library curl;
+    struct library curl = {0};
     const char *reason = transfer->web.reason;
     CURLcode code = load_library(&curl, &transfer->err) ? CURLE_OK : perform(&curl, transfer);
     if (code == CURLE_WRITE_ERROR)

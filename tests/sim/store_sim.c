@@ -111,8 +111,8 @@ static void write_register(struct task *task, struct client *client, struct grou
     else
         machine_put_drop(&command, number,
                          world->created[client->group][prng_below(&client->prng, WORLD_CREATED)]);
-    enum group_propose_result result;
-    enum group_outcome outcome;
+    enum group_propose_result result = GROUP_PROPOSE_ACCEPTED;
+    enum group_outcome outcome = GROUP_LOST;
     int rc = group_propose(task, group, command.data, command.len, 0, &result, &outcome, &answer,
                            &err);
     assert(rc == 0); /* nobody cancels clients */
