@@ -256,9 +256,7 @@ static int apply_letters(struct binder *b, struct expr *e, const struct func_inf
 static int apply_to_support_call(struct binder *b, struct expr *e, const struct func_info *f,
                                  uint32_t collation, struct err *err)
 {
-    bool orders = f->collation_use == USE_ORDERS ||
-                  (f->collation_use == USE_ORDERS_NAMES && !bind_must_keep_results(b));
-    if (orders) {
+    if (f->collation_use == USE_ORDERS) {
         e->func = f->counterpart;
         return collate_wrap_args(b, e, collation, err);
     }
@@ -384,22 +382,6 @@ static bool may_compare_by_icu(const struct binder *b, const struct expr *e, uin
     return collator_is_string(type) || collator_nested_is_string_array(type);
 }
 
-/* Makes a call such as texteq(a, b) the comparison that it implements, if collations matter. */
-static void recognize_comparison(struct binder *b, struct expr *e, const struct func_info *f,
-                                 uint32_t collation)
-{
-    if (e->op != EXPR_FUNC || e->oper || e->n_args != 2 || bind_must_keep_results(b))
-        return;
-    if (!may_compare_by_icu(b, e, collation) && !collate_fields_decide_equality(b, e->args, 2))
-        return;
-
-    for (size_t i = 0; i < COMPARISON_COUNT; i++) {
-        const struct oper_info *oper = oper_exact(comparison_names[i], f->args[0], f->args[1]);
-        if (oper && oper->func == e->func)
-            e->oper = oper->oid;
-    }
-}
-
 /* Rewrites GREATEST, LEAST, NULLIF, IS DISTINCT FROM or IN. `collation` is 0 if the collations of
  * the arguments conflict. */
 static int apply_to_syntax(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
@@ -505,7 +487,6 @@ int collate_apply(struct binder *b, struct expr *e, struct collate_state in, str
     if (f->collation_use == USE_SORTS_ITEMS)
         return sort_collated(b, e, in, err);
 
-    recognize_comparison(b, e, f, in.oid);
     collate_tag_arguments(b, e, f, in.derivation > COLLATE_NONE ? in.oid : COLLATION_DEFAULT);
     return apply_to_operands(b, e, f, in, err);
 }

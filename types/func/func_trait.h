@@ -46,7 +46,6 @@ enum collation_use {
     USE_CASE,         /* It changes the case of letters. */
     USE_PICKS,        /* The aggregate returns its first or last value in the collation's order. */
     USE_ORDERS,       /* It compares its two arguments, as text_lt and bttextcmp do. */
-    USE_ORDERS_NAMES, /* It compares names, for which older definitions ignore the collation. */
     USE_CHOOSES,      /* It returns the smaller or the larger of its two arguments. */
     USE_BUCKETS,      /* It locates a value in a sorted array. */
     USE_FINDS_ITEMS,  /* It searches an array for equal elements. */
