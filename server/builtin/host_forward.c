@@ -24,8 +24,6 @@ static bool works_in_proxy(const struct host_answer *a, enum host_func func)
     switch (func) {
     case HOST_NEXTVAL:
         return may_draw_value(s) && !session_must_return(s) && !is_cached_sequence(a);
-    case HOST_PG_NOTIFY:
-        return session_forward_only_if_distant(s);
     case HOST_CURRVAL:
     case HOST_LASTVAL:
     case HOST_CURRENT_DATABASE:

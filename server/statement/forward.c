@@ -247,8 +247,6 @@ static const char *portable_command_tag(const struct session *s, const struct as
         return backup_call_is(node) ? NULL : "CALL";
     case AST_do_stmt:
         return session_forward_only_if_distant(s) ? "DO" : NULL;
-    case AST_notify_stmt:
-        return session_forward_only_if_distant(s) ? "NOTIFY" : NULL;
     default:
         return NULL;
     }

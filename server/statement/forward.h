@@ -63,7 +63,7 @@ void forward_end(struct task *task, struct session *s, struct forward_run *run);
 void forward_note_plan(struct session *s, const struct portal *p, const char *tag);
 /* Called before a string of several statements. */
 int forward_note_string(struct session *s, struct err *err) MUST_CHECK;
-/* Called before a utility command. Only CALL, DO and NOTIFY can run in a proxy. */
+/* Called before a utility command. Only CALL and DO can run in a proxy. */
 int forward_note_command(struct session *s, const struct ast_node *node,
                          struct err *err) MUST_CHECK;
 /* Called by every commit after the deferred triggers. An error aborts the transaction. */

@@ -1,6 +1,7 @@
 /* forward_choice.c: chooses the node that runs a statement, from what its earlier runs have done.
  *
  * A wrong choice costs time but changes no answer, because a proxy returns what it cannot run.
+ * Like any hidden retry, that can leave a gap in a sequence.
  */
 #include <ctype.h>
 #include <stdlib.h>

@@ -166,9 +166,6 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         if (rc)
             portal_drop_since(task, s, 0, false);
     }
-    /* No ticket covers the notifications of a transaction that has written nothing. */
-    if (!rc && t->notify && !commit_ts)
-        rc = session_require_origin(s, err);
     notify_end(task, s,
                !rc                                      ? NOTIFY_COMMITTED
                : rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? NOTIFY_UNKNOWN

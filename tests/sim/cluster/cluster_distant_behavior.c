@@ -70,8 +70,8 @@ static void check_return(struct forward_scene *f)
     expect(f, sql_number(&f->far, 0) == 2, "it did not take effect once", "SET");
 }
 
-/* A session gets its own notification once, whether the proxy commits or returns the statement. */
-static void check_notification(struct forward_scene *f, int id, bool is_forwarded)
+/* NOTIFY stays at the origin, because the loss of its sender disconnects the listeners. */
+static void check_notification(struct forward_scene *f, int id)
 {
     struct buf messages = {0};
     int64_t before = forward_scene_count(f);
@@ -83,8 +83,7 @@ static void check_notification(struct forward_scene *f, int id, bool is_forwarde
     for (size_t at = 0; at < messages.len; at += 1 + load_be32(messages.data + at + 1))
         count += messages.data[at] == 'A';
     expect(f, count == 1 && strcmp(f->far.tag, "NOTIFY") == 0, "it did not notify once", "NOTIFY");
-    expect(f, forward_scene_count(f) == before + is_forwarded, "it ran on the wrong node",
-           "NOTIFY");
+    expect(f, forward_scene_count(f) == before, "it was forwarded", "NOTIFY");
     buf_done(&messages);
 }
 
@@ -128,9 +127,9 @@ void distant_check_behavior(struct forward_scene *f)
     check_return(f);
 
     forward_scene_must(f, &f->far, "LISTEN news");
-    check_notification(f, 1, false);
-    check_notification(f, 1, true);
-    check_notification(f, 9, false);
+    check_notification(f, 1);
+    check_notification(f, 1);
+    check_notification(f, 9);
 
     check_timeout(f);
     check_stop(f);
