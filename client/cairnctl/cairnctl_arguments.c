@@ -106,7 +106,8 @@ static const char *read_option(struct ctl_arguments *a, const char *tolerated, c
 {
     const struct ctl_option *option = ctl_option_find(*at);
     const char *equals = strchr(*at, '=');
-    if (!option ||
+    bool is_known = option && strcspn(*at, "=") == strlen(option->name);
+    if (!is_known ||
         !(is_listed(a->command->options, option->name) || is_listed(tolerated, option->name)))
         return "this command does not accept the option \"%.*s\"";
     if (!option->value && equals)

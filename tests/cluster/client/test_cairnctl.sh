@@ -22,6 +22,7 @@ gives 0 'Usage: cairnctl node drain NODE' --url "$URL" node drain --help
 gives 0 '--as-of TIME' help restore
 gives 0 'cairnctl user passwd' user -h
 gives 2 'unknown command "node list"' node list
+gives 2 '"--url x"' user ls '--url x' --plain
 gives 2 'does not accept the option "--admin"' user ls --admin --url "$URL"
 
 # ---- users ----
