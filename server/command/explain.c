@@ -127,6 +127,23 @@ static bool read_worded(const struct ast_def_elem *e, struct explain *x)
     return true;
 }
 
+static int read_other(const struct ast_def_elem *e, struct explain *x, struct err *err)
+{
+    if (strcmp(e->name, "pin") == 0)
+        return read_pin(e, x, err);
+    if (strcmp(e->name, "serialize") == 0)
+        return read_serialize(e, x, err);
+    if (strcmp(e->name, "memory") == 0)
+        return read_switch(e, &x->memory, err);
+    if (strcmp(e->name, "snapshot") == 0)
+        return read_switch(e, &x->snapshot, err);
+    if (strcmp(e->name, "generic_plan") == 0)
+        return read_switch(e, &x->generic_plan, err);
+    if (strcmp(e->name, "format") == 0)
+        return read_format(e, &x->show.format, err);
+    return err_set(err, ERR_SYNTAX_ERROR, "unrecognized EXPLAIN option \"%s\"", e->name);
+}
+
 static int check_advice(const struct explain *x, struct err *err)
 {
     bool assumes = x->assumed || x->lists_candidates;
@@ -156,16 +173,7 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
             continue;
         while (which < OPTIONS && strcmp(e->name, names[which]))
             which++;
-        int rc =
-            which < OPTIONS                        ? read_switch(e, &on[which], err)
-            : strcmp(e->name, "pin") == 0          ? read_pin(e, x, err)
-            : strcmp(e->name, "serialize") == 0    ? read_serialize(e, x, err)
-            : strcmp(e->name, "memory") == 0       ? read_switch(e, &x->memory, err)
-            : strcmp(e->name, "snapshot") == 0     ? read_switch(e, &x->snapshot, err)
-            : strcmp(e->name, "generic_plan") == 0 ? read_switch(e, &x->generic_plan, err)
-            : strcmp(e->name, "format") == 0
-                ? read_format(e, &x->show.format, err)
-                : err_set(err, ERR_SYNTAX_ERROR, "unrecognized EXPLAIN option \"%s\"", e->name);
+        int rc = which < OPTIONS ? read_switch(e, &on[which], err) : read_other(e, x, err);
         if (rc)
             return rc;
         if (which < OPTIONS)
