@@ -97,8 +97,8 @@ static int apply_value(const struct optimization_info *info, const char *text, s
     return err_hint(err, "Use normal, eager, off or retry.");
 }
 
-/* Gives each entry a pseudorandom mode. The mode depends only on the seed and the entry's name, so a
- * seed keeps its meaning when other entries are added or retired. */
+/* Gives each entry a pseudorandom mode. The mode depends only on the seed and the entry's name, so
+ * a seed keeps its meaning when other entries are added or retired. */
 static void draw_modes(const char *seed, size_t len, int64_t *values)
 {
     for (int i = 0; i < OPTIMIZATION_COUNT; i++) {
