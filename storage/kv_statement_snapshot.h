@@ -68,7 +68,7 @@ struct kv_statement {
     bool allows_follower;    /* It is read-only, and calls nothing that could write. */
     bool is_nested;          /* Another statement is running around it. */
     bool loads_rows;         /* It is a COPY FROM. */
-    bool can_retry;          /* It runs at once, and the caller can run it again. */
+    bool can_retry;          /* It is a first attempt that runs at once and can be repeated. */
     bool needs_final;       /* A read restart would be impossible, observable or expensive (R17). */
     bool avoids_lock_waits; /* It prefers a snapshot below the commits in progress (R22). */
     bool is_short;          /* It is too short to gain from the processors of other nodes. */

@@ -813,8 +813,8 @@ static int check_single_arrival(struct serving *s, struct replaced_key key, stru
     if (s->result->status != TXN_OK || (before.found && !before.deleted))
         return 0;
     err_set(err, ERR_SERIALIZATION_FAILURE, "could not serialize access due to concurrent update");
-    return err_detail(err, "Another transaction gave the same primary key to the cursor's row and "
-                           "to another row in turn.");
+    return err_detail(err, "Another transaction assigned the same primary key repeatedly, so the "
+                           "cursor's row cannot be identified.");
 }
 
 static int follow_key(struct serving *s, struct buf_reader *in, struct buf *bytes, struct err *err)
