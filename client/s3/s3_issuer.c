@@ -131,7 +131,7 @@ int s3_issuer_find_sts(const struct s3_web_identity *identity, struct buf *url, 
         return 0;
     }
     given = given ? given : s3_issuer_variable("AWS_ENDPOINT_URL");
-    if (!s3_url_is_endpoint(given)) {
+    if (!given || !s3_url_is_endpoint(given)) {
         err_set(err, ERR_REFUSED, "the endpoint of STS, which a web identity needs, is %s",
                 given ? "not of the form http(s)://HOST[:PORT]" : "not specified");
         return err_hint(err, "Specify it with AWS_ENDPOINT_URL_STS.");

@@ -40,19 +40,19 @@ enum func_trait {
 /* How the result of a function depends on the collation of its arguments. */
 enum collation_use {
     USE_NONE,
-    USE_COMPARES,     /* The binder gives this use to the calls of the six comparison operators. */
-    USE_SEARCHES,     /* Only its counterpart, if any, supports nondeterministic collations. */
-    USE_FOLDS,        /* It equals its counterpart on lowercase arguments, as ILIKE does. */
-    USE_CASE,         /* It changes the case of letters. */
-    USE_PICKS,        /* The aggregate returns its first or last value in the collation's order. */
-    USE_ORDERS,       /* It compares its two arguments, as text_lt and bttextcmp do. */
-    USE_CHOOSES,      /* It returns the smaller or the larger of its two arguments. */
-    USE_BUCKETS,      /* It locates a value in a sorted array. */
-    USE_FINDS_ITEMS,  /* It searches an array for equal elements. */
-    USE_EDITS_ITEMS,  /* It searches an array for equal elements, and returns a changed array. */
-    USE_SORTS_ITEMS,  /* It sorts an array. */
-    USE_GROUPS,       /* The aggregate counts equal values together, as mode does. */
-    USE_HASHES,       /* It hashes each argument under that argument's own collation. */
+    USE_COMPARES,    /* The binder gives this use to the calls of the six comparison operators. */
+    USE_SEARCHES,    /* Only its counterpart, if any, supports nondeterministic collations. */
+    USE_FOLDS,       /* It equals its counterpart on lowercase arguments, as ILIKE does. */
+    USE_CASE,        /* It changes the case of letters. */
+    USE_PICKS,       /* The aggregate returns its first or last value in the collation's order. */
+    USE_ORDERS,      /* It compares its two arguments, as text_lt and bttextcmp do. */
+    USE_CHOOSES,     /* It returns the smaller or the larger of its two arguments. */
+    USE_BUCKETS,     /* It locates a value in a sorted array. */
+    USE_FINDS_ITEMS, /* It searches an array for equal elements. */
+    USE_EDITS_ITEMS, /* It searches an array for equal elements, and returns a changed array. */
+    USE_SORTS_ITEMS, /* It sorts an array. */
+    USE_GROUPS,      /* The aggregate counts equal values together, as mode does. */
+    USE_HASHES,      /* It hashes each argument under that argument's own collation. */
 };
 
 /* Returns whether `oid` is a built-in function with at least one of the traits. */

@@ -154,6 +154,7 @@ void kv_txn_note_error(struct kv_txn *txn, const struct err *err)
 
 struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group)
 {
+    assert(txn);
     struct kv_part *part = kv_txn_find_part(txn, group);
     if (part)
         return part;
@@ -176,7 +177,7 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group)
 static bool is_only_wait(const struct kv_txn *txn, uint8_t op)
 {
     return !txn->waits.asks_in_parallel && (op == TXN_OP_WRITE || op == TXN_OP_LOCK ||
-                                      op == TXN_OP_FIRST_SCAN || op == TXN_OP_BATCH);
+                                            op == TXN_OP_FIRST_SCAN || op == TXN_OP_BATCH);
 }
 
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,

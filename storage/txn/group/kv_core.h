@@ -67,9 +67,7 @@ enum {
 };
 
 #define TXN_MS UINT64_C(1000000)
-#define TXN_CALL_NS                                                                                \
-    (UINT64_C(10000) *                                                                             \
-     TXN_MS) /* How long a request keeps looking for a leader. */
+#define TXN_CALL_NS (UINT64_C(10000) * TXN_MS) /* How long a request keeps looking for a leader. */
 /* How long the session's node keeps trying to learn the outcome of a commit. */
 #define TXN_COMMIT_NS (UINT64_C(30000) * TXN_MS)
 #define TXN_DEADLOCK_NS (UINT64_C(1000) * TXN_MS)

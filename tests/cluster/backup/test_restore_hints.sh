@@ -3,7 +3,7 @@
 . "$(dirname "$0")/../support/common.sh"
 OPTIMIZATIONS=backup_round_ms=200 start_cluster "$1"
 DEST=$DIR/backups
-AT=2
+export AT=2
 
 q 'CREATE SCHEMA shop; CREATE TABLE shop.orders AS SELECT 1 AS n; CREATE TABLE shop.t (n int); CREATE TABLE t (n int)'
 q 'CREATE DATABASE crm'

@@ -24,7 +24,7 @@ mkdir -p "$root$PGBIN" && cp "$PGBIN/postgres" "$root$PGBIN" &&
     as_postgres "$PGBIN/pg_ctl" -s -D "$POSTGRES_DIR" -l "$POSTGRES_DIR/log" -p "$root$PGBIN/postgres" restart || exit 1
 
 url() { node_url "$1" | sed "s#[^/]*\$#$2#"; }
-AT=2
+export AT=2
 play() { psql -X -A -t -e -v VERBOSITY=sqlstate "$1" <"$SCRIPTS/$2.sql" 2>&1; }
 # compare WHAT URL SCRIPT: the script prints at URL what it prints in PostgreSQL.
 compare() {

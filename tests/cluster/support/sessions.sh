@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # sessions.sh has the ways in which a test talks to a cluster in SQL. common.sh sources it.
 
 # sql URL OPTION... runs psql, which prints bare rows and stops at the first error.

@@ -2,6 +2,8 @@
  *   I_KERNEL(op)  The kernel's name for and, or, xor, not, shl and shr.
  *   I_X           The C type.
  *   I_SHIFTED     The unsigned type in which shifts are computed. */
+#ifdef I_KERNEL
+
 #define I_COUNT(y) ((y) & (int)(8 * sizeof(I_SHIFTED) - 1))
 
 #define B_NAME I_KERNEL(and)
@@ -49,3 +51,5 @@
 #undef I_X
 #undef I_SHIFTED
 #undef I_COUNT
+
+#endif

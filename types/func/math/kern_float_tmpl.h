@@ -1,6 +1,8 @@
 /* kern_float_tmpl.h: the operators +, -, * and / for a pair of floating-point types.
  *   F_KERNEL(op)   The kernel's name for pl, mi, mul and div.
  *   F_X, F_Y, F_R  The C types of the arguments and the result. */
+#ifdef F_KERNEL
+
 #define F_APPLY(x, op, y, r, check)                                                                \
     (*(r) = (F_R)(x)op(F_R)(y), check((double)(x), (double)(y), (double)*(r)) != FINE)
 #define F_REPORT(x, op, y, check)                                                                  \
@@ -44,3 +46,5 @@
 #undef F_R
 #undef F_APPLY
 #undef F_REPORT
+
+#endif

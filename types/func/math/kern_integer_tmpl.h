@@ -2,6 +2,8 @@
  *   I_KERNEL(op)  The kernel's name for pl, mi, mul and div.
  *   I_X, I_Y      The C types of the arguments.
  *   I_BITS        The width of the result. */
+#ifdef I_KERNEL
+
 #if I_BITS == 16
 #define I_R int16_t
 #define I_TYPE "smallint"
@@ -59,3 +61,5 @@
 #undef I_TYPE
 #undef I_CHECKED
 #undef I_DIVIDE
+
+#endif
