@@ -44,7 +44,7 @@ q 'SELECT pg_sleep(1.6)' >/dev/null
 # Another node has never seen this role, but the cluster has.
 as_app 3 1 'SELECT 1' >/dev/null
 eventually holds "sum(calls) = 321 $of_app"
-check_silent 'steady work raises no alarm about the role' insight "subject = 'app'" summary
+check_silent 'steady work raises no alarm about the role' sql "$(node_url 1)" -c "SELECT summary FROM cairn_insights WHERE subject = 'app'"
 
 raises look_up "kind = 'unused_index'" subject public.by_shop
 q 'SELECT id FROM orders WHERE shop = 1' 3 >/dev/null
