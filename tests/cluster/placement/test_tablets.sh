@@ -53,9 +53,7 @@ check 'what others did meanwhile' "0 6 $items" "$? $(tablets_of item) $(digest i
 # it from finishing meanwhile. Its node does not lead the table's first tablet.
 reshard_under_new_leaders() {
     own=$(($(leader_of item) % 3 + 1)) G=$(node_url $own)
-    : >"$DIR/user.out"
-    sql "$G" <"$DIR/user" >"$DIR/user.out" &
-    exec 3>"$DIR/user"
+    feed 3 sql "$G" >"$DIR/user.out"
     echo "BEGIN; LOCK item IN ACCESS SHARE MODE; SELECT 'locked';" >&3
     eventually grep -q locked "$DIR/user.out"
     sql "$G" -c 'ALTER TABLE item SET (tablets = 5)' 3>&- 2>"$DIR/alter.err" &
