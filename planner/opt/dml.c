@@ -380,6 +380,25 @@ static int refuse_foreign_merge(const struct rel *target, struct err *err)
     return err_detail(err, "This operation is not supported for foreign tables.");
 }
 
+static struct pnode *skip_projections(struct pnode *n)
+{
+    while (n->kind == PLAN_OP_PROJECT)
+        n = n->child[0];
+    return n;
+}
+
+/* A hash join that spills would lose the order of a sorted source, and so change the order of the
+ * actions. A left join can keep an order only if it has no conditions besides its keys. */
+static void keep_source_order(struct pnode *pairs)
+{
+    struct pnode *join = skip_projections(pairs);
+    if (join->kind != PLAN_OP_HASH_JOIN || skip_projections(join->child[0])->kind != PLAN_OP_SORT)
+        return;
+
+    bool is_plain_left = join->join_type == PLAN_JOIN_LEFT && !join->n_terms;
+    join->ordered |= is_plain_left || join->join_type == PLAN_JOIN_INNER;
+}
+
 static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, struct pnode **out,
                       struct err *err)
 {
@@ -394,6 +413,7 @@ static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, s
         picks[count] = picks[i];
         count += picks[i] != NULL;
     }
+    keep_source_order(pairs);
     *out = copy_old_row(p, q, make_choices(p, q, pairs));
     struct carried returned, beside;
     list_returned(p, q, &returned, &beside);
