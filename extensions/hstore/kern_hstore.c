@@ -203,6 +203,25 @@ ROW_KERNEL(hstore_slice_to_hstore)
     return hstore_end(rc, &b, &r->out, err);
 }
 
+/* hstore - text[]: removes the listed keys. The array can have any number of dimensions, which the
+ * operator of jsonb does not allow. */
+ROW_KERNEL(hstore_delete_array)
+{
+    struct array keys = array_at(r, 1);
+    struct datum args[2] = {r->arg[0], r->arg[1]};
+    if (keys.n_dims > 1) {
+        struct array_builder flat;
+        array_begin(&flat, TYPE_TEXT);
+        for (uint32_t i = 0; i < keys.n && !compute_over(1); i++) {
+            struct datum key = next_text(&keys);
+            array_add(&flat, &key);
+        }
+        args[1] = array_end(&flat, r->arena);
+    }
+
+    return kern_row_call(r, FN_JSONB_DELETE_JSONB_TEXT_ARRAY, args, &r->out, err);
+}
+
 /* hstore - hstore: removes the key/value pairs that also appear in the second argument. */
 ROW_KERNEL(hstore_delete_hstore)
 {
