@@ -58,6 +58,7 @@ struct kv_followed_row {
     struct bytes_view key;
     uint8_t result;       /* KV_ROW_OK, KV_ROW_MOVED or KV_ROW_GONE. */
     struct datum *values; /* With KV_ROW_MOVED, a value for each column of the schema. */
+    uint32_t move_seq;    /* The sequence number of the move at `since`, or 0 if it is unknown. */
 };
 
 /* Replaces the key with the one that other transactions had given the row by `until` (L13). It

@@ -124,8 +124,9 @@ enum { TXN_ROW_WAITED = 0x80 };
 /* With the mode of a TXN_OP_LOCK. */
 enum { TXN_LOCK_WITHOUT_ROW = 0x80 };
 /* This mode of a TXN_OP_LOCK is one step of kv_follow_key, and needs FOLLOW_KEY_LEVEL. n_rows is 0.
- * The shard, the key, `until` (u64) and whether the row has arrived there at read_ts (u8) follow.
- * The answer is a result (u8), the time of a move (u64), and the new key or the row. */
+ * The shard, the key, `until` (u64), whether the row has arrived there at read_ts (u8), and the
+ * sequence number of that move (u32, 0 if unknown) follow. The answer is a result (u8), the time
+ * (u64) and sequence number (u32) of a move, and the new key or the row. */
 enum { TXN_LOCK_FOLLOW = 0x40 };
 enum { TXN_WRITE_UNCHANGED = 0x80 }; /* in a WRITE's op: kv_write_unchanged */
 

@@ -292,6 +292,7 @@ static int ask_for_move(struct task *task, struct kv_txn *txn, struct kv_followe
     buf_put_sized(&body, view_data(&row->key), row->key.len);
     buf_put_le64(&body, row->until);
     buf_put_u8(&body, row->result == KV_ROW_MOVED);
+    buf_put_le32(&body, row->move_seq);
 
     struct kv_part *part = kv_txn_part(txn, kv_group_of(txn->kv, row->schema, shard));
     struct kv_read read = {.isolation = KV_READ_COMMITTED, .read_ts = row->since};
@@ -304,6 +305,7 @@ static int ask_for_move(struct task *task, struct kv_txn *txn, struct kv_followe
     size_t len = 0;
     row->result = buf_take_u8(&in);
     row->since = buf_take_le64(&in);
+    row->move_seq = buf_take_le32(&in);
     const uint8_t *bytes = buf_take_sized(&in, &len);
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "response to a lock request is malformed");

@@ -192,7 +192,7 @@ struct lock_txn {
     uint32_t lasting_seq;
     uint32_t table_lock_seq; /* No table lock was taken with a higher sequence number. */
     struct replaced_rows *replaced; /* keys that it deleted and inserted again; may be NULL */
-    bool moved_rows;                /* it has changed the key of some row */
+    bool moved_rows;                /* it has changed a key; move_history_record resets it */
     struct list_node spill_link; /* of table->spilled, when it has one */
     uint64_t family; /* The number of the transaction whose family it has joined (L12), or 0. */
 };

@@ -13,8 +13,9 @@ enum { ROWS_BYTES_MAX = 8 << 20, LOG_BYTES_MAX = 16 << 20, MAP_ENTRY_BYTES = 48 
 
 struct replaced_rows {
     struct arena arena;
-    struct hashmap keys; /* Maps a physical table ID and key to a struct replaced_row. */
-    uint64_t map_bytes;  /* What the memory budget knows of `keys`. */
+    struct hashmap keys;      /* Maps a physical table ID and key to a struct replaced_row. */
+    struct hashmap histories; /* Maps the same to a struct move_history. */
+    uint64_t map_bytes;       /* What the memory budget knows of the two maps. */
     hlc_time ts;
     hlc_time ts_max; /* The largest timestamp of this commit and those before it in the log. */
     struct list_node link;
@@ -22,7 +23,8 @@ struct replaced_rows {
 
 static size_t measure_rows(const struct replaced_rows *rows)
 {
-    return sizeof *rows + rows->arena.total_bytes + rows->keys.entry_count * MAP_ENTRY_BYTES;
+    size_t entry_count = rows->keys.entry_count + rows->histories.entry_count;
+    return sizeof *rows + rows->arena.total_bytes + entry_count * MAP_ENTRY_BYTES;
 }
 
 static void encode_key(struct replaced_key key, struct buf *out)
@@ -31,14 +33,36 @@ static void encode_key(struct replaced_key key, struct buf *out)
     buf_put(out, key.key, key.key_len);
 }
 
+static struct replaced_rows *create_rows(void)
+{
+    struct replaced_rows *rows = mem_budget_zalloc(BUDGET_CONFLICTS, 1, sizeof *rows);
+    arena_init(&rows->arena, mem_budget_for_arena(BUDGET_CONFLICTS));
+    hashmap_init(&rows->keys);
+    hashmap_init(&rows->histories);
+    return rows;
+}
+
+static void track_maps(struct replaced_rows *rows)
+{
+    size_t capacity = rows->keys.entry_cap + rows->histories.entry_cap;
+    mem_budget_track(BUDGET_CONFLICTS, &rows->map_bytes,
+                     capacity * (sizeof(struct hashmap_entry) + sizeof(uint32_t)));
+}
+
+static const void *find_key(const struct hashmap *map, struct replaced_key key)
+{
+    struct buf name = {0};
+    encode_key(key, &name);
+    const void *value = hashmap_get(map, name.data, name.len);
+    buf_done(&name);
+    return value;
+}
+
 void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
                        struct replaced_row row, const struct kv_seq_range *voided, uint32_t n_void)
 {
-    if (!*rows) {
-        *rows = mem_budget_zalloc(BUDGET_CONFLICTS, 1, sizeof **rows);
-        arena_init(&(*rows)->arena, mem_budget_for_arena(BUDGET_CONFLICTS));
-        hashmap_init(&(*rows)->keys);
-    }
+    if (!*rows)
+        *rows = create_rows();
     if (measure_rows(*rows) >= ROWS_BYTES_MAX)
         return;
     struct arena *arena = &(*rows)->arena;
@@ -56,8 +80,7 @@ void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
     } else {
         known->is_repeated |= known->seq != row.seq;
     }
-    mem_budget_track(BUDGET_CONFLICTS, &(*rows)->map_bytes,
-                     (*rows)->keys.entry_cap * (sizeof(struct hashmap_entry) + sizeof(uint32_t)));
+    track_maps(*rows);
     buf_done(&name);
 }
 
@@ -72,11 +95,41 @@ void replaced_rows_roll_back(struct replaced_rows *rows, const struct kv_seq_ran
     }
 }
 
+bool replaced_rows_has(const struct replaced_rows *rows, struct replaced_key key)
+{
+    return rows && find_key(&rows->keys, key);
+}
+
+void replaced_rows_add_history(struct replaced_rows **rows, struct replaced_key key,
+                               struct move_history history)
+{
+    if (!*rows)
+        *rows = create_rows();
+    if (measure_rows(*rows) >= ROWS_BYTES_MAX || find_key(&(*rows)->histories, key))
+        return;
+
+    struct arena *arena = &(*rows)->arena;
+    history.occupants =
+        arena_memdup(arena, history.occupants, history.count * sizeof *history.occupants);
+    for (size_t i = 0; i < history.count; i++) {
+        struct bytes_view moved_to = history.occupants[i].moved_to;
+        history.occupants[i].moved_to = view_copy(arena, view_data(&moved_to), moved_to.len);
+    }
+
+    struct buf name = {0};
+    encode_key(key, &name);
+    hashmap_put(&(*rows)->histories, arena_memdup(arena, name.data, name.len), name.len,
+                arena_memdup(arena, &history, sizeof history));
+    buf_done(&name);
+    track_maps(*rows);
+}
+
 void replaced_rows_destroy(struct replaced_rows *rows)
 {
     if (!rows)
         return;
     hashmap_done(&rows->keys);
+    hashmap_done(&rows->histories);
     mem_budget_track(BUDGET_CONFLICTS, &rows->map_bytes, 0);
     arena_done(&rows->arena);
     mem_budget_free(BUDGET_CONFLICTS, rows);
@@ -140,4 +193,17 @@ const struct replaced_row *replaced_log_find(const struct replaced_log *log,
     }
     buf_done(&name);
     return first;
+}
+
+const struct move_history *replaced_log_find_history(const struct replaced_log *log,
+                                                     struct replaced_key key, hlc_time ts)
+{
+    for (const struct replaced_rows *rows = rows_at(log, log->commits.head.prev);
+         rows && rows->ts_max >= ts; rows = rows_at(log, rows->link.prev)) {
+        const struct move_history *history =
+            rows->ts == ts ? find_key(&rows->histories, key) : NULL;
+        if (history)
+            return history;
+    }
+    return NULL;
 }

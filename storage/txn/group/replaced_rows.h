@@ -5,6 +5,9 @@
  * remembers these keys (transactions.md, L2). A transaction collects them in a struct
  * replaced_rows, which its commit hands over to the group's struct replaced_log.
  *
+ * They also hold the histories of the keys through which the transaction moved rows
+ * (move_history.h).
+ *
  * Both are bounded and exist only in the leader's memory. A key that is not remembered counts as
  * updated.
  */
@@ -29,6 +32,18 @@ struct replaced_row {
     bool is_repeated;        /* The transaction may have replaced the new row too. */
 };
 
+/* The span of a transaction's sequence numbers during which one row had a key. */
+struct key_occupant {
+    uint32_t arrival_seq;       /* The row's first write under the key, or 0 if it only left. */
+    uint32_t departure_seq;     /* It is above arrival_seq, or 0 if the row has kept the key. */
+    struct bytes_view moved_to; /* It is empty if the row was deleted. */
+};
+
+struct move_history {
+    struct key_occupant *occupants; /* The newest comes first. */
+    size_t count;
+};
+
 struct replaced_log {
     struct list commits; /* The struct replaced_rows of each commit, in the order of the log. */
     size_t size_bytes;
@@ -42,6 +57,11 @@ void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
 /* Forgets the replacements that were rolled back. `rows` may be NULL. */
 void replaced_rows_roll_back(struct replaced_rows *rows, const struct kv_seq_range *voided,
                              uint32_t n_void);
+/* Returns whether a replacement of the key is recorded. `rows` may be NULL. */
+bool replaced_rows_has(const struct replaced_rows *rows, struct replaced_key key);
+/* Stores a copy of the key's history if there is room. Creates *rows if it is NULL. */
+void replaced_rows_add_history(struct replaced_rows **rows, struct replaced_key key,
+                               struct move_history history);
 /* Frees `rows`, which may be NULL. */
 void replaced_rows_destroy(struct replaced_rows *rows);
 
@@ -54,5 +74,8 @@ void replaced_log_expire(struct replaced_log *log, hlc_time ts);
  * Returns NULL if none is known. The result is valid until the log changes. */
 const struct replaced_row *replaced_log_find(const struct replaced_log *log,
                                              struct replaced_key key, hlc_time after, hlc_time *ts);
+/* Returns the key's history in the commit at `ts`, or NULL. It is valid until the log changes. */
+const struct move_history *replaced_log_find_history(const struct replaced_log *log,
+                                                     struct replaced_key key, hlc_time ts);
 
 #endif

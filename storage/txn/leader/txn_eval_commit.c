@@ -5,6 +5,7 @@
 #include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/move_history.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/leader/txn_leader.h"
 
@@ -203,6 +204,7 @@ static int propose_entry(struct task *task, struct committing *c, struct lock_tx
     bool was_prepared =
         txn->phase == LOCK_PREPARED; /* re-staged: the first prepare goes on standing */
     replaced_rows_roll_back(txn->replaced, c->call->voided, c->call->n_void);
+    move_history_record(txn, c->call->voided, c->call->n_void);
     build_entry(c, txn, &entry);
     hlc_time ts = txn_group_choose_ts(g);
     if (ts > txn_call_expiry(c->call)) {

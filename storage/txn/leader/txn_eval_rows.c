@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "base/mem_tag.h"
 #include "storage/lsm/lsm_unread.h"
+#include "storage/txn/group/move_history.h"
 #include "storage/txn/leader/txn_announce.h"
 #include "storage/txn/leader/txn_backfill.h"
 #include "storage/txn/leader/txn_inherit.h"
@@ -690,6 +691,21 @@ static bool skips_own_row(const struct serving *s)
     return s->own_seq > buf_take_le32(&tail);
 }
 
+/* L2. Skips the keys that the row had only within the commit at `ts`, which other rows may have had
+ * after it. It updates the results of find_row_end. */
+static void skip_passed_keys(const struct serving *s, struct replaced_key key, hlc_time ts,
+                             bool *ended, struct buf *moved_to)
+{
+    enum key_path_end end = move_history_follow(&s->g->replaced, key, ts, moved_to);
+    *ended |= end == KEY_PATH_LEFT;
+
+    /* KEY SHARE conflicts with a change of the key even if the row has returned. */
+    if (end == KEY_PATH_RETURNED && s->claim.mode != KV_LOCK_KEY_SHARE) {
+        *ended = false;
+        buf_reset(moved_to);
+    }
+}
+
 /* What the locked row has become since the statement read it. */
 static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                      struct buf *bytes, uint8_t *answer, struct err *err)
@@ -715,9 +731,12 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     if (s->call->isolation != KV_READ_COMMITTED)
         return fail_concurrent(s, key, key_len, info.deleted, err);
     bool ended = false;
-    if (s->call->flags & TXN_CALL_SAME_ROW && s->storage >= PLACE_SYSTEM_STORAGES)
-        code = find_row_end(s, (struct replaced_key){s->storage, key, key_len}, &info.ts, &ended,
-                            bytes, err);
+    if (s->call->flags & TXN_CALL_SAME_ROW && s->storage >= PLACE_SYSTEM_STORAGES) {
+        struct replaced_key row_key = {s->storage, key, key_len};
+        code = find_row_end(s, row_key, &info.ts, &ended, bytes, err);
+        if (!code && s->result->status == TXN_OK && (ended || info.deleted))
+            skip_passed_keys(s, row_key, info.ts, &ended, bytes);
+    }
     if (!code && !ended && s->result->status == TXN_OK)
         code = find_newest(s, key, key_len, &info, bytes, err);
     *answer = !ended && !info.deleted ? KV_ROW_CHANGED : bytes->len ? KV_ROW_MOVED : KV_ROW_GONE;
@@ -799,7 +818,7 @@ static int read_version(struct serving *s, struct replaced_key key, hlc_time ts,
     return code;
 }
 
-/* A commit stores one version of a key, so it cannot tell apart several rows that it put there. */
+/* Without a move history, several rows that one commit put at a key cannot be told apart. */
 static int check_single_arrival(struct serving *s, struct replaced_key key, struct err *err)
 {
     hlc_time arrival_ts = s->call->read_ts, ts = 0;
@@ -817,6 +836,30 @@ static int check_single_arrival(struct serving *s, struct replaced_key key, stru
                            "cursor's row cannot be identified.");
 }
 
+/* Returns the sequence number at which the commit at `ts` moved the followed row to `moved_to`, or
+ * 0 if it is unknown. A row that the same commit brought to the key was its last occupant. */
+static uint32_t find_departure(const struct serving *s, struct replaced_key key, hlc_time ts,
+                               const struct buf *moved_to)
+{
+    const struct move_history *history = replaced_log_find_history(&s->g->replaced, key, ts);
+    if (!history || !moved_to->len)
+        return 0;
+
+    const struct key_occupant *row =
+        ts == s->call->read_ts ? history->occupants : move_history_first(history);
+    struct bytes_view target = datum_bytes(moved_to->data, (uint32_t)moved_to->len).u.bytes;
+    return view_equal(&row->moved_to, &target) ? row->departure_seq : 0;
+}
+
+static void put_step(struct serving *s, uint8_t answer, hlc_time ts, uint32_t seq,
+                     const struct buf *bytes)
+{
+    buf_put_u8(&s->result->body, answer);
+    buf_put_le64(&s->result->body, ts);
+    buf_put_le32(&s->result->body, seq);
+    put_changed(s, bytes);
+}
+
 static int follow_key(struct serving *s, struct buf_reader *in, struct buf *bytes, struct err *err)
 {
     size_t key_len = 0;
@@ -825,14 +868,25 @@ static int follow_key(struct serving *s, struct buf_reader *in, struct buf *byte
     key.key_len = (uint32_t)key_len;
     hlc_time since = s->call->read_ts, until = buf_take_le64(in);
     bool has_arrived = buf_take_u8(in);
+    uint32_t arrival_seq = buf_take_le32(in);
     if (in->bad || s->result->status != TXN_OK)
         return 0;
+    int code = settle_key(s, shard, key, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
 
     /* The commit that brought the row here may also have taken it away. */
+    const struct key_occupant *row =
+        move_history_find(replaced_log_find_history(&s->g->replaced, key, since), arrival_seq);
+    if (row && row->departure_seq) {
+        buf_put(bytes, view_data(&row->moved_to), row->moved_to.len);
+        put_step(s, bytes->len ? KV_ROW_MOVED : KV_ROW_GONE, since, row->departure_seq, bytes);
+        return 0;
+    }
+
     struct lsm_version_info info = {0};
-    if (settle_key(s, shard, key, err) ||
-        (has_arrived &&
-         (check_single_arrival(s, key, err) || read_version(s, key, since, &info, NULL, err))))
+    if (has_arrived && !row &&
+        (check_single_arrival(s, key, err) || read_version(s, key, since, &info, NULL, err)))
         return err->code;
     until = info.deleted ? since : until;
     if (read_version(s, key, until, &info, NULL, err))
@@ -855,9 +909,8 @@ static int follow_key(struct serving *s, struct buf_reader *in, struct buf *byte
         return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
 
     bool is_gone = has_left ? !bytes->len : has_arrived && !info.found;
-    buf_put_u8(&s->result->body, is_gone ? KV_ROW_GONE : has_left ? KV_ROW_MOVED : KV_ROW_OK);
-    buf_put_le64(&s->result->body, ts);
-    put_changed(s, bytes);
+    uint8_t answer = is_gone ? KV_ROW_GONE : has_left ? KV_ROW_MOVED : KV_ROW_OK;
+    put_step(s, answer, ts, has_left ? find_departure(s, key, ts, bytes) : 0, bytes);
     return 0;
 }
 
