@@ -93,8 +93,31 @@ ROW_KERNEL(hstore_from_array)
     return give_pairs(r, &a, &a, a.n / 2, err);
 }
 
+/* Returns the field names of the row type `type`, each with a NULL value. */
+static int give_field_names(struct kern_row *r, uint32_t type, struct err *err)
+{
+    const struct user_type_names *names;
+    if (user_type_names(r->call->env, &names, err))
+        return err->code;
+
+    struct user_field *fields;
+    uint32_t n = names->fields_of(r->call->env->names_ctx, type, r->arena, &fields);
+    struct hstore_builder b = hstore_begin(r->arena);
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < n; i++) {
+        struct datum key = datum_bytes(fields[i].name, (uint32_t)strlen(fields[i].name));
+        rc = hstore_add(&b, key, datum_null(PHYS_BYTES), err);
+    }
+    return hstore_end(rc, &b, &r->out, err);
+}
+
+/* A NULL of type record gives NULL. The binder passes that type wherever stored data may depend on
+ * this result (expose_row_type). */
 ROW_KERNEL(hstore_from_record)
 {
+    if (r->arg[0].null && type_is_named_row(r->call->arg_types[0]))
+        return give_field_names(r, r->call->arg_types[0], err);
+
     struct record record;
     struct record_field f;
     if (r->arg[0].null || !record_open(&r->arg[0].u.bytes, &record))

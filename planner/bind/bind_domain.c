@@ -70,6 +70,19 @@ static uint32_t collation_of_value(const struct binder *b, const struct cat_obje
     return parent ? parent->type->base.collation : 0;
 }
 
+/* Stored values have passed the check, so the routines that it calls must keep their results. */
+static bool keep_routine_results(const struct expr *e, void *arena, bool *stop)
+{
+    struct routine_call call;
+    if (e->op != EXPR_FUNC || !routine_call_of(e, arena, &call))
+        return true;
+
+    call.keeps_results = true;
+    struct datum bytes = routine_call_encode(&call, arena);
+    e->args[0] = expr_const(arena, TYPE_BYTEA, -1, &bytes);
+    return true;
+}
+
 static int add_check(struct binder *b, struct tests *t, const struct cat_constraint *c,
                      struct err *err)
 {
@@ -85,9 +98,12 @@ static int add_check(struct binder *b, struct tests *t, const struct cat_constra
     rc = bind_domain_check(b, tree, collate_declared(b, t->value, collation_of_value(b, t->shown)),
                            &passes, err);
     bind_leave_stored(b, casts);
-    if (!rc)
-        add_test(b, t, make_test(b, passes, t->shown, c->name));
-    return rc;
+    if (rc)
+        return rc;
+
+    expr_walk(passes, keep_routine_results, b->arena);
+    add_test(b, t, make_test(b, passes, t->shown, c->name));
+    return 0;
 }
 
 static bool has_constraints(struct binder *b, uint32_t declared)

@@ -139,7 +139,9 @@ static int encode_call(struct binder *b, struct routine_call *call, struct expr 
 
     const struct cat_function *f = catalog_view_object(b->view, call->oid)->function;
     call->collation = f->has_full_types && common.derivation > COLLATE_NONE ? common.oid : 0;
-    call->keeps_results = f->volatility != 'i' && bind_must_keep_results(b);
+    /* The server's own statements validate the checks of domains. */
+    call->keeps_results =
+        f->volatility != 'i' && (bind_must_keep_results(b) || b->view->is_trusted);
     struct datum bytes = routine_call_encode(call, b->arena);
     e->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
     return 0;
