@@ -215,6 +215,7 @@ list_disturbed() {
     disturb disturb/side_effects --seeds 1..4 tests/sql/pg/*/*_side_effects.slt \
         tests/sql/pg/session/lastval_arguments.slt tests/sql/pg/write/late_checks_and_locks.slt
     disturb disturb/moves --rounds 1..3 --only move tests/sql/pg/catalog/declared_size.slt
+    disturb disturb/jobs --seeds 1..4 --only restart tests/sql/pg/schema/job_steps.slt
     disturb disturb/subqueries --seeds 1..2 --rounds 1..2 --only restart tests/sql/pg/security/access_leaks.slt
 }
 

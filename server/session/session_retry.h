@@ -17,6 +17,7 @@ struct retry_point {
     bool is_whole_transaction; /* The work is all that its transaction does. */
     bool is_barred;            /* An attempt has had an effect that cannot be undone. */
     bool is_aborted;           /* The savepoint's transaction has been aborted. */
+    bool releases_locks;       /* The next attempt must not inherit the locks of the last one. */
     struct session_savepoint savepoint;
 
     /* A rollback to a savepoint leaves the following state alone, but a retry restores it. */

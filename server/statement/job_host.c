@@ -35,6 +35,11 @@ struct step_run {
 static int run_step(struct task *task, void *arg, struct err *err)
 {
     const struct step_run *run = arg;
+
+    /* The step may wait for workers, which lock the job's record in their own transactions.
+     * Deadlock detection would not notice that they wait for a lock of its earlier attempt. */
+    run->job->s->retry_point->releases_locks = true;
+
     if (session_view_refresh(task, run->job->s, err))
         return err->code;
     return run->step(task, run->job, run->arg, err);

@@ -265,7 +265,7 @@ static int undo_attempt(struct task *task, struct retry_point *point, struct ses
     bool has_changed_sequence = s->txn.sequences != point->savepoint.sequences;
     if (retry == KV_RETRY_GATE)
         locks = SAVEPOINT_YIELD_LOCKS;
-    else if (retry == KV_RETRY_TXN || has_changed_sequence)
+    else if (retry == KV_RETRY_TXN || has_changed_sequence || point->releases_locks)
         locks = SAVEPOINT_RELEASE_LOCKS;
     if (savepoint_roll_back(task, s, &point->savepoint, locks, err))
         return err->code;
