@@ -12,6 +12,8 @@ extern __typeof__(sequence_nextval) real_nextval __asm__("__real_sequence_nextva
 extern __typeof__(sequence_nextval) gapless_nextval __asm__("__wrap_sequence_nextval");
 extern __typeof__(sequence_setval) real_setval __asm__("__real_sequence_setval");
 extern __typeof__(sequence_setval) gapless_setval __asm__("__wrap_sequence_setval");
+extern __typeof__(sequence_peek) real_peek __asm__("__real_sequence_peek");
+extern __typeof__(sequence_peek) gapless_peek __asm__("__wrap_sequence_peek");
 
 enum { DRAWS_MAX = 4096 };
 
@@ -28,6 +30,8 @@ static struct draw draws[DRAWS_MAX];
 static uint32_t draw_count, rolled_back_count;
 static uint64_t drawn_hash;
 static bool has_held_draw;
+/* The sequences whose positions the step has read. */
+static uint32_t peeked_oids[DRAWS_MAX], peeked_count;
 
 static struct draw *reuse_draw(struct session *s, uint32_t oid)
 {
@@ -88,6 +92,23 @@ int gapless_setval(struct task *task, struct session *s, const struct catalog_vi
     return real_setval(task, s, view, oid, value, is_called, err);
 }
 
+/* last_value shows a gap before any nextval does. A retry reads it again, which is not a gap. */
+int gapless_peek(struct task *task, struct session *s, const struct catalog_view *view,
+                 const struct cat_object *obj, int64_t *last, bool *called, struct err *err)
+{
+    if (real_peek(task, s, view, obj, last, called, err))
+        return err->code;
+    if (!*called || !catalog_find(view->catalog, obj->oid) || peeked_count == DRAWS_MAX)
+        return 0;
+
+    for (uint32_t i = 0; i < peeked_count; i++)
+        if (peeked_oids[i] == obj->oid)
+            return 0;
+    peeked_oids[peeked_count++] = obj->oid;
+    drawn_hash += hash_u64((uint64_t)*last, 2);
+    return 0;
+}
+
 void gapless_roll_back(struct kv_txn_id txn, uint32_t savepoint)
 {
     for (struct draw *draw = draws; draw < draws + draw_count; draw++) {
@@ -103,6 +124,6 @@ void gapless_end_step(struct observation *seen)
 {
     seen->drawn_hash = drawn_hash;
     seen->kept_draws = draw_count - rolled_back_count;
-    drawn_hash = draw_count = rolled_back_count = 0;
+    drawn_hash = draw_count = rolled_back_count = peeked_count = 0;
     has_held_draw = false;
 }
