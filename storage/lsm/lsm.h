@@ -282,7 +282,7 @@ void lsm_files_discard(struct task *task, struct lsm_node *node, const struct ma
 
 /* The tablet's whole content becomes these files, flushed = index (a snapshot was received).
  * Memtables are thrown away. `edit` (may be NULL) is committed with it: the group's checkpoint
- * of the same snapshot. */
+ * of the same snapshot. A file that was installed before must be pinned (manifest_pin.h). */
 int lsm_replace(struct task *task, struct lsm *lsm, const struct manifest_file *files,
                 size_t n_files, uint64_t index, struct manifest_edit *take_edit,
                 struct err *err) MUST_CHECK;

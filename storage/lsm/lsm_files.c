@@ -219,24 +219,38 @@ int lsm_kept_add(struct task *task, struct lsm_node *node, uint32_t group,
     return fs_rename(task, path, kept, err);
 }
 
+static int verify_stored(struct task *task, struct lsm_incoming *in, uint64_t uid,
+                         struct arena *arena, struct manifest_file *out, struct err *err)
+{
+    enum fs_result result;
+    int code = file_open(task, in->path, FILE_READ, &result, &in->file, err);
+    if (code)
+        return code;
+    if (result != FS_OK)
+        return err_set(err, ERR_DATA_CORRUPTED, "file \"%s\" has disappeared", in->path);
+    code = verify_incoming(task, in, arena, out, err);
+    file_close(task, in->file);
+    if (!code && out->uid != uid)
+        code = err_set(err, ERR_DATA_CORRUPTED, "file \"%s\" has the wrong contents", in->path);
+    return code;
+}
+
 int lsm_kept_verify(struct task *task, struct lsm_node *node, struct lsm_kept_name name,
                     uint64_t size_bytes, struct arena *arena, struct manifest_file *out,
                     struct err *err)
 {
     struct lsm_incoming in = {
         .node = node, .number = manifest_file_number(node->manifest), .size = size_bytes};
-    enum fs_result result;
     name_kept(node, name, in.path);
-    int code = file_open(task, in.path, FILE_READ, &result, &in.file, err);
-    if (code)
-        return code;
-    if (result != FS_OK)
-        return err_set(err, ERR_DATA_CORRUPTED, "file \"%s\" has disappeared", in.path);
-    code = verify_incoming(task, &in, arena, out, err);
-    file_close(task, in.file);
-    if (!code && out->uid != name.uid)
-        code = err_set(err, ERR_DATA_CORRUPTED, "file \"%s\" has the wrong contents", in.path);
-    return code;
+    return verify_stored(task, &in, name.uid, arena, out, err);
+}
+
+int lsm_kept_verify_pinned(struct task *task, struct lsm_node *node, const struct manifest_pin *pin,
+                           struct arena *arena, struct manifest_file *out, struct err *err)
+{
+    struct lsm_incoming in = {.node = node, .number = pin->number, .size = pin->size_bytes};
+    manifest_file_path(node->manifest, pin->number, in.path, sizeof in.path);
+    return verify_stored(task, &in, pin->uid, arena, out, err);
 }
 
 int lsm_kept_take(struct task *task, struct lsm_node *node, uint32_t group,

@@ -8,6 +8,7 @@
 #define CAIRN_STORAGE_LSM_LSM_KEPT_H
 
 #include "storage/lsm/lsm.h"
+#include "storage/lsm/manifest_pin.h"
 
 #define LSM_KEPT_SUFFIX ".part"
 
@@ -26,6 +27,10 @@ int lsm_kept_add(struct task *task, struct lsm_node *node, uint32_t group,
 int lsm_kept_verify(struct task *task, struct lsm_node *node, struct lsm_kept_name name,
                     uint64_t size_bytes, struct arena *arena, struct manifest_file *out,
                     struct err *err) MUST_CHECK;
+/* Verifies and describes a file that a tablet has installed. The file keeps its number. */
+int lsm_kept_verify_pinned(struct task *task, struct lsm_node *node, const struct manifest_pin *pin,
+                           struct arena *arena, struct manifest_file *out,
+                           struct err *err) MUST_CHECK;
 /* Undoes lsm_kept_add. The file's new name is durable after lsm_kept_sync. */
 int lsm_kept_take(struct task *task, struct lsm_node *node, uint32_t group,
                   const struct manifest_file *file, struct err *err) MUST_CHECK;

@@ -22,7 +22,7 @@ static void set_defaults(struct lsm_node_config *c)
     c->compactions_max = c->compactions_max ? c->compactions_max : 1;
 }
 
-/* On the manifest's lane: nothing names the file any more. */
+/* On any thread: nothing names the file any more. */
 static void forget_file(void *arg, uint64_t number, uint64_t size_bytes)
 {
     struct lsm_node *node = arg;

@@ -17,7 +17,7 @@
  *  2. A file is deleted only after the edit that drops its last reference is durable and no reader
  *     pins it. What no edit names is deleted when the manifest opens, except for lsm_kept.h.
  *  3. Reference counts are computed from the edits, never stored: after an adoption two tablets
- *     name one file.
+ *     name one file. A pin (manifest_pin.h) counts as a reference too.
  *  4. File numbers are never reused; manifest_file_number may skip some after a crash.
  *
  * Contract of the applied index, for the floor that carries tablets. Each write enters an lsm with

@@ -84,6 +84,8 @@ struct manifest_state {
 
 void manifest_state_init(struct manifest_state *s);
 void manifest_state_done(struct manifest_state *s);
+/* Adds `change` to the reference count of a file, and returns whether any reference remains. */
+bool manifest_state_change_refs(struct manifest_state *s, uint64_t number, int change);
 /* False: malformed; the state is then unusable. */
 bool manifest_state_apply(struct manifest_state *s, const uint8_t *body, size_t len);
 /* Appends operations that rebuild the state. */

@@ -77,16 +77,21 @@ struct mf_tablet **manifest_state_sorted(const struct manifest_state *s)
 
 /* ---- reference counts ---- */
 
+bool manifest_state_change_refs(struct manifest_state *s, uint64_t number, int change)
+{
+    uintptr_t refs = (uintptr_t)intmap_get(&s->refs, number) + (uintptr_t)(intptr_t)change;
+    if (refs)
+        intmap_put(&s->refs, number, (void *)refs);
+    else
+        intmap_remove(&s->refs, number);
+    return refs != 0;
+}
+
 static void change_refs(struct manifest_state *s, const struct manifest_file *file, int change)
 {
-    uint64_t number = file->number;
-    uintptr_t refs = (uintptr_t)intmap_get(&s->refs, number) + (uintptr_t)(intptr_t)change;
-    if (refs) {
-        intmap_put(&s->refs, number, (void *)refs);
+    if (manifest_state_change_refs(s, file->number, change))
         return;
-    }
-    intmap_remove(&s->refs, number);
-    buf_put_le64(&s->dropped, number);
+    buf_put_le64(&s->dropped, file->number);
     buf_put_le64(&s->dropped, file->size_bytes);
 }
 
