@@ -165,7 +165,7 @@ static void put_store(struct task *task, const struct sql_node *node, struct buf
                 "Bytes of table files received to move or repair replicas",
                 snapshot_counted(node->store, SNAPSHOT_RECEIVED));
     put_counter(out, "replica_reused_bytes",
-                "Bytes of table files that a resumed transfer did not have to receive again",
+                "Bytes of table files that a transfer did not have to receive again",
                 snapshot_counted(node->store, SNAPSHOT_REUSED));
     put_gauge(out, "quorum", "Whether this node is in contact with a majority of the nodes",
               store_has_quorum(node->store));

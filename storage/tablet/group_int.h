@@ -152,9 +152,10 @@ void group_withdraw_lease(struct group *group);
 /* ---- group_space.c ---- */
 
 /* Makes room for the snapshot of that size that `offer` announces. Fails with disk_full (53100) if
- * it cannot. Any core may call it. */
+ * it cannot. The snapshot also reuses `pinned_bytes` of the replica. Any core may call it. */
 int group_make_room(struct task *task, struct store *store, const struct store_route_entry *route,
-                    const struct raft_message *offer, uint64_t bytes, struct err *err) MUST_CHECK;
+                    const struct raft_message *offer, uint64_t bytes, uint64_t pinned_bytes,
+                    struct err *err) MUST_CHECK;
 /* Drops the tablets that the leader has dropped in later entries. It waits, inside an apply. */
 void group_drop_ahead(struct group_apply *apply);
 int group_on_list_tablets(struct task *task, void *ctx, const struct rpc_in *in,

@@ -103,6 +103,15 @@ struct group_checkpoint {
     bool is_due, is_running;
 };
 
+/* group_retention.c: a follower that the leader refills, until it has caught up. */
+struct group_refill {
+    raft_replica_id replica; /* It is 0 in an unused slot. */
+    bool is_sending;         /* The snapshot is in transit. */
+    raft_index snapshot;     /* It is 0 unless this leader has sent or adopted one. */
+    raft_index match;        /* The follower was seen to reach this entry at advanced_us. */
+    uint64_t advanced_us;
+};
+
 /* What group_retention.c needs to keep the log for replicas that are behind. */
 struct group_retention {
     struct {
@@ -110,16 +119,17 @@ struct group_retention {
         uint64_t bytes;
     } marks[GROUP_RETAIN_MARKS]; /* A ring of the entries at which applied.bytes passed a step. */
     uint32_t first_mark, mark_count;
-    struct group_sent {
-        raft_replica_id to; /* It is 0 in an unused slot. */
-        raft_index index;
-    } sent[RAFT_MEMBERS_MAX]; /* The last snapshot that was sent to each follower. */
+    struct group_refill refills[RAFT_MEMBERS_MAX];
+    raft_term refill_term; /* The refills belong to this term. */
+    raft_index last_checkpoint, previous_checkpoint;
+    uint64_t last_checkpoint_us;
 };
 
 /* group_snapshot.c: Raft snapshots. */
 struct group_snapshot {
     bool is_installing;
-    uint32_t wait_ms; /* The pause after the last snapshot that could not be sent. */
+    uint32_t wait_ms;         /* The pause after the last snapshot that could not be sent. */
+    struct sending *sendings; /* The list of outgoing transfers. */
 };
 
 /* group_reconfigure.c: a transfer of the leadership. */

@@ -15,27 +15,42 @@
  * From that version on, it resumes (snapshot_inbox.h), and the elements follow this exchange:
  *
  *     opening   u8 version = 2 | u32 group | u64 term
- *     receiver  u8 0; payload: the raft message of an earlier leader's running transfer, if any
+ *               from cluster version 15 on: u8, which is 1 if the transfer may wait for its turn
+ *     receiver  u8 3 if the transfer has to wait, which ends the stream; or
+ *               u8 0; payload: the raft message of an earlier leader's running transfer, if any
  *     sender    u8 0; payload: its own raft message for that transfer, which ends the stream; or
  *               the offer; payload: the file list
  *     receiver  u8 0; payload: the answer to the file list
  */
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
+#include "raft/raft_quorum.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/lsm/lsm_history.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/group_retention.h"
+#include "storage/tablet/place.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/tablet_stream.h"
 
-enum { NO_OFFER = 0, SNAPSHOT_VERSION = 1, RESUMABLE_VERSION = 2 }; /* A message's first byte. */
+/* A message's first byte. */
+enum { NO_OFFER = 0, SNAPSHOT_VERSION = 1, RESUMABLE_VERSION = 2, NO_TURN = 3 };
+enum { ATTEMPT_WAIT_MS = 250, SPACE_CHECK_US = 1000000 };
 enum { SNAPSHOT_WAIT_MS = 1000, SNAPSHOT_WAIT_MS_MAX = 64000 };
 enum { NO_ROOM_WAIT_MS_MAX = 8000 }; /* A refusal is cheap, and room may come at any moment. */
 
 static int refuse(struct err *err)
 {
     return err_set(err, ERR_DATA_CORRUPTED, "malformed snapshot");
+}
+
+/* Returns whether a transfer has failed because of the connection or a restart. */
+static bool is_interruption(int rc)
+{
+    return rc == ERR_CONNECTION_FAILURE || rc == ERR_CONNECTION_DOES_NOT_EXIST ||
+           rc == ERR_QUERY_CANCELED || rc == ERR_ADMIN_SHUTDOWN || rc == ERR_CANNOT_CONNECT_NOW;
 }
 
 static int send_payload(struct task *task, struct rpc_stream *stream, const struct buf *payload,
@@ -71,15 +86,69 @@ struct sending {
     size_t n_tablets;
     struct rpc_stream *stream;
     struct buf kept; /* The receiver's answer to the file list. */
+    struct sending *next;
+    raft_term term;
+    bool is_waiting;    /* The receiver had no turn for the last attempt. */
+    uint64_t broken_us; /* When the last attempt ended that the receiver had accepted, or 0. */
+    uint64_t space_check_us;
 };
+
+/* A deposed leader goes on sending, but its Raft instance no longer waits for the outcome. */
+static bool is_current(const struct sending *s)
+{
+    return !s->group->stopped && s->group->role == RAFT_LEADER && s->group->term == s->term;
+}
+
+static bool is_large(const struct group *group)
+{
+    return group->tablets.lsms.file_bytes >= (uint64_t)OPTIMIZATION(large_snapshot_bytes);
+}
+
+/* Returns the size of the files that only this snapshot still keeps on the disk. */
+static uint64_t count_obsolete_bytes(const struct sending *s)
+{
+    struct manifest *manifest = lsm_node_manifest(s->group->store->lsm);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < s->n_tablets; i++) {
+        size_t n_files;
+        const struct manifest_file *files = lsm_snapshot_files(s->tablets[i].files, &n_files);
+        for (size_t k = 0; k < n_files; k++)
+            bytes += manifest_has_file(manifest, files[k].number) ? 0 : files[k].size_bytes;
+    }
+    return bytes;
+}
+
+/* Fails if compacted files that the snapshot pins are about to fill the disk. A lack of space alone
+ * is no reason to stop, because the transfer may be what relieves this node. */
+static int check_space(struct task *task, void *arg, struct err *err)
+{
+    struct sending *s = arg;
+    struct store *store = s->group->store;
+    if (store_now_us(store) < s->space_check_us)
+        return 0;
+    s->space_check_us = store_now_us(store) + SPACE_CHECK_US;
+
+    uint64_t obsolete_bytes = count_obsolete_bytes(s), free_bytes, total_bytes;
+    if (obsolete_bytes <= store->config.log_bytes_max)
+        return 0;
+    int rc = fs_free_space(task, store->dir->path, &free_bytes, &total_bytes, err);
+    if (rc || free_bytes >= obsolete_bytes)
+        return rc;
+    return err_set(err, ERR_DISK_FULL,
+                   "node %u needs the disk space of the outdated files in a snapshot of group %u",
+                   store->node, s->group->id);
+}
 
 /* No wait: tablets and flushed indexes of one moment. */
 static void pin_tablets(struct sending *s)
 {
     struct group *group = s->group;
     s->tablets = mem_zalloc(group->tablets.count + 1, sizeof *s->tablets);
-    for (size_t i = 0; i < group->tablets.count; i++)
+    for (size_t i = 0; i < group->tablets.count; i++) {
         tablet_pin(group->tablets.items[i]->lsm, s->meta.index, &s->tablets[s->n_tablets++]);
+        s->tablets[i].before_file = check_space;
+        s->tablets[i].arg = s;
+    }
 }
 
 static uint64_t count_bytes(const struct sending *s)
@@ -98,7 +167,7 @@ static uint64_t count_bytes(const struct sending *s)
 static int encode_message(const struct sending *s, struct buf *out, struct err *err)
 {
     struct raft_message message;
-    if (!raft_snapshot_message(s->group->raft, s->request.to, &s->meta, &message))
+    if (!is_current(s) || !raft_snapshot_message(s->group->raft, s->request.to, &s->meta, &message))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "this node is no longer the leader");
     raft_message_encode(&message, buf_extend(out, raft_message_encoded_size(&message)));
@@ -154,28 +223,33 @@ static int send_offer(struct task *task, struct sending *s, struct err *err)
     return rc;
 }
 
-static void note_sent(struct group *group, raft_replica_id to, raft_index index)
+static void retain_log(const struct sending *s, raft_index index)
 {
-    struct group_sent *at = &group->retention.sent[0];
-    for (uint32_t i = 1; i < RAFT_MEMBERS_MAX && at->to != to; i++)
-        if (group->retention.sent[i].to == to || !group->retention.sent[i].to)
-            at = &group->retention.sent[i];
-    *at = (struct group_sent){to, index};
+    if (is_current(s))
+        group_retention_begin_snapshot(s->group, s->request.to, index);
 }
 
-/* Adopts the transfer that an earlier leader is still sending, if this leader has applied the
- * snapshot's last entry and its log continues from there (resharding.md, P6). */
+/* Returns whether an earlier leader's snapshot is worth completing (resharding.md, P6). */
+static bool may_adopt(const struct group *group, const struct raft_message *theirs)
+{
+    /* Even without the log, this node's next snapshot will consist mostly of the same files. */
+    bool is_own = theirs->from_node == group->store->node &&
+                  theirs->term >> RAFT_EPOCH_SHIFT == group->term >> RAFT_EPOCH_SHIFT;
+    bool has_log = raft_term_at(group->raft, theirs->index) == theirs->log_term;
+    return theirs->index <= group->applied.complete && (has_log || is_own);
+}
+
+/* Adopts the transfer that an earlier leader is still sending, if possible. */
 static int try_adoption(struct task *task, struct sending *s, const struct rpc_in *running,
                         bool *is_adopted, struct err *err)
 {
     struct raft_message theirs = {0};
     struct buf own = {0};
     int rc = decode_message(running->payload, running->payload_len, &theirs, err);
-    *is_adopted = !rc && theirs.index <= s->group->applied.complete &&
-                  raft_term_at(s->group->raft, theirs.index) == theirs.log_term;
+    *is_adopted = !rc && may_adopt(s->group, &theirs);
     if (*is_adopted) {
         s->meta = (struct raft_snapshot_meta){theirs.index, theirs.log_term, *theirs.conf};
-        note_sent(s->group, s->request.to, s->meta.index);
+        retain_log(s, s->meta.index);
         rc = encode_message(s, &own, err);
     }
     if (*is_adopted && !rc)
@@ -185,6 +259,30 @@ static int try_adoption(struct task *task, struct sending *s, const struct rpc_i
     return rc;
 }
 
+/* Returns whether the group can commit without the replicas that need a snapshot. */
+static bool has_quorum(const struct group *group)
+{
+    struct raft_status status;
+    uint64_t is_usable[RAFT_MEMBERS_MAX] = {0};
+    raft_status(group->raft, &status);
+    for (uint32_t i = 0; i < status.peers_count; i++) {
+        const struct raft_peer_status *peer = &status.peers[i];
+        uint32_t node = status.conf.members[i].node_id;
+        bool has_log = peer->next >= status.first && !peer->quarantined;
+        is_usable[i] =
+            node == group->store->node || (has_log && store_node_alive(group->store, node));
+    }
+    return raft_quorum_value(&status.conf, is_usable) != 0;
+}
+
+/* Returns whether the transfer may wait for those of other groups (resharding.md, P9). */
+static bool may_wait(const struct sending *s)
+{
+    bool has_begun = s->tablets != NULL;
+    bool is_urgent = s->group->id == PLACE_SYSTEM_GROUP || !has_quorum(s->group);
+    return is_large(s->group) && !has_begun && !is_urgent;
+}
+
 /* This precedes the checkpoint, which would shorten the log that an adoption needs. */
 static int open_resumable(struct task *task, struct sending *s, bool *is_adopted, struct err *err)
 {
@@ -192,28 +290,47 @@ static int open_resumable(struct task *task, struct sending *s, bool *is_adopted
     struct rpc_in got;
     buf_put_u8(&msg, RESUMABLE_VERSION);
     buf_put_le32(&msg, s->group->id);
-    buf_put_le64(&msg, s->group->term);
+    buf_put_le64(&msg, s->term);
+    if (store_level(s->group->store) >= SNAPSHOT_TURN_LEVEL)
+        buf_put_u8(&msg, may_wait(s));
     int rc = open_stream(task, s, &msg, err);
     buf_done(&msg);
     if (!rc)
         rc = receive_element(task, s->stream, &got, err);
     if (!rc && s->group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    return rc || !got.payload_len ? rc : try_adoption(task, s, &got, is_adopted, err);
+    if (rc)
+        return rc;
+
+    s->is_waiting = got.msg[0] == NO_TURN;
+    if (s->is_waiting)
+        return err_set(err, ERR_OBJECT_IN_USE, "node %u is receiving other snapshots",
+                       s->request.to_node);
+    return got.payload_len && !s->tablets ? try_adoption(task, s, &got, is_adopted, err) : 0;
 }
 
-static int send_checkpoint(struct task *task, struct sending *s, struct err *err)
+static int take_snapshot(struct task *task, struct sending *s, struct err *err)
 {
     struct group_checkpoint_head head; /* the group has gone on while that was written */
+
+    /* A later checkpoint may truncate the log before this call of group_checkpoint returns. */
+    retain_log(s, s->group->applied.complete);
     int rc = group_checkpoint(task, s->group, &s->state, err);
     if (!rc)
         rc = group_checkpoint_decode(s->state.data, s->state.len, &head, NULL, err);
     if (rc)
         return rc;
     s->meta = (struct raft_snapshot_meta){head.index, head.term, head.conf};
-    note_sent(s->group, s->request.to, s->meta.index);
+    retain_log(s, s->meta.index);
     pin_tablets(s);
-    rc = send_offer(task, s, err);
+    return 0;
+}
+
+static int send_checkpoint(struct task *task, struct sending *s, struct err *err)
+{
+    int rc = s->tablets ? 0 : take_snapshot(task, s, err);
+    if (!rc)
+        rc = send_offer(task, s, err);
     if (!rc)
         rc = tablet_send_state(task, s->stream, &s->state, err);
     for (size_t i = 0; i < s->n_tablets && !rc && !s->group->stopped; i++)
@@ -250,8 +367,11 @@ static void report_sent(struct sending *s, int rc, const struct err *err)
                                .peer = s->request.to,
                                .ok = rc == 0,
                                .index = s->meta.index};
-    group_step(group, &event);
-    if (!group->store->log || rc == ERR_CONNECTION_DOES_NOT_EXIST)
+    if (is_current(s)) {
+        group_retention_end_snapshot(group, s->request.to);
+        group_step(group, &event);
+    }
+    if (!group->store->log || rc == ERR_CONNECTION_DOES_NOT_EXIST || s->is_waiting)
         return;
     if (rc)
         log_event(group->store->log, LOG_WARN, "snapshot_failed", LOG_U64("group", group->id),
@@ -273,18 +393,78 @@ static void wait_longer(struct task *task, struct group *group, int rc)
     group_pause(task, group, group->snapshot.wait_ms);
 }
 
+static int run_attempt(struct task *task, struct sending *s, struct err *err)
+{
+    err_clear(err);
+    s->is_waiting = false;
+    buf_reset(&s->kept);
+    int rc = send_all(task, s, err);
+    if (s->stream)
+        rpc_stream_close(task, s->stream);
+    s->stream = NULL;
+
+    if (s->kept.len)
+        s->broken_us = store_now_us(s->group->store);
+    if (s->is_waiting && is_current(s))
+        group_retention_postpone_snapshot(s->group, s->request.to);
+    return rc;
+}
+
+/* Returns whether the follower is still a member, and has not got the snapshot's entries. */
+static bool is_wanted(const struct sending *s)
+{
+    struct raft_status status;
+    raft_status(s->group->raft, &status);
+    int member = raft_conf_find(&status.conf, s->request.to);
+    return member >= 0 && status.peers[member].match < s->meta.index;
+}
+
+/* Returns whether to offer the same snapshot again. A new one would lack the files that have been
+ * compacted since, which the receiver would then have received in vain. */
+static bool may_resume(struct task *task, struct sending *s)
+{
+    struct group *group = s->group;
+    struct err no_space;
+    if (check_space(task, s, &no_space) || !is_current(s) || atomic_load(&group->store->stopping))
+        return false;
+
+    bool is_recent = store_now_us(group->store) - s->broken_us < GROUP_REFILL_PATIENCE_US;
+    bool has_log = raft_term_at(group->raft, s->meta.index) != 0;
+    return is_recent && has_log && is_wanted(s);
+}
+
+static int run_attempts(struct task *task, struct sending *s, struct err *err)
+{
+    for (;;) {
+        int rc = run_attempt(task, s, err);
+        bool is_broken = is_interruption(rc) && s->broken_us && is_large(s->group);
+        if (is_broken || s->is_waiting)
+            group_pause(task, s->group, ATTEMPT_WAIT_MS);
+
+        /* A waiting transfer holds nothing, so Raft's next request takes its place. */
+        if (!is_broken || !may_resume(task, s))
+            return rc;
+    }
+}
+
+static void unlink_sending(const struct sending *s)
+{
+    struct sending **link = &s->group->snapshot.sendings;
+    while (*link != s)
+        link = &(*link)->next;
+    *link = s->next;
+}
+
 static void run_sending(struct task *task, void *arg)
 {
     struct sending *s = arg;
     struct group *group = s->group;
     struct err err;
-    err_clear(&err);
-    int rc = send_all(task, s, &err);
-    if (s->stream)
-        rpc_stream_close(task, s->stream);
+    int rc = run_attempts(task, s, &err);
     for (size_t i = 0; i < s->n_tablets; i++)
         tablet_unpin(&s->tablets[i]);
     wait_longer(task, group, rc);
+    unlink_sending(s);
     report_sent(s, rc, &err);
     free(s->tablets);
     buf_done(&s->state);
@@ -295,7 +475,16 @@ static void run_sending(struct task *task, void *arg)
 
 void group_snapshot_send(struct group *group, const struct raft_snapshot_request *request)
 {
+    /* The running transfer answers this request too. Two of them would supersede each other, and
+     * each failure would make Raft ask for another (resharding.md, P10). */
+    for (const struct sending *s = group->snapshot.sendings; s; s = s->next)
+        if (s->request.to == request->to && s->term == group->term)
+            return;
+
     struct sending *s = mem_zalloc(1, sizeof *s);
+    s->next = group->snapshot.sendings;
+    group->snapshot.sendings = s;
+    s->term = group->term;
     s->group = group;
     s->request = *request;
     group_spawn(group, "snapshot_send", run_sending, s);
@@ -307,7 +496,8 @@ struct receiving {
     struct store_route_entry *route;
     struct raft_message message;
     struct tablets_in in;
-    uint64_t bytes; /* As announced; 0 if the sender does not say. */
+    uint64_t bytes;      /* As announced; 0 if the sender does not say. */
+    uint32_t turn_group; /* The group whose turn this transfer has begun, or 0. */
     /* of the installation */
     bool taken; /* the files are the tablets' now, or recovery decides */
     struct err *err;
@@ -337,7 +527,7 @@ static int read_offer(const struct store *store, struct receiving *r, const stru
 static int make_room(struct task *task, struct store *store, const struct receiving *r,
                      struct err *err)
 {
-    int rc = group_make_room(task, store, r->route, &r->message, r->bytes, err);
+    int rc = group_make_room(task, store, r->route, &r->message, r->bytes, r->in.pinned_bytes, err);
     if (rc == ERR_DISK_FULL)
         snapshot_inbox_sweep(task, store->copies.inbox, true);
     return rc;
@@ -348,7 +538,6 @@ static int accept_files(struct task *task, struct receiving *r, struct rpc_strea
 {
     struct store *store = r->in.store;
     struct buf answer = {0};
-    uint64_t kept_bytes = 0;
     int rc = read_offer(store, r, offer, err);
     if (rc)
         return rc;
@@ -356,11 +545,14 @@ static int accept_files(struct task *task, struct receiving *r, struct rpc_strea
     rc = snapshot_claim_acquire(task, store->copies.inbox, r->in.group, &r->message, &r->in.claim,
                                 err);
     if (!rc)
-        rc = tablets_in_resume(task, &r->in, buf_reader_of(offer->payload, offer->payload_len),
-                               &answer, &kept_bytes, err);
+        rc =
+            tablets_in_resume(task, &r->in, buf_reader_of(offer->payload, offer->payload_len), err);
+    uint64_t kept_bytes = r->in.kept_bytes + r->in.pinned_bytes;
     r->bytes -= kept_bytes < r->bytes ? kept_bytes : r->bytes;
     if (!rc)
         rc = make_room(task, store, r, err);
+    if (!rc)
+        rc = tablets_in_answer(task, &r->in, &answer, err);
     if (!rc)
         rc = send_payload(task, stream, &answer, err);
     buf_done(&answer);
@@ -368,7 +560,8 @@ static int accept_files(struct task *task, struct receiving *r, struct rpc_strea
 }
 
 /* Serves the exchange that follows an opening of RESUMABLE_VERSION. If the sender adopts another
- * transfer, this returns when that has ended, and r->route stays NULL. */
+ * transfer, this returns when that has ended, and r->route stays NULL. It also stays NULL if the
+ * group has to wait for its turn. */
 static int negotiate(struct task *task, struct receiving *r, const struct rpc_in *in,
                      struct rpc_stream *stream, struct err *err)
 {
@@ -376,12 +569,16 @@ static int negotiate(struct task *task, struct receiving *r, const struct rpc_in
     struct buf_reader msg = buf_reader_of(in->msg + 1, in->msg_len - 1);
     uint32_t id = buf_take_le32(&msg);
     raft_term term = buf_take_le64(&msg);
+    bool is_patient = buf_reader_left(&msg) && buf_take_u8(&msg);
     struct buf running = {0};
     struct rpc_in got;
     if (msg.bad)
         return refuse(err);
     if (!store_find(store, id))
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica on this node", id);
+    if (!snapshot_inbox_begin_turn(store->copies.inbox, id, is_patient))
+        return rpc_stream_send(task, stream, &(uint8_t){NO_TURN}, 1, NULL, 0, err);
+    r->turn_group = id;
     snapshot_inbox_get_running(store->copies.inbox, id, term, &running);
     int rc = send_payload(task, stream, &running, err);
     buf_done(&running);
@@ -585,6 +782,8 @@ int group_on_snapshot(struct task *task, void *ctx, const struct rpc_in *in,
     tablets_in_done(task, &r.in, r.taken);
     if (claim)
         snapshot_claim_release(task, claim, r.taken && !rc, rc && rc != ERR_DISK_FULL);
+    if (r.turn_group)
+        snapshot_inbox_end_turn(store->copies.inbox, r.turn_group, is_interruption(rc));
     raft_message_clear(&r.message);
     return rc;
 }

@@ -29,6 +29,7 @@ struct discard_call {
     struct group *group;
     const struct raft_message *offer;
     uint64_t missing_bytes;
+    uint64_t pinned_bytes; /* The snapshot reuses these files, so a discard does not free them. */
     bool is_discarded;
 };
 
@@ -45,7 +46,7 @@ static void discard_if_enough(struct task *task, void *arg)
     raft_status(group->raft, &status);
     if (status.role == RAFT_FOLLOWER && status.term == call->offer->term &&
         status.leader == call->offer->from && status.last < call->offer->index &&
-        group->tablets.lsms.file_bytes >= call->missing_bytes)
+        group->tablets.lsms.file_bytes >= call->missing_bytes + call->pinned_bytes)
         call->is_discarded = group_discard(task, group);
 }
 
@@ -104,12 +105,14 @@ static int find_missing(struct task *task, struct store *store, uint64_t needed,
 }
 
 int group_make_room(struct task *task, struct store *store, const struct store_route_entry *route,
-                    const struct raft_message *offer, uint64_t bytes, struct err *err)
+                    const struct raft_message *offer, uint64_t bytes, uint64_t pinned_bytes,
+                    struct err *err)
 {
     /* Require some free space beyond the snapshot's size, so that the other Raft groups can go on
      * flushing. The margin is smaller for a small snapshot. */
     uint64_t needed = bytes + (bytes / 8 < STORE_LOG_BYTES ? bytes / 8 : STORE_LOG_BYTES);
-    struct discard_call call = {.group = route->group, .offer = offer};
+    struct discard_call call = {
+        .group = route->group, .offer = offer, .pinned_bytes = pinned_bytes};
     if (offer->log_term >> RAFT_EPOCH_SHIFT && clear_old_epoch(task, store, route, offer, err))
         return err->code;
     int code = bytes ? find_missing(task, store, needed, &call.missing_bytes, err) : 0;

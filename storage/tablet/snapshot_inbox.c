@@ -1,8 +1,9 @@
-/* snapshot_inbox.c: claims on the kept files of Raft snapshots, and their expiry. */
+/* snapshot_inbox.c: the turns of Raft snapshots, and the claims on their kept files. */
 #include "storage/tablet/snapshot_inbox.h"
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/hashmap.h"
 #include "base/lock.h"
 #include "base/mem.h"
@@ -14,6 +15,8 @@
 #define SWEEP_NS (60000 * MS)
 #define STALL_NS (10000 * MS) /* A transfer without progress for this long is not waited for. */
 #define SUPERSEDE_NS (3000 * MS)
+#define TURN_NS (60000 * MS)  /* A turn lapses after this long without progress. */
+#define RESUME_NS (2000 * MS) /* A sender resumes a broken transfer within this time. */
 #define POLL_NS (20 * MS)
 
 /* There is one for each group, which lasts as long as the inbox. The inbox's lock protects it. */
@@ -24,7 +27,7 @@ struct snapshot_claim {
     raft_term term; /* The term of the leader that sends the snapshot, or 0 during a sweep. */
     raft_term adoption_term;
     raft_index index, installed_index;
-    mono_ns used_at;
+    mono_ns used_at, turn_until;
     struct buf offer, adoption; /* Encoded Raft messages. */
 };
 
@@ -33,6 +36,7 @@ struct snapshot_inbox {
     struct lock lock;
     struct intmap claims; /* Maps a group ID to its struct snapshot_claim. */
     mono_ns opened_at, sweep_at;
+    mono_ns turns_from; /* Transfers that may wait do so until then. It is 0 before the first. */
     bool may_have_files;
     _Atomic uint64_t counters[SNAPSHOT_COUNTERS];
 };
@@ -93,6 +97,50 @@ static struct snapshot_claim *lock_claim(struct snapshot_inbox *inbox, uint32_t 
     return claim;
 }
 
+/* ---- turns ---- */
+
+static bool has_free_turn(struct snapshot_inbox *inbox, mono_ns now)
+{
+    /* After a restart, the transfers that it has broken get their turns back first. */
+    if (!inbox->turns_from)
+        inbox->turns_from = inbox->store->first_boot ? now : now + RESUME_NS;
+    if (now < inbox->turns_from)
+        return false;
+
+    int64_t count = 0;
+    for (size_t i = 0; i < inbox->claims.entry_count; i++) {
+        const struct snapshot_claim *claim = inbox->claims.entries[i].value;
+        count += claim && now < claim->turn_until;
+    }
+    return count < OPTIMIZATION(incoming_snapshots);
+}
+
+bool snapshot_inbox_begin_turn(struct snapshot_inbox *inbox, uint32_t group, bool may_wait)
+{
+    struct snapshot_claim *claim = lock_claim(inbox, group);
+    mono_ns now = now_of(inbox);
+    bool has_turn = !may_wait || now < claim->turn_until || has_free_turn(inbox, now);
+    if (has_turn)
+        claim->turn_until = now + TURN_NS;
+
+    /* The kept files of a waiting group must not expire. */
+    if (!claim->is_held)
+        claim->used_at = now;
+    lock_give(&inbox->lock);
+    return has_turn;
+}
+
+void snapshot_inbox_end_turn(struct snapshot_inbox *inbox, uint32_t group, bool may_resume)
+{
+    struct snapshot_claim *claim = lock_claim(inbox, group);
+    bool has_transfer = claim->is_held && claim->term;
+    if (!has_transfer)
+        claim->turn_until = may_resume ? now_of(inbox) + RESUME_NS : 0;
+    lock_give(&inbox->lock);
+}
+
+/* ---- claims ---- */
+
 static void encode_message(const struct raft_message *message, struct buf *out)
 {
     buf_reset(out);
@@ -152,6 +200,7 @@ int snapshot_claim_renew(struct snapshot_claim *claim, struct err *err)
     lock_take(&claim->inbox->lock);
     bool is_superseded = claim->is_superseded;
     claim->used_at = now_of(claim->inbox);
+    claim->turn_until = claim->used_at + TURN_NS;
     lock_give(&claim->inbox->lock);
     return is_superseded ? fail_in_use(claim->group, err) : 0;
 }

@@ -1,10 +1,13 @@
 /* snapshot_inbox.h: what a node remembers about the Raft snapshots that it receives, so that an
- * interrupted transfer can resume (resharding.md, P5 to P7).
+ * interrupted transfer can resume (resharding.md, P5 to P9).
  *
  * For each group, at most one transfer holds the claim on the group's kept files (lsm_kept.h). A
  * newer transfer supersedes it. A new leader may instead adopt the transfer of its predecessor, by
  * supplying its own Raft message for the same snapshot. Kept files that no transfer has claimed for
  * ten minutes are deleted.
+ *
+ * Only a few groups have a turn to be received at a time. Each transfer is then short, and so is
+ * the log that its leader must keep.
  *
  * All functions may be called on any core.
  */
@@ -27,6 +30,13 @@ uint64_t snapshot_counted(const struct store *store, enum snapshot_counter count
 
 struct snapshot_inbox *snapshot_inbox_create(struct store *store);
 void snapshot_inbox_destroy(struct snapshot_inbox *inbox);
+
+/* Gives the group a turn, which lasts while its transfer advances. Returns false instead if
+ * `may_wait` is true and other groups have all turns. */
+bool snapshot_inbox_begin_turn(struct snapshot_inbox *inbox, uint32_t group, bool may_wait);
+/* Ends the turn, unless another transfer of the group runs. With `may_resume`, the turn stays
+ * reserved for a moment. */
+void snapshot_inbox_end_turn(struct snapshot_inbox *inbox, uint32_t group, bool may_resume);
 
 /* Claims the group's kept files for the transfer that `offer` announces. Fails with object_in_use
  * (55006) if a leader of a later term has them. *out is NULL if the superseded transfer did not end

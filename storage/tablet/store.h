@@ -81,12 +81,13 @@ enum store_bug {
     STORE_BUG_SNAPSHOT_WITHOUT_STATE = 4, /* a snapshot does not replace the state store */
     STORE_BUG_LOG_CUT_AHEAD = 8,          /* the log is shortened ahead of the checkpoint */
     STORE_BUG_RESET_LOST = 16,            /* the log is not told of a snapshot put in place */
-    STORE_BUG_OLD_LOG_KEPT = 32, /* a start believes the log that a snapshot made void */
-    STORE_BUG_SHED_EARLY = 64,   /* a replica forgets all once the roster wants it elsewhere */
-    STORE_BUG_MEND_SHORT = 128,  /* a tablet is mended with all files of the copy but one */
+    STORE_BUG_OLD_LOG_KEPT = 32,          /* a start believes the log that a snapshot made void */
+    STORE_BUG_SHED_EARLY = 64,        /* a replica forgets all once the roster wants it elsewhere */
+    STORE_BUG_MEND_SHORT = 128,       /* a tablet is mended with all files of the copy but one */
     STORE_BUG_FINALIZE_UNASKED = 256, /* a node that is down is taken for upgraded */
     STORE_BUG_ADOPTS_UNFLUSHED = 512, /* a tablet adopts only what happens to be in files */
     STORE_BUG_KEPT_FILE_OMITTED = 1024, /* a resumed snapshot is installed without a kept file */
+    STORE_BUG_REUSE_UNPINNED = 2048,    /* A snapshot does not pin the files that it reuses. */
     STORE_BUG_RECOVERY_DROPS_TAIL = 1 << 15, /* A survivor keeps only what it has applied. */
 };
 uint32_t store_bugs(const struct store *store);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "storage/lsm/lsm_kept.h"
@@ -103,8 +104,13 @@ static int send_file_head(struct task *task, struct rpc_stream *stream, uint8_t 
 }
 
 static int send_file(struct task *task, struct rpc_stream *stream, struct store *store,
-                     struct lsm_snapshot *files, const struct manifest_file *file, struct err *err)
+                     const struct sent_tablet *tablet, const struct manifest_file *file,
+                     struct err *err)
 {
+    if (tablet->before_file && tablet->before_file(task, tablet->arg, err))
+        return err->code;
+
+    struct lsm_snapshot *files = tablet->files;
     int rc = lsm_file_verify(task, files, file->number, err);
     if (rc)
         return rc;
@@ -140,7 +146,7 @@ int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_
     for (size_t i = 0; i < n_files && !rc; i++)
         rc = tablet->is_kept && tablet->is_kept[i]
                  ? send_file_head(task, stream, PART_KEPT, &files[i], err)
-                 : send_file(task, stream, store, tablet->files, &files[i], err);
+                 : send_file(task, stream, store, tablet, &files[i], err);
     return rc;
 }
 
@@ -179,17 +185,39 @@ static int find_kept(struct task *task, struct tablets_in *in, const struct intm
         if (names[i].group != in->group)
             continue;
         struct listed_file *listed = intmap_get(by_uid, names[i].uid);
-        if (listed)
+        if (listed) {
             listed->was_kept = true;
-        else
+            in->kept_bytes += listed->size_bytes;
+        } else {
             rc = lsm_kept_remove(task, in->store->lsm, names[i], err);
+        }
     }
     free(names);
     return rc;
 }
 
+/* Pins the listed files that the replica has, because it may compact or drop them at any time. */
+static void pin_installed(struct task *task, struct tablets_in *in, const struct intmap *by_uid)
+{
+    struct manifest *manifest = lsm_node_manifest(in->store->lsm);
+    struct manifest_pin *pins;
+    size_t count = manifest_pin_group(manifest, in->group, &pins);
+    for (size_t i = 0; i < count; i++) {
+        task_tick(task, 1);
+        struct listed_file *listed = intmap_get(by_uid, pins[i].uid);
+        bool is_missing = listed && !listed->was_kept && !listed->pin.number;
+        if (is_missing && listed->size_bytes == pins[i].size_bytes) {
+            listed->pin = pins[i];
+            in->pinned_bytes += listed->size_bytes;
+        } else {
+            manifest_pin_release(manifest, &pins[i]);
+        }
+    }
+    free(pins);
+}
+
 int tablets_in_resume(struct task *task, struct tablets_in *in, struct buf_reader list,
-                      struct buf *answer, uint64_t *kept_bytes, struct err *err)
+                      struct err *err)
 {
     if (buf_reader_left(&list) % LISTED_FILE_BYTES)
         return fail_malformed(err);
@@ -206,13 +234,57 @@ int tablets_in_resume(struct task *task, struct tablets_in *in, struct buf_reade
             intmap_put(&by_uid, f->uid, f);
     }
     int rc = in->claim ? find_kept(task, in, &by_uid, err) : 0;
+    if (!rc && in->claim && OPTIMIZATION(snapshot_file_reuse))
+        pin_installed(task, in, &by_uid);
     intmap_done(&by_uid);
-    *kept_bytes = 0;
-    for (size_t i = 0; i < in->n_listed; i++) {
-        buf_put_u8(answer, in->listed[i].was_kept);
-        *kept_bytes += in->listed[i].was_kept ? in->listed[i].size_bytes : 0;
-    }
     return rc;
+}
+
+/* Records progress. Fails if the transfer has been superseded, or if the store is closing. */
+static int note_progress(const struct tablets_in *in, struct err *err)
+{
+    if (atomic_load(&in->store->stopping))
+        return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    return in->claim ? snapshot_claim_renew(in->claim, err) : 0;
+}
+
+/* Returns whether an error means that a file is corrupt, or that its encryption key is gone. */
+static bool is_unusable(int rc)
+{
+    return lsm_is_unreadable(rc) || rc == ERR_CONFIG_FILE_ERROR;
+}
+
+/* An unusable file is no error, because the sender then sends its own copy. */
+static int verify_pinned_file(struct task *task, struct tablets_in *in, struct listed_file *listed,
+                              struct err *err)
+{
+    struct manifest_file *file = arena_zalloc(&in->arena, sizeof *file);
+    int rc = lsm_kept_verify_pinned(task, in->store->lsm, &listed->pin, &in->arena, file, err);
+    if (rc && !is_unusable(rc))
+        return rc;
+
+    err_clear(err);
+    listed->installed = rc ? NULL : file;
+    if (rc || store_has_bug(in->store, STORE_BUG_REUSE_UNPINNED)) {
+        manifest_pin_release(lsm_node_manifest(in->store->lsm), &listed->pin);
+        listed->pin.number = 0;
+    }
+    return note_progress(in, err);
+}
+
+static bool is_reused(const struct listed_file *listed)
+{
+    return listed->was_kept || listed->installed;
+}
+
+int tablets_in_answer(struct task *task, struct tablets_in *in, struct buf *answer, struct err *err)
+{
+    for (struct listed_file *f = in->listed; f < in->listed + in->n_listed; f++) {
+        if (f->pin.number && verify_pinned_file(task, in, f, err))
+            return err->code;
+        buf_put_u8(answer, is_reused(f));
+    }
+    return 0;
 }
 
 static int read_tablet(struct tablets_in *in, struct buf_reader *msg, struct err *err)
@@ -271,7 +343,7 @@ static int close_file(struct task *task, struct tablets_in *in, struct err *err)
     if (!in->listed)
         return 0;
     struct listed_file *listed = &in->listed[in->n_arrived++];
-    if (listed->was_kept || listed->uid != file->uid || listed->size_bytes != file->size_bytes)
+    if (is_reused(listed) || listed->uid != file->uid || listed->size_bytes != file->size_bytes)
         return fail_malformed(err);
     listed->file = file;
     return in->claim && !listed->is_repeated
@@ -279,17 +351,21 @@ static int close_file(struct task *task, struct tablets_in *in, struct err *err)
                : 0;
 }
 
-/* The file is verified only after the last element, so that an attempt which breaks early does not
- * spend its time on that. Until then it has a number that no file has. */
+/* A kept file is verified only after the last element, so that an attempt which breaks early does
+ * not spend its time on that. Until then it has a number that no file has. */
 static int note_kept_file(struct tablets_in *in, struct err *err)
 {
     struct received_tablet *tablet = find_open_tablet(in);
-    if (!tablet || !in->listed || !in->listed[in->n_arrived].was_kept)
+    if (!tablet || !in->listed || !is_reused(&in->listed[in->n_arrived]))
         return fail_malformed(err);
-    struct manifest_file *file = &tablet->files[tablet->n_files++];
-    file->number = manifest_file_number(lsm_node_manifest(in->store->lsm));
-    set_run(file, in->run, in->stamp);
-    in->listed[in->n_arrived++].file = file;
+
+    struct listed_file *listed = &in->listed[in->n_arrived++];
+    listed->file = &tablet->files[tablet->n_files++];
+    if (listed->installed)
+        *listed->file = *listed->installed;
+    else
+        listed->file->number = manifest_file_number(lsm_node_manifest(in->store->lsm));
+    set_run(listed->file, in->run, in->stamp);
     return 0;
 }
 
@@ -303,10 +379,10 @@ static int verify_kept_file(struct task *task, struct tablets_in *in,
     hlc_time stamp = file->stamped ? file->max_ts : 0;
     struct err unremoved; /* The next attempt would try again. */
     int rc = lsm_kept_verify(task, in->store->lsm, name, listed->size_bytes, &in->arena, file, err);
-    if (lsm_is_unreadable(rc) || rc == ERR_CONFIG_FILE_ERROR)
+    if (is_unusable(rc))
         (void)!lsm_kept_remove(task, in->store->lsm, name, &unremoved);
     set_run(file, run, stamp);
-    return rc ? rc : snapshot_claim_renew(in->claim, err);
+    return rc ? rc : note_progress(in, err);
 }
 
 /* Turns the kept files into ordinary ones, which a manifest edit may name. */
@@ -317,10 +393,11 @@ static int take_kept_files(struct task *task, struct tablets_in *in, struct err 
     int rc = 0;
     for (const struct listed_file *f = in->listed; f < end && !rc; f++) {
         rc = f->was_kept ? verify_kept_file(task, in, f, err) : 0;
-        reused_bytes += f->was_kept ? f->size_bytes : 0;
+        reused_bytes += is_reused(f) ? f->size_bytes : 0;
     }
     for (const struct listed_file *f = in->listed; f < end && !rc; f++)
-        rc = f->is_repeated ? 0 : lsm_kept_take(task, in->store->lsm, in->group, f->file, err);
+        if (!f->is_repeated && !f->installed)
+            rc = lsm_kept_take(task, in->store->lsm, in->group, f->file, err);
     if (!rc)
         rc = lsm_kept_sync(task, in->store->lsm, err);
     if (!rc)
@@ -385,20 +462,37 @@ int tablets_in_receive(struct task *task, struct tablets_in *in, struct rpc_stre
             rc = fail_malformed(err);
         if (!rc)
             rc = read_part(task, in, &part, err);
-        if (!rc && in->claim)
-            rc = snapshot_claim_renew(in->claim, err);
-        if (!rc && atomic_load(&in->store->stopping))
-            rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
+        if (!rc)
+            rc = note_progress(in, err);
     }
     return rc || !in->claim ? rc : take_kept_files(task, in, err);
+}
+
+/* Deletes the files that have arrived, except for those that the manifest owns. */
+static void discard_files(struct task *task, const struct tablets_in *in)
+{
+    struct manifest *manifest = lsm_node_manifest(in->store->lsm);
+    for (uint32_t i = 0; i < in->n_tablets; i++) {
+        for (uint32_t k = 0; k < in->tablets[i].n_files; k++) {
+            const struct manifest_file *file = &in->tablets[i].files[k];
+            if (!manifest_has_file(manifest, file->number))
+                lsm_files_discard(task, in->store->lsm, file, 1);
+        }
+    }
 }
 
 void tablets_in_done(struct task *task, struct tablets_in *in, bool taken)
 {
     if (in->incoming)
         lsm_incoming_abort(task, in->incoming);
-    for (uint32_t i = 0; i < in->n_tablets && !taken; i++)
-        lsm_files_discard(task, in->store->lsm, in->tablets[i].files, in->tablets[i].n_files);
+    if (!taken)
+        discard_files(task, in);
+
+    /* After a failed edit, only recovery knows which files the tablets have. */
+    for (size_t i = 0; i < in->n_listed && !atomic_load(&in->store->failed); i++)
+        if (in->listed[i].pin.number)
+            manifest_pin_release(lsm_node_manifest(in->store->lsm), &in->listed[i].pin);
+
     buf_done(&in->state);
     arena_done(&in->arena);
 }

@@ -5,7 +5,7 @@
  *       STATE  -                     payload: a piece of the checkpoint (Raft snapshots only)
  *       TABLET u64 storage | u16 shard | u64 flushed | u32 files | sized schema (kv_schema_encode)
  *       FILE   u64 run [| u64 stamp] starts a file of the last TABLET
- *       KEPT   u64 run [| u64 stamp] stands for a whole file that the receiver has kept
+ *       KEPT   u64 run [| u64 stamp] stands for a whole file that the receiver already has
  *       DATA   -                     payload: the next bytes of the file
  *       CLOSE  -                     ends the file
  *       END    -                     ends the stream
@@ -14,7 +14,7 @@
  * KEPT needs cluster version 11, and follows this exchange before the stream's first element:
  *
  *     file list    for each file of the stream, in order: u64 uid | u64 size
- *     its answer   for each file: u8, which is 1 if the receiver has kept the file
+ *     its answer   for each file: u8, which is 1 if the receiver has kept or installed the file
  *
  * The sender reads each file completely and verifies its checksums before sending it, so corruption
  * does not propagate. The receiver verifies the file again after writing it to disk.
@@ -27,6 +27,7 @@
 #include "base/arena.h"
 #include "base/rpc/rpc.h"
 #include "storage/lsm/lsm.h"
+#include "storage/lsm/manifest_pin.h"
 
 struct snapshot_claim;
 struct store;
@@ -37,6 +38,9 @@ struct sent_tablet {
     struct buf schema;
     struct lsm_snapshot *files;
     const uint8_t *is_kept; /* The receiver's answer for these files, or NULL. */
+    /* If this is set, it is called before a file is sent, and its error ends the stream. */
+    int (*before_file)(struct task *task, void *arg, struct err *err);
+    void *arg;
 };
 
 /* Pins the tablet's current files for sending. All log entries up to the index `flushed` must
@@ -69,6 +73,8 @@ struct listed_file {
     bool is_repeated;           /* An earlier item is the same file, so this one is never kept. */
     bool was_kept;              /* An earlier transfer has delivered it. */
     struct manifest_file *file; /* Its place among the received files, once it has arrived. */
+    struct manifest_pin pin;    /* The replica's own copy. Its number is 0 if there is none. */
+    struct manifest_file *installed; /* The description of that copy, once it is verified. */
 };
 
 struct tablets_in {
@@ -88,21 +94,24 @@ struct tablets_in {
      * (lsm_ingest.h), or 0 if there is none. */
     hlc_time stamp;
     bool ended;
+    uint64_t kept_bytes, pinned_bytes; /* The sizes of the listed files that the node has. */
 };
 
 void tablets_in_init(struct tablets_in *in, struct store *store);
 /* Sets the number of tablets that the stream must contain. */
 void tablets_in_expect(struct tablets_in *in, uint32_t n_tablets);
 /* Makes the transfer resumable, after in->claim and in->group have been set. Deletes the group's
- * kept files that are not in the file list, appends the answer to it, and sets *kept_bytes to the
- * size of the remaining ones. */
+ * kept files that are not in the file list, and pins its installed files that are. */
 int tablets_in_resume(struct task *task, struct tablets_in *in, struct buf_reader list,
-                      struct buf *answer, uint64_t *kept_bytes, struct err *err) MUST_CHECK;
+                      struct err *err) MUST_CHECK;
+/* Verifies the pinned files, and appends the answer to the file list. */
+int tablets_in_answer(struct task *task, struct tablets_in *in, struct buf *answer,
+                      struct err *err) MUST_CHECK;
 /* Receives stream elements up to END. On success, all received files are durable and verified. */
 int tablets_in_receive(struct task *task, struct tablets_in *in, struct rpc_stream *stream,
                        struct err *err) MUST_CHECK;
 /* Frees the receiver. Pass taken = true if tablets now own the received files. Otherwise the files
- * are deleted, except for those that are still kept files. */
+ * are deleted, except for those that are still kept files or were installed before. */
 void tablets_in_done(struct task *task, struct tablets_in *in, bool taken);
 
 #endif

@@ -166,6 +166,7 @@ static const struct {
     void (*run)(struct world *world);
     uint64_t log_pending_bytes_max;
     bool resumes; /* It needs one group, and the cluster version at which transfers resume. */
+    uint32_t idle_groups; /* If it is not 0, the scene has so many groups, and no clients. */
 } scenes[] = {
     {"stuck log", stall_log, 0, false},
     {"clock off", skew_clock, 0, false},
@@ -176,6 +177,18 @@ static const struct {
     {"kept file corrupt", resume_with_corrupt_file, 0, true},
     {"sender deposed", resume_under_new_leader, 0, true},
     {"transfer abandoned", resume_never, 0, true},
+    {"slow catch-up", refill_behind_checkpoints, 0, true, 1},
+    {"catch-up under a new leader", refill_under_new_leader, 0, true, 1},
+    {"log given up", refill_without_log, 0, true, 1},
+    {"sender elected again", refill_after_reelection, 0, true, 1},
+    {"snapshot requested twice", refill_with_second_request, 0, true, 1},
+    {"sender compacts", refill_after_compaction, 0, true, 1},
+    {"outdated files fill the disk", refill_beside_full_disk, 0, true, 1},
+    {"receiver compacts", refill_beside_compaction, 0, true, 1},
+    {"reuse interrupted", refill_after_broken_reuse, 0, true, 1},
+    {"installed file corrupt", refill_with_corrupt_file, 0, true, 1},
+    {"groups take turns", refill_in_turns, 0, true, WORLD_GROUPS_MAX},
+    {"quorum needs the snapshot", refill_for_quorum, 0, true, WORLD_GROUPS_MAX},
 };
 
 const char *store_scene_name(uint32_t scene)
@@ -193,7 +206,8 @@ void store_scene_run(uint32_t scene, uint64_t seed, uint32_t bugs, bool verbose,
     world->settings.log_pending_bytes_max = scenes[scene].log_pending_bytes_max;
     world->bugs = bugs;
     if (scenes[scene].resumes) {
-        world->n_groups = 1;
+        world->is_idle = scenes[scene].idle_groups != 0;
+        world->n_groups = world->is_idle ? scenes[scene].idle_groups : 1;
         world->level = RPC_LEVEL;
     }
     world_start(world);

@@ -100,6 +100,20 @@ void resume_with_corrupt_file(struct world *world);
 void resume_under_new_leader(struct world *world);
 void resume_never(struct world *world);
 
+/* The scenes of store_refill.c. */
+void refill_behind_checkpoints(struct world *world);
+void refill_under_new_leader(struct world *world);
+void refill_without_log(struct world *world);
+void refill_after_reelection(struct world *world);
+void refill_with_second_request(struct world *world);
+void refill_after_compaction(struct world *world);
+void refill_beside_full_disk(struct world *world);
+void refill_beside_compaction(struct world *world);
+void refill_after_broken_reuse(struct world *world);
+void refill_with_corrupt_file(struct world *world);
+void refill_in_turns(struct world *world);
+void refill_for_quorum(struct world *world);
+
 /* store_sim_nemesis.c */
 void world_injure(struct world *world);
 void world_heal(struct world *world);

@@ -24,7 +24,8 @@ restart() {
     eventually sql "$(node_url "$1")" -c 'SELECT 1'
 }
 
-OPTIMIZATIONS=${OPTIMIZATIONS:+$OPTIMIZATIONS,}follower_log_retention=off SETTINGS='rebalance_delay = -1
+# Without snapshot_file_reuse, every snapshot needs room for the whole group.
+OPTIMIZATIONS=${OPTIMIZATIONS:+$OPTIMIZATIONS,}follower_log_retention=off,snapshot_file_reuse=off SETTINGS='rebalance_delay = -1
 tablet_size_max = 0' start_cluster "$1"
 sql "$(node_url 2)" -c 'CREATE TABLE old (id int PRIMARY KEY, v bytea)' -c 'CREATE TABLE t (LIKE old INCLUDING ALL)' || exit 1
 insert old 1 4000

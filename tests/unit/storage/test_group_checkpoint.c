@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/group_retention.h"
 #include "tests/unit/storage/store_cluster.h"
 
 enum { RETAIN_BYTES = 1 << 20 };
@@ -35,18 +36,18 @@ static void sent_body(struct task *task, void *arg)
         rt_ok(task_sleep(task, 10 * MS, &err), &err);
     g->store->config.log_retain_bytes = RETAIN_BYTES;
     /* While a snapshot is in transit, every checkpoint must retain the entries after it. */
-    struct group_sent sent = {(raft_replica_id)away + 1, g->applied.complete};
-    g->retention.sent[0] = sent;
+    raft_replica_id to = (raft_replica_id)away + 1;
+    raft_index sent = g->applied.complete;
+    group_retention_begin_snapshot(g, to, sent);
     write_and_save(task, &c, g, 1);
-    rt_check(g->retention.sent[0].to == sent.to);
     write_and_save(task, &c, g, 64);
-    rt_check(g->checkpoint.log_cut <= sent.index);
+    rt_check(g->checkpoint.log_cut <= sent);
     /* If the log was already truncated past a lost snapshot, no entries are retained for it. */
-    g->retention.sent[0].to = 0;
+    group_retention_postpone_snapshot(g, to);
     write_and_save(task, &c, g, 1);
     raft_index cut = g->checkpoint.log_cut;
-    rt_check(cut > sent.index);
-    g->retention.sent[0] = sent;
+    rt_check(cut > sent);
+    group_retention_begin_snapshot(g, to, sent);
     write_and_save(task, &c, g, 64);
     rt_check(g->checkpoint.log_cut > cut);
     /* Nothing is retained for an absent replica that needs a snapshot anyway. */
@@ -73,12 +74,9 @@ static void long_body(struct task *task, void *arg)
     stop_node(task, &c, away);
     g = wait_leader(task, &c);
     raft_index sent = g->applied.complete;
-    /* Any replica may become the leader on a busy machine. */
-    for (int i = 0; i < c.n; i++)
-        if (i != away)
-            store_group(c.nodes[i].store, GROUP)->retention.sent[0] =
-                (struct group_sent){(raft_replica_id)away + 1, sent};
     for (int i = 0; i < 36; i++) {
+        /* Any replica may become the leader on a busy machine. */
+        group_retention_begin_snapshot(wait_leader(task, &c), (raft_replica_id)away + 1, sent);
         send_ballast(task, &c, g, 4 << 20);
         rt_ok(group_checkpoint(task, wait_leader(task, &c), NULL, &err), &err);
     }
