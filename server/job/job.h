@@ -96,7 +96,8 @@ typedef int job_inspect_fn(struct job *job, void *arg, struct err *err);
  * all databases, because tablespaces are shared. */
 int job_each_pending(struct task *task, struct session *s, enum job_kind kind, job_inspect_fn *fn,
                      void *arg, struct err *err) MUST_CHECK;
-/* Waits until a job has finished, whatever its outcome. lock_timeout limits the wait. */
+/* Waits until a job has finished, whatever its outcome. lock_timeout limits the wait. A running job
+ * that the node itself has started is canceled first. */
 int job_wait(struct task *task, struct session *s, uint64_t id, struct err *err) MUST_CHECK;
 
 /* ---- working ---- */

@@ -303,6 +303,12 @@ int job_wait(struct task *task, struct session *s, uint64_t id, struct err *err)
                 (unsigned long long)id);
         err_hint(&notice, "Resume or cancel that job.");
         session_notice_err(s, "NOTICE", &notice);
+    } else if (record.is_internal) {
+        /* Such a job may wait indefinitely, and the node starts it again if it is still needed. */
+        struct job_ending ending = {JOB_CANCELED};
+        err_set(&ending.error, ERR_QUERY_CANCELED, "a schema change needs the table");
+        if (job_control_change(task, s, &record, 0, &ending, err))
+            return err->code;
     }
     return wait_for(task, s, &record, false, deadline, err);
 }

@@ -123,9 +123,9 @@ static int call_run(struct job_runner *r, struct err *err)
 
 static bool may_pass(struct job_runner *r, int code)
 {
-    /* The node starts its own job again at a better time. */
-    if (r->record.is_internal && code == ERR_DEADLOCK_DETECTED)
-        return false;
+    /* The node's own job has released its locks for a client, and keeps its work. */
+    if (r->record.is_internal && (code == ERR_DEADLOCK_DETECTED || code == ERR_LOCK_NOT_AVAILABLE))
+        return true;
     /* A client's transaction cannot start again, and keeps the locks that cause a deadlock. */
     if (r->run && (code == ERR_DEADLOCK_DETECTED || kv_txn_retry(r->job.s->txn.kv) == KV_RETRY_TXN))
         return false;

@@ -10,8 +10,8 @@
 #include "planner/catalog/physical.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/move_survey.h"
+#include "server/maintenance/reshard_runner.h"
 #include "server/maintenance/reshard_statement.h"
-#include "server/statement/statement.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store.h"
@@ -63,7 +63,9 @@ static void mark_moved(struct auto_move *mover, struct move_survey *s, mono_ns n
             free(intmap_remove(&mover->moved, mover->moved.entries[i].key));
     }
     for (uint32_t i = 0; i < s->view.table_count; i++) {
-        const struct moved_table *moved = intmap_get(&mover->moved, s->objects[i]->oid);
+        uint32_t oid = s->objects[i]->oid;
+        const struct moved_table *moved = intmap_get(&mover->moved, oid);
+        s->view.tables[i].is_fixed |= reshard_runner_state(mover->runner, oid) == RESHARD_DETACHED;
         if (!moved || now >= moved->rests_until)
             continue;
         s->view.tables[i].has_moved = !moved->has_failed;
@@ -126,45 +128,46 @@ static void put_statement(const struct move_survey *s, const struct move_step *s
     buf_put_text(sql, has_root ? ")" : "')");
 }
 
-/* An error of the statement is logged and returned in *failure. */
+/* Sets *state to the outcome of the statement. Fails only if the task is canceled. */
 static int move_table(struct task *task, struct run *run, const struct move_step *step,
-                      uint32_t index, struct err *failure, struct err *err)
+                      uint32_t index, enum reshard_state *state, struct err *err)
 {
-    struct sql_node *node = run->mover->node;
     const struct cat_object *table = run->survey->objects[index];
-    /* With a timeout, the copy outwaits the transactions of a busy node (resharding.md, T18). */
-    const char *lock_timeout = run->plan.is_urgent ? "10s" : "0";
     struct buf sql = {0};
-    int rc = 0;
     put_statement(run->survey, step, index, &sql);
-    if (!reshard_statement_check_room(node, run->copying_bytes, failure))
-        rc = internal_session_run_with_lock_timeout(task, node, table->db_oid, buf_text(&sql),
-                                                    lock_timeout, failure, err);
+
+    struct reshard_request request = {.database = catalog_find(run->survey->catalog, table->db_oid),
+                                      .table = table,
+                                      .sql = buf_text(&sql),
+                                      .bytes = run->copying_bytes,
+                                      .is_urgent = run->plan.is_urgent};
+    int rc = reshard_runner_run(task, run->mover->runner, &request, err);
+    *state = reshard_runner_state(run->mover->runner, table->oid);
     buf_done(&sql);
-    if (!rc && failure->code)
-        log_event(node->log, LOG_WARN, "table_not_spread",
-                  LOG_TEXT("database", catalog_find(run->survey->catalog, table->db_oid)->name),
-                  LOG_TEXT("table", table->name), LOG_ERR(failure));
     return rc;
 }
 
-/* The members of an existing family follow their root, so they come in a second pass. */
+/* The members of an existing family follow their root, so they come in a second pass. A detached
+ * table arrives later, so the step goes on without it. */
 static int run_step(struct task *task, struct run *run, const struct move_step *step,
                     struct err *err)
 {
-    struct err failure = {0};
+    enum reshard_state state = RESHARD_IDLE;
+    bool is_complete = true;
     uint32_t attempts_max = 1;
-    for (uint32_t i = 0; i < 2 * step->table_count && !failure.code; i++) {
+    for (uint32_t i = 0; i < 2 * step->table_count && state != RESHARD_FAILED; i++) {
         uint32_t index = step->tables[i % step->table_count];
         if (is_follower(run->survey, index) != (i >= step->table_count))
             continue;
-        for (uint32_t attempt = 0; !attempt || (failure.code && attempt < attempts_max); attempt++)
-            if (move_table(task, run, step, index, &failure, err))
+        for (uint32_t attempt = 0; !attempt || (state == RESHARD_FAILED && attempt < attempts_max);
+             attempt++)
+            if (move_table(task, run, step, index, &state, err))
                 return err->code;
-        note_attempt(run->mover, run->survey->objects[index]->oid, failure.code != 0);
+        note_attempt(run->mover, run->survey->objects[index]->oid, state != RESHARD_IDLE);
+        is_complete &= state == RESHARD_IDLE;
         attempts_max = ATTEMPTS_MAX;
     }
-    if (!failure.code)
+    if (is_complete)
         log_event(run->mover->node->log, LOG_INFO, "tables_moved",
                   LOG_TEXT("action", move_survey_describe(run->survey, step)),
                   LOG_TEXT("reason", step->reason));

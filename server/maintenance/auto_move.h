@@ -11,11 +11,13 @@
 #include "base/hashmap.h"
 #include "base/runtime/env.h"
 
+struct reshard_runner;
 struct sql_node;
 
-/* A struct that is zeroed apart from `node` is the initial state. */
+/* A struct that is zeroed apart from `node` and `runner` is the initial state. */
 struct auto_move {
     struct sql_node *node;
+    struct reshard_runner *runner;
     uint32_t turn; /* It selects the tablespace that is planned next. */
     mono_ns planned_at;
     struct intmap moved; /* The tables that have moved or have failed to, by OID. */

@@ -7,11 +7,11 @@
 #include "server/maintenance/auto_move.h"
 #include "server/maintenance/maintenance.h"
 #include "server/maintenance/reshard_candidates.h"
+#include "server/maintenance/reshard_runner.h"
 #include "server/maintenance/reshard_statement.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/schema/rows/index_hash.h"
 #include "server/schema/rows/tablespace_sync.h"
-#include "server/statement/statement.h"
 #include "storage/kv_reshard.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store.h"
@@ -19,9 +19,6 @@
 
 enum {
     CHECK_MS = 2000,
-    /* The interval between checks doubles after each check in which something failed, up to this
-     * limit. */
-    CHECK_MS_MAX = 3600000,
     REST_MS = 600000,
     RESTING_MAX = 64,
     TICK_TABLE = 20,
@@ -39,10 +36,10 @@ struct rest {
 
 struct resharder {
     struct sql_node *node;
-    bool has_failed; /* True if a reshard has failed during the current check. */
-    uint32_t n_spread;
-    uint32_t n_spread_before; /* The value of n_spread when the last check began. */
-    uint64_t turn;            /* See reshard_candidates_list. */
+    struct reshard_runner runner;
+    uint32_t rest_count;
+    uint32_t checked_success_count; /* The runner's success_count when the last check began. */
+    uint64_t turn;                  /* See reshard_candidates_list. */
     /* A ring buffer of the cooldowns of the most recently resharded tables. */
     struct rest rests[RESTING_MAX];
 };
@@ -137,11 +134,10 @@ static struct step choose_step(struct sql_node *node, const struct catalog_view 
     return step;
 }
 
-/* Runs the ALTER TABLE statement that reshards a table. An error of that statement is returned in
- * *failure, and does not make this function fail. */
-static int run_reshard_statement(struct task *task, struct sql_node *node,
+/* Passes the step's ALTER TABLE statement to the runner. Fails only if the task is canceled. */
+static int run_reshard_statement(struct task *task, struct resharder *g,
                                  const struct catalog_view *view, const struct step *step,
-                                 struct err *failure, struct err *err)
+                                 struct err *err)
 {
     const struct cat_object *table = step->table;
     struct buf sql = {0};
@@ -158,15 +154,20 @@ static int run_reshard_statement(struct task *task, struct sql_node *node,
         buf_put_text(&sql, " RESET (tablets");
     }
     buf_put_text(&sql, ")");
-    int rc = internal_session_run_with_timeout(task, node, table->db_oid, buf_text(&sql), "0",
-                                               failure, err);
+
+    struct reshard_request request = {.database = catalog_find(view->catalog, table->db_oid),
+                                      .table = table,
+                                      .sql = buf_text(&sql),
+                                      .bytes =
+                                          reshard_statement_weigh(g->node->kv, table->relation),
+                                      .tablets = step->tablets};
+    int rc = reshard_runner_run(task, &g->runner, &request, err);
     buf_done(&sql);
     return rc;
 }
 
-/* Sets *is_stale if a change of a family makes `catalog` useless for the remaining tables. */
 static int reshard_if_due(struct task *task, struct resharder *g, struct catalog *catalog,
-                          const struct cat_object *table, bool *is_stale, struct err *err)
+                          const struct cat_object *table, struct err *err)
 {
     struct sql_node *node = g->node;
     struct catalog_view view = {.catalog = catalog, .db_oid = table->db_oid};
@@ -178,28 +179,20 @@ static int reshard_if_due(struct task *task, struct resharder *g, struct catalog
     if (!step.table && node->defaults->s.tablet_size_max &&
         index_hash_is_due(node, table->relation))
         step = (struct step){table, table->relation->schema->n_shards, .is_by_size = true};
-    if (!step.table)
+    if (!step.table || !reshard_runner_is_ready(&g->runner, step.table->oid))
         return 0;
-    uint64_t bytes = reshard_statement_weigh(node->kv, step.table->relation);
+
+    /* A detached statement begins the cooldown, but may fail later. */
     struct rest rest = begin_cooldown(g, table);
-    struct err failure;
-    if ((step.is_by_size && is_in_cooldown(g, &rest)) || !reshard_statement_may_run(node))
+    bool is_retry = reshard_runner_state(&g->runner, step.table->oid) == RESHARD_FAILED;
+    bool must_rest = step.is_by_size && !is_retry && is_in_cooldown(g, &rest);
+    if (must_rest || !reshard_statement_may_run(node))
         return 0;
-    if (!reshard_statement_check_room(node, bytes, &failure) &&
-        run_reshard_statement(task, node, &view, &step, &failure, err))
+
+    if (run_reshard_statement(task, g, &view, &step, err))
         return err->code;
-    g->has_failed |= failure.code != 0;
-    if (failure.code) {
-        log_event(node->log, LOG_WARN, "table_not_spread", LOG_TEXT("database", db->name),
-                  LOG_TEXT("table", step.table->name), LOG_ERR(&failure));
-        return 0;
-    }
-    g->rests[g->n_spread++ % RESTING_MAX] = rest;
-    *is_stale = !step.with && (step.column || (distribution_family(step.table) &&
-                                               distribution_root(&view, step.table) == step.table));
-    log_event(node->log, LOG_INFO, "table_spread", LOG_TEXT("database", db->name),
-              LOG_TEXT("table", step.table->name), LOG_U64("bytes", bytes),
-              LOG_U64("tablets", step.tablets));
+    if (reshard_runner_state(&g->runner, step.table->oid) != RESHARD_FAILED)
+        g->rests[g->rest_count++ % RESTING_MAX] = rest;
     return 0;
 }
 
@@ -209,19 +202,19 @@ static int check_tables(struct task *task, struct resharder *g, struct err *err)
     struct buf oids = {0};
     int rc = 0;
     /* Small tables may have to follow one that was just resharded. */
-    reshard_candidates_list(task, g->node, catalog, g->n_spread != g->n_spread_before, &g->turn,
-                            &oids);
-    g->n_spread_before = g->n_spread;
+    bool wants_all = g->checked_success_count != g->runner.success_count;
+    g->checked_success_count = g->runner.success_count;
+    reshard_candidates_list(task, g->node, catalog, wants_all, &g->turn, &oids);
+
     for (size_t i = 0; !rc && i < oids.len / sizeof(uint32_t); i++) {
-        const struct cat_object *obj = catalog_find(catalog, ((const uint32_t *)oids.data)[i]);
-        bool is_stale = false;
+        /* An earlier statement may have changed this table or its family. */
         task_tick(task, TICK_TABLE);
+        catalog_unref(catalog);
+        catalog = node_catalog_get(g->node->catalog, NULL);
+
+        const struct cat_object *obj = catalog_find(catalog, ((const uint32_t *)oids.data)[i]);
         if (obj && ddl_may_reshard(obj))
-            rc = reshard_if_due(task, g, catalog, obj, &is_stale, err);
-        if (is_stale) {
-            catalog_unref(catalog);
-            catalog = node_catalog_get(g->node->catalog, NULL);
-        }
+            rc = reshard_if_due(task, g, catalog, obj, err);
     }
     buf_done(&oids);
     catalog_unref(catalog);
@@ -231,17 +224,20 @@ static int check_tables(struct task *task, struct resharder *g, struct err *err)
 void auto_reshard_run(struct task *task, void *arg)
 {
     struct resharder g = {.node = arg};
-    struct auto_move mover = {.node = arg};
+    struct auto_move mover = {.node = arg, .runner = &g.runner};
     struct err err;
+    reshard_runner_init(&g.runner, task, g.node);
     struct task *watcher =
         task_spawn_joinable(task_core(task), TASK_TXN, "tablespaces", tablespace_sync_run, arg);
-    for (uint64_t ms = CHECK_MS; !task_sleep(task, ms * MS, &err);) {
-        g.has_failed = false;
+
+    while (!task_sleep(task, CHECK_MS * MS, &err)) {
+        reshard_runner_prune(&g.runner);
         if (reshard_statement_may_run(g.node) &&
             (check_tables(task, &g, &err) || auto_move_check(task, &mover, &err)))
             break;
-        ms = !g.has_failed ? CHECK_MS : 2 * ms < CHECK_MS_MAX ? 2 * ms : CHECK_MS_MAX;
     }
+
     task_shut_down(task, watcher);
+    reshard_runner_done(task, &g.runner);
     auto_move_done(&mover);
 }

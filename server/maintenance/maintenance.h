@@ -7,7 +7,7 @@
 
 /* ---- resharding and moving tables ---- */
 
-/* auto_reshard.c: automatically reshards tables that have outgrown their tablets. It handles one
+/* auto_reshard.c: automatically reshards tables that have outgrown their tablets. It copies one
  * table at a time, with the same ALTER TABLE statement that a client would use (resharding.md).
  *
  * Every node runs this fiber on core 0, but only the leader of the system group acts. The fiber

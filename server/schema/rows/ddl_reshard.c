@@ -26,6 +26,7 @@
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/common/ddl_int.h"
+#include "server/schema/rows/copy_yield.h"
 #include "server/schema/rows/ddl_distribution.h"
 #include "server/schema/rows/index_hash.h"
 #include "server/schema/rows/reshard_copy.h"
@@ -472,37 +473,6 @@ struct resharding {
     mono_ns rested_at;
 };
 
-uint32_t ddl_draining_node(const struct sql_node *node)
-{
-    for (uint32_t n = 0; (n = node_set_next(store_nodes(node->store), n));)
-        if (store_node_drains(node->store, n) && store_node_alive(node->store, n))
-            return n;
-    return 0;
-}
-
-int ddl_reshard_give_way(struct ddl *d, const struct cat_object *table, struct err *err)
-{
-    struct sql_node *node = d->s->node;
-    struct kv_txn_id self = kv_txn_id_of(d->txn);
-    struct object_mark met;
-    if (!d->s->is_background)
-        return 0;
-    /* All statements on the table would queue behind a transaction that waits for its lock. */
-    if (object_marks_find_conflict(&node->locks->marks, &self, table->oid,
-                                   KV_SHARE_UPDATE_EXCLUSIVE, 0, env_mono_ns(node->env), &met))
-        return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is in use by other sessions",
-                       table->name);
-    /* The node could not hand over the table's groups until this transaction ends. A job continues
-     * after serialization_failure. */
-    uint32_t draining = ddl_draining_node(node);
-    if (draining)
-        return err_set(err,
-                       job_is_available(node) ? ERR_SERIALIZATION_FAILURE
-                                              : ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                       "node %u is transferring its leaderships to other nodes", draining);
-    return 0;
-}
-
 /* Throttles background resharding so that it works only half of the time during its first pass over
  * the table. */
 static int pace_background_work(struct task *task, void *arg, struct err *err)
@@ -511,8 +481,12 @@ static int pace_background_work(struct task *task, void *arg, struct err *err)
     mono_ns now = env_mono_ns(task->env);
     if (p->driver.is_locked)
         return 0;
-    if (ddl_reshard_give_way(p->d, p->table, err))
+    if (copy_yield_check(p->d, p->table->oid, err)) {
+        /* This work has no checkpoints, so a job that resumed could repeat it forever. */
+        if (err->code == ERR_LOCK_NOT_AVAILABLE)
+            err->code = ERR_OBJECT_IN_USE;
         return err->code;
+    }
     if (!p->rested_at)
         return 0;
     uint64_t worked_ns = now - p->rested_at;
@@ -553,14 +527,12 @@ static int copy_round(struct online_copy *driver, struct err *err)
 
 static int copy_all(struct resharding *p, struct err *err)
 {
-    p->driver =
-        (struct online_copy){.d = p->d,
-                             .oids = &p->table->oid,
-                             .oid_count = 1,
-                             .sources = {&p->copies[0].from, 1},
-                             .run_round = copy_round,
-                             .arg = p,
-                             .attempts_max = p->d->s->is_background ? DDL_RESHARD_TRIES : 0};
+    p->driver = (struct online_copy){.d = p->d,
+                                     .oids = &p->table->oid,
+                                     .oid_count = 1,
+                                     .sources = {&p->copies[0].from, 1},
+                                     .run_round = copy_round,
+                                     .arg = p};
     int rc = online_copy_run(&p->driver, err);
     for (uint32_t i = 0; i < p->n_copies && !rc; i++)
         rc = kv_copy_finish(p->d->task, p->d->txn, &p->copies[i], err);
@@ -704,6 +676,10 @@ int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_ob
         return err->code;
     if (job_copy && is_copied && reshard_copy_can_resume(job_copy, old, new))
         return reshard_copy_run(d, job_copy, old, new, err);
+    /* The reason for an automatic copy may have gone with the table's earlier definition. */
+    if (job_copy && job_copy->driver.round.ts && d->s->is_background)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "table \"%s\" was changed concurrently", old->name);
     /* Only the node that created an automatic job knows the load of the table. */
     uint16_t due =
         job_copy && d->s->is_background ? job_copy->tablets_due : find_tablets_due(d, new);

@@ -12,10 +12,7 @@ struct ddl;
 struct reshard_copy;
 struct sql_node;
 
-enum {
-    DDL_TABLETS_MAX = 1024,
-    DDL_RESHARD_TRIES = 20, /* Automatic resharding tries this often to lock the table. */
-};
+enum { DDL_TABLETS_MAX = 1024 };
 
 /* Returns whether `obj` is an ordinary table with its own rows, which ALTER TABLE can reshard. */
 bool ddl_may_reshard(const struct cat_object *obj);
@@ -74,10 +71,6 @@ bool ddl_reshards_members(const struct ddl *d, const struct cat_object *table);
 const struct cat_object *ddl_unaligned_member(struct ddl *d, uint32_t root_oid, uint32_t after);
 int ddl_align_member(struct ddl *d, const struct cat_object *member, struct reshard_copy *job_copy,
                      struct err *err) MUST_CHECK;
-/* Returns a live node that is being drained, or 0. */
-uint32_t ddl_draining_node(const struct sql_node *node);
-/* Fails if this is automatic resharding, and it holds up DDL on the table or a drain. */
-int ddl_reshard_give_way(struct ddl *d, const struct cat_object *table, struct err *err) MUST_CHECK;
 
 /* ---- creating physical tables ---- */
 

@@ -9,6 +9,7 @@
 #include "server/job/job_archive.h"
 #include "server/lock/object_users.h"
 #include "server/schema/common/ddl_batch.h"
+#include "server/schema/rows/copy_yield.h"
 #include "storage/kv_history.h"
 #include "storage/tablet/store_link.h"
 
@@ -27,6 +28,9 @@ enum {
     /* If so many transactions outlast its first request, it takes them for slow, not for long. */
     URGENT_USERS = 8,
     PAUSE_FACTOR = 4, /* The pause between attempts, as a multiple of the lock timeout. */
+    /* The same for an automatic copy whose requests have stalled statements for too long (T18). */
+    LONG_PAUSE_FACTOR = 50,
+    WAITERS_CHECK_MS = 2000,
     /* The time for getting the locks and for the last round. The commit comes on top. */
     SWITCH_MS = 550,
     /* Throttled writers are stopped and released in turn. Each level halves their running time. */
@@ -103,6 +107,18 @@ static void warn_of_wait(const struct online_copy *copy, uint64_t ms, const char
                    (double)ms / 1000, cause);
     log_event(s->node->log, LOG_WARN, "table_copy_blocks", LOG_TEXT("database", s->database),
               LOG_TEXT("table", name), LOG_U64("ms", ms), LOG_TEXT("reason", cause));
+}
+
+/* Fails if the copy is automatic, and must not go on waiting with the locks that it has (T22). */
+static int check_others(struct online_copy *copy, struct err *err)
+{
+    if (copy_yield_check(copy->d, copy->oids[0], err))
+        return err->code;
+    if (now_ns(copy) - copy->waiters_checked_at < WAITERS_CHECK_MS * MS)
+        return 0;
+
+    copy->waiters_checked_at = now_ns(copy);
+    return copy_yield_check_waiters(copy->d, copy->oids[0], err);
 }
 
 /* ---- rounds ---- */
@@ -273,7 +289,7 @@ static int prepare_switch(struct online_copy *copy, struct err *err)
         if (copy->keeps_snapshots || !must_await_archive(copy, &state))
             return 0;
         job_set_phase(copy->job, "waiting for the archive to copy the new tablets");
-        if (task_sleep(task, ARCHIVE_POLL_MS * MS, err))
+        if (check_others(copy, err) || task_sleep(task, ARCHIVE_POLL_MS * MS, err))
             return err->code;
     }
 }
@@ -307,10 +323,17 @@ static void limit_waits(struct online_copy *copy, uint64_t ms)
     (void)session_kv(s);
 }
 
+/* Returns the session's lock_timeout, or 0 for an automatic copy, which it only marks as urgent. */
+static uint64_t wait_limit_ms(const struct online_copy *copy)
+{
+    const struct session *s = copy->d->s;
+    return s->is_background ? 0 : (uint64_t)s->settings->s.lock_timeout;
+}
+
 /* Returns `ms`, or what is left of the session's lock_timeout if that is less. */
 static uint64_t cap_wait(const struct online_copy *copy, uint64_t ms)
 {
-    uint64_t limit_ms = (uint64_t)copy->d->s->settings->s.lock_timeout;
+    uint64_t limit_ms = wait_limit_ms(copy);
     return limit_ms ? lesser(ms, limit_ms - lesser(copy->waited_ms, limit_ms)) : ms;
 }
 
@@ -372,7 +395,29 @@ static int request_locks(struct online_copy *copy, uint64_t timeout_ms, struct e
     return rc;
 }
 
-/* Waits for the transactions that have outlasted a request, and keeps up with the writers. */
+/* Ends a slice of a wait. A long wait keeps up with the writers. */
+static int end_slice(struct online_copy *copy, uint32_t slice, struct err *err)
+{
+    if (check_others(copy, err))
+        return err->code;
+    return slice % WAIT_SLICES_PER_ROUND == 0 ? run_next_round(copy, err) : 0;
+}
+
+/* Pauses between two requests. The session is shown as waiting for the lock. */
+static int pause_until(struct online_copy *copy, mono_ns until, struct err *err)
+{
+    struct ddl *d = copy->d;
+    for (uint32_t slice = 1; now_ns(copy) < until; slice++) {
+        object_awaits(d->s, copy->order[0], KV_ACCESS_EXCLUSIVE);
+        int rc = task_sleep_until(d->task, lesser(until, now_ns(copy) + (WAIT_SLICE_MS * MS)), err);
+        object_awaits(d->s, 0, 0);
+        if (rc || end_slice(copy, slice, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* Waits for the transactions that have outlasted a request. */
 static int await_users(struct online_copy *copy, struct object_users *users, struct err *err)
 {
     for (uint32_t slice = 1; users->pid; slice++) {
@@ -384,8 +429,7 @@ static int await_users(struct online_copy *copy, struct object_users *users, str
         if (rc != ERR_LOCK_NOT_AVAILABLE)
             return rc;
         err_clear(err);
-        if (count_wait(copy, (now_ns(copy) - began) / MS, err) ||
-            (slice % WAIT_SLICES_PER_ROUND == 0 && run_next_round(copy, err)))
+        if (count_wait(copy, (now_ns(copy) - began) / MS, err) || end_slice(copy, slice, err))
             return err->code;
     }
     return 0;
@@ -394,15 +438,25 @@ static int await_users(struct online_copy *copy, struct object_users *users, str
 /* Transactions that keep overlapping end only if new ones wait for as long as they take. */
 static void note_outlasted(struct online_copy *copy, uint64_t timeout_ms)
 {
-    copy->outlasted_ms_min = lesser(copy->outlasted_ms_min, copy->waited_ms);
+    uint64_t outlasted_ms = copy->waited_ms;
+    copy->outlasted_ms_min = lesser(copy->outlasted_ms_min, outlasted_ms);
     copy->waited_ms = 0;
     int64_t attempts = copy->is_urgent ? URGENT_ATTEMPTS : OPTIMIZATION(copy_lock_attempts);
     if (++copy->outlasted_count < attempts || timeout_ms < LOCK_TIMEOUT_MS_MAX)
         return;
-    copy->lock_timeout_ms =
+
+    uint64_t raised_ms =
         2 * (copy->outlasted_ms_min > timeout_ms ? copy->outlasted_ms_min : timeout_ms);
-    if (copy->is_urgent)
-        copy->lock_timeout_ms = lesser(copy->lock_timeout_ms, URGENT_TIMEOUT_MS_MAX);
+    if (copy->is_urgent) {
+        raised_ms = lesser(raised_ms, URGENT_TIMEOUT_MS_MAX);
+    } else if (copy->d->s->is_background) {
+        /* No user has agreed to a longer stall, and a shorter one would be in vain. */
+        raised_ms = (uint64_t)OPTIMIZATION(automatic_stall_ms);
+        if (outlasted_ms > raised_ms)
+            return;
+    }
+
+    copy->lock_timeout_ms = raised_ms;
     warn_of_wait(copy, cap_wait(copy, copy->lock_timeout_ms),
                  "the transactions that use it keep overlapping");
 }
@@ -418,7 +472,7 @@ static int back_off(struct online_copy *copy, struct object_users *users, uint64
     if (!users->pid) {
         uint64_t pause_ms = cap_wait(copy, PAUSE_FACTOR * short_ms + 1) - 1;
         copy->waited_ms += pause_ms;
-        return task_sleep(task, pause_ms * MS, err);
+        return pause_until(copy, now_ns(copy) + (pause_ms * MS), err);
     }
     mono_ns rested_at = now_ns(copy) + 2 * short_ms * MS;
     if (copy->is_urgent && !copy->outlasted_count && object_users_count(users) >= URGENT_USERS) {
@@ -426,22 +480,33 @@ static int back_off(struct online_copy *copy, struct object_users *users, uint64
         copy->waited_ms = 0;
         copy->lock_timeout_ms = URGENT_TIMEOUT_MS_MAX;
         warn_of_wait(copy, copy->lock_timeout_ms, "the transactions that use it keep overlapping");
-        return task_sleep_until(task, rested_at, err);
+        return pause_until(copy, rested_at, err);
     }
     if (await_users(copy, users, err))
         return err->code;
     note_outlasted(copy, timeout_ms);
-    return task_sleep_until(task, rested_at, err);
+    return pause_until(copy, rested_at, err);
+}
+
+/* An automatic copy never gives up, so its requests become rare once they have cost too much. */
+static int limit_stalls(struct online_copy *copy, mono_ns failed_at, uint64_t stall_ms,
+                        struct err *err)
+{
+    copy->stalled_ms += stall_ms;
+    if (copy->stalled_ms < (uint64_t)OPTIMIZATION(automatic_stall_ms))
+        return 0;
+
+    copy->is_urgent = false;
+    return pause_until(copy, failed_at + (LONG_PAUSE_FACTOR * stall_ms * MS), err);
 }
 
 /* Returns 0 with copy->is_locked false if the caller should try again. */
 static int try_lock(struct online_copy *copy, struct err *err)
 {
     struct ddl *d = copy->d;
-    bool awaits_users =
-        (!copy->attempts_max || copy->is_urgent) && object_users_are_known(d->s->node);
+    bool awaits_users = object_users_are_known(d->s->node);
     uint64_t timeout_ms = cap_wait(copy, copy->lock_timeout_ms);
-    if (!copy->job && d->s->settings->s.lock_timeout)
+    if (!copy->job && wait_limit_ms(copy))
         timeout_ms = cap_wait(copy, UINT64_MAX);
     int rc = request_locks(copy, timeout_ms, err);
     /* If a deadlock outlives the request, the wait for the users finds it again. */
@@ -451,10 +516,13 @@ static int try_lock(struct online_copy *copy, struct err *err)
     copy->lock_timeout_ms = lesser(2 * copy->lock_timeout_ms, LOCK_TIMEOUT_MS_MAX);
     /* The request still keeps new users away, so the list has only those that were in its way. */
     struct object_users users = {.oid = copy->order[0]};
-    bool is_deadlocked = rc == ERR_DEADLOCK_DETECTED;
+    uint64_t stall_ms = rc == ERR_DEADLOCK_DETECTED ? 1 : timeout_ms;
+    mono_ns failed_at = now_ns(copy);
     rc = awaits_users ? object_users_list(d->task, d->s, &users, err) : 0;
     if (!rc)
-        rc = back_off(copy, &users, is_deadlocked ? 1 : timeout_ms, err);
+        rc = back_off(copy, &users, stall_ms, err);
+    if (!rc && d->s->is_background)
+        rc = limit_stalls(copy, failed_at, stall_ms, err);
     buf_done(&users.identities);
     return rc;
 }
@@ -568,10 +636,7 @@ int online_copy_run(struct online_copy *copy, struct err *err)
         return err->code;
     if (copy->round.ts && run_round(copy, err))
         return err->code;
-    for (uint32_t attempt = 0; !copy->is_locked; attempt++) {
-        if (attempt && attempt == copy->attempts_max)
-            return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is in use by other sessions",
-                           name_of(copy, copy->oids[0]));
+    while (!copy->is_locked) {
         if (prepare_switch(copy, err) || try_lock(copy, err) ||
             (copy->is_locked && run_last_round(copy, err)))
             return err->code;

@@ -1,5 +1,5 @@
 /* online_copy.h: drives the rounds of a copy of tables that are being written, up to the switch
- * (resharding.md, T2, T5 and T17 to T20).
+ * (resharding.md, T2, T5 and T17 to T22).
  *
  * The driver runs rounds until one is short. It then requests ACCESS EXCLUSIVE with a short
  * timeout, and runs the last round. If the locks or that round take too long, it lets the waiting
@@ -43,8 +43,6 @@ struct online_copy {
     /* Runs or continues `round`. A job records the round before it does anything else. */
     int (*run_round)(struct online_copy *copy, struct err *err);
     void *arg;
-    /* After this many attempts the copy fails with lock_not_available (55P03). 0 sets no limit. */
-    uint32_t attempts_max;
     bool has_other_work;  /* While the rounds keep this set, the driver does not try to switch. */
     bool keeps_snapshots; /* d->txn is a client's transaction, which may have open cursors. */
 
@@ -65,10 +63,13 @@ struct online_copy {
     uint64_t archive_lag_us; /* Its distance from the round at which the copy first saw it. */
     hlc_time hold;
     uint32_t *order;
+    uint64_t stalled_ms; /* The total duration of an automatic copy's failed lock requests. */
+    mono_ns waiters_checked_at;
 };
 
 /* Returns 0 when the relations are locked and a round has copied all their changes. It fails with
- * lock_not_available (55P03) if the same transactions keep it waiting for lock_timeout. */
+ * lock_not_available (55P03) if the same transactions keep a user's statement waiting for
+ * lock_timeout. An automatic copy waits without a limit, but fails as copy_yield.h describes. */
 MUST_CHECK int online_copy_run(struct online_copy *copy, struct err *err);
 /* A job's step returns its error through this function. A step that is repeated within its
  * transaction would otherwise keep the locks of the switch while it copies. */

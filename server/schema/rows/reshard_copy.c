@@ -18,6 +18,7 @@
 #include "server/monitor/progress.h"
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/common/ddl_int.h"
+#include "server/schema/rows/copy_yield.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "storage/kv_schema.h"
 
@@ -257,8 +258,14 @@ static int pace(struct task *task, struct kv_copy_part *part, struct err *err)
         return 0;
     part->should_stop = u->worker && (env_mono_ns(task->env) - u->saved_at) / MS >=
                                          (uint64_t)OPTIMIZATION(reshard_checkpoint_ms);
-    if (ddl_reshard_give_way(driver->d, u->whole->table, err))
-        return err->code;
+    if (copy_yield_check(driver->d, u->whole->table->oid, err)) {
+        if (!u->worker)
+            return err->code;
+        /* run_unit yields after a checkpoint, so that frequent locks cannot prevent progress. */
+        err_clear(err);
+        part->should_stop = true;
+        return 0;
+    }
     /* The later rounds run at full speed, because they have to overtake the writers. */
     if (u->copy->known)
         return 0;
@@ -292,6 +299,8 @@ static int run_unit(struct task *task, struct job *worker, uint32_t number, void
         if (!rc && u.part.key_count && worker &&
             (u.part.is_done || u.part.after.len <= KEY_BYTES_MAX))
             rc = save_unit(task, &u, err);
+        if (!rc && worker)
+            rc = copy_yield_check(c->driver.d, c->table->oid, err);
     }
     buf_done(&u.part.after);
     return rc;
@@ -337,16 +346,14 @@ int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_
                      struct cat_object *new, struct err *err)
 {
     copy->table = old;
-    copy->driver =
-        (struct online_copy){.d = d,
-                             .oids = &old->oid,
-                             .oid_count = 1,
-                             .stage = &copy->stage,
-                             .round = copy->driver.round,
-                             .run_round = run_round,
-                             .arg = copy,
-                             .job = copy->job,
-                             .attempts_max = d->s->is_background ? DDL_RESHARD_TRIES : 0};
+    copy->driver = (struct online_copy){.d = d,
+                                        .oids = &old->oid,
+                                        .oid_count = 1,
+                                        .stage = &copy->stage,
+                                        .round = copy->driver.round,
+                                        .run_round = run_round,
+                                        .arg = copy,
+                                        .job = copy->job};
     if (reshard_copy_can_resume(copy, old, new) ? resume(copy, new, err) : start(copy, new, err))
         return err->code;
     const struct kv_schema **sources =

@@ -14,6 +14,7 @@
 #include "server/schema/common/ddl.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_int.h"
+#include "server/schema/rows/copy_yield.h"
 #include "server/schema/rows/ddl_distribution.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/schema/rows/reshard_copy.h"
@@ -187,7 +188,7 @@ static int take_step(struct task *task, struct job *job, void *arg, struct err *
 {
     struct run *run = arg;
     struct session *s = job->s;
-    while (s->is_background && ddl_draining_node(s->node))
+    while (s->is_background && copy_yield_draining_node(s->node))
         if (task_sleep(task, DRAIN_POLL_NS, err))
             return err->code;
     struct reshard_copy copy = {.job = job, .tablets_due = run->tablets_due};

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Tests how clients interact with the automatic resharding of a growing table. Clients can terminate
-# it, it is the victim in a deadlock, and it does not prevent DROP DATABASE.
+# it, it releases its locks in a deadlock, and it does not prevent DROP DATABASE.
 . "$(dirname "$0")/../support/common.sh"
 SETTINGS='tablet_size_max = 8' start_cluster "$1"
 A=$(node_url 1)
@@ -26,7 +26,8 @@ eventually has_a_table
 echo "ANALYZE a, b, c; SELECT 'analyzed';" >&3
 eventually grep -q 'analyzed\|ERROR' "$DIR/user.out"
 check 'the client goes on' 'locked analyzed' "$(paste -sd ' ' "$DIR/user.out")"
-eventually has_ended_with 40P01
+eventually grep -Eq 'job_delayed.* err=(40P01|55P03)' "$DIR"/nodes/*.log
+check_absent 'the job has not failed' 'table_not_spread.* err=(40P01|55P03)' cat "$DIR"/nodes/*.log
 
 eventually is_at_work
 sql "$A" -c 'DROP DATABASE shop' 2>"$DIR/drop.err" 3>&- &

@@ -131,12 +131,14 @@ static void move_table(struct task *task, struct pass *pass, const struct site *
         return;
     }
 
-    /* Only the node's own sessions may choose a group. */
+    /* Only the node's own sessions may choose a group. No lock_timeout ends their copies. */
+    sql_run(task, &pass->rival.sql, "SET statement_timeout = '3s'");
     uint32_t next = (schema->groups[0] - PLACE_DATA_GROUP_FIRST + 1) % PLACE_DATA_GROUPS_DEFAULT;
     pass->rival.server->is_background = true;
     sql_run(task, &pass->rival.sql, "ALTER TABLE %s SET (tablet_groups = '%u')", site->table_name,
             PLACE_DATA_GROUP_FIRST + next);
     pass->rival.server->is_background = false;
+    sql_run(task, &pass->rival.sql, "RESET statement_timeout");
 }
 
 static void lock_table(struct task *task, struct pass *pass, const struct site *site)
