@@ -196,6 +196,8 @@ void cluster_take(struct ctl_cluster *c, const char *status)
     node->uptime_us = json_number(status, "uptime_us");
     node->memory_bytes = json_number(status, "memory_bytes");
     node->sessions = 0;
+    if (json_member(status, "unsplit_tables"))
+        c->unsplit_tables = json_member(status, "unsplit_tables");
     take_links(node, status);
     const char *sessions = json_member(status, "sessions"), *groups = json_member(status, "groups");
     for (const char *s = json_item(sessions, NULL); s; s = json_item(sessions, s))

@@ -82,6 +82,7 @@ struct ctl_cluster {
     bool second_round;
     enum ctl_state state;
     char summary[300];
+    const char *unsplit_tables; /* A JSON array from the placement controller, or NULL. */
 };
 
 /* False: the answer knows no nodes (the node has not joined its cluster yet). */

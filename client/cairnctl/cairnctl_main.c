@@ -22,6 +22,7 @@
 #include "client/cairnctl/cairnctl_json.h"
 #include "client/cairnctl/cairnctl_node_name.h"
 #include "client/cairnctl/cairnctl_output.h"
+#include "client/cairnctl/cairnctl_rebalance.h"
 #include "client/cairnctl/cairnctl_recover.h"
 #include "client/cairnctl/cairnctl_role.h"
 #include "client/cairnctl/cairnctl_schedule.h"
@@ -575,7 +576,11 @@ static void begin_json(const struct ctl_cluster *c, const char *first)
         print_notes_json("warnings", n->warnings);
         printf("}");
     }
-    printf("]}");
+    printf("]");
+    if (c->unsplit_tables)
+        print_json(",\"unsplit_tables\":%.*s", (int)json_length(c->unsplit_tables),
+                   c->unsplit_tables);
+    printf("}");
 }
 
 static int run_status(const struct ctl_cluster *c, const char *first, const struct options *o)
@@ -601,6 +606,7 @@ static int run_status(const struct ctl_cluster *c, const char *first, const stru
             print_tablespaces(tablespaces, o);
         print_groups(c, o);
         print_tables(c, o);
+        ctl_rebalance_print_unsplit(c->unsplit_tables);
         ctl_print_backup_age(first);
         ctl_role_print_line(first);
         char region_loss[1000];

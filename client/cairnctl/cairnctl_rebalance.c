@@ -43,6 +43,20 @@ static void print_table_steps(const char *answer)
         printf("%s\n", json_text(answer, "table_note", reason, sizeof reason));
 }
 
+void ctl_rebalance_print_unsplit(const char *tables)
+{
+    char name[TEXT_MAX];
+    char reason[TEXT_MAX];
+    if (tables)
+        printf("Tables that should be split:\n");
+    for (const char *t = json_item(tables, NULL); t; t = json_item(tables, t)) {
+        unsigned count = (unsigned)json_number(t, "tablet_count");
+        printf("  %s (%.0f MB in %u %s): %s\n", json_text(t, "name", name, sizeof name),
+               (double)json_number(t, "bytes") / (1 << 20), count,
+               count == 1 ? "tablet" : "tablets", json_text(t, "reason", reason, sizeof reason));
+    }
+}
+
 void ctl_rebalance_print(const char *answer)
 {
     const char *nodes = json_member(answer, "nodes"), *steps = json_member(answer, "steps");
@@ -59,4 +73,5 @@ void ctl_rebalance_print(const char *answer)
     if (json_member(answer, "load"))
         print_load(json_member(answer, "load"));
     print_table_steps(answer);
+    ctl_rebalance_print_unsplit(json_member(answer, "unsplit_tables"));
 }

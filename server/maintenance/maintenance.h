@@ -12,8 +12,8 @@
  *
  * Every node runs this fiber on core 0, but only the leader of the system group acts. The fiber
  * stores nothing. It derives its work from the catalog and the tablet sizes, and an interrupted
- * reshard starts again. It also runs the checks of auto_move.h, and the watcher of
- * tablespace_sync.h in a fiber of its own.
+ * reshard starts again. It also runs the checks of auto_move.h, and the fibers of
+ * tablespace_sync.h and unsplit_tables.h.
  */
 
 /* Runs the resharding loop until the task is canceled. `arg` is the struct sql_node. */

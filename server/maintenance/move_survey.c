@@ -202,7 +202,7 @@ struct move_survey *move_survey_create(struct task *task, struct sql_node *node,
     }
     v->fit = balancer_fit_nodes(balancer);
     v->busy_share = (double)node->defaults->s.rebalance_cpu_percent / 100;
-    v->shard_bytes_max = (uint64_t)node->defaults->s.tablet_size_max * 1024;
+    v->shard_bytes_max = ddl_tablet_bytes_max(node);
     v->group_bytes_max = TABLET_CROWDED_PER_SIZE_MAX * v->shard_bytes_max;
     if (v->group_bytes_max < (uint64_t)OPTIMIZATION(many_groups_bytes))
         v->group_bytes_max = (uint64_t)OPTIMIZATION(many_groups_bytes);

@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/catalog/catalog_trait.h"
+#include "server/schema/rows/ddl_reshard.h"
 #include "storage/kv_skew.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
@@ -14,7 +15,7 @@ static void add_urgent(struct task *task, struct sql_node *node, struct catalog 
                        struct buf *oids)
 {
     struct buf storages = {0};
-    uint64_t size_max = (uint64_t)node->defaults->s.tablet_size_max * 1024;
+    uint64_t size_max = ddl_tablet_bytes_max(node);
     if (size_max)
         kv_list_large_tablets(node->kv, size_max / TABLET_WORTH_MOVING, &storages);
     balancer_list_hot_tables(controller_balancer(node->placement_controller), &storages);
@@ -53,12 +54,8 @@ static int compare_oids(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-void reshard_candidates_list(struct task *task, struct sql_node *node, struct catalog *catalog,
-                             bool wants_all, uint64_t *turn, struct buf *oids)
+static void sort_distinct(struct buf *oids)
 {
-    add_urgent(task, node, catalog, oids);
-    add_in_turn(task, catalog,
-                wants_all ? UINT64_MAX : (uint64_t)OPTIMIZATION(reshard_check_tables), turn, oids);
     uint32_t *all = (uint32_t *)oids->data;
     size_t count = oids->len / sizeof *all, distinct_count = 0;
     if (count)
@@ -67,4 +64,20 @@ void reshard_candidates_list(struct task *task, struct sql_node *node, struct ca
         if (!i || all[i] != all[distinct_count - 1])
             all[distinct_count++] = all[i];
     oids->len = distinct_count * sizeof *all;
+}
+
+void reshard_candidates_list(struct task *task, struct sql_node *node, struct catalog *catalog,
+                             bool wants_all, uint64_t *turn, struct buf *oids)
+{
+    add_urgent(task, node, catalog, oids);
+    add_in_turn(task, catalog,
+                wants_all ? UINT64_MAX : (uint64_t)OPTIMIZATION(reshard_check_tables), turn, oids);
+    sort_distinct(oids);
+}
+
+void reshard_candidates_list_urgent(struct task *task, struct sql_node *node,
+                                    struct catalog *catalog, struct buf *oids)
+{
+    add_urgent(task, node, catalog, oids);
+    sort_distinct(oids);
 }

@@ -14,5 +14,8 @@
  * relation. It must be called on core 0. */
 void reshard_candidates_list(struct task *task, struct sql_node *node, struct catalog *catalog,
                              bool wants_all, uint64_t *turn, struct buf *oids);
+/* Acts as reshard_candidates_list, but chooses only the large and the busy tables. */
+void reshard_candidates_list_urgent(struct task *task, struct sql_node *node,
+                                    struct catalog *catalog, struct buf *oids);
 
 #endif

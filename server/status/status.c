@@ -17,6 +17,8 @@
 #include "server/status/storage_status.h"
 #include "server/status/trouble.h"
 #include "storage/kv_journal.h"
+#include "storage/placement/balancer.h"
+#include "storage/placement/controller.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_stall.h"
@@ -286,6 +288,14 @@ static void put_disk(struct task *task, const struct sql_node *node, struct buf 
                     (unsigned long long)free_bytes, (unsigned long long)total_bytes);
 }
 
+/* Only the placement controller has this list. */
+static void put_unsplit_tables(const struct sql_node *node, struct buf *out)
+{
+    struct buf *list = balancer_unsplit_tables(controller_balancer(node->placement_controller));
+    if (list->len)
+        json_printf(out, ",\"unsplit_tables\":%s", buf_text(list));
+}
+
 static void put_status(struct task *task, struct sql_node *node, bool is_summary, struct buf *out)
 {
     bool ready = atomic_load(&node->accepting);
@@ -324,6 +334,7 @@ static void put_status(struct task *task, struct sql_node *node, bool is_summary
         link_status_put_json(node, out);
         region_status_put_json(task, node, out);
         put_groups(task, node, is_summary, &arena, out);
+        put_unsplit_tables(node, out);
         if (is_summary)
             put_disk(task, node, out);
         else

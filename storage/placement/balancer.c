@@ -110,6 +110,7 @@ struct balancer {
     struct buf table_plan; /* See balancer_table_plan. */
     struct balance_view view;
     struct balance_batch batch;
+    struct buf unsplit_tables; /* See balancer_unsplit_tables. */
 };
 
 struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir)
@@ -126,6 +127,7 @@ void balancer_destroy(struct balancer *b)
     table_load_reset(&b->heat);
     workload_reset(&b->workload);
     buf_done(&b->table_plan);
+    buf_done(&b->unsplit_tables);
     free(b);
 }
 
@@ -206,6 +208,11 @@ struct workload *balancer_workload(struct balancer *b)
 struct buf *balancer_table_plan(struct balancer *b)
 {
     return &b->table_plan;
+}
+
+struct buf *balancer_unsplit_tables(struct balancer *b)
+{
+    return &b->unsplit_tables;
 }
 
 struct node_set balancer_fit_nodes(const struct balancer *b)
@@ -844,6 +851,8 @@ void balancer_explain(struct balancer *b, struct store *store,
         snprintf(out->text + strlen(out->text), sizeof out->text - strlen(out->text),
                  "; no node is in the first region that preferred_leader_region names");
     put_nodes(b, store_nodes(store), members);
+    if (b->unsplit_tables.len)
+        json_printf(members, "\"unsplit_tables\":%s,", buf_text(&b->unsplit_tables));
     if (!plans)
         return;
     put_steps(&b->view, step, members);

@@ -69,6 +69,9 @@ struct workload *balancer_workload(struct balancer *b);
 /* Returns the buffer in which the caller describes the planned moves of tables, as members of a
  * JSON object that are each followed by a comma. balancer_explain appends it to a plan. */
 struct buf *balancer_table_plan(struct balancer *b);
+/* Returns the buffer in which the caller lists the tables that should be split, as a JSON array. It
+ * is empty if there are none. balancer_explain appends it. */
+struct buf *balancer_unsplit_tables(struct balancer *b);
 /* Discards all collected statistics. Called once per second while this node does not lead the
  * system group. */
 void balancer_forget(struct balancer *b);

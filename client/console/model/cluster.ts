@@ -89,6 +89,8 @@ export interface NodeStatus {
   quorum?: boolean;
   troubles: Trouble[];
   warnings: Trouble[];
+  /** Only the placement controller reports these. */
+  unsplit_tables?: { name: string; reason: string }[];
   disk?: { free_bytes: number; total_bytes: number };
   /** A node of an older release does not report these figures. */
   storage?: Record<

@@ -42,6 +42,9 @@ function nodeAlerts({ nodes }: Cluster): Child {
           ? self && alert("warning", title, text, link(kind === "placement" ? "nodes" : "jobs"))
           : alert("warning", `Node ${id}`, text, href);
       }),
+      status.unsplit_tables?.map(({ name, reason }) =>
+        alert("warning", `Table ${name} should be split`, reason, link("jobs")),
+      ),
     ];
   });
 }

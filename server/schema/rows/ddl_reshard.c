@@ -55,7 +55,7 @@ static_assert((int)DDL_TABLETS_MAX == (int)TABLET_PLAN_MAX, "one limit on the nu
 
 /* ---- number and placement of tablets ---- */
 
-static uint64_t size_limit(const struct sql_node *node)
+uint64_t ddl_tablet_bytes_max(const struct sql_node *node)
 {
     return (uint64_t)node->defaults->s.tablet_size_max * 1024;
 }
@@ -68,7 +68,7 @@ bool ddl_may_reshard(const struct cat_object *obj)
 
 bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)
 {
-    return size_limit(node) && bytes > size_limit(node) / TABLET_WORTH_MOVING;
+    return ddl_tablet_bytes_max(node) && bytes > ddl_tablet_bytes_max(node) / TABLET_WORTH_MOVING;
 }
 
 uint16_t ddl_tablets_requested(const struct cat_relation *r)
@@ -127,7 +127,7 @@ static uint16_t count_due(const struct family_demand *f, const struct cat_relati
         .overload = f->overload,
         .is_cold = !f->is_used,
         .first_group_bytes = balancer ? balancer_group_bytes(balancer, r->schema->groups[0]) : 0,
-        .size_max = size_limit(node),
+        .size_max = ddl_tablet_bytes_max(node),
         .many_groups_bytes = (uint64_t)OPTIMIZATION(many_groups_bytes),
         .n_groups = store_tablespace_groups(node->store, r->tablespace, NULL),
         .n_nodes = count_nodes(node->store, r->tablespace),

@@ -1,6 +1,6 @@
 #!/bin/sh
 # An automatic copy waits for the users of its table and keeps its work. It holds up neither other
-# tables nor other statements on its own.
+# tables nor other statements on its own. The status says why a table is not split.
 OPTIMIZATIONS=${OPTIMIZATIONS:-normal},reshard_as_job=normal,reshard_patience_ms=eager
 OPTIMIZATIONS=$OPTIMIZATIONS,automatic_stall_ms=eager,copy_lock_attempts=eager,online_rewrite_bytes=eager
 . "$(dirname "$0")/../support/common.sh"
@@ -20,6 +20,8 @@ for table in held locked prepared retyped free brief slow; do
     q "CREATE TABLE $table (id int PRIMARY KEY, v text)"
 done
 for table in held locked prepared retyped free; do fill $table; done
+q 'CREATE TABLE fixed (id int, v text) WITH (tablets = 1)'
+fill fixed
 q "BEGIN; DELETE FROM prepared WHERE id = 1; PREPARE TRANSACTION 'open'"
 feed 8 sql "$A" >"$DIR/user.out"
 STARTED="$STARTED $!"
@@ -27,6 +29,12 @@ echo "BEGIN; LOCK held, retyped IN ACCESS SHARE MODE; LOCK locked IN SHARE MODE;
 eventually grep -q open "$DIR/user.out"
 sql "$A" -c "ALTER SYSTEM SET tablet_size_max = '64kB'" -c 'SELECT pg_reload_conf()' >/dev/null
 eventually is_split free
+
+reports() { status status | grep "$1"; }
+eventually reports 'cairn.public.held (.* in 1 tablet): the copy waits for the transactions'
+eventually status status
+ends 0 'table "fixed" has the option "tablets"' rebalance status
+ends 0 '"unsplit_tables":' status --json
 
 for statement in 'ANALYZE held' 'GRANT SELECT ON held TO PUBLIC' 'BEGIN; LOCK held IN SHARE MODE; END' \
     'DELETE FROM held WHERE id > 500'; do
@@ -64,4 +72,8 @@ for user in $users; do wait "$user"; done
 eventually is_split slow
 check 'each was copied once' 2 "$(q "SELECT count(*) $(jobs_of '(slow|brief)')")"
 check 'the transactions get no error' '' "$(cat "$DIR/users")"
+
+q 'DROP TABLE fixed'
+reports_nothing() { status status && ! reports 'should be split'; }
+eventually reports_nothing
 end_rounds
