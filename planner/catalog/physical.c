@@ -173,13 +173,15 @@ static uint16_t place_of(const struct columns *c, uint32_t id)
 }
 
 /* Chooses the key part that determines the shard (resharding.md, H2). */
-static void choose_hash(const struct cat_relation *r, const struct phys_part *parts,
+static void choose_hash(const struct cat_relation *r, const struct phys_part *parts, bool is_table,
                         struct kv_schema *s)
 {
     s->n_hash_parts = s->n_shards > 1 ? 1 : 0;
     if (s->n_shards == 1 || !r->distribution_column)
         return;
-    for (uint16_t i = 0; i < s->n_key; i++) {
+    /* Hashing a later part sends lookups to all shards, which only the owner may choose (H4). */
+    uint16_t candidate_count = r->distribution_inferred && !is_table ? 1 : s->n_key;
+    for (uint16_t i = 0; i < candidate_count; i++) {
         bool is_row_id = parts[i].attnum == CATALOG_ROWID;
         bool has_text =
             parts[i].collation == COLLATION_DATABASE && collator_is_string(parts[i].type);
@@ -237,7 +239,7 @@ struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_ind
                                          .desc = parts[i].desc,
                                          .nulls_first = parts[i].nulls_first};
     s->n_shards = n_shards ? n_shards : 1;
-    choose_hash(r, parts, s);
+    choose_hash(r, parts, table, s);
     if (s->n_shards > 1 && layout_of(index)->hashed_part) {
         s->n_hash_parts = layout_of(index)->hashed_part;
         s->hash_method = KEY_HASH_VALUE;

@@ -65,14 +65,12 @@ static void list_objects(struct task *task, struct move_survey *s)
     buf_done(&objects);
 }
 
-/* Returns whether a unique index lacks the column, and so would not be sharded by it. */
+/* Returns whether an index would not be sharded by the column in an inferred family (H4). */
 static bool has_global_index(const struct cat_relation *r, int32_t column)
 {
     for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
-        bool has_column = false;
-        for (uint32_t k = 0; k < x->n_keys; k++)
-            has_column |= x->keys[k].attnum == column;
-        if (x->unique && !has_column)
+        bool begins_with_column = x->form == INDEX_ORDERED && x->keys[0].attnum == column;
+        if (!begins_with_column && x->form != INDEX_EMPTY)
             return true;
     }
     return false;

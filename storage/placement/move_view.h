@@ -19,7 +19,7 @@ struct move_table {
     /* Tables with equal values can be co-located by their first key columns. It is 0 if the table
      * cannot be sharded by that column. */
     uint64_t key_type;
-    bool has_global_index; /* One of its unique indexes lacks the column that would shard it. */
+    bool has_global_index; /* An index does not begin with the column that would shard it. */
     bool is_fixed;  /* Its owner has chosen its layout, or a copy of it has failed recently. */
     bool has_moved; /* It has moved recently. */
 };

@@ -146,7 +146,8 @@ CREATE TABLE fixed (shop int PRIMARY KEY REFERENCES shop) WITH (tablets = 1);
 CREATE TABLE receipt (kind int REFERENCES kind, till int, shop int, FOREIGN KEY (shop, till) REFERENCES till);
 CREATE TABLE sale (shop int, till int, id int, kind int REFERENCES kind, body text, PRIMARY KEY (shop, id),
     FOREIGN KEY (shop, till) REFERENCES till);
-CREATE INDEX ON sale (kind);
+CREATE INDEX ON sale (shop, kind);
+CREATE INDEX by_body ON sale (body);
 INSERT INTO shop VALUES (1);
 INSERT INTO till VALUES (1, 1);
 INSERT INTO sale SELECT 1, 1, i, NULL, md5(i::text) FROM generate_series(1, 1500) i;
@@ -159,6 +160,9 @@ is_inferred() {
 }
 eventually is_inferred
 sql "$A" -c 'INSERT INTO receipt SELECT NULL, 1, 1 FROM generate_series(1, 20)'
+is_hashed_by_body() { [ "$(status tablet ls sale --plain | awk -F '\t' '$2 == "by_body" && $8 > 0' | wc -l)" -gt 1 ]; }
+eventually is_hashed_by_body
+sql "$A" -c 'DROP INDEX by_body'
 check_spread 'an inferred family' '5 1' shop till sale receipt
 check_silent 'it has no options' options_of sale
 sql "$A" -c 'ALTER TABLE till SET (tablets = 2)' -c 'ALTER TABLE receipt ADD id serial PRIMARY KEY'
