@@ -547,7 +547,8 @@ static int run_unplanned(struct ddl *d, const struct planning *p, bool explains,
 static int try_statement(struct ddl *d, struct planning *p, bool *must_replan, struct err *err)
 {
     p->table = find_table(d, p->stmt);
-    if (!p->table || !ddl_may_reshard(p->table) || kv_is_temp(p->table->relation->storage))
+    bool is_table = p->table && ddl_may_reshard(p->table) && !p->table->relation->view_query;
+    if (!is_table || kv_is_temp(p->table->relation->storage))
         return run_unplanned(d, p, false, err);
     uint64_t bytes = estimate_work(d, p->table);
     if (bytes >= (uint64_t)OPTIMIZATION(online_rewrite_bytes) && plan_online(d, p, err))

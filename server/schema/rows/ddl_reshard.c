@@ -63,7 +63,7 @@ uint64_t ddl_tablet_bytes_max(const struct sql_node *node)
 bool ddl_may_reshard(const struct cat_object *obj)
 {
     const struct cat_relation *r = obj->relation;
-    return r && r->kind == 'r' && !r->system && !r->view_query && !r->is_foreign && r->schema;
+    return r && r->kind == 'r' && !r->system && !r->is_foreign && r->schema;
 }
 
 bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)

@@ -16,7 +16,7 @@ enum { DDL_TABLETS_MAX = 1024 };
 
 /* Returns the setting tablet_size_max in bytes. It is 0 if automatic resharding is off. */
 uint64_t ddl_tablet_bytes_max(const struct sql_node *node);
-/* Returns whether `obj` is an ordinary table with its own rows, which ALTER TABLE can reshard. */
+/* Returns whether `obj` is a table or materialized view whose rows ALTER TABLE can reshard. */
 bool ddl_may_reshard(const struct cat_object *obj);
 /* Returns whether a table of `bytes` bytes is large enough to be redistributed over the Raft groups
  * automatically. */

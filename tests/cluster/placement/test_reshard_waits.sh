@@ -53,6 +53,15 @@ done
 eventually is_split retyped
 check 'the rows' '500|599' "$(q 'SELECT count(*), (SELECT count(*) FROM prepared) FROM held')"
 
+q 'CREATE MATERIALIZED VIEW report AS TABLE free; CREATE UNIQUE INDEX ON report (id)'
+eventually is_split report
+q 'DELETE FROM free WHERE id > 590; REFRESH MATERIALIZED VIEW CONCURRENTLY report'
+check 'a materialized view' 590 "$(q 'SELECT count(*) FROM report')"
+q 'REFRESH MATERIALIZED VIEW report'
+has_tablets() { [ "$(status tablet ls report --plain | cut -f 3 | sort -u | wc -l)" -gt 1 ]; }
+eventually has_tablets
+check 'a refresh keeps its tablets' '590|1' "$(q "SELECT count(*), (SELECT count(*) $(jobs_of report)) FROM report")"
+
 # Overlapping transactions are outwaited only if they are shorter than automatic_stall_ms.
 repeat() { while [ -e "$DIR/busy" ]; do q "LOCK $1 IN ACCESS SHARE MODE; SELECT FROM pg_sleep($2)"; done >>"$DIR/users"; }
 touch "$DIR/busy"
