@@ -159,6 +159,22 @@ int migrate_schema_begin(struct migrate *m, struct err *err)
         m->schema_hash, m->omits_owners);
 }
 
+/* The option keeps the empty tablets from being merged. It is reset after the copy, so that the
+ * table can grow. That may reshard the table, which is cheapest before it has its indexes. */
+static int split_for_copy(struct migrate *m, const struct migrate_table *t, struct err *err)
+{
+    int tablets = TABLETS_MIN;
+    while (tablets * 2 <= TABLETS_MAX && tablets < t->size_bytes / TABLET_BYTES)
+        tablets *= 2;
+    if (migrate_sql_run(&m->target, err, "ALTER TABLE %s SET (tablets = %d)", t->name, tablets))
+        return err->code;
+
+    /* Deferred statements of the first stage precede all others. */
+    return defer(m, MIGRATE_BEFORE_COPY,
+                 arena_printf(&m->arena, "the final tablets of %s", t->name),
+                 arena_printf(&m->arena, "ALTER TABLE %s RESET (tablets);", t->name), err);
+}
+
 int migrate_schema_create(struct migrate *m, struct err *err)
 {
     struct migrate_sql *s = &m->target;
@@ -174,11 +190,7 @@ int migrate_schema_create(struct migrate *m, struct err *err)
         return err->code;
     for (size_t i = 0; i < m->tables.count; i++) {
         const struct migrate_table *t = m->tables.entries[i].value;
-        int tablets = TABLETS_MIN;
-        while (tablets * 2 <= TABLETS_MAX && tablets < t->size_bytes / TABLET_BYTES)
-            tablets *= 2;
-        if (t->size_bytes > LARGE_TABLE_BYTES &&
-            migrate_sql_run(s, err, "ALTER TABLE %s SET (tablets = %d)", t->name, tablets))
+        if (t->size_bytes > LARGE_TABLE_BYTES && split_for_copy(m, t, err))
             return err->code;
     }
     if (migrate_sql_run(s, err, "COMMIT"))

@@ -1,0 +1,15 @@
+#!/bin/sh
+# An import splits a large table in advance, and then leaves it to automatic resharding.
+. "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/postgres_source.sh"
+use_ram_disk
+NODES=1 start_cluster "$1"
+start_postgres 'fsync = off' 'autovacuum = off'
+
+# A hole in the file makes the table large, because PostgreSQL reads it as empty pages.
+sql "$SOURCE" -c 'CREATE TABLE large (id int PRIMARY KEY, n int UNIQUE)' -c 'INSERT INTO large VALUES (1, 1)' || exit 1
+truncate -s 520M "$POSTGRES_DIR/$(sql "$SOURCE" -c "SELECT pg_relation_filepath('large')")"
+imports 0 'are equal' --once
+check 'the tablets' 12 "$(status tablet ls large --plain | cut -f 3 | sort -u | wc -l)"
+check_silent 'no option remains' sql "$(node_url 1)" -c "SELECT reloptions FROM pg_class WHERE relname = 'large'"
+end_rounds
