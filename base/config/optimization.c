@@ -8,6 +8,8 @@
 
 enum mode { MODE_NORMAL, MODE_EAGER, MODE_OFF, MODE_RETRY, MODE_COUNT };
 
+enum { SCALE_MAX = 10000 };
+
 static const struct optimization_info table[OPTIMIZATION_COUNT] = {
 #define OPTIMIZATION_DEF(name, kind, normal, minimum, doc)                                         \
     {#name, OPTIMIZATION_KIND_##kind, normal, minimum, doc},
@@ -27,6 +29,28 @@ int64_t optimization_values[OPTIMIZATION_COUNT] = {
 #include "base/config/optimization.def"
 #undef OPTIMIZATION_DEF
 };
+
+/* The divisor of the item scale=N. Like the values, it is set before any node starts. */
+static uint64_t scale = 1;
+
+/* The entries that the item scale=N divides. */
+static const enum optimization scaled_entries[] = {
+    OPTIMIZATION_ID_memtable_bytes,    OPTIMIZATION_ID_compaction_step_bytes,
+    OPTIMIZATION_ID_reclaimed_bytes,   OPTIMIZATION_ID_journal_segment_bytes,
+    OPTIMIZATION_ID_many_groups_bytes, OPTIMIZATION_ID_archive_staged_bytes,
+};
+
+static uint64_t divide(uint64_t bytes, uint64_t divisor, uint64_t bytes_min)
+{
+    if (bytes <= bytes_min)
+        return bytes;
+    return bytes / divisor > bytes_min ? bytes / divisor : bytes_min;
+}
+
+uint64_t optimization_scale(uint64_t bytes, uint64_t bytes_min)
+{
+    return divide(bytes, scale, bytes_min);
+}
 
 const struct optimization_info *optimization_info(enum optimization which)
 {
@@ -107,7 +131,28 @@ static void draw_modes(const char *seed, size_t len, int64_t *values)
     }
 }
 
-static int apply_item(const char *text, size_t len, int64_t *values, struct err *err)
+static int apply_scale(const char *text, size_t len, int64_t *values, uint64_t *new_scale,
+                       struct err *err)
+{
+    char *end;
+    long long divisor = strtoll(text, &end, 10);
+    if (end != text + len || divisor < 1 || divisor > SCALE_MAX) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid scale \"%.*s\" in debug_optimizations",
+                (int)len, text);
+        return err_hint(err, "Use a number from 1 to %d.", SCALE_MAX);
+    }
+
+    *new_scale = (uint64_t)divisor;
+    for (size_t i = 0; i < sizeof scaled_entries / sizeof *scaled_entries; i++) {
+        const struct optimization_info *info = &table[scaled_entries[i]];
+        values[scaled_entries[i]] =
+            (int64_t)divide((uint64_t)info->normal, *new_scale, (uint64_t)info->minimum);
+    }
+    return 0;
+}
+
+static int apply_item(const char *text, size_t len, int64_t *values, uint64_t *new_scale,
+                      struct err *err)
 {
     enum mode mode = find_mode(text, len);
     if (mode != MODE_COUNT) {
@@ -121,6 +166,8 @@ static int apply_item(const char *text, size_t len, int64_t *values, struct err 
         draw_modes(equals + 1, len - name_len - 1, values);
         return 0;
     }
+    if (equals && is_word(text, name_len, "scale"))
+        return apply_scale(equals + 1, len - name_len - 1, values, new_scale, err);
     for (int i = 0; equals && i < OPTIMIZATION_COUNT; i++)
         if (is_word(text, name_len, table[i].name))
             return apply_value(&table[i], equals + 1, len - name_len - 1, &values[i], err);
@@ -129,21 +176,23 @@ static int apply_item(const char *text, size_t len, int64_t *values, struct err 
             return 0;
     err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid item \"%.*s\" in debug_optimizations",
             (int)len, text);
-    return err_hint(err, "An item is normal, eager, off, retry, seed=N, or NAME=VALUE with a name "
-                         "from cairn_optimizations().");
+    return err_hint(err, "An item is normal, eager, off, retry, seed=N, scale=N, or NAME=VALUE "
+                         "with a name from cairn_optimizations().");
 }
 
 int optimization_configure(const char *text, struct err *err)
 {
     int64_t values[OPTIMIZATION_COUNT];
+    uint64_t new_scale = 1;
     for (int i = 0; i < OPTIMIZATION_COUNT; i++)
         values[i] = table[i].normal;
     for (text += strspn(text, ", "); *text; text += strspn(text, ", ")) {
         size_t len = strcspn(text, ", ");
-        if (apply_item(text, len, values, err))
+        if (apply_item(text, len, values, &new_scale, err))
             return err->code;
         text += len;
     }
     memcpy(optimization_values, values, sizeof values);
+    scale = new_scale;
     return 0;
 }

@@ -75,10 +75,15 @@ extern int64_t optimization_values[OPTIMIZATION_COUNT];
 const struct optimization_info *optimization_info(enum optimization which);
 const char *optimization_kind_name(enum optimization_kind kind);
 
+/* Returns a size or rate of the storage layer as the item scale=N has divided it. The division
+ * stops at `bytes_min`, and never raises the value. */
+uint64_t optimization_scale(uint64_t bytes, uint64_t bytes_min);
+
 /* Sets all values from a comma-separated list, which is applied from left to right on top of the
  * normal values. An item is a mode (normal, eager, off or retry) or NAME=VALUE, where the value is
- * a mode or a number. The item seed=N draws a mode for each entry. Fails with
- * invalid_parameter_value (22023) and then changes nothing. */
+ * a mode or a number. The item seed=N draws a mode for each entry. The item scale=N divides the
+ * sizes of stored data by N (tests/sql/README.md). Fails with invalid_parameter_value (22023) and
+ * then changes nothing. */
 MUST_CHECK int optimization_configure(const char *text, struct err *err);
 
 #endif

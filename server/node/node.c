@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/metric.h"
 #include "base/rpc/rpc_generation.h"
@@ -371,26 +372,25 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     allow_fragments(node, store_identity_known(&node->dir->identity));
     struct arena arena;
     arena_init(&arena, NULL);
-    struct store_config config = {.machine = &kv_machine_ops,
-                                  .machine_factory = node->sql.kv,
-                                  .rpc = node->rpc,
-                                  .port = node->port,
-                                  .log = node->sql.log,
-                                  .memtable_bytes_max = node->config.memtable_bytes_max
-                                                            ? node->config.memtable_bytes_max
-                                                            : session_memtable_limit(&node->sql),
-                                  .log_segment_bytes = node->config.log_segment_bytes,
-                                  .max_clock_offset_us =
-                                      (uint64_t)node->sql.defaults->s.max_clock_offset_ms * 1000,
-                                  .block_cache_bytes = node->config.block_cache_bytes
-                                                           ? node->config.block_cache_bytes
-                                                           : session_cache_limit(&node->sql),
-                                  .open_files_max = node->config.open_files_max,
-                                  .accept_loss = node->config.accept_loss,
-                                  .on_fatal = note_fatal,
-                                  .fatal_arg = node,
-                                  .on_roster = placement_follow_roster,
-                                  .roster_arg = node->placement};
+    uint64_t memtable_bytes = optimization_scale(session_memtable_limit(&node->sql), 2 << 20);
+    struct store_config config = {
+        .machine = &kv_machine_ops,
+        .machine_factory = node->sql.kv,
+        .rpc = node->rpc,
+        .port = node->port,
+        .log = node->sql.log,
+        .memtable_bytes_max =
+            node->config.memtable_bytes_max ? node->config.memtable_bytes_max : memtable_bytes,
+        .log_segment_bytes = node->config.log_segment_bytes,
+        .max_clock_offset_us = (uint64_t)node->sql.defaults->s.max_clock_offset_ms * 1000,
+        .block_cache_bytes = node->config.block_cache_bytes ? node->config.block_cache_bytes
+                                                            : session_cache_limit(&node->sql),
+        .open_files_max = node->config.open_files_max,
+        .accept_loss = node->config.accept_loss,
+        .on_fatal = note_fatal,
+        .fatal_arg = node,
+        .on_roster = placement_follow_roster,
+        .roster_arg = node->placement};
     config.groups = placement_groups(node->placement, &arena, &config.n_groups);
     struct store_dir *dir = node->dir;
     node->dir = NULL;
@@ -534,7 +534,8 @@ void node_apply_settings(struct node *node)
     balancer_set_cpu_percent(controller_balancer(node->sql.placement_controller),
                              (uint32_t)set->rebalance_cpu_percent);
     if (node->store)
-        store_set_copy_rate(node->store, (uint64_t)set->copy_rate_max * 1024);
+        store_set_copy_rate(node->store,
+                            optimization_scale((uint64_t)set->copy_rate_max * 1024, 1024));
 }
 
 static void log_no_effect(void *log, const char *name, const char *reason)

@@ -15,9 +15,10 @@ static void set_defaults(struct lsm_node_config *c)
     c->memtable_bytes_max = c->memtable_bytes_max ? c->memtable_bytes_max : 64ull << 20;
     c->memtable_bytes_one =
         c->memtable_bytes_one ? c->memtable_bytes_one : (uint64_t)OPTIMIZATION(memtable_bytes);
-    c->file_bytes_max = c->file_bytes_max ? c->file_bytes_max : 64ull << 20;
+    c->file_bytes_max = c->file_bytes_max ? c->file_bytes_max : optimization_scale(64 << 20, 4096);
     c->block_bytes_upper = c->block_bytes_upper ? c->block_bytes_upper : 16 << 10;
-    c->block_bytes_last = c->block_bytes_last ? c->block_bytes_last : 128 << 10;
+    c->block_bytes_last = c->block_bytes_last ? c->block_bytes_last
+                                              : (uint32_t)optimization_scale(128 << 10, 16 << 10);
     c->open_files_max = c->open_files_max ? c->open_files_max : 256;
     c->compactions_max = c->compactions_max ? c->compactions_max : 1;
 }

@@ -55,10 +55,12 @@
 #ifndef CAIRN_STORAGE_PLACEMENT_BALANCE_H
 #define CAIRN_STORAGE_PLACEMENT_BALANCE_H
 
+#include "base/config/optimization.h"
 #include "storage/placement/leader_affinity.h"
 #include "storage/placement/region_rules.h"
 
-enum { BALANCE_GAIN_BYTES_MIN = 32 << 20, BALANCE_TEXT_MAX = 200 };
+enum { BALANCE_TEXT_MAX = 200 };
+#define BALANCE_GAIN_BYTES_MIN ((int)optimization_scale(32 << 20, 1))
 
 struct balance_group {
     struct node_set holders;

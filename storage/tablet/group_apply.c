@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
 
@@ -142,7 +143,7 @@ static void apply_command(struct task *task, struct group *group, const struct r
 static bool is_mark_due(const struct group *group)
 {
     if (!group->retention.mark_count ||
-        group->store->config.log_retain_bytes < STORE_LOG_RETAIN_BYTES)
+        group->store->config.log_retain_bytes < optimization_scale(STORE_LOG_RETAIN_BYTES, 1))
         return true;
     uint32_t last =
         (group->retention.first_mark + group->retention.mark_count - 1) % GROUP_RETAIN_MARKS;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/arena.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/tablet/group_digest.h"
 #include "storage/tablet/group_int.h"
@@ -118,12 +119,12 @@ static struct store *create_store(struct env *env, struct store_dir *dir,
     store->boot_us = store_now_us(store);
     if (!store->config.max_clock_offset_us)
         store->config.max_clock_offset_us = STORE_CLOCK_OFFSET_US;
+    uint64_t log_bytes = optimization_scale(STORE_LOG_BYTES, 2 << 20);
     if (!store->config.log_bytes_max) /* A shorter WAL would force flushes ahead of the budget. */
-        store->config.log_bytes_max = config->memtable_bytes_max > STORE_LOG_BYTES
-                                          ? config->memtable_bytes_max
-                                          : STORE_LOG_BYTES;
+        store->config.log_bytes_max =
+            config->memtable_bytes_max > log_bytes ? config->memtable_bytes_max : log_bytes;
     if (!store->config.log_retain_bytes)
-        store->config.log_retain_bytes = STORE_LOG_RETAIN_BYTES;
+        store->config.log_retain_bytes = optimization_scale(STORE_LOG_RETAIN_BYTES, 1);
     hlc_init(&store->hlc, env, store->config.max_clock_offset_us);
     store->peers = mem_zalloc(STORE_NODES_MAX + 1, sizeof *store->peers);
     store->cores = mem_zalloc(runtime->core_count, sizeof *store->cores);

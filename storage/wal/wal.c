@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/mem_tag.h"
 #include "storage/wal/wal_int.h"
@@ -779,7 +780,7 @@ void wal_idle_tick(struct wal *wal)
 
 static void set_defaults(struct wal_config *c)
 {
-    c->segment_bytes = c->segment_bytes ? c->segment_bytes : 64ull << 20;
+    c->segment_bytes = c->segment_bytes ? c->segment_bytes : optimization_scale(64 << 20, 1 << 20);
     c->cache_bytes_max = c->cache_bytes_max ? c->cache_bytes_max : 8ull << 20;
     c->log_bytes_max = c->log_bytes_max ? c->log_bytes_max : 256ull << 20;
     c->pending_bytes_max = c->pending_bytes_max ? c->pending_bytes_max : 64ull << 20;

@@ -57,7 +57,7 @@ static_assert((int)DDL_TABLETS_MAX == (int)TABLET_PLAN_MAX, "one limit on the nu
 
 uint64_t ddl_tablet_bytes_max(const struct sql_node *node)
 {
-    return (uint64_t)node->defaults->s.tablet_size_max * 1024;
+    return optimization_scale((uint64_t)node->defaults->s.tablet_size_max * 1024, 1024);
 }
 
 bool ddl_may_reshard(const struct cat_object *obj)

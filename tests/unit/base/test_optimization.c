@@ -55,9 +55,18 @@ static void test_seeds_draw_each_entry_independently(void **state)
 static void test_an_invalid_list_changes_nothing(void **state)
 {
     static const char *const lists[] = {
-        "eager, fast",           "eager, nothing=1",     "eager, minmax_index",
-        "eager, minmax_index=1", "window_slide_rows=0",  "window_slide_rows=17",
-        "window_slide_rows=",    "window_slide_rows=5x",
+        "eager, fast",
+        "eager, nothing=1",
+        "eager, minmax_index",
+        "eager, minmax_index=1",
+        "window_slide_rows=0",
+        "window_slide_rows=17",
+        "window_slide_rows=",
+        "window_slide_rows=5x",
+        "scale=0",
+        "scale=",
+        "scale=10001",
+        "scale=9x",
     };
     configure("normal");
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
@@ -75,6 +84,19 @@ static void test_a_retired_name_changes_nothing(void **state)
                          i == OPTIMIZATION_ID_window_slide_rows ? 5 : optimization_info(i)->normal);
 }
 
+static void test_a_scale_divides_sizes_down_to_their_minimums(void **state)
+{
+    configure("scale=1024");
+    assert_int_equal(OPTIMIZATION(memtable_bytes), 32 << 10);
+    assert_int_equal(OPTIMIZATION(many_groups_bytes), 256 << 10);
+    assert_int_equal(optimization_scale(1 << 20, 1), 1024);
+    assert_int_equal(optimization_scale(1 << 20, 4096), 4096);
+    assert_int_equal(optimization_scale(0, 4096), 0);
+
+    configure("eager");
+    assert_int_equal(optimization_scale(1 << 20, 1), 1 << 20);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -83,6 +105,7 @@ int main(void)
         cmocka_unit_test(test_seeds_draw_each_entry_independently),
         cmocka_unit_test(test_an_invalid_list_changes_nothing),
         cmocka_unit_test(test_a_retired_name_changes_nothing),
+        cmocka_unit_test(test_a_scale_divides_sizes_down_to_their_minimums),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
