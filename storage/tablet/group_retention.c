@@ -226,6 +226,13 @@ int group_retention_on_request(struct task *task, void *ctx, const struct rpc_in
 
 /* ---- What the node can afford ---- */
 
+/* A scale model stops shrinking the segments at a 64th of their size, and then has fewer. */
+static uint64_t segments_max(void)
+{
+    uint64_t count = optimization_scale(UINT64_C(64) * SEGMENTS_MAX, 32);
+    return count < SEGMENTS_MAX ? count : SEGMENTS_MAX;
+}
+
 static bool has_memory(const struct wal_stats *wal)
 {
     return wal->index_bytes <= mem_budget_share(BUDGET_WAL);
@@ -248,7 +255,7 @@ static uint64_t find_spare_bytes(struct task *task, struct store *store)
 static bool may_follower_retain(struct task *task, struct store *store, const struct wal_stats *wal)
 {
     return do_followers_retain(store) && wal_is_renewed(store->wal) && has_memory(wal) &&
-           wal->segments <= SEGMENTS_MAX &&
+           wal->segments <= segments_max() &&
            find_spare_bytes(task, store) >= FREE_SPACE_RATIO * wal->log_bytes;
 }
 
@@ -275,7 +282,7 @@ static enum scope choose_scope(struct task *task, struct group *group)
     if (!wal_is_long(store->wal))
         return SCOPE_ALL;
 
-    if (wal.segments > SEGMENTS_MAX || spare_bytes < wal.log_bytes)
+    if (wal.segments > segments_max() || spare_bytes < wal.log_bytes)
         return SCOPE_CLOSE;
     return spare_bytes < FREE_SPACE_RATIO * wal.log_bytes ? SCOPE_ACTIVE : SCOPE_ALL;
 }
