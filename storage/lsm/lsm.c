@@ -359,6 +359,21 @@ void lsm_horizon_set(struct lsm *lsm, hlc_time horizon)
         lsm_purge_on_horizon(lsm);
 }
 
+void lsm_find_gaps(const struct lsm *lsm, struct time_ranges *out)
+{
+    out->count = 0;
+    if (lsm->set && lsm->set->find_gaps)
+        lsm->set->find_gaps(lsm->set, lsm->id, lsm->flushed, out);
+}
+
+void lsm_prepare_gc(struct lsm *lsm, struct lsm_gc *gc)
+{
+    gc->horizon = atomic_load(&lsm->horizon);
+    lsm_find_gaps(lsm, &gc->gaps);
+    if (gc->gaps.count)
+        lsm_readers_add_gaps(lsm->readers, &gc->gaps);
+}
+
 /* ---- writing ---- */
 
 bool lsm_has_entry(const struct lsm *lsm, uint64_t index)

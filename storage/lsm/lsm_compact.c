@@ -12,6 +12,14 @@
 
 enum { SLICE_BYTES = 8 << 20 };
 
+/* A tombstone of the current key that is written only if an older version is kept (lsm_gc.h). */
+struct deferred_tombstone {
+    hlc_time ts; /* It is 0 if there is none. */
+    uint64_t hash;
+    bool has_moved;
+    struct buf moved_to;
+};
+
 struct compact_job {
     struct lsm *lsm;
     struct lsm_schema *schema;   /* pinned */
@@ -27,6 +35,8 @@ struct compact_job {
     struct buf last_key;
     bool any_key;
     uint64_t rows_dropped, hash_dropped;
+    struct deferred_tombstone deferred;
+    uint64_t retained_rows; /* The kept versions that were dead by the end of the gaps. */
     bool ended;
     int code;
     struct err err;
@@ -57,21 +67,73 @@ static int cut_before(struct task *task, struct compact_job *job, const struct s
     return passed ? lsm_out_cut(task, &job->out, &job->err) : 0;
 }
 
+static void defer_tombstone(struct compact_job *job, const struct sst_row *row)
+{
+    struct deferred_tombstone *deferred = &job->deferred;
+    deferred->ts = row->ts;
+    deferred->hash = job->merge.hash_last;
+    deferred->has_moved = row->moved_to != NULL;
+    buf_reset(&deferred->moved_to);
+    if (deferred->has_moved)
+        buf_put(&deferred->moved_to, row->moved_to, row->moved_len);
+}
+
+static void drop_deferred(struct compact_job *job)
+{
+    if (!job->deferred.ts)
+        return;
+    tombstone_log_add(&job->tombstones, job->last_key.data, job->last_key.len, job->deferred.ts);
+    job->rows_dropped++;
+    job->hash_dropped += job->deferred.hash;
+    job->deferred.ts = 0;
+}
+
+/* Writes the deferred tombstone, if there is one, before the kept version `older`. */
+static int add_deferred(struct task *task, struct compact_job *job, const struct sst_row *older)
+{
+    struct deferred_tombstone *deferred = &job->deferred;
+    if (!deferred->ts)
+        return 0;
+
+    struct sst_row row = {.key = older->key,
+                          .key_len = older->key_len,
+                          .ts = deferred->ts,
+                          .deleted = true,
+                          .moved_to = deferred->has_moved ? deferred->moved_to.data : NULL,
+                          .moved_len = (uint32_t)deferred->moved_to.len,
+                          .has_many_versions = older->has_many_versions};
+    deferred->ts = 0;
+    job->retained_rows++;
+    return lsm_out_add(task, &job->out, &row, &job->err);
+}
+
 static int drop_or_add(struct task *task, struct compact_job *job, const struct sst_row *row)
 {
     if (!job->any_key ||
         key_compare(job->last_key.data, job->last_key.len, row->key, row->key_len) != 0) {
+        drop_deferred(job);
         lsm_gc_new_key(&job->gc);
         buf_reset(&job->last_key);
         buf_put(&job->last_key, row->key, row->key_len);
         job->any_key = true;
     }
-    bool is_superseded = job->gc.covered;
-    if (lsm_gc_keep(&job->gc, row->ts, row->deleted)) {
-        int code = cut_before(task, job, row);
-        return code ? code : lsm_out_add(task, &job->out, row, &job->err);
+
+    hlc_time dead_since = row->deleted ? row->ts : job->gc.successor_ts;
+    enum lsm_gc_action action = lsm_gc_decide(&job->gc, row->ts, row->deleted);
+    if (action == LSM_GC_KEEP) {
+        job->retained_rows += dead_since && dead_since < time_ranges_end(&job->gc.gaps);
+        if (cut_before(task, job, row) || add_deferred(task, job, row))
+            return job->err.code;
+        return lsm_out_add(task, &job->out, row, &job->err);
     }
-    if (!is_superseded)
+
+    if (action == LSM_GC_KEEP_IF_NEEDED) {
+        drop_deferred(job);
+        defer_tombstone(job, row);
+        return 0;
+    }
+
+    if (action == LSM_GC_DROP_AND_LOG)
         tombstone_log_add(&job->tombstones, row->key, row->key_len, row->ts);
     lsm_carry_drop(&job->out.carry, row);
     job->rows_dropped++;
@@ -105,6 +167,7 @@ static void run_slice(struct task *task, void *arg)
             return;
         if (!found) {
             job->ended = true;
+            drop_deferred(job);
             job->code = lsm_out_finish(task, &job->out, &job->err);
             if (job->code == 0)
                 job->code = check_sums(job);
@@ -155,6 +218,8 @@ static void install_output(struct lsm *lsm, struct compact_job *job)
     free(add);
     free(remove);
     lsm_purge_note_carry(lsm, &job->out.carry);
+    if (lsm->is_purging && job->gc.is_bottom)
+        lsm->retained_rows += job->retained_rows;
     lsm->stats.bytes_compacted += bytes_out;
     atomic_fetch_add(&lsm->node->compacted_in, job->bytes_in);
     atomic_fetch_add(&lsm->node->compacted_out, bytes_out);
@@ -211,8 +276,9 @@ static int run_step(struct task *task, struct compact_job job, uint64_t run, boo
     struct lsm *lsm = job.lsm;
     job.schema = lsm_schema_ref(lsm->schema);
     add_sources(&job);
-    job.gc.horizon = atomic_load(&lsm->horizon);
-    job.merge.horizon = job.gc.horizon;
+    lsm_prepare_gc(lsm, &job.gc);
+    hlc_time gap_end = time_ranges_end(&job.gc.gaps);
+    job.merge.horizon = gap_end > job.gc.horizon ? gap_end : job.gc.horizon;
     lsm_out_init(&job.out, lsm->node, job.schema->schema, large, run);
     job.out.large = large || has_larger_input_blocks(task, &job);
     job.out.is_compared = true;
@@ -230,6 +296,7 @@ static int run_step(struct task *task, struct compact_job job, uint64_t run, boo
     lsm_merge_done(&job.merge);
     lsm_out_done(&job.out);
     buf_done(&job.last_key);
+    buf_done(&job.deferred.moved_to);
     buf_done(&job.tombstones.versions);
     lsm_schema_unref(job.schema);
     return code;
@@ -245,7 +312,7 @@ static int run_steps(struct task *task, struct lsm *lsm, const struct lsm_pick *
     struct compact_job job = {.lsm = lsm,
                               .spared = steps.bounds,
                               .n_spared = steps.bound_count,
-                              .gc.bottom = is_bottom(lsm->version, pick)};
+                              .gc.is_bottom = is_bottom(lsm->version, pick)};
     int code = 0;
     for (size_t i = 0; i < steps.count && !code && !is_ending(lsm); i++) {
         job.inputs = steps.list[i].files;
@@ -271,13 +338,22 @@ static int run_aligned(struct task *task, struct lsm *lsm, struct lsm_pick pick,
     return run_steps(task, lsm, &pick, false, err);
 }
 
+static void begin_purge(struct lsm *lsm)
+{
+    struct time_ranges gaps;
+    lsm_find_gaps(lsm, &gaps);
+    lsm->purged_gap_end = time_ranges_end(&gaps);
+    lsm->retained_rows = lsm->gap_purge_ts = 0;
+    lsm->purge_wanted = false;
+}
+
 int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
                        struct err *err)
 {
     uint64_t space_bytes;
     lsm->is_purging = pick->is_purge;
     if (pick->is_purge)
-        lsm->purge_wanted = false;
+        begin_purge(lsm);
     int code = lsm_steps_need_alignment(lsm->version, pick, &space_bytes)
                    ? run_aligned(task, lsm, *pick, err)
                    : run_steps(task, lsm, pick, false, err);

@@ -21,8 +21,7 @@ struct flush_job {
     struct lsm_schema *schema;
     struct memtable **mems; /* oldest first */
     size_t n_mems;
-    hlc_time horizon;
-    bool bottom;
+    struct lsm_gc gc;
     struct lsm_out out;
     struct tombstone_log tombstones;
     bool *is_inherited; /* A flag for each column of the current row. */
@@ -122,7 +121,6 @@ static int add_pending(struct task *task, struct flush_job *job, struct pending 
 static int merge_mems(struct task *task, struct flush_job *job, struct mem_node **at,
                       struct pending *p, struct datum *values)
 {
-    struct lsm_gc gc = {.horizon = job->horizon, .bottom = job->bottom};
     const struct mem_node *last = NULL;
     for (;;) {
         size_t i = pick_smallest(at, job->n_mems);
@@ -134,12 +132,12 @@ static int merge_mems(struct task *task, struct flush_job *job, struct mem_node 
         bool same = last && key_compare(mem_node_key(last), last->key_len, mem_node_key(n),
                                         n->key_len) == 0;
         if (!same)
-            lsm_gc_new_key(&gc);
+            lsm_gc_new_key(&job->gc);
         if (same && last->ts == n->ts)
             continue; /* the same version in two tables */
         last = n;
-        bool is_superseded = gc.covered;
-        bool is_kept = lsm_gc_keep(&gc, n->ts, n->deleted);
+        enum lsm_gc_action action = lsm_gc_decide(&job->gc, n->ts, n->deleted);
+        bool is_kept = action == LSM_GC_KEEP || action == LSM_GC_KEEP_IF_NEEDED;
         bool is_plain = is_kept && !same && !n->deleted && n->row_len <= SST_BLOB_THRESHOLD_BYTES &&
                         !row_inherits(mem_node_row(n), n->row_len);
         if ((!is_plain || p->rows.count == SST_ROWS_MAX) && add_pending(task, job, p, values))
@@ -154,7 +152,7 @@ static int merge_mems(struct task *task, struct flush_job *job, struct mem_node 
             continue;
         }
         if (!is_kept) {
-            if (!is_superseded)
+            if (action == LSM_GC_DROP_AND_LOG)
                 tombstone_log_add(&job->tombstones, mem_node_key(n), n->key_len, n->ts);
             if (drop_node(job, n, values))
                 return job->err.code;
@@ -299,8 +297,8 @@ static int flush_some(struct task *task, struct lsm *lsm, struct err *err)
     job.mems = mems;
     job.schema = lsm->schema;
     atomic_fetch_add(&job.schema->refs, 1);
-    job.horizon = atomic_load(&lsm->horizon);
-    job.bottom = lsm->version->n_runs == 0;
+    lsm_prepare_gc(lsm, &job.gc);
+    job.gc.is_bottom = lsm->version->n_runs == 0;
     begin_output(lsm, &job);
     job_run(task, run_flush, &job);
     int code = job.code;

@@ -25,6 +25,7 @@
 #include "storage/lsm/lsm.h"
 #include "storage/lsm/lsm_carry.h"
 #include "storage/lsm/lsm_count.h"
+#include "storage/lsm/lsm_gc.h"
 #include "storage/lsm/lsm_set.h"
 #include "storage/lsm/manifest_int.h"
 #include "storage/lsm/memtable.h"
@@ -148,6 +149,9 @@ struct lsm {
     uint64_t sampled_index; /* The value of idle_index when shrinkage was last sampled. */
     hlc_time received_ts;   /* Files from another replica may lack tombstones up to this time. */
     bool has_flush_retry;   /* A fiber repeats the flush that lsm_flush found no room for. */
+    hlc_time gap_purge_ts;  /* A purge is due once the gaps reach it. 0 if none is planned. */
+    hlc_time purged_gap_end; /* The end of the gaps when the last purge began. */
+    uint64_t retained_rows;  /* The dead rows before that time that the purge had to keep. */
 };
 
 /* The snapshots that tablets have left for one core (lsm_share.h). */
@@ -211,6 +215,10 @@ struct lsm_version *lsm_version_edit(const struct lsm_version *old, struct lsm_f
 void lsm_restart_readers(struct lsm *lsm);
 /* The memtables whose rows the version has taken over must have left the tablet. */
 void lsm_install(struct lsm *lsm, struct lsm_version *take_version);
+/* Sets *out to the gaps in which the tablet may drop versions. */
+void lsm_find_gaps(const struct lsm *lsm, struct time_ranges *out);
+/* Sets the horizon and the gaps of a flush or compaction that is about to start. */
+void lsm_prepare_gc(struct lsm *lsm, struct lsm_gc *gc);
 /* Makes the tablet active and changed (lsm_set.h). */
 void lsm_note_change(struct lsm *lsm);
 /* Moves the memtable to the frozen ones. False: it is empty or too many are frozen. */
@@ -247,6 +255,8 @@ void lsm_publish_backlog(struct lsm *lsm);
 void lsm_account_skipped_keys(struct lsm *lsm);
 /* Requests a purge if the new horizon lets it free much space. This function never waits. */
 void lsm_purge_on_horizon(struct lsm *lsm);
+/* Requests a purge if the gaps let it free much space. This function never waits. */
+void lsm_purge_on_gaps(struct lsm *lsm);
 /* Notes the inheriting versions that a flush or compaction has dropped or completed. */
 void lsm_purge_note_carry(struct lsm *lsm, const struct lsm_carry *carry);
 bool lsm_purge_awaits_horizon(const struct lsm *lsm);
@@ -328,25 +338,5 @@ int lsm_out_finish(struct task *task, struct lsm_out *out, struct err *err) MUST
 /* Removes what was written. */
 void lsm_out_abort(struct task *task, struct lsm_out *out);
 void lsm_out_done(struct lsm_out *out);
-
-/* Drops versions nobody can see: call for each version of a key in order (newest first). */
-struct lsm_gc {
-    hlc_time horizon;
-    bool bottom;  /* nothing older exists anywhere: tombstones may go */
-    bool covered; /* a version <= horizon of this key was kept or dropped as a tombstone */
-};
-static inline void lsm_gc_new_key(struct lsm_gc *gc)
-{
-    gc->covered = false;
-}
-static inline bool lsm_gc_keep(struct lsm_gc *gc, hlc_time ts, bool deleted)
-{
-    if (ts > gc->horizon)
-        return true;
-    if (gc->covered)
-        return false;
-    gc->covered = true;
-    return !(deleted && gc->bottom);
-}
 
 #endif

@@ -149,3 +149,34 @@ void lsm_purge_on_horizon(struct lsm *lsm)
     if (lsm->reclaim_ts && lsm->reclaim_ts <= atomic_load(&lsm->horizon) && !is_busy(lsm))
         lsm_purge_start(lsm, false);
 }
+
+/* Old snapshots keep some dead rows, which must not cause one purge after another. */
+static bool has_many_new_dead_rows(const struct lsm *lsm, const struct lsm_count *count)
+{
+    uint64_t dead = count->versions - count->live_rows;
+    uint64_t retained = atomic_load(&lsm->horizon) < lsm->purged_gap_end ? lsm->retained_rows : 0;
+    return dead > retained &&
+           is_worth_purging(lsm, dead - retained, count->versions, AUTOMATIC_SHARE);
+}
+
+void lsm_purge_on_gaps(struct lsm *lsm)
+{
+    struct time_ranges gaps;
+    lsm_find_gaps(lsm, &gaps);
+    if (!gaps.count || lsm->purge_wanted || lsm->is_purging)
+        return;
+
+    struct lsm_count count = lsm_count_estimate(lsm);
+    hlc_time gap_end = time_ranges_end(&gaps);
+    bool has_new_writes = count.newest_ts >= lsm->purged_gap_end;
+    bool is_quiet = count.newest_ts < gap_end;
+    bool may_gain =
+        has_many_new_dead_rows(lsm, &count) || (is_quiet && has_many_unmerged_rows(lsm));
+    if (!has_new_writes || !may_gain)
+        lsm->gap_purge_ts = 0;
+    else if (!lsm->gap_purge_ts)
+        lsm->gap_purge_ts = count.newest_ts;
+
+    if (lsm->gap_purge_ts && lsm->gap_purge_ts < gap_end && !is_busy(lsm))
+        lsm_purge_start(lsm, false);
+}

@@ -25,7 +25,19 @@ void lsm_readers_unref(struct lsm_readers *all)
     if (!all || atomic_fetch_sub(&all->refs, 1) != 1)
         return;
     lock_done(&all->lock);
+    free(all->gaps);
     free(all);
+}
+
+void lsm_readers_add_gaps(struct lsm_readers *all, const struct time_ranges *gaps)
+{
+    lock_take(&all->lock);
+    if (!all->gaps)
+        all->gaps = mem_zalloc(1, sizeof *all->gaps);
+    if (all->newest)
+        time_ranges_clip(all->gaps, all->newest->horizon, HLC_MAX);
+    time_ranges_add_all(all->gaps, gaps);
+    lock_give(&all->lock);
 }
 
 void lsm_readers_advance(struct lsm_readers *all, struct lsm_snapshot *take_newest,

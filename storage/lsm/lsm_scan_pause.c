@@ -11,16 +11,24 @@ static struct lsm_snapshot *advance_reader(struct lsm_reader *reader)
     if (!newest || newest->version == old->version ||
         !lsm_snapshot_serves(newest, old->schema->schema, reader->ts))
         return NULL;
+    if (reader->all->gaps && time_ranges_overlap(reader->all->gaps, reader->ts, reader->limit))
+        return NULL;
+
     reader->snapshot = lsm_overlay_move(old, newest);
     reader->generation++;
     return old;
 }
 
-static void register_reader(struct lsm_reader *reader, struct lsm_snapshot *snapshot, hlc_time ts)
+static void register_reader(struct lsm_reader *reader, struct lsm_snapshot *snapshot,
+                            const struct lsm_scan_spec *spec)
 {
     struct lsm_readers *all = snapshot->version->readers;
-    *reader = (struct lsm_reader){
-        .all = all, .ts = ts, .advance = advance_reader, .snapshot = lsm_snapshot_ref(snapshot)};
+    *reader = (struct lsm_reader){.all = all,
+                                  .ts = spec->ts,
+                                  .limit = spec->uncertain_limit > spec->ts ? spec->uncertain_limit
+                                                                            : spec->ts,
+                                  .advance = advance_reader,
+                                  .snapshot = lsm_snapshot_ref(snapshot)};
     lock_take(&all->lock);
     list_push_back(&all->readers, &reader->link);
     struct lsm_snapshot *old = advance_reader(reader);
@@ -84,7 +92,7 @@ void lsm_scan_pause(struct lsm_scan *scan)
         save_position(scan);
     if (!scan->reader.all) {
         limit_uncertainty(scan);
-        register_reader(&scan->reader, scan->snapshot, scan->spec.ts);
+        register_reader(&scan->reader, scan->snapshot, &scan->spec);
     }
     lsm_snapshot_release(scan->snapshot);
     scan->snapshot = NULL;

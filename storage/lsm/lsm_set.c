@@ -31,6 +31,7 @@ void lsm_set_maintain(struct lsm_set *set)
 {
     list_each_safe(struct lsm, lsm, &set->active, active_link)
     {
+        lsm_purge_on_gaps(lsm);
         lsm_purge_if_idle(lsm);
         if (OPTIMIZATION(resting_tablets) && lsm_may_rest(lsm))
             list_remove(&lsm->active_link);

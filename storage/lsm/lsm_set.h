@@ -10,11 +10,15 @@
 #ifndef CAIRN_STORAGE_LSM_LSM_SET_H
 #define CAIRN_STORAGE_LSM_LSM_SET_H
 
+#include "base/encoding/time_ranges.h"
 #include "base/list.h"
 #include "storage/lsm/lsm.h"
 
 struct lsm_set;
 typedef hlc_time lsm_horizon_fn(const struct lsm_set *set, uint64_t storage);
+/* Adds to the empty *out the gaps (lsm_gc.h) of a tablet whose files have the log up to `index`. */
+typedef void lsm_gaps_fn(const struct lsm_set *set, struct tablet_id id, uint64_t index,
+                         struct time_ranges *out);
 
 struct lsm_set {
     struct list active;
@@ -23,6 +27,7 @@ struct lsm_set {
     uint64_t removed_count; /* The tablets that were dropped or closed. The owner may reset it. */
     uint64_t file_bytes;    /* The size of all tablets' files. */
     lsm_horizon_fn *find_horizon;
+    lsm_gaps_fn *find_gaps; /* The owner may set it. If it is NULL, there are no gaps. */
 };
 
 void lsm_set_init(struct lsm_set *set, lsm_horizon_fn *find_horizon);
@@ -30,7 +35,7 @@ void lsm_set_init(struct lsm_set *set, lsm_horizon_fn *find_horizon);
 void lsm_set_add(struct lsm_set *set, struct lsm *lsm);
 /* Gives the active tablets their current horizons. */
 void lsm_set_advance_horizons(struct lsm_set *set);
-/* Calls lsm_purge_if_idle for the active tablets, and lets those rest that need nothing more. */
+/* Starts the due purges of the active tablets, and lets those rest that need nothing more. */
 void lsm_set_maintain(struct lsm_set *set);
 /* Iterates over the active tablets. Pass NULL for the first. Returns NULL after the last. */
 struct lsm *lsm_set_next_active(const struct lsm_set *set, const struct lsm *previous);

@@ -1,8 +1,9 @@
 /* Fuzzes the decoders of transaction log entries. Accepted items must lie within the entry, and
  * FINISH items must survive a round trip through their compact form. The same bytes also
- * serve as the tablets of a question to a replica. */
+ * serve as the tablets of a question to a replica, and as ranges of timestamps. */
 #include <assert.h>
 
+#include "base/encoding/time_ranges.h"
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_command.h"
 #include "storage/txn/route/nearest_replica.h"
@@ -52,8 +53,30 @@ static void check_tablets(const uint8_t *data, size_t size)
     buf_done(&copy);
 }
 
+/* A set keeps all that is added to it, also when it is full, and survives a round trip. */
+static void check_time_ranges(const uint8_t *data, size_t size)
+{
+    struct buf_reader in = buf_reader_of(data, size);
+    struct time_ranges set, copy;
+    (void)time_ranges_take(&in, &set);
+    for (size_t i = 0; i + 3 <= size; i++)
+        time_ranges_add(&set, load_le16(data + i), (hlc_time)load_le16(data + i) + data[i + 2]);
+
+    struct buf bytes = {0};
+    time_ranges_put(&bytes, &set);
+    in = buf_reader_of(bytes.data, bytes.len);
+    bool is_taken = time_ranges_take(&in, &copy);
+    assert(is_taken && copy.count == set.count);
+    for (size_t i = 0; i + 3 <= size; i++) {
+        hlc_time first = load_le16(data + i);
+        assert(time_ranges_contain(&copy, first, first + data[i + 2]));
+    }
+    buf_done(&bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    check_time_ranges(data, size);
     check_tablets(data, size);
     struct buf_reader in = buf_reader_of(data, size);
     struct txn_command command;

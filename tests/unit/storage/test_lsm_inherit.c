@@ -45,6 +45,8 @@ struct replicas {
     uint64_t index, shortened_count;
     struct buf key, row, shortened;
     struct lsm_write last;
+    struct lsm_set set;
+    struct time_ranges gaps;
     struct content model[STEPS + 1][KEYS]; /* The table at each timestamp. */
 };
 
@@ -126,6 +128,12 @@ static void write_random(struct replicas *r, bool may_delete)
 
 static void move_horizon(struct replicas *r, struct lsm *lsm)
 {
+    if (r->set.find_gaps && prng_chance(&r->prng, 0.9)) {
+        hlc_time length = 1 + prng_below(&r->prng, 15);
+        time_ranges_add(&r->gaps, r->now > length ? r->now - length : 0, r->now - 1);
+        return;
+    }
+
     r->horizon += prng_below(&r->prng, r->now - r->horizon + 1);
     lsm_horizon_set(lsm, r->horizon);
 }
@@ -166,10 +174,32 @@ static void run_model(struct replicas *r)
             repair(r, r->lsm[which], r->lsm[!which]);
         for (int64_t id = 0; id < KEYS; id++) {
             hlc_time ts = r->horizon + prng_below(&r->prng, r->now - r->horizon + 1);
+            while (time_ranges_overlap(&r->gaps, ts, ts))
+                ts++;
             check_row(r, r->lsm[which], id, ts, r->model[ts][id]);
         }
     }
     rt_check(r->shortened_count > STEPS / 2);
+}
+
+static hlc_time find_no_horizon(const struct lsm_set *set, uint64_t storage)
+{
+    return 0;
+}
+
+static void find_gaps(const struct lsm_set *set, struct tablet_id id, uint64_t index,
+                      struct time_ranges *out)
+{
+    *out = container_of(set, struct replicas, set)->gaps;
+}
+
+static void run_model_with_gaps(struct replicas *r)
+{
+    lsm_set_init(&r->set, find_no_horizon);
+    r->set.find_gaps = find_gaps;
+    for (int i = 0; i < 2; i++)
+        lsm_set_add(&r->set, r->lsm[i]);
+    run_model(r);
 }
 
 static uint64_t count_cache_lookups(struct replicas *r)
@@ -266,6 +296,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         {"model", test_scenario, .initial_state = &(struct scenario){run_model, "normal"}},
         {"eager model", test_scenario, .initial_state = &(struct scenario){run_model, "eager"}},
+        {"gaps", test_scenario, .initial_state = &(struct scenario){run_model_with_gaps, "normal"}},
         {"hot row", test_scenario,
          .initial_state = &(struct scenario){run_hot_row, "reclaimed_bytes=eager"}},
         {"wrong holder", test_scenario,
