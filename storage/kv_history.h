@@ -18,6 +18,8 @@
  * this function is called again. It does not help if the threshold is already higher. The
  * transaction must not run ordinary reads. */
 void kv_history_keep(struct kv_txn *txn, hlc_time floor);
+/* Declares that no version after `last` is needed, until the next call of kv_history_keep. */
+void kv_history_bound(struct kv_txn *txn, hlc_time last);
 /* Reads the next page of row versions of one shard into `page`, which receives a flags byte
  * followed by the versions. `schema` must be the schema as of range->ts. Fails with
  * snapshot_too_old (72000) if even range->ts is below the garbage collection threshold. */

@@ -4,6 +4,7 @@
  * these rules:
  *
  * 1. The garbage collection threshold does not pass the floor of a hold that has not expired.
+ *    No gap is added above that floor, except after the latest mark of a bounded hold.
  * 2. While such a hold exists, dropped tables and columns stay in their tablets until the threshold
  *    has passed the drop. Only kv_hold_read sees a dropped table. A leader whose disk is full frees
  *    them at once, with a TXN_GC entry that has the flag TXN_FREES. Dropped indexes stay only for

@@ -72,6 +72,8 @@ struct kv_statement {
     bool needs_final;       /* A read restart would be impossible, observable or expensive (R17). */
     bool avoids_lock_waits; /* It prefers a snapshot below the commits in progress (R22). */
     bool is_short;          /* It is too short to gain from the processors of other nodes. */
+    /* It is a query whose rows are never locked or followed to later versions (R27). */
+    bool reads_only_snapshot;
 };
 
 /* What follows from the snapshot for the execution. */

@@ -22,6 +22,8 @@
  *                                                     (sized), (u64 rows, u64 bytes) x n (sized)
  *     READ_HELD   as READ, for up to `lanes` shards -> page (sized) x n
  *     HOLD     a hold (history_hold.h)             -> u8 intact (storage/kv_hold.h)
+ *     BOUND    nothing                             -> nothing; the versions after the `ts` of the
+ *                                                     last OPEN need not be kept (level 15)
  *     NOTE     place (sized)                       -> nothing
  *     OPEN_INDEXED   as OPEN                       -> as OPEN_HELD, with these before the tables:
  *                                                     u32 number of indexes, origin
@@ -84,6 +86,7 @@ enum backup_request {
     BACKUP_ASK_READ_MARKED,
     BACKUP_ASK_COPIED,
     BACKUP_ASK_IS_DUE,
+    BACKUP_ASK_BOUND,
 };
 
 enum backup_drop {

@@ -68,6 +68,7 @@ enum history_flag {
     HISTORY_IN_DOUBT = 16,
     /* The page has deletions, and omits the rows that have not changed since `known`. */
     HISTORY_CHANGES_ONLY = 32,
+    HISTORY_HAS_GAPS = 64, /* The page of a copy lacks versions that no snapshot reads. */
 };
 
 #endif

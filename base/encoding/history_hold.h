@@ -1,7 +1,7 @@
 /* history_hold.h: a backup's request to keep history (storage/kv_hold.h).
  *
  *      0  u64 id    8  u64 step    16  u64 floor    24  u64 previous    32  u64 latest
- *     40  u8 is_scheduled    41  u8 flags (1: supersedes; 2: keeps indexes)
+ *     40  u8 is_scheduled    41  u8 flags (1: supersedes; 2: keeps indexes; 4: is bounded)
  */
 #ifndef CAIRN_BASE_ENCODING_HISTORY_HOLD_H
 #define CAIRN_BASE_ENCODING_HISTORY_HOLD_H
@@ -18,6 +18,8 @@ struct history_hold {
     bool is_scheduled;
     bool supersedes;    /* Whether the request releases all other scheduled holds. */
     bool keeps_indexes; /* Whether dropped indexes stay too. It needs BACKUP_INDEX_LEVEL. */
+    /* Whether no history after the latest mark is needed. It needs VERSION_GAPS_LEVEL. */
+    bool is_bounded;
 };
 
 static inline void history_hold_put(struct buf *out, const struct history_hold *hold)
@@ -28,7 +30,7 @@ static inline void history_hold_put(struct buf *out, const struct history_hold *
     buf_put_le64(out, hold->previous);
     buf_put_le64(out, hold->latest);
     buf_put_u8(out, hold->is_scheduled);
-    buf_put_u8(out, (uint8_t)(hold->supersedes | hold->keeps_indexes << 1));
+    buf_put_u8(out, (uint8_t)(hold->supersedes | hold->keeps_indexes << 1 | hold->is_bounded << 2));
 }
 
 /* Returns false if the input is too short. */
@@ -43,6 +45,7 @@ static inline bool history_hold_take(struct buf_reader *in, struct history_hold 
     uint8_t flags = buf_take_u8(in);
     out->supersedes = flags & 1;
     out->keeps_indexes = flags & 2;
+    out->is_bounded = flags & 4;
     return !in->bad;
 }
 

@@ -16,12 +16,18 @@
 
 enum { PAUSE_US = 200000, PATIENCE_US = 60000000 };
 /* How long to wait for a silent node before trying another. This is shorter than the time for which
- * the cluster retains row versions for a silent node (storage/txn/recovery/txn_upkeep.c). */
+ * the cluster retains row versions for a silent node (storage/txn/recovery/read_report.h). */
 enum { SILENCE_MS = 4000 };
 
 static bool has_indexes(const struct backup_job *job)
 {
     return job->chain.n_files ? job->chain.files[0]->has_indexes : job->wants_indexes;
+}
+
+/* Only an archive needs the row versions after its round, from which the next round continues. */
+static bool is_bounded(const struct backup_round *r)
+{
+    return !r->is_archive && r->job->link.level >= VERSION_GAPS_LEVEL;
 }
 
 /* ---- requests that fail over between nodes ---- */
@@ -44,6 +50,10 @@ static int ask_open(struct backup_round *r, struct err *err)
     struct buf opened = link->answer;
     link->answer = (struct buf){0};
     int rc = backup_link_handshake(link, err);
+    if (!rc && is_bounded(r)) {
+        backup_link_request(link, BACKUP_ASK_BOUND);
+        rc = backup_link_ask(link, err);
+    }
     buf_done(&link->answer);
     link->answer = opened;
     return rc;
@@ -122,6 +132,7 @@ static void put_hold(struct backup_job *job, struct history_hold hold)
 
 static int ask_hold(struct backup_round *r, struct history_hold hold, struct err *err)
 {
+    hold.is_bounded = is_bounded(r);
     put_hold(r->job, hold);
     return backup_round_ask(r, err);
 }

@@ -159,6 +159,11 @@ static bool allows_holds(const struct call *c)
     return store_level(c->s->node->store) >= BACKUP_HOLD_LEVEL;
 }
 
+static bool allows_bounds(const struct call *c)
+{
+    return store_level(c->s->node->store) >= VERSION_GAPS_LEVEL;
+}
+
 static bool allows_indexes(const struct call *c)
 {
     return store_level(c->s->node->store) >= BACKUP_INDEX_LEVEL;
@@ -380,11 +385,19 @@ static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
     struct history_hold hold;
     bool is_intact = false;
     if (!history_hold_take(in, &hold) || c->restore || !allows_holds(c) ||
-        (hold.keeps_indexes && !allows_indexes(c)))
+        (hold.keeps_indexes && !allows_indexes(c)) || (hold.is_bounded && !allows_bounds(c)))
         return refuse_request(err);
     if (kv_hold_set(c->task, c->s->node->kv, &hold, &c->unavailable, &is_intact, err))
         return err->code;
     buf_put_u8(&c->answer, is_intact);
+    return 0;
+}
+
+static int serve_bound(struct call *c, struct err *err)
+{
+    if (!c->keeper || !allows_bounds(c))
+        return refuse_request(err);
+    kv_history_bound(c->keeper, c->ts);
     return 0;
 }
 
@@ -467,6 +480,8 @@ static int serve(struct call *c, struct err *err)
         return serve_indexed(c, request, &in, err);
     case BACKUP_ASK_HOLD:
         return serve_hold(c, &in, err);
+    case BACKUP_ASK_BOUND:
+        return serve_bound(c, err);
     case BACKUP_ASK_NOTE:
         return serve_note(c, &in, err);
     case BACKUP_ASK_END:

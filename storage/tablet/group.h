@@ -49,6 +49,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/encoding/time_ranges.h"
 #include "base/err.h"
 #include "base/runtime/hlc.h"
 #include "raft/raft_entry.h"
@@ -112,6 +113,11 @@ struct group_machine_ops {
     hlc_time (*gc_threshold)(const struct group *group, uint64_t storage);
     /* Returns whether it relies on rows that it has written ahead (group_ahead.h). May be NULL. */
     bool (*is_ahead)(void *machine);
+    /* Finds the times above its threshold at which a storage cannot be read, from the state store
+     * alone. May be NULL. */
+    void (*find_gaps)(const struct group *group, uint64_t storage, struct time_ranges *out);
+    /* Returns whether a storage must keep the versions in its gaps. Required with `find_gaps`. */
+    bool (*ignores_gaps)(const struct group *group, uint64_t storage);
 };
 
 /* ---- inside apply ---- */

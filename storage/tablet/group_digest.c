@@ -210,7 +210,10 @@ static int serve_rows(struct task *task, struct digest_request *s, struct err *e
         !tablet)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "the replica is behind, or does not have the tablet");
-    if (range.ts < group_storage_gc_threshold(group, s->id.storage))
+    struct time_ranges gaps;
+    group_storage_gaps(group, s->id.storage, &gaps);
+    if (range.ts < group_storage_gc_threshold(group, s->id.storage) ||
+        time_ranges_overlap(&gaps, range.ts, range.ts))
         return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
     group_tablet_use(tablet);
     int rc = sum_rows(task, s, tablet->lsm, &range, err);

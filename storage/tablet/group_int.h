@@ -197,6 +197,7 @@ void group_proposals_fail(struct group *group, enum group_outcome outcome);
 void group_proposals_overtaken(struct group *group, raft_index index, raft_term term);
 struct group_tablet *group_tablet_find(const struct group *group, struct tablet_id id);
 hlc_time group_storage_gc_threshold(const struct group *group, uint64_t storage);
+void group_storage_gaps(const struct group *group, uint64_t storage, struct time_ranges *out);
 void group_tablets_init(struct group *group);
 struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, struct tablet_id id,
                                       uint32_t durable_version);

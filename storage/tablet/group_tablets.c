@@ -63,9 +63,31 @@ static hlc_time find_horizon(const struct lsm_set *set, uint64_t storage)
     return group->gc_threshold ? group_storage_gc_threshold(group, storage) : 0;
 }
 
+void group_storage_gaps(const struct group *group, uint64_t storage, struct time_ranges *out)
+{
+    const struct group_machine_ops *machine = group->store->config.machine;
+    out->count = 0;
+    if (machine->find_gaps)
+        machine->find_gaps(group, storage, out);
+}
+
+static void find_gaps(const struct lsm_set *set, struct tablet_id id, uint64_t index,
+                      struct time_ranges *out)
+{
+    /* A state store that is behind the files may not know yet that the table is exempt. */
+    const struct group *group = container_of(set, struct group, tablets.lsms);
+    if (group->stopped || group->snapshot.is_installing || group->applied.complete < index)
+        return;
+
+    group_storage_gaps(group, id.storage, out);
+    if (out->count && group->store->config.machine->ignores_gaps(group, id.storage))
+        out->count = 0;
+}
+
 void group_tablets_init(struct group *group)
 {
     lsm_set_init(&group->tablets.lsms, find_horizon);
+    group->tablets.lsms.find_gaps = find_gaps;
     list_init(&group->tablets.held);
     list_init(&group->tablets.requested);
 }

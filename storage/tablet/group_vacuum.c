@@ -25,11 +25,19 @@ static struct lsm *find_lsm(struct group *group, struct tablet_id id)
                : group_tablet(group, id.storage, id.shard);
 }
 
-/* Waits until the group has applied `index` and has the GC threshold `horizon`, or gives up. */
+/* Returns whether only old snapshots and holds still keep the rows that were dead at `ts`. */
+static bool has_collected(const struct group *group, hlc_time ts)
+{
+    struct time_ranges gaps;
+    group_storage_gaps(group, 0, &gaps);
+    return group->gc_threshold >= ts || time_ranges_end(&gaps) > ts;
+}
+
+/* Waits until the group has applied `index` and has collected up to `horizon`, or gives up. */
 static int wait_for_group(struct task *task, struct group *group, uint64_t index, hlc_time horizon,
                           mono_ns until, struct err *err)
 {
-    while ((group->applied.complete < index || group->gc_threshold < horizon) && !group->stopped &&
+    while ((group->applied.complete < index || !has_collected(group, horizon)) && !group->stopped &&
            env_mono_ns(task->env) < until)
         if (task_sleep(task, POLL_MS * MS_NS, err))
             return err->code;

@@ -18,6 +18,7 @@
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/recovery/commit_notice.h"
+#include "storage/txn/recovery/read_report.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/kv_clock.h"
 
@@ -139,6 +140,15 @@ static bool is_ahead(void *machine)
     return early_release_is_ahead(machine);
 }
 
+/* R31. Older snapshots read a frozen table at the time of its creation, which no node reports. A
+ * table that is still being filled may become such a table. */
+static bool ignores_gaps(const struct group *group, uint64_t storage)
+{
+    uint8_t made = 0;
+    bool is_frozen = txn_state_young(group, storage, &made) && made == TXN_MADE_FROZEN;
+    return is_frozen || txn_state_bulk(group, storage, NULL);
+}
+
 const struct group_machine_ops kv_machine_ops = {
     .create = create_machine,
     .destroy = destroy_machine,
@@ -152,6 +162,8 @@ const struct group_machine_ops kv_machine_ops = {
     .may_adopt_from = may_adopt_from,
     .gc_threshold = txn_table_gc_threshold,
     .is_ahead = is_ahead,
+    .find_gaps = txn_table_gaps,
+    .ignores_gaps = ignores_gaps,
 };
 
 /* ---- the node's life ------------------------------------------------------------------------ */
@@ -191,6 +203,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv->recover_unasked = config->recover_unasked;
     kv->n_cores = config->runtime->core_count;
     lock_init(&kv->sizes_lock);
+    lock_init(&kv->reads_lock);
     temp_map_init(&kv->temps);
     reference_set_init(&kv->references);
     kv->cores = mem_zalloc(kv->n_cores, sizeof *kv->cores);
@@ -201,7 +214,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     txn_reclaim_register(kv);
     commit_notice_register(kv);
     txn_deadlock_register(kv);
-    txn_maintenance_register(kv);
+    read_report_register(kv);
     kv_export_register(kv);
     kv_clock_register(kv);
     kv_sizes_register(kv);
@@ -255,6 +268,7 @@ void kv_node_destroy(struct kv *kv)
 {
     assert(!atomic_load(&kv->background)); /* kv_node_stop waited for them */
     kv_sizes_done(kv);
+    lock_done(&kv->reads_lock);
     temp_map_done(&kv->temps);
     reference_set_done(&kv->references);
     for (uint32_t i = 0; i < kv->n_cores; i++) {

@@ -110,6 +110,8 @@ if [ "${2:-all}" = all ]; then
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
     cluster copy-newest-only $((1 << 50)) 5 "--changes tablets"
     cluster copy-keeps-hash $((1 << 51)) 30 "--changes colocate"
+    cluster copy-forgets-gaps $((1 << 52)) 3 --gaps
+    cluster gaps-unchecked $((1 << 53)) 2 --gaps
     cluster shed-early 0 20 "--members --store-bug 64"
     cluster recovery-drops-tail 0 12 "--recovery --store-bug 32768"
     cluster mend-short 0 60 "--damage --store-bug 128"

@@ -119,6 +119,7 @@ struct kv_statement portal_describe_statement(const struct session *s, const str
         .needs_final = needs_final_snapshot(p, can_retry),
         .avoids_lock_waits = plan->flags & PLAN_AVOIDS_LOCK_WAITS,
         .is_short = is_short(plan),
+        .reads_only_snapshot = portal_is_plain_query(s, p) && !plan->n_keys,
     };
 }
 

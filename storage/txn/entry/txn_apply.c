@@ -9,6 +9,7 @@
 #include "storage/txn/entry/txn_expire.h"
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/entry/txn_fence.h"
+#include "storage/txn/entry/txn_gaps.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_journal.h"
@@ -910,10 +911,13 @@ static void apply_alloc(struct applying *a)
 
 static void apply_gc(struct applying *a)
 {
-    assert(a->c->ts >= group_gc_threshold(a->group) || !is_judged(a)); /* R5 */
-    group_gc_threshold_set(a->apply, a->c->ts);
-    txn_expire(a->apply, a->c);
-    txn_hold_complete_changes(a->apply, a->c->flags & TXN_FREES ? HLC_MAX : a->c->ts);
+    if (a->c->ts || a->c->flags & TXN_FREES) {
+        assert(a->c->ts >= group_gc_threshold(a->group) || !is_judged(a)); /* R5 */
+        group_gc_threshold_set(a->apply, a->c->ts);
+        txn_expire(a->apply, a->c);
+        txn_hold_complete_changes(a->apply, a->c->flags & TXN_FREES ? HLC_MAX : a->c->ts);
+    }
+    txn_gaps_apply(a->apply, a->c->items);
     a->answer->verdict = TXN_DONE;
 }
 

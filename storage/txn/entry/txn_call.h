@@ -57,7 +57,8 @@
  *     HISTORY_WITHOUT   unavailable groups (sized; u32 each), then as HISTORY. Level 11
  *     COPY_READ   as HISTORY, but a range without `known` begins at the garbage collection
  *              threshold. The flags of the page are followed by the oldest snapshot that its
- *              versions serve (u64), and by what the table is to older ones (u8 enum txn_made)
+ *              versions serve (u64), and by what the table is to older ones (u8 enum txn_made).
+ *              With HISTORY_HAS_GAPS, the gaps in these versions come next (time_ranges.h)
  *
  * A body of hundreds of kilobytes may travel as the payload of its message instead.
  *

@@ -84,6 +84,9 @@ enum txn_fault {
 #define TXN_FAULT_COPY_NEWEST_ONLY TXN_FAULT_BIT(50)
 /* Resharding places rows by the hash method of the old tablets. */
 #define TXN_FAULT_COPY_KEEPS_HASH TXN_FAULT_BIT(51)
+/* Resharding does not pass the gaps of its source on to its target. */
+#define TXN_FAULT_COPY_FORGETS_GAPS TXN_FAULT_BIT(52)
+#define TXN_FAULT_GAPS_UNCHECKED TXN_FAULT_BIT(53) /* A leader serves a snapshot in a gap. */
 
 /* A follower reads at a closed timestamp before it has applied the log index. */
 #define TXN_FAULT_READ_INDEX_UNAPPLIED TXN_FAULT_BIT(54)

@@ -7,6 +7,7 @@
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_purge.h"
 #include "storage/tablet/group_retired.h"
+#include "storage/txn/entry/txn_table_hold.h"
 
 enum { RECORDS_MAX = 64, CHANGE_HEAD_BYTES = 9 };
 
@@ -50,9 +51,15 @@ static hlc_time find_floor(const struct group *group, hlc_time now, bool is_for_
     return floor;
 }
 
-hlc_time txn_hold_floor(const struct group *group, hlc_time now)
+void txn_hold_add_needed(const struct group *group, hlc_time now, struct time_ranges *needed)
 {
-    return find_floor(group, now, false);
+    struct group_state_iter it;
+    struct record r;
+    for (group_state_seek(group, &it, "A", 1, NULL, 0); next_record(&it, &r);) {
+        bool is_bounded = r.hold.is_bounded && r.hold.latest >= r.hold.floor;
+        if (r.hold.floor && r.expiry > now)
+            time_ranges_add(needed, r.hold.floor, is_bounded ? r.hold.latest : HLC_MAX);
+    }
 }
 
 bool txn_hold_has_mark(const struct group *group, hlc_time ts)
@@ -102,7 +109,9 @@ void txn_hold_apply(struct group_apply *apply, const struct txn_command *command
         return;
     if (!txn_hold_has_mark(group, new.hold.previous))
         new.hold.previous = 0;
-    answer->first = new.hold.previous &&new.hold.previous >= group_gc_threshold(group);
+    hlc_time previous = new.hold.previous;
+    answer->first = previous && previous >= group_gc_threshold(group) &&
+                    !txn_table_has_gap(group, 0, previous, previous);
     struct record old = settle_others(apply, &new.hold);
     if (!new.hold.id) /* Such a request only releases other holds. */
         return;

@@ -16,8 +16,8 @@
  * it. */
 void txn_hold_apply(struct group_apply *apply, const struct txn_command *command,
                     struct txn_answer *answer);
-/* Returns the lowest floor of the holds that have not expired at `now`, or UINT64_MAX. */
-hlc_time txn_hold_floor(const struct group *group, hlc_time now);
+/* Adds the timestamps that the holds keep readable, unless they have expired at `now`. */
+void txn_hold_add_needed(const struct group *group, hlc_time now, struct time_ranges *needed);
 bool txn_hold_has_mark(const struct group *group, hlc_time ts);
 
 /* Creates, alters or drops the group's tablets of a storage, but defers what a hold forbids.

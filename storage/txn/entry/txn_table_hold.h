@@ -2,7 +2,8 @@
  * (resharding.md, T15). They need TABLE_HOLD_LEVEL.
  *
  * The garbage collection threshold of a table is the lowest of its group's threshold and its holds.
- * It never falls, because a hold is never set below it.
+ * It never falls, because a hold is never set below it. The gaps of a table are those of its
+ * group below its holds. They never shrink, because a hold is never set below their end.
  * The recovery of a group voids its holds, because older snapshots may have seen lost writes.
  * The state store has one key for each hold:
  *
@@ -20,7 +21,12 @@ void txn_table_hold_set(struct group_apply *apply, uint64_t job, storage_id tabl
                         hlc_time expiry);
 void txn_table_hold_release_all(struct group_apply *apply, uint64_t job);
 bool txn_table_hold_is_expired(const struct group_state_item *item, hlc_time now);
-/* Returns the oldest timestamp at which the group's tablets of a table can be read. */
+/* Returns the oldest timestamp at which the group's tablets of a table can be read. Here and
+ * below, the table 0 stands for one without holds. */
 hlc_time txn_table_gc_threshold(const struct group *group, storage_id table);
+/* Sets *out to the later timestamps at which they cannot be read (txn_gaps.h). */
+void txn_table_gaps(const struct group *group, storage_id table, struct time_ranges *out);
+/* Returns whether a timestamp in [first, last] is in one of these gaps. */
+bool txn_table_has_gap(const struct group *group, storage_id table, hlc_time first, hlc_time last);
 
 #endif

@@ -47,8 +47,10 @@ int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_e
 
 void kv_txn_release_snapshots(struct kv_txn *txn)
 {
-    if (txn->options.isolation == KV_READ_COMMITTED && !txn->reads.exported && !txn->reads.deferred)
-        txn->reads.oldest_ts = 0;
+    if (txn->options.isolation != KV_READ_COMMITTED || txn->reads.exported || txn->reads.deferred)
+        return;
+    txn->reads.oldest_ts = 0;
+    txn->reads.needs_history = false;
 }
 
 struct export_lookup {

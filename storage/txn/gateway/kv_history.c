@@ -9,6 +9,13 @@
 void kv_history_keep(struct kv_txn *txn, hlc_time floor)
 {
     txn->reads.oldest_ts = floor;
+    txn->reads.needs_history = true;
+}
+
+void kv_history_bound(struct kv_txn *txn, hlc_time last)
+{
+    txn->reads.newest_ts = last;
+    txn->reads.needs_history = false;
 }
 
 int kv_history_read(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,

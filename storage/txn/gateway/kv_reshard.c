@@ -51,7 +51,8 @@ struct round {
     bool has_versions;
     struct kv_schema sharding; /* That of the target, which may hash other key parts (H5). */
     hlc_time ts;
-    uint32_t next; /* The next shard of the source that no worker has taken. */
+    uint32_t next;           /* The next shard of the source that no worker has taken. */
+    struct time_ranges gaps; /* The gaps of the source that all groups of the target have. */
 };
 
 /* A worker copies one shard of the source at a time. Different shards have different keys. */
@@ -203,6 +204,41 @@ static int check_flags(const struct round *r, uint8_t flags, struct err *err)
     return err_hint(err, "REINDEX the table first.");
 }
 
+/* Logs the gaps of a page in all groups of the target, so that they refuse the snapshots whose
+ * versions the page lacks (transactions.md, R32). */
+static int pass_on_gaps(struct worker *w, struct buf_reader *in, struct err *err)
+{
+    struct round *r = w->round;
+    struct time_ranges gaps;
+    if (!time_ranges_take(in, &gaps))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "a page of row versions is malformed");
+
+    bool is_known = true;
+    for (uint32_t i = 0; i < gaps.count; i++)
+        is_known &= time_ranges_contain(&r->gaps, gaps.items[i].first, gaps.items[i].last);
+    if (is_known || r->txn->kv->faults & TXN_FAULT_COPY_FORGETS_GAPS)
+        return 0;
+
+    /* The entry has the whole union, which may exceed its parts. */
+    struct buf entry = {0};
+    time_ranges_add_all(&gaps, &r->gaps);
+    txn_command_begin(&entry, &(struct txn_command){.kind = TXN_GC}, NULL);
+    time_ranges_put(&entry, &gaps);
+
+    const struct kv_schema *to = r->copy->to;
+    bool is_told[TXN_GROUP_ID_MAX + 1] = {0};
+    int code = 0;
+    for (uint32_t shard = 0; shard < to->n_shards && !code; shard++) {
+        if (!is_told[to->groups[shard]])
+            code = send_entry(w->task, r->txn, to->groups[shard], &entry, err);
+        is_told[to->groups[shard]] = true;
+    }
+    buf_done(&entry);
+    if (!code)
+        r->gaps = gaps;
+    return code;
+}
+
 static int pace(struct worker *w, struct err *err)
 {
     const struct kv_copy *copy = w->round->copy;
@@ -237,6 +273,8 @@ static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
             hlc_time complete_from = buf_take_le64(&in);
             raise_age(copy, complete_from, buf_take_u8(&in));
         }
+        if (!code && flags & HISTORY_HAS_GAPS)
+            code = pass_on_gaps(w, &in, err);
         if (!code)
             code = copy_page(w, in, err);
         if (!code)
@@ -475,6 +513,9 @@ static int find_change(struct task *task, struct kv_txn *txn, const struct kv_sc
         hlc_time complete_from = tells_age ? buf_take_le64(&in) : 0;
         if (tells_age)
             (void)buf_take_u8(&in);
+        /* A gap hides only rows that were inserted and deleted again. */
+        if (flags & HISTORY_HAS_GAPS)
+            (void)time_ranges_take(&in, &(struct time_ranges){0});
         *has_changed =
             flags & HISTORY_COLLECTED || complete_from > range->known || buf_reader_left(&in);
     }

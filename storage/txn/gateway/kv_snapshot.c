@@ -54,6 +54,12 @@ static void install(struct kv_txn *txn, hlc_time ts, const uint32_t *opened, uin
 
     if (!txn->reads.oldest_ts || ts < txn->reads.oldest_ts)
         txn->reads.oldest_ts = ts;
+
+    /* The snapshot of a whole transaction is final, so no later version restarts it (R16). */
+    bool may_restart = txn->options.isolation == KV_READ_COMMITTED;
+    hlc_time limit = ts + hlc_make(may_restart ? txn->kv->offset_us : 0, 0);
+    if (limit > txn->reads.newest_ts)
+        txn->reads.newest_ts = limit;
 }
 
 void kv_txn_set_snapshot(struct kv_txn *txn, hlc_time ts, uint32_t first, uint32_t count)

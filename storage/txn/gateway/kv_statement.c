@@ -287,8 +287,9 @@ static bool may_restart(const struct kv_statement *statement, enum read_strategy
     return !statement->needs_final && (!is_final || OPTIMIZATION(snapshot_not_final));
 }
 
-int kv_statement_begin(struct task *task, struct kv_txn *txn, const struct kv_statement *statement,
-                       struct kv_read *read, struct kv_statement_start *start, struct err *err)
+static int begin_statement(struct task *task, struct kv_txn *txn,
+                           const struct kv_statement *statement, struct kv_read *read,
+                           struct kv_statement_start *start, struct err *err)
 {
     /* An enclosing statement that has deferred its snapshot must get it before this one. */
     txn->retry = KV_RETRY_NONE;
@@ -335,6 +336,19 @@ int kv_statement_begin(struct task *task, struct kv_txn *txn, const struct kv_st
     return 0;
 }
 
+int kv_statement_begin(struct task *task, struct kv_txn *txn, const struct kv_statement *statement,
+                       struct kv_read *read, struct kv_statement_start *start, struct err *err)
+{
+    /* Only READ COMMITTED follows a row through its later versions (L2, L13). */
+    if (txn->options.isolation == KV_READ_COMMITTED && !statement->reads_only_snapshot)
+        txn->reads.needs_history = true;
+
+    txn->reads.acquiring_count++;
+    int code = begin_statement(task, txn, statement, read, start, err);
+    txn->reads.acquiring_count--;
+    return code;
+}
+
 int kv_stmt_begin(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
                   uint32_t n_schemas, const uint8_t *modes, struct kv_read *read, struct err *err)
 {
@@ -362,6 +376,7 @@ static int read_latest(struct task *task, struct kv_txn *txn, const struct kv_st
                        struct kv_read *read, struct err *err)
 {
     struct kv_snapshot own = txn->snapshot;
+    txn->reads.needs_history = true; /* Copies and index builds read the changes since then. */
 
     int code = ask_leaders(task, txn, statement, false, err);
     if (!code)

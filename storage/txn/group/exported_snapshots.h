@@ -12,7 +12,7 @@
 
 /* The minimum time for which an imported snapshot holds back garbage collection on the exporter's
  * node. Within this time, the importer's node has reported the snapshot as one of its own active
- * reads (txn_upkeep.c). */
+ * reads (read_report.h). */
 #define EXPORT_PERIOD_NS UINT64_C(5000000000)
 
 struct exported_snapshots {

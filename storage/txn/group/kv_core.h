@@ -12,6 +12,7 @@
 
 #include <stdatomic.h>
 
+#include "base/encoding/time_ranges.h"
 #include "base/hashmap.h"
 #include "base/lock.h"
 #include "base/rpc/rpc.h"
@@ -43,7 +44,7 @@ enum txn_method {
     TXN_METHOD_PROBE,
     /* One-way. Tells the node that runs a transaction that the transaction is a deadlock victim. */
     TXN_METHOD_KILL,
-    TXN_METHOD_ACTIVE, /* One-way. Reports the oldest read timestamp in use at the sender. */
+    TXN_METHOD_ACTIVE, /* One-way. Reports the read timestamps in use (read_report.h). */
     TXN_METHOD_SIZES,  /* One-way. Reports table sizes (kv_size.h). */
     /* Requests an exported snapshot from the node that runs the exporting transaction. */
     TXN_METHOD_EXPORT,
@@ -128,6 +129,9 @@ struct kv {
     struct reference_set references;
     /* The task for which a single node has finalized its upgrade, until that is reported. */
     const struct task *_Atomic finalizer;
+    struct lock reads_lock; /* It protects `needed_reads`, also those of the cores. */
+    /* The timestamps that each node has reported (read_report.h), indexed by node ID. */
+    struct time_ranges needed_reads[TXN_NODES_MAX + 1];
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */
@@ -171,6 +175,7 @@ struct kv_core {
     uint64_t lock_log_count;        /* The number of logs that were ever created. */
     /* For each Raft group, the highest term whose leader has asked for these logs. */
     uint64_t reported_terms[TXN_GROUP_ID_MAX + 1];
+    struct time_ranges needed_reads; /* The timestamps at which the core may still read. */
 };
 
 static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)

@@ -91,6 +91,9 @@ struct kv_txn_reads {
     const struct kv_hold *holds;             /* The locks that the last read relies on. */
     uint16_t n_holds;
     struct kv_exported *exported; /* The most recently exported snapshot. */
+    hlc_time newest_ts;           /* The newest snapshot, with its uncertainty interval. */
+    uint32_t acquiring_count;     /* The statements that are acquiring a snapshot. */
+    bool needs_history;           /* Whether the row versions after `newest_ts` matter too (R27). */
 };
 
 /* The statement that began last (kv_statement.c). */

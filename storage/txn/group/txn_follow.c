@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "storage/tablet/group_recovery.h"
+#include "storage/txn/entry/txn_gaps.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/journal_news.h"
 #include "storage/txn/group/kv_size.h"
@@ -150,6 +151,15 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     }
 }
 
+/* The end never falls, because other cores may hold the snapshot of a tablet whose horizon has not
+ * passed the forgotten gaps yet. */
+static void note_gaps(struct txn_group *g)
+{
+    hlc_time end = txn_gaps_end(g->group);
+    if (end > g->gap_end)
+        g->gap_end = end;
+}
+
 /* `bytes` is the encoding of `c`. `answer_out` may be NULL. */
 static void apply_command(struct txn_group *g, struct group_apply *apply, struct txn_command c,
                           struct buf_reader bytes, struct buf *answer_out)
@@ -169,6 +179,8 @@ static void apply_command(struct txn_group *g, struct group_apply *apply, struct
     if (answer->ts)
         hlc_merge_trusted(g->kv->hlc, answer->ts);
     note_commit(g, answer->verdict == TXN_COMMITTED ? answer->ts : 0, answer->young);
+    if (c.kind == TXN_GC)
+        note_gaps(g);
     if (answer_out)
         txn_answer_put(answer_out, answer);
     if (g->leading)
@@ -385,6 +397,7 @@ void txn_group_started(struct txn_group *g, raft_term term)
     g->future_ts = is_ahead ? g->newest_ts : 0;
     g->traces_old = g->traces_mark_ns = 0;
     g->reinserted_ts = hlc_last(g->kv->hlc);
+    note_gaps(g);
     read_leases_start(g);
 
     struct group_state_iter it;

@@ -164,7 +164,7 @@ hlc_time txn_group_choose_ts(struct txn_group *g)
 
 hlc_time txn_group_find_floor(const struct txn_group *g)
 {
-    const hlc_time bounds[] = {g->newest_ts, g->start_clock, g->young,
+    const hlc_time bounds[] = {g->newest_ts, g->start_clock, g->young, g->gap_end,
                                group_gc_threshold(g->group)};
     hlc_time ts = 0;
     for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)

@@ -99,6 +99,7 @@ struct txn_group {
     struct closed_timestamps closed; /* Every replica has these, and any core may use them. */
     struct txn_backfill *backfills;  /* The latched key ranges (leader/txn_backfill.h). */
     struct node_set journal_readers; /* The nodes to tell of the next commit (journal_news.h). */
+    _Atomic hlc_time gap_end;        /* A leader has no gaps from this time on (txn_gaps.h). */
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

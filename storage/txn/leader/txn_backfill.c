@@ -188,6 +188,8 @@ static int commit(struct txn_backfill *b, struct err *err)
     struct txn_group *g = b->g;
     struct txn_answer answer;
     struct kv_read read = {.txn = b->call->txn, .read_ts = b->call->read_ts};
+    if (txn_lacks_versions(g, b->use.storage, read.read_ts, HLC_MAX))
+        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
     if (txn_check_read(b->task, g, &read, 0, b->result, err) ||
         read_leases_revoke_written(b->task, g, &b->call->txn, err))
         return err->code;

@@ -134,6 +134,30 @@ static void put_age(const struct txn_group *g, uint64_t storage, hlc_time floor,
     buf_put_u8(out, young >= floor ? made : TXN_MADE_REWRITTEN);
 }
 
+/* R32. Appends the gaps in the range if there are any, and returns the flag that says so. */
+static uint8_t put_gaps(const struct txn_group *g, uint64_t storage,
+                        const struct history_range *range, struct buf *out)
+{
+    struct time_ranges gaps;
+    txn_table_gaps(g->group, storage, &gaps);
+    time_ranges_clip(&gaps, range->floor, range->ts);
+    if (!gaps.count)
+        return 0;
+    time_ranges_put(out, &gaps);
+    return HISTORY_HAS_GAPS;
+}
+
+/* A copy takes over the gaps, so it needs only the deletions of the rows that it already has. */
+static bool is_collected(const struct txn_group *g, uint64_t storage,
+                         const struct history_range *range, bool is_copy)
+{
+    if (range->floor < txn_table_gc_threshold(g->group, storage))
+        return true;
+    if (is_copy)
+        return range->known && txn_lacks_versions(g, storage, range->known, range->known);
+    return txn_lacks_versions(g, storage, range->floor, range->ts);
+}
+
 static int read_versions(struct task *task, struct lsm *lsm, const struct history_range *range,
                          struct buf *out, uint8_t *flags, struct err *err)
 {
@@ -185,14 +209,15 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
     hlc_time oldest = group_gc_threshold(g->group);
     if (is_copy && !range.known)
         range.floor = oldest < range.ts ? oldest : range.ts;
-    if (range.floor < txn_table_gc_threshold(g->group, id.storage) ||
-        (is_held && range.known && !is_marked)) {
+    if (is_collected(g, id.storage, &range, is_copy) || (is_held && range.known && !is_marked)) {
         range.floor = range.ts;
         flags |= HISTORY_COLLECTED;
     }
     buf_put_u8(&result->body, 0);
-    if (is_copy)
+    if (is_copy) {
         put_age(g, id.storage, range.known ? 0 : range.floor, &result->body);
+        flags |= put_gaps(g, id.storage, &range, &result->body);
+    }
     result->body.task = task;
     code = is_marked && range.floor != range.known && OPTIMIZATION(backup_changes_only)
                ? lsm_history_read_changes(task, lsm, &range, &result->body, &flags, err)

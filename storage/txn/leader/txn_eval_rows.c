@@ -629,6 +629,11 @@ static int find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts
     check_still_there(s);
     s->lsm_known = false;
     s->lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+
+    /* The tombstone of a row is kept only if the row is (R29). */
+    if (!code && s->result->status == TXN_OK &&
+        txn_lacks_versions(s->g, s->storage, read_ts, read_ts))
+        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
     return code;
 }
 
@@ -905,7 +910,8 @@ static int follow_key(struct serving *s, struct buf_reader *in, struct buf *byte
     }
     if (s->result->status != TXN_OK)
         return 0;
-    if (since < group_gc_threshold(s->g->group))
+    if (since < group_gc_threshold(s->g->group) ||
+        txn_lacks_versions(s->g, s->storage, since, until))
         return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
 
     bool is_gone = has_left ? !bytes->len : has_arrived && !info.found;

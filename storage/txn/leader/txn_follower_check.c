@@ -1,6 +1,7 @@
 #include "storage/txn/leader/txn_follower_check.h"
 
 #include "storage/tablet/group_follower.h"
+#include "storage/txn/entry/txn_table_hold.h"
 
 /* Returns whether a replicated table lock keeps readers away from the table (S11). */
 static bool is_locked(const struct txn_group *g, uint64_t table)
@@ -42,7 +43,9 @@ bool txn_follower_has_rows(struct txn_group *g, const struct kv_schema *schema, 
     if (!stored || stored->version != schema->version)
         return false;
 
-    bool has_history = ts >= group_gc_threshold(g->group) && existed_at(g, schema->id, ts);
+    bool has_history = ts >= group_gc_threshold(g->group) &&
+                       !txn_table_has_gap(g->group, schema->id, ts, ts) &&
+                       existed_at(g, schema->id, ts);
     return has_history && !is_locked(g, schema->home);
 }
 
@@ -66,5 +69,5 @@ bool txn_follower_can_read(struct txn_group *g, const struct kv_read *read,
             return false;
         *limit = ts > *limit ? ts : *limit;
     }
-    return true;
+    return !read->n_pending || !txn_table_has_gap(g->group, schema->id, read->read_ts, *limit);
 }

@@ -137,6 +137,8 @@ bool txn_is_serving(const struct txn_group *g, struct txn_result *result);
 /* Returns the timestamp at which a snapshot reads a physical table. For a frozen table, that is
  * never before its creation (S18). */
 hlc_time txn_table_read_ts(const struct txn_group *g, hlc_time read_ts, storage_id storage);
+/* Returns whether the leader has a gap in the table's versions within [first, last] (R30). */
+bool txn_lacks_versions(const struct txn_group *g, storage_id table, hlc_time first, hlc_time last);
 /* Checks that this replica may serve a read at read->read_ts. It checks leadership, the leader
  * lease, the highest read timestamp that a majority has allowed, the garbage collection threshold
  * and the clock (transactions.md, R5). `table` is the storage whose holds count, or 0. */

@@ -255,8 +255,16 @@ static int fail_too_old(struct err *err)
     return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
 }
 
+bool txn_lacks_versions(const struct txn_group *g, storage_id table, hlc_time first, hlc_time last)
+{
+    return first < g->gap_end && !(g->kv->faults & TXN_FAULT_GAPS_UNCHECKED) &&
+           txn_table_has_gap(g->group, table, first, last);
+}
+
 static bool is_too_old(const struct txn_group *g, const struct kv_read *read, storage_id table)
 {
+    if (txn_lacks_versions(g, table, read->read_ts, read->read_ts))
+        return true;
     return read->read_ts < group_gc_threshold(g->group) &&
            read->read_ts < txn_table_gc_threshold(g->group, table);
 }
@@ -479,6 +487,16 @@ static hlc_time include_hidden(const struct txn_group *g, const struct kv_read *
     return untracked > limit ? untracked : limit;
 }
 
+/* R30. Returns whether a version that would restart the read may have been dropped. The snapshot of
+ * a whole transaction is final (R16), even in a group that is newer than it. */
+static bool may_miss_restart(const struct txn_group *g, const struct kv_read *read,
+                             storage_id table, hlc_time limit)
+{
+    if (read->isolation != KV_READ_COMMITTED)
+        limit = include_hidden(g, read, read->read_ts);
+    return txn_lacks_versions(g, table, read->read_ts, limit);
+}
+
 /* Opens a scan of committed rows alone. */
 static int open_snapshot(struct task *task, const struct kv_read *read,
                          const struct txn_scan_spec *spec, struct lsm_snapshot *take_snapshot,
@@ -534,6 +552,8 @@ static int open_on_own_core(struct task *task, struct txn_group *g, const struct
     if (txn_serial_misses_spilled(g, read, spec->schema->id, spec->shard))
         return txn_fail_restart(result, err);
     limit = include_hidden(g, read, raise_limit(g, read, limit));
+    if (may_miss_restart(g, read, spec->schema->id, limit))
+        return txn_fail_restart(result, err);
 
     struct kv_read effective = *read;
     effective.read_ts = txn_table_read_ts(g, read->read_ts, spec->schema->id);

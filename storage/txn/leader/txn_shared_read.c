@@ -82,7 +82,7 @@ struct lsm_snapshot *txn_shared_pin(struct task *task, struct txn_group *g,
         return NULL;
 
     raft_term term = group_shared_lease(g->group, read->read_ts);
-    if (!term || !is_settled(g, read, spec))
+    if (!term || read->read_ts < g->gap_end || !is_settled(g, read, spec))
         return NULL;
 
     struct lsm_snapshot *snapshot = group_take_shared(g->group, spec->schema, spec->shard, read);
@@ -91,8 +91,10 @@ struct lsm_snapshot *txn_shared_pin(struct task *task, struct txn_group *g,
         snapshot = group_take_shared(g->group, spec->schema, spec->shard, read);
     }
 
-    /* A table that was created or rewritten during the request is too young (S18). */
-    if (read->read_ts >= g->young && confirm(g, term, kv_read_hold(read, group)))
+    /* A table that was created or rewritten during the request is too young (S18), and only the
+     * group's core can compare the snapshot with a new gap (R30). */
+    bool is_recent = read->read_ts >= g->young && read->read_ts >= g->gap_end;
+    if (is_recent && confirm(g, term, kv_read_hold(read, group)))
         return snapshot;
     lsm_snapshot_release(snapshot);
     return NULL;

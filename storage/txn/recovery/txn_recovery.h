@@ -42,7 +42,6 @@ struct kv_send_time;
 int txn_resolve_outcome(struct task *task, struct kv *kv, const struct kv_commit_ticket *commit,
                         const struct kv_send_time *sent, uint64_t deadline_ns,
                         struct txn_answer *answer, struct err *err) MUST_CHECK;
-void txn_maintenance_register(struct kv *kv);
 void txn_maintenance_start(struct task *task, struct kv *kv);
 void txn_finishers_stop(struct kv_core *core);
 

@@ -8,19 +8,18 @@
  *   - markers whose record is gone
  *   - bulk rows and spilled rows of transactions that are no more
  *   - the collection threshold: the oldest read in use anywhere, at most `retention` ago
- *
- * Each node reports its oldest read to all once a second; a node that is silent does not hold the
- * threshold back for longer than READ_REPORT_NS, since its readers are refused, not answered, below
- * it. In a large cluster a node reports only while it has a read that is older than `retention`.
+ *   - the gaps between the reads in use
  */
 #include <assert.h>
 
+#include "base/cluster_version.h"
+#include "base/config/optimization.h"
 #include "base/runtime/periodic.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_lock_lease.h"
 #include "storage/tablet/group_activity.h"
 #include "storage/tablet/group_follower.h"
-#include "storage/tablet/store_sparse.h"
+#include "storage/txn/entry/txn_gaps.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
@@ -29,6 +28,7 @@
 #include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
+#include "storage/txn/recovery/read_report.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/kv_clock.h"
 #include "storage/txn/route/nearest_replica.h"
@@ -38,7 +38,6 @@
 #define UPKEEP_NS (500 * TXN_MS)
 #define LOCK_ASK_NS (UINT64_C(5000) * TXN_MS)
 #define SILENT_NS (2000 * TXN_MS)
-#define READ_REPORT_NS (UINT64_C(10000) * TXN_MS)
 #define RECORD_OLD_US (UINT64_C(10) * 1000000)
 #define GC_STEP_US UINT64_C(1000000)
 enum { UPKEEP_BATCH = 64 };
@@ -435,71 +434,39 @@ static void tend_spilled(struct task *task, struct txn_group *g, raft_term term)
 
 /* ---- the collection threshold --------------------------------------------------------------- */
 
-static hlc_time oldest_of_core(struct kv_core *core)
+static hlc_time find_oldest_read(struct kv *kv)
 {
-    hlc_time oldest = exported_snapshots_oldest(&core->lent, env_mono_ns(core->kv->env));
-    list_each(struct kv_txn, txn, &core->active,
-              link) if (txn->reads.oldest_ts && txn->reads.oldest_ts < oldest) oldest =
-        txn->reads.oldest_ts;
-    return oldest;
+    struct time_ranges needed;
+    read_report_collect(kv, &needed);
+    return needed.items[0].first;
 }
 
-static void report_reads(struct kv *kv, struct core *core)
+/* R28. Sets *gaps to the group's gaps and those between the `needed` ranges. Returns whether that
+ * can free space, so that an idle group logs nothing. */
+static bool widen_gaps(const struct txn_group *g, const struct time_ranges *needed,
+                       struct time_ranges *gaps)
 {
-    hlc_time oldest = UINT64_MAX;
-    struct buf message = {0};
-    for (uint32_t i = 0; i < kv->n_cores; i++) {
-        hlc_time ts = atomic_load(&kv->cores[i]->oldest_read);
-        oldest = ts < oldest ? ts : oldest;
-    }
-    hlc_time now = hlc_now(kv->hlc);
-    if (oldest > now)
-        oldest = now;
-    atomic_store(&kv->oldest_read[kv->self], oldest);
-    atomic_store(&kv->oldest_read_at[kv->self], env_mono_ns(kv->env));
-    /* choose_threshold protects the reads of a silent node for READ_REPORT_NS beyond this age. */
-    if (store_is_large(kv->store) && oldest > ago(now, kv->retention_us))
-        return;
-    buf_put_le64(&message, oldest);
-    for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
-        struct rpc_call call = {
-            .to = node,
-            .method = TXN_METHOD_ACTIVE,
-            .cls = RPC_STATEMENT,
-            .msg = message.data,
-            .msg_len = message.len,
-        };
-        if (node != kv->self)
-            (void)!rpc_send(core, kv->rpc, &call);
-    }
-    buf_done(&message);
-}
+    /* A full set would join two gaps and so refuse a snapshot. The rest is left for copies. */
+    enum { GAPS_MAX = TIME_RANGES_MAX * 3 / 4 };
+    gaps->count = 0;
+    if (!OPTIMIZATION(version_gaps) || store_level(g->kv->store) < VERSION_GAPS_LEVEL)
+        return false;
 
-static int serve_active(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
-                        struct err *err)
-{
-    struct kv *kv = ctx;
-    if (in->msg_len == 8 && in->from <= TXN_NODES_MAX) {
-        atomic_store(&kv->oldest_read[in->from], load_le64(in->msg));
-        atomic_store(&kv->oldest_read_at[in->from], env_mono_ns(kv->env));
-    }
-    return 0;
-}
+    hlc_time threshold = group_gc_threshold(g->group);
+    hlc_time written = g->newest_ts > g->start_clock ? g->newest_ts : g->start_clock;
+    bool frees_space = false;
+    txn_gaps_get(g->group, gaps);
+    for (uint32_t i = 1; i < needed->count; i++) {
+        hlc_time first = needed->items[i - 1].last + 1, last = needed->items[i].first - 1;
+        first = threshold > first ? threshold : first;
+        if (first > last || (gaps->count >= GAPS_MAX && !time_ranges_overlap(gaps, first, last)))
+            continue;
 
-static hlc_time choose_threshold(struct kv *kv)
-{
-    uint64_t now_ns = env_mono_ns(kv->env);
-    hlc_time threshold = ago(hlc_now(kv->hlc), kv->retention_us);
-    for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
-        uint64_t at = atomic_load(&kv->oldest_read_at[node]);
-        hlc_time ts = atomic_load(&kv->oldest_read[node]);
-        if (!at || now_ns - at > READ_REPORT_NS) {
-            /* Not heard of since this node started or for long: as if it read a while ago. */
-            ts = ago(hlc_now(kv->hlc), READ_REPORT_NS / 1000 + kv->retention_us);
-        }
-        threshold = ts < threshold ? ts : threshold;
+        if (first <= written)
+            frees_space |= !time_ranges_contain(gaps, first, written < last ? written : last);
+        time_ranges_add(gaps, first, last);
     }
-    return threshold;
+    return frees_space;
 }
 
 /* What was stamped before the answer was so ten minutes of this leadership ago. Not by the wall
@@ -531,22 +498,29 @@ static bool needs_new_threshold(struct txn_group *g, hlc_time threshold)
 static void tend_threshold(struct task *task, struct txn_group *g)
 {
     hlc_time traces_old = find_old_traces(g);
-    hlc_time threshold = choose_threshold(g->kv);
     struct buf command = {0};
-    hlc_time hold = txn_stage_oldest_hold(g->group, hlc_now(g->kv->hlc));
-    threshold = hold < threshold ? hold : threshold;
-    hold = txn_hold_floor(g->group, hlc_now(g->kv->hlc));
-    threshold = hold < threshold ? hold : threshold;
+    struct time_ranges needed, gaps;
+    read_report_collect(g->kv, &needed);
+    time_ranges_add(&needed, txn_stage_oldest_hold(g->group, hlc_now(g->kv->hlc)), HLC_MAX);
+    txn_hold_add_needed(g->group, hlc_now(g->kv->hlc), &needed);
+
+    hlc_time threshold = needed.items[0].first;
+    bool has_new_gaps = widen_gaps(g, &needed, &gaps);
     struct txn_command head = {.kind = TXN_GC, .ts = threshold, .stamp = traces_old};
     /* A full disk can stall a backup, which must not keep the tables dropped to make room. */
     if (txn_hold_has_due_changes(g->group, HLC_MAX) && store_is_disk_full(g->kv->store)) {
         head.flags = TXN_FREES;
         head.ts = group_gc_threshold(g->group);
     } else if (!needs_new_threshold(g, threshold)) {
-        return;
+        if (!has_new_gaps)
+            return;
+        head.ts = 0;
     }
+
     txn_command_begin(&command, &head, NULL);
-    if (txn_group_try_propose(task, g, &command) == TXN_OK)
+    if (has_new_gaps)
+        time_ranges_put(&command, &gaps);
+    if (txn_group_try_propose(task, g, &command) == TXN_OK && head.ts)
         g->gc_applied = group_applied(g->group);
 }
 
@@ -575,7 +549,7 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
     if (group_id(g->group) == PLACE_SYSTEM_GROUP)
         clock_service_maintain(g);
     if (g->serial.expects_late)
-        serial_table_set_horizon(&g->serial, choose_threshold(g->kv));
+        serial_table_set_horizon(&g->serial, find_oldest_read(g->kv));
     tend_prepared(g);
     if (g->grace != GRACE_OVER || !gateway_fence_raise(task, g, gateway_fence_missing(g)))
         return;
@@ -605,10 +579,9 @@ static void run_upkeep(struct task *task, void *arg)
         if (clock_service_is_used(kv))
             core->clock.required_until_ns = env_mono_ns(kv->env) + READ_REPORT_NS;
         kv_clock_maintain(core);
-        hlc_time stale = read_index_maintain(core), oldest = oldest_of_core(core);
-        atomic_store(&core->oldest_read, stale < oldest ? stale : oldest);
+        read_report_sample(core, read_index_maintain(core));
         if (core->index == 0 && turn % 2 == 0)
-            report_reads(kv, core->core);
+            read_report_send(kv, core->core);
         uint32_t n_groups = store_group_count(kv->store);
         for (uint32_t id = 1; id <= n_groups && !atomic_load(&kv->stopping); id++) {
             struct txn_group *g = atomic_load(&kv->groups[id]);
@@ -627,11 +600,6 @@ static void start_here(struct task *task, void *arg)
 {
     struct kv_core *core = arg;
     txn_background(core->kv, task_core(task), "kv_upkeep", run_upkeep, core);
-}
-
-void txn_maintenance_register(struct kv *kv)
-{
-    rpc_handle(kv->rpc, TXN_METHOD_ACTIVE, "txn_active", serve_active, kv);
 }
 
 void txn_maintenance_start(struct task *task, struct kv *kv)

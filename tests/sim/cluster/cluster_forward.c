@@ -173,6 +173,8 @@ static void run_clients(struct task *task, void *arg)
         forward_check_slow_links(f);
     else if (f->w->config->fence)
         forward_check_fence(f);
+    else if (f->w->config->gaps)
+        forward_check_gaps(f);
     else if (f->w->config->distant)
         distant_scene_run(f);
     else if (f->w->config->calm)

@@ -43,6 +43,8 @@ void forward_check_freeze(struct forward_scene *f);
 void forward_check_slow_links(struct forward_scene *f);
 /* Checks that a session that has lost an advisory lock is ended and commits nothing. */
 void forward_check_fence(struct forward_scene *f);
+/* Checks which row versions old snapshots keep, and what they read. */
+void forward_check_gaps(struct forward_scene *f);
 
 /* The delay of each message in the scenario of `--distant`, which makes all nodes distant. */
 #define DISTANT_DELAY_NS (5 * SIM_MS)

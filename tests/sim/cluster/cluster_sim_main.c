@@ -34,6 +34,7 @@
  *       --distant                  like --forwarding, with nodes that are far apart
  *       --fence                    the holder of an advisory lock is cut off or paused; every
  *                                  third seed runs a single node whose disk stalls
+ *       --gaps                     old snapshots stay open while their rows are rewritten
  *       --links                    links and connections fail partly
  *       --recovery                 a group loses its majority and is recovered
  *       --queries                  distributed queries run while nodes fail
@@ -117,7 +118,7 @@ static int usage(void)
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
-                    "[--slow-links] [--distant] [--fence] [--targets] "
+                    "[--slow-links] [--distant] [--fence] [--gaps] [--targets] "
                     "[--regions] [--links] [--commit-costs] [--load] [--verbose]\n");
     return 2;
 }
@@ -238,6 +239,8 @@ static bool take_flag(struct orders *o, const char *name)
         return c->failovers = c->calm = true;
     if (!strcmp(name, "--slow-links"))
         return c->slow_links = c->forwarding = c->calm = true;
+    if (!strcmp(name, "--gaps"))
+        return c->gaps = c->forwarding = c->calm = true;
     if (!strcmp(name, "--fence"))
         return c->fence = c->forwarding = c->calm = true;
     if (!strcmp(name, "--freeze"))
