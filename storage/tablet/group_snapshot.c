@@ -533,6 +533,20 @@ static int make_room(struct task *task, struct store *store, const struct receiv
     return rc;
 }
 
+static int answer_file_list(struct task *task, struct receiving *r, struct buf *answer,
+                            struct err *err)
+{
+    uint64_t pinned_before = r->in.pinned_bytes;
+    int rc = tablets_in_answer(task, &r->in, answer, err);
+    uint64_t unusable_bytes = pinned_before - r->in.pinned_bytes;
+    if (rc || !unusable_bytes)
+        return rc;
+
+    /* Installed files that have turned out to be corrupt will be sent, so they need room too. */
+    r->bytes += unusable_bytes;
+    return make_room(task, r->in.store, r, err);
+}
+
 static int accept_files(struct task *task, struct receiving *r, struct rpc_stream *stream,
                         const struct rpc_in *offer, struct err *err)
 {
@@ -552,7 +566,7 @@ static int accept_files(struct task *task, struct receiving *r, struct rpc_strea
     if (!rc)
         rc = make_room(task, store, r, err);
     if (!rc)
-        rc = tablets_in_answer(task, &r->in, &answer, err);
+        rc = answer_file_list(task, r, &answer, err);
     if (!rc)
         rc = send_payload(task, stream, &answer, err);
     buf_done(&answer);

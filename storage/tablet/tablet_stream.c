@@ -265,6 +265,7 @@ static int verify_pinned_file(struct task *task, struct tablets_in *in, struct l
 
     err_clear(err);
     listed->installed = rc ? NULL : file;
+    in->pinned_bytes -= rc ? listed->size_bytes : 0;
     if (rc || store_has_bug(in->store, STORE_BUG_REUSE_UNPINNED)) {
         manifest_pin_release(lsm_node_manifest(in->store->lsm), &listed->pin);
         listed->pin.number = 0;

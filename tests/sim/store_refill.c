@@ -447,19 +447,28 @@ void refill_after_broken_reuse(struct world *world)
 
 void refill_with_corrupt_file(struct world *world)
 {
+    enum { CORRUPT_FILES = TABLETS - 2 };
     fill_once(world);
-    char path[PATH_BYTES];
+    char paths[CORRUPT_FILES][PATH_BYTES];
     struct manifest *manifest = lsm_node_manifest(world->nodes[RECEIVER].store->lsm);
     struct manifest_pin *pins; /* The crash releases them. */
     size_t count = manifest_pin_group(manifest, 1, &pins);
-    assert(count);
-    manifest_file_path(manifest, pins[0].number, path, sizeof path);
+    assert(count > CORRUPT_FILES);
+    uint64_t corrupt_bytes = 0;
+    for (size_t i = 0; i < CORRUPT_FILES; i++) {
+        manifest_file_path(manifest, pins[i].number, paths[i], sizeof paths[i]);
+        corrupt_bytes += pins[i].size_bytes;
+    }
     free(pins);
 
     struct refill r = fall_behind(world);
-    expect(&r, sim_disk_flip(world->sim, RECEIVER, path, 80, 1), "no file was corrupted");
+    for (size_t i = 0; i < CORRUPT_FILES; i++)
+        expect(&r, sim_disk_flip(world->sim, RECEIVER, paths[i], 80, 1), "no file was corrupted");
+    r.due_bytes += corrupt_bytes;
     come_back(&r);
-    end_refill(&r, 1, 1);
+    expect(&r, atomic_load(&world->nodes[RECEIVER].store->copies.incoming_bytes) >= r.due_bytes,
+           "no room was made for the copies of the corrupt files");
+    end_refill(&r, 1, 0);
 }
 
 /* ---- Turns ---- */
