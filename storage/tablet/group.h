@@ -54,10 +54,12 @@
 #include "base/runtime/hlc.h"
 #include "raft/raft_entry.h"
 
+struct arena;
 struct buf;
 struct env;
 struct group;
 struct kv_schema;
+struct kv_span;
 struct lsm;
 struct store;
 struct task;
@@ -118,6 +120,12 @@ struct group_machine_ops {
     void (*find_gaps)(const struct group *group, uint64_t storage, struct time_ranges *out);
     /* Returns whether a storage must keep the versions in its gaps. Required with `find_gaps`. */
     bool (*ignores_gaps)(const struct group *group, uint64_t storage);
+    /* Lists the key ranges whose rows a tree must keep, from the state store alone (group_range.h).
+     * Returns false if it keeps all keys. May be NULL. */
+    bool (*kept_spans)(const struct group *group, uint64_t storage, uint16_t shard,
+                       struct arena *arena, const struct kv_span **spans, uint32_t *count);
+    /* Returns whether the group still keeps the rows that this entry has frozen for a move. */
+    bool (*is_releasing)(const struct group *group, raft_index release_index);
 };
 
 /* ---- inside apply ---- */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/entry/txn_table_hold.h"
@@ -13,9 +14,11 @@
 #include "storage/txn/group/journal_news.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/leader_handover.h"
+#include "storage/txn/group/range_gossip.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_range_move.h"
 #include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/recovery/commit_notice.h"
 #include "storage/txn/recovery/read_report.h"
@@ -35,6 +38,7 @@ static void know_store(struct kv *kv, struct store *store)
     kv->self = store_node_id(store);
     kv->boot_epoch = store_boot_epoch(store);
     kv->offset_us = store_max_clock_offset_us(store);
+    kv->directory_process = (uint32_t)hash_u64(hlc_wall_us(kv->hlc), kv->boot_epoch);
     assert(kv->self);
 }
 
@@ -60,6 +64,7 @@ static void apply_machine(void *machine, struct group_apply *apply,
                           const struct group_command *command, struct buf *answer)
 {
     txn_group_apply(machine, apply, command, answer);
+    txn_range_finish_start(machine);
 }
 
 static void state_loaded(void *machine)
@@ -67,6 +72,7 @@ static void state_loaded(void *machine)
     /* What the leader derives from the state store it builds when it starts leading. */
     struct txn_group *g = machine;
     g->applied = group_applied(g->group); /* none, of a replica that was shed */
+    owned_ranges_load(g);
 }
 
 static void leader_started(void *machine, raft_term term)
@@ -74,6 +80,7 @@ static void leader_started(void *machine, raft_term term)
     kv_sizes_note(machine); /* After a restart, statements can come before the first upkeep. */
     txn_group_started(machine, term);
     txn_reclaim_start(machine);
+    txn_range_finish_start(machine);
 }
 
 static void leader_stopped(void *machine, raft_term term)
@@ -132,7 +139,8 @@ static bool may_adopt_from(void *machine, uint64_t storage)
 
 static bool needs_fiber(const uint8_t *bytes, size_t size)
 {
-    return txn_command_adopts(bytes, size) || txn_stage_is_compressed(bytes, size);
+    return txn_command_adopts(bytes, size) || txn_stage_is_compressed(bytes, size) ||
+           txn_range_adopts(bytes, size);
 }
 
 static bool is_ahead(void *machine)
@@ -146,7 +154,16 @@ static bool ignores_gaps(const struct group *group, uint64_t storage)
 {
     uint8_t made = 0;
     bool is_frozen = txn_state_young(group, storage, &made) && made == TXN_MADE_FROZEN;
-    return is_frozen || txn_state_bulk(group, storage, NULL);
+    bool is_outgoing = txn_range_frozen_threshold(group, storage) != HLC_MAX;
+    return is_frozen || is_outgoing || txn_state_bulk(group, storage, NULL);
+}
+
+/* The target of a move inherits the threshold of its release, and may take the files later. */
+static hlc_time find_gc_threshold(const struct group *group, uint64_t storage)
+{
+    hlc_time threshold = txn_table_gc_threshold(group, storage);
+    hlc_time frozen = txn_range_frozen_threshold(group, storage);
+    return frozen < threshold ? frozen : threshold;
 }
 
 const struct group_machine_ops kv_machine_ops = {
@@ -160,10 +177,12 @@ const struct group_machine_ops kv_machine_ops = {
     .has_handover = has_handover,
     .adopts = needs_fiber,
     .may_adopt_from = may_adopt_from,
-    .gc_threshold = txn_table_gc_threshold,
+    .gc_threshold = find_gc_threshold,
     .is_ahead = is_ahead,
     .find_gaps = txn_table_gaps,
     .ignores_gaps = ignores_gaps,
+    .kept_spans = txn_range_kept_spans,
+    .is_releasing = txn_range_is_releasing,
 };
 
 /* ---- the node's life ------------------------------------------------------------------------ */
@@ -204,6 +223,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv->n_cores = config->runtime->core_count;
     lock_init(&kv->sizes_lock);
     lock_init(&kv->reads_lock);
+    range_directory_init(&kv->directory);
     temp_map_init(&kv->temps);
     reference_set_init(&kv->references);
     kv->cores = mem_zalloc(kv->n_cores, sizeof *kv->cores);
@@ -220,6 +240,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv_sizes_register(kv);
     read_leases_register(kv);
     journal_news_register(kv);
+    range_gossip_register(kv);
     *out = kv;
     return 0;
 }
@@ -230,8 +251,10 @@ static void start_grace_periods(struct task *task, void *arg)
     struct kv *kv = arg;
     for (uint32_t id = 1; id <= TXN_GROUP_ID_MAX; id++) {
         struct txn_group *g = atomic_load(&kv->groups[id]);
-        if (g && txn_group_is_here(g))
-            txn_reclaim_start(g);
+        if (!g || !txn_group_is_here(g))
+            continue;
+        txn_reclaim_start(g);
+        txn_range_finish_start(g);
     }
 }
 
@@ -269,6 +292,7 @@ void kv_node_destroy(struct kv *kv)
     assert(!atomic_load(&kv->background)); /* kv_node_stop waited for them */
     kv_sizes_done(kv);
     lock_done(&kv->reads_lock);
+    range_directory_done(&kv->directory);
     temp_map_done(&kv->temps);
     reference_set_done(&kv->references);
     for (uint32_t i = 0; i < kv->n_cores; i++) {

@@ -13,6 +13,7 @@
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_journal.h"
+#include "storage/txn/entry/txn_range.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/entry/txn_stage.h"
 
@@ -912,7 +913,6 @@ static void apply_alloc(struct applying *a)
 static void apply_gc(struct applying *a)
 {
     if (a->c->ts || a->c->flags & TXN_FREES) {
-        assert(a->c->ts >= group_gc_threshold(a->group) || !is_judged(a)); /* R5 */
         group_gc_threshold_set(a->apply, a->c->ts);
         txn_expire(a->apply, a->c);
         txn_hold_complete_changes(a->apply, a->c->flags & TXN_FREES ? HLC_MAX : a->c->ts);
@@ -974,6 +974,9 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
     case TXN_FENCE:
         txn_fence_apply(apply, command);
         answer->verdict = TXN_DONE;
+        break;
+    case TXN_RANGE:
+        txn_range_apply(apply, command, answer);
         break;
     case TXN_STAGE:
         return txn_stage_apply(apply, command, answer);

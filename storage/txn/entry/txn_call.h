@@ -104,17 +104,18 @@ enum txn_op {
     TXN_OP_COUNTER = 29,
     TXN_OP_FIRST_SCAN = 40,
     TXN_OP_BATCH = 45,
-    TXN_OP_BACKFILL = 50,   /* txn_backfill.h */
-    TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
-    TXN_OP_CLOCK = 70,      /* clock_service.h */
+    TXN_OP_BACKFILL = 50,       /* txn_backfill.h */
+    TXN_OP_READ_INDEX = 60,     /* txn_read_index.h */
+    TXN_OP_CLOCK = 70,          /* clock_service.h */
     TXN_OP_HISTORY_MARKED = 74, /* As HISTORY_HELD, after a mark (sized; u64). Level 14. */
     TXN_OP_HISTORY_WITHOUT = 75,
     TXN_OP_HISTORY_HELD = 76, /* As HISTORY, with the rules of kv_hold.h. Level 13. */
     TXN_OP_COPY_READ = 77,
-    TXN_OP_COPY_CONFLICTS = 78, /* txn_copy_conflicts.h */
-    TXN_OP_JOURNAL = 80,        /* txn_journal.h */
-    TXN_OP_DELEGATE = 85,       /* txn_delegate_call.h */
+    TXN_OP_COPY_CONFLICTS = 78,   /* txn_copy_conflicts.h */
+    TXN_OP_JOURNAL = 80,          /* txn_journal.h */
+    TXN_OP_DELEGATE = 85,         /* txn_delegate_call.h */
     TXN_OP_ADVISORY_HOLDERS = 86, /* kv_advisory.h */
+    TXN_OP_RANGE = 90,            /* txn_range.h */
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };
@@ -138,6 +139,7 @@ enum txn_status {
     TXN_REFUSED,   /* COMMIT, PREPARE: the locks are not held in this lock epoch: not proposed */
     TXN_UNSURE,    /* proposed, and its fate is not known here */
     TXN_FAILED,    /* the error says why */
+    TXN_MOVED,     /* Nothing was done, and the keys must be routed again (ranges.md, N4). */
 };
 
 /* Earlier releases send zero and ignore these flags, so a flag may only refine a request. */

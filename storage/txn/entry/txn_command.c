@@ -73,7 +73,7 @@ bool txn_command_frees(const struct buf *command)
     enum { SMALL_BYTES = 64 * 1024 };
     static const uint32_t kinds = 1u << TXN_FINISH | 1u << TXN_CAS | 1u << TXN_ASK |
                                   1u << TXN_FORBID | 1u << TXN_BULK_DROP | 1u << TXN_GC |
-                                  1u << TXN_SPILL_DROP | 1u << TXN_HOLD;
+                                  1u << TXN_SPILL_DROP | 1u << TXN_HOLD | 1u << TXN_RANGE;
     return kinds >> command->data[AT_KIND] & 1 ||
            (txn_command_flags(command) & TXN_FREES && command->len <= SMALL_BYTES);
 }

@@ -44,6 +44,7 @@
  *     'U' + storage, job: a hold on one table (txn_table_hold.h)
  *     'Q' the times above the threshold that cannot be read (txn_gaps.h)
  *     'N' + node: the fence of a gateway (txn_fence.h)
+ *     'E', 'O', 'T': key ranges and their moves (txn_range.h)
  *     'W', 'X', 'Z': the change journal (txn_journal.h)
  *
  * Table locks (gates) are kept locks with TXN_GATES. All that a transaction has in a group lie in
@@ -81,7 +82,8 @@ enum txn_kind {
     TXN_CHUNK,      /* Stores a part of a change set (txn_journal.h). Level 13. */
     TXN_TRIM,       /* Drops old segments of the change journal. Level 13. */
     TXN_FENCE,      /* Sets the fences of gateways (txn_fence.h). Level 14. */
-    TXN_KIND_LAST = TXN_FENCE,
+    TXN_RANGE,      /* Splits, merges or moves key ranges (txn_range.h). Level 15. */
+    TXN_KIND_LAST = TXN_RANGE,
 };
 
 enum { LOCK_SHARD_CHANGES = 0xffff };

@@ -7,6 +7,7 @@
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_purge.h"
 #include "storage/tablet/group_retired.h"
+#include "storage/txn/entry/txn_range.h"
 #include "storage/txn/entry/txn_table_hold.h"
 
 enum { RECORDS_MAX = 64, CHANGE_HEAD_BYTES = 9 };
@@ -183,8 +184,11 @@ void txn_hold_change_tablets(struct group_apply *apply, const struct txn_item *i
         note_change(apply, item, commit_ts);
     if (is_deferred && item->op == LOCK_OP_DROP)
         schema->version = GROUP_RETIRED_VERSION;
+    else if (item->op == LOCK_OP_DROP)
+        txn_range_drop(apply, schema->id);
     for (uint16_t i = 0; i < schema->n_shards; i++) {
-        if (schema->groups[i] != group_id(group))
+        /* Any member of the table can have a tree of the shard (ranges.md, N12). */
+        if (item->op == LOCK_OP_CREATE && schema->groups[i] != group_id(group))
             continue;
         if (is_deferred)
             alter_keeping_columns(apply, schema, i, &arena);

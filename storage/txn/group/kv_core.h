@@ -30,6 +30,7 @@
 #include "storage/txn/group/clock_state.h"
 #include "storage/txn/group/exported_snapshots.h"
 #include "storage/txn/group/kv_txn_state.h"
+#include "storage/txn/group/range_directory.h"
 #include "storage/txn/group/reference_set.h"
 #include "storage/txn/group/temp_storage.h"
 
@@ -52,6 +53,7 @@ enum txn_method {
     TXN_METHOD_JOURNAL_NEWS,  /* One-way. Wakes readers of the change journal (journal_news.h). */
     TXN_METHOD_COMMIT_NOTICE, /* One-way. Tells a leader of a commit (commit_notice.h). */
     TXN_METHOD_RECLAIM,       /* Requests the locks of a group (txn_lock_report.h). */
+    TXN_METHOD_RANGES,        /* One-way. Announces key ranges (range_gossip.h). */
 };
 
 enum {
@@ -132,6 +134,10 @@ struct kv {
     struct lock reads_lock; /* It protects `needed_reads`, also those of the cores. */
     /* The timestamps that each node has reported (read_report.h), indexed by node ID. */
     struct time_ranges needed_reads[TXN_NODES_MAX + 1];
+
+    struct range_directory directory;
+    uint32_t directory_process; /* It tells this directory from the node's earlier ones. */
+    _Atomic uint64_t directory_positions[TXN_NODES_MAX + 1]; /* See range_gossip.h. */
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */
@@ -186,7 +192,7 @@ static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)
 struct kv_core *kv_core_of(struct kv *kv, struct task *task);
 /* Returns this node's replica of the group, or NULL if it has none or is not ready yet. */
 struct txn_group *txn_local_group(struct kv *kv, uint32_t id);
-/* Returns the ID of the Raft group that stores the shard. */
+/* Returns the root group of the shard. Its keys may be elsewhere (storage/kv_range.h). */
 uint32_t kv_group_of(struct kv *kv, const struct kv_schema *schema, uint32_t shard);
 
 /* Starts a background fiber that kv_node_stop will wait for. The fiber must call

@@ -134,7 +134,8 @@ static bool is_quiet(const struct txn_group *g, const struct leased_table *table
     if (!is_reference && clock_us(g) < table->written_us + UNWRITTEN_US &&
         !OPTIMIZATION_IS_FORCED(read_leases))
         return false;
-    if (lock_table_find(&g->locks, table->id, LOCK_SHARD_CHANGES, "", 0))
+    if (lock_table_find(&g->locks, table->id, LOCK_SHARD_CHANGES, "", 0) ||
+        owned_ranges_are_moving(g, table->id))
         return false;
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;

@@ -137,6 +137,7 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     case TXN_KEEP:
     case TXN_LEASE:
     case TXN_FENCE:
+    case TXN_RANGE:
     case TXN_STAGE:
     case TXN_HOLD:
     case TXN_CHUNK:
@@ -173,14 +174,19 @@ static void apply_command(struct txn_group *g, struct group_apply *apply, struct
     c.led = g->leading && !store_has_recovered_group(group_store(g->group));
     if (c.kind == TXN_COMMIT || c.kind == TXN_PREPARE)
         hlc_merge_trusted(g->kv->hlc, c.ts);
+    if (c.kind == TXN_RANGE)
+        owned_ranges_expect(g, &c);
     uint64_t item_count = txn_apply(apply, g->kv->faults, &c, bytes.at, buf_reader_left(&bytes),
                                     answer, follow_finish, &applied);
     kv_sizes_note_write(g, c.kind == TXN_SETTLE && c.flags & TXN_LAST ? UINT64_MAX : item_count);
     if (answer->ts)
         hlc_merge_trusted(g->kv->hlc, answer->ts);
-    note_commit(g, answer->verdict == TXN_COMMITTED ? answer->ts : 0, answer->young);
-    if (c.kind == TXN_GC)
+    bool has_committed = answer->verdict == TXN_COMMITTED || c.kind == TXN_RANGE; /* N7 */
+    note_commit(g, has_committed ? answer->ts : 0, answer->young);
+    if (c.kind == TXN_GC || c.kind == TXN_RANGE)
         note_gaps(g);
+    if (c.kind == TXN_RANGE)
+        owned_ranges_follow(g, &c, answer);
     if (answer_out)
         txn_answer_put(answer_out, answer);
     if (g->leading)
@@ -399,6 +405,7 @@ void txn_group_started(struct txn_group *g, raft_term term)
     g->reinserted_ts = hlc_last(g->kv->hlc);
     note_gaps(g);
     read_leases_start(g);
+    owned_ranges_publish(g);
 
     struct group_state_iter it;
     struct group_state_item item;

@@ -42,6 +42,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     wait_queue_init(&g->claim_news);
     intmap_init(&g->leased_tables);
     closed_init(&g->closed);
+    owned_ranges_init(&g->ranges);
     g->locks.waiter_woken = wake_waiter;
     g->locks.watch_woken = wake_watch;
     return g;
@@ -69,6 +70,7 @@ void txn_group_destroy(struct txn_group *g)
     drop_reads(g);
     intmap_done(&g->leased_tables);
     closed_done(&g->closed);
+    owned_ranges_done(&g->ranges);
     free(g);
 }
 
@@ -130,6 +132,7 @@ void txn_group_stopped(struct txn_group *g)
     wait_queue_wake_all(&g->serial_news);
     wait_queue_wake_all(&g->counter_writer.changed);
     wait_queue_wake_all(&g->counter_news);
+    wait_queue_wake_all(&g->ranges.changed);
     drop_reads(g);
 }
 

@@ -33,6 +33,7 @@
 #include "storage/txn/group/counter_table.h"
 #include "storage/txn/group/kv_core.h"
 #include "storage/txn/group/lock_table.h"
+#include "storage/txn/group/owned_ranges.h"
 #include "storage/txn/group/resolve_queue.h"
 #include "storage/txn/group/serial_table.h"
 
@@ -100,6 +101,7 @@ struct txn_group {
     struct txn_backfill *backfills;  /* The latched key ranges (leader/txn_backfill.h). */
     struct node_set journal_readers; /* The nodes to tell of the next commit (journal_news.h). */
     _Atomic hlc_time gap_end;        /* A leader has no gaps from this time on (txn_gaps.h). */
+    struct owned_ranges ranges;
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

@@ -296,6 +296,7 @@ static handler_fn *const handlers[] = {
     [TXN_OP_COPY_READ] = txn_eval_history,
     [TXN_OP_COPY_CONFLICTS] = txn_eval_copy_conflicts,
     [TXN_OP_JOURNAL] = txn_eval_journal,
+    [TXN_OP_RANGE] = txn_eval_range,
 };
 
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,

@@ -199,6 +199,15 @@ int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call 
 struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *call,
                                  struct txn_result *result, struct err *err);
 
+/* txn_eval_range.c */
+int txn_eval_range(struct task *task, struct txn_group *g, const struct txn_call *call,
+                   struct txn_result *result, struct err *err) MUST_CHECK;
+/* Refuses a span for which owned_ranges_cover is false, and may wait for a move in transit. The
+ * status is TXN_MOVED once the directory has a better route, and is never TXN_OK. */
+int txn_refuse_moved(struct task *task, struct txn_group *g, storage_id storage, uint16_t shard,
+                     const struct kv_span *span, struct txn_result *result,
+                     struct err *err) MUST_CHECK;
+
 /* txn_eval_journal.c */
 int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err) MUST_CHECK;

@@ -4,6 +4,7 @@
 
 #include "base/mem_tag.h"
 #include "storage/txn/group/leader_handover.h"
+#include "storage/txn/group/range_gossip.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_first_scan.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -305,7 +306,7 @@ int txn_serve_covered(struct task *task, struct txn_group *g, const struct txn_c
 
 /* Serves a decoded request of another node. `out` is NULL if the sender expects no response. */
 static void answer_call(struct task *task, struct kv *kv, node_id sender, struct txn_call *call,
-                        struct rpc_out *out)
+                        uint64_t known_ranges, struct rpc_out *out)
 {
     struct txn_result result = {0};
     struct err failed;
@@ -324,6 +325,8 @@ static void answer_call(struct task *task, struct kv *kv, node_id sender, struct
         out->payload = result.body;
         result.body = (struct buf){0};
     }
+    if (out && g)
+        range_gossip_put_response(kv, known_ranges, &out->msg);
     if (out)
         txn_result_encode(&result, &failed, &out->msg);
     buf_done(&result.body);
@@ -338,7 +341,10 @@ static int serve_call(struct task *task, void *ctx, const struct rpc_in *in, str
     struct arena arena;
     struct txn_call call;
     arena_init(&arena, NULL);
-    int code = txn_call_decode(in->msg, in->msg_len, env_mono_ns(kv->env), &arena, &call, err);
+    struct buf_reader message = buf_reader_of(in->msg, in->msg_len);
+    uint64_t known_ranges = range_gossip_take_request(&message);
+    int code = txn_call_decode(message.at, buf_reader_left(&message), env_mono_ns(kv->env), &arena,
+                               &call, err);
     if (in->payload_len) {
         call.body = in->payload;
         call.body_len = in->payload_len;
@@ -353,7 +359,7 @@ static int serve_call(struct task *task, void *ctx, const struct rpc_in *in, str
 
     /* A gateway repeats a bulk request only if the response is lost (L6), so no copy is early. */
     if (!code && !(in->is_early_copy && call.op == TXN_OP_BULK))
-        answer_call(task, kv, in->from, &call, out);
+        answer_call(task, kv, in->from, &call, known_ranges, out);
     arena_done(&arena);
     return code;
 }

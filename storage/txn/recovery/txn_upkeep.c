@@ -589,6 +589,8 @@ static void run_upkeep(struct task *task, void *arg)
                 continue;
             kv_sizes_note(g);
             handover_expire(g);
+            if (turn % 8 == 0)
+                owned_ranges_prune(g);
             if (g->leading)
                 tend_group(task, g, turn);
         }

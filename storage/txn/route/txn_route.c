@@ -13,6 +13,7 @@
 #include "storage/tablet/store_link.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/tablet/store_stall.h"
+#include "storage/txn/group/range_gossip.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/route/lock_log.h"
 #include "storage/txn/route/nearest_replica.h"
@@ -82,6 +83,7 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
     *maybe = false;
     if (aside)
         head.body_len = 0;
+    range_gossip_put_request(kv, to, &message);
     txn_call_encode(&head, env_mono_ns(kv->env), &message);
     mem_tag_buf(BUDGET_RPC, &message);
     struct rpc_call rpc = {
@@ -104,7 +106,9 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
         return 0;
     }
     result->body.task = task;
-    code = txn_result_decode(reply.msg, reply.msg_len, result, err);
+    struct buf_reader response = buf_reader_of(reply.msg, reply.msg_len);
+    range_gossip_take_response(kv, to, &response);
+    code = txn_result_decode(response.at, buf_reader_left(&response), result, err);
     if (reply.payload_len)
         buf_put(&result->body, reply.payload, reply.payload_len);
     if (call->op == TXN_OP_LOCK)
@@ -269,7 +273,8 @@ static uint64_t attempt_timeout_ns(const struct kv *kv, const struct txn_call *c
     uint64_t usual = TXN_CALL_NS / 2 + store_patience_any_us(kv->store) * 1000;
     uint64_t left = call->deadline_ns ? call->deadline_ns - now : RPC_NO_TIMEOUT;
     /* Rows take as long as the links need. A leader that cannot replicate them resigns. */
-    bool has_rows = call->op == TXN_OP_BULK || call->body_len > ROWS_BODY_BYTES;
+    bool has_rows =
+        call->op == TXN_OP_BULK || call->op == TXN_OP_RANGE || call->body_len > ROWS_BODY_BYTES;
     return may_wait(call->op) || has_rows || left < usual ? left : usual;
 }
 
@@ -356,6 +361,7 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
             store_leader_hint(kv->store, call->group, to ? to : kv->self);
         bool unsure = maybe || result->status == TXN_UNSURE; /* it may have been done */
         if ((unsure && !repeatable) || result->status == TXN_OK || result->status == TXN_REFUSED ||
+            result->status == TXN_MOVED ||
             (result->status == TXN_UNSURE && !maybe && to == kv->self))
             return 0;
         code = maybe && task->has_crashed_callee ? rpc_crash_fail(err) : task_check(task, err);
