@@ -213,6 +213,10 @@ int txn_range_assign(struct task *task, struct txn_group *g, struct buf_reader i
         return err_set(err, ERR_UNDEFINED_OBJECT, "data group %llu does not exist",
                        (unsigned long long)target);
 
+    /* A snapshot for all tables asks only the groups that its node knows (resharding.md, P3). */
+    if (target > PLACE_SYSTEM_GROUP + store_data_group_count(g->kv->store))
+        return 0;
+
     a.move.files.source = group_id(g->group);
     a.move.target = (uint32_t)target;
     if (a.move.target != a.move.files.source)
