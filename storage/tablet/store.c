@@ -63,7 +63,8 @@ static int open_engines(struct task *task, struct store *store, struct err *err)
                              .segment_bytes = store->config.log_segment_bytes,
                              .pending_bytes_max = store->config.log_pending_bytes_max,
                              .on_fatal = fail_from_below,
-                             .fatal_arg = store};
+                             .fatal_arg = store,
+                             .reserved_bytes = &store->copies.incoming_bytes};
     rc = wal_open(task, path, &wal, &store->wal, err);
     if (rc)
         return rc;

@@ -345,15 +345,35 @@ static void answer(struct wal_write *w, int code)
     }
 }
 
+/* Fails with disk_full (53100) if a spare does not fit beside the reserved space. */
+static int check_reserved_space(struct task *task, const struct wal *wal, struct err *err)
+{
+    uint64_t reserved_bytes = wal->config.reserved_bytes ? *wal->config.reserved_bytes : 0;
+    if (!reserved_bytes)
+        return 0;
+
+    uint64_t free_bytes, total_bytes;
+    struct err unknown; /* It must not stop the WAL, so the allocation decides. */
+    if (fs_free_space(task, wal->dir, &free_bytes, &total_bytes, &unknown))
+        return 0;
+    return free_bytes < reserved_bytes + wal->config.segment_bytes ? wal_disk_error(err) : 0;
+}
+
 int wal_make_spares(struct task *task, struct wal *wal, uint32_t want, struct err *err)
 {
     for (;;) {
         lock_take(&wal->lock);
         uint64_t n = wal->spare_first + wal->spares_ready;
         bool enough = wal->spares_ready && wal->spares_ready >= wal->spares_taken + want;
+        bool is_retry = want && wal->disk_full;
         lock_give(&wal->lock);
         if (enough)
             return 0;
+
+        /* Retries are frequent, and even one that fails takes all free space for a moment. */
+        if (is_retry && check_reserved_space(task, wal, err))
+            return err->code;
+
         char path[PATH_BYTES];
         wal_spare_path(wal, n, path, sizeof path);
         struct file *file = NULL;

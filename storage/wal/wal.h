@@ -60,6 +60,8 @@ struct wal_config {
     /* Called once, on the lane's thread: post it to a core. */
     void (*on_fatal)(void *arg, const struct err *err);
     void *fatal_arg;
+    /* The disk space that is promised to other files, or NULL. A full WAL leaves it alone. */
+    const _Atomic uint64_t *reserved_bytes;
 };
 
 /* Opens (or starts) the log in `dir`, which exists, and recovers it. Needs a fiber or a thread

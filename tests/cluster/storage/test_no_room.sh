@@ -24,8 +24,7 @@ restart() {
     eventually sql "$(node_url "$1")" -c 'SELECT 1'
 }
 
-# Without snapshot_file_reuse, every snapshot needs room for the whole group.
-OPTIMIZATIONS=${OPTIMIZATIONS:+$OPTIMIZATIONS,}follower_log_retention=off,snapshot_file_reuse=off SETTINGS='rebalance_delay = -1
+OPTIMIZATIONS=${OPTIMIZATIONS:+$OPTIMIZATIONS,}follower_log_retention=off SETTINGS='rebalance_delay = -1
 tablet_size_max = 0' start_cluster "$1"
 sql "$(node_url 2)" -c 'CREATE TABLE old (id int PRIMARY KEY, v bytea)' -c 'CREATE TABLE t (LIKE old INCLUDING ALL)' || exit 1
 insert old 1 4000
@@ -43,11 +42,12 @@ round_is 'an ingest on a full disk' $?
 
 # Without follower_log_retention, the other nodes truncate their Raft logs when they stop. Node 1
 # therefore needs a snapshot afterwards.
-fall_behind() { # FIRST LAST
+fall_behind() { # FIRST LAST [STATEMENT to run before the insert]
     kill -STOP "$(node_pid 1)"
     # The restart closes their connections to node 1, which would otherwise buffer the new entries.
     for n in 2 3; do stop_node $n; done
     for n in 2 3; do start_node $n; done
+    [ $# = 2 ] || eventually sql "$(node_url 2)" -c "$3"
     insert t "$1" "$2"
     for n in 2 3; do stop_node $n; done
     fill
@@ -71,7 +71,7 @@ is_answered() { was_refused || has_installed "$installed"; }
 rows=2100
 for _ in 1 2 3 4 5; do
     installed=$(count snapshot_installed) discarded=$(count stale_replica_discarded)
-    fall_behind $((rows + 1)) $((rows + 400))
+    fall_behind 1 $((rows + 400)) 'TRUNCATE t' # The snapshot then reuses no file of the replica.
     rows=$((rows + 400))
     eventually is_answered
     was_refused && break

@@ -266,7 +266,7 @@ static void test_busy(void **state)
 
 /* ---- a node whose disk is full can be started as often as it must be ---- */
 
-static uint64_t capacity_bytes;
+static _Atomic uint64_t capacity_bytes;
 
 static uint64_t used_bytes(struct task *task)
 {
@@ -687,6 +687,59 @@ static void test_long_full(void **state)
     rt_test_run(body_long_full, NULL);
 }
 
+/* ---- a full WAL leaves reserved space alone ---- */
+
+static _Atomic uint32_t allocation_count;
+
+static int allocate_and_count(struct task *task, struct file *file, uint64_t size, struct err *err)
+{
+    allocation_count++;
+    return allocate_within(task, file, size, err);
+}
+
+static int find_space_within(struct task *task, struct env *env, const char *path,
+                             uint64_t *free_bytes, uint64_t *total_bytes, struct err *err)
+{
+    *total_bytes = capacity_bytes;
+    *free_bytes = *total_bytes - used_bytes(task);
+    return 0;
+}
+
+static void body_reserved(struct task *task, void *arg)
+{
+    enum { SEGMENT = 64 << 10 };
+    _Atomic uint64_t reserved_bytes = SEGMENT;
+    struct wal_config config = {
+        .segment_bytes = SEGMENT, .ballast_bytes = 32 << 10, .reserved_bytes = &reserved_bytes};
+    struct err err;
+    enum fs_result result;
+    struct wal *wal;
+    wrap_ops(task->env);
+    ops.file_allocate = allocate_and_count;
+    ops.fs_free_space = find_space_within;
+    capacity_bytes = UINT64_MAX;
+    rt_ok(fs_mkdir(task, "full", &result, &err), &err);
+    rt_ok(wal_open(task, "full", &config, &wal, &err), &err);
+    capacity_bytes = used_bytes(task);
+    rt_check(expect(task, wal, SEGMENT, WAL_BUSY) == WAL_DISK_FULL);
+
+    /* The WAL retries after each write. */
+    allocation_count = 0;
+    capacity_bytes += SEGMENT + SEGMENT / 2;
+    for (uint64_t i = 1; i <= 3; i++)
+        put(task, wal, 1, i, true);
+    rt_check(allocation_count == 0);
+
+    reserved_bytes = SEGMENT / 2;
+    rt_check(expect(task, wal, SEGMENT, WAL_DISK_FULL) == WAL_ACCEPTED);
+    wal_close(task, wal);
+}
+
+static void test_reserved(void **state)
+{
+    rt_test_run(body_reserved, NULL);
+}
+
 /* ---- zeros ahead of short commits ---- */
 
 static struct {
@@ -735,11 +788,11 @@ static void test_fill(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_recycle),  cmocka_unit_test(test_copy),
-        cmocka_unit_test(test_busy),     cmocka_unit_test(test_full),
-        cmocka_unit_test(test_full_cut), cmocka_unit_test(test_sector),
-        cmocka_unit_test(test_shrink),   cmocka_unit_test(test_shrink_full),
-        cmocka_unit_test(test_long_full),
+        cmocka_unit_test(test_recycle),   cmocka_unit_test(test_copy),
+        cmocka_unit_test(test_busy),      cmocka_unit_test(test_full),
+        cmocka_unit_test(test_full_cut),  cmocka_unit_test(test_sector),
+        cmocka_unit_test(test_shrink),    cmocka_unit_test(test_shrink_full),
+        cmocka_unit_test(test_long_full), cmocka_unit_test(test_reserved),
         cmocka_unit_test(test_fill),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
