@@ -35,9 +35,10 @@ static uint64_t scale = 1;
 
 /* The entries that the item scale=N divides. */
 static const enum optimization scaled_entries[] = {
-    OPTIMIZATION_ID_memtable_bytes,    OPTIMIZATION_ID_compaction_step_bytes,
-    OPTIMIZATION_ID_reclaimed_bytes,   OPTIMIZATION_ID_journal_segment_bytes,
-    OPTIMIZATION_ID_many_groups_bytes, OPTIMIZATION_ID_archive_staged_bytes,
+    OPTIMIZATION_ID_memtable_bytes,       OPTIMIZATION_ID_compaction_step_bytes,
+    OPTIMIZATION_ID_reclaimed_bytes,      OPTIMIZATION_ID_journal_segment_bytes,
+    OPTIMIZATION_ID_many_groups_bytes,    OPTIMIZATION_ID_archive_staged_bytes,
+    OPTIMIZATION_ID_large_snapshot_bytes,
 };
 
 static uint64_t divide(uint64_t bytes, uint64_t divisor, uint64_t bytes_min)

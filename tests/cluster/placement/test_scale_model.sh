@@ -1,7 +1,7 @@
 #!/bin/sh
 # With all sizes divided by 1,000, a table of a few megabytes has the tablets and files of as many
 # gigabytes. Their numbers grow in proportion to the table, and the WAL returns to a few segments.
-OPTIMIZATIONS=scale=1000
+export OPTIMIZATIONS=scale=1000
 . "$(dirname "$0")/../support/common.sh"
 use_ram_disk
 FIXED_LEADERS=1 SETTINGS='rebalance_delay = 100' start_cluster "$1"

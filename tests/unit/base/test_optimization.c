@@ -89,6 +89,7 @@ static void test_a_scale_divides_sizes_down_to_their_minimums(void **state)
     configure("scale=1024");
     assert_int_equal(OPTIMIZATION(memtable_bytes), 32 << 10);
     assert_int_equal(OPTIMIZATION(many_groups_bytes), 256 << 10);
+    assert_int_equal(OPTIMIZATION(large_snapshot_bytes), 16 << 10);
     assert_int_equal(optimization_scale(1 << 20, 1), 1024);
     assert_int_equal(optimization_scale(1 << 20, 4096), 4096);
     assert_int_equal(optimization_scale(0, 4096), 0);
