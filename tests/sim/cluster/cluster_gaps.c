@@ -144,6 +144,33 @@ static void check_read_committed_query(struct forward_scene *f)
     forward_scene_must(f, &f->far, "COMMIT");
 }
 
+/* The snapshot is imported on another node when a gap already follows it, and outlives its
+ * exporter. An older snapshot keeps the threshold away. */
+static void check_exported_snapshot(struct forward_scene *f)
+{
+    struct reader older = {0}, exporter = {0};
+    char import[160];
+    begin_reader(f, &older, f->leader);
+    update_rows(f);
+    begin_reader(f, &exporter, f->leader);
+    forward_scene_must(f, &exporter.client, "SELECT pg_export_snapshot()");
+    (void)snprintf(import, sizeof import,
+                   "BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '%s'",
+                   sql_cell(&exporter.client, 0));
+    update_rows(f);
+    collect(f);
+
+    forward_scene_must(f, &f->far, import);
+    sql_done(&exporter.client);
+    update_rows(f);
+    collect(f);
+    collect(f);
+    expect_dead_rows(f, 2 * ROWS);
+    expect(f, &f->far, digest, exporter.digest);
+    forward_scene_must(f, &f->far, "COMMIT");
+    sql_done(&older.client);
+}
+
 /* The far client acts after the near one's changes, which are separate transactions. */
 static const struct late_action {
     const char *start, *changes[4], *action, *answer;
@@ -176,6 +203,41 @@ static const struct late_action {
       "REFRESH MATERIALIZED VIEW CONCURRENTLY m"},
      "SELECT n FROM m",
      "1"},
+    {begin,
+     {"UPDATE u SET n = 1", "REFRESH MATERIALIZED VIEW m",
+      "UPDATE u SET n = 2; REFRESH MATERIALIZED VIEW CONCURRENTLY m",
+      "ALTER MATERIALIZED VIEW m SET (tablets = 3)"},
+     "SELECT n FROM m",
+     "1"},
+    {"BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY DEFERRABLE; SELECT 1",
+     {"UPDATE u SET n = 1", "UPDATE u SET n = 2"},
+     "SELECT n FROM u",
+     "0"},
+    {"BEGIN ISOLATION LEVEL REPEATABLE READ; DECLARE c CURSOR FOR SELECT * FROM u; FETCH c",
+     {"INSERT INTO u VALUES (2, 0)"},
+     "DELETE FROM u WHERE CURRENT OF c RETURNING id",
+     "1"},
+    {"BEGIN; DECLARE c CURSOR FOR SELECT n FROM u FOR UPDATE",
+     {"UPDATE u SET id = 2", "UPDATE u SET id = 3, n = 7", "INSERT INTO u VALUES (1, 0)"},
+     "FETCH c",
+     "7"},
+    {begin,
+     {"UPDATE u SET n = 1", "UPDATE u SET n = 2"},
+     "INSERT INTO child VALUES (1) RETURNING id",
+     "1"},
+    {begin, {"UPDATE u SET n = 1", "DELETE FROM u"}, "INSERT INTO child VALUES (1)", "40001"},
+    {begin,
+     {"INSERT INTO child VALUES (1)", "DELETE FROM child", "INSERT INTO child VALUES (1)"},
+     "SELECT FROM child; DELETE FROM u",
+     "23503"},
+    {begin,
+     {"UPDATE u SET n = 1", "CREATE INDEX ON u (n)", "UPDATE u SET n = 2"},
+     "SET LOCAL enable_seqscan = off; SELECT id FROM u WHERE n = 0",
+     "1"},
+    {begin,
+     {"UPDATE u SET n = 1", "UPDATE u SET n = 2"},
+     "CREATE INDEX ON u (n); SET LOCAL enable_seqscan = off; SELECT id FROM u WHERE n = 0",
+     "1"},
 };
 
 static void check_late_action(struct forward_scene *f, const struct late_action *a)
@@ -183,6 +245,8 @@ static void check_late_action(struct forward_scene *f, const struct late_action 
     run(f, "CREATE TABLE u (id int PRIMARY KEY, n int); INSERT INTO u VALUES (1, 0)");
     if (strstr(a->action, "FROM m"))
         run(f, "CREATE MATERIALIZED VIEW m AS TABLE u; CREATE UNIQUE INDEX ON m (id)");
+    if (strstr(a->action, "child"))
+        run(f, "CREATE TABLE child (id int REFERENCES u)");
     forward_scene_must(f, &f->far, a->start);
     forward_scene_pause(f, SIM_SECOND);
     for (size_t i = 0; i < sizeof a->changes / sizeof *a->changes && a->changes[i]; i++)
@@ -191,7 +255,7 @@ static void check_late_action(struct forward_scene *f, const struct late_action 
 
     expect(f, &f->far, a->action, a->answer);
     forward_scene_must(f, &f->far, "COMMIT");
-    run(f, "DROP TABLE u CASCADE");
+    run(f, "DROP TABLE IF EXISTS u, child CASCADE");
 }
 
 void forward_check_gaps(struct forward_scene *f)
@@ -201,6 +265,7 @@ void forward_check_gaps(struct forward_scene *f)
     check_silent_reader(f, f->w->config->seed % 2);
     forward_scene_take_places(f);
     check_read_committed_query(f);
+    check_exported_snapshot(f);
     for (size_t i = 0; i < sizeof late_actions / sizeof *late_actions; i++)
         check_late_action(f, &late_actions[i]);
     check_overlapping_readers(f);
