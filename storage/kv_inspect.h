@@ -17,7 +17,8 @@ struct kv_lock_wait {
 struct kv_tablet_size {
     storage_id storage;
     uint16_t shard;
-    uint64_t bytes, live_rows, dead_rows;
+    uint64_t bytes, live_rows, dead_rows; /* Of all the shard's tablets in one group. */
+    uint32_t group;                       /* It is 0 in the shard's root group. */
 };
 
 struct kv_inspector {

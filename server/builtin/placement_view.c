@@ -4,6 +4,7 @@
 #include "planner/catalog/tablespace.h"
 #include "server/builtin/host.h"
 #include "server/monitor/view.h"
+#include "storage/kv_range.h"
 #include "storage/kv_temp.h"
 #include "storage/placement/placement.h"
 #include "storage/placement/tablespace_admin.h"
@@ -60,13 +61,25 @@ static void set_nodes(struct survey *s, const char *column, const char *region_c
     set_array(s, region_column, &names);
 }
 
-static void set_placement(struct survey *s, const struct kv_schema *schema)
+/* An index can have tablets in other groups than its table. */
+static void mark_groups(struct kv *kv, const struct cat_relation *r, bool *is_used)
+{
+    uint32_t groups[PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_MAX];
+    uint32_t count = kv_range_add_owners(kv, r->schema, groups, 0);
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        if (r->indexes[i].schema)
+            count = kv_range_add_owners(kv, r->indexes[i].schema, groups, count);
+
+    for (uint32_t i = 0; i < count; i++)
+        is_used[groups[i]] = true;
+}
+
+static void set_placement(struct survey *s, const struct cat_relation *r)
 {
     bool is_used[PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_MAX] = {0};
     struct node_set leaders = {0}, replicas = {0}, readers = {0};
     struct buf groups = {0};
-    for (uint32_t shard = 0; shard < schema->n_shards; shard++)
-        is_used[schema->groups[shard]] = true;
+    mark_groups(s->view->session->node->kv, r, is_used);
     for (uint32_t group = 1; group < sizeof is_used; group++) {
         struct store_route route;
         if (!is_used[group])
@@ -126,7 +139,7 @@ int placement_view_add_rows(struct view *v, struct err *err)
         system_row_begin(v->rows);
         view_set_int(v, "relation", table->oid);
         view_set_text(v, "tablespace", tablespace_name(&session->view, r->tablespace));
-        set_placement(&s, r->schema);
+        set_placement(&s, r);
         if (view_wants(v, "policy_met") || view_wants(v, "problem"))
             rc = set_verdict(&s, r->tablespace, err);
     }

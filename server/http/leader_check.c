@@ -4,6 +4,7 @@
 
 #include "server/catalog/node_catalog.h"
 #include "server/http/http_int.h"
+#include "storage/kv_range.h"
 #include "storage/tablet/store.h"
 
 /* Returns the OID of the database with this name, or 0 if there is none. */
@@ -16,9 +17,23 @@ static uint32_t find_database(struct catalog *catalog, const char *name)
     return 0;
 }
 
+static void count_shard(const struct sql_node *node, const struct kv_schema *schema, uint16_t shard,
+                        uint64_t tablets[NODE_SET_MAX + 1])
+{
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct kv_ranges ranges = kv_range_list(node->kv, schema, shard, &arena);
+    for (uint32_t i = 0; i < ranges.count; i++) {
+        struct store_route route;
+        if (store_route(node->store, ranges.items[i].group, &route))
+            tablets[route.leader_node <= NODE_SET_MAX ? route.leader_node : 0]++;
+    }
+    arena_done(&arena);
+}
+
 /* Adds each tablet of the database's tables to tablets[n], where n is the node that leads the
  * tablet, or 0 if that is unknown. */
-static void count_tablets(struct task *task, struct catalog *catalog, const struct store *store,
+static void count_tablets(struct task *task, struct catalog *catalog, const struct sql_node *node,
                           uint32_t database, uint64_t tablets[NODE_SET_MAX + 1])
 {
     const struct cat_object *obj;
@@ -26,11 +41,8 @@ static void count_tablets(struct task *task, struct catalog *catalog, const stru
         const struct kv_schema *schema = obj->relation ? obj->relation->schema : NULL;
         uint32_t n_shards =
             obj->db_oid == database && schema && schema->groups ? schema->n_shards : 0;
-        for (uint32_t shard = 0; shard < n_shards; shard++) {
-            struct store_route route;
-            if (store_route(store, schema->groups[shard], &route))
-                tablets[route.leader_node <= NODE_SET_MAX ? route.leader_node : 0]++;
-        }
+        for (uint32_t shard = 0; shard < n_shards; shard++)
+            count_shard(node, schema, (uint16_t)shard, tablets);
         task_tick(task, 1 + n_shards);
     }
 }
@@ -43,7 +55,7 @@ static bool leads_database(struct task *task, struct sql_node *node, const char 
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     uint32_t database = catalog ? find_database(catalog, name) : 0;
     if (database)
-        count_tablets(task, catalog, node->store, database, tablets);
+        count_tablets(task, catalog, node, database, tablets);
     catalog_unref(catalog);
     uint64_t own = tablets[store_node_id(node->store)];
     for (uint32_t other = 1; other <= NODE_SET_MAX; other++)

@@ -57,7 +57,8 @@ static void add_row_lock(void *set, const struct kv_txn_id *txn, storage_id stor
 
 static void add_tablet(void *set, const struct kv_tablet_size *size)
 {
-    struct record_key key = {RECORD_TABLET, .id = size->storage, .sub_id = size->shard};
+    struct record_key key = {RECORD_TABLET, .id = size->storage,
+                             .sub_id = (uint64_t)size->group << 16 | size->shard};
     double *values = record_get(set, key)->values;
     values[TABLET_BYTES] = (double)size->bytes;
     values[TABLET_LIVE_ROWS] = (double)size->live_rows;

@@ -23,7 +23,7 @@ enum stat_record_kind {
     RECORD_TXN,       /* transaction */
     RECORD_WAIT,      /* waiting transaction and blocking transaction */
     RECORD_ROW_LOCKS, /* transaction and storage ID */
-    RECORD_TABLET,    /* storage ID and shard */
+    RECORD_TABLET,    /* storage ID, and shard + (group << 16), where the root group is 0 */
     RECORD_TENANT,    /* db_oid and role_oid */
     RECORD_EXAMPLE,   /* As for a statement, but is_nested numbers its examples (example.h). */
     RECORD_KIND_COUNT

@@ -7,6 +7,8 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "server/monitor/ledger.h"
+#include "storage/kv_range_stats.h"
+#include "storage/tablet/place.h"
 
 struct collection {
     struct collection *next;
@@ -103,22 +105,38 @@ static double round_to_blocks(double bytes)
     return ceil(bytes / STAT_BLOCK_BYTES) * STAT_BLOCK_BYTES;
 }
 
+/* Returns false if a group that owns keys of the shard has not reported. */
+static bool add_shard(struct kv *kv, const struct record_set *tablets,
+                      const struct kv_schema *schema, uint16_t shard, double *size)
+{
+    uint32_t groups[PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_MAX];
+    uint32_t count = kv_range_list_owners(kv, schema, shard, groups);
+    for (uint32_t g = 0; g < count; g++) {
+        bool is_root = !kv_range_has_moved(kv, schema->id) || groups[g] == schema->groups[shard];
+        struct record_key key = {RECORD_TABLET, .id = schema->id,
+                                 .sub_id = (is_root ? 0 : (uint64_t)groups[g] << 16) | shard};
+        const struct stat_record *tree = record_find(tablets, key);
+        if (!tree)
+            return false;
+
+        for (int i = 0; i < TABLET_VALUE_COUNT; i++)
+            size[i] += tree->values[i];
+    }
+    return true;
+}
+
 bool stat_snapshot_size(const struct session *s, const struct record_set *tablets,
                         const struct kv_schema *schema, double size[TABLET_VALUE_COUNT])
 {
     memset(size, 0, TABLET_VALUE_COUNT * sizeof *size);
-    for (uint32_t shard = 0; schema && shard < schema->n_shards; shard++) {
-        const struct stat_record *tablet = record_find(
-            tablets, (struct record_key){RECORD_TABLET, .id = schema->id, .sub_id = shard});
-        if (!tablet) {
+    for (uint16_t shard = 0; schema && shard < schema->n_shards; shard++) {
+        if (!add_shard(s->node->kv, tablets, schema, shard, size)) {
             uint64_t rows, bytes;
             kv_size_est(s->node->kv, schema, &rows, &bytes);
             size[TABLET_BYTES] = round_to_blocks((double)bytes);
             size[TABLET_LIVE_ROWS] = (double)rows;
             return false;
         }
-        for (int i = 0; i < TABLET_VALUE_COUNT; i++)
-            size[i] += tablet->values[i];
     }
     size[TABLET_BYTES] = round_to_blocks(size[TABLET_BYTES]);
     return true;

@@ -1,5 +1,6 @@
 #include "server/status/status.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "base/json_writer.h"
@@ -17,6 +18,7 @@
 #include "server/status/storage_status.h"
 #include "server/status/trouble.h"
 #include "storage/kv_journal.h"
+#include "storage/kv_range_stats.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
 #include "storage/placement/placement.h"
@@ -142,18 +144,83 @@ static void put_owner(const struct owners *owners, uint64_t storage, struct buf 
     }
 }
 
-static void put_tablet_totals(const struct store_group_status *g, struct buf *out)
+static void put_tablet_totals(const struct kv_range_report *tablets, struct buf *out)
 {
     uint64_t bytes = 0;
-    for (uint32_t i = 0; i < g->n_tablets; i++)
-        bytes += g->tablets[i].bytes;
-    json_printf(out, ",\"tablet_count\":%u,\"bytes\":%llu", g->n_tablets,
+    for (uint32_t i = 0; i < tablets->count; i++)
+        bytes += tablets->items[i].bytes;
+    json_printf(out, ",\"tablet_count\":%u,\"bytes\":%llu", tablets->count,
                 (unsigned long long)bytes);
 }
 
-/* The tablets are listed only if `owners` is not NULL. */
-static void put_group(const struct store_group_status *g, const struct owners *owners, bool first,
-                      struct buf *out)
+/* The bounds of a range are values of rows, so the status has only its position in the shard. */
+static void put_tablet(struct kv *kv, const struct kv_range_stats *t, const struct owners *owners,
+                       struct buf *out)
+{
+    json_printf(out, "{\"storage\":%llu,\"shard\":%u,\"rows\":%llu,\"bytes\":%llu",
+                (unsigned long long)t->range.storage, t->range.shard, (unsigned long long)t->rows,
+                (unsigned long long)t->bytes);
+    put_owner(owners, t->range.storage, out);
+    if (t->table)
+        json_printf(out, ",\"range\":%u,\"reads_per_second\":%u,\"writes_per_second\":%u",
+                    kv_range_count_before(kv, &t->range), (unsigned)ceil(t->reads),
+                    (unsigned)ceil(t->writes));
+    buf_put_u8(out, '}');
+}
+
+/* Returns the ranges of a replica. `items` is NULL if its disk cannot tell their sizes now. */
+static struct kv_range_report measure_ranges(struct task *task, struct sql_node *node,
+                                             uint32_t group, struct arena *arena)
+{
+    struct kv_range_report report;
+    struct err ignored;
+    if (store_log_stalled_ms(node->store) || store_stall_blocks_disk(node->store) ||
+        kv_range_report_local(task, node->kv, group, arena, &report, &ignored))
+        return (struct kv_range_report){0};
+    return report;
+}
+
+static int compare_tree(const void *key, const void *item)
+{
+    const struct kv_range *x = key, *y = &((const struct kv_range_stats *)item)->range;
+    if (x->storage != y->storage)
+        return x->storage < y->storage ? -1 : 1;
+    return x->shard - y->shard;
+}
+
+/* The ranges replace their trees. The tree of a table that has moved may have no range here. */
+static struct kv_range_report list_tablets(struct kv *kv, const struct store_group_status *g,
+                                           struct kv_range_report ranges, struct arena *arena)
+{
+    struct kv_range_report all = {
+        arena_array(arena, struct kv_range_stats, g->n_tablets + ranges.count + 1)};
+    for (const struct store_tablet_status *t = g->tablets; t < g->tablets + g->n_tablets; t++) {
+        struct kv_range_stats tree = {{t->storage, t->shard}, .bytes = t->bytes, .rows = t->rows};
+        bool is_replaced = ranges.items && (kv_range_has_moved(kv, t->storage) ||
+                                            bsearch(&tree.range, ranges.items, ranges.count,
+                                                    sizeof tree, compare_tree));
+        if (!is_replaced)
+            all.items[all.count++] = tree;
+    }
+
+    for (uint32_t i = 0; i < ranges.count; i++)
+        all.items[all.count++] = ranges.items[i];
+    return all;
+}
+
+static void put_tablets(struct kv *kv, const struct kv_range_report *tablets,
+                        const struct owners *owners, struct buf *out)
+{
+    buf_put_text(out, ",\"tablets\":[");
+    for (uint32_t i = 0; i < tablets->count; i++) {
+        buf_put_text(out, i ? "," : "");
+        put_tablet(kv, &tablets->items[i], owners, out);
+    }
+    buf_put_u8(out, ']');
+}
+
+/* Leaves the group's object open. */
+static void begin_group(const struct store_group_status *g, bool first, struct buf *out)
 {
     static const char *const roles[] = {[RAFT_FOLLOWER] = "follower",
                                         [RAFT_PRECANDIDATE] = "pre-candidate",
@@ -174,21 +241,6 @@ static void put_group(const struct store_group_status *g, const struct owners *o
     for (uint32_t id = 0, i = 0; (id = node_set_next(g->coming, id)); i++)
         buf_printf(out, "%s%u", i ? "," : "", id);
     buf_put_u8(out, ']');
-    if (!owners) {
-        put_tablet_totals(g, out);
-        buf_put_u8(out, '}');
-        return;
-    }
-    buf_put_text(out, ",\"tablets\":[");
-    for (uint32_t i = 0; i < g->n_tablets; i++) {
-        const struct store_tablet_status *t = &g->tablets[i];
-        json_printf(out, "%s{\"storage\":%llu,\"shard\":%u,\"rows\":%llu,\"bytes\":%llu",
-                    i ? "," : "", (unsigned long long)t->storage, t->shard,
-                    (unsigned long long)t->rows, (unsigned long long)t->bytes);
-        put_owner(owners, t->storage, out);
-        buf_put_u8(out, '}');
-    }
-    buf_put_text(out, "]}");
 }
 
 /* Lists the data groups that seem to have no leader, with their tables. This includes groups of
@@ -235,8 +287,17 @@ static void put_groups(struct task *task, struct sql_node *node, bool is_summary
     struct owners owners;
     if (!is_summary)
         list_owners(catalog, arena, &owners);
-    for (size_t i = 0; i < n; i++)
-        put_group(&groups[i], is_summary ? NULL : &owners, i == 0, out);
+    for (size_t i = 0; i < n; i++) {
+        const struct store_group_status *g = &groups[i];
+        begin_group(g, i == 0, out);
+        struct kv_range_report ranges = measure_ranges(task, node, g->group_id, arena);
+        struct kv_range_report tablets = list_tablets(node->kv, g, ranges, arena);
+        if (is_summary)
+            put_tablet_totals(&tablets, out);
+        else
+            put_tablets(node->kv, &tablets, &owners, out);
+        buf_put_u8(out, '}');
+    }
     catalog_unref(catalog);
     buf_put_u8(out, ']');
     put_leaderless(task, node, groups, n, out);

@@ -247,6 +247,7 @@ struct lsm_sample {
     uint32_t rows_max, n_parts;
     int (*take)(void *ctx, struct batch *take_batch, struct err *err);
     void *ctx;
+    struct kv_span span; /* If it is zeroed, all keys are sampled. */
 };
 int lsm_sample(struct task *task, struct lsm_snapshot *snapshot, const struct lsm_sample *sample,
                struct err *err) MUST_CHECK;

@@ -17,32 +17,41 @@ struct cuts {
     uint32_t n;
 };
 
+static bool in_span(const struct kv_span *span, const void *key, size_t len)
+{
+    return key_compare(key, len, span->start, span->start_len) > 0 &&
+           ((!span->end && !span->end_len) || key_compare(key, len, span->end, span->end_len) < 0);
+}
+
 static struct mem_node *next_on(const struct mem_node *n, uint32_t level)
 {
     return atomic_load_explicit(&n->links[level].next, memory_order_acquire);
 }
 
 /* Keys of every k-th tower of the highest level that has enough of them. */
-static void cut_memtable(const struct memtable *m, uint32_t parts, struct cuts *cuts)
+static void cut_memtable(const struct memtable *m, const struct kv_span *span, uint32_t parts,
+                         struct cuts *cuts)
 {
-    uint32_t level = MEMTABLE_HEIGHT_MAX, towers = 0;
-    while (level > 0 && towers < 2 * parts) {
+    uint32_t level = MEMTABLE_HEIGHT_MAX, towers = 0, visited = 0;
+    while (level > 0 && towers < 2 * parts && visited < 16 * SAMPLE_PARTS_MAX) {
         level--;
         towers = 0;
-        for (struct mem_node *n = next_on(m->head, level); n; n = next_on(n, level))
-            towers++;
+        for (struct mem_node *n = next_on(m->head, level); n; n = next_on(n, level), visited++)
+            towers += in_span(span, mem_node_key(n), n->key_len);
     }
     uint32_t at = 0;
-    for (struct mem_node *n = next_on(m->head, level); n; n = next_on(n, level), at++) {
-        if (cuts->n + 1 >= parts || (uint64_t)at * parts < (uint64_t)towers * (cuts->n + 1))
+    for (struct mem_node *n = next_on(m->head, level); n; n = next_on(n, level)) {
+        if (!in_span(span, mem_node_key(n), n->key_len))
+            continue;
+        if (cuts->n + 1 >= parts || (uint64_t)at++ * parts < (uint64_t)towers * (cuts->n + 1))
             continue;
         buf_put(&cuts->keys, mem_node_key(n), n->key_len);
         cuts->ends[cuts->n++] = (uint32_t)cuts->keys.len;
     }
 }
 
-static int cut(struct task *task, struct lsm_snapshot *s, uint32_t parts, struct cuts *cuts,
-               struct err *err)
+static int cut(struct task *task, struct lsm_snapshot *s, const struct kv_span *span,
+               uint32_t parts, struct cuts *cuts, struct err *err)
 {
     const struct memtable *biggest = NULL;
     uint64_t in_files = 0;
@@ -53,11 +62,10 @@ static int cut(struct task *task, struct lsm_snapshot *s, uint32_t parts, struct
         for (size_t i = 0; i < s->version->runs[r].n_files; i++)
             in_files += s->version->runs[r].files[i]->meta.key_count;
     if (biggest && biggest->count > in_files) {
-        cut_memtable(biggest, parts, cuts);
+        cut_memtable(biggest, span, parts, cuts);
         return 0;
     }
-    const struct kv_span all = {.start = (const uint8_t *)""};
-    return lsm_snapshot_split(task, s, &all, parts, &cuts->keys, cuts->ends, &cuts->n, err);
+    return lsm_snapshot_split(task, s, span, parts, &cuts->keys, cuts->ends, &cuts->n, err);
 }
 
 static int read_part(struct task *task, struct lsm_snapshot *s, const struct lsm_sample *sample,
@@ -91,14 +99,15 @@ int lsm_sample(struct task *task, struct lsm_snapshot *s, const struct lsm_sampl
     uint32_t parts = sample->n_parts < SAMPLE_PARTS_MAX ? sample->n_parts : SAMPLE_PARTS_MAX;
     struct cuts *cuts = mem_zalloc(1, sizeof *cuts);
     buf_init(&cuts->keys);
-    int code = cut(task, s, parts, cuts, err);
+    struct kv_span span = sample->span;
+    span.start = span.start ? span.start : (const uint8_t *)"";
+    int code = cut(task, s, &span, parts, cuts, err);
     uint32_t rows = sample->rows_max / (cuts->n + 1) + 1, at = 0;
-    struct kv_span span = {.start = (const uint8_t *)""};
     for (uint32_t i = 0; !code && i <= cuts->n; i++) {
         bool last = i == cuts->n;
-        span.end = last ? NULL : cuts->keys.data + at;
-        span.end_len = last ? 0 : cuts->ends[i] - at;
-        code = read_part(task, s, sample, &span, last && i > 0, rows, err);
+        span.end = last ? sample->span.end : cuts->keys.data + at;
+        span.end_len = last ? sample->span.end_len : cuts->ends[i] - at;
+        code = read_part(task, s, sample, &span, !span.end && span.start_len, rows, err);
         span.start = span.end;
         span.start_len = span.end_len;
         at = last ? 0 : cuts->ends[i];
@@ -109,12 +118,6 @@ int lsm_sample(struct task *task, struct lsm_snapshot *s, const struct lsm_sampl
 }
 
 /* ---- cutting a span into parts ---- */
-
-static bool in_span(const struct kv_span *span, const void *key, size_t len)
-{
-    return key_compare(key, len, span->start, span->start_len) > 0 &&
-           ((!span->end && !span->end_len) || key_compare(key, len, span->end, span->end_len) < 0);
-}
 
 /* Cuts by the blocks of the biggest run: good enough, since the rest is small or alike. */
 int lsm_snapshot_split(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
@@ -131,6 +134,11 @@ int lsm_snapshot_split(struct task *task, struct lsm_snapshot *snapshot, const s
     uint64_t total = 0, seen = 0;
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < run->n_files; i++) {
+            const struct manifest_file *meta = &run->files[i]->meta;
+            if (key_compare(meta->max_key, meta->max_key_len, span->start, span->start_len) < 0 ||
+                (span->end &&
+                 key_compare(meta->min_key, meta->min_key_len, span->end, span->end_len) >= 0))
+                continue;
             struct sst_index *index = NULL;
             int code = sst_file_index(task, run->files[i]->sst, NULL, &index, err);
             if (code)

@@ -4,6 +4,7 @@
 #include "storage/kv_lock.h"
 #include "storage/lsm/lsm_count.h"
 #include "storage/txn/group/lock_queue.h"
+#include "storage/txn/group/owned_stats.h"
 #include "storage/txn/group/txn_group.h"
 
 /* Returns the group if the running core leads it. The result is valid until the fiber yields. */
@@ -78,9 +79,7 @@ void kv_inspect_locks(struct task *task, struct kv *kv, uint32_t row_locks_max,
 
 static void list_tablet(void *list, uint64_t storage, uint16_t shard, struct lsm *lsm)
 {
-    struct lsm_stats stats;
-    lsm_stats_get(lsm, &stats);
-    struct kv_tablet_size size = {.storage = storage, .shard = shard, .bytes = stats.bytes_est};
+    struct kv_tablet_size size = {.storage = storage, .shard = shard};
     buf_put(list, &size, sizeof size);
 }
 
@@ -90,9 +89,23 @@ static void report_tablet(struct task *task, struct txn_group *g, struct kv_tabl
     struct lsm *lsm = g ? group_tablet(g->group, size->storage, size->shard) : NULL;
     if (!lsm)
         return;
-    if (count_until_ns &&
-        group_tablet_schema(g->group, size->storage, size->shard)->home == size->storage)
+
+    const struct kv_schema *schema = lsm_schema(lsm);
+    bool counts_rows = count_until_ns && schema->home == size->storage;
+    if (owned_ranges_are_partial(g, size->storage) &&
+        kv_group_of(g->kv, schema, size->shard) != group_id(g->group))
+        size->group = group_id(g->group);
+
+    struct lsm_stats stats;
+    lsm_stats_get(lsm, &stats);
+    struct owned_share share = owned_stats_find_share(task, g, lsm);
+    size->bytes = (uint64_t)((double)stats.bytes_est * share.bytes);
+
+    lsm = group_tablet(g->group, size->storage, size->shard); /* It may have been dropped. */
+    if (lsm && counts_rows && share.rows > 0)
         lsm_count_rows(task, lsm, count_until_ns, &size->live_rows, &size->dead_rows);
+    size->live_rows = (uint64_t)((double)size->live_rows * share.rows);
+    size->dead_rows = (uint64_t)((double)size->dead_rows * share.rows);
     inspector->on_tablet(inspector->ctx, size);
 }
 

@@ -341,17 +341,19 @@ static void pin_here(struct task *task, void *arg)
     struct lsm *lsm = local ? group_tablet(local, p->storage, p->shard) : NULL;
     p->snapshot = lsm ? lsm_snapshot_take(lsm) : NULL;
     if (local) /* The caller scales its sample to the table's size. */
-        kv_sizes_refresh(p->kv, local);
+        kv_sizes_note(group_machine(local));
 }
 
-/* A snapshot of a shard, which any core may read; NULL when this node holds no replica of it. */
+/* Returns a snapshot of a shard's tree in a group, or in its root group if `group` is 0. Any core
+ * may read it. It is NULL if this node has no such tree. */
 static struct lsm_snapshot *pin_tablet(struct task *task, struct kv *kv,
-                                       const struct kv_schema *schema, uint32_t shard)
+                                       const struct kv_schema *schema, uint32_t shard,
+                                       uint32_t group)
 {
     if (kv_is_temp(schema->id))
         return temp_storage_pin(task, &kv->temps, schema->id, UINT32_MAX).snapshot;
     struct pinning p = {.kv = kv,
-                        .group = kv_group_of(kv, schema, shard),
+                        .group = group ? group : kv_group_of(kv, schema, shard),
                         .storage = schema->id,
                         .shard = (uint16_t)shard};
     if (store_group(kv->store, p.group))
@@ -373,9 +375,13 @@ int kv_sample(struct task *task, struct kv *kv, const struct kv_schema *schema,
                                 .n_parts = PARTS / n + 1,
                                 .take = take,
                                 .ctx = ctx};
+    if (kv_range_has_moved(kv, schema->id)) {
+        sample.rows_max = rows_max;
+        return kv_range_sample(task, kv, &sample, err);
+    }
     int code = 0;
     for (uint32_t i = 0; !code && i < schema->n_shards; i += step) {
-        struct lsm_snapshot *snapshot = pin_tablet(task, kv, schema, i);
+        struct lsm_snapshot *snapshot = pin_tablet(task, kv, schema, i, 0);
         if (!snapshot)
             continue;
         code = lsm_sample(task, snapshot, &sample, err);
@@ -389,12 +395,14 @@ int kv_zone(struct task *task, struct kv *kv, const struct kv_schema *schema, ui
 {
     int code = 0;
     *out = (struct kv_zone){0};
-    for (uint32_t i = 0; !code && i < schema->n_shards; i++) {
-        struct lsm_snapshot *snapshot = pin_tablet(task, kv, schema, i);
-        if (!snapshot)
-            continue;
-        code = lsm_zone_add(task, snapshot, column_id, arena, out, err);
-        lsm_snapshot_release(snapshot);
+    for (uint16_t shard = 0; !code && shard < schema->n_shards; shard++) {
+        uint32_t groups[TXN_GROUP_ID_MAX + 1];
+        uint32_t count = kv_range_list_owners(kv, schema, shard, groups);
+        for (uint32_t i = 0; !code && i < count; i++) {
+            struct lsm_snapshot *snapshot = pin_tablet(task, kv, schema, shard, groups[i]);
+            code = snapshot ? lsm_zone_add(task, snapshot, column_id, arena, out, err) : 0;
+            lsm_snapshot_release(snapshot);
+        }
     }
     return code;
 }

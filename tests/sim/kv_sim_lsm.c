@@ -16,6 +16,7 @@
 #include "storage/lsm/lsm_purge.h"
 #include "storage/lsm/lsm_scan_pause.h"
 #include "storage/lsm/lsm_unread.h"
+#include "storage/lsm/lsm_weigh.h"
 
 static void *must_alloc(size_t bytes)
 {
@@ -249,6 +250,18 @@ int lsm_sample(struct task *task, struct lsm_snapshot *snapshot, const struct ls
                struct err *err)
 {
     abort();
+}
+
+int lsm_weigh(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
+              struct lsm_weight *sum, struct err *err)
+{
+    return 0;
+}
+
+int lsm_weigh_pieces(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
+                     uint32_t piece_count, lsm_weigh_fn *visit, void *ctx, struct err *err)
+{
+    return 0;
 }
 
 int lsm_zone_add(struct task *task, struct lsm_snapshot *snapshot, uint32_t column_id,

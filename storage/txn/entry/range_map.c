@@ -189,6 +189,13 @@ struct kv_ranges range_map_cut(const struct range_map *map, const struct kv_rang
     return pieces;
 }
 
+uint32_t range_map_count(const struct range_map *map, const struct kv_range *range)
+{
+    uint32_t first = count_bounds(map, start_of(range->shard, &range->span), true);
+    uint32_t end = count_bounds(map, end_of(range->shard, &range->span), false);
+    return end > first ? end - first + 1 : 1;
+}
+
 static bool ends_before(const struct kv_span *a, const struct kv_span *b)
 {
     struct range_bound end = end_of(0, a), start = start_of(0, b);

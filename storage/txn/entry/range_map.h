@@ -48,6 +48,8 @@ uint32_t range_map_find_owner(const struct range_map *map, const struct kv_range
 /* Cuts the range at each bound, or only where the group changes. The cuts are copied. */
 struct kv_ranges range_map_cut(const struct range_map *map, const struct kv_range *range,
                                bool joins_neighbors, struct arena *arena);
+/* Returns the number of ranges that overlap `range`. */
+uint32_t range_map_count(const struct range_map *map, const struct kv_range *range);
 
 /* Encodes the ranges whose version is at least `version_min`. */
 void range_map_put(struct buf *out, const struct range_map *map, uint32_t version_min);

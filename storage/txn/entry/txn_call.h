@@ -116,6 +116,7 @@ enum txn_op {
     TXN_OP_DELEGATE = 85,         /* txn_delegate_call.h */
     TXN_OP_ADVISORY_HOLDERS = 86, /* kv_advisory.h */
     TXN_OP_RANGE = 90,            /* txn_range.h */
+    TXN_OP_RANGE_STATS = 95,      /* txn_range_stats.h */
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

@@ -62,12 +62,13 @@ static void note_span(struct kv_txn *txn, const struct kv_schema *schema,
         shard = (int)(hash_u64(txn->id.number, 1) % schema->n_shards);
     flags |= schema->id != schema->home ? KV_ACCESS_INDEX : 0;
     flags |= bucket < 0 ? KV_ACCESS_SCATTERS : 0;
-    add_access(txn->sample,
-               &(struct kv_access){.table = schema->home,
-                                   .group = (uint16_t)kv_group_of(txn->kv, schema, (uint32_t)shard),
-                                   .bucket = bucket < 0 ? 0 : (uint16_t)bucket,
-                                   .requests = 1,
-                                   .flags = flags});
+    uint32_t group = kv_range_group_of(txn->kv, schema, (uint16_t)shard, span ? span->start : NULL,
+                                       span ? span->start_len : 0);
+    add_access(txn->sample, &(struct kv_access){.table = schema->home,
+                                                .group = (uint16_t)group,
+                                                .bucket = bucket < 0 ? 0 : (uint16_t)bucket,
+                                                .requests = 1,
+                                                .flags = flags});
 }
 
 static bool is_user_data(const struct kv_schema *schema)

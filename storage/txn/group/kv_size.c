@@ -1,6 +1,7 @@
 #include "storage/txn/group/kv_size.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
@@ -10,6 +11,7 @@
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/group_activity.h"
 #include "storage/tablet/store_sparse.h"
+#include "storage/txn/group/owned_stats.h"
 #include "storage/txn/group/txn_group.h"
 
 struct size {
@@ -27,6 +29,7 @@ enum { UPDATE_BIT = 1 << 20, REPEAT_ROUNDS = 30 };
 struct kv_sizes {
     uint32_t n, cap;
     struct size *of;
+    uint64_t bytes;     /* The sum of all. */
     uint64_t bytes_max; /* No tablet is larger. */
     bool is_received;   /* Another node has sent some of the sizes. */
     /* The changes that the next update must have, unless `is_told` is false. */
@@ -84,6 +87,7 @@ static struct size put_size(struct kv_sizes *sizes, struct size size)
         memmove(sizes->of + place + 1, sizes->of + place, (sizes->n++ - place) * sizeof size);
     }
     sizes->of[place] = size;
+    sizes->bytes += size.bytes - previous.bytes;
     sizes->bytes_max = size.bytes > sizes->bytes_max ? size.bytes : sizes->bytes_max;
     return previous;
 }
@@ -111,22 +115,52 @@ static struct size size_of(uint64_t storage, uint16_t shard, const struct lsm *l
     return size_by(storage, shard, s);
 }
 
-/* ---- publishing the sizes on this node ---- */
-
-static void note_tablet(void *sizes, uint64_t storage, uint16_t shard, struct lsm *lsm)
+static struct size find_noted(struct kv *kv, uint32_t group, uint64_t storage, uint16_t shard)
 {
-    (void)put_size(sizes, size_of(storage, shard, lsm));
+    uint32_t place;
+    lock_take(&kv->sizes_lock);
+    const struct kv_sizes *sizes = kv->sizes[group];
+    const struct size *known = sizes ? search_sizes(sizes, storage, shard, &place) : NULL;
+    struct size found = known ? *known : (struct size){0};
+    lock_give(&kv->sizes_lock);
+    return found;
 }
 
-static void publish_all(struct kv *kv, struct group *group)
+/* ---- publishing the sizes on this node ---- */
+
+/* Returns true if the tree may have foreign keys, so that it keeps its published size until it has
+ * been weighed. While the node starts, the whole size is better than none. */
+static bool defer_size(struct txn_group *g, struct tablet_id id)
 {
+    if (!owned_ranges_are_partial(g, id.storage))
+        return false;
+    buf_put(&g->unweighed, &id, sizeof id);
+    return atomic_load(&g->kv->ready);
+}
+
+struct publishing {
+    struct txn_group *g;
+    struct kv_sizes *sizes;
+};
+
+static void note_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
+{
+    const struct publishing *p = arg;
+    (void)put_size(p->sizes, defer_size(p->g, (struct tablet_id){storage, shard})
+                                 ? find_noted(p->g->kv, group_id(p->g->group), storage, shard)
+                                 : size_of(storage, shard, lsm));
+}
+
+static void publish_all(struct txn_group *g)
+{
+    struct group *group = g->group;
     struct kv_sizes *sizes = mem_zalloc(1, sizeof *sizes);
     struct lsm_set *set = group_lsm_set(group);
     while (lsm_set_take_changed(set))
         continue;
     set->removed_count = 0;
-    group_tablet_each(group, 0, note_tablet, sizes);
-    replace_sizes(kv, group_id(group), sizes);
+    group_tablet_each(group, 0, note_tablet, &(struct publishing){g, sizes});
+    replace_sizes(g->kv, group_id(group), sizes);
 }
 
 static void encode_size(struct buf *message, const struct size *size)
@@ -157,8 +191,10 @@ static void publish_one(struct kv_sizes *sizes, struct size size)
 }
 
 /* A node with one core needs this too, because long statements are planned on worker threads. */
-void kv_sizes_refresh(struct kv *kv, struct group *group)
+static void publish_changed(struct txn_group *g)
 {
+    struct kv *kv = g->kv;
+    struct group *group = g->group;
     enum { SHARE = 4 }; /* All tablets are visited if one in this many has changed or gone. */
     struct lsm_set *set = group_lsm_set(group);
     if (!set->changed_count && !set->removed_count)
@@ -170,17 +206,73 @@ void kv_sizes_refresh(struct kv *kv, struct group *group)
     for (const struct lsm *lsm; is_partial && (lsm = lsm_set_take_changed(set));) {
         struct tablet_id id = lsm_id(lsm);
         bool is_visible = group_tablet(group, id.storage, id.shard) != NULL;
+        if (is_visible && defer_size(g, id))
+            continue;
         publish_one(sizes, is_visible ? size_of(id.storage, id.shard, lsm)
                                       : (struct size){id.storage, id.shard});
     }
     lock_give(&kv->sizes_lock);
     if (!is_partial)
-        publish_all(kv, group);
+        publish_all(g);
+}
+
+static uint64_t scale(uint64_t whole, double share)
+{
+    return (uint64_t)round((double)whole * share);
+}
+
+static void publish_owned(struct task *task, struct txn_group *g, struct tablet_id id)
+{
+    struct lsm *lsm = group_tablet(g->group, id.storage, id.shard);
+    if (!lsm)
+        return;
+
+    struct size size = size_of(id.storage, id.shard, lsm);
+    struct owned_share share = owned_stats_find_share(task, g, lsm);
+    size.rows = scale(size.rows, share.rows);
+    size.bytes = scale(size.bytes, share.bytes);
+    size.unflushed_rows = scale(size.unflushed_rows, share.rows);
+    size.unflushed_bytes = scale(size.unflushed_bytes, share.bytes);
+
+    lock_take(&g->kv->sizes_lock);
+    struct kv_sizes *sizes = g->kv->sizes[group_id(g->group)];
+    if (sizes)
+        publish_one(sizes, size);
+    lock_give(&g->kv->sizes_lock);
+}
+
+static void weigh_trees(struct task *task, void *arg)
+{
+    struct txn_group *g = arg;
+    while (g->unweighed.len && !atomic_load(&g->kv->stopping)) {
+        struct buf trees = g->unweighed;
+        g->unweighed = (struct buf){0};
+        size_t count = owned_stats_sort_trees(&trees);
+        for (size_t i = 0; i < count; i++) {
+            publish_owned(task, g, ((const struct tablet_id *)trees.data)[i]);
+            task_tick(task, 20);
+        }
+        buf_done(&trees);
+    }
+    g->is_weighing = false;
+    txn_background_done(g->kv);
 }
 
 void kv_sizes_note(struct txn_group *g)
 {
-    kv_sizes_refresh(g->kv, g->group);
+    publish_changed(g);
+
+    /* A move changes the owned share of a tree that is otherwise unchanged. */
+    if (g->weighed_move_count != g->ranges.served.move_count) {
+        g->weighed_move_count = g->ranges.served.move_count;
+        owned_stats_list_trees(g, &g->unweighed);
+    }
+
+    bool is_running = atomic_load(&g->kv->ready) && !atomic_load(&g->kv->stopping);
+    if (g->unweighed.len && !g->is_weighing && is_running) {
+        g->is_weighing = true;
+        txn_background(g->kv, core_running(), "weigh_trees", weigh_trees, g);
+    }
 }
 
 void kv_sizes_note_write(struct txn_group *g, uint64_t row_count)
@@ -298,7 +390,7 @@ void kv_sizes_tell(struct txn_group *g, struct core *core)
     if (node_set_is_empty(without))
         return;
     if (has_received_sizes(kv, group_id(g->group)))
-        publish_all(kv, g->group);
+        publish_all(g);
     struct node_set receivers = encode_message(g, &route, without, &message);
     struct rpc_call call = {.method = TXN_METHOD_SIZES,
                             .cls = RPC_STATEMENT,
@@ -373,17 +465,6 @@ void kv_sizes_done(struct kv *kv)
 
 /* ---- estimates ---- */
 
-static struct size find_noted(struct kv *kv, uint32_t group, uint64_t storage, uint16_t shard)
-{
-    uint32_t place;
-    lock_take(&kv->sizes_lock);
-    const struct kv_sizes *sizes = kv->sizes[group];
-    const struct size *known = sizes ? search_sizes(sizes, storage, shard, &place) : NULL;
-    struct size found = known ? *known : (struct size){0};
-    lock_give(&kv->sizes_lock);
-    return found;
-}
-
 void kv_list_large_tablets(struct kv *kv, uint64_t bytes_min, struct buf *storages)
 {
     for (uint32_t group = 1; group <= store_group_count(kv->store); group++) {
@@ -396,10 +477,60 @@ void kv_list_large_tablets(struct kv *kv, uint64_t bytes_min, struct buf *storag
     }
 }
 
+void kv_sizes_list_large(struct txn_group *g, uint64_t bytes_min, struct buf *trees)
+{
+    kv_sizes_note(g);
+    lock_take(&g->kv->sizes_lock);
+    const struct kv_sizes *sizes = g->kv->sizes[group_id(g->group)];
+    for (uint32_t i = 0; sizes && sizes->bytes_max >= bytes_min && i < sizes->n; i++) {
+        struct tablet_id id = {sizes->of[i].storage, sizes->of[i].shard};
+        if (sizes->of[i].bytes >= bytes_min)
+            buf_put(trees, &id, sizeof id);
+    }
+    lock_give(&g->kv->sizes_lock);
+}
+
+uint64_t kv_sizes_sum_others(struct txn_group *g, const struct kv_range_report *report)
+{
+    lock_take(&g->kv->sizes_lock);
+    const struct kv_sizes *sizes = g->kv->sizes[group_id(g->group)];
+    const struct size *previous = NULL;
+    uint64_t bytes = sizes ? sizes->bytes : 0;
+    for (uint32_t i = 0, place; sizes && i < report->count; i++) {
+        const struct kv_range *range = &report->items[i].range;
+        const struct size *tree = search_sizes(sizes, range->storage, range->shard, &place);
+        if (tree && tree != previous)
+            bytes -= tree->bytes;
+        previous = tree;
+    }
+    lock_give(&g->kv->sizes_lock);
+    return bytes;
+}
+
+/* Former owners count too, because the two groups of a move publish it at about the same time. */
+static struct size sum_members(struct kv *kv, const struct kv_schema *schema, uint16_t shard)
+{
+    uint32_t groups[TXN_GROUP_ID_MAX + 1];
+    uint32_t count = kv_range_add_members(kv, schema, groups, 0);
+    struct size sum = {schema->id, shard};
+    for (uint32_t i = 0; i < count; i++) {
+        struct size size = find_noted(kv, groups[i], schema->id, shard);
+        sum.rows += size.rows;
+        sum.bytes += size.bytes;
+        sum.unflushed_rows += size.unflushed_rows;
+        sum.unflushed_bytes += size.unflushed_bytes;
+        sum.outdated_share += size.outdated_share * (float)size.bytes;
+    }
+    sum.outdated_share /= (float)sum.bytes + 1;
+    return sum;
+}
+
 static struct size find_size(struct kv *kv, const struct kv_schema *schema, uint16_t shard)
 {
     if (kv_is_temp(schema->id))
         return size_by(schema->id, shard, temp_storage_size(&kv->temps, schema->id));
+    if (kv_range_has_moved(kv, schema->id))
+        return sum_members(kv, schema, shard);
     uint32_t group = kv_group_of(kv, schema, shard);
     struct group *local = store_group(kv->store, group);
     if (!local || store_group_core(kv->store, group) != core_running())

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/range_gossip.h"
 #include "storage/txn/group/txn_group.h"
 
@@ -171,6 +172,7 @@ void owned_ranges_follow(struct txn_group *g, const struct txn_command *command,
 
     /* Other cores stop delaying snapshots now, so the directory must have the move already. */
     load_outgoing(g);
+    kv_sizes_note(g);
 }
 
 /* ---- questions ---- */

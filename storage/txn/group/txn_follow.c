@@ -92,6 +92,16 @@ static void raise_floors(struct txn_group *g, const struct txn_command *c)
     }
 }
 
+static void sample_writes(struct txn_group *g, const struct txn_command *c)
+{
+    struct buf_reader in = c->items;
+    struct txn_item item;
+    for (uint32_t i = 0; i < c->n_items && txn_item_take(&in, &item); i++)
+        if (item.op == LOCK_OP_PUT || item.op == LOCK_OP_DELETE)
+            key_load_note(&g->load,
+                          (struct key_use){item.storage, item.shard, true, item.key_len, item.key});
+}
+
 /* Updates the leader's lock table after the command `c` was applied with the result `answer`. */
 static void follow_apply(struct txn_group *g, const struct txn_command *c,
                          const struct txn_answer *answer)
@@ -104,6 +114,8 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
                    answer->verdict == TXN_GONE;
     if ((c->kind == TXN_COMMIT || c->kind == TXN_PREPARE) && c->flags & TXN_FREES)
         raise_floors(g, c);
+    if (key_load_is_wanted(&g->load) && (c->kind == TXN_COMMIT || c->kind == TXN_PREPARE))
+        sample_writes(g, c);
     switch ((enum txn_kind)c->kind) {
     case TXN_COMMIT:
         if (ts || aborted)

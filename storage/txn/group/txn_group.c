@@ -30,6 +30,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     g->group = group;
     g->core = core_running();
     lock_table_init(&g->locks);
+    key_load_init(&g->load);
     if (kv->n_cores > 1 && OPTIMIZATION(shared_reads))
         g->locks.summary = mem_zalloc(1, sizeof *g->locks.summary);
     resolve_queue_init(&g->resolves, group);
@@ -71,6 +72,8 @@ void txn_group_destroy(struct txn_group *g)
     intmap_done(&g->leased_tables);
     closed_done(&g->closed);
     owned_ranges_done(&g->ranges);
+    key_load_done(&g->load);
+    buf_done(&g->unweighed);
     free(g);
 }
 

@@ -31,6 +31,7 @@
 #include "storage/txn/entry/txn_call.h"
 #include "storage/txn/group/closed_timestamps.h"
 #include "storage/txn/group/counter_table.h"
+#include "storage/txn/group/key_load.h"
 #include "storage/txn/group/kv_core.h"
 #include "storage/txn/group/lock_table.h"
 #include "storage/txn/group/owned_ranges.h"
@@ -102,6 +103,10 @@ struct txn_group {
     struct node_set journal_readers; /* The nodes to tell of the next commit (journal_news.h). */
     _Atomic hlc_time gap_end;        /* A leader has no gaps from this time on (txn_gaps.h). */
     struct owned_ranges ranges;
+    struct key_load load;
+    struct buf unweighed; /* The changed trees that may have foreign keys (kv_size.c). */
+    bool is_weighing;
+    uint64_t weighed_move_count;
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

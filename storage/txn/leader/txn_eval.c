@@ -9,6 +9,7 @@
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_copy_conflicts.h"
 #include "storage/txn/leader/txn_prepared.h"
+#include "storage/txn/leader/txn_range_stats.h"
 #include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/leader/txn_reconcile.h"
 #include "storage/txn/leader/txn_serial.h"
@@ -281,6 +282,7 @@ static handler_fn *const handlers[] = {
     [TXN_OP_KEEP] = txn_eval_keep,
     [TXN_OP_KEPT] = txn_eval_kept,
     [TXN_OP_ADVISORY_HOLDERS] = txn_eval_advisory_holders,
+    [TXN_OP_RANGE_STATS] = txn_eval_range_stats,
     [TXN_OP_COUNTER] = txn_eval_counter,
     [TXN_OP_DELEGATE] = txn_eval_delegate,
     [TXN_OP_ENROLL] = eval_enroll,

@@ -578,6 +578,13 @@ static int open_on_own_core(struct task *task, struct txn_group *g, const struct
     return code;
 }
 
+static void sample_reads(struct txn_group *g, const struct txn_scan_spec *spec)
+{
+    for (const struct kv_span *span = spec->spans; span < spec->spans + spec->n_spans; span++)
+        key_load_note(&g->load, (struct key_use){spec->schema->id, spec->shard, false,
+                                                 span->start_len, span->start});
+}
+
 int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
                   const struct txn_scan_spec *spec, struct txn_scan **out,
                   struct txn_result *result, struct err *err)
@@ -591,6 +598,8 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     int code = is_here  ? open_on_own_core(task, g, read, spec, limit, out, result, err)
                : shared ? open_snapshot(task, read, spec, shared, limit, out, err)
                         : 0;
+    if (key_load_is_wanted(&g->load) && result->status == TXN_OK)
+        sample_reads(g, spec);
     if (!code && result->status == TXN_OK)
         kv_clock_cover_read(task, g, read->read_ts);
     return code;

@@ -588,6 +588,9 @@ static void run_upkeep(struct task *task, void *arg)
             if (!g || store_group_core(kv->store, id) != core->core)
                 continue;
             kv_sizes_note(g);
+            if (g->leading && g->ranges.served.tables.count)
+                key_load_want(&g->load, env_mono_ns(kv->env));
+            key_load_age(&g->load, env_mono_ns(kv->env));
             handover_expire(g);
             if (turn % 8 == 0)
                 owned_ranges_prune(g);
