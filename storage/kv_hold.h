@@ -14,6 +14,13 @@
  *    group that has lost any of those writes has therefore lost the mark too. Changes are served
  *    only on top of a marked timestamp.
  *
+ * Two more rules cover added groups and moved tablets. A recovery raises a group's threshold, so a
+ * group has lost no write before a mark that is at or above its threshold, even if it lacks it.
+ *
+ * 5. A new group copies the holds and marks of the system group before it first collects garbage.
+ * 6. The target of a move copies those of the source, except for marks below its own threshold. It
+ *    loses the marks that the source lacks, if they are below the source's threshold.
+ *
  * A hold expires when its step has not changed for backup_hold_s. Its marks remain, and keep no
  * data. Holds need BACKUP_HOLD_LEVEL.
  */

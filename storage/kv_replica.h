@@ -32,6 +32,7 @@ struct kv_replicas {
     /* A replica that has the most common checksum. Ties are broken in favor of the leader. NULL if
      * no replica answered. */
     const struct kv_replica *reference;
+    struct kv_replicas *next; /* The result for the shard's next keys in another group, or NULL. */
 };
 
 /* Compares the replicas of one shard and stores the result in *out. The caller must prevent the
@@ -41,7 +42,8 @@ int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema
                         struct err *err) MUST_CHECK;
 /* Replaces the tablet on `node` with a copy of the one on `source`, while both nodes keep serving.
  * Fails with invalid_parameter_value (22023) unless these are two different nodes with replicas of
- * the tablet. */
+ * the tablet. If the shard is in several groups, it repairs those in which `node` differs from
+ * `source` and from all other replicas. */
 int kv_replica_repair(struct task *task, struct kv *kv, const struct kv_schema *schema,
                       uint16_t shard, node_id node, node_id source, struct err *err) MUST_CHECK;
 

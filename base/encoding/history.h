@@ -50,6 +50,9 @@ struct history_range {
     hlc_time after_ts;
     const uint8_t *after;
     size_t after_len;
+    /* If it is not NULL, only the keys below it are read. It is not encoded. */
+    const uint8_t *end;
+    size_t end_len;
 };
 
 void history_range_put(struct buf *out, const struct history_range *range);

@@ -35,10 +35,12 @@ int check_tablet_replicas(struct check *c, const struct kv_schema *schema, const
     int rc = kv_replicas_compare(c->d.task, c->d.s->node->kv, schema, shard, c->d.arena, &all, err);
     if (rc)
         return rc;
-    for (const struct kv_replica *r = all.items; r < all.items + all.count; r++) {
-        is_complete &= r->state != KV_REPLICA_UNCHECKED;
-        if (r->state != KV_REPLICA_AGREES)
-            report_replica(c, schema, name, shard, &all, r);
+    for (const struct kv_replicas *piece = &all; piece; piece = piece->next) {
+        for (const struct kv_replica *r = piece->items; r < piece->items + piece->count; r++) {
+            is_complete &= r->state != KV_REPLICA_UNCHECKED;
+            if (r->state != KV_REPLICA_AGREES)
+                report_replica(c, schema, name, shard, piece, r);
+        }
     }
     c->tablet_count += is_complete;
     return 0;

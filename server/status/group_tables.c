@@ -6,8 +6,10 @@
 #include "server/status/status.h"
 #include "storage/kv_recovery.h"
 
-/* Appends a pointer to each of the object's physical tables that uses the group. */
+/* Appends a pointer to each of the object's physical tables that passes the test. */
 static void list_schemas(struct kv *kv, const struct cat_object *obj, uint32_t group,
+                         bool (*test)(struct kv *kv, const struct kv_schema *schema,
+                                      uint32_t group),
                          struct buf *out)
 {
     const struct cat_relation *table = obj->relation;
@@ -16,7 +18,7 @@ static void list_schemas(struct kv *kv, const struct cat_object *obj, uint32_t g
     for (uint32_t i = 0; i <= table->n_indexes; i++) {
         const struct kv_schema *schema = i ? table->indexes[i - 1].schema : table->schema;
         bool is_primary_key = i && schema && schema->id == table->schema->id;
-        if (schema && !is_primary_key && kv_schema_uses_group(kv, schema, group))
+        if (schema && !is_primary_key && test(kv, schema, group))
             buf_put(out, (const void *)&schema, sizeof(const struct kv_schema *));
     }
 }
@@ -37,7 +39,7 @@ void group_tables_put(struct task *task, struct sql_node *node, uint32_t group, 
     buf_put_u8(out, '[');
     for (uint64_t at = 0; catalog && (obj = catalog_next(catalog, &at)); task_tick(task, 1)) {
         buf_reset(&schemas);
-        list_schemas(node->kv, obj, group, &schemas);
+        list_schemas(node->kv, obj, group, kv_schema_uses_group, &schemas);
         if (!schemas.len)
             continue;
         buf_reset(&name);
@@ -58,13 +60,14 @@ int group_tables_repair(struct task *task, void *node, uint32_t group, struct er
     if (!atomic_load(&sql->accepting))
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is starting");
     /* Wait for the group first, so that the catalog is as recent as possible when it is used. */
-    if (kv_ensure_tablets(task, sql->kv, group, NULL, 0, err) || node_catalog_load(task, sql, err))
+    if (kv_ensure_tablets(task, sql->kv, group, NULL, 0, err) ||
+        kv_learn_moves(task, sql->kv, err) || node_catalog_load(task, sql, err))
         return err->code;
     struct catalog *catalog = node_catalog_get(sql->catalog, NULL);
     const struct cat_object *obj;
     struct buf schemas = {0};
     for (uint64_t at = 0; (obj = catalog_next(catalog, &at)); task_tick(task, 1))
-        list_schemas(sql->kv, obj, group, &schemas);
+        list_schemas(sql->kv, obj, group, kv_schema_needs_group, &schemas);
     int rc = kv_ensure_tablets(task, sql->kv, group, (const struct kv_schema **)schemas.data,
                                schemas.len / sizeof(const struct kv_schema *), err);
     buf_done(&schemas);

@@ -42,10 +42,18 @@ static bool is_wanted(const struct walk *w, hlc_time min_ts, hlc_time max_ts)
     return max_ts > w->above && min_ts <= w->range->ts;
 }
 
+static bool is_beyond_end(const struct walk *w, const uint8_t *key, size_t key_len)
+{
+    return w->range->end && key_compare(key, key_len, w->range->end, w->range->end_len) >= 0;
+}
+
 static void seek_wanted_node(struct walk *w, struct source *s, const struct mem_node *n)
 {
-    for (; n && !is_wanted(w, n->ts, n->ts); n = mem_node_next(n))
+    for (; n && !is_wanted(w, n->ts, n->ts); n = mem_node_next(n)) {
         task_tick(w->task, TICK_PASS);
+        if (is_beyond_end(w, mem_node_key(n), n->key_len))
+            break;
+    }
     s->at.node = n;
     if (n)
         s->version =
@@ -68,6 +76,7 @@ static int load_block(struct walk *w, struct source *s, struct err *err)
     for (; s->file_at < s->run->n_files; s->file_at++, drop_index(s)) {
         struct lsm_file *f = s->run->files[s->file_at];
         if (!is_wanted(w, f->meta.min_ts, f->meta.max_ts) ||
+            is_beyond_end(w, f->meta.min_key, f->meta.min_key_len) ||
             key_compare(f->meta.max_key, f->meta.max_key_len, r->after, r->after_len) < 0)
             continue;
         if (!s->index) {
@@ -147,7 +156,7 @@ static struct source *find_first(const struct walk *w)
         if ((s->dropped_count || lsm_found_any(&s->at)) &&
             (!first || history_compare(&s->version, &first->version) < 0))
             first = s;
-    return first;
+    return first && !is_beyond_end(w, first->version.key, first->version.key_len) ? first : NULL;
 }
 
 static int put_version(struct walk *w, const struct source *s, struct buf *out, struct err *err)

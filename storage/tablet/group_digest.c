@@ -72,6 +72,10 @@ int replica_digest(struct task *task, struct store *store, const struct replica_
         buf_put_le64(&request, index);
         buf_put_le64(&request, ts);
         buf_put_sized(&request, after.data, after.len);
+        if (at->span.start_len || at->span.end) {
+            buf_put_sized(&request, at->span.start, at->span.start_len);
+            buf_put_sized(&request, at->span.end, at->span.end ? at->span.end_len : 0);
+        }
         if ((rc = send_request(task, store, at->node, &request, &reply, err)))
             break;
         struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
@@ -192,6 +196,48 @@ static int sum_rows(struct task *task, struct digest_request *s, struct lsm *lsm
     return rc;
 }
 
+static void take_span(struct buf_reader *in, struct history_range *range)
+{
+    size_t start_len = 0;
+    const uint8_t *start = buf_take_sized(in, &start_len);
+    const uint8_t *end = buf_take_sized(in, &range->end_len);
+    range->end = range->end_len ? end : NULL;
+    if (range->after_len)
+        return;
+
+    range->after = start;
+    range->after_len = start_len;
+    range->after_ts = HLC_MAX;
+}
+
+/* The replicas trim other keys at different times, so those cannot be compared. */
+static bool keeps_keys(const struct digest_request *s, const struct history_range *range)
+{
+    const struct group_machine_ops *machine = s->group->store->config.machine;
+    const struct kv_span *spans = NULL;
+    uint32_t count = 0;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    bool keeps = !machine->kept_spans ||
+                 !machine->kept_spans(s->group, s->id.storage, s->id.shard, &arena, &spans, &count);
+
+    const uint8_t *from = range->after;
+    size_t from_len = range->after_len;
+    for (uint32_t i = 0; !keeps && i < count; i++) {
+        const struct kv_span *kept = &spans[i];
+        if (key_compare(kept->start, kept->start_len, from, from_len) > 0)
+            break;
+        if (kept->end && key_compare(kept->end, kept->end_len, from, from_len) <= 0)
+            continue;
+        from = kept->end;
+        from_len = kept->end_len;
+        keeps =
+            !from || (range->end && key_compare(from, from_len, range->end, range->end_len) >= 0);
+    }
+    arena_done(&arena);
+    return keeps;
+}
+
 static int serve_rows(struct task *task, struct digest_request *s, struct err *err)
 {
     struct group *group = s->group;
@@ -199,6 +245,8 @@ static int serve_rows(struct task *task, struct digest_request *s, struct err *e
     struct history_range range = {.ts = buf_take_le64(&s->in)};
     range.floor = range.ts;
     range.after = buf_take_sized(&s->in, &range.after_len);
+    if (buf_reader_left(&s->in))
+        take_span(&s->in, &range);
     if (s->in.bad || !range.ts)
         return fail_malformed(err);
     mono_ns until = env_mono_ns(group->store->env) + CATCH_UP_MS * UINT64_C(1000000);
@@ -207,7 +255,7 @@ static int serve_rows(struct task *task, struct digest_request *s, struct err *e
         ;
     struct group_tablet *tablet = group_tablet_find(group, s->id);
     if (group->stopped || group->snapshot.is_installing || group->applied.complete < index ||
-        !tablet)
+        !tablet || !keeps_keys(s, &range))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "the replica is behind, or does not have the tablet");
     struct time_ranges gaps;

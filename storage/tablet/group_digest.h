@@ -11,6 +11,9 @@
  *       3 refetch   u32 source node                       answer: nothing
  *       4 maintain  u64 index, u64 ts, u8 work            answer: nothing (from level 13 on)
  *
+ * From level 15 on, a request for the rows of a part of the shard ends with its first key and its
+ * end (sized each). An empty end is unbounded.
+ *
  * The checksum is the sum of a hash of each row's key and column values. It does not depend on how
  * a replica has flushed, compacted or compressed the rows, or on where its answers end.
  */
@@ -25,6 +28,7 @@ struct replica_address {
     uint32_t node, group;
     uint64_t storage;
     uint16_t shard;
+    struct kv_span span; /* The keys for replica_digest. A zeroed span has all of them. */
 };
 
 struct replica_digest {
@@ -36,7 +40,7 @@ int replica_applied_index(struct task *task, struct store *store, const struct r
                           uint64_t *index, struct err *err) MUST_CHECK;
 /* Computes the row count and checksum of the replica's rows as of `ts`, after the replica has
  * applied `index`. Fails with object_not_in_prerequisite_state (55000) if the replica does not
- * catch up in time, and with snapshot_too_old (72000) if `ts` is below its garbage collection
+ * catch up in time or lacks the keys, and with snapshot_too_old (72000) if `ts` is below its garbage collection
  * threshold. */
 int replica_digest(struct task *task, struct store *store, const struct replica_address *at,
                    uint64_t index, hlc_time ts, struct replica_digest *out,

@@ -527,10 +527,15 @@ static int copy_round(struct online_copy *driver, struct err *err)
 
 static int copy_all(struct resharding *p, struct err *err)
 {
+    const struct kv_schema **sources =
+        arena_array(p->d->arena, const struct kv_schema *, p->n_copies);
+    for (uint32_t i = 0; i < p->n_copies; i++)
+        sources[i] = p->copies[i].from;
+
     p->driver = (struct online_copy){.d = p->d,
                                      .oids = &p->table->oid,
                                      .oid_count = 1,
-                                     .sources = {&p->copies[0].from, 1},
+                                     .sources = {sources, p->n_copies},
                                      .run_round = copy_round,
                                      .arg = p};
     int rc = online_copy_run(&p->driver, err);

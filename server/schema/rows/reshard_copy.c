@@ -360,9 +360,7 @@ int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_
         arena_array(d->arena, const struct kv_schema *, copy->copy_count);
     for (uint32_t i = 0; i < copy->copy_count; i++)
         sources[i] = copy->copies[i].from = schema_at(old->relation, i);
-    /* The indexes share the table's groups, but each needs its own hold. */
-    copy->driver.sources = (struct kv_tables){sources, 1};
-    copy->driver.held = (struct kv_tables){sources, copy->copy_count};
+    copy->driver.sources = copy->driver.held = (struct kv_tables){sources, copy->copy_count};
     copy->driver.targets = list_targets(copy);
     copy->driver.keeps_timestamps = true;
     progress_set_phase(d->s, PHASE_COPYING, old->oid, 0, NULL);

@@ -55,6 +55,8 @@
  *     COUNTER  txn_counter_call.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
  *     HISTORY_WITHOUT   unavailable groups (sized; u32 each), then as HISTORY. Level 11
+ *     HISTORY_PART   the operation (u8), whether CHANGES_ONLY is forbidden (u8), the end key
+ *              (sized, or empty), then the body of that operation. Level 15
  *     COPY_READ   as HISTORY, but a range without `known` begins at the garbage collection
  *              threshold. The flags of the page are followed by the oldest snapshot that its
  *              versions serve (u64), and by what the table is to older ones (u8 enum txn_made).
@@ -104,9 +106,11 @@ enum txn_op {
     TXN_OP_COUNTER = 29,
     TXN_OP_FIRST_SCAN = 40,
     TXN_OP_BATCH = 45,
-    TXN_OP_BACKFILL = 50,       /* txn_backfill.h */
-    TXN_OP_READ_INDEX = 60,     /* txn_read_index.h */
-    TXN_OP_CLOCK = 70,          /* clock_service.h */
+    TXN_OP_BACKFILL = 50,   /* txn_backfill.h */
+    TXN_OP_READ_INDEX = 60, /* txn_read_index.h */
+    TXN_OP_CLOCK = 70,      /* clock_service.h */
+    TXN_OP_HOLDS = 72,      /* It returns the holds of backups (txn_hold.h). Level 15. */
+    TXN_OP_HISTORY_PART = 73,
     TXN_OP_HISTORY_MARKED = 74, /* As HISTORY_HELD, after a mark (sized; u64). Level 14. */
     TXN_OP_HISTORY_WITHOUT = 75,
     TXN_OP_HISTORY_HELD = 76, /* As HISTORY, with the rules of kv_hold.h. Level 13. */

@@ -7,6 +7,7 @@
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_purge.h"
 #include "storage/tablet/group_retired.h"
+#include "storage/tablet/place.h"
 #include "storage/txn/entry/txn_range.h"
 #include "storage/txn/entry/txn_table_hold.h"
 
@@ -19,15 +20,20 @@ struct record {
 
 /* ---- holds ---- */
 
+static bool take_record(struct buf_reader *in, struct record *out)
+{
+    bool is_whole = history_hold_take(in, &out->hold);
+    out->expiry = buf_take_le64(in);
+    return is_whole;
+}
+
 static bool next_record(struct group_state_iter *it, struct record *out)
 {
     struct group_state_item item;
     if (!group_state_next(it, &item))
         return false;
     struct buf_reader in = buf_reader_of(item.value, item.value_len);
-    bool is_whole = history_hold_take(&in, &out->hold);
-    out->expiry = buf_take_le64(&in);
-    return is_whole;
+    return take_record(&in, out);
 }
 
 static void put_record(struct group_apply *apply, const struct record *r)
@@ -99,6 +105,74 @@ static struct record settle_others(struct group_apply *apply, const struct histo
     return own;
 }
 
+void txn_hold_put_all(const struct group *group, struct buf *out)
+{
+    struct group_state_iter it;
+    struct group_state_item item;
+    for (group_state_seek(group, &it, "A", 1, NULL, 0); group_state_next(&it, &item);)
+        buf_put(out, item.value, item.value_len);
+}
+
+/* Keeps the two newest marks. */
+static void add_mark(struct history_hold *hold, hlc_time mark)
+{
+    if (mark > hold->latest) {
+        hold->previous = hold->latest;
+        hold->latest = mark;
+    } else if (mark < hold->latest && mark > hold->previous) {
+        hold->previous = mark;
+    }
+}
+
+void txn_hold_inherit(struct group_apply *apply, struct buf_reader holds)
+{
+    hlc_time threshold = group_gc_threshold(group_apply_group(apply));
+    for (struct record other; take_record(&holds, &other);) {
+        struct record own = settle_others(apply, &(struct history_hold){.id = other.hold.id});
+        if (!own.hold.id) {
+            own = other;
+            own.hold.previous = own.hold.latest = 0;
+        }
+
+        /* With two marks, the group has heard from the holder, which knows which to keep. */
+        if (own.hold.previous)
+            continue;
+        if (other.hold.previous >= threshold)
+            add_mark(&own.hold, other.hold.previous);
+        if (other.hold.latest >= threshold)
+            add_mark(&own.hold, other.hold.latest);
+        put_record(apply, &own);
+    }
+}
+
+static bool lists_mark(struct buf_reader holds, hlc_time mark)
+{
+    for (struct record r; take_record(&holds, &r);)
+        if (r.hold.previous == mark || r.hold.latest == mark)
+            return true;
+    return false;
+}
+
+void txn_hold_restrict_marks(struct group_apply *apply, struct buf_reader holds, hlc_time before)
+{
+    struct buf own = {0};
+    txn_hold_put_all(group_apply_group(apply), &own);
+    struct buf_reader in = buf_reader_of(own.data, own.len);
+    for (struct record r; take_record(&in, &r);) {
+        if (r.hold.previous < before && !lists_mark(holds, r.hold.previous))
+            r.hold.previous = 0;
+        if (r.hold.latest < before && !lists_mark(holds, r.hold.latest))
+            r.hold.latest = 0;
+        put_record(apply, &r);
+    }
+    buf_done(&own);
+}
+
+bool txn_hold_is_new_group(const struct group *group)
+{
+    return !group_gc_threshold(group) && group_id(group) != PLACE_SYSTEM_GROUP;
+}
+
 void txn_hold_apply(struct group_apply *apply, const struct txn_command *command,
                     struct txn_answer *answer)
 {
@@ -106,6 +180,10 @@ void txn_hold_apply(struct group_apply *apply, const struct txn_command *command
     struct buf_reader in = command->items;
     struct record new = {.expiry = command->stamp};
     answer->verdict = TXN_DONE;
+    if (command->session == TXN_HOLD_INHERITED) {
+        txn_hold_inherit(apply, in);
+        return;
+    }
     if (!history_hold_take(&in, &new.hold))
         return;
     if (!txn_hold_has_mark(group, new.hold.previous))
@@ -113,6 +191,7 @@ void txn_hold_apply(struct group_apply *apply, const struct txn_command *command
     hlc_time previous = new.hold.previous;
     answer->first = previous && previous >= group_gc_threshold(group) &&
                     !txn_table_has_gap(group, 0, previous, previous);
+    answer->first |= txn_hold_is_new_group(group);
     struct record old = settle_others(apply, &new.hold);
     if (!new.hold.id) /* Such a request only releases other holds. */
         return;
@@ -222,22 +301,33 @@ bool txn_hold_has_due_changes(const struct group *group, hlc_time threshold)
     return next_due_change(&it, threshold, &item);
 }
 
+void txn_hold_complete_change(struct group_apply *apply, storage_id storage)
+{
+    uint8_t key[TXN_KEY_MAX];
+    uint32_t key_len = txn_key_storage(key, 'D', storage);
+    const uint8_t *value;
+    size_t len;
+    if (!group_state_get(group_apply_group(apply), key, key_len, &value, &len))
+        return;
+
+    struct txn_item change = {.storage = storage,
+                              .op = value[8],
+                              .data = value + CHANGE_HEAD_BYTES,
+                              .data_len = (uint32_t)len - CHANGE_HEAD_BYTES};
+    txn_hold_change_tablets(apply, &change, 0);
+    group_state_del(apply, key, key_len);
+}
+
 void txn_hold_complete_changes(struct group_apply *apply, hlc_time threshold)
 {
     struct group_state_iter it;
     struct group_state_item item;
     struct buf storages = {0};
-    uint8_t key[TXN_KEY_MAX];
     group_state_seek(group_apply_group(apply), &it, "D", 1, NULL, 0);
-    while (next_due_change(&it, threshold, &item)) {
-        struct txn_item change = {.storage = load_be64(item.key + 1),
-                                  .op = item.value[8],
-                                  .data = item.value + CHANGE_HEAD_BYTES,
-                                  .data_len = (uint32_t)item.value_len - CHANGE_HEAD_BYTES};
-        txn_hold_change_tablets(apply, &change, 0);
-        buf_put_le64(&storages, change.storage);
-    }
+    while (next_due_change(&it, threshold, &item))
+        buf_put_le64(&storages, load_be64(item.key + 1));
+
     for (size_t at = 0; at < storages.len; at += 8)
-        group_state_del(apply, key, txn_key_storage(key, 'D', load_le64(storages.data + at)));
+        txn_hold_complete_change(apply, load_le64(storages.data + at));
     buf_done(&storages);
 }

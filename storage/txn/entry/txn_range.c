@@ -4,6 +4,8 @@
 #include <assert.h>
 
 #include "base/arena.h"
+#include "storage/tablet/recovery_record.h"
+#include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_range_history.h"
 
 /* ---- the state store ---- */
@@ -112,6 +114,14 @@ hlc_time txn_range_frozen_threshold(const struct group *group, storage_id storag
     return HLC_MAX;
 }
 
+enum txn_move_phase txn_range_phase_of(const struct group *group, storage_id storage)
+{
+    struct outgoing outgoing;
+    if (!find_outgoing(group, &outgoing) || txn_range_frozen_threshold(group, storage) == HLC_MAX)
+        return TXN_MOVE_NONE;
+    return outgoing.is_confirmed ? TXN_MOVE_CONFIRMED : TXN_MOVE_RELEASED;
+}
+
 bool txn_range_is_releasing(const struct group *group, raft_index release_index)
 {
     struct arena arena;
@@ -139,13 +149,33 @@ bool txn_range_keeps_keys(const struct group *group, const struct txn_move *move
     return keeps;
 }
 
+/* Returns whether a tree's map already has this move or later ones. */
+static bool knows_move(const struct group *group, const struct txn_move *move)
+{
+    struct arena arena;
+    bool is_known = false;
+    arena_init(&arena, NULL);
+    for (uint32_t t = 0; t < move->files.tree_count; t++) {
+        const struct group_range_tree *tree = &move->files.trees[t];
+        struct range_map known = find_map(group, tree->schema->id, &arena), merged;
+        struct range_map news = txn_move_map(move, tree, &arena);
+        is_known |= tree->span_count && !range_map_merge(&known, &news, 0, &arena, &merged);
+    }
+    arena_done(&arena);
+    return is_known;
+}
+
 raft_index txn_range_find_adoption(const struct group *group, const struct txn_move *move)
 {
     uint8_t key[TXN_KEY_MAX];
     struct buf_reader in;
-    if (!find_value(group, key, txn_key_storage(key, 'E', move->files.source), &in))
-        return 0;
-    return buf_take_le64(&in) >= move->files.release_index ? buf_take_le64(&in) : 0;
+    if (find_value(group, key, txn_key_storage(key, 'E', move->files.source), &in) &&
+        buf_take_le64(&in) >= move->files.release_index)
+        return buf_take_le64(&in);
+
+    /* A recovered group may have lost the entry, and got the keys back without rows (N14). */
+    raft_index epoch_start = group_applied(group) >> RECOVERY_INDEX_SHIFT << RECOVERY_INDEX_SHIFT;
+    return epoch_start && knows_move(group, move) ? epoch_start : 0;
 }
 
 bool txn_range_kept_spans(const struct group *group, uint64_t storage, uint16_t shard,
@@ -301,6 +331,35 @@ static bool apply_forget(struct applying *a)
     return true;
 }
 
+static bool apply_reconcile(struct applying *a)
+{
+    struct buf_reader in = buf_reader_of(a->move.history, a->move.history_len);
+    struct range_map news = range_map_take(&in, &a->arena);
+    if (in.bad || !a->move.files.tree_count)
+        return false;
+
+    /* Any other member without a map has dropped the table meanwhile. */
+    storage_id storage = a->move.files.trees[0].schema->id;
+    bool is_recovered = group_applied(a->group) >> RECOVERY_INDEX_SHIFT;
+    if (!is_recovered && !find_map(a->group, storage, &a->arena).member_count)
+        return false;
+
+    change_map(a->apply, storage, news, &a->arena);
+    for (uint32_t t = 0; t < a->move.files.tree_count; t++) {
+        const struct group_range_tree *tree = &a->move.files.trees[t];
+        change_map(a->apply, storage, txn_move_root_map(tree, &a->arena), &a->arena);
+        if (a->move.files.source == a->move.target)
+            group_tablet_create(a->apply, tree->schema, tree->shard);
+        if (group_tablet(a->group, storage, tree->shard))
+            group_range_note_change(a->apply, storage, tree->shard);
+    }
+
+    /* The rows of a lost ADOPT can be older than a mark that the group still has. */
+    if (a->move.files.source == a->move.target)
+        txn_hold_restrict_marks(a->apply, buf_reader_of(NULL, 0), HLC_MAX);
+    return true;
+}
+
 static bool apply_step(struct applying *a, struct txn_answer *answer)
 {
     struct buf_reader in = a->command->items;
@@ -315,6 +374,8 @@ static bool apply_step(struct applying *a, struct txn_answer *answer)
         return apply_confirm(a);
     case TXN_RANGE_FORGET:
         return apply_forget(a);
+    case TXN_RANGE_RECONCILE:
+        return apply_reconcile(a);
     default:
         group_apply_refuse(a->apply, "a change of key ranges");
         return false;

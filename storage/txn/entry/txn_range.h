@@ -32,6 +32,9 @@ enum txn_range_step {
     TXN_RANGE_ADOPT,
     TXN_RANGE_CONFIRM,
     TXN_RANGE_FORGET,
+    /* It follows the recovery of the source (N14). The trees belong to one storage and have no
+     * spans, and its map takes the place of the history. */
+    TXN_RANGE_RECONCILE,
 };
 
 enum txn_range_request {
@@ -86,6 +89,8 @@ enum txn_move_phase txn_range_find_outgoing(const struct group *group, struct ar
 raft_index txn_range_find_adoption(const struct group *group, const struct txn_move *move);
 /* Returns whether the group still keeps some keys of the move for an outgoing one (N9). */
 bool txn_range_keeps_keys(const struct group *group, const struct txn_move *move);
+/* Returns the phase of the outgoing move if that has a tree of the storage. */
+enum txn_move_phase txn_range_phase_of(const struct group *group, storage_id storage);
 /* Returns the threshold at which an outgoing move has frozen the storage (N6), or HLC_MAX. */
 hlc_time txn_range_frozen_threshold(const struct group *group, storage_id storage);
 

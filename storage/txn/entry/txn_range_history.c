@@ -2,6 +2,8 @@
 #include "storage/txn/entry/txn_range_history.h"
 
 #include "storage/txn/entry/txn_gaps.h"
+#include "storage/txn/entry/txn_hold.h"
+#include "storage/txn/entry/txn_table_hold.h"
 
 static bool has_state(const struct group *group, char letter, storage_id storage)
 {
@@ -32,11 +34,12 @@ void txn_range_history_put(struct buf *out, const struct group *source, const st
     struct time_ranges gaps;
     txn_gaps_get(source, &gaps);
     buf_put_le64(out, group_gc_threshold(source));
-    size_t begun = buf_begin_sized(out);
     time_ranges_put(out, &gaps);
+
+    size_t begun = buf_begin_sized(out);
+    txn_hold_put_all(source, out);
     buf_end_sized(out, begun);
 
-    put_state(out, source, "A", 1);
     for (uint32_t t = 0; t < move->files.tree_count; t++) {
         uint8_t key[TXN_KEY_MAX];
         storage_id storage = move->files.trees[t].schema->id;
@@ -45,25 +48,67 @@ void txn_range_history_put(struct buf *out, const struct group *source, const st
     }
 }
 
+static bool take_state(struct buf_reader *in, struct group_state_item *out)
+{
+    size_t key_len = 0, value_len = 0;
+    out->key = buf_take_sized(in, &key_len);
+    out->value = buf_take_sized(in, &value_len);
+    out->key_len = (uint32_t)key_len;
+    out->value_len = (uint32_t)value_len;
+    return !in->bad;
+}
+
+static bool lists_deferred_change(struct buf_reader states, storage_id storage)
+{
+    for (struct group_state_item item; take_state(&states, &item);)
+        if (item.key[0] == 'D' && load_be64(item.key + 1) == storage)
+            return true;
+    return false;
+}
+
+/* The target must not promise versions or dropped columns that the arriving rows lack. */
+static void restrict_tables(struct group_apply *target, const struct txn_move *move,
+                            struct buf_reader states, hlc_time complete_from)
+{
+    for (uint32_t t = 0; t < move->files.tree_count; t++) {
+        storage_id storage = move->files.trees[t].schema->id;
+        if (!move->files.trees[t].span_count)
+            continue;
+        txn_table_hold_raise(target, storage, complete_from);
+        if (!lists_deferred_change(states, storage))
+            txn_hold_complete_change(target, storage);
+    }
+}
+
+static void inherit_states(struct group_apply *target, struct buf_reader states,
+                           struct txn_answer *answer)
+{
+    for (struct group_state_item item; take_state(&states, &item);) {
+        if (has_state(group_apply_group(target), (char)item.key[0], load_be64(item.key + 1)))
+            continue;
+        group_state_put(target, item.key, item.key_len, item.value, item.value_len);
+        if (item.key[0] == 'Y' && load_le64(item.value) > answer->young)
+            answer->young = load_le64(item.value);
+    }
+}
+
 void txn_range_history_inherit(struct group_apply *target, const struct txn_move *move,
                                struct txn_answer *answer)
 {
     struct buf_reader in = buf_reader_of(move->history, move->history_len);
     hlc_time threshold = buf_take_le64(&in);
-    size_t gaps_len;
-    const uint8_t *gaps = buf_take_sized(&in, &gaps_len);
+    struct buf_reader encoded_gaps = in;
+    struct time_ranges gaps;
+    hlc_time gap_end = time_ranges_take(&in, &gaps) ? time_ranges_end(&gaps) : 0;
+    size_t holds_len = 0;
+    const uint8_t *holds = buf_take_sized(&in, &holds_len);
 
-    while (buf_reader_left(&in)) {
-        size_t key_len, len, own_len;
-        const uint8_t *key = buf_take_sized(&in, &key_len), *own;
-        const uint8_t *value = buf_take_sized(&in, &len);
-        if (in.bad || group_state_get(group_apply_group(target), key, key_len, &own, &own_len))
-            continue;
-        group_state_put(target, key, key_len, value, len);
-        if (key[0] == 'Y' && load_le64(value) > answer->young)
-            answer->young = load_le64(value);
-    }
+    restrict_tables(target, move, in, gap_end > threshold ? gap_end : threshold);
+    inherit_states(target, in, answer);
 
+    /* The marks are judged by the target's own threshold, so that rises last. */
+    txn_hold_inherit(target, buf_reader_of(holds, holds_len));
+    txn_hold_restrict_marks(target, buf_reader_of(holds, holds_len), threshold);
     group_gc_threshold_set(target, threshold);
-    txn_gaps_apply(target, buf_reader_of(gaps, gaps_len));
+    txn_gaps_apply(target, encoded_gaps);
 }

@@ -1,6 +1,7 @@
 /* txn_range_history.h: what the target of a move learns about the past of its rows (ranges.md, N7).
  *
- *     history := garbage collection threshold (u64), gaps (sized; time_ranges.h), state x n
+ *     history := garbage collection threshold (u64), gaps (time_ranges.h),
+ *                the holds of backups (sized; txn_hold.h), state x n
  *     state   := a key of the source's state store, its value (sized each)
  */
 #ifndef CAIRN_STORAGE_TXN_ENTRY_TXN_RANGE_HISTORY_H

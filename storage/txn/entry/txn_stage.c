@@ -8,6 +8,7 @@
 #include "storage/tablet/recovery_record.h"
 #include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_copy.h"
+#include "storage/txn/entry/txn_range.h"
 #include "storage/txn/entry/txn_table_hold.h"
 
 #define HOLD_US (KV_STAGE_HOLD_HOURS * UINT64_C(3600000000))
@@ -304,9 +305,15 @@ uint64_t txn_stage_apply(struct group_apply *apply, const struct txn_command *co
         answer->verdict = TXN_STALE;
         return 0;
     }
-    for (uint32_t i = 0; i < command->n_items && txn_item_take(&in, &item); i++)
+    for (uint32_t i = 0; i < command->n_items && txn_item_take(&in, &item); i++) {
         if (!apply_item(apply, command, &item, &job, answer))
             answer->verdict = TXN_GONE;
+
+        /* The sender must also reach the target of the move, which it learns only at CONFIRM. */
+        bool is_in_transit = txn_range_phase_of(group, item.storage) == TXN_MOVE_RELEASED;
+        if (is_in_transit && command->session != TXN_STAGE_WRITE && answer->verdict == TXN_DONE)
+            answer->verdict = TXN_PREPARED;
+    }
     job.first_index = job.first_index ? job.first_index : command->index;
     if (job.first_index >> RECOVERY_INDEX_SHIFT != command->index >> RECOVERY_INDEX_SHIFT)
         answer->verdict = TXN_GONE;

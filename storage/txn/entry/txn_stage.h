@@ -44,7 +44,7 @@ bool txn_stage_compress(const struct buf *entry, struct buf *out);
 /* Returns whether a log entry is a compressed write, which takes longer than its size suggests. */
 bool txn_stage_is_compressed(const uint8_t *bytes, size_t size);
 /* The verdict is TXN_DONE, TXN_STALE for a fenced entry, TXN_GONE if a table is not staged, or
- * TXN_PREPARED if a drop has to wait for the outcome of a transaction. Returns the number of
+ * TXN_PREPARED if it must be repeated after the end of a transaction or a move. Returns the number of
  * versions written. */
 uint64_t txn_stage_apply(struct group_apply *apply, const struct txn_command *command,
                          struct txn_answer *answer);

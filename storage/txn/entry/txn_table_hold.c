@@ -32,6 +32,28 @@ void txn_table_hold_set(struct group_apply *apply, uint64_t job, storage_id tabl
         group_state_del(apply, key, sizeof key);
 }
 
+void txn_table_hold_raise(struct group_apply *apply, storage_id table, hlc_time ts)
+{
+    uint8_t prefix[TXN_KEY_MAX];
+    struct group_state_iter it;
+    struct group_state_item item;
+    struct buf holds = {0};
+    uint32_t prefix_len = txn_key_storage(prefix, 'U', table);
+    group_state_seek(group_apply_group(apply), &it, prefix, prefix_len, NULL, 0);
+    while (group_state_next(&it, &item)) {
+        if (load_le64(item.value) >= ts)
+            continue;
+        buf_put(&holds, item.key, KEY_BYTES);
+        buf_put_le64(&holds, ts);
+        buf_put(&holds, item.value + EXPIRY_AT, VALUE_BYTES - EXPIRY_AT);
+    }
+
+    for (size_t at = 0; at < holds.len; at += KEY_BYTES + VALUE_BYTES)
+        group_state_put(apply, holds.data + at, KEY_BYTES, holds.data + at + KEY_BYTES,
+                        VALUE_BYTES);
+    buf_done(&holds);
+}
+
 void txn_table_hold_release_all(struct group_apply *apply, uint64_t job)
 {
     struct group_state_iter it;

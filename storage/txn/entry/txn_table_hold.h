@@ -19,6 +19,8 @@
 /* Sets or replaces the job's hold on a table. A `ts` of 0 releases it. */
 void txn_table_hold_set(struct group_apply *apply, uint64_t job, storage_id table, hlc_time ts,
                         hlc_time expiry);
+/* Raises the holds on a table that receives rows whose versions are complete only from `ts` on. */
+void txn_table_hold_raise(struct group_apply *apply, storage_id table, hlc_time ts);
 void txn_table_hold_release_all(struct group_apply *apply, uint64_t job);
 bool txn_table_hold_is_expired(const struct group_state_item *item, hlc_time now);
 /* Returns the oldest timestamp at which the group's tablets of a table can be read. Here and

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "storage/kv_entries.h"
+#include "storage/kv_range.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_txn.h"
 
@@ -15,6 +16,36 @@ static uint32_t *list_positions(uint32_t count)
     for (uint32_t i = 0; i < count; i++)
         positions[i] = i;
     return positions;
+}
+
+/* Returns the leading entries that one group owns, without copying them, and sets *group. */
+static struct kv_entries route_entries(struct kv *kv, const struct kv_schema *schema,
+                                       const struct kv_entries *entries, uint32_t *group)
+{
+    struct kv_entries head = *entries;
+    *group = kv_group_of(kv, schema, entries->shard);
+    if (!kv_range_has_moved(kv, schema->id))
+        return head;
+
+    struct buf_reader in = buf_reader_of(entries->bytes.data, entries->bytes.len);
+    struct kv_entry entry = kv_entry_take(&in);
+    struct kv_span rest = {.start = entry.key, .start_len = entry.key_len};
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct kv_range piece = kv_range_route(kv, schema, entries->shard, &rest, &arena).items[0];
+    *group = piece.group;
+
+    for (uint32_t count = 1; piece.span.end && count < entries->count; count++) {
+        size_t len = entries->bytes.len - buf_reader_left(&in);
+        entry = kv_entry_take(&in);
+        if (key_compare(entry.key, entry.key_len, piece.span.end, piece.span.end_len) >= 0) {
+            head.count = count;
+            head.bytes.len = len;
+            break;
+        }
+    }
+    arena_done(&arena);
+    return head;
 }
 
 /* ---- tables that only one transaction sees ---- */
@@ -91,11 +122,10 @@ int kv_entries_load(struct task *task, struct kv_txn *txn, const struct kv_schem
 
 /* Sends one request as a transaction of its own. A lost request and a locked table are no errors,
  * but leave result->status different from TXN_OK. */
-static int send_backfill(struct task *task, const struct kv_backfill *b,
+static int send_backfill(struct task *task, const struct kv_backfill *b, uint32_t group,
                          const struct kv_entries *entries, struct txn_result *result,
                          struct err *err)
 {
-    uint32_t group = kv_group_of(b->kv, b->index, entries->shard);
     if (store_stall_wait(task, b->kv->store, group, entries->bytes.len, err))
         return err->code;
     struct kv_txn *txn = kv_txn_begin(b->kv, &(struct kv_txn_options){.class_ = TASK_TXN});
@@ -155,8 +185,16 @@ int kv_entries_backfill(struct task *task, const struct kv_backfill *backfill,
     uint32_t *positions = list_positions(entries->count);
     uint64_t pause_ns = TXN_MS, waited_ns = 0;
     int code = 0;
-    while (!code && !(code = send_backfill(task, backfill, entries, &result, err))) {
+    while (!code) {
+        uint32_t group;
+        struct kv_entries sent = route_entries(backfill->kv, backfill->index, entries, &group);
+        uint32_t unsent_count = entries->count - sent.count;
+        code = send_backfill(task, backfill, group, &sent, &result, err);
+        if (code)
+            break;
+
         if (result.status == TXN_OK && result.body.data) {
+            memset(buf_extend(&result.body, unsent_count), KV_ROW_SKIPPED, unsent_count);
             struct kv_entries rest = take_answers(entries, result.body.data, positions, results);
             buf_done(&locked.bytes);
             locked = rest;
@@ -164,6 +202,11 @@ int kv_entries_backfill(struct task *task, const struct kv_backfill *backfill,
         }
         if (!entries->count)
             break;
+        if (result.status == TXN_MOVED || entries->count == unsent_count) {
+            code = task_check(task, err);
+            continue;
+        }
+
         if (backfill->lock_timeout_ns && waited_ns >= backfill->lock_timeout_ns)
             code = err_set(err, ERR_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
         else

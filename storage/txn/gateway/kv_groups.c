@@ -2,6 +2,7 @@
 #include "storage/txn/gateway/kv_groups.h"
 
 #include "base/config/optimization.h"
+#include "storage/kv_range.h"
 #include "storage/txn/group/txn_group.h"
 
 bool kv_group_is_remote(struct kv *kv, uint32_t group)
@@ -22,6 +23,13 @@ uint32_t kv_groups_of(struct kv *kv, const struct kv_schema *schema, uint32_t *g
     for (uint32_t shard = 0; shard < schema->n_shards; shard++)
         kv_groups_add(groups, &n, kv_group_of(kv, schema, shard));
     return n;
+}
+
+uint32_t kv_groups_with_trees(struct kv *kv, const struct kv_schema *schema, uint32_t *groups)
+{
+    struct kv_schema alone = *schema;
+    alone.home = schema->id;
+    return kv_range_add_members(kv, &alone, groups, 0);
 }
 
 int kv_send_until_known(struct task *task, struct kv *kv, struct txn_call *call,

@@ -21,6 +21,8 @@ static inline void kv_groups_add(uint32_t *groups, uint32_t *count, uint32_t gro
 
 /* Stores the distinct groups of a physical table, and returns their number. */
 uint32_t kv_groups_of(struct kv *kv, const struct kv_schema *schema, uint32_t *groups);
+/* Acts as kv_groups_of, but adds the groups to which tablets of the physical table have moved. */
+uint32_t kv_groups_with_trees(struct kv *kv, const struct kv_schema *schema, uint32_t *groups);
 
 /* Acts as fan_out for requests that may wait for row locks. The first call runs in the session's
  * own fiber. The caller must have added all participants, so that their array does not move. */

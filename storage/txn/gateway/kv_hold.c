@@ -10,12 +10,13 @@ struct holding {
     const struct buf *unavailable;
     struct buf command;
     bool is_intact;
+    uint32_t done_count;
 };
 
 static int hold_group(struct task *task, void *arg, uint32_t index, struct err *err)
 {
     struct holding *h = arg;
-    uint32_t group = PLACE_SYSTEM_GROUP + index;
+    uint32_t group = PLACE_SYSTEM_GROUP + h->done_count + index;
     struct txn_answer answer = {0};
     uint8_t status;
     for (size_t at = 0; at < h->unavailable->len; at += 4)
@@ -36,7 +37,13 @@ int kv_hold_set(struct task *task, struct kv *kv, const struct history_hold *hol
     struct txn_command head = {.kind = TXN_HOLD, .epoch = (uint32_t)OPTIMIZATION(backup_hold_s)};
     txn_command_begin(&h.command, &head, NULL);
     history_hold_put(&h.command, hold);
-    int rc = fan_out(task, "hold", store_group_count(kv->store), hold_group, &h, err);
+
+    /* A group that was added meanwhile may have copied the system group's holds too early. */
+    int rc = 0;
+    for (uint32_t count; !rc && (count = store_group_count(kv->store)) > h.done_count;) {
+        rc = fan_out(task, "hold", count - h.done_count, hold_group, &h, err);
+        h.done_count = count;
+    }
     buf_done(&h.command);
     *is_intact = h.is_intact;
     return rc;

@@ -4,21 +4,31 @@
 #include "base/config/optimization.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_history.h"
+#include "storage/kv_range.h"
 #include "storage/kv_temp.h"
 #include "storage/tablet/group_digest.h"
 #include "storage/tablet/node_fan_out.h"
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/gateway/kv_groups.h"
 
-/* Ensures that nothing more commits in the shard at or below `ts`, by issuing a backup read at that
- * timestamp. The read starts after nearly all keys, because no rows are needed. */
+/* Ensures that nothing more commits in the span at or below `ts`, by issuing a backup read at that
+ * timestamp. No rows are needed, so the read
+ * starts after nearly all keys, or else asks for the changes in an empty interval. */
 static int close_timestamp(struct task *task, struct kv_txn *keeper, const struct kv_schema *schema,
-                           uint16_t shard, hlc_time ts, struct err *err)
+                           uint16_t shard, const struct kv_span *span, hlc_time ts, struct err *err)
 {
     static const uint8_t far[] = {0xff, 0xff, 0xff, 0xff};
     struct history_range range = {.floor = ts, .ts = ts, .after = far, .after_len = sizeof far};
     struct buf page = {0};
+    int rc = 0;
     kv_history_keep(keeper, ts);
-    int rc = kv_history_read(task, keeper, schema, shard, &range, &page, err);
+    if (!kv_range_has_moved(keeper->kv, schema->id))
+        rc = kv_history_read(task, keeper, schema, shard, &range, &page, err);
+
+    /* That response may have brought news of a move. */
+    range = (struct history_range){
+        ts, ts, ts, HLC_MAX, span->start, span->start_len, span->end, span->end_len};
+    if (!rc && kv_range_has_moved(keeper->kv, schema->id))
+        rc = kv_history_read(task, keeper, schema, shard, &range, &page, err);
     buf_done(&page);
     return rc;
 }
@@ -88,12 +98,12 @@ static int find_route(struct kv *kv, uint32_t group, struct store_route *route, 
 }
 
 static int compare_once(struct task *task, struct kv *kv, const struct kv_schema *schema,
-                        uint16_t shard, struct arena *arena, struct kv_replicas *out, bool *differs,
-                        struct err *err)
+                        const struct kv_range *piece, struct arena *arena, struct kv_replicas *out,
+                        bool *differs, struct err *err)
 {
     struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
     struct replica_address at = {
-        .group = kv_group_of(kv, schema, shard), .storage = schema->id, .shard = shard};
+        .group = piece->group, .storage = schema->id, .shard = piece->shard, .span = piece->span};
     struct store_route route;
     if (find_route(kv, at.group, &route, err))
         return err->code;
@@ -107,7 +117,7 @@ static int compare_once(struct task *task, struct kv *kv, const struct kv_schema
     /* This transaction holds back garbage collection during the comparison. */
     struct kv_txn *keeper = kv_txn_begin(kv, &options);
     hlc_time ts = hlc_now(kv->hlc);
-    int rc = close_timestamp(task, keeper, schema, shard, ts, err);
+    int rc = close_timestamp(task, keeper, schema, at.shard, &at.span, ts, err);
     if (!rc)
         checksum_replicas(task, kv, at, ts, arena, out);
     kv_abort(task, keeper);
@@ -118,14 +128,86 @@ static int compare_once(struct task *task, struct kv *kv, const struct kv_schema
 /* If the leader fails after it has ruled out further commits at the comparison's timestamp, even
  * the most advanced replica that answers may lack a write. A difference between replicas therefore
  * counts only if a second comparison finds one too. */
+static int compare_piece(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                         const struct kv_range *piece, struct arena *arena, struct kv_replicas *out,
+                         struct err *err)
+{
+    bool differs = false;
+    int rc = compare_once(task, kv, schema, piece, arena, out, &differs, err);
+    if (!rc && (differs || OPTIMIZATION(replica_compare_retry)))
+        rc = compare_once(task, kv, schema, piece, arena, out, &differs, err);
+    return rc;
+}
+
+static bool do_all_agree(const struct kv_replicas *all)
+{
+    for (uint32_t i = 0; i < all->count; i++)
+        if (all->items[i].state != KV_REPLICA_AGREES)
+            return false;
+    return true;
+}
+
 int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema *schema,
                         uint16_t shard, struct arena *arena, struct kv_replicas *out,
                         struct err *err)
 {
-    bool differs = false;
-    int rc = compare_once(task, kv, schema, shard, arena, out, &differs, err);
-    if (!rc && (differs || OPTIMIZATION(replica_compare_retry)))
-        rc = compare_once(task, kv, schema, shard, arena, out, &differs, err);
+    struct kv_ranges pieces = kv_range_route(kv, schema, shard, NULL, arena);
+    while (pieces.count) {
+        const struct kv_range *piece = pieces.items;
+        if (compare_piece(task, kv, schema, piece, arena, out, err) ||
+            (!do_all_agree(out) && kv_range_refresh(task, kv, schema, err)))
+            return err->code;
+
+        struct kv_ranges now = kv_range_route(kv, schema, shard, &piece->span, arena);
+        bool has_moved = now.count > 1 || now.items[0].group != piece->group;
+        if (has_moved && !do_all_agree(out)) {
+            struct kv_span rest = {.start = piece->span.start, .start_len = piece->span.start_len};
+            pieces = kv_range_route(kv, schema, shard, &rest, arena);
+            continue;
+        }
+
+        pieces.items++;
+        if (--pieces.count)
+            out = out->next = arena_new(arena, struct kv_replicas);
+    }
+    return 0;
+}
+
+/* Returns whether `source` can be read, and no other replica confirms the one on `node`. */
+static bool needs_repair(const struct kv_replicas *all, node_id node, node_id source)
+{
+    const struct kv_replica *own = NULL;
+    bool has_source = false;
+    for (const struct kv_replica *r = all->items; r < all->items + all->count; r++) {
+        own = r->node == node ? r : own;
+        has_source |= r->node == source && !r->why;
+    }
+    if (!own || !has_source)
+        return false;
+
+    for (const struct kv_replica *r = all->items; r < all->items + all->count; r++)
+        if (r != own && is_same(r, own))
+            return false;
+    return true;
+}
+
+/* In another group of the shard, `source` could be the replica that is wrong. */
+static int repair_where_needed(struct task *task, struct kv *kv, const struct kv_schema *schema,
+                               struct replica_address at, node_id source, struct err *err)
+{
+    bool is_repaired[TXN_GROUP_ID_MAX + 1] = {0};
+    struct kv_replicas first = {0};
+    struct arena arena;
+    arena_init(&arena, NULL);
+    int rc = kv_replicas_compare(task, kv, schema, at.shard, &arena, &first, err);
+    for (const struct kv_replicas *all = &first; !rc && all; all = all->next) {
+        at.group = all->group;
+        if (is_repaired[at.group] || !needs_repair(all, at.node, source))
+            continue;
+        is_repaired[at.group] = true;
+        rc = replica_refetch(task, kv->store, &at, source, err);
+    }
+    arena_done(&arena);
     return rc;
 }
 
@@ -133,6 +215,11 @@ int kv_replica_repair(struct task *task, struct kv *kv, const struct kv_schema *
                       uint16_t shard, node_id node, node_id source, struct err *err)
 {
     struct replica_address at = {node, kv_group_of(kv, schema, shard), schema->id, shard};
+    if (kv_range_refresh(task, kv, schema, err))
+        return err->code;
+    if (kv_range_has_moved(kv, schema->id) && node != source)
+        return repair_where_needed(task, kv, schema, at, source, err);
+
     struct store_route route;
     uint32_t found = 0;
     if (find_route(kv, at.group, &route, err))
@@ -156,14 +243,14 @@ int kv_replicas_await_commits(struct task *task, struct kv *kv, const struct kv_
     hlc_time ts = hlc_now(kv->hlc);
     int rc = 0;
     for (uint32_t shard = 0; !rc && shard < schema->n_shards; shard++)
-        rc = close_timestamp(task, keeper, schema, (uint16_t)shard, ts, err);
+        rc = close_timestamp(task, keeper, schema, (uint16_t)shard, &(struct kv_span){0}, ts, err);
     kv_abort(task, keeper);
     return rc;
 }
 
 struct maintenance {
     struct kv *kv;
-    const struct kv_schema *schema;
+    struct buf trees; /* An array of struct replica_address, without nodes. */
     enum kv_maintenance work;
     hlc_time began;
     struct err disk_full;
@@ -184,10 +271,9 @@ static int maintain_node(struct task *task, void *arg, uint32_t node, struct err
     if (!store_node_alive(store, node) ||
         rpc_version_of(m->kv->rpc, node).level < KV_LEVEL_LIVE_DATA)
         return 0;
-    for (uint32_t shard = 0; shard < m->schema->n_shards; shard++) {
-        struct replica_address at = {.group = kv_group_of(m->kv, m->schema, (uint16_t)shard),
-                                     .storage = m->schema->id,
-                                     .shard = (uint16_t)shard};
+    const struct replica_address *trees = (const struct replica_address *)m->trees.data;
+    for (size_t i = 0; i < m->trees.len / sizeof *trees; i++) {
+        struct replica_address at = trees[i];
         struct store_route route;
         struct err why;
         uint64_t index = 0; /* Without a leader, the replica works on the rows that it has. */
@@ -206,14 +292,36 @@ static int maintain_node(struct task *task, void *arg, uint32_t node, struct err
     return task_check(task, err);
 }
 
+static void list_trees(struct kv *kv, const struct kv_schema *schema, uint16_t shard,
+                       struct buf *out)
+{
+    uint32_t groups[TXN_GROUP_ID_MAX], count = 0;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct kv_ranges pieces = kv_range_route(kv, schema, shard, NULL, &arena);
+    for (uint32_t i = 0; i < pieces.count; i++)
+        kv_groups_add(groups, &count, pieces.items[i].group);
+    arena_done(&arena);
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct replica_address at = {.group = groups[i], .storage = schema->id, .shard = shard};
+        buf_put(out, &at, sizeof at);
+    }
+}
+
 int kv_replicas_maintain(struct task *task, struct kv *kv, const struct kv_schema *schema,
                          enum kv_maintenance work, hlc_time began, struct err *err)
 {
-    struct maintenance m = {.kv = kv, .schema = schema, .work = work, .began = began};
+    struct maintenance m = {.kv = kv, .work = work, .began = began};
     if (kv_is_temp(schema->id))
         return 0;
-    if (node_fan_out(task, "kv_maintain", store_nodes(kv->store), maintain_node, &m, err))
-        return err->code;
+    for (uint16_t shard = 0; shard < schema->n_shards; shard++)
+        list_trees(kv, schema, shard, &m.trees);
+
+    int rc = node_fan_out(task, "kv_maintain", store_nodes(kv->store), maintain_node, &m, err);
+    buf_done(&m.trees);
+    if (rc)
+        return rc;
     if (m.disk_full.code)
         *err = m.disk_full;
     return m.disk_full.code;

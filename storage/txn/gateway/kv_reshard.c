@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_availability.h"
+#include "storage/kv_range.h"
 #include "storage/kv_reshard.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_copy.h"
@@ -306,17 +307,15 @@ static int copy_shards(struct task *task, void *round, uint32_t index, struct er
     return code;
 }
 
-/* Stores the distinct groups of the table as little-endian u32 values, and returns their number. */
-static uint32_t list_groups(const struct kv_schema *schema, struct buf *out)
+/* Stores the groups that have had keys of the table as little-endian u32 values, and returns their
+ * number. */
+static uint32_t list_groups(struct kv *kv, const struct kv_schema *schema, struct buf *out)
 {
-    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
-        size_t at = 0;
-        while (at < out->len && load_le32(out->data + at) != schema->groups[shard])
-            at += sizeof(uint32_t);
-        if (at == out->len)
-            buf_put_le32(out, schema->groups[shard]);
-    }
-    return (uint32_t)(out->len / sizeof(uint32_t));
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    uint32_t count = kv_groups_with_trees(kv, schema, groups);
+    for (uint32_t i = 0; i < count; i++)
+        buf_put_le32(out, groups[i]);
+    return count;
 }
 
 /* A throttled copy has one worker. So does one that cannot cancel a request without aborting. */
@@ -431,11 +430,11 @@ static int send_end(struct task *task, void *arg, uint32_t index, struct err *er
                       err);
 }
 
-static void put_end(struct buf *out, const struct kv_copy *copy)
+static void put_end(struct kv *kv, struct buf *out, const struct kv_copy *copy)
 {
     struct buf sources = {0};
     struct txn_copy_origin origin = {.until = copy->known, .source = copy->from->id};
-    origin.n_groups = list_groups(copy->from, &sources);
+    origin.n_groups = list_groups(kv, copy->from, &sources);
     origin.groups = sources.data;
     txn_copy_put_end(out, copy->to->id, copy->complete_from, copy->made, &origin);
     buf_done(&sources);
@@ -448,7 +447,7 @@ int kv_copy_adopt(struct task *task, const struct kv_stage *stage, struct kv_txn
     struct buf *ends = arena_array(&txn->arena, struct buf, count);
     for (uint32_t i = 0; i < count; i++) {
         targets[i] = copies[i].to;
-        put_end(&ends[i], &copies[i]);
+        put_end(txn->kv, &ends[i], &copies[i]);
     }
     int code =
         kv_stage_adopt_copies(task, stage, txn, (struct kv_tables){targets, count}, ends, err);
@@ -466,10 +465,11 @@ int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *
         return 0;
     struct ending e = {.txn = txn};
     txn_copy_begin(&e.entry, &txn->id, target->filling, target->schema);
-    put_end(&e.entry, copy);
+    put_end(txn->kv, &e.entry, copy);
     txn_command_set_items(&e.entry, 2);
 
-    int code = fan_out(task, "kv_copy_end", list_groups(copy->to, &e.groups), send_end, &e, err);
+    uint32_t group_count = list_groups(txn->kv, copy->to, &e.groups);
+    int code = fan_out(task, "kv_copy_end", group_count, send_end, &e, err);
     buf_done(&e.entry);
     buf_done(&e.groups);
     return code ? code : kv_storage_announce(task, txn, target->schema, true, err);

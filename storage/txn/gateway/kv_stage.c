@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/fan_out.h"
+#include "storage/kv_range.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/gateway/kv_batch.h"
@@ -186,8 +187,9 @@ static void add_table(struct kv_stage_writer *w, const struct operation *o, uint
         kv_schema_encode(table, &schema);
     struct txn_item item = {
         .storage = table->id, .data = schema.data, .data_len = (uint32_t)schema.len};
-    for (uint32_t shard = 0; shard < table->n_shards; shard++) {
-        struct entry *e = begin_entry(w, o, kv_group_of(w->stage.kv, table, shard));
+    uint32_t groups[TXN_GROUP_ID_MAX], count = kv_groups_with_trees(w->stage.kv, table, groups);
+    for (uint32_t i = 0; i < count; i++) {
+        struct entry *e = begin_entry(w, o, groups[i]);
         if (e->last_table == table->id || o->op == TXN_STAGE_CLOSE)
             continue;
         e->last_table = table->id;
@@ -200,7 +202,8 @@ static void add_table(struct kv_stage_writer *w, const struct operation *o, uint
     buf_done(&schema);
 }
 
-static int run(struct task *task, const struct kv_stage *stage, struct operation o, struct err *err)
+static int run_once(struct task *task, const struct kv_stage *stage, struct operation o,
+                    struct err *err)
 {
     struct kv_stage_writer *w = kv_stage_writer_create(stage, NULL);
     for (uint32_t i = 0; i < o.tables.count; i++) {
@@ -213,6 +216,24 @@ static int run(struct task *task, const struct kv_stage *stage, struct operation
     int code = kv_stage_writer_flush(task, w, err);
     kv_stage_writer_destroy(w);
     return code;
+}
+
+static uint64_t count_groups(struct kv *kv, struct kv_tables tables)
+{
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    uint64_t count = tables.count ? 0 : store_data_group_count(kv->store);
+    for (uint32_t i = 0; i < tables.count; i++)
+        count += kv_groups_with_trees(kv, tables.schemas[i], groups);
+    return count;
+}
+
+/* Repeats the operation until the responses name no further groups. */
+static int run(struct task *task, const struct kv_stage *stage, struct operation o, struct err *err)
+{
+    for (uint64_t told = 0, known; (known = count_groups(stage->kv, o.tables)) > told; told = known)
+        if (run_once(task, stage, o, err))
+            return err->code;
+    return 0;
 }
 
 int kv_stage_create(struct task *task, const struct kv_stage *stage, struct kv_tables tables,
@@ -237,7 +258,12 @@ int kv_stage_close(struct task *task, struct kv *kv, uint64_t job, struct kv_tab
                    struct err *err)
 {
     struct kv_stage stage = {.kv = kv, .job = job};
-    return run(task, &stage, (struct operation){.op = TXN_STAGE_CLOSE, .tables = tables}, err);
+    int code = run(task, &stage, (struct operation){.op = TXN_STAGE_CLOSE, .tables = tables}, err);
+
+    /* The directory forgets where the tablets of a dropped table have been. */
+    if (!code && tables.count && kv_range_move_count(kv))
+        code = run(task, &stage, (struct operation){.op = TXN_STAGE_CLOSE}, err);
+    return code;
 }
 
 int kv_stage_hold(struct task *task, const struct kv_stage *stage, struct kv_tables sources,

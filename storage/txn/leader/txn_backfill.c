@@ -210,6 +210,24 @@ static int commit(struct txn_backfill *b, struct err *err)
     return code;
 }
 
+/* Sets the status unless the range can be latched now. The latch keeps its tablets in place. */
+static int admit_range(struct txn_backfill *b, struct err *err)
+{
+    struct buf end = {0};
+    buf_put(&end, b->last.key, b->last.key_len);
+    buf_put_u8(&end, 0);
+    struct kv_span span = {b->first.key, end.data, b->first.key_len, (uint32_t)end.len};
+
+    int code = 0;
+    if (!owned_ranges_cover(b->g, b->use.storage, b->use.shard, &span))
+        code = txn_refuse_moved(b->task, b->g, b->use.storage, b->use.shard, &span, b->result, err);
+    else if (owned_ranges_are_fenced(b->g, b->use.storage, b->use.shard, &span) ||
+             overlaps_latch(b->g, b->use.storage, &b->first, &b->last))
+        b->result->status = TXN_BUSY;
+    buf_done(&end);
+    return code;
+}
+
 static int serve_latched(struct txn_backfill *b, struct lsm *lsm, struct err *err)
 {
     struct txn_backfill **link = &b->g->backfills;
@@ -244,8 +262,8 @@ int txn_eval_backfill(struct task *task, struct txn_group *g, const struct txn_c
     int code = g->read_floor ? txn_wait_for_floor(task, g, err) : 0;
     if (!code)
         code = txn_check_schema(task, g, &b.use, &lsm, result, err);
-    if (!code && result->status == TXN_OK && overlaps_latch(g, b.use.storage, &b.first, &b.last))
-        result->status = TXN_BUSY;
+    if (!code && result->status == TXN_OK)
+        code = admit_range(&b, err);
     if (!code && result->status == TXN_OK)
         code = serve_latched(&b, lsm, err);
     /* A commit entry whose fate is unknown ends the transaction itself, or the leadership ends. */

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
 #include "storage/txn/group/gateway_fence.h"
@@ -254,6 +255,13 @@ static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
     return g->lull && locks && !lock_table_txn(&g->locks, &call->txn);
 }
 
+static int eval_holds(struct task *task, struct txn_group *g, const struct txn_call *call,
+                      struct txn_result *result, struct err *err)
+{
+    txn_hold_put_all(g->group, &result->body);
+    return 0;
+}
+
 typedef int handler_fn(struct task *task, struct txn_group *g, const struct txn_call *call,
                        struct txn_result *result, struct err *err);
 
@@ -292,6 +300,8 @@ static handler_fn *const handlers[] = {
     [TXN_OP_ADOPT] = txn_eval_adopt,
     [TXN_OP_PARKED] = txn_eval_parked,
     [TXN_OP_HISTORY] = txn_eval_history,
+    [TXN_OP_HISTORY_PART] = txn_eval_history,
+    [TXN_OP_HOLDS] = eval_holds,
     [TXN_OP_HISTORY_HELD] = txn_eval_history,
     [TXN_OP_HISTORY_MARKED] = txn_eval_history,
     [TXN_OP_HISTORY_WITHOUT] = txn_eval_history,

@@ -176,36 +176,70 @@ static hlc_time take_mark(struct buf_reader *in)
     return mark && len == sizeof(hlc_time) ? load_le64(mark) : 0;
 }
 
-int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_call *call,
-                     struct txn_result *result, struct err *err)
+struct request {
+    uint8_t op;
+    bool must_compare;
+    struct buf_reader unavailable, column_ids;
+    hlc_time mark;
+    struct tablet_id id;
+    struct history_range range;
+};
+
+static bool decode_request(const struct txn_call *call, struct request *out)
 {
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
-    struct history_range range;
-    struct tablet_id id;
+    *out = (struct request){.op = call->op};
+    if (call->op == TXN_OP_HISTORY_PART) {
+        out->op = buf_take_u8(&in);
+        out->must_compare = buf_take_u8(&in);
+        const uint8_t *end = buf_take_sized(&in, &out->range.end_len);
+        out->range.end = out->range.end_len ? end : NULL;
+    }
+
     size_t len = 0;
-    const uint8_t *groups = call->op == TXN_OP_HISTORY_WITHOUT ? buf_take_sized(&in, &len) : NULL;
-    struct doubts doubts = {.unavailable = buf_reader_of(groups, groups ? len : 0)};
-    hlc_time mark = call->op == TXN_OP_HISTORY_MARKED ? take_mark(&in) : 0;
-    id.storage = buf_take_le64(&in);
-    id.shard = buf_take_le16(&in);
-    if (!history_range_take(&in, &range))
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "request for row versions is malformed");
-    int code = close_timestamp(task, g, call, id, range.ts, &doubts, result, err);
-    uint8_t flags = doubts.txns.len ? HISTORY_IN_DOUBT : 0;
-    buf_done(&doubts.txns);
-    if (code || result->status != TXN_OK)
+    const uint8_t *groups = out->op == TXN_OP_HISTORY_WITHOUT ? buf_take_sized(&in, &len) : NULL;
+    out->unavailable = buf_reader_of(groups, groups ? len : 0);
+    out->mark = out->op == TXN_OP_HISTORY_MARKED ? take_mark(&in) : 0;
+    out->id.storage = buf_take_le64(&in);
+    out->id.shard = buf_take_le16(&in);
+    bool is_valid = history_range_take(&in, &out->range);
+    out->column_ids = in;
+    return is_valid;
+}
+
+static int refuse_keys(struct task *task, struct txn_group *g, struct tablet_id id,
+                       const struct kv_span *span, struct txn_result *result, struct err *err)
+{
+    int code = txn_refuse_moved(task, g, id.storage, id.shard, span, result, err);
+    if (!code || result->retry != KV_RETRY_SCHEMA)
         return code;
-    bool is_held = call->op == TXN_OP_HISTORY_HELD || call->op == TXN_OP_HISTORY_MARKED;
-    bool is_marked = is_held && txn_hold_has_mark(g->group, mark ? mark : range.known);
+
+    /* Another group has already freed its tablets of the dropped table. */
+    err_clear(err);
+    result->status = TXN_OK;
+    result->retry = KV_RETRY_NONE;
+    buf_put_u8(&result->body, HISTORY_DROPPED | HISTORY_LAST);
+    return 0;
+}
+
+/* It pins the tree before it yields, so the group still owns the keys that the caller checked. */
+static int put_page(struct task *task, struct txn_group *g, const struct request *r, uint8_t flags,
+                    struct buf *page, struct err *err)
+{
+    struct tablet_id id = r->id;
+    struct history_range range = r->range;
+    bool is_held = r->op == TXN_OP_HISTORY_HELD || r->op == TXN_OP_HISTORY_MARKED;
+    bool is_marked = is_held && txn_hold_has_mark(g->group, r->mark ? r->mark : range.known);
     struct lsm *lsm = is_held ? group_tablet_or_retired(g->group, id.storage, id.shard)
                               : group_tablet(g->group, id.storage, id.shard);
     if (!lsm) {
-        buf_put_u8(&result->body, HISTORY_DROPPED | HISTORY_LAST);
+        buf_put_u8(page, HISTORY_DROPPED | HISTORY_LAST);
         return 0;
     }
-    flags |= has_columns(lsm_schema(lsm), in) ? 0 : HISTORY_NARROWED;
-    bool is_copy = call->op == TXN_OP_COPY_READ;
+    flags |= has_columns(lsm_schema(lsm), r->column_ids) ? 0 : HISTORY_NARROWED;
+
     /* No snapshot is older than the group's threshold, so a first round needs no older versions. */
+    bool is_copy = r->op == TXN_OP_COPY_READ;
     hlc_time oldest = group_gc_threshold(g->group);
     if (is_copy && !range.known)
         range.floor = oldest < range.ts ? oldest : range.ts;
@@ -213,16 +247,44 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
         range.floor = range.ts;
         flags |= HISTORY_COLLECTED;
     }
-    buf_put_u8(&result->body, 0);
+
+    buf_put_u8(page, 0);
     if (is_copy) {
-        put_age(g, id.storage, range.known ? 0 : range.floor, &result->body);
-        flags |= put_gaps(g, id.storage, &range, &result->body);
+        put_age(g, id.storage, range.known ? 0 : range.floor, page);
+        flags |= put_gaps(g, id.storage, &range, page);
     }
-    result->body.task = task;
-    code = is_marked && range.floor != range.known && OPTIMIZATION(backup_changes_only)
-               ? lsm_history_read_changes(task, lsm, &range, &result->body, &flags, err)
-               : read_versions(task, lsm, &range, &result->body, &flags, err);
-    result->body.task = NULL;
-    result->body.data[0] = flags;
+
+    bool may_omit_rows = is_marked && range.floor != range.known && !r->must_compare;
+    page->task = task;
+    int code = may_omit_rows && OPTIMIZATION(backup_changes_only)
+                   ? lsm_history_read_changes(task, lsm, &range, page, &flags, err)
+                   : read_versions(task, lsm, &range, page, &flags, err);
+    page->task = NULL;
+    page->data[0] = flags;
     return code;
+}
+
+int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err)
+{
+    struct request r;
+    if (!decode_request(call, &r))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "request for row versions is malformed");
+
+    /* A former owner must not judge whether the timestamp is too old. */
+    struct kv_span span = {r.range.after, r.range.end, (uint32_t)r.range.after_len,
+                           (uint32_t)r.range.end_len};
+    if (!owned_ranges_cover(g, r.id.storage, r.id.shard, &span))
+        return refuse_keys(task, g, r.id, &span, result, err);
+
+    struct doubts doubts = {.unavailable = r.unavailable};
+    int code = close_timestamp(task, g, call, r.id, r.range.ts, &doubts, result, err);
+    uint8_t flags = doubts.txns.len ? HISTORY_IN_DOUBT : 0;
+    buf_done(&doubts.txns);
+    if (code || result->status != TXN_OK)
+        return code;
+
+    if (!owned_ranges_cover(g, r.id.storage, r.id.shard, &span))
+        return refuse_keys(task, g, r.id, &span, result, err);
+    return put_page(task, g, &r, flags, &result->body, err);
 }

@@ -495,6 +495,31 @@ static bool needs_new_threshold(struct txn_group *g, hlc_time threshold)
                                                  txn_hold_has_due_changes(g->group, threshold)));
 }
 
+/* Returns whether the group has the holds that were set before it existed (kv_hold.h, rule 5). */
+static bool inherit_holds(struct task *task, struct txn_group *g)
+{
+    if (!txn_hold_is_new_group(g->group) || store_level(g->kv->store) < KV_RANGE_LEVEL)
+        return true;
+
+    struct txn_call call = {.op = TXN_OP_HOLDS,
+                            .group = PLACE_SYSTEM_GROUP,
+                            .deadline_ns = env_mono_ns(g->kv->env) + 1000 * TXN_MS};
+    struct txn_result result = {0};
+    struct err ignored;
+    bool is_done = kv_group_has_quorum(g->kv, call.group) &&
+                   !txn_send(task, g->kv, &call, true, &result, &ignored) &&
+                   result.status == TXN_OK && g->leading;
+    if (is_done && result.body.len) {
+        struct txn_command head = {.kind = TXN_HOLD, .session = TXN_HOLD_INHERITED};
+        struct buf command = {0};
+        txn_command_begin(&command, &head, NULL);
+        buf_put(&command, result.body.data, result.body.len);
+        is_done = txn_group_try_propose(task, g, &command) == TXN_OK;
+    }
+    buf_done(&result.body);
+    return is_done;
+}
+
 static void tend_threshold(struct task *task, struct txn_group *g)
 {
     hlc_time traces_old = find_old_traces(g);
@@ -564,7 +589,7 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
     tend_markers(task, g, term);
     if (txn_group_is_leading(g, term))
         tend_bulk(task, g, term);
-    if (txn_group_is_leading(g, term))
+    if (txn_group_is_leading(g, term) && inherit_holds(task, g) && txn_group_is_leading(g, term))
         tend_threshold(task, g);
 }
 

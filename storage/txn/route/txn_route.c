@@ -245,7 +245,7 @@ static bool may_wait(uint8_t op)
            op == TXN_OP_GATE || op == TXN_OP_GATE_WAIT || op == TXN_OP_DRAIN ||
            op == TXN_OP_HISTORY || op == TXN_OP_CERTIFY || op == TXN_OP_FIRST_SCAN ||
            op == TXN_OP_BATCH || op == TXN_OP_COPY_READ || op == TXN_OP_HISTORY_WITHOUT ||
-           op == TXN_OP_HISTORY_HELD || op == TXN_OP_HISTORY_MARKED;
+           op == TXN_OP_HISTORY_HELD || op == TXN_OP_HISTORY_MARKED || op == TXN_OP_HISTORY_PART;
 }
 
 /* Learns from an answer that settled nothing; returns whom to ask next, 0 = look again after a
