@@ -366,6 +366,13 @@ void lsm_find_gaps(const struct lsm *lsm, struct time_ranges *out)
         lsm->set->find_gaps(lsm->set, lsm->id, lsm->flushed, out);
 }
 
+bool lsm_find_kept(const struct lsm *lsm, struct arena *arena, struct lsm_spans *out)
+{
+    const struct lsm_set *set = lsm->set;
+    uint64_t index = lsm->flushed > lsm->trim.index ? lsm->flushed : lsm->trim.index;
+    return set && set->find_kept && set->find_kept(set, lsm->id, index, arena, out);
+}
+
 void lsm_prepare_gc(struct lsm *lsm, struct lsm_gc *gc)
 {
     gc->horizon = atomic_load(&lsm->horizon);
@@ -527,12 +534,13 @@ void lsm_stats_get(const struct lsm *lsm, struct lsm_stats *out)
         out->memtable_bytes += memtable_bytes(lsm->frozen[i]);
     }
     struct lsm_count count = lsm_count_estimate(lsm);
-    out->rows_est = count.live_rows;
+    double kept_share = lsm_estimate_kept_share(lsm);
+    out->rows_est = (uint64_t)(kept_share * (double)count.live_rows);
     out->outdated_share = (float)(count.versions - count.live_rows) / (float)(count.versions + 1);
     out->runs = lsm->version->n_runs;
     for (size_t r = 0; r < lsm->version->n_runs; r++)
         out->files += lsm->version->runs[r].n_files;
     out->file_bytes = lsm->version->bytes;
-    out->bytes_est = out->memtable_bytes + out->file_bytes;
+    out->bytes_est = (uint64_t)(kept_share * (double)(out->memtable_bytes + out->file_bytes));
     out->awaits_horizon = lsm_purge_awaits_horizon(lsm);
 }

@@ -282,6 +282,8 @@ static int run_step(struct task *task, struct compact_job job, uint64_t run, boo
     lsm_out_init(&job.out, lsm->node, job.schema->schema, large, run);
     job.out.large = large || has_larger_input_blocks(task, &job);
     job.out.is_compared = true;
+    if (!run)
+        (void)lsm_find_kept(lsm, &job.out.arena, &job.out.tablets);
     int code = run_job(task, &job, err);
     if (code || !job.ended || atomic_load(&lsm->dropped)) {
         job_run(task, run_abort, &job);
@@ -468,6 +470,8 @@ static void compact_in_background(struct task *task, void *arg)
         lsm_slot_give(lsm->node);
         if (lsm_is_unreadable(code) && count_unsound_runs(lsm) > unsound)
             code = 0; /* the next pick leaves it alone */
+        if (lsm->trim.waiter_count)
+            break; /* The trim schedules the next compaction after its step. */
     }
     /* On a full disk the runs stay as they are: the next flush asks again. */
     if (code == ERR_DISK_FULL)

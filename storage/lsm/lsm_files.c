@@ -372,6 +372,7 @@ int lsm_replace(struct task *task, struct lsm *lsm, const struct manifest_file *
         lsm_install_received(lsm, files, n_files, old, n_old);
         lsm->excess_rows = 0;
         lsm->flushed = index;
+        lsm->adoption_index = 0;
     }
     free(old);
     end_exclusive(lsm);

@@ -52,6 +52,8 @@ struct lsm_file {
     struct manifest_file meta; /* keys are own memory */
     struct lsm_stored *stored;
     struct sst_file *sst; /* stored->sst, unless it is stamped */
+    /* The rows that a trim of this epoch has found to be foreign. Only the tree's core uses them. */
+    uint64_t foreign_rows, trim_epoch;
 };
 
 struct lsm_run {
@@ -90,6 +92,15 @@ struct lsm_snapshot {
 };
 
 enum { LSM_FROZEN_MAX = 64 };
+
+/* The state of lsm_trim.c. */
+struct lsm_trim {
+    bool is_wanted, is_running;
+    uint32_t waiter_count; /* So many fibers wait for the running compaction to end. */
+    uint64_t index;        /* The kept keys have not changed since this log entry. */
+    uint64_t epoch;        /* It counts the requests. */
+    mono_ns retry_at_ns;
+};
 
 struct lsm {
     _Atomic uint32_t refs; /* the owner, posted messages, background fibers */
@@ -152,6 +163,8 @@ struct lsm {
     hlc_time gap_purge_ts;  /* A purge is due once the gaps reach it. 0 if none is planned. */
     hlc_time purged_gap_end; /* The end of the gaps when the last purge began. */
     uint64_t retained_rows;  /* The dead rows before that time that the purge had to keep. */
+    struct lsm_trim trim;
+    uint64_t adoption_index; /* The log entry of the last lsm_adopt_begin. */
 };
 
 /* The snapshots that tablets have left for one core (lsm_share.h). */
@@ -217,6 +230,8 @@ void lsm_restart_readers(struct lsm *lsm);
 void lsm_install(struct lsm *lsm, struct lsm_version *take_version);
 /* Sets *out to the gaps in which the tablet may drop versions. */
 void lsm_find_gaps(const struct lsm *lsm, struct time_ranges *out);
+/* Finds the tablets that the group keeps in the tree. Returns false if they are not known now. */
+bool lsm_find_kept(const struct lsm *lsm, struct arena *arena, struct lsm_spans *out);
 /* Sets the horizon and the gaps of a flush or compaction that is about to start. */
 void lsm_prepare_gc(struct lsm *lsm, struct lsm_gc *gc);
 /* Makes the tablet active and changed (lsm_set.h). */
@@ -244,6 +259,8 @@ void lsm_count_add_excess(struct lsm *lsm, int64_t rows);
 /* Estimates the bytes of files that a purge would free once the horizon has passed all writes. New
  * rows outside the last run cannot be told from updates, so they count too. */
 uint64_t lsm_estimate_dead_bytes(const struct lsm *lsm);
+/* Returns the share of the stored versions that no trim has found to be foreign. */
+double lsm_estimate_kept_share(const struct lsm *lsm);
 
 /* ---- lsm_backlog.c ---- */
 /* Updates the node's write pressure after the tablet's runs or lsm->has_backlog have changed. */
@@ -324,6 +341,8 @@ struct lsm_out {
     uint64_t rows, hash; /* as read back */
     bool is_compared;    /* else there is no hash */
     struct lsm_carry carry;
+    struct lsm_spans tablets; /* Files end at the bounds of these, unless they would be tiny. */
+    uint32_t tablet_place;    /* The result of lsm_spans_locate for the last row. */
 };
 void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_schema *schema,
                   bool large, uint64_t run);

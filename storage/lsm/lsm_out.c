@@ -122,10 +122,21 @@ static bool is_file_full(const struct lsm_out *out)
            sst_builder_blocks(out->builder) >= BLOCKS_MAX;
 }
 
+/* A file within one tablet moves to another group without being rewritten. */
+static bool ends_at_tablet(struct lsm_out *out, const struct sst_row *row)
+{
+    enum { FILE_SHARE_MIN = 64 };
+    uint32_t before = out->tablet_place;
+    out->tablet_place = lsm_spans_locate(out->tablets, row->key, row->key_len);
+    return out->builder && out->tablet_place != before &&
+           sst_builder_bytes(out->builder) >= out->node->config.file_bytes_max / FILE_SHARE_MIN;
+}
+
 static int add_row(struct task *task, struct lsm_out *out, const struct sst_row *row,
                    struct err *err)
 {
-    if (out->builder && is_file_full(out) && !sst_builder_has_key(out->builder, row)) {
+    if ((out->tablets.count > 1 && ends_at_tablet(out, row)) ||
+        (out->builder && is_file_full(out) && !sst_builder_has_key(out->builder, row))) {
         int code = end_file(task, out, err);
         if (code)
             return code;

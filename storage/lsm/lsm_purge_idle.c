@@ -92,7 +92,8 @@ void lsm_purge_if_idle(struct lsm *lsm)
 bool lsm_may_rest(const struct lsm *lsm)
 {
     if (lsm->background || lsm->n_frozen || lsm->purge_wanted || lsm->reclaim_ts ||
-        is_worth_flushing(lsm) || lsm_purge_awaits_horizon(lsm) || lsm_expects_compaction(lsm))
+        lsm->trim.is_wanted || is_worth_flushing(lsm) || lsm_purge_awaits_horizon(lsm) ||
+        lsm_expects_compaction(lsm))
         return false;
     if (lsm->version->bytes < LSM_PURGE_BYTES_MIN)
         return true;

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/lsm/lsm_adopt.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_trim.h"
 
 /* lsm_repair.c: repairs a tablet that has an unreadable file, using the files of another replica.
  * They replace everything that was flushed before the repair began. Runs that are flushed during
@@ -115,6 +117,8 @@ int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *fi
         wait_queue_wait_always(task, &lsm->idle);
     if (!code && atomic_load(&lsm->dropped))
         code = err_set(err, ERR_UNDEFINED_OBJECT, "the tablet was dropped concurrently");
+    if (!code && lsm_adopt_outdates_repair(lsm))
+        code = err_set(err, ERR_OBJECT_IN_USE, "the tablet has adopted a key range concurrently");
     if (code)
         return code;
     assert(lsm->compacting && index >= lsm->flushed_mending);
@@ -134,6 +138,7 @@ int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *fi
         lsm_restart_readers(lsm);
         lsm_install_received(lsm, files, n_files, old, n_old);
         lsm->flushed = index > lsm->flushed ? index : lsm->flushed;
+        lsm_trim_request(lsm, lsm->trim.index);
     } else {
         lsm_fail(lsm->node, err);
     }

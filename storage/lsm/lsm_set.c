@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_purge.h"
+#include "storage/lsm/lsm_trim.h"
 
 void lsm_set_init(struct lsm_set *set, lsm_horizon_fn *find_horizon)
 {
@@ -31,6 +32,7 @@ void lsm_set_maintain(struct lsm_set *set)
 {
     list_each_safe(struct lsm, lsm, &set->active, active_link)
     {
+        lsm_trim_start(lsm);
         lsm_purge_on_gaps(lsm);
         lsm_purge_if_idle(lsm);
         if (OPTIMIZATION(resting_tablets) && lsm_may_rest(lsm))

@@ -12,13 +12,16 @@
 
 #include "base/encoding/time_ranges.h"
 #include "base/list.h"
-#include "storage/lsm/lsm.h"
+#include "storage/lsm/lsm_spans.h"
 
 struct lsm_set;
 typedef hlc_time lsm_horizon_fn(const struct lsm_set *set, uint64_t storage);
 /* Adds to the empty *out the gaps (lsm_gc.h) of a tablet whose files have the log up to `index`. */
 typedef void lsm_gaps_fn(const struct lsm_set *set, struct tablet_id id, uint64_t index,
                          struct time_ranges *out);
+/* Finds the keys of a tree that the group keeps. Returns false if the state is not yet at `index`. */
+typedef bool lsm_kept_fn(const struct lsm_set *set, struct tablet_id id, uint64_t index,
+                         struct arena *arena, struct lsm_spans *out);
 
 struct lsm_set {
     struct list active;
@@ -28,6 +31,7 @@ struct lsm_set {
     uint64_t file_bytes;    /* The size of all tablets' files. */
     lsm_horizon_fn *find_horizon;
     lsm_gaps_fn *find_gaps; /* The owner may set it. If it is NULL, there are no gaps. */
+    lsm_kept_fn *find_kept; /* The owner may set it. If it is NULL, all keys are kept. */
 };
 
 void lsm_set_init(struct lsm_set *set, lsm_horizon_fn *find_horizon);
@@ -35,7 +39,7 @@ void lsm_set_init(struct lsm_set *set, lsm_horizon_fn *find_horizon);
 void lsm_set_add(struct lsm_set *set, struct lsm *lsm);
 /* Gives the active tablets their current horizons. */
 void lsm_set_advance_horizons(struct lsm_set *set);
-/* Starts the due purges of the active tablets, and lets those rest that need nothing more. */
+/* Starts the due trims and purges of the active tablets, and lets the finished ones rest. */
 void lsm_set_maintain(struct lsm_set *set);
 /* Iterates over the active tablets. Pass NULL for the first. Returns NULL after the last. */
 struct lsm *lsm_set_next_active(const struct lsm_set *set, const struct lsm *previous);

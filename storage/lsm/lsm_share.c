@@ -17,9 +17,16 @@ struct shared_snapshot {
     uint32_t read_count;
 };
 
+/* Two trees can have one key, and then displace each other. */
 static uint64_t key_of(struct tablet_id id)
 {
-    return id.storage << 16 | id.shard;
+    return (id.storage << 16 | id.shard) ^ (uint64_t)id.guest_group << 52;
+}
+
+static bool is_of(const struct shared_snapshot *entry, struct tablet_id id)
+{
+    return entry && tablet_id_compare(entry->lsm->id, id) == 0 &&
+           entry->lsm->id.guest_group == id.guest_group;
 }
 
 static void free_entry(struct shared_snapshot *entry)
@@ -86,7 +93,7 @@ struct lsm_snapshot *lsm_take_shared(struct lsm_node *node, uint32_t core_index,
     lock_take(&map->lock);
     struct shared_snapshot *entry = intmap_get(&map->entries, key_of(id));
     struct lsm_snapshot *snapshot =
-        entry && is_current(entry) ? lsm_snapshot_ref(entry->snapshot) : NULL;
+        is_of(entry, id) && is_current(entry) ? lsm_snapshot_ref(entry->snapshot) : NULL;
     if (snapshot)
         entry->read_count += is_counted;
     lock_give(&map->lock);

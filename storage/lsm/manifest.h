@@ -52,7 +52,9 @@ struct manifest;
 struct tablet_id {
     uint64_t storage;
     uint16_t shard;
+    uint16_t guest_group; /* Its group if that is not the shard's root (ranges.md), or else 0. */
 };
+/* Orders the tablets of one group, so `guest_group` does not count. */
 static inline int tablet_id_compare(struct tablet_id a, struct tablet_id b)
 {
     if (a.storage != b.storage)

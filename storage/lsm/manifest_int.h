@@ -24,6 +24,8 @@
  *     11 file        as 3; all its rows have the timestamp max_ts (level 9)
  *     12 tombstones  storage shard forgotten_ts versions: added to its tombstone log (level 13)
  *
+ * From level 15 on, bits 16 to 31 of `shard` are tablet_id.guest_group.
+ *
  * In an encrypted store a body is the byte 10 and a sealed record (base/crypto/keyring.h) of such a
  * list, for generation and number (u64). The checksum covers the sealed bytes.
  */
@@ -52,10 +54,11 @@ enum manifest_op {
     MF_TOMBSTONES,
 };
 enum { MANIFEST_INLINE_MAX = 4096, MANIFEST_HEADER_BYTES = 32, MANIFEST_REC_BYTES = 24 };
+enum { MANIFEST_NAME_BYTES = 12 };
 
 struct mf_tablet {
     struct tablet_id id;
-    uint8_t name[10]; /* big endian: the map's key, and the order */
+    uint8_t name[MANIFEST_NAME_BYTES]; /* big endian: the map's key, and the order */
     uint32_t group;
     uint64_t flushed;
     struct buf schema;
@@ -101,6 +104,8 @@ void manifest_put_tombstones(struct buf *out, struct tablet_id id, const struct 
 /* Appends the versions in the tablet's tombstone log. Returns false instead if the log lacks some
  * that are newer than `since`. */
 bool manifest_tombstones(struct manifest *m, struct tablet_id id, hlc_time since, struct buf *out);
+/* Fills the empty *out with the tablet's tombstone log. Returns false if there is no tablet. */
+bool manifest_copy_tombstones(struct manifest *m, struct tablet_id id, struct tombstone_log *out);
 
 /* A big group state that has to be in a file of its own before the edit is written. */
 struct manifest_blob {

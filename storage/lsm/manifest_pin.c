@@ -34,6 +34,23 @@ size_t manifest_pin_group(struct manifest *m, uint32_t group, struct manifest_pi
     return count;
 }
 
+bool manifest_pin_named(struct manifest *m, uint64_t number)
+{
+    lock_take(&m->lock);
+    bool has_refs = intmap_get(&m->state.refs, number) != NULL;
+    if (has_refs)
+        (void)manifest_state_change_refs(&m->state, number, 1);
+    lock_give(&m->lock);
+    return has_refs;
+}
+
+void manifest_pin_new(struct manifest *m, uint64_t number)
+{
+    lock_take(&m->lock);
+    (void)manifest_state_change_refs(&m->state, number, 1);
+    lock_give(&m->lock);
+}
+
 void manifest_pin_release(struct manifest *m, const struct manifest_pin *pin)
 {
     lock_take(&m->lock);

@@ -17,6 +17,10 @@ struct manifest_pin {
 
 /* Pins the files of all tablets of a group, and returns their count. The caller frees *out. */
 size_t manifest_pin_group(struct manifest *m, uint32_t group, struct manifest_pin **out);
+/* Pins a file, or returns false if it has no reference left, and so is being deleted. */
+bool manifest_pin_named(struct manifest *m, uint64_t number) MUST_CHECK;
+/* Pins a file that the caller has written or already pinned. */
+void manifest_pin_new(struct manifest *m, uint64_t number);
 /* Releases a pin, which deletes the file if it has no other reference. */
 void manifest_pin_release(struct manifest *m, const struct manifest_pin *pin);
 /* Returns whether a tablet or a pin refers to the file. */

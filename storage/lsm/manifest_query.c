@@ -136,6 +136,18 @@ bool manifest_tombstones(struct manifest *m, struct tablet_id id, hlc_time since
     return is_complete;
 }
 
+bool manifest_copy_tombstones(struct manifest *m, struct tablet_id id, struct tombstone_log *out)
+{
+    lock_take(&m->lock);
+    const struct mf_tablet *t = manifest_state_tablet(&m->state, id);
+    if (t) {
+        out->forgotten_ts = t->tombstones.forgotten_ts;
+        buf_put(&out->versions, t->tombstones.versions.data, t->tombstones.versions.len);
+    }
+    lock_give(&m->lock);
+    return t != NULL;
+}
+
 void manifest_stats_get(struct manifest *m, struct manifest_stats *out)
 {
     lock_take(&m->lock);

@@ -46,22 +46,24 @@ void manifest_state_done(struct manifest_state *s)
     buf_done(&s->dropped_ckp);
 }
 
-static void name_tablet(struct tablet_id id, uint8_t name[10])
+static void name_tablet(struct tablet_id id, uint8_t name[MANIFEST_NAME_BYTES])
 {
     store_be64(name, id.storage);
     store_be16(name + 8, id.shard);
+    store_be16(name + 10, id.guest_group);
 }
 
 struct mf_tablet *manifest_state_tablet(const struct manifest_state *s, struct tablet_id id)
 {
-    uint8_t name[10];
+    uint8_t name[MANIFEST_NAME_BYTES];
     name_tablet(id, name);
     return hashmap_get(&s->tablets, name, sizeof name);
 }
 
 static int compare_names(const void *a, const void *b, void *arg)
 {
-    return memcmp(((const struct mf_tablet *)a)->name, ((const struct mf_tablet *)b)->name, 10);
+    return memcmp(((const struct mf_tablet *)a)->name, ((const struct mf_tablet *)b)->name,
+                  MANIFEST_NAME_BYTES);
 }
 
 struct mf_tablet **manifest_state_sorted(const struct manifest_state *s)
@@ -101,7 +103,8 @@ static struct tablet_id take_id(struct buf_reader *in)
 {
     struct tablet_id id = {.storage = buf_take_varint(in)};
     uint64_t shard = buf_take_varint(in);
-    in->bad |= shard > UINT16_MAX;
+    in->bad |= shard > UINT32_MAX;
+    id.guest_group = (uint16_t)(shard >> 16);
     id.shard = (uint16_t)shard;
     return id;
 }
@@ -326,7 +329,7 @@ bool manifest_state_apply(struct manifest_state *s, const uint8_t *body, size_t 
 static void put_id(struct buf *out, struct tablet_id id)
 {
     buf_put_varint(out, id.storage);
-    buf_put_varint(out, id.shard);
+    buf_put_varint(out, (uint32_t)id.guest_group << 16 | id.shard);
 }
 
 void manifest_put_tablet(struct buf *out, struct tablet_id id, uint32_t group, uint64_t flushed,

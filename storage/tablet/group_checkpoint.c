@@ -277,6 +277,7 @@ static int open_tablets(struct task *task, struct group *group, struct err *err)
             group_tablet_add(group, lsm, infos[i].id, lsm_schema(lsm)->version);
     }
     free(infos);
+    group_tablets_request_trims(group);
     return rc;
 }
 

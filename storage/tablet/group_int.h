@@ -198,6 +198,13 @@ void group_proposals_overtaken(struct group *group, raft_index index, raft_term 
 struct group_tablet *group_tablet_find(const struct group *group, struct tablet_id id);
 hlc_time group_storage_gc_threshold(const struct group *group, uint64_t storage);
 void group_storage_gaps(const struct group *group, uint64_t storage, struct time_ranges *out);
+/* Returns the name of the group's tree among all trees of the node. Any core may call it. */
+struct tablet_id group_tablet_id(const struct group *group, const struct kv_schema *schema,
+                                 uint16_t shard);
+/* Has all trees checked for foreign keys, after the state store was loaded. */
+void group_tablets_request_trims(struct group *group);
+/* Pauses a command that has found the disk full. It may drop tablets (group_drop_ahead). */
+void group_wait_for_room(struct group_apply *apply);
 void group_tablets_init(struct group *group);
 struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, struct tablet_id id,
                                       uint32_t durable_version);
@@ -264,6 +271,13 @@ int group_tablet_refetch(struct task *task, struct group *group, struct tablet_i
                          uint32_t source, struct err *err) MUST_CHECK;
 int group_on_copy(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_stream *stream,
                   struct err *err);
+
+/* ---- range_files.c and group_range_spread.c ---- */
+
+int group_on_range_files(struct task *task, void *ctx, const struct rpc_in *in,
+                         struct rpc_stream *stream, struct err *err);
+int group_on_checkpoint(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                        struct err *err);
 
 /* ---- group_snapshot.c ---- */
 

@@ -1,24 +1,338 @@
-/* group_range.c: refuses to pass files between groups, so that no move begins. */
+/* group_range.c: adopts the trees of a move, from the first replica that can supply each.
+ *
+ * Each tree is adopted by its own manifest edit, which raises its flushed index to the entry. The
+ * trees proceed in parallel, so that their syncs overlap.
+ */
 #include "storage/tablet/group_range.h"
+
+#include <assert.h>
+
+#include "base/runtime/fan_out.h"
+#include "storage/lsm/lsm_adopt.h"
+#include "storage/lsm/lsm_history.h"
+#include "storage/lsm/lsm_trim.h"
+#include "storage/tablet/group_int.h"
+#include "storage/tablet/group_retired.h"
+#include "storage/tablet/range_files.h"
+
+enum { PAUSE_MS_MIN = 5, PAUSE_MS_MAX = 1000 };
+/* So long does an adoption wait for a local source that stands still, before it asks other nodes. */
+#define PATIENCE_NS UINT64_C(2000000000)
+
+static struct lsm_spans get_spans(const struct group_range_tree *tree)
+{
+    return (struct lsm_spans){tree->spans, tree->span_count};
+}
+
+static struct lsm *find_lsm(const struct group *group, const struct group_range_tree *tree)
+{
+    return group_tablet_or_retired(group, tree->schema->id, tree->shard);
+}
+
+static bool is_stopping(const struct group *group)
+{
+    return group->stopped || atomic_load(&group->store->stopping) ||
+           atomic_load(&group->store->failed);
+}
+
+/* ---- adopting one tree ---- */
+
+struct attempt {
+    struct group_apply *apply;
+    struct lsm *lsm;
+    struct range_files_request source;
+    mono_ns patient_until_ns;
+    bool is_source_dropped;
+};
+
+static int adopt_offer(struct task *task, const struct attempt *attempt,
+                       struct lsm_offer *take_offer, struct err *err)
+{
+    const struct group *group = attempt->apply->group;
+    struct tablet_id id = attempt->source.id;
+    struct lsm_adoption adoption = {.arriving = attempt->source.spans,
+                                    .previous_index = group->applied.complete,
+                                    .index = attempt->apply->index};
+    struct arena arena;
+    arena_init(&arena, NULL);
+
+    /* The group lacks the arriving keys, so "all keys" means that the shard is new to it. */
+    bool is_known = group->store->config.machine->kept_spans(
+        group, id.storage, id.shard, &arena, &adoption.kept.items, &adoption.kept.count);
+    if (!is_known || lsm_spans_cover_all(adoption.kept))
+        adoption.kept.count = 0;
+
+    int code = lsm_adopt(task, attempt->lsm, &adoption, take_offer, err);
+    lsm_offer_done(take_offer);
+    arena_done(&arena);
+    return code;
+}
+
+static int note_dropped_source(struct attempt *attempt, struct err *err)
+{
+    attempt->is_source_dropped = true;
+    return err_set(err, ERR_UNDEFINED_OBJECT, "the tablet was dropped concurrently");
+}
+
+static int adopt_local(struct task *task, struct attempt *attempt, struct err *err)
+{
+    struct group *group = attempt->apply->group;
+    for (;;) {
+        struct sent_tablet source;
+        if (range_files_pin(task, group->store, &attempt->source, attempt->patient_until_ns,
+                            &source, err))
+            return err->code;
+        if (!source.files)
+            return note_dropped_source(attempt, err);
+
+        struct lsm_offer offer;
+        bool is_pinned = lsm_offer_init(&offer, source.files, source.id, attempt->source.spans);
+        int code = is_pinned ? adopt_offer(task, attempt, &offer, err) : 0;
+        tablet_unpin(&source);
+        if (is_pinned)
+            return code;
+
+        /* A compaction of the source has just replaced a file. */
+        if (task_sleep(task, UINT64_C(1000000), err))
+            return err->code;
+    }
+}
+
+static int adopt_remote(struct task *task, struct attempt *attempt, uint32_t node, struct err *err)
+{
+    struct store *store = attempt->apply->group->store;
+    struct tablets_in in;
+    tablets_in_init(&in, store);
+    int code = range_files_fetch(task, node, &attempt->source, &in, err);
+    if (!code && !in.n_tablets)
+        code = note_dropped_source(attempt, err);
+
+    bool has_files = !code;
+    if (has_files) {
+        struct lsm_offer offer;
+        lsm_offer_init_received(&offer, store->lsm, in.tablets->files, in.tablets->n_files,
+                                hlc_now(&store->hlc));
+        code = adopt_offer(task, attempt, &offer, err);
+    }
+    tablets_in_done(task, &in, has_files);
+    return code;
+}
+
+static void drop_tree(const struct attempt *attempt)
+{
+    group_tablet_drop(attempt->apply, attempt->source.id.storage, attempt->source.id.shard);
+}
+
+/* The tree is then ahead of the state store, as it can be after a Raft snapshot. */
+static int replace_tree(struct task *task, const struct attempt *attempt,
+                        const struct received_tablet *tree, struct err *err)
+{
+    struct store *store = attempt->apply->group->store;
+    group_tablet_alter(attempt->apply, tree->schema, tree->id.shard);
+    lsm_history_expect_files(attempt->lsm, hlc_now(&store->hlc));
+    if (lsm_replace(task, attempt->lsm, tree->files, tree->n_files, tree->flushed, NULL, err)) {
+        store_fail(store, err);
+        return err->code;
+    }
+    lsm_trim_request(attempt->lsm, attempt->apply->index);
+    return 0;
+}
+
+static int copy_from_peer(struct task *task, struct attempt *attempt, uint32_t node,
+                          struct err *err)
+{
+    const struct group *group = attempt->apply->group;
+    struct range_files_request request = {group->id, attempt->source.id, attempt->apply->index};
+    struct tablets_in in;
+    tablets_in_init(&in, group->store);
+    int code = range_files_fetch(task, node, &request, &in, err);
+
+    bool has_files = !code && in.n_tablets;
+    if (has_files)
+        code = replace_tree(task, attempt, in.tablets, err);
+    else if (!code)
+        drop_tree(attempt);
+    tablets_in_done(task, &in, has_files);
+    return code;
+}
+
+typedef int supplier_fn(struct task *task, struct attempt *attempt, uint32_t node, struct err *err);
+
+/* Tries the other replicas of a group, after a failure that `err` holds. */
+static int try_replicas(struct task *task, struct attempt *attempt, uint32_t group_id,
+                        supplier_fn *supply, struct err *err)
+{
+    const struct group *group = attempt->apply->group;
+    const struct store *store = group->store;
+    const struct store_route_entry *route = store_find(store, group_id);
+    if (!route)
+        return err->code;
+
+    struct node_set nodes =
+        node_set_union(node_set_load(&route->holders), node_set_load(&route->settled));
+    for (uint32_t node = 0; (node = node_set_next(nodes, node)) && !is_stopping(group);) {
+        if (node == store->node || !store_node_alive(store, node))
+            continue;
+        err_clear(err);
+        if (!supply(task, attempt, node, err))
+            return 0;
+    }
+    return err->code;
+}
+
+static int adopt_tree(struct task *task, struct attempt *attempt, struct err *err)
+{
+    const struct group *group = attempt->apply->group;
+    lsm_adopt_begin(attempt->lsm, attempt->apply->index);
+    int code = adopt_local(task, attempt, err);
+    if (!code || code == ERR_DISK_FULL)
+        return code;
+
+    /* A leader that serves reads must not get files that are ahead of its state. */
+    code = try_replicas(task, attempt, attempt->source.group, adopt_remote, err);
+    if (code && !group_is_leader(group))
+        code = try_replicas(task, attempt, group->id, copy_from_peer, err);
+
+    /* The source drops released keys only with their table, so a later entry drops this tree too. */
+    bool is_lost = code && attempt->is_source_dropped && !is_stopping(group) &&
+                   env_mono_ns(task->env) >= attempt->patient_until_ns;
+    if (is_lost)
+        drop_tree(attempt);
+    return is_lost ? 0 : code;
+}
+
+/* ---- adopting all trees ---- */
+
+/* One attempt for each tree that lacks its keys. */
+struct round {
+    struct group_apply *apply;
+    const struct group_range_move *move;
+    mono_ns patient_until_ns;
+    uint32_t next_tree;
+    struct err failure;
+};
+
+static uint32_t count_fibers(const struct group_range_move *move)
+{
+    return move->tree_count < GROUP_FLUSHES_AT_ONCE ? move->tree_count : GROUP_FLUSHES_AT_ONCE;
+}
+
+/* It returns no error, which would cancel the other trees. */
+static int adopt_next_trees(struct task *task, void *arg, uint32_t fiber, struct err *unused)
+{
+    struct round *round = arg;
+    const struct group_range_move *move = round->move;
+    while (round->next_tree < move->tree_count) {
+        const struct group_range_tree *tree = &move->trees[round->next_tree++];
+        struct lsm *lsm = find_lsm(round->apply->group, tree);
+        if (!lsm || !tree->span_count || lsm_flushed(lsm) >= round->apply->index)
+            continue;
+
+        struct attempt attempt = {
+            .apply = round->apply,
+            .lsm = lsm,
+            .source = {move->source, lsm_id(lsm), move->release_index, get_spans(tree)},
+            .patient_until_ns = round->patient_until_ns};
+        struct err err = {0};
+        if (adopt_tree(task, &attempt, &err))
+            round->failure = err;
+    }
+    return 0;
+}
+
+static void create_trees(struct group_apply *apply, const struct group_range_move *move)
+{
+    for (uint32_t i = 0; i < move->tree_count; i++) {
+        const struct group_range_tree *tree = &move->trees[i];
+        const struct lsm *lsm = find_lsm(apply->group, tree);
+
+        /* A tree of the same version may have further columns, which a backup needs. */
+        if (!lsm || lsm_schema(lsm)->version < tree->schema->version)
+            group_tablet_create(apply, tree->schema, tree->shard);
+    }
+}
 
 bool group_range_adopt(struct group_apply *apply, const struct group_range_move *move)
 {
-    group_apply_refuse(apply, "a move of key ranges");
+    struct group *group = apply->group;
+    struct store *store = group->store;
+    assert(apply->task && group->large.is_running && move->source != group->id);
+    create_trees(apply, move);
+    group->adoption_index = apply->index;
+
+    mono_ns patient_until_ns = env_mono_ns(store->env) + PATIENCE_NS;
+    bool is_logged = false;
+    for (uint64_t pause_ms = PAUSE_MS_MIN; !is_stopping(group);) {
+        struct round round = {apply, move, patient_until_ns};
+        struct err err;
+        if (fan_out(apply->task, "adopt", count_fibers(move), adopt_next_trees, &round, &err))
+            round.failure = err;
+        if (!round.failure.code) {
+            group->adoption_index = 0;
+            return true;
+        }
+
+        if (!is_logged && store->log && env_mono_ns(store->env) >= patient_until_ns) {
+            log_event(store->log, LOG_WARN, "range_adoption_waits", LOG_U64("group", group->id),
+                      LOG_U64("source", move->source), LOG_ERR(&round.failure));
+            is_logged = true;
+        }
+        if (round.failure.code == ERR_DISK_FULL)
+            group_wait_for_room(apply);
+        else
+            group_pause(apply->task, group, pause_ms);
+        pause_ms = 2 * pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
+    }
+
+    group->applied.has_refused = true;
     return false;
 }
 
 void group_range_note_change(struct group_apply *apply, uint64_t storage, uint16_t shard)
 {
+    struct lsm *lsm = group_tablet_or_retired(apply->group, storage, shard);
+    if (!lsm)
+        return;
+    lsm_trim_request(lsm, apply->index);
+    lsm_trim_start(lsm);
+}
+
+/* ---- preparing ---- */
+
+struct preparation {
+    struct group *group;
+    const struct group_range_move *move;
+    uint32_t next_tree;
+};
+
+static int prepare_next_trees(struct task *task, void *arg, uint32_t fiber, struct err *err)
+{
+    struct preparation *all = arg;
+    while (all->next_tree < all->move->tree_count && !is_stopping(all->group)) {
+        const struct group_range_tree *tree = &all->move->trees[all->next_tree++];
+        struct lsm *lsm = find_lsm(all->group, tree);
+        if (!lsm || !tree->span_count)
+            continue;
+        if (lsm_is_damaged(lsm))
+            return err_set(err, ERR_DATA_CORRUPTED, "physical table %llu has a corrupt file",
+                           (unsigned long long)tree->schema->id);
+        if (lsm_trim_prepare(task, lsm, get_spans(tree), err))
+            return err->code;
+
+        /* The tree may have been dropped meanwhile. */
+        lsm = find_lsm(all->group, tree);
+        if (lsm && lsm_flush(task, lsm, err))
+            return err->code;
+    }
+    return 0;
 }
 
 int group_range_prepare(struct task *task, struct group *group, const struct group_range_move *move,
                         struct err *err)
 {
-    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "moving key ranges is not supported");
-}
-
-enum group_range_spread group_range_find_spread(struct task *task, struct group *group,
-                                                raft_index index)
-{
-    return GROUP_RANGE_ON_FEW;
+    struct preparation all = {group, move};
+    group->busy++;
+    int code = fan_out(task, "prepare move", count_fibers(move), prepare_next_trees, &all, err);
+    group_spawned_end(group);
+    return code;
 }

@@ -39,7 +39,8 @@ int group_range_prepare(struct task *task, struct group *group, const struct gro
 
 enum group_range_spread { GROUP_RANGE_ON_FEW, GROUP_RANGE_ON_MAJORITY, GROUP_RANGE_ON_ALL };
 
-/* Asks the replicas of a group that this node leads whether they have applied the entry. */
+/* Asks the replicas of a group that this node leads whether their checkpoints include the entry.
+ * Those that have applied it write such a checkpoint, so the caller should ask again. */
 enum group_range_spread group_range_find_spread(struct task *task, struct group *group,
                                                 raft_index index);
 

@@ -18,6 +18,7 @@
  */
 #include <stdlib.h>
 
+#include "storage/lsm/lsm_adopt.h"
 #include "storage/lsm/lsm_history.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/tablet_stream.h"
@@ -154,7 +155,7 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
      * were installed earlier, the tablet would skip those entries, including their schema changes.
      */
     while (!rc && (group->applied.complete < in.tablets->flushed || is_ahead(group)) &&
-           !group->stopped && !group->snapshot.is_installing)
+           !group->stopped && !group->snapshot.is_installing && !lsm_adopt_outdates_repair(lsm))
         group_pause(task, group, REPAIR_LAG_MS);
     if (!rc && group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");

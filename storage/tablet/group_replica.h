@@ -189,6 +189,7 @@ struct group {
     struct group_snapshot snapshot;
     struct group_transfer transfer;
     struct group_repair repair;
+    raft_index adoption_index; /* group_range.c: the entry that is adopting ranges, or 0. */
 };
 
 #endif

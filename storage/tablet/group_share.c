@@ -33,7 +33,7 @@ struct lsm_snapshot *group_take_shared(const struct group *group, const struct k
                                        uint16_t shard, const struct kv_read *read)
 {
     struct lsm_snapshot *snapshot = lsm_take_shared(group->store->lsm, core_running()->index,
-                                                    (struct tablet_id){schema->id, shard},
+                                                    group_tablet_id(group, schema, shard),
                                                     read->txn.gateway != group->store->node);
     if (!snapshot || lsm_snapshot_serves(snapshot, schema, read->read_ts))
         return snapshot;

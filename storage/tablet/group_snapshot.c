@@ -661,7 +661,7 @@ static int replace_tablets(struct task *task, struct group *group, const struct 
         lsm_alter(tablet->lsm, got->schema);
         buf_reset(&schema);
         kv_schema_encode(got->schema, &schema);
-        manifest_edit_tablet_put(edit, got->id, group->id, schema.data, schema.len);
+        manifest_edit_tablet_put(edit, tablet->id, group->id, schema.data, schema.len);
         tablet->durable_version = got->schema->version;
         group_tablet_use(tablet);
         lsm_history_expect_files(tablet->lsm, hlc_now(&group->store->hlc));
@@ -691,6 +691,7 @@ void group_state_replace(struct group *group, const struct group_checkpoint_head
     group->applied.term = group->applied.complete_term = group->checkpoint.term = head->term;
     group->retention.mark_count = 0;
     group->checkpoint.log_cut = head->index;
+    group_tablets_request_trims(group);
     lsm_set_advance_horizons(&group->tablets.lsms);
     group->store->config.machine->state_loaded(group->machine);
 }

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "storage/lsm/lsm_ingest.h"
+#include "storage/lsm/lsm_trim.h"
 #include "storage/tablet/group_activity.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_retired.h"
@@ -84,10 +85,41 @@ static void find_gaps(const struct lsm_set *set, struct tablet_id id, uint64_t i
         out->count = 0;
 }
 
+static bool find_kept(const struct lsm_set *set, struct tablet_id id, uint64_t index,
+                      struct arena *arena, struct lsm_spans *out)
+{
+    static const struct kv_span all_keys = {.start = (const uint8_t *)""};
+    const struct group *group = container_of(set, struct group, tablets.lsms);
+    bool is_behind =
+        group->applied.complete < index && !store_has_bug(group->store, STORE_BUG_TRIMS_AHEAD);
+    if (group->stopped || group->snapshot.is_installing || is_behind)
+        return false;
+
+    if (!group->store->config.machine->kept_spans(group, id.storage, id.shard, arena, &out->items,
+                                                  &out->count))
+        *out = (struct lsm_spans){&all_keys, 1};
+    return true;
+}
+
+struct tablet_id group_tablet_id(const struct group *group, const struct kv_schema *schema,
+                                 uint16_t shard)
+{
+    uint32_t root = schema->groups && shard < schema->n_shards ? schema->groups[shard] : 0;
+    bool is_guest = root && root != group->id;
+    return (struct tablet_id){schema->id, shard, is_guest ? (uint16_t)group->id : 0};
+}
+
+void group_tablets_request_trims(struct group *group)
+{
+    for (size_t i = 0; i < group->tablets.count; i++)
+        lsm_trim_request(group->tablets.items[i]->lsm, group->applied.complete);
+}
+
 void group_tablets_init(struct group *group)
 {
     lsm_set_init(&group->tablets.lsms, find_horizon);
     group->tablets.lsms.find_gaps = find_gaps;
+    group->tablets.lsms.find_kept = group->store->config.machine->kept_spans ? find_kept : NULL;
     list_init(&group->tablets.held);
     list_init(&group->tablets.requested);
 }
@@ -149,7 +181,7 @@ void group_tablet_unuse(struct group_tablet *tablet)
 void group_tablet_create(struct group_apply *apply, const struct kv_schema *schema, uint16_t shard)
 {
     struct group *group = apply->group;
-    struct tablet_id id = {schema->id, shard};
+    struct tablet_id id = group_tablet_id(group, schema, shard);
     const struct group_tablet *there = group_tablet_find(group, id);
     if (there) {
         lsm_alter(there->lsm, schema);
@@ -188,10 +220,10 @@ static void run_drops(struct task *task, void *arg)
 void group_tablet_drop(struct group_apply *apply, uint64_t storage, uint16_t shard)
 {
     struct group *group = apply->group;
-    struct tablet_id id = {storage, shard};
-    struct group_tablet *tablet = group_tablet_find(group, id);
+    struct group_tablet *tablet = group_tablet_find(group, (struct tablet_id){storage, shard});
     if (!tablet || lsm_flushed(tablet->lsm) >= apply->index)
         return; /* the latter: replay, and this one was created after the drop */
+    struct tablet_id id = tablet->id;
     group_tablet_remove(group, id);
     if (!group->tablets.drops) {
         group->tablets.drops = mem_alloc(sizeof *group->tablets.drops);
@@ -266,7 +298,7 @@ static int flush_and_adopt(struct group_apply *apply, struct lsm *lsm, struct ls
     return rc ? rc : lsm_ingest_files(apply->task, lsm, source, ts, apply->index, err);
 }
 
-static void wait_for_room(struct group_apply *apply)
+void group_wait_for_room(struct group_apply *apply)
 {
     atomic_store(&apply->group->store->upkeep.wants_room, true);
     group_resign_full(apply->group); /* elected meanwhile, it would never begin to serve */
@@ -274,8 +306,8 @@ static void wait_for_room(struct group_apply *apply)
     group_pause(apply->task, apply->group, FULL_WAIT_MS);
 }
 
-/* No other command runs meanwhile, and no snapshot is put in place: only wait_for_room drops
- * tablets. */
+/* No other command runs meanwhile, and no snapshot is put in place: only group_wait_for_room
+ * drops tablets. */
 bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
                         struct group_tablet_name from, hlc_time ts)
 {
@@ -298,7 +330,7 @@ bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
         if (!told && store->log)
             log_event(store->log, LOG_WARN, "adoption_waits_for_room", LOG_U64("group", group->id),
                       LOG_U64("storage", to.storage));
-        wait_for_room(apply);
+        group_wait_for_room(apply);
     }
 }
 

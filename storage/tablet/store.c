@@ -34,6 +34,8 @@ struct store_port *store_port_create(struct rpc *rpc)
     rpc_handle(rpc, STORE_METHOD_TABLETS, "tablet_list", group_on_list_tablets, port);
     rpc_handle(rpc, STORE_METHOD_DIGEST, "tablet_digest", group_on_digest, port);
     rpc_handle(rpc, STORE_METHOD_FLOOR, "log_floor", group_retention_on_request, port);
+    rpc_handle_stream(rpc, STORE_METHOD_RANGE_FILES, "range_files", group_on_range_files, port);
+    rpc_handle(rpc, STORE_METHOD_CHECKPOINT, "checkpoint", group_on_checkpoint, port);
     return port;
 }
 

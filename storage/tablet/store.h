@@ -47,18 +47,20 @@ enum { STORE_REPLICAS_MAX = 16 };
 
 /* RPC methods of storage (1..127; base/rpc/rpc.h). */
 enum {
-    STORE_METHOD_RAFT = 1,      /* one-way, consensus class */
-    STORE_METHOD_LIVENESS = 2,  /* one-way, liveness class */
-    STORE_METHOD_SNAPSHOT = 3,  /* stream, bulk class */
-    STORE_METHOD_PLACEMENT = 4, /* placement/ */
-    STORE_METHOD_COPY = 5,      /* stream, bulk class; STORE_COPY_LEVEL */
-    STORE_METHOD_ORDER = 6,     /* placement/; STORE_ROSTER_LEVEL */
-    STORE_METHOD_SURVEY = 7,    /* placement/; STORE_SPREAD_LEVEL */
-    STORE_METHOD_TABLETS = 8,   /* group_space.c; older programs refuse it, which is harmless */
-    STORE_METHOD_DIGEST = 9,    /* group_digest.h; older programs refuse it, which is harmless */
-    STORE_METHOD_REPLICAS = 11, /* placement/replica_survey.h; RECOVERY_LEVEL */
-    STORE_METHOD_FLOOR = 12,    /* group_retention.h; KV_LEVEL_LIVE_DATA */
-    STORE_METHOD_ABOVE = 16,    /* the first of storage/txn */
+    STORE_METHOD_RAFT = 1,         /* one-way, consensus class */
+    STORE_METHOD_LIVENESS = 2,     /* one-way, liveness class */
+    STORE_METHOD_SNAPSHOT = 3,     /* stream, bulk class */
+    STORE_METHOD_PLACEMENT = 4,    /* placement/ */
+    STORE_METHOD_COPY = 5,         /* stream, bulk class; STORE_COPY_LEVEL */
+    STORE_METHOD_ORDER = 6,        /* placement/; STORE_ROSTER_LEVEL */
+    STORE_METHOD_SURVEY = 7,       /* placement/; STORE_SPREAD_LEVEL */
+    STORE_METHOD_TABLETS = 8,      /* group_space.c; older programs refuse it, which is harmless */
+    STORE_METHOD_DIGEST = 9,       /* group_digest.h; older programs refuse it, which is harmless */
+    STORE_METHOD_REPLICAS = 11,    /* placement/replica_survey.h; RECOVERY_LEVEL */
+    STORE_METHOD_FLOOR = 12,       /* group_retention.h; KV_LEVEL_LIVE_DATA */
+    STORE_METHOD_RANGE_FILES = 13, /* range_files.h; KV_RANGE_LEVEL */
+    STORE_METHOD_CHECKPOINT = 14,  /* group_range_spread.c; KV_RANGE_LEVEL */
+    STORE_METHOD_ABOVE = 16,       /* the first of storage/txn */
 };
 
 /* Where a group's replicas were when it began. A replica's raft id is its node's id. */
@@ -86,8 +88,11 @@ enum store_bug {
     STORE_BUG_MEND_SHORT = 128,       /* a tablet is mended with all files of the copy but one */
     STORE_BUG_FINALIZE_UNASKED = 256, /* a node that is down is taken for upgraded */
     STORE_BUG_ADOPTS_UNFLUSHED = 512, /* a tablet adopts only what happens to be in files */
-    STORE_BUG_KEPT_FILE_OMITTED = 1024, /* a resumed snapshot is installed without a kept file */
-    STORE_BUG_REUSE_UNPINNED = 2048,    /* A snapshot does not pin the files that it reuses. */
+    STORE_BUG_KEPT_FILE_OMITTED = 1024,   /* a resumed snapshot is installed without a kept file */
+    STORE_BUG_REUSE_UNPINNED = 2048,      /* A snapshot does not pin the files that it reuses. */
+    STORE_BUG_SOURCE_AHEAD = 1 << 20,     /* A source supplies files that are ahead of its state. */
+    STORE_BUG_SOURCE_FORGOTTEN = 1 << 21, /* A source supplies keys that it has forgotten. */
+    STORE_BUG_TRIMS_AHEAD = 1 << 22,      /* A tree is trimmed by a state that is behind it. */
     STORE_BUG_RECOVERY_DROPS_TAIL = 1 << 15, /* A survivor keeps only what it has applied. */
 };
 uint32_t store_bugs(const struct store *store);

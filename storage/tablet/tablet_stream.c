@@ -141,6 +141,8 @@ int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_
     buf_put_le64(&msg, tablet->flushed);
     buf_put_le32(&msg, (uint32_t)n_files);
     buf_put_sized(&msg, tablet->schema.data, tablet->schema.len);
+    if (tablet->id.guest_group)
+        buf_put_le16(&msg, tablet->id.guest_group);
     int rc = send_part(task, stream, PART_TABLET, &msg, NULL, 0, err);
     buf_done(&msg);
     for (size_t i = 0; i < n_files && !rc; i++)
@@ -300,6 +302,7 @@ static int read_tablet(struct tablets_in *in, struct buf_reader *msg, struct err
     tablet->cap_files = buf_take_le32(msg);
     size_t len;
     const uint8_t *schema = buf_take_sized(msg, &len);
+    tablet->id.guest_group = buf_reader_left(msg) ? buf_take_le16(msg) : 0;
     if (msg->bad || tablet->cap_files > 1u << 16)
         return fail_malformed(err);
     tablet->files = arena_array(&in->arena, struct manifest_file, tablet->cap_files + 1);

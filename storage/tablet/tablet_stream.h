@@ -4,6 +4,7 @@
  *     Each stream element starts with a u8 kind, followed by:
  *       STATE  -                     payload: a piece of the checkpoint (Raft snapshots only)
  *       TABLET u64 storage | u16 shard | u64 flushed | u32 files | sized schema (kv_schema_encode)
+ *              [| u16 guest group, from cluster version 15 on]
  *       FILE   u64 run [| u64 stamp] starts a file of the last TABLET
  *       KEPT   u64 run [| u64 stamp] stands for a whole file that the receiver already has
  *       DATA   -                     payload: the next bytes of the file

@@ -108,5 +108,7 @@ const struct kv_schema *txn_ingest_schema(const struct txn_ingest_head *head, ui
     /* Make the private tablet look like a base table, so that its files are written in the format
      * for long-lived data. */
     schema->id = schema->home = side;
+    /* It has no root group, and its shard is only a serial number. */
+    memset(schema->groups, 0, schema->n_shards * sizeof *schema->groups);
     return schema;
 }

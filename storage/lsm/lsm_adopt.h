@@ -1,0 +1,50 @@
+/* lsm_adopt.h: gives a tree the versions of key spans, by naming another tree's files (ranges.md,
+ * N8).
+ *
+ * Foreign keys in either tree may have outdated versions. The adopting tree is therefore first
+ * trimmed of the arriving keys, and an offered file that also has keys which the tree keeps is copied
+ * without them. All other files are shared. No tree names a file twice, because only files with
+ * arriving keys are taken.
+ *
+ * Like an ingestion (lsm_ingest.h), an adoption counts as a flush of its log entry.
+ */
+#ifndef CAIRN_STORAGE_LSM_LSM_ADOPT_H
+#define CAIRN_STORAGE_LSM_LSM_ADOPT_H
+
+#include "storage/lsm/lsm_spans.h"
+#include "storage/lsm/tombstone_log.h"
+
+/* Pinned files (manifest_pin.h) with all versions of some keys. Any core may use an offer. */
+struct lsm_offer {
+    struct lsm_node *node;
+    const struct manifest_file *files; /* They are borrowed, and list the newest run first. */
+    size_t file_count;
+    struct tombstone_log tombstones;
+};
+
+/* Offers the listed files of a snapshot of the tree `id`. Returns false, and leaves nothing to end,
+ * if the tree has given up one of them since. */
+bool lsm_offer_init(struct lsm_offer *offer, struct lsm_snapshot *snapshot, struct tablet_id id,
+                    struct lsm_spans spans) MUST_CHECK;
+/* Offers files that have arrived from another node, and may lack tombstones up to `now`. */
+void lsm_offer_init_received(struct lsm_offer *offer, struct lsm_node *node,
+                             const struct manifest_file *files, size_t file_count, hlc_time now);
+/* Deletes the files that no tree names. */
+void lsm_offer_done(struct lsm_offer *offer);
+
+struct lsm_adoption {
+    struct lsm_spans arriving;
+    struct lsm_spans kept;          /* The keys that the tree has kept so far. */
+    uint64_t previous_index, index; /* The last applied log entry, and the adopting one. */
+};
+
+/* Starts the flush that the adoption in the entry `index` needs, and outdates a running repair. */
+void lsm_adopt_begin(struct lsm *lsm, uint64_t index);
+/* Returns whether the running repair must give up, because its files may predate an adoption. */
+bool lsm_adopt_outdates_repair(const struct lsm *lsm);
+/* Durably adds the arriving keys. The tree must not be written, dropped or closed meanwhile. After an
+ * error, the kept keys are unchanged, and the call can be repeated unless the store has failed. */
+int lsm_adopt(struct task *task, struct lsm *lsm, const struct lsm_adoption *adoption,
+              const struct lsm_offer *offer, struct err *err) MUST_CHECK;
+
+#endif

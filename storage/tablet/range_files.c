@@ -1,0 +1,241 @@
+/* range_files.c: pins, sends and receives the files of a move. */
+#include "storage/tablet/range_files.h"
+
+#include "storage/tablet/group_follower.h"
+#include "storage/tablet/group_int.h"
+
+enum { REQUEST_VERSION = 1, PROGRESS_WAIT_NS = 200000000 };
+
+static int fail_malformed(struct err *err)
+{
+    return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed message about the files of a range");
+}
+
+static int fail_unavailable(const struct range_files_request *request, struct err *err)
+{
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   "the replica of group %u does not have the rows of entry %llu", request->group,
+                   (unsigned long long)request->index);
+}
+
+/* ---- pinning ---- */
+
+struct pin_call {
+    struct store *store;
+    const struct store_route_entry *route;
+    const struct range_files_request *request;
+    mono_ns until_ns;
+    struct sent_tablet *out;
+    struct err *err;
+    int code;
+};
+
+/* Returns the entry from which on the state store tells whether the tree has the requested rows. */
+static raft_index find_needed_index(const struct group *group,
+                                    const struct range_files_request *request)
+{
+    const struct group_tablet *tablet = group_tablet_find(group, request->id);
+    raft_index flushed = tablet && request->spans.count ? lsm_flushed(tablet->lsm) : 0;
+
+    /* Files that are ahead may be trimmed. A running adoption trims no kept keys, and may itself be
+     * waiting for the requester. */
+    bool may_be_trimmed = flushed > request->index && flushed != group->adoption_index &&
+                          !store_has_bug(group->store, STORE_BUG_SOURCE_AHEAD);
+    return may_be_trimmed ? flushed : request->index;
+}
+
+static bool may_supply(const struct group *group, const struct range_files_request *request)
+{
+    const struct group_machine_ops *machine = group->store->config.machine;
+    if (!group_has_applied(group, find_needed_index(group, request)) || group_is_obsolete(group))
+        return false;
+    return !request->spans.count || store_has_bug(group->store, STORE_BUG_SOURCE_FORGOTTEN) ||
+           (machine->is_releasing && machine->is_releasing(group, request->index));
+}
+
+static void await_entry(struct task *task, struct group *group, const struct pin_call *call)
+{
+    struct store *store = group->store;
+    bool is_expected =
+        store_route_has(group->route, store->node) && env_mono_ns(store->env) < call->until_ns;
+    while (is_expected && !group->stopped && !atomic_load(&store->stopping)) {
+        raft_index applied = group->applied.index;
+        if (group_wait_applied(task, group, find_needed_index(group, call->request),
+                               env_mono_ns(store->env) + PROGRESS_WAIT_NS))
+            return;
+        is_expected = group->applied.index > applied || env_mono_ns(store->env) < call->until_ns;
+    }
+}
+
+static int pin_files(struct task *task, struct group *group,
+                     const struct range_files_request *request, struct sent_tablet *out,
+                     struct err *err)
+{
+    if (!may_supply(group, request))
+        return fail_unavailable(request, err);
+    struct group_tablet *tablet = group_tablet_find(group, request->id);
+    if (!tablet)
+        return 0;
+
+    /* The released keys have not been written since their entry. */
+    raft_index index = request->spans.count ? request->index : group->applied.complete;
+    raft_index unflushed = lsm_unflushed_from(tablet->lsm);
+    group_tablet_use(tablet);
+    int code = unflushed && unflushed <= index ? lsm_flush(task, tablet->lsm, err) : 0;
+    if (!code && (tablet->dropped || !may_supply(group, request)))
+        code = fail_unavailable(request, err);
+
+    if (!code)
+        tablet_pin(tablet->lsm, index, out);
+    if (!code && request->spans.count)
+        lsm_spans_select_files(request->spans, out->files);
+    group_tablet_unuse(tablet);
+    return code;
+}
+
+static void pin_on_core(struct task *task, void *arg)
+{
+    struct pin_call *call = arg;
+    if (atomic_load(&call->store->stopping)) { /* The group may be closed already. */
+        call->code = err_set(call->err, ERR_ADMIN_SHUTDOWN, "the store is closing");
+        return;
+    }
+
+    struct group *group = call->route->group;
+    group->busy++;
+    await_entry(task, group, call);
+    call->code = pin_files(task, group, call->request, call->out, call->err);
+    group_spawned_end(group);
+}
+
+int range_files_pin(struct task *task, struct store *store,
+                    const struct range_files_request *request, mono_ns until_ns,
+                    struct sent_tablet *out, struct err *err)
+{
+    struct pin_call call = {store, store_find(store, request->group), request, until_ns, out, err};
+    *out = (struct sent_tablet){0};
+    if (!call.route)
+        return fail_unavailable(request, err);
+    core_call(task, store->runtime->cores[call.route->core], task->cls, pin_on_core, &call);
+    return call.code;
+}
+
+/* ---- sending ---- */
+
+static bool decode_request(struct buf_reader in, struct arena *arena,
+                           struct range_files_request *request)
+{
+    uint8_t version = buf_take_u8(&in);
+    request->group = buf_take_le32(&in);
+    request->id.storage = buf_take_le64(&in);
+    request->id.shard = buf_take_le16(&in);
+    request->index = buf_take_le64(&in);
+    uint32_t count = buf_take_le32(&in);
+    if (in.bad || version != REQUEST_VERSION || count > buf_reader_left(&in))
+        return false;
+
+    struct kv_span *spans = arena_array(arena, struct kv_span, count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        size_t start_len = 0, end_len = 0;
+        const uint8_t *start = buf_take_sized(&in, &start_len);
+        const uint8_t *end = buf_take_sized(&in, &end_len);
+        spans[i] =
+            (struct kv_span){start, end_len ? end : NULL, (uint32_t)start_len, (uint32_t)end_len};
+    }
+    request->spans = (struct lsm_spans){spans, count};
+    return !in.bad;
+}
+
+static int send_files(struct task *task, struct store *store,
+                      const struct range_files_request *request, struct rpc_stream *stream,
+                      struct err *err)
+{
+    struct sent_tablet tablet;
+    if (range_files_pin(task, store, request, 0, &tablet, err))
+        return err->code;
+
+    uint8_t has_tree = tablet.files != NULL;
+    int code = rpc_stream_send(task, stream, &has_tree, 1, NULL, 0, err);
+    if (!code && has_tree)
+        code = tablet_send(task, stream, &tablet, store, err);
+    tablet_unpin(&tablet);
+    return code ? code : tablet_send_end(task, stream, err);
+}
+
+int group_on_range_files(struct task *task, void *ctx, const struct rpc_in *in,
+                         struct rpc_stream *stream, struct err *err)
+{
+    struct store_port *port = ctx;
+    struct store *store = atomic_load(&port->store);
+    if (!store)
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
+
+    struct arena arena;
+    struct range_files_request request = {0};
+    arena_init(&arena, NULL);
+    int code = decode_request(buf_reader_of(in->msg, in->msg_len), &arena, &request)
+                   ? send_files(task, store, &request, stream, err)
+                   : fail_malformed(err);
+    arena_done(&arena);
+    return code;
+}
+
+/* ---- receiving ---- */
+
+static void encode_request(const struct range_files_request *request, struct buf *out)
+{
+    buf_put_u8(out, REQUEST_VERSION);
+    buf_put_le32(out, request->group);
+    buf_put_le64(out, request->id.storage);
+    buf_put_le16(out, request->id.shard);
+    buf_put_le64(out, request->index);
+    buf_put_le32(out, request->spans.count);
+    for (uint32_t i = 0; i < request->spans.count; i++) {
+        const struct kv_span *span = &request->spans.items[i];
+        buf_put_sized(out, span->start, span->start_len);
+        buf_put_sized(out, span->end, span->end ? span->end_len : 0);
+    }
+}
+
+static int receive_files(struct task *task, struct rpc_stream *stream,
+                         const struct range_files_request *request, struct tablets_in *in,
+                         struct err *err)
+{
+    enum rpc_recv_result result;
+    struct rpc_in head;
+    if (rpc_stream_recv(task, stream, &result, &head, err))
+        return err->code;
+    if (result != RPC_GOT || head.msg_len != 1 || head.msg[0] > 1)
+        return fail_malformed(err);
+
+    tablets_in_expect(in, head.msg[0]);
+    int code = tablets_in_receive(task, in, stream, err);
+    if (code || !in->n_tablets)
+        return code;
+
+    const struct received_tablet *tree = in->tablets;
+    bool is_requested = tablet_id_compare(tree->id, request->id) == 0 &&
+                        tree->flushed >= request->index && tree->n_files == tree->cap_files;
+    return is_requested ? 0 : fail_malformed(err);
+}
+
+int range_files_fetch(struct task *task, uint32_t node, const struct range_files_request *request,
+                      struct tablets_in *in, struct err *err)
+{
+    struct buf msg = {0};
+    encode_request(request, &msg);
+    struct rpc_call call = {.to = node,
+                            .method = STORE_METHOD_RANGE_FILES,
+                            .cls = RPC_BULK,
+                            .msg = msg.data,
+                            .msg_len = msg.len};
+    struct rpc_stream *stream;
+    int code = rpc_stream_open(task, in->store->rpc, &call, &stream, err);
+    buf_done(&msg);
+    if (code)
+        return code;
+
+    code = receive_files(task, stream, request, in, err);
+    rpc_stream_close(task, stream);
+    return code;
+}
