@@ -167,6 +167,7 @@ static const struct {
     uint64_t log_pending_bytes_max;
     bool resumes; /* It needs one group, and the cluster version at which transfers resume. */
     uint32_t idle_groups; /* If it is not 0, the scene has so many groups, and no clients. */
+    void (*plan)(struct world *world); /* If it is set, it changes the world before the start. */
 } scenes[] = {
     {"stuck log", stall_log, 0, false},
     {"clock off", skew_clock, 0, false},
@@ -189,6 +190,8 @@ static const struct {
     {"installed file corrupt", refill_with_corrupt_file, 0, true, 1},
     {"groups take turns", refill_in_turns, 0, true, WORLD_GROUPS_MAX},
     {"quorum needs the snapshot", refill_for_quorum, 0, true, WORLD_GROUPS_MAX},
+    {"ranges move", range_move_calmly, .plan = range_plan_world},
+    {"ranges move under faults", range_move_with_faults, .plan = range_plan_world},
 };
 
 const char *store_scene_name(uint32_t scene)
@@ -210,6 +213,8 @@ void store_scene_run(uint32_t scene, uint64_t seed, uint32_t bugs, bool verbose,
         world->n_groups = world->is_idle ? scenes[scene].idle_groups : 1;
         world->level = RPC_LEVEL;
     }
+    if (scenes[scene].plan)
+        scenes[scene].plan(world);
     world_start(world);
     if (scenes[scene].resumes) { /* With a short log, a follower soon needs a snapshot. */
         world->settings.log_segment_bytes = 256 << 10;

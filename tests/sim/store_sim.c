@@ -150,7 +150,9 @@ static void run_client(struct task *task, void *arg)
     struct err err;
     while (goes_on(client)) {
         struct group *group = store_group(node->store, client->group);
-        if (!group || !group_is_leader(group) || node->world->is_idle) {
+        if (group && node->world->act)
+            node->world->act(task, node->world, group);
+        if (!group || !group_is_leader(group) || node->world->is_idle || node->world->act) {
             if (task_sleep(task, (1 + prng_below(&client->prng, 30)) * SIM_MS, &err))
                 break;
             continue;
@@ -293,7 +295,7 @@ static int open_server(struct task *task, struct world_node *node, struct server
     struct store_group_config groups[WORLD_GROUPS_MAX];
     place_groups(world->n_nodes, world->n_groups - 1, groups);
     struct store_config config = world->settings;
-    config.machine = &store_machine_ops;
+    config.machine = world->machine ? world->machine : &store_machine_ops;
     config.machine_factory = &node->watch;
     config.rpc = server->rpc;
     config.port = server->port;

@@ -51,7 +51,8 @@ int store_sim_failover(uint64_t seed, bool vanish);
 
 /* What has one cause and one right answer: a log that is stuck, a clock that is off, a log asked
  * for more than it can write, a machine without power (store_scene.c), an interrupted
- * snapshot transfer (store_resume.c), and a refill (store_refill.c). NULL = no such scene. */
+ * snapshot transfer (store_resume.c), a refill (store_refill.c), and moves of key ranges
+ * (store_range.c). NULL = no such scene. */
 const char *store_scene_name(uint32_t scene);
 void store_scene_run(uint32_t scene, uint64_t seed, uint32_t bugs, bool verbose,
                      struct store_sim_result *result);

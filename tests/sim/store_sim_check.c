@@ -200,6 +200,8 @@ static void check_group(struct task *task, void *arg)
     }
     check_versions(task, look);
     check_contents(task, look);
+    if (world->verify)
+        world->verify(task, world, look->group);
 }
 
 void world_verify_node(struct task *task, struct world_node *node)

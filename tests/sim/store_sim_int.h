@@ -69,6 +69,10 @@ struct world {
     bool bootstrap; /* the nodes form their cluster themselves */
     bool formed;
     uint8_t cluster_id[16];
+    /* If these are set, they replace the registers, a client's step and the final check. */
+    const struct group_machine_ops *machine;
+    void (*act)(struct task *task, struct world *world, struct group *group);
+    void (*verify)(struct task *task, struct world *world, struct group *group);
 };
 
 /* The first one counts; the run ends soon after. */
@@ -113,6 +117,11 @@ void refill_after_broken_reuse(struct world *world);
 void refill_with_corrupt_file(struct world *world);
 void refill_in_turns(struct world *world);
 void refill_for_quorum(struct world *world);
+
+/* The scenes of store_range.c, and their world. */
+void range_plan_world(struct world *world);
+void range_move_calmly(struct world *world);
+void range_move_with_faults(struct world *world);
 
 /* store_sim_nemesis.c */
 void world_injure(struct world *world);

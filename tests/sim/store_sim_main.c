@@ -2,7 +2,7 @@
  *
  *   store_sim --seeds FROM..TO [--bug NUMBER] [--verbose] each run is a process; every 50th seed
  *   runs twice store_sim --hunt SEEDS each planted bug must be found within so many seeds
- *   store_sim --scenes SEEDS each scene of store_scene.c, so many times
+ *   store_sim --scenes SEEDS [--only PART_OF_NAME] each scene of store_scene.c, so many times
  * One summary line; exit code 0 when nothing was violated (--bug, --hunt: when found).
  */
 #include <stdio.h>
@@ -74,11 +74,13 @@ static void add_up(struct store_sim_result *sum, const struct store_sim_result *
     sum->versions_checked += one->versions_checked;
 }
 
-static int run_scenes(uint64_t seeds, uint32_t bug, bool verbose)
+static int run_scenes(const char *only, uint64_t seeds, uint32_t bug, bool verbose)
 {
     int passed = 0, failed = 0;
     for (uint32_t scene = 0; store_scene_name(scene); scene++) {
-        for (uint64_t seed = 1; seed <= seeds; seed++) {
+        if (!strstr(store_scene_name(scene), only))
+            continue;
+        for (uint64_t seed = 1; seed <= seeds && !(bug && failed); seed++) {
             struct store_sim_result one;
             run_apart(scene, seed, bug, verbose, &one);
             one.ok ? passed++ : failed++;
@@ -174,6 +176,7 @@ int main(int argc, char **argv)
     uint64_t from = 1, to = 0, hunt = 0, failover = 0, scenes = 0;
     uint32_t bug = 0;
     bool verbose = false;
+    const char *only = "";
     for (int i = 1; i < argc; i++) {
         char *dots = i + 1 < argc ? strstr(argv[i + 1], "..") : NULL;
         if (strcmp(argv[i], "--seeds") == 0 && i + 1 < argc) {
@@ -188,17 +191,19 @@ int main(int argc, char **argv)
             failover = strtoull(argv[++i], NULL, 10);
         } else if (strcmp(argv[i], "--scenes") == 0 && i + 1 < argc) {
             scenes = strtoull(argv[++i], NULL, 10);
+        } else if (strcmp(argv[i], "--only") == 0 && i + 1 < argc) {
+            only = argv[++i];
         } else if (strcmp(argv[i], "--verbose") == 0) {
             verbose = true;
         } else {
             fprintf(stderr, "usage: store_sim --seeds A..B [--bug N] [--verbose] | --hunt SEEDS | "
-                            "--failover RUNS | --scenes SEEDS\n");
+                            "--failover RUNS | --scenes SEEDS [--only NAME]\n");
             return 2;
         }
     }
     if (failover)
         return measure_failover(failover, false) | measure_failover(failover, true);
     if (scenes)
-        return run_scenes(scenes, bug, verbose);
+        return run_scenes(only, scenes, bug, verbose);
     return hunt ? hunt_all(hunt) : run_seeds(from, to, bug, verbose);
 }
