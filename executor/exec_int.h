@@ -15,6 +15,7 @@
 #include "base/os/cpu_clock.h"
 #include "base/runtime/task.h"
 #include "executor/exec.h"
+#include "executor/key_put.h"
 #include "executor/rows/vector.h"
 #include "planner/plan/plan_foreign.h"
 #include "planner/plan/plan_op.h"
@@ -221,12 +222,6 @@ int program_scalar(struct exec *x, struct program *p, struct arena *arena, struc
 int program_filter(struct exec *x, struct program *p, struct batch *b, uint32_t rows_max,
                    uint32_t *n_seen, struct err *err);
 void exec_set_outer(struct exec *x);
-
-/* ---- keys ---- */
-/* Appends a value of the part's SQL type as a key part. */
-int key_put(struct buf *out, const struct plan_key_part *part, const struct datum *value,
-            struct err *err);
-int key_put_null(struct buf *out, const struct plan_key_part *part);
 
 /* ---- vectors ---- */
 /* A batch of storage's as an operator may give it out. Programs make their values in a batch's

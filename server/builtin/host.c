@@ -567,6 +567,7 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_CHECK_SELECTION:
     case HOST_CHECK ... HOST_REPAIR_REPLICA:
         return s->above->check_call(task, s, func, args, arena, out, err);
+    case HOST_TABLET_SPLIT ... HOST_TABLET_MOVE:
     case HOST_NODE_DRAIN ... HOST_STATUS:
         return host_nodes_call(task, &a, func, err);
     default:

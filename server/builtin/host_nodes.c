@@ -8,6 +8,7 @@
 #include "base/json_writer.h"
 #include "planner/catalog/tablespace.h"
 #include "server/builtin/host_int.h"
+#include "server/builtin/host_tablets.h"
 #include "server/session/audit.h"
 #include "server/status/encryption.h"
 #include "server/status/group_tables.h"
@@ -294,6 +295,9 @@ int host_nodes_call(struct task *task, struct host_answer *a, enum host_func fun
         return set_replication(task, a, err);
     case HOST_GROUP_RECOVER:
         return recover_groups(task, a, err);
+    case HOST_TABLET_SPLIT ... HOST_TABLET_MOVE:
+        audit_admin_command(a, "ALTER TABLET", false);
+        return host_tablets_call(task, a, func, err);
     case HOST_ENCRYPTION_STATUS:
         return run_encryption_command(task, a, ENCRYPTION_STATUS, err);
     case HOST_ENCRYPTION_ROTATE:
