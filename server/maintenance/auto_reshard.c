@@ -9,6 +9,7 @@
 #include "server/maintenance/reshard_candidates.h"
 #include "server/maintenance/reshard_runner.h"
 #include "server/maintenance/reshard_statement.h"
+#include "server/maintenance/table_shuffle.h"
 #include "server/maintenance/unsplit_tables.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/schema/rows/index_hash.h"
@@ -232,6 +233,8 @@ void auto_reshard_run(struct task *task, void *arg)
         task_spawn_joinable(task_core(task), TASK_TXN, "tablespaces", tablespace_sync_run, arg);
     struct task *reporter = task_spawn_joinable(task_core(task), TASK_TXN, "unsplit_tables",
                                                 unsplit_tables_run, &g.runner);
+    struct task *shuffler =
+        task_spawn_joinable(task_core(task), TASK_TXN, "table_shuffle", table_shuffle_run, arg);
 
     while (!task_sleep(task, CHECK_MS * MS, &err)) {
         reshard_runner_prune(&g.runner);
@@ -240,6 +243,7 @@ void auto_reshard_run(struct task *task, void *arg)
             break;
     }
 
+    task_shut_down(task, shuffler);
     task_shut_down(task, reporter);
     task_shut_down(task, watcher);
     reshard_runner_done(task, &g.runner);

@@ -1,6 +1,8 @@
 /* range_gossip.c: encodes the changes of a node's directory for other nodes. */
 #include "storage/txn/group/range_gossip.h"
 
+#include "base/config/optimization.h"
+
 enum { PREFIX_FORMAT = 2, PROCESS_SHIFT = 32 };
 
 static bool has_prefix(const struct buf_reader *in)
@@ -59,6 +61,10 @@ void range_gossip_take_response(struct kv *kv, node_id from, struct buf_reader *
 void range_gossip_announce(struct kv *kv, uint32_t since)
 {
     if (since == atomic_load(&kv->directory.version))
+        return;
+
+    /* Tests need outdated directories, so they lose most announcements. */
+    if (OPTIMIZATION(shuffle_ranges) && since % 4)
         return;
 
     struct buf changes = {0};
