@@ -206,7 +206,7 @@ $(B)/tests/sim/engine_sim: $(B)/obj/tests/sim/engine_sim.o $(B)/lib/libsim.a $(B
 # Simulates the transaction layer on top of the real lower layers:
 #   build/tests/sim/kv_stack_sim --seeds 1..50
 $(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) \
-		$(B)/obj/tests/sim/store_invariants.o $(B)/lib/libsim.a \
+		$(B)/obj/tests/sim/kv_work_ranges.o $(B)/obj/tests/sim/store_invariants.o $(B)/lib/libsim.a \
 		$(B)/lib/libsupportkv.a $(B)/lib/libstorage.a $(B)/lib/libraft.a $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"

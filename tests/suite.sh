@@ -215,6 +215,7 @@ list_disturbed() {
     disturb disturb/side_effects --seeds 1..4 tests/sql/pg/*/*_side_effects.slt \
         tests/sql/pg/session/lastval_arguments.slt tests/sql/pg/write/late_checks_and_locks.slt
     disturb disturb/moves --rounds 1..3 --only move tests/sql/pg/catalog/declared_size.slt
+    disturb_all disturb/ranges --rounds 1..1 --every 15 --only split,join
     disturb disturb/jobs --seeds 1..4 --only restart tests/sql/pg/schema/job_steps.slt
     disturb disturb/subqueries --seeds 1..2 --rounds 1..2 --only restart tests/sql/pg/security/access_leaks.slt
 }
@@ -240,6 +241,11 @@ list_simulations() {
     simulation cluster_everything cluster --seeds 1..10 --everything
     simulation cluster_drawn cluster --seeds 1..6 --changes all --optimizations drawn
     simulation cluster_drawn_lists cluster --seeds 7..12 --lists --optimizations drawn
+    simulation kv_stack_ranges kv_stack --seeds 1..6 --ranges
+    simulation kv_stack_ranges_followers kv_stack --seeds 1..4 --ranges --followers
+    simulation cluster_ranges cluster --seeds 1..3 --ranges --changes all --backup
+    simulation cluster_ranges_lists cluster --seeds 1..4 --ranges --lists
+    simulation cluster_ranges_members cluster --seeds 1..2 --ranges --members --big --ms 6000
     simulation cluster_resharding cluster --seeds 1..2 --changes tablets
     simulation cluster_big cluster --seeds 1..3 --big --everything
     simulation cluster_stop_fetching cluster --seeds 852..852 --everything --ms 3000

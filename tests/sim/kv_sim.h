@@ -39,6 +39,7 @@ struct kv_sim_result {
     uint64_t trace_hash;
     uint64_t committed, aborted, unknown, reads, recovered, deadlocks, timeouts;
     uint64_t virtual_ms;
+    uint64_t moves; /* Of key ranges. */
 };
 
 void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result);

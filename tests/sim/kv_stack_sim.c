@@ -2,7 +2,7 @@
  * on the simulator of machines (env_sim.h). Nodes crash and vanish, disks stall and lose what was
  * not synced, links are cut, clocks are off; then all heals and everything is read.
  *
- *     kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] [--journal] [--verbose]
+ *     kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] [--journal] [--ranges] [--verbose]
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,12 +19,14 @@
 #include "storage/txn/kv_node.h"
 #include "tests/sim/env_sim.h"
 #include "tests/sim/kv_work.h"
+#include "tests/sim/kv_work_ranges.h"
 #include "tests/sim/store_invariants.h"
 
 enum { PORT = 26257, NODES = 3, DATA_GROUPS = 3 };
 
 static bool uses_journal;    /* --journal */
 static bool reads_followers; /* --followers */
+static bool moves_ranges;    /* --ranges */
 
 struct world;
 
@@ -186,6 +188,8 @@ static void run_node(struct task *task, void *arg)
     struct kv_work_node clients = {
         .kv = node->kv, .core = task_core(task), .stop = &node->stop, .running = &node->clients};
     kv_work_start(w->work, &clients, node->i == 0 && !w->set_up);
+    if (moves_ranges)
+        kv_work_ranges_start(w->work, &clients, node->store);
     w->set_up |= node->i == 0;
     bool checked = false, tidied = false;
     while (!node->fatal && !node->stop && !w->over) {
@@ -404,6 +408,8 @@ static void run_seed(uint64_t seed, uint64_t faults, bool verbose, struct kv_sim
     if (!result->failed && !sim_run_until(w->sim, is_tidy, w, 200 * SIM_SECOND))
         fail(w, "the end was not reached");
     sim_run_for(w->sim, SIM_SECOND);
+    if (moves_ranges && !result->moves)
+        fail(w, "no range has moved");
     result->trace_hash = sim_trace_hash(w->sim);
     result->virtual_ms = sim_now(w->sim) / SIM_MS;
 }
@@ -448,12 +454,14 @@ int main(int argc, char **argv)
             uses_journal = true;
         } else if (!strcmp(argv[i], "--followers")) {
             reads_followers = true;
+        } else if (!strcmp(argv[i], "--ranges")) {
+            moves_ranges = true;
         } else if (!strcmp(argv[i], "--verbose")) {
             verbose = true;
         } else {
             fprintf(stderr,
                     "usage: kv_stack_sim [--seeds A..B] [--fault BITS] [--followers] [--journal] "
-                    "[--verbose]\n");
+                    "[--ranges] [--verbose]\n");
             return 2;
         }
     }
@@ -475,7 +483,10 @@ int main(int argc, char **argv)
         sum.reads += one.reads;
         sum.deadlocks += one.deadlocks;
         sum.timeouts += one.timeouts;
+        sum.moves += one.moves;
     }
+    if (moves_ranges)
+        printf("kv_stack_sim: %llu moves\n", (unsigned long long)sum.moves);
     printf("kv_stack_sim: %llu runs, %llu failed: %llu committed, %llu aborted, %llu unknown, %llu "
            "reads, "
            "%llu deadlocks, %llu timeouts\n",

@@ -133,9 +133,9 @@ static void check_storage(struct view *v, const char *name, const struct kv_sche
     for (size_t i = 0; i < v->n_groups; i++)
         for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
             const struct store_group_status *g = &v->groups[i];
-            if (schema->groups[shard] != g->group_id)
-                continue;
             const struct store_tablet_status *t = find_tablet(g, schema->id, shard);
+            if (!t && schema->groups[shard] != g->group_id)
+                continue;
             if (!t)
                 report_failure(v, "%s has no tablet for shard %u in group %u", name, shard,
                                g->group_id);
@@ -293,7 +293,8 @@ static int check_copies(struct view *v, struct err *err)
             !node_set_has(store_group_holders(store, g->group_id), store_node_id(store)))
             continue;
         for (uint32_t k = 0; k < g->n_tablets && !rc; k++)
-            rc = cluster_audit_copy(v->task, store, g->group_id, &g->tablets[k], v->sums, err);
+            rc = cluster_audit_copy(v->task, v->node->sql.kv, g->group_id, &g->tablets[k], v->sums,
+                                    err);
     }
     return rc;
 }

@@ -19,7 +19,6 @@
 struct intmap;
 struct kv;
 struct node;
-struct store;
 struct store_tablet_status;
 
 struct cluster_audit {
@@ -38,7 +37,7 @@ void cluster_audit_start(struct cluster_audit *audit, struct node *node, struct 
 const char *cluster_audit_group(struct kv *kv, uint32_t id);
 /* Compares the local replica of a tablet with the checksum in `sums`, or records it if it is the
  * first. Fails if the replica differs or cannot be read. */
-int cluster_audit_copy(struct task *task, struct store *store, uint32_t group,
+int cluster_audit_copy(struct task *task, struct kv *kv, uint32_t group,
                        const struct store_tablet_status *tablet, struct intmap *sums,
                        struct err *err) MUST_CHECK;
 

@@ -10,6 +10,7 @@
 #include "base/metric.h"
 #include "base/runtime/log.h"
 #include "server/node/node.h"
+#include "storage/kv_range.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store_generation.h"
 #include "storage/tablet/store_int.h"
@@ -510,6 +511,9 @@ static void run_load(struct world *w, uint32_t ms)
     versions_end(w);
     sim_run_for(w->sim, 2 * SIM_SECOND);
     w->work->stop = true;
+    optimization_values[OPTIMIZATION_ID_shuffle_ranges] = 0;
+    if (w->config->ranges && !w->config->versions && !w->result->moves)
+        cluster_work_fail(w->work, "no range has moved");
     sim_run_for(w->sim, SIM_SECOND);
     if (w->config->members)
         await_members(w);
@@ -603,9 +607,13 @@ static void check_stores(struct sim *sim, void *arg)
 {
     enum { PERIOD_MS = 37 }; /* The checks must not keep step with the heartbeats. */
     struct world *w = arg;
-    for (const struct machine *m = w->machines; m < w->machines + w->n; m++)
-        if (m->ready && sim_node_state(sim, m->i) == SIM_UP && !m->node->sql.stopping)
-            store_invariants_check(m->node->store);
+    for (const struct machine *m = w->machines; m < w->machines + w->n; m++) {
+        if (!m->ready || sim_node_state(sim, m->i) != SIM_UP || m->node->sql.stopping)
+            continue;
+        store_invariants_check(m->node->store);
+        if (kv_range_move_count(m->node->sql.kv) > w->result->moves)
+            w->result->moves = kv_range_move_count(m->node->sql.kv);
+    }
     sim_after(sim, PERIOD_MS * SIM_MS, check_stores, w);
 }
 
@@ -633,6 +641,7 @@ struct world *world_create(const struct cluster_config *config, struct cluster_r
                                              .node_count = w->n + 1,
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
+    optimization_values[OPTIMIZATION_ID_shuffle_ranges] |= config->ranges;
     prepare(w);
     check_stores(w->sim, w);
     return w;

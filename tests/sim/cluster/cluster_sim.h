@@ -66,6 +66,7 @@ struct cluster_config {
     bool load;        /* With `round_trips`, many clients compete instead: cluster_load.c. */
     bool targets;     /* With `round_trips`, nodes are far apart instead: cluster_targets.c. */
     bool gaps;        /* With `forwarding`, snapshots stay open instead: cluster_gaps.c. */
+    bool ranges;      /* Tablets keep splitting, merging and moving. */
 };
 
 struct cluster_result {
@@ -77,6 +78,7 @@ struct cluster_result {
     uint32_t list_commits, list_reads, stale_txns;
     uint64_t follower_reads, forwarded; /* The metrics of the nodes' last runs. */
     uint32_t attracted; /* Leaderships that followed the clients. */
+    uint64_t moves;     /* The most moves of key ranges that one node has learned of. */
 };
 
 void cluster_sim_run(const struct cluster_config *config, struct cluster_result *result);

@@ -17,6 +17,7 @@
  *       --sequence                 further clients call nextval, setval and ALTER SEQUENCE
  *       --backup                   a backup is taken all along, and restored
  *       --big                      a few rows make a big transaction, whose files are adopted
+ *       --ranges                   tablets keep splitting, merging and moving
  *       --policies                 the same in four regions, under changing placement policies
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
@@ -118,7 +119,7 @@ static int usage(void)
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
-                    "[--slow-links] [--distant] [--fence] [--gaps] [--targets] "
+                    "[--slow-links] [--distant] [--fence] [--gaps] [--targets] [--ranges] "
                     "[--regions] [--links] [--commit-costs] [--load] [--verbose]\n");
     return 2;
 }
@@ -146,6 +147,7 @@ static void add_up(struct cluster_result *sum, const struct cluster_result *one)
     sum->follower_reads += one->follower_reads;
     sum->forwarded += one->forwarded;
     sum->attracted += one->attracted;
+    sum->moves += one->moves;
     sum->virtual_ms += one->virtual_ms;
 }
 
@@ -169,6 +171,8 @@ static void print_totals(const struct cluster_config *config, const struct clust
                "%llu scans on followers and %llu forwarded statements\n",
                sum->list_commits, sum->stale_txns, sum->list_reads,
                (unsigned long long)sum->follower_reads, (unsigned long long)sum->forwarded);
+    if (sum->moves)
+        printf("cluster_sim: at least %llu moves of ranges\n", (unsigned long long)sum->moves);
     if (sum->attracted)
         printf("cluster_sim: %u leaders followed the clients\n", sum->attracted);
 }
@@ -231,6 +235,8 @@ static bool take_flag(struct orders *o, const char *name)
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (!strcmp(name, flags[i].name))
             return *flags[i].is_set = true;
+    if (!strcmp(name, "--ranges"))
+        return c->ranges = true;
     if (!strcmp(name, "--forwarding"))
         return c->forwarding = true;
     if (!strcmp(name, "--distant"))

@@ -1,6 +1,7 @@
 /* kind.c: the kinds of disturbance. A new kind is one more row of the table at the end. */
 #include "base/config/optimization.h"
 #include "parser/ast_print.h"
+#include "server/maintenance/table_shuffle.h"
 #include "server/node/node.h"
 #include "storage/tablet/place.h"
 #include "tests/sim/disturb/disturb.h"
@@ -171,6 +172,56 @@ static void build_index(struct task *task, struct pass *pass, const struct site 
     catalog_unref(view.catalog);
 }
 
+/* ---- key ranges ---- */
+
+struct range_change {
+    struct core_msg msg;
+    struct sql_node *node;
+    const struct cat_relation *table;
+    struct prng prng;
+    enum range_shuffle_step last_step;
+    bool is_done;
+};
+
+static void run_range_change(struct task *task, void *arg)
+{
+    struct range_change *change = arg;
+    (void)table_shuffle_try(task, change->node, change->table, &change->prng,
+                            RANGE_SHUFFLE_SPLIT_OFF);
+    (void)table_shuffle_try(task, change->node, change->table, &change->prng, change->last_step);
+    change->is_done = true;
+}
+
+static void spawn_range_change(struct core *core, struct core_msg *msg)
+{
+    task_spawn(core, TASK_TXN, "ranges", run_range_change,
+               container_of(msg, struct range_change, msg));
+}
+
+/* Moves a part of a tablet, and takes one more step. The gateway's directory becomes outdated,
+ * because another node asks for both. */
+static void change_ranges(struct task *task, struct pass *pass, const struct site *site,
+                          enum range_shuffle_step last_step)
+{
+    struct node *node = pass->world->machines[SPARE_MACHINE].node;
+    struct range_change change = {
+        .node = &node->sql, .table = site->table->relation, .last_step = last_step};
+    prng_init(&change.prng, prng_next(&pass->prng));
+    core_post(node->runtime->cores[0], &change.msg, spawn_range_change);
+    while (!change.is_done)
+        pass_sleep(task, SIM_MS);
+}
+
+static void split_tablet(struct task *task, struct pass *pass, const struct site *site)
+{
+    change_ranges(task, pass, site, RANGE_SHUFFLE_MOVE);
+}
+
+static void join_tablets(struct task *task, struct pass *pass, const struct site *site)
+{
+    change_ranges(task, pass, site, RANGE_SHUFFLE_MERGE);
+}
+
 /* ---- plans and spills ---- */
 
 static void analyze_table(struct task *task, struct pass *pass, const struct site *site)
@@ -225,5 +276,7 @@ const struct kind kinds[] = {
     {"lock", 6, .suits_site = has_table, .act = lock_table},
     {"alter", 5, .suits_site = has_table, .act = alter_table},
     {"index", 5, .suits_site = has_table, .act = build_index},
+    {"split", 8, .suits_site = has_table, .act = split_tablet},
+    {"join", 4, .suits_site = has_table, .act = join_tablets},
 };
 const uint32_t kind_count = sizeof kinds / sizeof *kinds;
