@@ -261,7 +261,7 @@ static bool locks_out_of_order(const struct insert_op *ins)
         if (t->indexes[i].ops->reads_index)
             return false;
         if (t->indexes[i].plan->unique)
-            tablet_count += t->indexes[i].schema->n_shards;
+            tablet_count += kv_is_divided(t->x->env.kv, t->indexes[i].schema) ? 2 : 1;
     }
     return tablet_count > 1 && !ins->bulk;
 }
@@ -793,7 +793,8 @@ static int run_insert(struct insert_op *ins, struct err *err)
         if (!single && should_extend(ins, in))
             in = short_batch_extend(ins->op.child[0], in);
         ins->bulk &= x->wrote || is_worth_bulk(ins, in);
-        if (ins->target.indexes[0].schema->n_shards > 1 || has_reading_index(&ins->target))
+        if (kv_is_divided(x->env.kv, ins->target.indexes[0].schema) ||
+            has_reading_index(&ins->target))
             kv_yield_count_rows(x->env.txn, batch_count(in));
         rc = take_input(ins, updates && !single ? &upsert : NULL, in, err);
         batch_destroy(in);

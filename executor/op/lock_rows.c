@@ -516,7 +516,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
             .types = types};
     }
     l->keeps_order &=
-        !plan->choice && l->n_rels && (l->n_rels > 1 || l->rels->schema->n_shards > 1);
+        !plan->choice && l->n_rels && (l->n_rels > 1 || kv_is_divided(x->env.kv, l->rels->schema));
     /* MERGE locks only the rows for which it has chosen an action. */
     if (l->n_rels == 1 && !plan->choice && !l->plans[0]->partition)
         scan_expect_locks(l->op.child[0], l->rels[0].schema, l->rels[0].mode, l->rels[0].wait,

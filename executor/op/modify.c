@@ -566,7 +566,7 @@ static int prepare_backoff(struct modify_op *m, const struct batch *first, struc
     bool is_only = batch_queue_is_empty(&m->in);
     m->lock.backoff = is_only ? LOCK_BACKOFF_REQUEST : LOCK_BACKOFF_NONE;
     bool is_mode_known = !m->plan->key_changes;
-    if (is_only || m->lock.schema->n_shards < 2 || m->in.file || !is_mode_known)
+    if (is_only || !kv_is_divided(m->op.x->env.kv, m->lock.schema) || m->in.file || !is_mode_known)
         return 0;
 
     int64_t row_count = first->n_rows;

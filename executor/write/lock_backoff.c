@@ -14,7 +14,8 @@ static bool may_wait_out_of_order(struct lock_backoff rows)
 {
     const struct exec_env *env = &rows.lock->x->env;
     const struct kv_schema *schema = rows.lock->schema;
-    if (rows.count < 2 || schema->n_shards < 2 || !kv_may_have_other_writers(env->txn, schema))
+    if (rows.count < 2 || !kv_is_divided(env->kv, schema) ||
+        !kv_may_have_other_writers(env->txn, schema))
         return false;
 
     uint64_t first = kv_key_lock_rank(env->kv, schema, rows.keys);

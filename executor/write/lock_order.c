@@ -48,7 +48,7 @@ static bool has_row(const struct plan_lock_rel *plan, const struct batch *rows, 
 static uint64_t find_rank(const struct relock *rel, const struct batch *rows, uint32_t row,
                           bool is_by_tablet)
 {
-    if (rel->schema->n_shards < 2)
+    if (!kv_is_divided(rel->x->env.kv, rel->schema))
         return 0;
     const struct bytes_view *key = (const struct bytes_view *)rows->cols[rel->key].data + row;
     uint64_t rank = kv_key_lock_rank(rel->x->env.kv, rel->schema, key);

@@ -465,7 +465,7 @@ bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const 
         const struct memtable *m = i ? lsm->frozen[i - 1] : lsm->mem;
         const struct mem_node *n =
             m->max_ts > after ? memtable_seek(m, first, first_len, HLC_MAX) : NULL;
-        if (n && key_compare(mem_node_key(n), n->key_len, last, last_len) <= 0)
+        if (n && (!last || key_compare(mem_node_key(n), n->key_len, last, last_len) <= 0))
             return true;
     }
     for (size_t r = 0; r < lsm->version->n_runs; r++) {
@@ -474,7 +474,8 @@ bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const 
             const struct manifest_file *f = &run->files[i]->meta;
             if (key_compare(f->max_key, f->max_key_len, first, first_len) < 0)
                 break;
-            if (f->max_ts > after && key_compare(f->min_key, f->min_key_len, last, last_len) <= 0)
+            if (f->max_ts > after &&
+                (!last || key_compare(f->min_key, f->min_key_len, last, last_len) <= 0))
                 return true;
         }
     }

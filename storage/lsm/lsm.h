@@ -180,7 +180,8 @@ int lsm_newest(struct task *task, struct lsm *lsm, const void *key, uint32_t key
 /* Answers from memtables and cached blocks alone: false = would have to wait. */
 bool lsm_newest_now(struct lsm *lsm, const void *key, uint32_t key_len,
                     struct lsm_version_info *info);
-/* False: no key from `first` to `last`, both included, has a version above `after`. Never waits. */
+/* False: no key from `first` to `last`, both included, has a version above `after`. Never waits.
+ * A NULL `last` is unbounded. */
 bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const void *last,
                   uint32_t last_len, hlc_time after);
 

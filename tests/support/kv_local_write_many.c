@@ -16,6 +16,11 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
     return err_set(err, ERR_INTERNAL_ERROR, "kv_may_write_many was not asked");
 }
 
+bool kv_is_divided(struct kv *kv, const struct kv_schema *schema)
+{
+    return schema->n_shards > 1;
+}
+
 uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard)
 {
     return shard;

@@ -128,6 +128,10 @@ enum { TXN_CANCEL_DEADLOCK = 63 };
  * waited. Only a request with TXN_CALL_SAME_ROW gets it. */
 enum { TXN_ROW_WAITED = 0x80 };
 
+/* As the hint of a successful LOCK with TXN_CALL_FOR_WRITE, this says that the table's indexes may
+ * leave the group, so that their entries must not be buffered. */
+enum { TXN_HINT_INDEXES_MOVE = 1 };
+
 /* With the mode of a TXN_OP_LOCK. */
 enum { TXN_LOCK_WITHOUT_ROW = 0x80 };
 /* This mode of a TXN_OP_LOCK is one step of kv_follow_key, and needs FOLLOW_KEY_LEVEL. n_rows is 0.

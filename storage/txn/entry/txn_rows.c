@@ -15,11 +15,10 @@ struct txn_rows txn_rows_open(const struct txn_operation *operation)
     return rows;
 }
 
-/* Advances past one row, and returns its key. */
-static const uint8_t *take_row(struct txn_rows *rows, size_t *key_len)
+const uint8_t *txn_rows_take(struct txn_rows *rows, size_t *key_len)
 {
     size_t data_len;
-    (void)buf_take_varint(&rows->in);
+    rows->shard = (uint16_t)buf_take_varint(&rows->in);
     const uint8_t *key = buf_take_sized(&rows->in, key_len);
     if (rows->has_data)
         (void)buf_take_sized(&rows->in, &data_len);
@@ -55,7 +54,7 @@ static uint64_t select_rows(struct txn_rows rows, struct buf_reader *results, st
     for (uint64_t i = 0; i < rows.count; i++) {
         size_t key_len;
         const uint8_t *start = rows.in.at;
-        const uint8_t *key = take_row(&rows, &key_len);
+        const uint8_t *key = txn_rows_take(&rows, &key_len);
         if (results ? take_result(&rows, results)
                     : (hashmap_remove(keys, key, key_len) != NULL) == is_wanted) {
             buf_put(&kept, start, (size_t)(rows.in.at - start));
@@ -78,7 +77,7 @@ void txn_rows_collect_keys(struct txn_rows rows, struct hashmap *keys)
 {
     for (uint64_t i = 0; i < rows.count; i++) {
         size_t key_len;
-        const uint8_t *key = take_row(&rows, &key_len);
+        const uint8_t *key = txn_rows_take(&rows, &key_len);
         hashmap_put(keys, key, key_len, keys);
     }
 }

@@ -1,4 +1,4 @@
-/* txn_rows.h: selects rows of a WRITE or LOCK operation that this node has encoded (txn_call.h). */
+/* txn_rows.h: reads and selects the rows of a WRITE or LOCK operation (txn_call.h). */
 #ifndef CAIRN_STORAGE_TXN_ENTRY_TXN_ROWS_H
 #define CAIRN_STORAGE_TXN_ENTRY_TXN_ROWS_H
 
@@ -13,9 +13,12 @@ struct txn_rows {
     const uint8_t *header;
     size_t header_len; /* The length of the body before the count. */
     struct buf_reader in;
+    uint16_t shard; /* That of the row that was taken last. */
 };
 
 struct txn_rows txn_rows_open(const struct txn_operation *operation);
+/* Advances past one row, and returns its key. A malformed row sets rows->in.bad. */
+const uint8_t *txn_rows_take(struct txn_rows *rows, size_t *key_len);
 /* Takes the results of all rows, and returns how many of them were written or locked. */
 uint64_t txn_rows_count_granted(struct txn_rows rows, struct buf_reader *results);
 /* Encodes the body with only those rows. */
@@ -26,5 +29,12 @@ void txn_rows_collect_keys(struct txn_rows rows, struct hashmap *keys);
  * Removes the keys that it finds from the set, and returns the number of encoded rows. */
 uint64_t txn_rows_select_keys(struct txn_rows rows, struct hashmap *keys, bool is_wanted,
                               struct buf *body);
+
+/* Returns whether the key is in the span, which is not a point. */
+static inline bool txn_span_has_key(const struct kv_span *span, const uint8_t *key, uint32_t len)
+{
+    return key_compare(key, len, span->start, span->start_len) >= 0 &&
+           (!span->end || key_compare(key, len, span->end, span->end_len) < 0);
+}
 
 #endif

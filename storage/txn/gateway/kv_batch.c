@@ -56,8 +56,10 @@ static int send_request(struct task *task, void *requests, uint32_t index, struc
 
     struct kv_part *part = kv_txn_part(request->txn, request->group);
     int code = kv_txn_request(task, request->txn, part, TXN_OP_BATCH, 0, &body, NULL, &result, err);
-    if (!code)
+    if (!code && result.status == TXN_OK)
         code = take_responses(request, &result.body, err);
+    for (uint32_t i = 0; result.status == TXN_MOVED && i < request->count; i++)
+        request->operations[i].is_refused |= request->operations[i].group == request->group;
     buf_done(&body);
     buf_done(&result.body);
     return code;

@@ -18,6 +18,7 @@ struct kv_operation {
     struct buf body;
     bool done; /* Whether the leader has executed the operation and `answer` is set. */
     struct buf answer;
+    bool is_refused; /* Whether the group has answered TXN_MOVED, and executed nothing. */
 };
 
 /* Sends one request to each group that has operations, in parallel. A leader executes its
@@ -61,6 +62,8 @@ uint64_t kv_write_measure(const struct kv_write *write, struct arena *arena);
 /* Encodes the write for each group that it touches, and returns the number of groups. */
 uint32_t kv_write_encode(struct kv_txn *txn, const struct kv_write *write, struct arena *arena,
                          struct kv_write_share **out);
+/* Encodes all rows as the body of one TXN_OP_WRITE, whatever their groups are. */
+void kv_write_encode_all(const struct kv_write *write, struct arena *arena, struct buf *body);
 /* Records in the transaction that the write is about to be sent or buffered. */
 void kv_write_note_start(struct kv_txn *txn, const struct kv_write *write);
 /* Records in the transaction which rows the write has written. `results` is NULL if it failed. */
@@ -80,6 +83,7 @@ struct kv_postponed {
     const struct err **violations;
     uint32_t *row_counts;
     struct commit *commit; /* The state of the commit once it has been sent (kv_commit.c). */
+    struct kv_schema *tables; /* For each write, only the fields that route its keys. */
 };
 
 /* Checks the responses to the postponed writes, and consumes them from `responses`. Returns the

@@ -511,6 +511,14 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
     c->sent_at = kv_send_time_now(txn->kv);
     uint64_t paused_us = store_paused_us(txn->kv->store);
     int code = send_writes_and_commit(task, c, &result);
+    if (!code && result.status == TXN_MOVED) {
+        /* No copy of the request takes effect (txn_key_check.h), so kv_commit starts afresh. */
+        give_slot(txn->core, c->session);
+        txn->writes.postponed->commit = NULL;
+        txn->commit.has_begun = false;
+        buf_done(&result.body);
+        return;
+    }
     uint64_t now = env_mono_ns(txn->kv->env), deadline = txn->options.deadline_ns;
     /* If the request was abandoned, these are the reasons to report for an abort. */
     if (!code && result.status != TXN_OK && !task_check(task, &c->reason) && deadline &&

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "storage/kv_key_lock.h"
+#include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
@@ -30,6 +31,7 @@ struct group_request {
     struct key_locking *locking;
     uint32_t group;
     struct asked_key *first, **end;
+    bool is_refused;
 };
 
 bool kv_may_have_other_writers(const struct kv_txn *txn, const struct kv_schema *schema)
@@ -58,6 +60,20 @@ static struct group_request *find_request(struct key_locking *locking, uint32_t 
     return *at;
 }
 
+static void route_key(struct key_locking *locking, uint32_t list, uint32_t index)
+{
+    const struct kv_schema *schema = locking->lists[list].schema;
+    const struct bytes_view *key = &locking->lists[list].keys[index];
+    uint16_t shard = (uint16_t)kv_schema_shard_of(schema, view_data(key), key->len);
+    uint32_t group = kv_range_group_of(locking->txn->kv, schema, shard, view_data(key), key->len);
+
+    struct group_request *request = find_request(locking, group);
+    struct asked_key *asked = arena_new(locking->arena, struct asked_key);
+    *asked = (struct asked_key){.list = list, .index = index, .shard = shard};
+    *request->end = asked;
+    request->end = &asked->next;
+}
+
 /* Adds each key of a list to the request for its group, unless its result is already known. */
 static void route_keys(struct key_locking *locking, uint32_t number)
 {
@@ -66,19 +82,10 @@ static void route_keys(struct key_locking *locking, uint32_t number)
     bool may_be_held = locking->mode == KV_LOCK_KEY_SHARE && !list->n_columns;
     assert(list->n_keys <= BATCH_ROWS && !list->n_columns == !locking->lists[0].n_columns);
     for (uint32_t i = 0; i < list->n_keys; i++) {
-        const struct bytes_view *key = &list->keys[i];
-        if (may_be_held && kv_held_rows_contain(locking->txn, schema->id, key)) {
+        if (may_be_held && kv_held_rows_contain(locking->txn, schema->id, &list->keys[i]))
             list->results[i] = KV_ROW_OK;
-            continue;
-        }
-        uint32_t shard =
-            schema->n_shards > 1 ? kv_schema_shard_of(schema, view_data(key), key->len) : 0;
-        struct group_request *request =
-            find_request(locking, kv_group_of(locking->txn->kv, schema, shard));
-        struct asked_key *asked = arena_new(locking->arena, struct asked_key);
-        *asked = (struct asked_key){.list = number, .index = i, .shard = (uint16_t)shard};
-        *request->end = asked;
-        request->end = &asked->next;
+        else
+            route_key(locking, number, i);
     }
 }
 
@@ -162,7 +169,7 @@ static int take_results(const struct group_request *request, const struct buf *b
     return 0;
 }
 
-static int ask_for_writers(struct task *task, const struct group_request *request, struct err *err)
+static int ask_for_writers(struct task *task, struct group_request *request, struct err *err)
 {
     const struct key_locking *locking = request->locking;
     struct buf body = {0};
@@ -170,6 +177,8 @@ static int ask_for_writers(struct task *task, const struct group_request *reques
     (void)put_keys(locking, request->first, &body);
     int code = kv_txn_request(task, locking->txn, kv_txn_part(locking->txn, request->group),
                               TXN_OP_LOCK, TXN_CALL_FINDS_WRITERS, &body, NULL, &result, err);
+    request->is_refused = result.status == TXN_MOVED;
+
     size_t at = 0;
     for (const struct asked_key *asked = request->first; asked && !code; asked = asked->next) {
         /* A leader of an earlier release reports no writers. */
@@ -184,7 +193,7 @@ static int ask_for_writers(struct task *task, const struct group_request *reques
 static int send_request(struct task *task, void *arg, uint32_t index, struct err *err)
 {
     const struct key_locking *locking = arg;
-    const struct group_request *request = locking->requests;
+    struct group_request *request = locking->requests;
     while (index--)
         request = request->next;
     if (locking->mode == KV_LOCK_NONE)
@@ -202,18 +211,40 @@ static int send_request(struct task *task, void *arg, uint32_t index, struct err
         asked = put_list(locking, asked, &body);
     int code = kv_txn_request(task, locking->txn, kv_txn_part(locking->txn, request->group),
                               TXN_OP_LOCK, flags, &body, &locking->read, &result, err);
-    if (!code)
+    request->is_refused = result.status == TXN_MOVED;
+    if (!code && !request->is_refused) {
         kv_note_lock(locking->txn, request->group, table, locking->mode, flags);
-    if (!code)
         code = take_results(request, &result.body, err);
+    }
     buf_done(&body);
     buf_done(&result.body);
     return code;
 }
 
+/* Replaces the requests by new ones for the keys that were refused (ranges.md, N4). */
+static void route_refused_keys(struct key_locking *locking)
+{
+    const struct group_request *request = locking->requests;
+    locking->requests = NULL;
+    locking->request_count = 0;
+    for (; request; request = request->next) {
+        if (!request->is_refused)
+            continue;
+        for (const struct asked_key *asked = request->first; asked; asked = asked->next)
+            route_key(locking, asked->list, asked->index);
+    }
+}
+
 static int send_requests(struct task *task, struct key_locking *locking, struct err *err)
 {
-    return kv_groups_run(task, locking->txn, locking->request_count, send_request, locking, err);
+    while (locking->requests) {
+        if (kv_groups_run(task, locking->txn, locking->request_count, send_request, locking, err))
+            return err->code;
+        route_refused_keys(locking);
+        if (locking->requests && task_check(task, err))
+            return err->code;
+    }
+    return 0;
 }
 
 static bool has_skipped_key(const struct kv_key_list *lists, uint32_t n_lists)
@@ -281,24 +312,27 @@ int kv_find_writers(struct task *task, struct kv_txn *txn, const struct kv_key_l
 static int ask_for_move(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
                         struct arena *arena, struct bytes_view *answer, struct err *err)
 {
-    uint32_t shard = row->schema->n_shards > 1
-                         ? kv_schema_shard_of(row->schema, view_data(&row->key), row->key.len)
-                         : 0;
+    const uint8_t *key = view_data(&row->key);
+    uint16_t shard = (uint16_t)kv_schema_shard_of(row->schema, key, row->key.len);
     struct buf body = {0};
     buf_put_varint(&body, row->schema->id);
     buf_put_varint(&body, row->schema->version);
     buf_put(&body, (uint8_t[]){TXN_LOCK_FOLLOW, KV_WAIT, 0}, 3);
     buf_put_varint(&body, shard);
-    buf_put_sized(&body, view_data(&row->key), row->key.len);
+    buf_put_sized(&body, key, row->key.len);
     buf_put_le64(&body, row->until);
     buf_put_u8(&body, row->result == KV_ROW_MOVED);
     buf_put_le32(&body, row->move_seq);
 
-    struct kv_part *part = kv_txn_part(txn, kv_group_of(txn->kv, row->schema, shard));
     struct kv_read read = {.isolation = KV_READ_COMMITTED, .read_ts = row->since};
     struct txn_result result = {0};
     txn->retry = KV_RETRY_NONE;
-    int code = kv_txn_request(task, txn, part, TXN_OP_LOCK, 0, &body, &read, &result, err);
+    int code = 0;
+    do {
+        struct kv_part *part =
+            kv_txn_part(txn, kv_range_group_of(txn->kv, row->schema, shard, key, row->key.len));
+        code = kv_txn_request(task, txn, part, TXN_OP_LOCK, 0, &body, &read, &result, err);
+    } while (!code && result.status == TXN_MOVED && !(code = task_check(task, err)));
     buf_done(&body);
 
     struct buf_reader in = buf_reader_of(result.body.data, result.body.len);

@@ -3,7 +3,8 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
-#include "storage/txn/entry/txn_operation.h"
+#include "storage/kv_range.h"
+#include "storage/txn/entry/txn_rows.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
@@ -27,6 +28,13 @@ bool kv_has_postponed_writes(const struct kv_txn *txn)
     return txn && txn->writes.postponed;
 }
 
+static uint32_t find_group(struct kv *kv, const struct kv_schema *table,
+                           const struct bytes_view *key)
+{
+    uint16_t shard = (uint16_t)kv_schema_shard_of(table, view_data(key), key->len);
+    return kv_range_group_of(kv, table, shard, view_data(key), key->len);
+}
+
 /* Returns the group of all rows of the writes, or 0 if they are in several groups. */
 static uint32_t find_only_group(struct kv *kv, const struct kv_listed_write *writes, uint32_t count)
 {
@@ -34,8 +42,7 @@ static uint32_t find_only_group(struct kv *kv, const struct kv_listed_write *wri
     for (const struct kv_listed_write *listed = writes; listed < writes + count; listed++) {
         const struct kv_write *write = &listed->write;
         for (const struct bytes_view *key = write->keys; key < write->keys + write->n_rows; key++) {
-            uint32_t shard = kv_schema_shard_of(write->schema, view_data(key), key->len);
-            uint32_t group = kv_group_of(kv, write->schema, shard);
+            uint32_t group = find_group(kv, write->schema, key);
             if (only && group != only)
                 return 0;
             only = group;
@@ -98,6 +105,24 @@ bool kv_may_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *wr
     return group && has_reachable_leader(txn->kv, group);
 }
 
+static void put_write(struct buf *operations, struct buf *take_body)
+{
+    txn_operation_put(operations, &(struct txn_operation){.op = TXN_OP_WRITE,
+                                                          .flags = TXN_CALL_FINDS_WRITERS,
+                                                          .body = take_body->data,
+                                                          .body_len = take_body->len});
+    buf_done(take_body);
+}
+
+/* The statement's plan, which owns the schema, may be gone before the commit. */
+static struct kv_schema copy_route(const struct kv_schema *table, struct arena *arena)
+{
+    struct kv_schema copy = {.id = table->id, .home = table->home, .n_shards = table->n_shards};
+    if (table->groups)
+        copy.groups = arena_memdup(arena, table->groups, table->n_shards * sizeof *table->groups);
+    return copy;
+}
+
 void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes, uint32_t count,
                         const struct err *violations)
 {
@@ -107,19 +132,18 @@ void kv_postpone_writes(struct kv_txn *txn, const struct kv_listed_write *writes
     postponed->count = count;
     postponed->violations = arena_array(&txn->arena, const struct err *, count);
     postponed->row_counts = arena_array(&txn->arena, uint32_t, count);
+    postponed->tables = arena_array(&txn->arena, struct kv_schema, count);
+
+    /* The leader refuses the writes if a key has moved since kv_may_postpone_writes. */
+    postponed->group = find_group(txn->kv, writes->write.schema, writes->write.keys);
 
     for (uint32_t i = 0; i < count; i++) {
         const struct kv_write *write = &writes[i].write;
-        struct kv_write_share *share;
-        uint32_t share_count = kv_write_encode(txn, write, &txn->arena, &share);
-        assert(share_count == 1 && (!i || share->group == postponed->group));
-        postponed->group = share->group;
+        struct buf body = {0};
+        kv_write_encode_all(write, &txn->arena, &body);
+        put_write(&operations, &body);
         postponed->row_counts[i] = write->n_rows;
-        txn_operation_put(&operations, &(struct txn_operation){.op = TXN_OP_WRITE,
-                                                               .flags = TXN_CALL_FINDS_WRITERS,
-                                                               .body = share->body.data,
-                                                               .body_len = share->body.len});
-        buf_done(&share->body);
+        postponed->tables[i] = copy_route(write->schema, &txn->arena);
 
         /* The statement continues as if all rows had been written. */
         kv_write_note_start(txn, write);
@@ -172,22 +196,80 @@ int kv_postponed_fail(uint8_t retry, struct err *err)
     return err_hint(err, "The transaction might succeed if retried.");
 }
 
+/* Sends the writes to their group, and checks the responses unless it sets *is_refused. */
+static int send_writes(struct task *task, struct kv_txn *txn, const struct kv_postponed *writes,
+                       bool *is_refused, struct err *err)
+{
+    struct txn_result result = {0};
+    struct buf body = {.data = writes->operations, .len = writes->operations_len};
+    struct kv_part *part = kv_txn_part(txn, writes->group);
+    part->rows = true;
+    int code = kv_txn_request(task, txn, part, TXN_OP_BATCH, 0, &body, NULL, &result, err);
+    *is_refused = !code && result.status == TXN_MOVED;
+
+    struct buf_reader responses = buf_reader_of(result.body.data, result.body.len);
+    if (code)
+        code = kv_postponed_fail(result.retry, err);
+    else
+        code = *is_refused ? task_check(task, err) : kv_postponed_check(writes, &responses, err);
+    buf_done(&result.body);
+    return code;
+}
+
+/* Sends the next row to the group that owns it. `violation` is NULL unless it is inserted. */
+static int send_row(struct task *task, struct kv_txn *txn, const struct kv_schema *table,
+                    struct txn_rows *rows, const struct err *violation, struct err *err)
+{
+    size_t key_len = 0;
+    const uint8_t *start = rows->in.at, *key = txn_rows_take(rows, &key_len);
+    struct buf body = {0}, operation = {0};
+    buf_put(&body, rows->header, rows->header_len);
+    buf_put_varint(&body, 1);
+    buf_put(&body, start, (size_t)(rows->in.at - start));
+    put_write(&operation, &body);
+
+    struct kv_postponed row = {.count = 1,
+                               .operations = operation.data,
+                               .operations_len = operation.len,
+                               .violations = &violation,
+                               .row_counts = &(uint32_t){1}};
+    int code = 0;
+    for (bool is_refused = true; !code && is_refused;) {
+        row.group = kv_range_group_of(txn->kv, table, rows->shard, key, (uint32_t)key_len);
+        code = send_writes(task, txn, &row, &is_refused, err);
+    }
+    buf_done(&operation);
+    return code;
+}
+
+/* Refused rows may now be in several groups. They are few, and single requests keep their order. */
+static int send_rows(struct task *task, struct kv_txn *txn, const struct kv_postponed *postponed,
+                     struct err *err)
+{
+    struct buf_reader in = buf_reader_of(postponed->operations, postponed->operations_len);
+    struct txn_operation write;
+    for (uint32_t i = 0; txn_operation_take(&in, &write); i++) {
+        struct txn_rows rows = txn_rows_open(&write);
+        const struct err *violations = postponed->violations[i];
+        for (uint64_t r = 0; r < rows.count; r++)
+            if (send_row(task, txn, &postponed->tables[i], &rows,
+                         violations ? &violations[r] : NULL, err))
+                return err->code;
+    }
+    return 0;
+}
+
 int kv_postponed_send(struct task *task, struct kv_txn *txn, struct err *err)
 {
     const struct kv_postponed *postponed = txn->writes.postponed;
-    struct txn_result result = {0};
     if (!postponed)
         return 0;
 
     txn->writes.postponed = NULL;
-    struct buf body = {.data = postponed->operations, .len = postponed->operations_len};
-    int code = kv_txn_request(task, txn, kv_txn_part(txn, postponed->group), TXN_OP_BATCH, 0, &body,
-                              NULL, &result, err);
-
-    struct buf_reader responses = buf_reader_of(result.body.data, result.body.len);
-    code = code ? kv_postponed_fail(result.retry, err)
-                : kv_postponed_check(postponed, &responses, err);
+    bool is_refused = false;
+    int code = send_writes(task, txn, postponed, &is_refused, err);
+    if (!code && is_refused)
+        code = send_rows(task, txn, postponed, err);
     txn->commit.doomed |= code != 0; /* The statement that made the writes has reported success. */
-    buf_done(&result.body);
     return code;
 }

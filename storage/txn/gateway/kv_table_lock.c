@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/fan_out.h"
+#include "storage/kv_range.h"
 #include "storage/kv_table_lock.h"
 #include "storage/txn/gateway/kv_groups.h"
 
@@ -90,6 +91,8 @@ static int check_weak_lock(struct task *task, struct kv_txn *txn, uint32_t group
 /* The table locks that one call requests. */
 struct lock_plan {
     struct kv_txn *txn;
+    const struct kv_schema *const *schemas;
+    uint32_t n_schemas;
     const uint32_t *groups; /* In ascending order. */
     uint32_t n_groups;
     const struct buf *tables; /* For each group ID, the IDs of its tables as varints. */
@@ -193,9 +196,65 @@ static int run_plan(struct task *task, struct lock_plan *p, struct err *err)
     if (p->mode >= KV_SHARE_UPDATE_EXCLUSIVE)
         return kv_table_locks_check_version(p->txn->kv, err) ? (int)err->code
                                                              : lock_groups(task, p, err);
-    /* Anything that the leader records during the wait belongs to this new sequence number. */
-    p->txn->seq++;
     return fan_out(task, "table_lock", p->n_groups, check_group, p, err);
+}
+
+/* Adds each table to the lists of its groups, unless `tables` is NULL, and counts these entries.
+ * Every strong lock is also in the root groups, so a weak lock need not ask the other members. */
+static uint64_t list_tables(const struct lock_plan *p, struct buf *tables)
+{
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < p->n_schemas; i++) {
+        const struct kv_schema *schema = p->schemas[i];
+        if (!needs_table_lock(p->txn, schema, p->mode))
+            continue;
+
+        uint32_t n = p->mode < KV_SHARE_UPDATE_EXCLUSIVE
+                         ? kv_groups_of(p->txn->kv, schema, groups)
+                         : kv_range_add_members(p->txn->kv, schema, groups, 0);
+        count += n;
+        while (tables && n--)
+            list_table(&tables[groups[n]], schema, p->mode);
+    }
+    return count;
+}
+
+/* Locks the tables in the members that the node knows. If their responses name further ones, which
+ * may come earlier in the lock order, it releases the locks and clears *is_complete (N12). */
+static int lock_known_members(struct task *task, struct lock_plan plan, bool *is_complete,
+                              struct err *err)
+{
+    struct buf *tables = mem_zalloc(TXN_GROUP_ID_MAX + 1, sizeof *tables);
+    uint64_t entry_count = list_tables(&plan, tables);
+
+    /* All transactions lock the groups in ascending order (transactions.md, S5). */
+    uint32_t groups[TXN_GROUP_ID_MAX + 1];
+    for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++)
+        if (tables[group].len)
+            groups[plan.n_groups++] = group;
+    plan.groups = groups;
+    plan.tables = tables;
+
+    /* Anything that the leaders record belongs to a new sequence number. */
+    uint32_t since = plan.n_groups ? ++plan.txn->seq : 0;
+    int code = plan.n_groups ? run_plan(task, &plan, err) : 0;
+    for (uint32_t i = 0; i < plan.n_groups; i++)
+        buf_done(&tables[groups[i]]);
+    free(tables);
+    if (code)
+        return code;
+
+    /* COMMIT must present the number of the transaction's table locks in each group (S16). */
+    for (uint32_t i = 0; plan.mode >= KV_SHARE_UPDATE_EXCLUSIVE && i < plan.n_groups; i++)
+        assert(kv_txn_part(plan.txn, groups[i])->gate);
+
+    *is_complete = list_tables(&plan, NULL) == entry_count;
+    if (!*is_complete) {
+        kv_groups_unlock(task, plan.txn, groups, plan.n_groups, since);
+        plan.txn->seq++;
+    }
+    return 0;
 }
 
 int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
@@ -205,31 +264,14 @@ int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
     assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->commit.has_begun);
     txn->retry = KV_RETRY_NONE;
 
-    struct buf *tables = mem_zalloc(TXN_GROUP_ID_MAX + 1, sizeof *tables);
-    uint32_t groups[TXN_GROUP_ID_MAX + 1];
-    for (uint32_t i = 0; i < n_schemas; i++) {
-        if (!needs_table_lock(txn, schemas[i], mode))
-            continue;
-        for (uint32_t n = kv_groups_of(txn->kv, schemas[i], groups); n--;)
-            list_table(&tables[groups[n]], schemas[i], mode);
-    }
-
-    /* All transactions lock the groups in ascending order (transactions.md, S5). */
-    struct lock_plan plan = {txn, groups, .tables = tables, .mode = mode, .wait = wait};
-    for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++)
-        if (tables[group].len)
-            groups[plan.n_groups++] = group;
-    int code = plan.n_groups ? run_plan(task, &plan, err) : 0;
-
-    for (uint32_t i = 0; i < plan.n_groups; i++)
-        buf_done(&tables[groups[i]]);
-    free(tables);
+    struct lock_plan plan = {
+        .txn = txn, .schemas = schemas, .n_schemas = n_schemas, .mode = mode, .wait = wait};
+    int code = 0;
+    for (bool is_complete = false; !code && !is_complete;)
+        code = lock_known_members(task, plan, &is_complete, err);
     if (code || mode < KV_SHARE_UPDATE_EXCLUSIVE)
         return code;
 
-    /* COMMIT must present the number of the transaction's table locks in each group (S16). */
-    for (uint32_t i = 0; i < plan.n_groups; i++)
-        assert(kv_txn_part(txn, groups[i])->gate);
     for (uint32_t i = 0; i < n_schemas; i++)
         if (needs_table_lock(txn, schemas[i], mode))
             remember_table_lock(txn, schemas[i]->home, mode);
@@ -259,14 +301,23 @@ int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err)
 int kv_table_lock_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                         struct err *err)
 {
-    uint32_t groups[schema->n_shards];
     struct buf body = {0};
-    uint32_t n = kv_is_temp(schema->id) ? 0 : kv_groups_of(txn->kv, schema, groups);
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
     buf_put_varint(&body, schema->home);
     buf_put_le32(&body, schema->version);
-    int code = kv_groups_request(task, txn, groups, n, TXN_OP_DRAIN, &body, err);
+
+    /* The responses may name further members. A group that becomes one later has no old writer. */
+    uint32_t groups[TXN_GROUP_ID_MAX], drained = 0;
+    int code = 0;
+    while (!code && !kv_is_temp(schema->id)) {
+        uint32_t n = kv_range_add_members(txn->kv, schema, groups, drained);
+        if (n == drained)
+            break;
+        code =
+            kv_groups_request(task, txn, groups + drained, n - drained, TXN_OP_DRAIN, &body, err);
+        drained = n;
+    }
     buf_done(&body);
     return code;
 }

@@ -224,7 +224,13 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     }
     if (!code && result->status == TXN_OK)
         lock_log_add_request(part->log, &call, buf_reader_of(result->body.data, result->body.len));
-    if (!code && result->status != TXN_OK)
+    if (flags & TXN_CALL_FOR_WRITE) /* A first scan without rows names no locks. */
+        part->write_lock.has_pinned_indexes = !code && result->status == TXN_OK &&
+                                              result->incarnation &&
+                                              result->hint != TXN_HINT_INDEXES_MOVE;
+    if (!code && result->status == TXN_MOVED)
+        part->rows &= part->incarnation || part->has_abandoned_request;
+    else if (!code && result->status != TXN_OK)
         code = err_set(err, ERR_SYSTEM_ERROR, "group %u did not answer", group);
     if (code == ERR_DEADLOCK_DETECTED)
         code = txn_yield_fail_request(txn, err);

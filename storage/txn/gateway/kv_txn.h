@@ -27,7 +27,8 @@ uint64_t kv_take_slot(struct kv_core *core);
 void kv_txn_fail(struct kv_txn *txn, enum kv_retry retry);
 struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group);
 /* Sends a WRITE, LOCK or CHANGE; keeps what the answer says about the locks there. read: by whose
- * time and isolation versions are judged; NULL: the transaction's. flags: enum txn_call_flags. */
+ * time and isolation versions are judged; NULL: the transaction's. flags: enum txn_call_flags.
+ * Without an error, the status is TXN_OK, or TXN_MOVED if the keys must be routed again. */
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,
                    uint16_t flags, const struct buf *body, const struct kv_read *read,
                    struct txn_result *result, struct err *err) MUST_CHECK;

@@ -10,6 +10,7 @@
 #include "storage/kv_bulk.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_lock_order.h"
+#include "storage/kv_range.h"
 #include "storage/kv_row.h"
 #include "storage/kv_table_lock.h"
 #include "storage/kv_unflushed.h"
@@ -30,52 +31,103 @@ struct share {
     uint32_t n;
     uint32_t *rows; /* indexes into the batch */
     uint16_t *shards;
+    uint32_t served_count; /* The leader has answered for this many leading rows. */
 };
 
 struct shares {
     uint32_t n;
     struct share *list;
+    uint32_t row_count;
+    uint32_t *rows, *groups; /* All rows in ascending order, and their groups. */
+    uint16_t *shards;
 };
 
-static int split_rows(struct kv_txn *txn, const struct kv_schema *schema,
-                      const struct bytes_view *keys, uint32_t n_rows, struct arena *arena,
-                      struct shares *out)
+/* Finds the shards and groups of the rows. Equal keys get the same group even during a move. */
+static void locate_rows(struct kv *kv, const struct kv_schema *schema,
+                        const struct bytes_view *keys, const struct shares *shares)
 {
-    uint32_t max = schema->n_shards < n_rows ? schema->n_shards : n_rows;
-    uint32_t *group_of = arena_array(arena, uint32_t, n_rows);
-    uint16_t *shard_of = arena_array(arena, uint16_t, n_rows);
-    out->list = arena_array(arena, struct share, max);
-    out->n = 0;
-    if (schema->n_shards == 1) {
-        for (uint32_t i = 0; i < n_rows; i++)
-            group_of[i] = i;
-        out->list[out->n++] =
-            (struct share){kv_group_of(txn->kv, schema, 0), n_rows, group_of, shard_of};
-        return 0;
+    uint64_t move_count;
+    do {
+        move_count = kv_range_move_count(kv);
+        bool has_moved = kv_range_has_moved(kv, schema->id);
+        for (uint32_t i = 0; i < shares->row_count; i++) {
+            const struct bytes_view *key = &keys[shares->rows[i]];
+            uint16_t shard = (uint16_t)kv_schema_shard_of(schema, view_data(key), key->len);
+            shares->shards[i] = shard;
+            shares->groups[i] = has_moved
+                                    ? kv_range_group_of(kv, schema, shard, view_data(key), key->len)
+                                    : kv_group_of(kv, schema, shard);
+        }
+    } while (move_count != kv_range_move_count(kv));
+}
+
+/* Counts the runs of consecutive rows that have the same group. */
+static uint32_t count_runs(const struct shares *shares)
+{
+    uint32_t count = 1;
+    for (uint32_t i = 1; i < shares->row_count; i++)
+        count += shares->groups[i] != shares->groups[i - 1];
+    return count;
+}
+
+static void share_by_run(struct shares *shares)
+{
+    shares->n = 0;
+    for (uint32_t i = 0; i < shares->row_count; i++) {
+        if (!i || shares->groups[i] != shares->groups[i - 1])
+            shares->list[shares->n++] = (struct share){
+                .group = shares->groups[i], .rows = &shares->rows[i], .shards = &shares->shards[i]};
+        shares->list[shares->n - 1].n++;
     }
-    for (uint32_t i = 0; i < n_rows; i++) {
-        uint32_t shard = kv_schema_shard_of(schema, view_data(&keys[i]), keys[i].len);
-        assert(shard < schema->n_shards);
-        uint32_t group = kv_group_of(txn->kv, schema, shard), s = 0;
-        while (s < out->n && out->list[s].group != group)
+}
+
+static void share_by_group(struct shares *shares, struct arena *arena)
+{
+    uint32_t *share_of = arena_array(arena, uint32_t, shares->row_count);
+    for (uint32_t i = 0; i < shares->row_count; i++) {
+        uint32_t s = 0;
+        while (s < shares->n && shares->list[s].group != shares->groups[i])
             s++;
-        if (s == out->n)
-            out->list[out->n++].group = group;
-        out->list[s].n++;
-        group_of[i] = s;
-        shard_of[i] = (uint16_t)shard;
+        if (s == shares->n)
+            shares->list[shares->n++].group = shares->groups[i];
+        shares->list[s].n++;
+        share_of[i] = s;
     }
-    for (uint32_t s = 0; s < out->n; s++) {
-        out->list[s].rows = arena_array(arena, uint32_t, out->list[s].n);
-        out->list[s].shards = arena_array(arena, uint16_t, out->list[s].n);
-        out->list[s].n = 0;
+    for (struct share *share = shares->list; share < shares->list + shares->n; share++) {
+        share->rows = arena_array(arena, uint32_t, share->n);
+        share->shards = arena_array(arena, uint16_t, share->n);
+        share->n = 0;
     }
-    for (uint32_t i = 0; i < n_rows; i++) {
-        struct share *share = &out->list[group_of[i]];
-        share->shards[share->n] = shard_of[i];
-        share->rows[share->n++] = i;
+    for (uint32_t i = 0; i < shares->row_count; i++) {
+        struct share *share = &shares->list[share_of[i]];
+        share->shards[share->n] = shares->shards[i];
+        share->rows[share->n++] = shares->rows[i];
     }
-    return 0;
+}
+
+/* Makes one share for each group from the picked rows, or from all if `pick` is NULL. */
+static struct shares split_rows(struct kv *kv, const struct kv_schema *schema,
+                                const struct bytes_view *keys, const bool *pick, uint32_t n_rows,
+                                struct arena *arena)
+{
+    struct shares shares = {.rows = arena_array(arena, uint32_t, n_rows),
+                            .shards = arena_array(arena, uint16_t, n_rows)};
+    for (uint32_t i = 0; i < n_rows; i++)
+        if (!pick || pick[i])
+            shares.rows[shares.row_count++] = i;
+
+    if (!kv_is_divided(kv, schema)) {
+        shares.list = arena_new(arena, struct share);
+        shares.list[shares.n++] = (struct share){kv_group_of(kv, schema, 0), shares.row_count,
+                                                 shares.rows, shares.shards, 0};
+        return shares;
+    }
+
+    shares.groups = arena_array(arena, uint32_t, n_rows);
+    locate_rows(kv, schema, keys, &shares);
+    shares.list = arena_array(arena, struct share, count_runs(&shares));
+    share_by_group(&shares, arena);
+    return shares;
 }
 
 /* What is done with each share: writing or locking. */
@@ -87,18 +139,18 @@ struct share_work {
     struct row_columns values; /* of the write */
     uint8_t *results;
     struct batch **changed;
-    const struct share *shares;
+    struct share *shares;
 };
 
-static int write_share(struct task *task, const struct share_work *work, const struct share *share,
+static int write_share(struct task *task, const struct share_work *work, struct share *share,
                        struct err *err);
-static int lock_share(struct task *task, const struct share_work *work, const struct share *share,
+static int lock_share(struct task *task, const struct share_work *work, struct share *share,
                       struct err *err);
 
 static int do_share(struct task *task, void *arg, uint32_t index, struct err *err)
 {
     const struct share_work *work = arg;
-    const struct share *share = &work->shares[index];
+    struct share *share = &work->shares[index];
     return work->write ? write_share(task, work, share, err) : lock_share(task, work, share, err);
 }
 
@@ -108,10 +160,21 @@ static bool needs_order(const struct share_work *work)
 {
     const struct kv_lock_request *request = work->request;
     const struct kv_write *write = work->write;
-    if (write)
-        return (work->flags & TXN_WRITE_UNCHANGED || write->op == KV_INSERT) &&
-               write->wait == KV_WAIT && write->n_rows <= KV_ORDERED_ROWS;
-    return request->wait == KV_WAIT;
+    if (!write)
+        return request->wait == KV_WAIT;
+    if (write->wait != KV_WAIT)
+        return false;
+
+    /* A scan fills even a long batch from several ranges. */
+    bool is_short = write->n_rows <= KV_ORDERED_ROWS;
+    if (work->flags & TXN_WRITE_UNCHANGED)
+        return is_short || kv_range_has_moved(work->txn->kv, write->schema->id);
+    return is_short && write->op == KV_INSERT;
+}
+
+bool kv_is_divided(struct kv *kv, const struct kv_schema *schema)
+{
+    return schema->n_shards > 1 || kv_range_has_moved(kv, schema->id);
 }
 
 uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard)
@@ -122,8 +185,8 @@ uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t sh
 uint64_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
                           const struct bytes_view *key)
 {
-    uint32_t shard = kv_schema_shard_of(schema, view_data(key), key->len);
-    return (uint64_t)kv_lock_rank(kv, schema, shard) << 32 | shard;
+    uint16_t shard = (uint16_t)kv_schema_shard_of(schema, view_data(key), key->len);
+    return (uint64_t)kv_range_group_of(kv, schema, shard, view_data(key), key->len) << 32 | shard;
 }
 
 uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns)
@@ -138,23 +201,71 @@ static int compare_shares(const void *a, const void *b)
     return (int)((const struct share *)a)->group - (int)((const struct share *)b)->group;
 }
 
-/* Asks the groups at the same time, unless their order matters. */
-static int do_shares(struct task *task, struct share_work *work, const struct shares *shares,
-                     struct err *err)
+static const struct kv_schema *schema_of(const struct share_work *work)
 {
-    int code = 0;
-    work->shares = shares->list;
-    if (shares->n <= 1)
-        return shares->n ? do_share(task, work, 0, err) : 0;
-    if (needs_order(work)) {
+    return work->write ? work->write->schema : work->request->schema;
+}
+
+/* W7. The rows of one shard keep their own order if that costs few further requests. */
+static void order_shares(const struct share_work *work, struct shares *shares)
+{
+    enum { EXTRA_RUNS_MAX = 2 };
+    if (schema_of(work)->n_shards == 1 && count_runs(shares) <= shares->n + EXTRA_RUNS_MAX)
+        share_by_run(shares);
+    else
         qsort(shares->list, shares->n, sizeof *shares->list, compare_shares);
-        for (uint32_t s = 0; s < shares->n && !code; s++)
-            code = do_share(task, work, s, err);
-        return code;
+}
+
+/* Asks the groups at the same time, unless their order matters. */
+static int ask_groups(struct task *task, struct share_work *work, struct shares *shares,
+                      struct err *err)
+{
+    work->shares = shares->list;
+    if (shares->n == 1)
+        return do_share(task, work, 0, err);
+    if (needs_order(work)) {
+        order_shares(work, shares);
+        for (uint32_t s = 0; s < shares->n; s++) {
+            int code = do_share(task, work, s, err);
+            if (code || shares->list[s].served_count < shares->list[s].n)
+                return code;
+        }
+        return 0;
     }
     for (uint32_t s = 0; s < shares->n; s++) /* the array of parts may not move any more */
         (void)kv_txn_part(work->txn, shares->list[s].group);
     return kv_groups_run(task, work->txn, shares->n, do_share, work, err);
+}
+
+/* Marks the rows that no leader has served, or returns NULL if there are none. */
+static const bool *pick_unserved(const struct shares *shares, uint32_t n_rows, struct arena *arena)
+{
+    bool *pick = NULL;
+    for (const struct share *share = shares->list; share < shares->list + shares->n; share++) {
+        for (uint32_t i = share->served_count; i < share->n; i++) {
+            pick = pick ? pick : arena_array(arena, bool, n_rows);
+            pick[share->rows[i]] = true;
+        }
+    }
+    return pick;
+}
+
+/* Serves all rows, and routes those of refused requests again (ranges.md, N4). */
+static int do_shares(struct task *task, struct share_work *work, struct shares shares,
+                     struct arena *arena, struct err *err)
+{
+    const struct bytes_view *keys = work->write ? work->write->keys : work->request->keys;
+    for (uint32_t n_rows = shares.row_count;;) {
+        int code = ask_groups(task, work, &shares, err);
+        const bool *pick = code ? NULL : pick_unserved(&shares, n_rows, arena);
+        if (!pick || (code = task_check(task, err)))
+            return code;
+
+        /* The executor may have taken the rows to be in one group (W10). */
+        shares = split_rows(work->txn->kv, schema_of(work), keys, pick, n_rows, arena);
+        if (shares.n > 1)
+            kv_yield_count_rows(work->txn, shares.row_count);
+    }
 }
 
 static bool has_values(const struct kv_write *write)
@@ -192,7 +303,7 @@ static void put_header(const struct share_work *work, uint32_t n_rows, struct bu
     buf_put_varint(body, n_rows);
 }
 
-static int write_slice(struct task *task, const struct share_work *work, const struct share *share,
+static int write_slice(struct task *task, const struct share_work *work, struct share *share,
                        struct err *err)
 {
     struct kv_txn *txn = work->txn;
@@ -215,9 +326,10 @@ static int write_slice(struct task *task, const struct share_work *work, const s
     if (!code)
         code = kv_txn_request(task, txn, part, TXN_OP_WRITE, 0, &body, read.read_ts ? &read : NULL,
                               &result, err);
-    if (!code && result.body.len != share->n)
+    share->served_count = result.status == TXN_MOVED ? 0 : share->n;
+    if (!code && share->served_count && result.body.len != share->n)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a write is malformed");
-    for (uint32_t i = 0; i < share->n && !code; i++)
+    for (uint32_t i = 0; i < share->served_count && !code; i++)
         work->results[share->rows[i]] = result.body.data[i];
     buf_done(&body);
     buf_done(&result.body);
@@ -241,7 +353,7 @@ static uint64_t weigh_rows(const struct share_work *work, const uint32_t *rows, 
 }
 
 /* A batch of long rows is more than a message or an entry holds. */
-static int write_share(struct task *task, const struct share_work *work, const struct share *share,
+static int write_share(struct task *task, const struct share_work *work, struct share *share,
                        struct err *err)
 {
     struct share slice = {.group = share->group, .rows = share->rows, .shards = share->shards};
@@ -253,7 +365,10 @@ static int write_share(struct task *task, const struct share_work *work, const s
         int code = kv_check_row_size(more, err);
         if (!code && slice.n && bytes + more > (uint64_t)OPTIMIZATION(write_request_bytes)) {
             code = write_slice(task, work, &slice, err);
-            slice = (struct share){share->group, 0, share->rows + i, share->shards + i};
+            share->served_count += slice.served_count;
+            if (!slice.served_count)
+                return code;
+            slice = (struct share){share->group, 0, share->rows + i, share->shards + i, 0};
             bytes = 0;
         }
         if (code)
@@ -261,7 +376,9 @@ static int write_share(struct task *task, const struct share_work *work, const s
         slice.n++;
         bytes += more;
     }
-    return write_slice(task, work, &slice, err);
+    int code = write_slice(task, work, &slice, err);
+    share->served_count += slice.served_count;
+    return code;
 }
 
 static int check_writable(struct kv_txn *txn, struct err *err)
@@ -333,8 +450,8 @@ uint32_t kv_write_encode(struct kv_txn *txn, const struct kv_write *write, struc
                          struct kv_write_share **out)
 {
     struct share_work work = make_work(txn, write, arena);
-    struct shares shares;
-    (void)split_rows(txn, write->schema, write->keys, write->n_rows, arena, &shares);
+    struct shares shares =
+        split_rows(txn->kv, write->schema, write->keys, NULL, write->n_rows, arena);
     *out = arena_array(arena, struct kv_write_share, shares.n);
     for (uint32_t s = 0; s < shares.n; s++) {
         const struct share *share = &shares.list[s];
@@ -345,6 +462,17 @@ uint32_t kv_write_encode(struct kv_txn *txn, const struct kv_write *write, struc
         (*out)[s] = (struct kv_write_share){share->group, share->n, share->rows, body};
     }
     return shares.n;
+}
+
+void kv_write_encode_all(const struct kv_write *write, struct arena *arena, struct buf *body)
+{
+    struct share_work work = make_work(NULL, write, arena);
+    put_header(&work, write->n_rows, body);
+    for (uint32_t i = 0; i < write->n_rows; i++) {
+        const struct bytes_view *key = &write->keys[i];
+        uint32_t shard = kv_schema_shard_of(write->schema, view_data(key), key->len);
+        put_row(&work, i, (uint16_t)shard, body);
+    }
 }
 
 void kv_write_note_start(struct kv_txn *txn, const struct kv_write *write)
@@ -391,13 +519,13 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
         return kv_temp_write(task, txn, write, flags & TXN_WRITE_UNCHANGED, results, err);
     kv_write_note_start(txn, write);
     arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
-    code = split_rows(txn, write->schema, write->keys, write->n_rows, &arena, &shares);
+    shares = split_rows(txn->kv, write->schema, write->keys, NULL, write->n_rows, &arena);
     struct share_work work = {.txn = txn, .write = write, .flags = flags, .results = results};
     work.values = kv_row_columns(write->schema, has_values(write) ? write->columns : NULL, &arena);
-    if (!code && store_stall_has_pressure(txn->kv->store))
+    if (store_stall_has_pressure(txn->kv->store))
         code = await_stalls(task, txn, write, &shares, &arena, err);
     if (!code)
-        code = do_shares(task, &work, &shares, err);
+        code = do_shares(task, &work, shares, &arena, err);
     if (!code)
         note_growth(&work);
     kv_held_rows_note_write(txn, write, code ? NULL : results);
@@ -501,7 +629,7 @@ static int take_answers(const struct share_work *work, const struct share *share
     return in.bad ? err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a lock is malformed") : 0;
 }
 
-static int lock_share(struct task *task, const struct share_work *work, const struct share *share,
+static int lock_share(struct task *task, const struct share_work *work, struct share *share,
                       struct err *err)
 {
     struct kv_txn *txn = work->txn;
@@ -512,6 +640,7 @@ static int lock_share(struct task *task, const struct share_work *work, const st
         request->skips_rewritten && txn->used_seq > request->read->read_seq && kv_txn_wrote(txn);
     if (!skips_rewritten && kv_lock_ahead_answer(txn, request, share->rows, share->n, &body)) {
         int code = take_answers(work, share, &body, err);
+        share->served_count = share->n;
         buf_done(&body);
         return code;
     }
@@ -538,10 +667,11 @@ static int lock_share(struct task *task, const struct share_work *work, const st
     }
     int code =
         kv_txn_request(task, txn, part, TXN_OP_LOCK, flags, &body, request->read, &result, err);
-    if (!code)
+    if (!code && result.status == TXN_OK) {
+        share->served_count = share->n;
         kv_note_lock(txn, share->group, request->schema, request->mode, flags);
-    if (!code)
         code = take_answers(work, share, &result.body, err);
+    }
     /* Constraints also lock keys without rows, but not in a catalog table. */
     if (!code && request->without_row && request->schema->id < PLACE_SYSTEM_STORAGES &&
         work->results[share->rows[0]] == KV_ROW_OK)
@@ -566,11 +696,10 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
     if (kv_is_temp(request->schema->id))
         return kv_temp_lock(task, txn, request, results, err);
     arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
-    int code = split_rows(txn, request->schema, request->keys, request->n_rows, &arena, &shares);
+    shares = split_rows(txn->kv, request->schema, request->keys, NULL, request->n_rows, &arena);
     struct share_work work = {
         .txn = txn, .request = request, .results = results, .changed = &batch};
-    if (!code)
-        code = do_shares(task, &work, &shares, err);
+    int code = do_shares(task, &work, shares, &arena, err);
     arena_done(&arena);
     scan_memory_charge_batch(batch);
     if (code)
@@ -591,10 +720,14 @@ static void encode_change(uint8_t op, enum lock_creation creation, const struct 
     kv_schema_encode(schema, body);
 }
 
-/* Lists the distinct groups of a physical table, and makes them take part in the commit. */
-static uint32_t enlist_groups(struct kv_txn *txn, const struct kv_schema *schema, uint32_t *groups)
+/* Lists the groups that a change of a physical table goes to (ranges.md, N12), and makes them take
+ * part in the commit. */
+static uint32_t enlist_groups(struct kv_txn *txn, uint8_t op, const struct kv_schema *schema,
+                              uint32_t *groups)
 {
-    uint32_t n = kv_groups_of(txn->kv, schema, groups);
+    bool is_new = op == LOCK_OP_CREATE || kv_txn_private(txn, schema->id);
+    uint32_t n = is_new ? kv_groups_of(txn->kv, schema, groups)
+                        : kv_range_add_members(txn->kv, schema, groups, 0);
     for (uint32_t i = 0; i < n; i++)
         kv_txn_part(txn, groups[i])->rows = true;
     return n;
@@ -625,7 +758,7 @@ static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op,
     reserve_tablets(txn, op, schema);
     encode_change(op, creation, schema, &body);
     if (!code)
-        code = kv_change_buffer_submit(task, txn, groups, enlist_groups(txn, schema, groups),
+        code = kv_change_buffer_submit(task, txn, groups, enlist_groups(txn, op, schema, groups),
                                        op == LOCK_OP_CREATE, &body, err);
     buf_done(&body);
     return code;
@@ -640,7 +773,7 @@ int kv_storages_change(struct task *task, struct kv_txn *txn, uint8_t op, bool i
     txn->retry = KV_RETRY_NONE;
     for (uint32_t i = 0; !code && i < count; i++) {
         const struct kv_schema *schema = schemas[i];
-        for (uint32_t n = enlist_groups(txn, schema, groups); n--;) {
+        for (uint32_t n = enlist_groups(txn, op, schema, groups); n--;) {
             struct kv_operation change = {.group = groups[n], .op = TXN_OP_CHANGE};
             /* A snapshot that is too old for an index can still do without it. */
             bool had_rows = is_rewritten && schema->home == schema->id;

@@ -4,6 +4,7 @@
 
 #include "base/config/optimization.h"
 #include "base/mem_budget.h"
+#include "storage/kv_range.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_groups.h"
@@ -36,14 +37,34 @@ struct write_list {
     struct encoded_write *encoded;
     uint32_t count;
     struct arena arena;
+    uint64_t move_count; /* The kv_range_move_count from before the writes were routed. */
 };
 
 /* Writes that must be slowed down go through kv_write, which waits. */
 static bool is_stalled(struct kv *kv, const struct kv_schema *table)
 {
-    for (uint32_t shard = 0; store_stall_has_pressure(kv->store) && shard < table->n_shards;
-         shard++)
-        if (store_stall_pressure(kv->store, kv_group_of(kv, table, shard)))
+    if (!store_stall_has_pressure(kv->store))
+        return false;
+
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    for (uint32_t n = kv_range_add_members(kv, table, groups, 0); n--;)
+        if (store_stall_pressure(kv->store, groups[n]))
+            return true;
+    return false;
+}
+
+/* Returns whether a write to the table or its indexes may go to another core or node. */
+static bool may_need_message(struct kv *kv, const struct kv_schema *table)
+{
+    for (uint32_t shard = 0; shard < table->n_shards; shard++)
+        if (kv_group_needs_message(kv, kv_group_of(kv, table, shard)))
+            return true;
+    if (!kv_range_move_count(kv))
+        return false;
+
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    for (uint32_t n = kv_range_add_members(kv, table, groups, 0); n--;)
+        if (kv_group_needs_message(kv, groups[n]))
             return true;
     return false;
 }
@@ -53,9 +74,7 @@ bool kv_may_write_many(const struct kv_txn *txn, const struct kv_schema *table)
     if (kv_is_temp(table->id) || txn->options.read_only)
         return false;
 
-    bool pays = OPTIMIZATION_IS_FORCED(combined_requests);
-    for (uint32_t shard = 0; shard < table->n_shards && !pays; shard++)
-        pays = kv_group_needs_message(txn->kv, kv_group_of(txn->kv, table, shard));
+    bool pays = OPTIMIZATION_IS_FORCED(combined_requests) || may_need_message(txn->kv, table);
     return pays && !is_stalled(txn->kv, table) &&
            store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS &&
            (OPTIMIZATION(combined_requests) || OPTIMIZATION(buffered_writes) ||
@@ -144,11 +163,12 @@ static bool may_buffer(const struct write_list *list, uint32_t statement_seq)
     if (!statement_seq || !table || txn_find_on_core(txn->kv, &txn->id) != txn)
         return false;
 
-    bool is_one_group = is_in_one_group(list);
+    const struct kv_part *part = kv_txn_find_part(txn, list->encoded[0].shares[0].group);
+    bool may_buffer_entries = part && part->write_lock.has_pinned_indexes && is_in_one_group(list);
     for (uint32_t i = 0; i < list->count; i++) {
         const struct encoded_write *encoded = &list->encoded[i];
         if (list->writes[i].kind != KV_WRITE_BUFFERABLE ||
-            (list->writes[i].write.schema->id != table->id && !is_one_group))
+            (list->writes[i].write.schema->id != table->id && !may_buffer_entries))
             return false;
         for (uint32_t s = 0; s < encoded->share_count; s++) {
             if (!has_write_lock(txn, encoded->shares[s].group, table, statement_seq))
@@ -224,13 +244,15 @@ static struct kv_operation *make_operations(struct encoded_write *encoded, uint3
     return operations;
 }
 
-/* Stores the results of the first `count` writes. Sets *skipped if a leader has skipped a key. */
+/* Stores the results of the first `count` writes. Sets *skipped if a leader has skipped or refused
+ * a key. */
 static int take_results(const struct write_list *list, uint32_t count,
                         const struct kv_operation *operation, bool *skipped, struct err *err)
 {
     for (uint32_t i = 0; i < count; i++) {
         for (uint32_t s = 0; s < list->encoded[i].share_count; s++, operation++) {
             const struct kv_write_share *share = &list->encoded[i].shares[s];
+            *skipped |= operation->is_refused;
             if (!operation->done)
                 continue;
             if (operation->answer.len != share->row_count)
@@ -278,6 +300,11 @@ static int undo_tentative_writes(struct task *task, struct write_list *list, str
 static int send_writes(struct task *task, struct write_list *list, struct err *err)
 {
     uint32_t count = avoid_deadlocks(list), operation_count;
+
+    /* Two writes of one key must not go to different groups, where the first could be refused. */
+    if (list->move_count != kv_range_move_count(list->txn->kv))
+        return 0;
+
     bool skipped = false;
     for (uint32_t i = 0; i < count; i++)
         kv_write_note_start(list->txn, &list->writes[i].write);
@@ -295,7 +322,8 @@ static int send_writes(struct task *task, struct write_list *list, struct err *e
 int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_write *writes,
                   uint32_t count, uint32_t statement_seq, struct err *err)
 {
-    struct write_list list = {.txn = txn, .writes = writes};
+    struct write_list list = {
+        .txn = txn, .writes = writes, .move_count = kv_range_move_count(txn->kv)};
     txn->retry = KV_RETRY_NONE;
     for (uint32_t i = 0; i < count; i++)
         memset(writes[i].results, KV_ROW_SKIPPED, writes[i].write.n_rows);

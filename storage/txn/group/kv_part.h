@@ -37,6 +37,7 @@ struct kv_write_lock {
     uint32_t unmarked_seq;
     uint32_t unless_changed_seq; /* That of the last request with TXN_CALL_UNLESS_CHANGED. */
     bool has_marks;              /* Whether the leader may have marked rows. */
+    bool has_pinned_indexes;     /* Whether the table's index entries may be buffered too (W3). */
 };
 
 /* The state of a transaction in one participating Raft group. */

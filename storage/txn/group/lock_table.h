@@ -53,6 +53,8 @@ enum { LOCK_LEVELS = 12 };
 /* A mode of storages' rows beside those of table locks: conflicts with itself alone. */
 enum { LOCK_CHANGE = KV_ACCESS_EXCLUSIVE + 1 };
 
+#define LOCK_ANY_TABLE UINT64_MAX
+
 enum lock_phase { LOCK_ACTIVE, LOCK_PUBLISHED, LOCK_PREPARED };
 
 /* What a new physical table is to older snapshots (S18). The numbers are sent. */
@@ -195,6 +197,8 @@ struct lock_txn {
     bool moved_rows;                /* it has changed a key; move_history_record resets it */
     struct list_node spill_link; /* of table->spilled, when it has one */
     uint64_t family; /* The number of the transaction whose family it has joined (L12), or 0. */
+    /* The table whose index entries its gateway may buffer (W3), 0 or LOCK_ANY_TABLE. */
+    storage_id pinned_table;
 };
 
 struct lock_waiter {

@@ -27,11 +27,11 @@ void owned_ranges_done(struct owned_ranges *ranges)
 /* Merges the map of a storage into the directory, or all maps if `storage` is 0. */
 static void copy_maps(const struct txn_group *g, storage_id storage, struct range_directory *to)
 {
-    uint8_t prefix[TXN_KEY_MAX];
-    uint32_t key_len = txn_key_storage(prefix, 'T', storage);
+    uint8_t prefix[TXN_KEY_MAX] = {'T'};
+    uint32_t key_len = storage ? txn_key_storage(prefix, 'T', storage) : 1;
     struct group_state_iter it;
     struct group_state_item item;
-    group_state_seek(g->group, &it, prefix, storage ? key_len : 1, NULL, 0);
+    group_state_seek(g->group, &it, prefix, key_len, NULL, 0);
 
     while (group_state_next(&it, &item)) {
         struct arena arena;
@@ -165,6 +165,8 @@ void owned_ranges_follow(struct txn_group *g, const struct txn_command *command,
     bool is_valid = txn_move_take(&in, &arena, &move);
     assert(is_valid);
 
+    if (answer->ts > g->adopted_ts)
+        g->adopted_ts = answer->ts;
     if (g->leading && answer->ts)
         assume_conflicts(g, &move, answer->ts);
     follow_move(g, command->session == TXN_RANGE_CONFIRM ? &g->ranges.outgoing : &move);

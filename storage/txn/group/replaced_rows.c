@@ -8,6 +8,7 @@
 #include "base/hashmap.h"
 #include "base/mem_budget.h"
 #include "storage/txn/entry/kv_read.h"
+#include "storage/txn/entry/txn_rows.h"
 
 enum { ROWS_BYTES_MAX = 8 << 20, LOG_BYTES_MAX = 16 << 20, MAP_ENTRY_BYTES = 48 };
 
@@ -193,6 +194,30 @@ const struct replaced_row *replaced_log_find(const struct replaced_log *log,
     }
     buf_done(&name);
     return first;
+}
+
+static bool has_span(const struct hashmap *map, storage_id storage, const struct kv_span *span)
+{
+    for (size_t i = 0; i < map->entry_count; i++) {
+        const struct hashmap_entry *entry = &map->entries[i];
+        if (!entry->value)
+            continue;
+        struct buf_reader name = buf_reader_of(entry->key, entry->key_len);
+        if (buf_take_varint(&name) == storage &&
+            txn_span_has_key(span, name.at, (uint32_t)buf_reader_left(&name)))
+            return true;
+    }
+    return false;
+}
+
+bool replaced_log_has_span(const struct replaced_log *log, storage_id storage,
+                           const struct kv_span *span, hlc_time after)
+{
+    for (const struct replaced_rows *rows = rows_at(log, log->commits.head.prev);
+         rows && rows->ts_max > after; rows = rows_at(log, rows->link.prev))
+        if (has_span(&rows->keys, storage, span) || has_span(&rows->histories, storage, span))
+            return true;
+    return false;
 }
 
 const struct move_history *replaced_log_find_history(const struct replaced_log *log,

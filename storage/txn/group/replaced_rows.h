@@ -9,7 +9,7 @@
  * (move_history.h).
  *
  * Both are bounded and exist only in the leader's memory. A key that is not remembered counts as
- * updated.
+ * updated. They do not follow their keys to another group, but delay the move (txn_range_use.c).
  */
 #ifndef CAIRN_STORAGE_TXN_REPLACED_ROWS_H
 #define CAIRN_STORAGE_TXN_REPLACED_ROWS_H
@@ -74,6 +74,9 @@ void replaced_log_expire(struct replaced_log *log, hlc_time ts);
  * Returns NULL if none is known. The result is valid until the log changes. */
 const struct replaced_row *replaced_log_find(const struct replaced_log *log,
                                              struct replaced_key key, hlc_time after, hlc_time *ts);
+/* Returns whether a commit after `after` has recorded a key in the span, which is not a point. */
+bool replaced_log_has_span(const struct replaced_log *log, storage_id storage,
+                           const struct kv_span *span, hlc_time after);
 /* Returns the key's history in the commit at `ts`, or NULL. It is valid until the log changes. */
 const struct move_history *replaced_log_find_history(const struct replaced_log *log,
                                                      struct replaced_key key, hlc_time ts);

@@ -43,6 +43,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     wait_queue_init(&g->claim_news);
     intmap_init(&g->leased_tables);
     closed_init(&g->closed);
+    list_init(&g->admitted);
     owned_ranges_init(&g->ranges);
     g->locks.waiter_woken = wake_waiter;
     g->locks.watch_woken = wake_watch;

@@ -4,6 +4,10 @@
 
 #include <assert.h>
 
+#include "storage/txn/entry/txn_operation.h"
+#include "storage/txn/leader/txn_key_check.h"
+#include "storage/txn/route/txn_route.h"
+
 struct retry {
     struct task *task;
     struct txn_group *g;
@@ -64,13 +68,19 @@ static int run_step(struct retry *r, uint8_t op, uint16_t flags, struct buf *tak
     return code;
 }
 
-/* Locks the row, or only asks whether it has a writer if `mode` is KV_LOCK_NONE. */
-static int request_row(struct retry *r, const struct buf *row_key, uint8_t mode, struct err *err)
+static struct buf encode_lock(const struct retry *r, const struct buf *row_key, uint8_t mode)
 {
     struct buf body = {0};
     put_header(&body, r->table, mode, mode != KV_LOCK_NONE);
     buf_put_varint(&body, 0);
     buf_put_sized(&body, row_key->data, row_key->len);
+    return body;
+}
+
+/* Locks the row, or only asks whether it has a writer if `mode` is KV_LOCK_NONE. */
+static int request_row(struct retry *r, const struct buf *row_key, uint8_t mode, struct err *err)
+{
+    struct buf body = encode_lock(r, row_key, mode);
     return run_step(r, TXN_OP_LOCK, mode == KV_LOCK_NONE ? TXN_CALL_FINDS_WRITERS : 0, &body, err);
 }
 
@@ -91,6 +101,72 @@ static int wait_for_writer(struct retry *r, const struct buf *row_key, struct er
     return 0;
 }
 
+/* Asks the row's group under a new transaction ID, which ends in the same request. */
+static int ask_for_writer(struct retry *r, const struct buf *row_key, struct txn_result *result,
+                          struct err *err)
+{
+    struct buf lock = encode_lock(r, row_key, KV_LOCK_NONE), body = {0};
+    txn_operation_put(&body, &(struct txn_operation){.op = TXN_OP_LOCK,
+                                                     .flags = TXN_CALL_FINDS_WRITERS,
+                                                     .body = lock.data,
+                                                     .body_len = lock.len});
+    txn_operation_put(&body, &(struct txn_operation){.op = TXN_OP_ABORT});
+    buf_done(&lock);
+
+    struct kv *kv = r->g->kv;
+    struct kv_core *core = kv->cores[task_core(r->task)->index];
+    uint64_t number = (uint64_t)core->index << TXN_CORE_SHIFT | ++core->txn_next;
+    struct txn_call call = {
+        .op = TXN_OP_BATCH,
+        .txn = {.gateway = kv->self, .boot_epoch = kv->boot_epoch, .number = number},
+        .deadline_ns = r->write->deadline_ns,
+        .body = body.data,
+        .body_len = body.len};
+
+    int code = 0;
+    do {
+        call.group = kv_range_group_of(kv, r->table, 0, row_key->data, (uint32_t)row_key->len);
+        code = txn_send(r->task, kv, &call, true, result, err);
+    } while (!code && result->status != TXN_OK && !(code = task_check(r->task, err)));
+    buf_done(&body);
+    return code;
+}
+
+/* Only a gateway can wait in another group. If the row has a writer there, the session therefore
+ * runs the statement again, and does not postpone its writes then. */
+static int refuse_foreign_writer(struct retry *r, const struct buf *row_key, struct err *err)
+{
+    struct txn_result result = {0};
+    int code = ask_for_writer(r, row_key, &result, err);
+
+    size_t len = 0;
+    struct buf_reader responses = buf_reader_of(result.body.data, result.body.len);
+    const uint8_t *has_writer = buf_take_sized(&responses, &len);
+    bool is_settled = !responses.bad && len == 1 && !*has_writer;
+    buf_done(&result.body);
+    if (code || is_settled)
+        return code;
+
+    r->result->retry = KV_RETRY_TXN;
+    return err_set(err, ERR_SERIALIZATION_FAILURE,
+                   "could not serialize access due to concurrent update");
+}
+
+static int settle_row(struct retry *r, const struct buf *row_key, struct err *err)
+{
+    struct buf body = encode_lock(r, row_key, KV_LOCK_SHARE);
+    struct txn_call lock = {
+        .op = TXN_OP_LOCK, .txn = r->write->txn, .body = body.data, .body_len = body.len};
+    struct txn_admission admission = {.call = &lock};
+    bool is_here = txn_key_check_admit(r->g, &admission);
+    int code = is_here ? wait_for_writer(r, row_key, err) : refuse_foreign_writer(r, row_key, err);
+
+    if (is_here)
+        txn_key_check_finish(r->g, &admission, r->result);
+    buf_done(&body);
+    return code;
+}
+
 /* Takes the next entry from `in`, and inserts it again if *answer says that it exists. */
 static int retry_entry(struct retry *r, struct buf_reader *in, uint8_t *answer, struct err *err)
 {
@@ -105,7 +181,7 @@ static int retry_entry(struct retry *r, struct buf_reader *in, uint8_t *answer, 
     struct buf row_key = {0}, body = {0};
     int code = find_row_key(r, key, (uint32_t)key_len, &row_key, err);
     if (!code && row_key.len)
-        code = wait_for_writer(r, &row_key, err);
+        code = settle_row(r, &row_key, err);
     buf_done(&row_key);
     if (code || r->result->status != TXN_OK)
         return code;

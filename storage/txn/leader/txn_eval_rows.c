@@ -428,6 +428,14 @@ static int shorten_row(struct serving *s, const struct txn_item *row, bool is_ow
     return code;
 }
 
+/* A lock log still has the rows of a KV_UNDO whose response was lost. Their locks have ended, so
+ * their keys may have moved before the replay and the repeated request. */
+static bool is_foreign(const struct serving *s, uint16_t shard, const uint8_t *key, size_t key_len)
+{
+    struct kv_span point = {.start = key, .start_len = (uint32_t)key_len, .point = true};
+    return !owned_ranges_cover(s->g, s->storage, shard, &point);
+}
+
 static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_t *key,
                      uint32_t key_len, const uint8_t *data, uint32_t data_len, uint8_t *answer,
                      struct err *err)
@@ -561,8 +569,9 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
         if (data_len > BUF_LONG && !copy_ahead(&s, data, data_len))
             break;
         s.prefetch.rows_left = n - i - 1;
-        code = write_row(&s, op, shard, key, (uint32_t)key_len, data, (uint32_t)data_len, &answer,
-                         err);
+        if ((op != KV_UNDO && !call->is_replay) || !is_foreign(&s, shard, key, key_len))
+            code = write_row(&s, op, shard, key, (uint32_t)key_len, data, (uint32_t)data_len,
+                             &answer, err);
         arena_block_free(s.block);
         s.block = NULL;
         buf_done(&s.shortened);
@@ -964,6 +973,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
         const uint8_t *key = buf_take_sized(&in, &key_len);
         if (in.bad)
             break;
+        if (call->is_replay && is_foreign(&s, shard, key, key_len))
+            continue;
         s.prefetch.rows_left = n - i - 1;
         code = need_tablet(&s, shard, err);
         if (!code && result->status == TXN_OK && !without_row && mode >= KV_LOCK_SHARE)

@@ -165,6 +165,8 @@ enum txn_restored txn_restore(struct task *task, struct txn_group *g,
     if (txn && is_restored) {
         txn->first_epoch = report->name.epoch;
         txn->first_incarnation = report->name.incarnation;
+        if (report->flags & TXN_REPORT_HAS_MARKS || report->buffered_seq != UINT32_MAX)
+            txn->pinned_table = LOCK_ANY_TABLE;
         return TXN_IS_RESTORED;
     }
 

@@ -7,6 +7,7 @@
 #include "storage/txn/group/range_gossip.h"
 #include "storage/txn/leader/txn_combined.h"
 #include "storage/txn/leader/txn_first_scan.h"
+#include "storage/txn/leader/txn_key_check.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_replica_serve.h"
 #include "storage/txn/leader/txn_scan.h"
@@ -179,6 +180,22 @@ static void await_lease(struct task *task, const struct txn_group *g)
             return;
 }
 
+static int eval_if_admitted(struct task *task, struct txn_group *g, const struct txn_call *call,
+                            struct txn_result *result, struct err *err)
+{
+    bool has_keys = call->op == TXN_OP_WRITE || call->op == TXN_OP_LOCK || call->op == TXN_OP_BATCH;
+    if (!has_keys || !g->leading)
+        return txn_eval(task, g, call, result, err);
+
+    struct txn_admission admission = {.call = call};
+    if (!txn_key_check_admit(g, &admission))
+        return txn_key_check_refuse(task, g, call, result, err);
+
+    int code = txn_eval(task, g, call, result, err);
+    txn_key_check_finish(g, &admission, result);
+    return code;
+}
+
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err)
 {
@@ -202,6 +219,7 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
         return code;
     }
 
+    txn_key_check_await(task, g, call);
     if (!await_original(task, g, call)) {
         result->status = TXN_BUSY;
         return 0;
@@ -214,7 +232,7 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
         return redirect_if_unreadable(task, g, result,
                                       txn_first_scan_serve(task, g, call, result, err));
 
-    code = redirect_if_unreadable(task, g, result, txn_eval(task, g, call, result, err));
+    code = redirect_if_unreadable(task, g, result, eval_if_admitted(task, g, call, result, err));
     save_response(task, g, call, result, err);
     return code;
 }

@@ -202,19 +202,25 @@ static bool has_no_writers(const struct txn_group *g, const struct lock_txn *own
 }
 
 /* Makes followers stop reading a table on which `txn` has just been granted a strong lock
- * (transactions.md, F6). Fails if the transaction loses its locks in the meantime. */
-static int revoke_read_leases(struct task *task, struct txn_group *g, const struct lock_txn *txn,
-                              uint64_t table, struct txn_result *result, struct err *err)
+ * (transactions.md, F6), and waits for a move of its keys (ranges.md, N12). The lock in memory
+ * prevents the next move. Fails if the transaction loses its locks in the meantime. */
+static int quiesce_table(struct task *task, struct txn_group *g, const struct lock_txn *txn,
+                         uint64_t table, struct txn_result *result, struct err *err)
 {
     struct kv_txn_id id = txn->id;
     uint64_t term = g->term, incarnation = txn->incarnation;
     int code = read_leases_revoke(task, g, table, err);
     if (code)
         return code;
+    if (owned_ranges_are_moving(g, table))
+        owned_ranges_await(task, g);
+
     if (!txn_group_is_leading(g, term))
         txn_result_elsewhere(g, result);
     else if (!txn_has_locks(g, &id, term, incarnation))
         return txn_fail_locks_lost(result, err);
+    else if (owned_ranges_are_moving(g, table))
+        result->status = TXN_BUSY;
     return 0;
 }
 
@@ -247,7 +253,7 @@ static int acquire_in_memory(struct task *task, struct txn_group *g, const struc
 
     requester = lock_table_txn(&g->locks, &call->txn);
     if (requester && call->op == TXN_OP_GATE) {
-        int code = revoke_read_leases(task, g, requester, storage, result, err);
+        int code = quiesce_table(task, g, requester, storage, result, err);
         if (code || result->status != TXN_OK)
             return code;
     }
