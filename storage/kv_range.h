@@ -23,7 +23,9 @@ struct kv_ranges {
 
 /* Returns false if each shard is known only in its root group. This is cheap. */
 bool kv_range_has_moved(struct kv *kv, storage_id storage);
-/* Returns a number that rises whenever the node learns of a move. */
+/* Returns the number of groups that have taken part in moves of a base table or its indexes. */
+uint32_t kv_range_member_count(struct kv *kv, storage_id table);
+/* Returns a number that rises from 0 whenever the node learns of a move. */
 uint64_t kv_range_move_count(struct kv *kv);
 
 /* Returns the tablets of a shard in key order. */
@@ -33,6 +35,10 @@ struct kv_ranges kv_range_list(struct kv *kv, const struct kv_schema *schema, ui
  * order, and keep the span's flags. If `span` is NULL, they cover the shard. */
 struct kv_ranges kv_range_route(struct kv *kv, const struct kv_schema *schema, uint16_t shard,
                                 const struct kv_span *span, struct arena *arena);
+/* Returns only the first of these pieces, or in reverse the last. The span must have a start. */
+struct kv_range kv_range_route_first(struct kv *kv, const struct kv_schema *schema, uint16_t shard,
+                                     const struct kv_span *span, bool is_reverse,
+                                     struct arena *arena);
 uint32_t kv_range_group_of(struct kv *kv, const struct kv_schema *schema, uint16_t shard,
                            const uint8_t *key, uint32_t key_len);
 

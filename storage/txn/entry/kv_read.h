@@ -15,6 +15,7 @@
 #define CAIRN_STORAGE_TXN_KV_READ_H
 
 #include "base/buf.h"
+#include "base/encoding/key.h"
 #include "storage/kv.h"
 
 /* As the only element of kv_read.opened, this stands for all groups (transactions.md, R12). It
@@ -40,6 +41,11 @@ static inline bool kv_read_is_opened(const struct kv_read *read, uint32_t group)
         if (read->opened[i] == group || read->opened[i] == KV_EVERY_GROUP)
             return true;
     return false;
+}
+static inline bool kv_span_is_empty(const struct kv_span *span)
+{
+    return !span->point && span->end &&
+           key_compare(span->start, span->start_len, span->end, span->end_len) >= 0;
 }
 static inline const struct kv_hold *kv_read_hold(const struct kv_read *read, uint32_t group)
 {

@@ -196,6 +196,32 @@ uint32_t range_map_count(const struct range_map *map, const struct kv_range *ran
     return end > first ? end - first + 1 : 1;
 }
 
+struct kv_range range_map_cut_first(const struct range_map *map, const struct kv_range *range,
+                                    bool is_reverse, struct arena *arena)
+{
+    uint32_t first = count_bounds(map, start_of(range->shard, &range->span), true);
+    uint32_t end = count_bounds(map, end_of(range->shard, &range->span), false);
+    struct kv_range piece = *range;
+    piece.group = group_of(bound_before(map, is_reverse && end > first ? end : first), range);
+
+    for (uint32_t i = 0; first + i < end; i++) {
+        uint32_t at = is_reverse ? end - 1 - i : first + i;
+        const struct range_bound *bound = &map->bounds[at];
+        if (group_of(bound, range) == group_of(bound_before(map, at), range))
+            continue;
+
+        if (is_reverse) {
+            piece.span.start = copy_key(bound, arena);
+            piece.span.start_len = bound->key_len;
+        } else {
+            piece.span.end = copy_key(bound, arena);
+            piece.span.end_len = bound->key_len;
+        }
+        break;
+    }
+    return piece;
+}
+
 static bool ends_before(const struct kv_span *a, const struct kv_span *b)
 {
     struct range_bound end = end_of(0, a), start = start_of(0, b);

@@ -41,7 +41,7 @@ bool range_map_merge(const struct range_map *known, const struct range_map *news
                      struct arena *arena, struct range_map *out);
 uint32_t range_map_last_epoch(const struct range_map *map);
 
-/* In the next two functions, range->group is the root group. */
+/* In the next four functions, range->group is the root group. */
 
 /* Returns the group that has the whole range, or 0 if several share it. */
 uint32_t range_map_find_owner(const struct range_map *map, const struct kv_range *range);
@@ -50,6 +50,9 @@ struct kv_ranges range_map_cut(const struct range_map *map, const struct kv_rang
                                bool joins_neighbors, struct arena *arena);
 /* Returns the number of ranges that overlap `range`. */
 uint32_t range_map_count(const struct range_map *map, const struct kv_range *range);
+/* Returns the start of the range, or in reverse its end, as far as one group has it. */
+struct kv_range range_map_cut_first(const struct range_map *map, const struct kv_range *range,
+                                    bool is_reverse, struct arena *arena);
 
 /* Encodes the ranges whose version is at least `version_min`. */
 void range_map_put(struct buf *out, const struct range_map *map, uint32_t version_min);

@@ -178,6 +178,19 @@ raft_index txn_range_find_adoption(const struct group *group, const struct txn_m
     return epoch_start && knows_move(group, move) ? epoch_start : 0;
 }
 
+hlc_time txn_range_find_adopted_ts(const struct group *group)
+{
+    struct group_state_iter it;
+    struct group_state_item item;
+    hlc_time newest = 0;
+    group_state_seek(group, &it, "E", 1, NULL, 0);
+    while (group_state_next(&it, &item)) {
+        hlc_time ts = load_le64(item.value + 2 * sizeof(raft_index));
+        newest = ts > newest ? ts : newest;
+    }
+    return newest;
+}
+
 bool txn_range_kept_spans(const struct group *group, uint64_t storage, uint16_t shard,
                           struct arena *arena, const struct kv_span **spans, uint32_t *count)
 {
@@ -292,9 +305,10 @@ static bool apply_adopt(struct applying *a, struct txn_answer *answer)
     txn_range_history_inherit(a->apply, &a->move, answer);
     note_changes(a);
 
-    uint8_t key[TXN_KEY_MAX], value[2 * sizeof(raft_index)];
+    uint8_t key[TXN_KEY_MAX], value[2 * sizeof(raft_index) + sizeof(hlc_time)];
     store_le64(value, a->move.files.release_index);
     store_le64(value + sizeof(raft_index), a->command->index);
+    store_le64(value + 2 * sizeof(raft_index), a->command->ts);
     group_state_put(a->apply, key, txn_key_storage(key, 'E', a->move.files.source), value,
                     sizeof value);
 

@@ -11,7 +11,8 @@
  *     'T' + storage   its map (range_map.h)
  *     'O'             the outgoing move: is_confirmed (u8), the garbage collection threshold at its
  *                     release (u64), its storages (sized; u64 each), move
- *     'E' + source    the last move adopted from there: release index, own index (u64 each)
+ *     'E' + source    the last move adopted from there: release index, own index, timestamp
+ *                     (u64 each)
  *
  * The body of a TXN_OP_RANGE is an enum txn_range_request (u8) and its arguments. The response is a
  * varint.
@@ -87,6 +88,8 @@ enum txn_move_phase txn_range_find_outgoing(const struct group *group, struct ar
                                             struct txn_move *out);
 /* Returns the index at which the group has adopted this move or a later one of its source, or 0. */
 raft_index txn_range_find_adoption(const struct group *group, const struct txn_move *move);
+/* Returns the timestamp of the group's last ADOPT, or 0. */
+hlc_time txn_range_find_adopted_ts(const struct group *group);
 /* Returns whether the group still keeps some keys of the move for an outgoing one (N9). */
 bool txn_range_keeps_keys(const struct group *group, const struct txn_move *move);
 /* Returns the phase of the outgoing move if that has a tree of the storage. */

@@ -96,8 +96,7 @@ void kv_operations_done(struct kv_operation *operations, uint32_t count)
 
 int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
 {
-    if (txn && txn->ssi.serial && txn->ssi.serial->is_lazy &&
-        kv_serial_enroll_named(task, txn, err))
+    if (txn && txn->ssi.serial && kv_serial_enroll_named(task, txn, err))
         return err->code;
 
     if (!txn || (!txn->writes.postponed && !txn_buffer_bytes(txn)))

@@ -4,6 +4,7 @@
 #include "storage/txn/gateway/kv_certify.h"
 
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_range.h"
 #include "storage/kv_serial.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/leader/txn_serial.h"
@@ -21,8 +22,10 @@ int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, st
     if (store_level(txn->kv->store) < KV_LEVEL_GRANTS &&
         kv_level_known(task, txn->kv, KV_LEVEL_GRANTS, "use SERIALIZABLE", err))
         return err->code;
-    if (!txn->ssi.serial)
+    if (!txn->ssi.serial) {
         txn->ssi.serial = arena_new(&txn->arena, struct kv_serial);
+        txn->ssi.serial->move_count = kv_range_move_count(txn->kv);
+    }
     kv_serial_reserve(txn, n_groups);
     txn->options.isolation = KV_SERIALIZABLE;
     return 0;
@@ -170,6 +173,7 @@ struct round {
     bool read_only, again;
     struct serial_edges edges;
     const uint32_t *groups;
+    bool has_transit; /* A leader has a move that the directory may not show yet. */
 };
 
 static int certify_in(struct task *task, void *arg, uint32_t index, struct err *err)
@@ -185,6 +189,7 @@ static int certify_in(struct task *task, void *arg, uint32_t index, struct err *
     edges.in = buf_take_le64(&in);
     edges.out = buf_take_le64(&in);
     edges.ahead = buf_take_le64(&in);
+    round->has_transit |= buf_reader_left(&in) > 0;
     buf_done(&result.body);
 
     if (code)
@@ -199,6 +204,25 @@ static int certify_in(struct task *task, void *arg, uint32_t index, struct err *
     round->again |= verdict != SERIAL_DONE;
     serial_edges_add(&round->edges, &edges);
     return 0;
+}
+
+/* A fragment follows a move without telling the gateway, and can take predicate locks in any group
+ * that has enrolled the transaction. Adds these groups after a move, and returns the count. */
+static uint32_t add_move_targets(const struct round *round, uint32_t *groups, uint32_t n)
+{
+    struct kv_serial *serial = round->txn->ssi.serial;
+    bool has_moved =
+        round->has_transit || serial->move_count != kv_range_move_count(round->txn->kv);
+    if (!serial->has_fragments || !has_moved)
+        return n;
+
+    for (uint32_t group = PLACE_SYSTEM_GROUP + 1; group <= serial->n_groups; group++) {
+        if (serial->groups[group].ticket && !serial->groups[group].used) {
+            serial->groups[group].used = true;
+            groups[n++] = group;
+        }
+    }
+    return n;
 }
 
 int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err)
@@ -225,7 +249,10 @@ int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err)
         int code = kv_groups_run(task, txn, n, certify_in, &round, err);
         if (code)
             return code;
-        if (round.again)
+
+        uint32_t asked_count = n;
+        n = add_move_targets(&round, groups, n);
+        if (round.again || n > asked_count)
             continue;
 
         serial->out = round.edges.out;

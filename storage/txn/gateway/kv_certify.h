@@ -12,9 +12,7 @@
 
 struct kv_serial {
     hlc_time stamp, out;
-    /* The number of Raft groups when the transaction registered with their leaders. A group created
-     * later refuses the transaction's reads and writes, unless `is_lazy` is set. */
-    uint32_t n_groups;
+    uint32_t n_groups; /* The highest ID in `groups`. */
     bool is_lazy; /* Whether the transaction enrolls in a group when it first uses it (V10). */
     struct kv_enrollment {
         /* The time at which this group's leader registered the transaction for conflict tracking,
@@ -24,6 +22,9 @@ struct kv_serial {
         bool is_named;   /* Whether the group stores a table of one of the statements so far. */
         bool is_skipped; /* Whether a DEFERRABLE transaction could not reach the group (V12). */
     } * groups;          /* Indexed by group ID. */
+    struct kv_moved_table *moved_tables; /* The tables of the statements so far that had moved. */
+    bool has_fragments;                  /* Whether scans may have run on other cores or nodes. */
+    uint64_t move_count;                 /* The kv_range_move_count before the first statement. */
 };
 
 /* Sets up the transaction's SERIALIZABLE state for `n_groups` Raft groups. Must be called before
@@ -40,7 +41,7 @@ void kv_serial_reserve(struct kv_txn *txn, uint32_t n_groups);
 /* Returns the enum serial_enroll_flags of the transaction. */
 uint8_t kv_serial_enroll_flags(const struct kv_txn *txn);
 /* Must be called before a request may take predicate locks in these groups, which need not be
- * distinct. Does nothing unless the transaction is SERIALIZABLE and lazy. A leader refuses the
+ * distinct. Does nothing unless the transaction is SERIALIZABLE. A leader refuses the
  * reads and writes of a transaction that has not enrolled. */
 int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
                      struct err *err) MUST_CHECK;

@@ -3,8 +3,11 @@
 #include <assert.h>
 
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_members.h"
+#include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_first_scan.h"
 
@@ -25,20 +28,45 @@ void kv_snapshot_abandon(struct kv_txn *txn)
     txn->reads.deferred = NULL;
 }
 
-void kv_snapshot_publish(struct kv_txn *txn)
+bool kv_scan_covers_statement(const struct kv_scan *scan)
+{
+    const struct kv_txn_first_scan *first = &scan->txn->first_scan;
+    for (uint32_t i = 0; i < scan->n_streams; i++)
+        if (!kv_pieces_are_complete(&scan->streams[i]))
+            return false;
+    return first->is_only_read && first->move_count == kv_range_move_count(scan->kv);
+}
+
+void kv_snapshot_publish(struct kv_txn *txn, const struct kv_scan *scan)
 {
     assert(txn->reads.deferred);
+
+    /* Only some members of a table that has moved were asked. If these own all that the statement
+     * reads, the snapshot is final wherever those keys go (ranges.md, N10). */
+    if (!txn->snapshot.n_pending && kv_statement_has_moved(txn)) {
+        if (scan && kv_scan_covers_statement(scan))
+            kv_txn_set_snapshot(txn, txn->snapshot.read_ts, KV_EVERY_GROUP, 1);
+        else
+            kv_txn_mark_partial(txn);
+    }
+
     kv_txn_copy_snapshot(txn, txn->reads.deferred);
     txn->reads.deferred = NULL;
 }
 
-int kv_snapshot_acquire_from(struct task *task, struct kv_txn *txn, const uint32_t *groups,
-                             uint32_t n_groups, struct err *err)
+int kv_snapshot_acquire_for(struct task *task, struct kv_scan *scan, struct err *err)
 {
-    struct kv_open_request request = {groups, n_groups, .begins_statement = true};
-    int code = kv_follower_open_closed(task, txn, request, err);
+    if (!scan->n_streams || kv_is_temp(scan->spec->schema->id))
+        return kv_snapshot_acquire(task, scan->txn, err);
+
+    uint32_t *groups = arena_array(&scan->arena, uint32_t, kv_scan_count_leaves(scan));
+    struct kv_open_request request = {groups, 0, .begins_statement = true};
+    for (const struct kv_stream *s = kv_scan_first_leaf(scan); s; s = kv_scan_next_leaf(s))
+        kv_groups_add(groups, &request.n_groups, s->group);
+
+    int code = kv_follower_open_closed(task, scan->txn, request, err);
     if (!code)
-        kv_snapshot_publish(txn);
+        kv_snapshot_publish(scan->txn, scan);
     return code;
 }
 
@@ -46,7 +74,13 @@ int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err)
 {
     if (!txn->reads.deferred)
         return 0;
-    return kv_snapshot_acquire_from(task, txn, txn->statement.groups, txn->statement.n_groups, err);
+
+    struct kv_open_request request = {txn->statement.groups, txn->statement.n_groups,
+                                      .begins_statement = true};
+    int code = kv_follower_open_closed(task, txn, request, err);
+    if (!code)
+        kv_snapshot_publish(txn, NULL);
+    return code;
 }
 
 /* ---- plan fragments on other nodes ----
@@ -83,6 +117,12 @@ int kv_snapshot_serve(struct task *task, struct kv *kv, struct buf_reader reques
                             .body = request.at,
                             .body_len = buf_reader_left(&request)};
     int code = txn_send(task, kv, &call, true, &result, err);
+
+    /* The gateway may not know that other groups have keys of the tables. */
+    if (!code && kv_tables_have_moved(kv, request)) {
+        buf_reset(&result.body);
+        buf_put_u8(&result.body, 0);
+    }
     if (!code) {
         txn_use_snapshot(kv, group, &result, arena, read);
         buf_put_le64(answer, read->read_ts);
@@ -101,6 +141,6 @@ int kv_snapshot_adopt(struct kv_txn *txn, struct buf_reader answer, struct err *
     (void)!hlc_merge(txn->kv->hlc, read_ts);
     kv_txn_adopt_snapshot(txn, txn->statement.groups[0], read_ts, answer.at,
                           buf_reader_left(&answer));
-    kv_snapshot_publish(txn);
+    kv_snapshot_publish(txn, NULL);
     return 0;
 }

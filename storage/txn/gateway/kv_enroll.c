@@ -2,9 +2,16 @@
  * uses after it has acquired its snapshot (transactions.md, V10). See kv_certify.h. */
 #include "base/config/optimization.h"
 #include "storage/kv_availability.h"
+#include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_groups.h"
+#include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/leader/txn_serial.h"
+
+struct kv_moved_table {
+    struct kv_moved_table *next;
+    storage_id id;
+};
 
 uint8_t kv_serial_enroll_flags(const struct kv_txn *txn)
 {
@@ -45,7 +52,10 @@ static int enroll_in(struct task *task, void *arg, uint32_t index, struct err *e
 int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
                      struct err *err)
 {
-    if (!txn->ssi.serial || !txn->ssi.serial->is_lazy || !txn->snapshot.read_ts)
+    if (!txn->ssi.serial || !txn->snapshot.read_ts)
+        return 0;
+    /* Only a move can lead any other transaction beyond the root groups, or to a new group. */
+    if (!txn->ssi.serial->is_lazy && !kv_range_move_count(txn->kv))
         return 0;
 
     uint32_t missing[TXN_GROUP_ID_MAX], missing_count = 0;
@@ -86,13 +96,31 @@ int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *er
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->ssi.serial->n_groups; group++)
         if (txn->ssi.serial->groups[group].is_named)
             groups[n++] = group;
+    for (const struct kv_moved_table *t = txn->ssi.serial->moved_tables; t; t = t->next)
+        n = kv_range_add_members(txn->kv, &(struct kv_schema){.id = t->id, .home = t->id}, groups,
+                                 n);
+
+    txn->ssi.serial->has_fragments = true;
     return kv_serial_enroll(task, txn, groups, n, err);
+}
+
+static void note_moved_table(struct kv_txn *txn, storage_id id)
+{
+    struct kv_serial *serial = txn->ssi.serial;
+    for (const struct kv_moved_table *t = serial->moved_tables; t; t = t->next)
+        if (t->id == id)
+            return;
+
+    struct kv_moved_table table = {serial->moved_tables, id};
+    serial->moved_tables = arena_memdup(&txn->arena, &table, sizeof table);
 }
 
 /* Fails with system_error (58000) if the statement that begins uses a group that was skipped when
  * txn->ssi.safe_snapshot was checked. */
-static int check_skipped(const struct kv_txn *txn, struct err *err)
+static int check_skipped(struct kv_txn *txn, struct err *err)
 {
+    kv_statement_add_members(txn);
+
     const struct kv_serial *serial = txn->ssi.safe_snapshot;
     const uint32_t *groups = txn->statement.groups;
     uint32_t n = txn->statement.n_groups;
@@ -117,7 +145,10 @@ int kv_serial_begin_statement(struct task *task, struct kv_txn *txn,
 
     if (txn->ssi.serial->is_lazy && enroll_statement(task, txn, err))
         return err->code;
-    for (uint32_t i = 0; i < n_schemas; i++)
+    for (uint32_t i = 0; i < n_schemas; i++) {
         kv_serial_use(txn, schemas[i]);
+        if (kv_range_member_count(txn->kv, schemas[i]->home))
+            note_moved_table(txn, schemas[i]->home);
+    }
     return 0;
 }

@@ -10,39 +10,41 @@
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/leader/txn_first_scan.h"
 
-static bool is_one_remote_stream(const struct kv_scan *scan)
+static bool has_one_remote_leaf(const struct kv_scan *scan)
 {
-    return scan->n_streams == 1 && !kv_is_temp(scan->spec->schema->id) &&
-           kv_group_is_remote(scan->kv, scan->streams[0].group);
+    const struct kv_stream *leaf = kv_scan_first_leaf(scan);
+    return leaf && !kv_scan_next_leaf(leaf) && !kv_is_temp(scan->spec->schema->id) &&
+           kv_group_is_remote(scan->kv, leaf->group);
+}
+
+/* Replaces the scan's provisional snapshot with the one that the statement has acquired. */
+static void take_snapshot(struct kv_scan *scan)
+{
+    kv_read_share(&scan->read, scan->deferred_read);
+    scan->deferred_read = NULL;
 }
 
 int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *err)
 {
-    struct kv_txn *txn = scan->txn;
-    const struct kv_read *statement = txn->reads.deferred;
-    if (is_one_remote_stream(scan) && kv_follower_take_shard_lease(task, scan)) {
-        kv_read_share(&scan->read, statement);
+    bool is_one_remote = has_one_remote_leaf(scan);
+    if (is_one_remote && kv_follower_take_shard_lease(task, scan)) {
+        take_snapshot(scan);
         return 0;
     }
 
     /* A single leader can choose the snapshot while it serves the scan. */
-    if (is_one_remote_stream(scan) && OPTIMIZATION(snapshot_with_first_request)) {
-        scan->deferred_read = statement;
-        scan->streams[0].is_combined = true;
+    if (is_one_remote && OPTIMIZATION(snapshot_with_first_request)) {
+        kv_scan_first_leaf(scan)->is_combined = true;
         return 0;
     }
 
     /* Otherwise the groups of the scan must agree on it beforehand. */
-    uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
-    for (uint32_t i = 0; i < scan->n_streams && !kv_is_temp(scan->spec->schema->id); i++)
-        kv_groups_add(groups, &n, scan->streams[i].group);
-
-    int code = n ? kv_snapshot_acquire_from(task, txn, groups, n, err)
-                 : kv_snapshot_acquire(task, txn, err);
+    int code = kv_snapshot_acquire_for(task, scan, err);
     if (!code)
-        kv_read_share(&scan->read, statement);
+        take_snapshot(scan);
     return code;
 }
 
@@ -53,7 +55,7 @@ void kv_scan_lock_ahead(struct kv_scan *scan, enum kv_lock_mode mode, enum kv_wa
     /* Above READ COMMITTED, a KEY SHARE lock is requested with another isolation level than the
      * scan's, because a change of other columns is no conflict. */
     bool needs_own_request = mode == KV_LOCK_KEY_SHARE && scan->read.isolation != KV_READ_COMMITTED;
-    if (needs_own_request || !is_one_remote_stream(scan))
+    if (needs_own_request || !has_one_remote_leaf(scan) || scan->streams->pieces)
         return;
     if (!OPTIMIZATION(locking_scan) || store_level(scan->kv->store) < KV_LEVEL_ROUND_TRIPS)
         return;
@@ -76,7 +78,9 @@ static void encode_request(const struct kv_stream *s, bool acquires, uint32_t ro
         .wait = scan->lock_ahead_wait == KV_WAIT ? KV_WAIT : KV_SKIP_LOCKED,
     };
     txn_first_scan_head_encode(&head, body);
-    txn_scan_request_encode(&scan->read, &s->spec, rows_max, body);
+
+    struct kv_read read = kv_stream_read(s);
+    txn_scan_request_encode(&read, &s->spec, rows_max, body);
 }
 
 /* Logs the locks of the response as those of a separate lock request. */
@@ -124,7 +128,7 @@ static int send_request(struct task *task, const struct kv_stream *s, const stru
             kv_txn_request(task, txn, kv_txn_part(txn, s->group), TXN_OP_FIRST_SCAN,
                            flags | below | TXN_CALL_SAME_ROW, body, &scan->read, result, err);
         /* If the scan has locked no row, kv_lock sends its own request before any write. */
-        if (code)
+        if (code || result->status == TXN_MOVED)
             return code;
         kv_note_lock(txn, s->group, table, scan->lock_ahead_mode, flags);
         log_locks(s, flags, &result->body);
@@ -169,8 +173,8 @@ static int take_answer(const struct kv_stream *s, bool acquires, struct buf *bod
 
     if (acquires) {
         kv_txn_adopt_snapshot(txn, s->group, answer.read_ts, answer.pending, answer.pending_len);
-        kv_snapshot_publish(txn);
-        kv_read_share(&scan->read, scan->deferred_read);
+        kv_snapshot_publish(txn, scan);
+        take_snapshot(scan);
     }
     if (answer.keys_len)
         keep_locks(scan, &answer);
@@ -191,12 +195,18 @@ int kv_first_scan_send(struct task *task, struct kv_stream *s, uint32_t rows_max
     bool acquires = scan->deferred_read && scan->deferred_read == scan->txn->reads.deferred;
     /* Another scan of the statement may have acquired the snapshot since this one was opened. */
     if (scan->deferred_read && !acquires)
-        kv_read_share(&scan->read, scan->deferred_read);
+        take_snapshot(scan);
 
     encode_request(s, acquires, rows_max, &body);
     int code = send_request(task, s, &body, result, err);
     scan->stats.remote_bytes += body.len;
     buf_done(&body);
+
+    /* The rows may lie in several groups now, so kv_lock sends its own requests. */
+    if (!code && result->status == TXN_MOVED) {
+        scan->lock_ahead_mode = KV_LOCK_NONE;
+        return 0;
+    }
     return code ? code : take_answer(s, acquires, &result->body, err);
 }
 

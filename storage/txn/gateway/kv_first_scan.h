@@ -1,7 +1,7 @@
 /* kv_first_scan.h: the gateway's side of TXN_OP_FIRST_SCAN, a scan request that also acquires the
  * statement's snapshot, locks the rows that it finds, or does both (leader/txn_first_scan.h).
  *
- * Only the first request of a scan with a single stream can be of this kind. It is sent by the
+ * Only the first request of a scan with a single leaf can be of this kind. It is sent by the
  * session's own fiber, when the first rows are requested.
  */
 #ifndef CAIRN_STORAGE_TXN_KV_FIRST_SCAN_H
@@ -14,7 +14,7 @@
  * Fails as kv_stmt_begin does. */
 int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *err) MUST_CHECK;
 /* Sends the first request of a stream whose `is_combined` is set, and clears that flag. On success,
- * result->body holds an ordinary scan response. */
+ * result->body holds an ordinary scan response, unless the status is TXN_MOVED. */
 int kv_first_scan_send(struct task *task, struct kv_stream *stream, uint32_t rows_max,
                        struct txn_result *result, struct err *err) MUST_CHECK;
 /* Returns true if the last scan has already locked the `n` keys of `request` whose positions are in
@@ -22,10 +22,12 @@ int kv_first_scan_send(struct task *task, struct kv_stream *stream, uint32_t row
 bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *request,
                           const uint32_t *rows, uint32_t n, struct buf *answer);
 
-/* Acquires the deferred snapshot from the given groups, and fails as kv_stmt_begin does. */
-int kv_snapshot_acquire_from(struct task *task, struct kv_txn *txn, const uint32_t *groups,
-                             uint32_t n_groups, struct err *err) MUST_CHECK;
-/* Gives the snapshot that the transaction has just acquired to the statement that deferred it. */
-void kv_snapshot_publish(struct kv_txn *txn);
+/* Acquires the deferred snapshot from the scan's leaves, and fails as kv_stmt_begin does. */
+int kv_snapshot_acquire_for(struct task *task, struct kv_scan *scan, struct err *err) MUST_CHECK;
+/* Returns whether the groups of the scan's leaves own all that its statement reads. */
+bool kv_scan_covers_statement(const struct kv_scan *scan);
+/* Gives the snapshot that the transaction has just acquired to the statement that deferred it.
+ * `scan` is the scan whose leaves were asked, or NULL. */
+void kv_snapshot_publish(struct kv_txn *txn, const struct kv_scan *scan);
 
 #endif

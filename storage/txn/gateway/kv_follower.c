@@ -3,7 +3,9 @@
 #include "storage/txn/gateway/kv_follower_int.h"
 
 #include "base/config/optimization.h"
+#include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_first_scan.h"
+#include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/route/nearest_replica.h"
 
 bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema)
@@ -68,6 +70,10 @@ void kv_follower_examine(struct task *task, struct kv_txn *txn,
         return;
 
     facts->lease_ts = use_leases(task, txn->kv, group, &tables);
+    if (kv_statement_has_moved(txn)) { /* The lease may be newer than the list of groups. */
+        facts->lease_ts = 0;
+        return;
+    }
     if (facts->lease_ts)
         return;
 
@@ -93,14 +99,18 @@ bool kv_follower_take_shard_lease(struct task *task, const struct kv_scan *scan)
     if (!txn->follower.may_lease_shard || is_index || !kv_follower_may_read(txn, table))
         return false;
 
+    /* The snapshot of a lease is too old for any other group. */
+    if (kv_statement_has_moved(txn) && !kv_scan_covers_statement(scan))
+        return false;
+
     uint32_t group = scan->streams[0].group;
     hlc_time ts = use_leases(task, txn->kv, group, &(struct table_list){1, {table->home}});
-    if (!ts)
+    if (!ts || txn->first_scan.move_count != kv_range_move_count(txn->kv))
         return false;
 
     hlc_time provisional_ts = txn->snapshot.read_ts;
     kv_follower_take_lease(txn, group, ts);
-    kv_snapshot_publish(txn);
+    kv_snapshot_publish(txn, scan);
     if (ts < provisional_ts) /* The transaction's timestamp never goes back. */
         txn->snapshot.read_ts = provisional_ts;
     return true;
@@ -115,7 +125,10 @@ int kv_follower_open_read_index(struct task *task, struct kv_txn *txn, struct er
     struct kv_open_request request = {txn->statement.groups, 1, .begins_statement = true,
                                       .closed_tables = &tables};
     txn->follower.is_below_lock_checks = false;
-    return kv_txn_open_groups(task, txn, &request, err);
+    int code = kv_txn_open_groups(task, txn, &request, err);
+    if (!code && kv_statement_has_moved(txn)) /* The response has reported the first move. */
+        kv_txn_mark_partial(txn);
+    return code;
 }
 
 /* Returns whether the request should also ask for read indexes, and then fills `tables`. */

@@ -6,6 +6,7 @@
 #include "storage/kv_commit_ticket.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/route/nearest_replica.h"
 
 /* A snapshot asks for a read index after two remote scans in a group, and again after every eight
@@ -31,7 +32,8 @@ static bool may_leave_leader(const struct kv_stream *s)
 
     /* Only the leader has locks and uncommitted rows, and can restart a read. */
     bool takes_locks = scan->spec->lock || scan->read.isolation == KV_SERIALIZABLE;
-    if (takes_locks || scan->read.omits_committed || !kv_read_is_opened(&scan->read, s->group))
+    struct kv_read read = kv_stream_read(s);
+    if (takes_locks || read.omits_committed || !kv_read_is_opened(&read, s->group))
         return false;
 
     /* A fragment does not know which tables its transaction has written. */
@@ -157,8 +159,8 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
         table_list_add(&r.tables, pausing.ids[0]);
     }
 
-    for (const struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
-        struct txn_group *g = s->is_combined ? NULL : find_replica(s);
+    for (const struct kv_stream *s = kv_scan_first_leaf(scan); s; s = kv_scan_next_leaf(s)) {
+        struct txn_group *g = s->is_combined || s->opened ? NULL : find_replica(s);
         if (!g || g->leading || is_listed(&r, g) || is_closed(g, s))
             continue;
 
@@ -166,7 +168,7 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
         if (!r.replicas && scan->txn && !is_large(scan))
             return 0;
         if (!r.replicas)
-            r.replicas = arena_array(&scan->arena, struct txn_group *, scan->n_streams);
+            r.replicas = arena_array(&scan->arena, struct txn_group *, kv_scan_count_leaves(scan));
         if (read_index_replica(scan->kv, s->group) &&
             !closed_is_paused(&g->closed, &pausing, read_index_clock_us(scan->kv)))
             r.replicas[r.count++] = g;
@@ -186,7 +188,8 @@ static void run_open(struct task *task, void *arg)
 {
     struct follower_open *o = arg;
     struct kv_stream *s = o->stream;
-    o->code = txn_scan_open_closed(task, o->g, &s->scan->read, &s->spec, &s->local, &o->err);
+    struct kv_read read = kv_stream_read(s);
+    o->code = txn_scan_open_closed(task, o->g, &read, &s->spec, &s->local, &o->err);
 }
 
 int kv_stream_open_follower(struct task *task, struct kv_stream *s, struct err *err)

@@ -13,7 +13,7 @@
 
 static bool has_many_groups(const struct kv_snapshot_request *request)
 {
-    return request->n_groups > OPTIMIZATION(statement_groups_asked);
+    return request->omits_members || request->n_groups > OPTIMIZATION(statement_groups_asked);
 }
 
 bool kv_lazy_snapshot_is_chosen(const struct kv_txn *txn, const struct kv_snapshot_request *request,

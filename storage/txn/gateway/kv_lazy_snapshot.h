@@ -14,6 +14,7 @@ struct kv_snapshot_request {
     /* The groups of its tables. The array has room for `group_count`, and is overwritten. */
     uint32_t *groups;
     uint32_t n_groups;
+    bool omits_members; /* Whether the tables have further groups, which are not worth listing. */
 };
 
 /* Returns whether to call kv_lazy_snapshot_acquire instead of asking the groups of the request, or

@@ -3,6 +3,7 @@
 #include "storage/kv_reference.h"
 
 #include "base/config/optimization.h"
+#include "storage/kv_range.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/route/nearest_replica.h"
@@ -28,6 +29,14 @@ bool kv_reference_may_read(const struct kv_txn *txn, const struct kv_schema *sch
            !kv_txn_find_part(txn, group);
 }
 
+/* Leases cover only the root groups, so they do not answer for a table that has moved. */
+static void mark_members(struct kv *kv, const struct kv_schema *schema, bool *must_ask)
+{
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    for (uint32_t n = kv_range_add_members(kv, schema, groups, 0); n--;)
+        must_ask[groups[n]] = true;
+}
+
 void kv_reference_list(struct kv_txn *txn, const struct kv_statement *statement)
 {
     struct buf *out = &txn->follower.references;
@@ -40,6 +49,9 @@ void kv_reference_list(struct kv_txn *txn, const struct kv_statement *statement)
     bool must_ask[TXN_GROUP_ID_MAX + 1] = {0};
     for (uint32_t i = 0; i < statement->n_schemas; i++) {
         const struct kv_schema *schema = statement->schemas[i];
+        if (kv_range_member_count(txn->kv, schema->home))
+            mark_members(txn->kv, schema, must_ask);
+
         bool is_written = (modes[i] & ~KV_ONLY_CHECKED) > KV_ROW_SHARE;
         for (uint32_t shard = 0; !kv_is_temp(schema->id) && shard < schema->n_shards; shard++) {
             struct reference table = {schema->home, kv_group_of(txn->kv, schema, shard)};

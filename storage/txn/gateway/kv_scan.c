@@ -8,11 +8,13 @@
 #include "base/mem_budget.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_lock_order.h"
+#include "storage/kv_range.h"
 #include "storage/kv_scan_fill.h"
 #include "storage/lsm/lsm_prefetch.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/gateway/kv_sampler.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */
@@ -156,14 +158,29 @@ static void add_streams(struct kv_scan *scan, uint32_t shard_count)
     /* Rows that may be locked come in the order in which kv_lock visits the groups (W7). */
     if (scan->n_streams > 1 && scan->txn && spec->with_key && !spec->shards && !scan->merges)
         qsort(scan->streams, scan->n_streams, sizeof *scan->streams, compare_streams);
+    scan->merges &= scan->n_streams > 1;
+    for (uint32_t i = 0; scan->merges && i < scan->n_streams; i++)
+        scan->streams[i].spec.peer_count = (uint16_t)(scan->n_streams - 1);
+
+    if (kv_range_has_moved(scan->kv, spec->schema->id))
+        for (uint32_t i = 0; i < scan->n_streams; i++)
+            kv_pieces_route(&scan->streams[i]);
 }
 
 static int enroll_streams(struct task *task, struct kv_scan *scan, struct err *err)
 {
-    uint32_t *groups = arena_array(&scan->arena, uint32_t, scan->n_streams + 1);
-    for (uint32_t i = 0; i < scan->n_streams; i++)
-        groups[i] = scan->streams[i].group;
-    return kv_serial_enroll(task, scan->txn, groups, scan->n_streams, err);
+    uint32_t *groups = arena_array(&scan->arena, uint32_t, kv_scan_count_leaves(scan) + 1), n = 0;
+    for (const struct kv_stream *s = kv_scan_first_leaf(scan); s; s = kv_scan_next_leaf(s))
+        groups[n++] = s->group;
+    return kv_serial_enroll(task, scan->txn, groups, n, err);
+}
+
+int kv_scan_prepare_leaves(struct task *task, struct kv_scan *scan, struct err *err)
+{
+    int code = scan->deferred_read ? kv_first_scan_prepare(task, scan, err) : 0;
+    if (!code && scan->txn && scan->txn->ssi.serial && !kv_is_temp(scan->spec->schema->id))
+        code = enroll_streams(task, scan, err);
+    return code ? code : kv_scan_request_read_indexes(task, scan, err);
 }
 
 int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const struct kv_read *read,
@@ -187,15 +204,10 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
         kv_serial_use(txn, spec->schema);
     if (txn && txn->sample)
         kv_sampler_note_scan(txn, spec);
+    if (txn && txn->reads.deferred == read)
+        scan->deferred_read = read;
     add_streams(scan, n);
-    scan->merges &= scan->n_streams > 1;
-    for (uint32_t i = 0; scan->merges && i < scan->n_streams; i++)
-        scan->streams[i].spec.peer_count = (uint16_t)(scan->n_streams - 1);
-    int code = txn && txn->reads.deferred == read ? kv_first_scan_prepare(task, scan, err) : 0;
-    if (!code && txn && txn->ssi.serial && !kv_is_temp(spec->schema->id))
-        code = enroll_streams(task, scan, err);
-    if (!code)
-        code = kv_scan_request_read_indexes(task, scan, err);
+    int code = kv_scan_prepare_leaves(task, scan, err);
     if (code) {
         kv_scan_close(task, scan);
         return code;
@@ -255,7 +267,7 @@ static const struct bytes_view *stream_key(const struct kv_scan *scan, const str
     return &keys[batch_row(s->batch, s->at_row)];
 }
 
-static int fill_stream(struct task *task, struct kv_stream *s, struct err *err)
+int kv_stream_fill(struct task *task, struct kv_stream *s, struct err *err)
 {
     if (s->batch && s->at_row < batch_count(s->batch))
         return 0;
@@ -269,11 +281,10 @@ static int fill_stream(struct task *task, struct kv_stream *s, struct err *err)
     return code;
 }
 
-static struct batch *make_output(const struct kv_scan *scan, uint32_t rows)
+struct batch *kv_scan_create_batch(const struct kv_scan *scan, bool with_span, uint32_t rows)
 {
     const struct kv_scan_spec *spec = scan->spec;
-    struct batch *out =
-        batch_create((uint32_t)spec->n_columns + scan->with_key + spec->with_span, NULL);
+    struct batch *out = batch_create((uint32_t)spec->n_columns + scan->with_key + with_span, NULL);
     uint32_t c = 0;
     for (; c < spec->n_columns; c++) {
         int at = kv_schema_column(spec->schema, spec->column_ids[c]);
@@ -282,7 +293,7 @@ static struct batch *make_output(const struct kv_scan *scan, uint32_t rows)
     }
     if (scan->with_key)
         vec_alloc(&out->cols[c++], PHYS_BYTES, rows, out->arena);
-    if (spec->with_span)
+    if (with_span)
         vec_alloc(&out->cols[c++], PHYS_INT32, rows, out->arena);
     return out;
 }
@@ -299,8 +310,10 @@ static void set_rows(struct batch *batch, uint32_t n)
 static bool may_gather(const struct kv_scan *scan)
 {
     const struct kv_scan_spec *spec = scan->spec;
-    return scan->n_streams > 1 && spec->n_spans && (spec->spans->point || !spec->n_tests) &&
-           OPTIMIZATION(gathered_shard_rows);
+    bool has_pieces =
+        scan->n_streams && scan->streams->pieces && !kv_pieces_are_lazy(scan->streams);
+    return (scan->n_streams > 1 || has_pieces) && spec->n_spans &&
+           (spec->spans->point || !spec->n_tests) && OPTIMIZATION(gathered_shard_rows);
 }
 
 /* Flattens the batch, and returns the size of its values of variable length. */
@@ -352,7 +365,7 @@ static int next_gathered(struct task *task, struct kv_scan *scan, uint32_t rows_
         *out = count ? batches[0] : next;
         return 0;
     }
-    *out = code ? NULL : make_output(scan, rows);
+    *out = code ? NULL : kv_scan_create_batch(scan, scan->spec->with_span, rows);
     for (uint32_t i = 0; i < count; i++) {
         if (*out)
             append_rows(*out, batches[i]);
@@ -397,7 +410,7 @@ static int begin_merge(struct task *task, struct kv_scan *scan, uint32_t rows, s
         kv_streams_start(task, scan, is_short ? share + REMOTE_SPARE_ROWS : 0);
     scan->heap = arena_array(&scan->arena, struct kv_stream *, scan->n_streams);
     for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
-        int code = fill_stream(task, s, err);
+        int code = kv_stream_fill(task, s, err);
         if (!code)
             code = prefetch_streams(task, scan, (uint32_t)(s - scan->streams) + 1, err);
         if (code)
@@ -415,7 +428,7 @@ static int choose_stream(struct task *task, struct kv_scan *scan, struct kv_stre
                          struct err *err)
 {
     *best = NULL;
-    int code = scan->heap_count ? fill_stream(task, scan->heap[0], err) : 0;
+    int code = scan->heap_count ? kv_stream_fill(task, scan->heap[0], err) : 0;
     if (code || !scan->heap_count)
         return code;
     if (!scan->heap[0]->batch)
@@ -456,7 +469,7 @@ static int try_start_stream(struct task *task, struct kv_scan *scan, struct kv_s
     if (!s)
         return 0;
     s->merge_rows = 1;
-    int code = fill_stream(task, s, err);
+    int code = kv_stream_fill(task, s, err);
     if (code || !s->batch)
         return code;
     struct kv_span earlier = *scan->spec->spans;
@@ -475,7 +488,7 @@ static int next_merged(struct task *task, struct kv_scan *scan, uint32_t rows_ma
     int code = scan->heap || rows > 1 ? 0 : try_start_stream(task, scan, &first, err);
     if (!code && !first && !scan->heap)
         code = begin_merge(task, scan, rows, err);
-    struct batch *batch = make_output(scan, rows);
+    struct batch *batch = kv_scan_create_batch(scan, scan->spec->with_span, rows);
     size_t bytes_max = batch->arena->total_bytes + scan_memory_allowance(0);
     while (!code && n < rows && batch->arena->total_bytes < bytes_max) {
         struct kv_stream *s = first;
@@ -556,7 +569,7 @@ static int lock_batch(struct task *task, struct kv_scan *scan, struct batch *tak
 {
     const struct kv_scan_spec *spec = scan->spec;
     uint32_t n = batch_count(take_found);
-    struct batch *changed = NULL, *batch = make_output(scan, n);
+    struct batch *changed = NULL, *batch = kv_scan_create_batch(scan, spec->with_span, n);
     assert(scan->txn && scan->with_key && n <= BATCH_ROWS);
     struct bytes_view *keys = arena_array(batch->arena, struct bytes_view, n);
     uint8_t *results = arena_array(batch->arena, uint8_t, n);
@@ -607,7 +620,7 @@ static void expect_few_rows(struct kv_scan *scan, uint32_t rows)
     enum { SPARE_ROWS = 16 };
     for (uint32_t i = 0; i < scan->n_streams; i++) {
         struct kv_stream *s = &scan->streams[i];
-        if (!s->opened && !s->limit && !s->spans[0].point)
+        if ((!s->opened || s->pieces) && !s->limit && !s->spans[0].point)
             s->spec.rows_wanted = rows + SPARE_ROWS;
     }
 }
@@ -644,14 +657,14 @@ int kv_scan_next(struct task *task, struct kv_scan *scan, uint32_t rows_max, str
 void kv_scan_stats_get(const struct kv_scan *scan, struct kv_scan_stats *out)
 {
     *out = scan->stats;
-    for (uint32_t i = 0; i < scan->n_streams; i++) {
-        if (scan->streams[i].local)
-            txn_scan_stats_add(scan->streams[i].local, out);
-        if (scan->streams[i].temp.rows)
-            lsm_scan_stats_add(scan->streams[i].temp.rows, out);
+    for (const struct kv_stream *s = kv_scan_first_leaf(scan); s; s = kv_scan_next_leaf(s)) {
+        if (s->local)
+            txn_scan_stats_add(s->local, out);
+        if (s->temp.rows)
+            lsm_scan_stats_add(s->temp.rows, out);
     }
     out->rows_out = scan->stats.rows_out;
-    out->tablets = scan->n_streams;
+    out->tablets = scan->n_streams + scan->further_tablets;
 }
 
 void kv_scan_close(struct task *task, struct kv_scan *scan)

@@ -4,7 +4,7 @@
  * A stream reads its shard directly where this node leads the group (no message, batches as the
  * tablet made them), and by requests of several batches elsewhere (txn_scan.h), the next one on its
  * way while the last is consumed. Unordered scans read the streams one after the other, ordered
- * ones of several shards merge them by key.
+ * ones of several shards merge them by key. kv_pieces.h divides a shard among several groups.
  *
  * Invariants
  * 1. A stream's rows are those of (read_ts, read_seq), whichever leaders answer its requests.
@@ -54,6 +54,11 @@ struct kv_stream {
     struct batch *batch;
     uint32_t at_row;
     uint32_t merge_rows; /* The size of the next batch to ask for. */
+    /* routing */
+    bool is_refused; /* The last answer is empty, because the group does not own all keys. */
+    bool has_moved;  /* Whether the directory has chosen `group`, and not the catalog. */
+    struct kv_pieces *pieces;              /* The streams that read in its place, or NULL. */
+    struct kv_stream *parent, *next_piece; /* The `ordinals` of a piece are those of its parent. */
 };
 
 struct kv_scan {
@@ -61,7 +66,7 @@ struct kv_scan {
     struct kv *kv;
     struct kv_txn *txn; /* NULL away from the gateway */
     struct kv_read read;
-    /* The statement's snapshot if it was still deferred when the scan was opened, or NULL. */
+    /* The statement's snapshot while `read` is only its provisional one, or NULL. */
     const struct kv_read *deferred_read;
     uint8_t lock_ahead_mode, lock_ahead_wait; /* As passed to kv_scan_lock_ahead. */
     const struct kv_scan_spec *spec;
@@ -75,7 +80,16 @@ struct kv_scan {
     struct kv_stream **heap;
     uint32_t heap_count;
     struct kv_scan_stats stats;
+    uint32_t piece_count;     /* The pieces that are not closed. */
+    uint32_t further_tablets; /* All pieces so far, apart from the first of each stream. */
 };
+
+/* Gets the snapshot, the enrollments and the read indexes that newly routed leaves need. */
+int kv_scan_prepare_leaves(struct task *task, struct kv_scan *scan, struct err *err) MUST_CHECK;
+/* Returns an empty batch with the columns of a stream and room for `rows` rows. */
+struct batch *kv_scan_create_batch(const struct kv_scan *scan, bool with_span, uint32_t rows);
+/* Makes `at_row` a row of the stream's flat `batch`, which is NULL at the end. */
+int kv_stream_fill(struct task *task, struct kv_stream *s, struct err *err) MUST_CHECK;
 
 /* Sends the first requests of the remote streams, for `rows` rows each unless that is 0. */
 void kv_streams_start(struct task *task, struct kv_scan *scan, uint32_t rows);

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "storage/kv_scan_narrow.h"
 #include "storage/lsm/lsm_scan_pause.h"
-#include "storage/txn/gateway/kv_scan.h"
+#include "storage/txn/gateway/kv_pieces.h"
 
 struct scan_part {
     const struct kv_stream *stream;
@@ -77,19 +77,23 @@ int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
     *n_parts = 0;
     if (scan->merges || spec->lock || spec->reverse || spec->with_span || !scan->n_streams)
         return 0;
-    for (uint32_t i = 0; i < scan->n_streams; i++) {
-        struct kv_stream *s = &scan->streams[i];
+    for (struct kv_stream *s = kv_scan_first_leaf(scan); s; s = kv_scan_next_leaf(s)) {
         int code = kv_stream_open(task, s, err);
         lsm_scan_pause(get_tablet_scan(s));
         if (code || !(s->local ? txn_scan_may_split(s->local) : s->temp.rows && !s->spans->point))
             return code;
+
+        bool has_new_leaf = s->parent && !s->next_piece && kv_pieces_extend(s->parent);
+        if (has_new_leaf && kv_scan_prepare_leaves(task, scan, err))
+            return err->code;
     }
-    uint32_t each = n_wanted / scan->n_streams + 1;
+
+    uint32_t leaf_count = kv_scan_count_leaves(scan), each = n_wanted / leaf_count + 1;
     struct kv_scan_parts *cut = arena_new(&scan->arena, struct kv_scan_parts);
     cut->whole = scan;
-    cut->parts = arena_array(&scan->arena, struct scan_part, (size_t)each * scan->n_streams);
-    for (uint32_t i = 0; i < scan->n_streams; i++) {
-        int code = split_stream(task, scan, cut, &scan->streams[i], each, err);
+    cut->parts = arena_array(&scan->arena, struct scan_part, (size_t)each * leaf_count);
+    for (struct kv_stream *s = kv_scan_first_leaf(scan); s; s = kv_scan_next_leaf(s)) {
+        int code = split_stream(task, scan, cut, s, each, err);
         if (code)
             return code;
     }
@@ -120,7 +124,8 @@ uint32_t kv_scan_align_parts(struct kv_scan *scan, const struct kv_scan_parts **
     struct scan_part *parts = arena_array(&scan->arena, struct scan_part, old->n);
     uint32_t count = 0;
     for (const struct scan_part *part = old->parts; part < old->parts + old->n; part++) {
-        if (part->stream->spec.n_spans > 1)
+        const struct kv_stream *whole = part->stream->parent ? part->stream->parent : part->stream;
+        if (whole->spec.n_spans > 1)
             return 0;
         struct kv_span span = *part->spans;
         if (count && parts[count - 1].stream == part->stream) {
@@ -132,6 +137,11 @@ uint32_t kv_scan_align_parts(struct kv_scan *scan, const struct kv_scan_parts **
             last->end_len = is_merged ? span.end_len : span.start_len;
             if (is_merged)
                 continue;
+        } else if (count && parts[count - 1].stream->spec.shard == part->stream->spec.shard) {
+            /* The boundary between two groups cannot be shifted. */
+            shorten_start(scan, &span);
+            if (span.start_len != part->spans->start_len)
+                return 0;
         }
         spans[count] = span;
         parts[count] = (struct scan_part){part->stream, &spans[count], 1};
@@ -163,8 +173,11 @@ int kv_scan_part_open_narrowed(struct task *task, const struct kv_scan_parts *cu
     scan->with_key = whole->with_key;
     scan->n_streams = 1;
     struct kv_stream *s = scan->streams = arena_new(&scan->arena, struct kv_stream);
-    *s = (struct kv_stream){
-        .scan = scan, .spec = p->stream->spec, .group = p->stream->group, .opened = true};
+    *s = (struct kv_stream){.scan = scan,
+                            .spec = p->stream->spec,
+                            .group = p->stream->group,
+                            .opened = true,
+                            .has_moved = p->stream->has_moved};
     s->spec.spans = s->spans = arena_memdup(&scan->arena, p->spans, p->n_spans * sizeof *p->spans);
     s->spec.n_spans = p->n_spans;
     if (test && s->spec.n_tests < UINT16_MAX) {

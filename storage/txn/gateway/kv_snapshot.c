@@ -82,8 +82,8 @@ static void install_responses(struct kv_txn *txn, hlc_time ts, const struct open
     for (const struct opening *o = openings; o < openings + n; o++) {
         struct buf_reader ids = buf_reader_of(o->pending.data, covers_all ? 0 : o->pending.len);
 
-        /* A single byte means that the leader had too many to name. An entry for no group, which
-         * leaders ignore, then marks the snapshot as not final (R16). */
+        /* A single byte means that the leader had too many to name, or has keys in transit. An
+         * entry for no group, which leaders ignore, then marks the snapshot as not final (R16). */
         if (buf_reader_left(&ids) == 1)
             buf_put(&pending, &(struct kv_pending){0}, sizeof(struct kv_pending));
         else
@@ -113,6 +113,22 @@ void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
     buf_put(&opening.pending, pending, pending_len);
     install_responses(txn, clock, &opening, 1, false);
     buf_done(&opening.pending);
+}
+
+void kv_txn_mark_partial(struct kv_txn *txn)
+{
+    static const struct kv_pending no_group = {0};
+    struct kv_snapshot *snapshot = &txn->snapshot;
+    uint32_t count = snapshot->n_pending++;
+    if (!count) {
+        snapshot->pending = &no_group;
+        return;
+    }
+
+    struct kv_pending *pending = arena_array(&txn->arena, struct kv_pending, count + 1);
+    memcpy(pending, snapshot->pending, count * sizeof *pending);
+    pending[count] = no_group;
+    snapshot->pending = pending;
 }
 
 void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read)

@@ -23,6 +23,8 @@ void kv_txn_adopt_snapshot(struct kv_txn *txn, uint32_t group, hlc_time clock,
                            const uint8_t *pending, size_t pending_len);
 /* Sets a snapshot that needs no read restarts in `count` consecutive groups from `first` on. */
 void kv_txn_set_snapshot(struct kv_txn *txn, hlc_time ts, uint32_t first, uint32_t count);
+/* Marks the snapshot as not final, because groups that were not asked may own the keys (N10). */
+void kv_txn_mark_partial(struct kv_txn *txn);
 /* Makes `read` use the transaction's current snapshot. */
 void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read);
 /* Makes `read` see the same changes of other transactions as `whole`. Both must belong to the same

@@ -1,4 +1,5 @@
 /* kv_stale_snapshot.c: finds an older snapshot that nearby replicas can serve without a leader. */
+#include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/leader/txn_follower_check.h"
 #include "storage/txn/route/nearest_replica.h"
@@ -43,8 +44,13 @@ static bool mark_groups(const struct kv_txn *txn, const struct kv_statement *sta
 {
     for (uint32_t i = 0; i < statement->n_schemas; i++) {
         const struct kv_schema *schema = statement->schemas[i];
-        for (uint32_t shard = 0; !kv_is_temp(schema->id) && shard < schema->n_shards; shard++) {
-            uint32_t group = kv_group_of(txn->kv, schema, shard);
+        if (kv_is_temp(schema->id))
+            continue;
+
+        /* The root groups tell whether the table existed, even if they own none of its keys. */
+        uint32_t groups[TXN_GROUP_ID_MAX], n = kv_groups_of(txn->kv, schema, groups);
+        for (n = kv_range_add_owners(txn->kv, schema, groups, n); n--;) {
+            uint32_t group = groups[n];
             if (group > n_groups || !kv_follower_may_read(txn, schema))
                 return false;
             is_read[group] = true;

@@ -3,9 +3,12 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
+#include "storage/txn/gateway/kv_members.h"
+#include "storage/txn/route/kv_clock.h"
 #include "storage/txn/route/nearest_replica.h"
 
 /* ---- the statement's tables ---- */
@@ -43,6 +46,17 @@ static uint32_t list_groups(struct kv *kv, const struct kv_statement *statement,
     return n;
 }
 
+/* Returns the largest number of members among the tables, or 0 if none of them has moved. */
+static uint32_t count_members(struct kv *kv, const struct kv_statement *statement)
+{
+    uint32_t most = 0;
+    for (uint32_t i = 0; i < statement->n_schemas; i++) {
+        uint32_t count = kv_range_member_count(kv, statement->schemas[i]->home);
+        most = count > most ? count : most;
+    }
+    return most;
+}
+
 static uint8_t mode_of(const struct kv_statement *statement, uint32_t i)
 {
     return statement->modes ? statement->modes[i] & ~KV_ONLY_CHECKED : KV_ACCESS_SHARE;
@@ -76,11 +90,14 @@ static void enter_statement(struct kv_txn *txn, const struct kv_statement *state
     bool precedes_commits = statement->avoids_lock_waits && OPTIMIZATION(snapshot_below_commits);
     current->preceding_clock = has_own_snapshot && precedes_commits ? hlc_now(txn->kv->hlc) : 0;
 
-    uint32_t max = count_groups(txn, statement);
-    if (statement->n_schemas && max > current->cap_groups) {
-        current->groups = arena_alloc(&txn->arena, max * sizeof *current->groups);
-        current->cap_groups = max;
-    }
+    txn->first_scan.move_count = kv_range_move_count(txn->kv);
+    txn->first_scan.is_only_read =
+        statement->use == KV_SNAPSHOT_FOR_ONE_SCAN && statement->is_read_only;
+
+    uint32_t max = count_groups(txn, statement), shard_count = 0;
+    for (uint32_t i = 0; i < statement->n_schemas; i++)
+        shard_count += statement->schemas[i]->n_shards;
+    kv_statement_reserve_groups(txn, shard_count < max ? shard_count : max);
     current->n_groups = list_groups(txn->kv, statement, NULL, current->groups, max);
     encode_tables(statement, &current->tables);
     kv_reference_list(txn, statement);
@@ -156,9 +173,34 @@ struct kv_read kv_read_now(struct kv_txn *txn, const struct kv_read *read)
 
 /* ---- acquiring the snapshot ---- */
 
-/* Acquires a snapshot for the statement's tables, or for every table if others will use it too. */
-static int ask_leaders(struct task *task, struct kv_txn *txn, const struct kv_statement *statement,
-                       bool begins_statement, struct err *err)
+/* Adds the members of the tables that have moved, unless the cluster's clock is cheaper to ask. */
+static void add_members(struct kv_txn *txn, struct kv_snapshot_request *request, bool is_for_all)
+{
+    const struct kv_statement *statement = request->statement;
+    uint32_t count = count_members(txn->kv, statement);
+    bool are_many = count > OPTIMIZATION(table_members_asked) && !kv_clock_is_far(txn->kv);
+    request->omits_members = count && (is_for_all || are_many);
+    if (!count || request->omits_members)
+        return;
+
+    for (uint32_t i = 0; i < statement->n_schemas; i++)
+        if (kv_range_member_count(txn->kv, statement->schemas[i]->home))
+            request->n_groups = kv_range_add_members(txn->kv, statement->schemas[i],
+                                                     request->groups, request->n_groups);
+    for (uint32_t i = 0; i < request->n_groups; i++)
+        if (request->groups[i] > request->group_count)
+            request->group_count = request->groups[i];
+
+    if (request->begins_statement) {
+        kv_statement_add_members(txn);
+        kv_reference_list(txn, statement);
+    }
+}
+
+/* Asks the groups that this node knows now. Sets *covers_all if the snapshot holds in all. */
+static int ask_known_groups(struct task *task, struct kv_txn *txn,
+                            const struct kv_statement *statement, bool begins_statement,
+                            bool *covers_all, struct err *err)
 {
     uint32_t max = count_groups(txn, statement);
     if (begins_statement && txn->ssi.is_requested && kv_serial_begin(task, txn, max, err))
@@ -166,18 +208,42 @@ static int ask_leaders(struct task *task, struct kv_txn *txn, const struct kv_st
 
     bool is_for_all = txn->options.isolation != KV_READ_COMMITTED ||
                       (statement->reads_other_tables && !statement->shared);
-    uint32_t groups[max];
+    bool knows_moves = kv_range_move_count(txn->kv) != 0;
+    uint32_t groups[knows_moves ? TXN_GROUP_ID_MAX : max];
     uint32_t n = list_groups(txn->kv, statement, is_for_all ? NULL : statement->modes, groups, max);
-    struct kv_snapshot_request lazy = {statement, begins_statement, max, groups, n};
-    if (kv_lazy_snapshot_is_chosen(txn, &lazy, is_for_all))
-        return kv_lazy_snapshot_acquire(task, txn, &lazy, err);
+    struct kv_snapshot_request wanted = {statement, begins_statement, max, groups, n};
+    if (knows_moves)
+        add_members(txn, &wanted, is_for_all);
 
-    if (is_for_all)
+    *covers_all = kv_lazy_snapshot_is_chosen(txn, &wanted, is_for_all);
+    if (*covers_all)
+        return kv_lazy_snapshot_acquire(task, txn, &wanted, err);
+
+    n = wanted.n_groups;
+    if (is_for_all || wanted.omits_members)
         for (n = 0; n < max; n++)
             groups[n] = PLACE_SYSTEM_GROUP + n;
-    struct kv_open_request request = {groups, n, begins_statement, .covers_all = n == max};
+    *covers_all = n == wanted.group_count;
+    struct kv_open_request request = {groups, n, begins_statement, *covers_all};
     return begins_statement ? kv_follower_open_closed(task, txn, request, err)
                             : kv_txn_open_groups(task, txn, &request, err);
+}
+
+/* Acquires a snapshot for the statement's tables, or for every table if others will use it too. */
+static int ask_leaders(struct task *task, struct kv_txn *txn, const struct kv_statement *statement,
+                       bool begins_statement, struct err *err)
+{
+    for (;;) {
+        uint64_t move_count = kv_range_move_count(txn->kv);
+        bool covers_all = false;
+        int code = ask_known_groups(task, txn, statement, begins_statement, &covers_all, err);
+
+        /* A response may have named a new owner, which was not asked (ranges.md, N10). */
+        bool is_outdated =
+            move_count != kv_range_move_count(txn->kv) && count_members(txn->kv, statement);
+        if (code || covers_all || !is_outdated)
+            return code;
+    }
 }
 
 /* A DEFERRABLE transaction takes new snapshots until one of them is safe (V9). */
@@ -226,8 +292,8 @@ static int acquire(struct task *task, struct kv_txn *txn, const struct kv_statem
                             store_group_count(txn->kv->store));
         return 0;
     case READ_FIRST_SCAN:
-        txn->follower.may_lease_shard =
-            statement->allows_follower && !statement->is_nested && facts->group_count > 1;
+        txn->follower.may_lease_shard = statement->allows_follower && !statement->is_nested &&
+                                        (facts->group_count > 1 || facts->has_moved);
         break;
     case READ_NO_TABLES:
     case READ_WRITE_ONLY:
@@ -247,12 +313,14 @@ static struct read_facts gather_facts(struct task *task, struct kv_txn *txn,
 {
     struct read_facts facts = {.keeps_snapshot = txn->options.isolation != KV_READ_COMMITTED,
                                .group_count = txn->statement.n_groups};
+    facts.is_remote = facts.has_moved = kv_statement_has_moved(txn);
     for (uint32_t i = 0; i < facts.group_count && !facts.is_remote; i++)
         facts.is_remote = kv_group_is_remote(txn->kv, txn->statement.groups[i]);
     if (!facts.is_remote || facts.keeps_snapshot)
         return facts;
 
-    bool skips_groups = statement->use == KV_SNAPSHOT_FOR_ONE_SCAN && facts.group_count > 1;
+    bool skips_groups =
+        facts.has_moved || (statement->use == KV_SNAPSHOT_FOR_ONE_SCAN && facts.group_count > 1);
     bool is_enabled =
         skips_groups ? OPTIMIZATION(open_needed_groups) : OPTIMIZATION(snapshot_with_first_request);
     facts.can_defer = is_enabled && store_level(txn->kv->store) >= KV_LEVEL_ROUND_TRIPS;

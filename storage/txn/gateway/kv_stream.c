@@ -8,6 +8,7 @@
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan_list.h"
@@ -25,6 +26,7 @@ static void note_retry(struct kv_stream *s, uint8_t retry)
 struct local_open {
     struct kv_stream *stream;
     struct txn_group *g;
+    struct kv_read read;
     struct txn_call writes; /* Its body, if any, has the buffered writes that the scan must see. */
     struct txn_result result;
     struct err err;
@@ -43,7 +45,7 @@ static void run_local_open(struct task *task, void *arg)
     }
     if (!s->limit && !first->point && !first->start_len && !first->end)
         txn_wait_for_ingestion(task, o->g, s->spec.schema->id, s->spec.shard, &s->scan->read);
-    o->code = txn_scan_open(task, o->g, &s->scan->read, &s->spec, &s->local, &o->result, &o->err);
+    o->code = txn_scan_open(task, o->g, &o->read, &s->spec, &s->local, &o->result, &o->err);
     if (lsm_is_unreadable(o->code) && group_pass_on(task, o->g->group)) {
         o->code = 0;
         o->result.status = TXN_ELSEWHERE;
@@ -61,8 +63,7 @@ static void open_on_any_core(struct task *task, struct local_open *o)
     if (txn_group_is_here(o->g)) {
         run_local_open(task, o);
     } else if (needs_writes ||
-               txn_scan_open(task, o->g, &s->scan->read, &s->spec, &s->local, &o->result,
-                             &o->err) ||
+               txn_scan_open(task, o->g, &o->read, &s->spec, &s->local, &o->result, &o->err) ||
                o->result.status != TXN_OK) {
         err_clear(&o->err); /* The group's core meets the error again, and knows the remedy. */
         core_call_cancelable(task, store_group_core(kv->store, s->group), task->cls, run_local_open,
@@ -100,6 +101,7 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
         store_count_request(kv->store, s->group);
     struct local_open o = {.stream = s,
                            .g = g,
+                           .read = kv_stream_read(s),
                            .writes = {.op = TXN_OP_OPEN,
                                       .class_ = s->scan->read.class_,
                                       .group = s->group,
@@ -230,9 +232,15 @@ static uint32_t count_rows_max(const struct kv_stream *s)
  * scan hold an answer at the same time. */
 static void set_grant(struct kv_stream *s, uint64_t wanted_bytes)
 {
-    uint64_t bytes = 2 * scan_memory_allowance(s->scan->n_streams - 1);
+    uint64_t bytes = 2 * scan_memory_allowance(s->scan->n_streams + s->scan->piece_count - 1);
     uint64_t most = (uint64_t)OPTIMIZATION(scan_grant_bytes);
     s->spec.granted_bytes = (bytes < most ? bytes : most) + wanted_bytes;
+}
+
+static void encode_request(const struct kv_stream *s, struct buf *out)
+{
+    struct kv_read read = kv_stream_read(s);
+    txn_scan_request_encode(&read, &s->spec, count_rows_max(s), out);
 }
 
 static int send_request(struct task *task, const struct kv_stream *s, uint16_t flags,
@@ -278,12 +286,13 @@ static void send_list(struct task *task, struct kv_scan_list *list, struct err *
         struct kv_stream *s = list->streams[i];
         set_grant(s, 0);
         size_t begun = buf_begin_sized(&request);
-        txn_scan_request_encode(&s->scan->read, &s->spec, count_rows_max(s), &request);
+        encode_request(s, &request);
         buf_end_sized(&request, begun);
     }
     int code = send_request(task, first, TXN_CALL_SCAN_LIST, &request, &result, err);
     struct buf_reader in = buf_reader_of(result.body.data, result.body.len);
-    for (uint32_t i = 0; i < list->count && !code; i++) {
+    /* After a refusal, each stream finds out with its own request whether its keys have moved. */
+    for (uint32_t i = 0; i < list->count && !code && result.status != TXN_MOVED; i++) {
         size_t len;
         const uint8_t *answer = buf_take_sized(&in, &len);
         if (in.bad)
@@ -332,7 +341,7 @@ static int send_scan(struct task *task, struct kv_stream *s, struct txn_result *
     if (code || result->body.len)
         return code;
     struct buf request = {0};
-    txn_scan_request_encode(&s->scan->read, &s->spec, count_rows_max(s), &request);
+    encode_request(s, &request);
     return send_request(task, s, 0, &request, result, err);
 }
 
@@ -354,7 +363,10 @@ static void fetch_answer(struct task *task, struct kv_stream *s)
     s->scan->stats.remote_bytes += result.body.len;
     buf_done(&f->body);
     f->body = result.body;
-    if (!f->code && !txn_scan_answer_decode(f->body.data, f->body.len, &f->answer))
+    s->is_refused = !f->code && result.status == TXN_MOVED;
+    if (s->is_refused)
+        f->answer = (struct txn_scan_answer){0};
+    else if (!f->code && !txn_scan_answer_decode(f->body.data, f->body.len, &f->answer))
         f->code = err_set(f->err, ERR_PROTOCOL_VIOLATION, "answer to a scan is malformed");
 }
 
@@ -420,8 +432,9 @@ static bool join_list(struct kv_stream *first, struct kv_stream *s)
 /* The fetchers run only when this fiber waits, so their lists are complete by then. */
 void kv_streams_start(struct task *task, struct kv_scan *scan, uint32_t rows)
 {
-    struct kv_stream *firsts[TXN_GROUP_ID_MAX + 1] = {0};
-    for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++) {
+    enum { SLOTS = 256 };
+    struct kv_stream *firsts[SLOTS] = {0};
+    for (struct kv_stream *s = kv_scan_first_leaf(scan); s; s = kv_scan_next_leaf(s)) {
         struct txn_group *g = txn_local_group(scan->kv, s->group);
         if (s->opened || (g && g->leading) || kv_stream_prefers_follower(s))
             continue;
@@ -430,9 +443,10 @@ void kv_streams_start(struct task *task, struct kv_scan *scan, uint32_t rows)
             s->limit = 0;
             s->spec.rows_wanted = rows;
         }
-        assert(s->group <= TXN_GROUP_ID_MAX);
-        if (may_join_list(s) && !(firsts[s->group] && join_list(firsts[s->group], s)))
-            firsts[s->group] = s;
+        struct kv_stream **first = &firsts[s->group % SLOTS];
+        bool has_list = *first && (*first)->group == s->group;
+        if (may_join_list(s) && !(has_list && join_list(*first, s)))
+            *first = s;
         start_fetch(task, s);
     }
 }
@@ -463,6 +477,10 @@ static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
             *err = *s->now.err;
         return s->now.code;
     }
+    if (s->is_refused) {
+        kv_pieces_route(s);
+        return kv_scan_prepare_leaves(task, s->scan, err);
+    }
     add_stats(&s->scan->stats, &s->now.answer.stats);
     if (s->now.answer.done)
         s->done = true;
@@ -476,11 +494,14 @@ static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
     return 0;
 }
 
-static int next_remote(struct task *task, struct kv_stream *s, struct batch **out, struct err *err)
+static int next_remote(struct task *task, struct kv_stream *s, uint32_t rows_max,
+                       struct batch **out, struct err *err)
 {
     *out = NULL;
     assert(!s->local && s->at_batch <= s->now.answer.n_batches);
     while (s->at_batch == s->now.answer.n_batches) {
+        if (s->pieces)
+            return kv_pieces_next(task, s, rows_max, out, err);
         if (s->done && !s->fetching)
             return 0;
         int code = need_answer(task, s, err);
@@ -510,13 +531,14 @@ static void drop_first(struct batch *batch, uint32_t n)
 }
 
 /* Without what a local scan gave before it got no further. */
-static int next_unseen(struct task *task, struct kv_stream *s, struct batch **out, struct err *err)
+static int next_unseen(struct task *task, struct kv_stream *s, uint32_t rows_max,
+                       struct batch **out, struct err *err)
 {
-    int code = next_remote(task, s, out, err);
+    int code = next_remote(task, s, rows_max, out, err);
     while (!code && *out && s->skip >= batch_count(*out)) {
         s->skip -= batch_count(*out);
         batch_destroy(*out);
-        code = next_remote(task, s, out, err);
+        code = next_remote(task, s, rows_max, out, err);
     }
     if (!code && *out && s->skip) {
         drop_first(*out, (uint32_t)s->skip);
@@ -550,7 +572,7 @@ static int open_temp(struct task *task, struct kv_stream *s, struct err *err)
 /* Ordinals of the stream's spans to those of the scan's. */
 static void map_ordinals(struct kv_stream *s, struct batch *batch, uint32_t first)
 {
-    if (!s->scan->spec->with_span || (!s->ordinals && !first))
+    if (!s->spec.with_span || (!s->ordinals && !first))
         return;
     struct vec *v = &batch->cols[s->spec.n_columns + (uint32_t)s->spec.with_key];
     bool is_constant = v->form == VEC_CONST;
@@ -592,7 +614,7 @@ int kv_stream_next(struct task *task, struct kv_stream *s, uint32_t rows_max, st
         return 0;
     code = s->local ? next_local(task, s, rows_max, out, &left, err) : 0;
     if (left)
-        code = next_unseen(task, s, out, err);
+        code = next_unseen(task, s, rows_max, out, err);
     if (!code && *out) {
         map_ordinals(s, *out, s->local ? 0 : s->batch_first);
         if (s->limit)
@@ -610,6 +632,8 @@ void kv_stream_close(struct task *task, struct kv_stream *s)
     }
     if (s->local)
         close_local(s);
+    if (s->pieces)
+        kv_pieces_close(task, s);
     temp_scan_close(&s->temp);
     batch_destroy(s->batch);
     buf_done(&s->listed_answer);

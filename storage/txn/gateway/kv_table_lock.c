@@ -9,6 +9,7 @@
 #include "storage/kv_range.h"
 #include "storage/kv_table_lock.h"
 #include "storage/txn/gateway/kv_groups.h"
+#include "storage/txn/gateway/kv_members.h"
 
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
 {
@@ -292,6 +293,7 @@ int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err)
     int code = 0;
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
+    kv_statement_add_members(txn);
     for (uint32_t i = 0; !code && i < txn->statement.n_groups; i++)
         code = check_weak_lock(task, txn, txn->statement.groups[i], &txn->statement.tables, KV_WAIT,
                                err);

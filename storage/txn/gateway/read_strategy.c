@@ -9,6 +9,12 @@ static bool first_scan_suffices(const struct kv_statement *statement,
     if (statement->needs_final)
         return false;
 
+    /* Large tables have too many groups to ask, and a short statement rarely finds a row that was
+     * committed while it ran. One that avoids lock waits expects such rows. */
+    if (facts->has_moved)
+        return statement->use != KV_SNAPSHOT_AT_START && statement->use != KV_SNAPSHOT_UNUSED &&
+               !statement->avoids_lock_waits;
+
     /* A later scan in a group that was not asked would restart for every recent commit (R4). */
     return statement->use == KV_SNAPSHOT_FOR_ONE_SCAN ||
            (statement->use == KV_SNAPSHOT_FOR_SCANS && facts->group_count == 1);
@@ -24,7 +30,8 @@ static enum read_strategy choose_cheapest(const struct kv_statement *statement,
     if (facts->has_reference_leases && kv_statement_scans(statement))
         return READ_REFERENCE_LEASES;
 
-    bool suits_follower = statement->allows_follower && facts->group_count == 1;
+    bool suits_follower =
+        statement->allows_follower && facts->group_count == 1 && !facts->has_moved;
     if (suits_follower && facts->lease_ts)
         return READ_LEASE;
     if (suits_follower && facts->read_index_pays)

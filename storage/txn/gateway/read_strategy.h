@@ -14,6 +14,9 @@ struct read_facts {
     /* These two are examined only if read_strategy_considers_follower returns true. */
     hlc_time lease_ts;    /* The snapshot that read leases on all tables give, or 0. */
     bool read_index_pays; /* This node has a replica, and several scans would use it. */
+    /* The tables have ranges outside their root groups, which alone are counted above. They then
+     * count as remote. */
+    bool has_moved;
 };
 
 enum read_strategy read_strategy_choose(const struct kv_statement *statement,

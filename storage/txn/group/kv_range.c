@@ -8,6 +8,16 @@ bool kv_range_has_moved(struct kv *kv, storage_id storage)
     return range_directory_has_members(&kv->directory, storage);
 }
 
+uint32_t kv_range_member_count(struct kv *kv, storage_id table)
+{
+    if (!range_directory_may_have(&kv->directory, table))
+        return 0;
+
+    uint32_t count = range_directory_lock(&kv->directory, table)->member_count;
+    range_directory_unlock(&kv->directory);
+    return count;
+}
+
 uint64_t kv_range_move_count(struct kv *kv)
 {
     return atomic_load(&kv->directory.move_count);
@@ -42,6 +52,17 @@ struct kv_ranges kv_range_route(struct kv *kv, const struct kv_schema *schema, u
                                 const struct kv_span *span, struct arena *arena)
 {
     return cut(kv, range_in_root(kv, schema, shard, span), true, arena);
+}
+
+struct kv_range kv_range_route_first(struct kv *kv, const struct kv_schema *schema, uint16_t shard,
+                                     const struct kv_span *span, bool is_reverse,
+                                     struct arena *arena)
+{
+    struct kv_range range = range_in_root(kv, schema, shard, span);
+    const struct range_map *map = range_directory_lock(&kv->directory, schema->id);
+    range = range_map_cut_first(map, &range, is_reverse, arena);
+    range_directory_unlock(&kv->directory);
+    return range;
 }
 
 uint32_t kv_range_group_of(struct kv *kv, const struct kv_schema *schema, uint16_t shard,

@@ -101,7 +101,7 @@ struct kv_txn_statement {
     uint32_t number;   /* The number of statements begun so far. */
     uint32_t seq;      /* The sequence number just before the statement began. */
     struct buf tables; /* Its tables and lock modes, encoded as a TXN_OP_OPEN body. */
-    uint32_t *groups;  /* The distinct Raft groups of these tables. */
+    uint32_t *groups;  /* Their distinct root groups, until kv_statement_add_members. */
     uint32_t n_groups, cap_groups;
     bool forgoes_announcements; /* See kv_forgo_announcements. */
     bool expects_further_waits; /* See kv_expect_further_waits. */
@@ -193,6 +193,12 @@ struct kv_txn_commit {
     struct kv_commit_guard *guard; /* It must confirm the commit (kv_commit_ticket.h), or NULL. */
 };
 
+/* What decides whether the statement's first scan gives a final snapshot (kv_first_scan.h). */
+struct kv_txn_first_scan {
+    uint64_t move_count; /* The kv_range_move_count when the statement began. */
+    bool is_only_read;   /* The statement reads nothing but the spans of that scan. */
+};
+
 struct kv_txn {
     struct kv *kv;
     struct kv_core *core;
@@ -224,6 +230,7 @@ struct kv_txn {
     struct kv_txn_created created;
     struct kv_txn_undo undo;
     struct kv_txn_commit commit;
+    struct kv_txn_first_scan first_scan;
 };
 
 /* Returns the transaction's state in the group, or NULL if it has none or `txn` is NULL. */

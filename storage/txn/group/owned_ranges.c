@@ -76,6 +76,7 @@ void owned_ranges_load(struct txn_group *g)
         range_directory_remove(&g->ranges.served, load_le64(tables.data + at));
     buf_done(&tables);
 
+    g->ranges.adopted_ts = txn_range_find_adopted_ts(g->group);
     copy_maps(g, 0, &g->ranges.served);
     load_outgoing(g);
 }
@@ -165,8 +166,8 @@ void owned_ranges_follow(struct txn_group *g, const struct txn_command *command,
     bool is_valid = txn_move_take(&in, &arena, &move);
     assert(is_valid);
 
-    if (answer->ts > g->adopted_ts)
-        g->adopted_ts = answer->ts;
+    if (answer->ts > g->ranges.adopted_ts)
+        g->ranges.adopted_ts = answer->ts;
     if (g->leading && answer->ts)
         assume_conflicts(g, &move, answer->ts);
     follow_move(g, command->session == TXN_RANGE_CONFIRM ? &g->ranges.outgoing : &move);

@@ -31,6 +31,7 @@ struct owned_ranges {
     enum range_fence fence;
     bool has_mover; /* A fiber completes the outgoing move. */
     struct wait_queue changed;
+    _Atomic hlc_time adopted_ts; /* It is above all adopted rows before `served` has their keys. */
 };
 
 void owned_ranges_init(struct owned_ranges *ranges);

@@ -108,7 +108,6 @@ struct txn_group {
     bool is_weighing;
     uint64_t weighed_move_count;
     struct list admitted;      /* The running requests with keys (leader/txn_key_check.h). */
-    hlc_time adopted_ts;       /* The timestamp of the last ADOPT since the node started. */
     mono_ns unpinned_until_ns; /* Until then, gateways must not buffer index entries (W3). */
     mono_ns replaced_since_ns; /* When `replaced` first kept a tablet in place, or 0. */
 };

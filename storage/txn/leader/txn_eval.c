@@ -106,6 +106,20 @@ static hlc_time choose_below_commits(const struct txn_group *g, hlc_time clock)
     return floor > clock ? clock : floor > below ? floor : below;
 }
 
+/* Returns whether another group may commit keys of the request's tables that the directory still
+ * has here (ranges.md, N10). A request that names no table may be for any. */
+static bool has_keys_in_transit(const struct txn_group *g, const struct txn_call *call)
+{
+    if (!g->ranges.has_released)
+        return false;
+
+    struct buf_reader in = buf_reader_of(call->body, call->body_len);
+    for (; buf_reader_left(&in) && !in.bad; (void)buf_take_u8(&in))
+        if (owned_ranges_are_in_transit(g, buf_take_varint(&in)))
+            return true;
+    return !call->body_len;
+}
+
 /* First the transaction's own locks: a statement that met their loss in a fragment on another node
  * may not begin again for ever. Then the table locks that are in the way of what the statement
  * names. Then the clock, and who is prepared here without an outcome: an acknowledged one may come
@@ -118,6 +132,15 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
     raft_index applied = g->applied;
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     struct txn_use use = {.txn = &call->txn, .deadline_ns = call->deadline_ns};
+    if (has_keys_in_transit(g, call)) {
+        owned_ranges_await(task, g);
+        if (!txn_is_serving(g, result))
+            return 0;
+        if (txn_reclaim_delays(g, call)) {
+            result->status = TXN_BUSY;
+            return 0;
+        }
+    }
     if (call->incarnation && !txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation))
         return txn_fail_locks_lost(result, err);
     while (buf_reader_left(&in)) {
@@ -135,6 +158,11 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
     }
     result->clock = hlc_now(g->kv->hlc);
     assert(result->clock > call->clock); /* R1 */
+    /* A slow move must not block the other keys, so the group only does not count as opened. */
+    if (has_keys_in_transit(g, call)) {
+        buf_put_u8(&result->body, 0);
+        return 0;
+    }
     /* The holder of a table lock that was waited for may have committed in other groups only. */
     bool is_below = call->flags & TXN_CALL_BELOW_COMMITS && g->applied == applied;
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {

@@ -147,6 +147,7 @@ static int run_steps(struct first_scan *f, struct err *err)
     if (!take_head(&in, &f->head))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "first scan request is malformed");
 
+    hlc_time adopted_ts = f->g->ranges.adopted_ts;
     int code = txn_scan_request_decode(in.at, buf_reader_left(&in), &f->arena, &f->request, err);
     if (!code)
         code = run_open(f, err);
@@ -154,6 +155,13 @@ static int run_steps(struct first_scan *f, struct err *err)
         code = run_scan(f, err);
     if (code || f->result->status != TXN_OK)
         return code;
+
+    /* The snapshot does not hold for keys that have arrived after it (ranges.md, N10). */
+    if (f->head.acquires && f->g->ranges.adopted_ts != adopted_ts) {
+        buf_reset(&f->result->body);
+        f->result->status = TXN_BUSY;
+        return 0;
+    }
 
     /* Without a row to lock, the transaction gets no entry in the lock table. */
     if (f->found.count)

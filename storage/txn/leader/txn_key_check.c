@@ -144,7 +144,7 @@ bool txn_key_check_admit(struct txn_group *g, struct txn_admission *admission)
 {
     struct key_search search = {.g = g, .kind = KEY_IS_FOREIGN};
     const struct txn_call *call = admission->call;
-    bool may_be_refused_copy = call->request && call->clock < g->adopted_ts;
+    bool may_be_refused_copy = call->request && call->clock < g->ranges.adopted_ts;
     if (may_be_refused_copy || is_held_back(g, call) || search_call(&search, call))
         return false;
 

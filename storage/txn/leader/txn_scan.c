@@ -38,6 +38,44 @@ static struct lock_txn *find_open_writer(struct txn_group *g, const struct txn_s
     return NULL;
 }
 
+/* A snapshot that is not final may lack acknowledged commits of other groups. Returns whether their
+ * rows may have moved here since (ranges.md, N10). */
+static bool may_miss_adopted(const struct txn_group *g, const struct kv_read *read)
+{
+    return read->n_pending && read->read_ts < g->ranges.adopted_ts;
+}
+
+/* Returns a span with keys that the group does not own, or NULL. */
+static const struct kv_span *find_foreign_span(struct txn_group *g,
+                                               const struct txn_scan_spec *spec)
+{
+    if (!owned_ranges_are_partial(g, spec->schema->id))
+        return NULL;
+    for (const struct kv_span *span = spec->spans; span < spec->spans + spec->n_spans; span++)
+        if (!kv_span_is_empty(span) && !owned_ranges_cover(g, spec->schema->id, spec->shard, span))
+            return span;
+    return NULL;
+}
+
+/* Leaves the status at TXN_OK, without a wait, if the leader may read the spans now. Predicate
+ * locks must not pass a fence (ranges.md, N5). */
+static int admit_spans(struct task *task, struct txn_group *g, const struct txn_scan_spec *spec,
+                       bool takes_locks, struct txn_result *result, struct err *err)
+{
+    const struct kv_span *foreign = find_foreign_span(g, spec);
+    if (foreign)
+        return txn_refuse_moved(task, g, spec->schema->id, spec->shard, foreign, result, err);
+
+    for (uint32_t i = 0; takes_locks && i < spec->n_spans; i++) {
+        if (owned_ranges_are_fenced(g, spec->schema->id, spec->shard, &spec->spans[i])) {
+            owned_ranges_await(task, g);
+            result->status = TXN_BUSY;
+            break;
+        }
+    }
+    return 0;
+}
+
 /* What was without an outcome here when the statement opened the group and has one since: rows up
  * to there may have been acknowledged before the statement. Whoever is still without one has no
  * rows in the spans, or they were waited for. */
@@ -45,6 +83,8 @@ static hlc_time raise_limit(const struct txn_group *g, const struct kv_read *rea
 {
     if (g->kv->faults & TXN_FAULT_NO_RESTART)
         return limit;
+    if (may_miss_adopted(g, read) && read->uncertain_limit > limit)
+        limit = read->uncertain_limit;
     for (uint32_t i = 0; i < read->n_pending; i++) {
         const struct kv_pending *p = &read->pending[i];
         hlc_time ts;
@@ -534,6 +574,8 @@ static int open_on_own_core(struct task *task, struct txn_group *g, const struct
                           .mode = KV_ACCESS_SHARE};
     if (!code && result->status == TXN_OK)
         code = txn_check_schema(task, g, &use, &lsm, result, err);
+    if (!code && result->status == TXN_OK && read->isolation == KV_SERIALIZABLE)
+        code = admit_spans(task, g, spec, true, result, err);
     if (code || result->status != TXN_OK)
         return code;
     code = note_reading(g, read, spec, result, err);
@@ -541,6 +583,8 @@ static int open_on_own_core(struct task *task, struct txn_group *g, const struct
         code = txn_copy_add_conflicts(task, g, read, spec->schema->id, result, err);
     if (!code)
         code = wait_out_writers(task, g, read, spec, include_hidden(g, read, limit), result, err);
+    if (!code && result->status == TXN_OK)
+        code = admit_spans(task, g, spec, false, result, err);
     if (code || result->status != TXN_OK)
         return code;
     if (lsm && !(lsm = group_tablet(g->group, spec->schema->id, spec->shard)))
@@ -585,6 +629,21 @@ static void sample_reads(struct txn_group *g, const struct txn_scan_spec *spec)
                                                  span->start_len, span->start});
 }
 
+/* Acts as txn_shared_pin if the group owns the spans all the while. */
+static struct lsm_snapshot *pin_owned(struct task *task, struct txn_group *g,
+                                      const struct kv_read *read, const struct txn_scan_spec *spec)
+{
+    hlc_time adopted_ts = g->ranges.adopted_ts;
+    if (find_foreign_span(g, spec) || may_miss_adopted(g, read))
+        return NULL;
+
+    struct lsm_snapshot *snapshot = txn_shared_pin(task, g, read, spec);
+    if (!find_foreign_span(g, spec) && g->ranges.adopted_ts == adopted_ts)
+        return snapshot;
+    lsm_snapshot_release(snapshot);
+    return NULL;
+}
+
 int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
                   const struct txn_scan_spec *spec, struct txn_scan **out,
                   struct txn_result *result, struct err *err)
@@ -592,7 +651,7 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     bool certain = kv_read_is_opened(read, group_id(g->group)), is_here = txn_group_is_here(g);
     hlc_time limit =
         certain || read->uncertain_limit < read->read_ts ? read->read_ts : read->uncertain_limit;
-    struct lsm_snapshot *shared = is_here ? NULL : txn_shared_pin(task, g, read, spec);
+    struct lsm_snapshot *shared = is_here ? NULL : pin_owned(task, g, read, spec);
     result->status = is_here || shared ? TXN_OK : TXN_BUSY;
     result->retry = KV_RETRY_NONE;
     int code = is_here  ? open_on_own_core(task, g, read, spec, limit, out, result, err)
@@ -612,6 +671,10 @@ int txn_scan_open_closed(struct task *task, struct txn_group *g, const struct kv
     if (!txn_follower_can_read(g, read, spec->schema, spec->shard, &limit))
         return 0;
     struct lsm *lsm = group_tablet(g->group, spec->schema->id, spec->shard);
+    /* Files that are ahead of the state store may lack keys that it still shows as owned. */
+    if (lsm_flushed(lsm) > group_applied(g->group) || find_foreign_span(g, spec) ||
+        may_miss_adopted(g, read))
+        return 0;
     return open_snapshot(task, read, spec, lsm_snapshot_take(lsm), limit, out, err);
 }
 

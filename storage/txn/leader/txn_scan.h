@@ -51,8 +51,8 @@ struct txn_scan_spec {
     uint64_t granted_bytes;
 };
 
-/* result->status OK: *out is open. ELSEWHERE, BUSY: nothing happened. On a core other than the
- * group's, BUSY means that the scan must be opened on the group's core (R24). */
+/* result->status OK: *out is open. ELSEWHERE, BUSY, MOVED: nothing happened. On a core other than
+ * the group's, BUSY means that the scan must be opened on the group's core (R24). */
 int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
                   const struct txn_scan_spec *spec, struct txn_scan **out,
                   struct txn_result *result, struct err *err) MUST_CHECK;

@@ -205,6 +205,8 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
     buf_put_le64(&result->body, edges.in);
     buf_put_le64(&result->body, edges.out);
     buf_put_le64(&result->body, edges.ahead);
+    if (g->ranges.has_released) /* A fragment may have read these keys in their target. */
+        buf_put_u8(&result->body, 1);
     return code;
 }
 

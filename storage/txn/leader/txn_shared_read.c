@@ -22,7 +22,7 @@ void txn_shared_open(struct txn_group *g, const struct txn_call *call, struct tx
     const struct lock_summary *summary = g->locks.summary;
     raft_term term = group_shared_lease(g->group, 0);
     /* A transaction that is resolved has raised the clock before it leaves this count. */
-    if (!term || atomic_load(&summary->undecided_count) ||
+    if (!term || g->ranges.has_released || atomic_load(&summary->undecided_count) ||
         hlc_merge(g->kv->hlc, call->clock) != HLC_OK)
         return;
 

@@ -31,6 +31,7 @@ struct cluster {
     uint64_t spill_bytes; /* 1: every transaction is a big one */
     bool first_version;   /* all nodes but the first say that they are */
     struct node nodes[NODES_MAX];
+    uint32_t level; /* The cluster version of new stores, or 0 for the first. */
 };
 
 static struct err err;
@@ -42,6 +43,8 @@ static void set_identity(struct store_identity *id, void *arg)
     id->node_id = (uint32_t)(((struct node *)((void **)arg)[1]) - c->nodes) + 1;
     id->n_data_groups = DATA_GROUPS;
     id->n_nodes = (uint32_t)c->n;
+    if (c->level)
+        id->level = c->level;
     id->complete = true;
     for (int i = 0; i < c->n; i++)
         id->nodes[i].id = (uint32_t)i + 1;
@@ -110,7 +113,7 @@ static void stop_node(struct task *task, struct cluster *c, int i)
 
 static void start_cluster(struct task *task, struct cluster *c, int n, uint64_t spill_bytes)
 {
-    *c = (struct cluster){.first_version = c->first_version};
+    *c = (struct cluster){.first_version = c->first_version, .level = c->level};
     c->n = n;
     c->spill_bytes = spill_bytes;
     for (int i = 0; i < n; i++) {

@@ -19,6 +19,7 @@
 #define LOCAL .group_count = 1
 #define REMOTE(groups) .group_count = (groups), .is_remote = true, .can_defer = true
 #define LEASED REMOTE(1), .lease_ts = 1
+#define MOVED REMOTE(1), .has_moved = true
 #define REFERENCES .has_reference_leases = true
 #define REPLICA .read_index_pays = true
 #define REPEATABLE .keeps_snapshot = true
@@ -69,6 +70,11 @@ static const struct {
     {{INSERT, .needs_final = true}, {REMOTE(3)}, READ_WRITE_ONLY, false},
     {{.n_schemas = 1, .use = KV_SNAPSHOT_UNUSED}, {REMOTE(1)}, READ_LEADERS, false},
     {{.n_schemas = 1, .use = KV_SNAPSHOT_FOR_ONE_SCAN}, {REMOTE(1)}, READ_LEADERS, false},
+    /* A table with moved ranges may have any number of groups. */
+    {{JOIN}, {MOVED, REPLICA}, READ_FIRST_SCAN, false},
+    {{JOIN, .needs_final = true}, {MOVED}, READ_LEADERS, false},
+    {{UPDATE, .avoids_lock_waits = true}, {MOVED}, READ_LEADERS, false},
+    {{INSERT}, {MOVED}, READ_WRITE_ONLY, false},
     /* Older cluster versions have no provisional snapshots. */
     {{UPDATE}, {.group_count = 1, .is_remote = true}, READ_LEADERS, false},
     {{INSERT}, {.group_count = 1, .is_remote = true}, READ_LEADERS, false},

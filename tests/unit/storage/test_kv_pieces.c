@@ -1,0 +1,437 @@
+/* Tests that a scan returns the same rows wherever its keys are, and visits only the groups that it
+ * needs (ranges.md, N4 and N10). The table has the even keys below KEY_END. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "base/config/optimization.h"
+#include "storage/kv_range.h"
+#include "storage/kv_scan_split.h"
+#include "storage/kv_statement_snapshot.h"
+#include "storage/kv_write_many.h"
+#include "tests/unit/storage/kv_cluster.h"
+
+enum { TABLE_ID = 20001, KEY_END = 600, RANGE_KEYS = 50, SPANS_MAX = 40, FIRST_GROUP = 2 };
+
+struct fixture {
+    struct task *task;
+    struct cluster cluster;
+    struct kv_rows_table table;
+    struct arena arena;
+    struct kv *kv;
+    uint64_t random;
+};
+
+/* A scan with the rows that it must return. */
+struct query {
+    struct kv_scan_spec spec;
+    struct kv_span spans[SPANS_MAX];
+    int64_t keys[KEY_END];
+    int32_t ordinals[KEY_END];
+    uint32_t row_count, seen_count;
+};
+
+static uint32_t draw(struct fixture *f, uint32_t bound)
+{
+    f->random = f->random * 6364136223846793005U + 1442695040888963407U;
+    return (uint32_t)(f->random >> 33) % bound;
+}
+
+static struct kv_span make_span(struct fixture *f, int64_t first, int64_t end)
+{
+    struct buf bytes = {0};
+    struct key_part part = {.kind = PHYS_INT64, .dec_scale = -1};
+    struct datum bounds[] = {datum_i64(first), datum_i64(end)};
+    key_append(&bytes, &part, &bounds[0]);
+    uint32_t len = (uint32_t)bytes.len;
+    key_append(&bytes, &part, &bounds[1]);
+
+    const uint8_t *keys = arena_memdup(&f->arena, bytes.data, bytes.len);
+    struct kv_span span = {keys, keys + len, len, (uint32_t)bytes.len - len};
+    buf_done(&bytes);
+    return span;
+}
+
+/* Moves the range that has the key, on behalf of the last node. */
+static void move_range(struct fixture *f, int64_t key, uint32_t target)
+{
+    struct kv *kv = f->cluster.nodes[f->cluster.n - 1].kv;
+    int64_t first = key - key % RANGE_KEYS;
+    struct kv_span span = make_span(f, first, first + RANGE_KEYS);
+    for (;;) {
+        struct kv_ranges ranges = kv_range_route(kv, &f->table.schema, 0, &span, &f->arena);
+        uint32_t count = 0;
+        if (ranges.items->group == target)
+            return;
+        rt_ok(kv_range_move(f->task, kv, ranges, target, &count, &err), &err);
+        rt_ok(task_sleep(f->task, count ? 1 : 5 * MS, &err), &err);
+    }
+}
+
+static void spread_ranges(struct fixture *f)
+{
+    for (uint32_t key = 0; key < KEY_END; key += RANGE_KEYS)
+        move_range(f, key, FIRST_GROUP + key / RANGE_KEYS % DATA_GROUPS);
+    rt_ok(kv_range_refresh(f->task, f->kv, &f->table.schema, &err), &err);
+}
+
+static uint32_t other_group(struct fixture *f, int64_t key)
+{
+    struct kv_span span = make_span(f, key, key);
+    rt_ok(kv_range_refresh(f->task, f->kv, &f->table.schema, &err), &err);
+    uint32_t group = kv_range_group_of(f->kv, &f->table.schema, 0, span.start, span.start_len);
+    return FIRST_GROUP + (group - FIRST_GROUP + 1) % DATA_GROUPS;
+}
+
+static struct kv_txn *begin(struct fixture *f, uint8_t isolation, enum kv_snapshot_use use,
+                            struct kv_read *read)
+{
+    const struct kv_schema *schema = &f->table.schema;
+    struct kv_txn *txn = kv_txn_begin(f->kv, &(struct kv_txn_options){.isolation = isolation});
+    struct kv_statement statement = {&schema, 1, .use = use, .is_read_only = true,
+                                     .can_retry = true};
+    struct kv_statement_start start;
+    rt_ok(kv_statement_begin(f->task, txn, &statement, read, &start, &err), &err);
+    if (start.strategy == READ_FIRST_SCAN)
+        kv_snapshot_defer(txn, read);
+    return txn;
+}
+
+static void put_rows(struct fixture *f, const int64_t *keys, uint32_t count)
+{
+    struct kv_read read;
+    uint8_t results[KEY_END];
+    struct kv_txn *txn = begin(f, KV_READ_COMMITTED, KV_SNAPSHOT_AT_START, &read);
+    rt_ok(kv_rows_put(f->task, txn, &f->table, keys, count, results, &err), &err);
+    rt_ok(kv_commit(f->task, txn, NULL, &err), &err);
+}
+
+static void set_up(struct task *task, struct fixture *f, int node_count, const char *optimizations)
+{
+    *f = (struct fixture){.task = task, .cluster.level = RPC_LEVEL};
+    rt_ok(optimization_configure(optimizations, &err), &err);
+    arena_init(&f->arena, NULL);
+    start_cluster(task, &f->cluster, node_count, 0);
+    f->kv = f->cluster.nodes[0].kv;
+
+    struct kv_read read;
+    struct kv_txn *txn = kv_txn_begin(f->kv, &(struct kv_txn_options){0});
+    kv_rows_table_init(&f->table, TABLE_ID, 2, 1);
+    rt_ok(kv_stmt_begin(task, txn, NULL, 0, NULL, &read, &err), &err);
+    rt_ok(kv_storage_create(task, txn, &f->table.schema, false, &f->arena, &err), &err);
+    rt_ok(kv_commit(task, txn, NULL, &err), &err);
+
+    int64_t keys[KEY_END / 2];
+    for (int64_t i = 0; i < KEY_END / 2; i++)
+        keys[i] = 2 * i;
+    put_rows(f, keys, KEY_END / 2);
+}
+
+static void tear_down(struct fixture *f)
+{
+    stop_cluster(f->task, &f->cluster);
+    arena_done(&f->arena);
+}
+
+/* ---- queries ---- */
+
+static void init_query(struct fixture *f, struct query *q)
+{
+    *q = (struct query){
+        .spec = {&f->table.schema, f->table.ids, 1, .spans = q->spans, .with_span = true}};
+}
+
+static void add_range(struct fixture *f, struct query *q, int64_t first, int64_t end)
+{
+    for (int64_t key = first + first % 2; key < end && key < KEY_END; key += 2) {
+        q->keys[q->row_count] = key;
+        q->ordinals[q->row_count++] = (int32_t)q->spec.n_spans;
+    }
+    q->spans[q->spec.n_spans++] = make_span(f, first, end);
+}
+
+static void add_point(struct fixture *f, struct query *q, int64_t key)
+{
+    add_range(f, q, key, key + 1);
+    struct kv_span *span = &q->spans[q->spec.n_spans - 1];
+    *span = (struct kv_span){.start = span->start, .start_len = span->start_len, .point = true};
+}
+
+static void draw_query(struct fixture *f, struct query *q)
+{
+    init_query(f, q);
+    q->spec.limit_hint = draw(f, 2) ? 0 : 1 + draw(f, 40);
+    if (!draw(f, 3)) {
+        for (uint32_t count = 1 + draw(f, SPANS_MAX); count--;)
+            add_point(f, q, draw(f, KEY_END));
+        return;
+    }
+
+    /* Many bounds of these spans are also bounds of ranges. */
+    uint32_t steps = 1 + draw(f, 60);
+    for (uint32_t key = 10 * draw(f, steps); key < KEY_END && q->spec.n_spans < SPANS_MAX;) {
+        uint32_t end = key + 10 + 10 * draw(f, steps);
+        add_range(f, q, key, end);
+        key = end + 10 * draw(f, steps);
+    }
+    q->spec.ordered = draw(f, 2);
+    q->spec.reverse = q->spec.ordered && draw(f, 2);
+}
+
+/* Checks the next batch, and returns its last key, or -1 at the end. */
+static int64_t check_batch(struct fixture *f, struct query *q, struct kv_scan *scan, uint32_t rows)
+{
+    struct batch *batch;
+    int64_t key = -1;
+    rt_ok(kv_scan_next(f->task, scan, rows, &batch, &err), &err);
+    for (uint32_t i = 0; batch && i < batch_count(batch); i++, q->seen_count++) {
+        uint32_t at = q->spec.reverse ? q->row_count - 1 - q->seen_count : q->seen_count;
+        uint32_t row = batch_row(batch, i);
+        key = vec_datum(&batch->cols[0], row).u.i64;
+        rt_check(at < q->row_count && key == q->keys[at]);
+        rt_check(!q->spec.with_span || vec_datum(&batch->cols[1], row).u.i32 == q->ordinals[at]);
+    }
+    batch_destroy(batch);
+    return key;
+}
+
+static struct kv_scan *open_scan(struct fixture *f, struct query *q, struct kv_txn *txn,
+                                 const struct kv_read *read)
+{
+    struct kv_scan *scan;
+    q->seen_count = 0;
+    rt_ok(kv_scan_open(f->task, f->kv, txn, read, &q->spec, &scan, &err), &err);
+    return scan;
+}
+
+static void check_rest(struct fixture *f, struct query *q, struct kv_scan *take_scan)
+{
+    while (check_batch(f, q, take_scan, 1 + draw(f, 200)) >= 0)
+        continue;
+    kv_scan_close(f->task, take_scan);
+}
+
+/* ---- tests ---- */
+
+/* Ranges move before the first request of a scan, and after its first rows. */
+static void run_same_rows(struct task *task, void *arg)
+{
+    struct fixture f;
+    set_up(task, &f, 3, "follower_reads=off");
+    for (uint32_t round = 0; round < 150; round++) {
+        struct query q;
+        struct kv_read read;
+        draw_query(&f, &q);
+        struct kv_txn *txn = begin(&f, KV_READ_COMMITTED, (enum kv_snapshot_use)draw(&f, 3), &read);
+        struct kv_scan *scan = open_scan(&f, &q, txn, &read);
+
+        int64_t key = q.keys[q.spec.reverse ? q.row_count - 1 : 0];
+        if (round % 5 == 0)
+            move_range(&f, key, other_group(&f, key));
+        key = check_batch(&f, &q, scan, 1 + draw(&f, 5));
+        if (round % 5 == 1 && key >= 0)
+            move_range(&f, key, other_group(&f, key));
+
+        check_rest(&f, &q, scan);
+        rt_check(q.seen_count == q.row_count);
+        kv_abort(task, txn);
+    }
+    tear_down(&f);
+}
+
+/* A commit in the target must not restart a snapshot that only the source was asked for. */
+static void run_final_snapshot(struct task *task, void *arg)
+{
+    struct fixture f;
+    struct query q;
+    struct kv_read read;
+    set_up(task, &f, 3, "");
+    init_query(&f, &q);
+    add_range(&f, &q, 0, KEY_END);
+
+    struct kv_txn *txn = begin(&f, KV_READ_COMMITTED, KV_SNAPSHOT_AT_START, &read);
+    rt_check(read.n_opened == 1 && kv_read_is_final(&read));
+    read.uncertain_limit = HLC_MAX; /* The move may take any time. */
+    move_range(&f, 101, other_group(&f, 101));
+    put_rows(&f, (int64_t[]){101}, 1);
+
+    for (int is_fragment = 0; is_fragment < 2; is_fragment++) {
+        check_rest(&f, &q, open_scan(&f, &q, is_fragment ? NULL : txn, &read));
+        rt_check(q.seen_count == q.row_count);
+    }
+    kv_abort(task, txn);
+    tear_down(&f);
+}
+
+/* A row from a group that was not asked stays uncertain after it has moved to one that was. */
+static void run_partial_snapshot(struct task *task, void *arg)
+{
+    struct fixture f;
+    struct query q;
+    struct kv_read read;
+    set_up(task, &f, 1, "");
+    move_range(&f, 0, FIRST_GROUP);
+    move_range(&f, 101, FIRST_GROUP + 1);
+
+    struct kv_txn *txn = begin(&f, KV_READ_COMMITTED, KV_SNAPSHOT_FOR_SCANS, &read);
+    init_query(&f, &q);
+    add_point(&f, &q, 0);
+    check_rest(&f, &q, open_scan(&f, &q, txn, &read));
+    rt_check(read.n_opened == 1 && read.opened[0] == FIRST_GROUP && !kv_read_is_final(&read));
+
+    read.uncertain_limit = HLC_MAX;
+    put_rows(&f, (int64_t[]){101}, 1);
+    move_range(&f, 101, FIRST_GROUP);
+    struct kv_rows rows = {0};
+    struct kv_rows_query all = {&f.table};
+    rt_check(kv_rows_read(task, f.kv, txn, &read, &all, &rows, &err) == ERR_SERIALIZATION_FAILURE);
+    rt_check(kv_txn_retry(txn) == KV_RETRY_STATEMENT);
+
+    kv_rows_done(&rows);
+    kv_abort(task, txn);
+    tear_down(&f);
+}
+
+static uint64_t count_requests(struct fixture *f, struct query *q, uint32_t rows)
+{
+    struct kv_read read;
+    struct kv_scan_stats stats;
+    struct kv_txn *txn = begin(f, KV_READ_COMMITTED, KV_SNAPSHOT_FOR_ONE_SCAN, &read);
+    struct kv_scan *scan = open_scan(f, q, txn, &read);
+    while (q->seen_count < rows)
+        rt_check(check_batch(f, q, scan, rows - q->seen_count) >= 0);
+    rt_check(read.n_opened == 1);
+
+    kv_scan_stats_get(scan, &stats);
+    kv_scan_close(f->task, scan);
+    kv_abort(f->task, txn);
+    return stats.remote_requests;
+}
+
+static void run_request_counts(struct task *task, void *arg)
+{
+    struct fixture f;
+    struct query q;
+    set_up(task, &f, 1, "local_scan=off");
+    spread_ranges(&f);
+
+    /* A page reads the next range only if it reaches it. */
+    init_query(&f, &q);
+    add_range(&f, &q, 120, KEY_END);
+    q.spec.ordered = true;
+    rt_check(count_requests(&f, &q, 15) == 1);
+    rt_check(count_requests(&f, &q, 16) == 2);
+    q.spec.reverse = true;
+    rt_check(count_requests(&f, &q, 20) == 1);
+
+    init_query(&f, &q);
+    for (int64_t key = 0; key < KEY_END; key += 20)
+        add_point(&f, &q, key);
+    rt_check(count_requests(&f, &q, q.row_count) == DATA_GROUPS);
+    tear_down(&f);
+}
+
+static void run_parts(struct task *task, void *arg)
+{
+    struct fixture f;
+    struct query q;
+    struct kv_read read;
+    set_up(task, &f, 1, "");
+    spread_ranges(&f);
+    init_query(&f, &q);
+    add_range(&f, &q, 10, KEY_END);
+    q.spec.with_span = false;
+
+    const struct kv_scan_parts *parts;
+    uint32_t count;
+    struct kv_txn *txn = begin(&f, KV_REPEATABLE_READ, KV_SNAPSHOT_AT_START, &read);
+    struct kv_scan *scan = open_scan(&f, &q, txn, &read), *part;
+    rt_ok(kv_scan_split(task, scan, 4, &parts, &count, &err), &err);
+    rt_check(count == KEY_END / RANGE_KEYS);
+
+    move_range(&f, 300, other_group(&f, 300));
+    for (uint32_t i = 0; i < count; i++) {
+        rt_ok(kv_scan_part_open(task, parts, i, &part, &err), &err);
+        check_rest(&f, &q, part);
+    }
+    rt_check(q.seen_count == q.row_count);
+
+    kv_scan_close(task, scan);
+    kv_abort(task, txn);
+    tear_down(&f);
+}
+
+/* Two transactions read what the other writes, in a group that got the keys after their start. */
+static void run_write_skew(struct task *task, void *arg)
+{
+    struct fixture f;
+    struct query q;
+    struct kv_read reads[2];
+    struct kv_txn *txns[2];
+    set_up(task, &f, 1, "");
+    for (int i = 0; i < 2; i++) {
+        txns[i] = begin(&f, KV_SERIALIZABLE, KV_SNAPSHOT_AT_START, &reads[i]);
+        rt_ok(kv_flush_writes(task, txns[i], &err), &err);
+    }
+    move_range(&f, 101, other_group(&f, 101));
+
+    /* Only a fragment of the first transaction uses the target. */
+    const int64_t keys[] = {101, 1};
+    for (int i = 0; i < 2; i++) {
+        init_query(&f, &q);
+        add_point(&f, &q, keys[i]);
+        check_rest(&f, &q, open_scan(&f, &q, NULL, &reads[i]));
+    }
+
+    uint8_t result;
+    for (int i = 0; i < 2; i++)
+        rt_ok(kv_rows_put(task, txns[i], &f.table, &keys[!i], 1, &result, &err), &err);
+    rt_ok(kv_commit(task, txns[1], NULL, &err), &err);
+    rt_check(kv_commit(task, txns[0], NULL, &err) == ERR_SERIALIZATION_FAILURE);
+    tear_down(&f);
+}
+
+static void test_same_rows(void **state)
+{
+    rt_test_run(run_same_rows, NULL);
+}
+
+static void test_final_snapshot(void **state)
+{
+    rt_test_run(run_final_snapshot, NULL);
+}
+
+static void test_partial_snapshot(void **state)
+{
+    rt_test_run(run_partial_snapshot, NULL);
+}
+
+static void test_request_counts(void **state)
+{
+    rt_test_run(run_request_counts, NULL);
+}
+
+static void test_parts(void **state)
+{
+    rt_test_run(run_parts, NULL);
+}
+
+static void test_write_skew(void **state)
+{
+    rt_test_run(run_write_skew, NULL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_same_rows),
+        cmocka_unit_test(test_final_snapshot),
+        cmocka_unit_test(test_partial_snapshot),
+        cmocka_unit_test(test_request_counts),
+        cmocka_unit_test(test_parts),
+        cmocka_unit_test(test_write_skew),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
