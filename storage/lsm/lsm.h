@@ -309,6 +309,8 @@ bool lsm_damage_get(const struct lsm *lsm, struct lsm_damage *out);
 int lsm_mend_begin(struct task *task, struct lsm *lsm, uint64_t *index, struct err *err) MUST_CHECK;
 int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *files, size_t n_files,
                     uint64_t index, struct err *err) MUST_CHECK;
+/* Returns whether the running repair must give up, because its files may predate an adoption. */
+bool lsm_repair_is_outdated(const struct lsm *lsm);
 void lsm_mend_end(struct lsm *lsm);
 
 #endif

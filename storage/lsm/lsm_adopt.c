@@ -5,6 +5,7 @@
 
 #include "base/encoding/history.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_span_rows.h"
 #include "storage/lsm/lsm_trim.h"
 #include "storage/lsm/manifest_pin.h"
 
@@ -85,8 +86,8 @@ static int choose_file(struct task *task, struct lsm *lsm, const struct lsm_adop
                        struct lsm_file *file, struct chosen *chosen, struct err *err)
 {
     uint64_t arriving_rows, outdated_rows;
-    if (lsm_spans_count_rows(task, adoption->arriving, file, &arriving_rows, err) ||
-        lsm_spans_count_rows(task, adoption->kept, file, &outdated_rows, err))
+    if (lsm_span_rows_count(task, adoption->arriving, file, &arriving_rows, err) ||
+        lsm_span_rows_count(task, adoption->kept, file, &outdated_rows, err))
         return err->code;
     if (!arriving_rows)
         return 0;
@@ -96,7 +97,7 @@ static int choose_file(struct task *task, struct lsm *lsm, const struct lsm_adop
     }
 
     struct lsm_out out;
-    int code = lsm_spans_copy_rows(task, adoption->arriving, file, lsm, &out, err);
+    int code = lsm_span_rows_copy(task, adoption->arriving, file, lsm, &out, err);
     for (size_t i = 0; i < out.n_files; i++)
         add_chosen(chosen, lsm->node, out.files[i]);
     lsm_out_done(&out);
@@ -171,11 +172,6 @@ void lsm_adopt_begin(struct lsm *lsm, uint64_t index)
 {
     lsm->adoption_index = index;
     lsm_freeze_soon(lsm);
-}
-
-bool lsm_adopt_outdates_repair(const struct lsm *lsm)
-{
-    return lsm->adoption_index > lsm->flushed_mending;
 }
 
 int lsm_adopt(struct task *task, struct lsm *lsm, const struct lsm_adoption *adoption,

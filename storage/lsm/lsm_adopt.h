@@ -2,9 +2,9 @@
  * N8).
  *
  * Foreign keys in either tree may have outdated versions. The adopting tree is therefore first
- * trimmed of the arriving keys, and an offered file that also has keys which the tree keeps is copied
- * without them. All other files are shared. No tree names a file twice, because only files with
- * arriving keys are taken.
+ * trimmed of the arriving keys, and an offered file that also has keys which the tree keeps is
+ * copied without them. All other files are shared. No tree names a file twice, because only files
+ * with arriving keys are taken.
  *
  * Like an ingestion (lsm_ingest.h), an adoption counts as a flush of its log entry.
  */
@@ -40,10 +40,9 @@ struct lsm_adoption {
 
 /* Starts the flush that the adoption in the entry `index` needs, and outdates a running repair. */
 void lsm_adopt_begin(struct lsm *lsm, uint64_t index);
-/* Returns whether the running repair must give up, because its files may predate an adoption. */
-bool lsm_adopt_outdates_repair(const struct lsm *lsm);
-/* Durably adds the arriving keys. The tree must not be written, dropped or closed meanwhile. After an
- * error, the kept keys are unchanged, and the call can be repeated unless the store has failed. */
+/* Durably adds the arriving keys. The tree must not be written, dropped or closed meanwhile. After
+ * an error, the kept keys are unchanged, and the call can be repeated unless the store has failed.
+ */
 int lsm_adopt(struct task *task, struct lsm *lsm, const struct lsm_adoption *adoption,
               const struct lsm_offer *offer, struct err *err) MUST_CHECK;
 

@@ -52,7 +52,7 @@ struct lsm_file {
     struct manifest_file meta; /* keys are own memory */
     struct lsm_stored *stored;
     struct sst_file *sst; /* stored->sst, unless it is stamped */
-    /* The rows that a trim of this epoch has found to be foreign. Only the tree's core uses them. */
+    /* The rows that a trim of this epoch has found to be foreign. The tree's core owns these. */
     uint64_t foreign_rows, trim_epoch;
 };
 

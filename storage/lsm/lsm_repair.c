@@ -3,9 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "storage/lsm/lsm_adopt.h"
 #include "storage/lsm/lsm_int.h"
-#include "storage/lsm/lsm_trim.h"
 
 /* lsm_repair.c: repairs a tablet that has an unreadable file, using the files of another replica.
  * They replace everything that was flushed before the repair began. Runs that are flushed during
@@ -66,6 +64,11 @@ int lsm_mend_begin(struct task *task, struct lsm *lsm, uint64_t *index, struct e
     return 0;
 }
 
+bool lsm_repair_is_outdated(const struct lsm *lsm)
+{
+    return lsm->adoption_index > lsm->flushed_mending;
+}
+
 void lsm_mend_end(struct lsm *lsm)
 {
     lsm->compacting = false;
@@ -117,7 +120,7 @@ int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *fi
         wait_queue_wait_always(task, &lsm->idle);
     if (!code && atomic_load(&lsm->dropped))
         code = err_set(err, ERR_UNDEFINED_OBJECT, "the tablet was dropped concurrently");
-    if (!code && lsm_adopt_outdates_repair(lsm))
+    if (!code && lsm_repair_is_outdated(lsm))
         code = err_set(err, ERR_OBJECT_IN_USE, "the tablet has adopted a key range concurrently");
     if (code)
         return code;
@@ -138,7 +141,6 @@ int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *fi
         lsm_restart_readers(lsm);
         lsm_install_received(lsm, files, n_files, old, n_old);
         lsm->flushed = index > lsm->flushed ? index : lsm->flushed;
-        lsm_trim_request(lsm, lsm->trim.index);
     } else {
         lsm_fail(lsm->node, err);
     }

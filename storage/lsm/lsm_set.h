@@ -19,7 +19,7 @@ typedef hlc_time lsm_horizon_fn(const struct lsm_set *set, uint64_t storage);
 /* Adds to the empty *out the gaps (lsm_gc.h) of a tablet whose files have the log up to `index`. */
 typedef void lsm_gaps_fn(const struct lsm_set *set, struct tablet_id id, uint64_t index,
                          struct time_ranges *out);
-/* Finds the keys of a tree that the group keeps. Returns false if the state is not yet at `index`. */
+/* Finds the keys of a tree that the group keeps. Returns false if the state is before `index`. */
 typedef bool lsm_kept_fn(const struct lsm_set *set, struct tablet_id id, uint64_t index,
                          struct arena *arena, struct lsm_spans *out);
 

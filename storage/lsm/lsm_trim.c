@@ -2,6 +2,7 @@
 #include "storage/lsm/lsm_trim.h"
 
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_span_rows.h"
 
 #define RETRY_NS UINT64_C(5000000000)
 
@@ -70,7 +71,7 @@ static int rewrite_file(struct task *task, struct lsm *lsm, struct lsm_file *fil
                         struct lsm_spans kept, uint64_t index, struct err *err)
 {
     struct lsm_out out;
-    int code = lsm_spans_copy_rows(task, kept, file, lsm, &out, err);
+    int code = lsm_span_rows_copy(task, kept, file, lsm, &out, err);
     if (!code)
         code = replace_files(task, lsm, &file->meta.number, 1, &out, index, err);
     lsm_out_done(&out);
@@ -92,7 +93,7 @@ static int plan_file(struct task *task, struct plan *plan, struct lsm_file *file
 {
     if (file->trim_epoch != epoch) {
         uint64_t kept_rows;
-        if (lsm_spans_count_rows(task, plan->kept, file, &kept_rows, err))
+        if (lsm_span_rows_count(task, plan->kept, file, &kept_rows, err))
             return err->code;
         file->foreign_rows = file->meta.row_count - kept_rows;
         file->trim_epoch = epoch;
@@ -201,7 +202,7 @@ static int run_step(struct task *task, struct lsm *lsm, bool takes_slot, struct 
     if (needs_flush(lsm))
         return lsm_flush(task, lsm, err);
 
-    /* The first plan corrects the estimates, and spares a trimmed tree the wait for its turn. */
+    /* The first plan spares a trimmed tree the wait for its turn. */
     struct plan plan;
     int code = make_plan(task, lsm, &plan, err);
     bool needs_turn = !code && has_work(&plan);
@@ -276,7 +277,7 @@ static int find_file(struct task *task, struct lsm *lsm, struct lsm_spans spans,
     for (size_t r = 0; r < version->n_runs; r++) {
         for (size_t i = 0; i < version->runs[r].n_files && !code; i++) {
             uint64_t row_count = 0;
-            code = lsm_spans_count_rows(task, spans, version->runs[r].files[i], &row_count, err);
+            code = lsm_span_rows_count(task, spans, version->runs[r].files[i], &row_count, err);
             if (row_count)
                 *found = version->runs[r].files[i];
         }

@@ -22,8 +22,8 @@ void lsm_trim_start(struct lsm *lsm);
  * divided at the bounds of `spans`. The caller keeps the tree from being closed. */
 int lsm_trim_prepare(struct task *task, struct lsm *lsm, struct lsm_spans spans,
                      struct err *err) MUST_CHECK;
-/* Trims the files that have keys within `unwanted` to `kept`, the kept keys as of the entry `index`.
- * The tree must be flushed, and must not be written, dropped or closed meanwhile. */
+/* Trims the files that have keys within `unwanted` to `kept`, the kept keys as of the entry
+ * `index`. The tree must be flushed, and must not be written, dropped or closed meanwhile. */
 int lsm_trim_spans(struct task *task, struct lsm *lsm, struct lsm_spans unwanted,
                    struct lsm_spans kept, uint64_t index, struct err *err) MUST_CHECK;
 

@@ -213,6 +213,12 @@ static void take_span(struct buf_reader *in, struct history_range *range)
 /* The replicas trim other keys at different times, so those cannot be compared. */
 static bool keeps_keys(const struct digest_request *s, const struct history_range *range)
 {
+    /* Files that are ahead of the state store may have been trimmed further. */
+    const struct lsm *lsm = group_tablet_find(s->group, s->id)->lsm;
+    const struct group_large_command *large = &s->group->large;
+    if (lsm_flushed(lsm) > (large->is_running ? large->entry->index : s->group->applied.complete))
+        return false;
+
     const struct group_machine_ops *machine = s->group->store->config.machine;
     const struct kv_span *spans = NULL;
     uint32_t count = 0;

@@ -14,9 +14,10 @@
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_retired.h"
 #include "storage/tablet/range_files.h"
+#include "storage/tablet/recovery_record.h"
 
 enum { PAUSE_MS_MIN = 5, PAUSE_MS_MAX = 1000 };
-/* So long does an adoption wait for a local source that stands still, before it asks other nodes. */
+/* An adoption waits this long for a stalled local source before it asks other nodes. */
 #define PATIENCE_NS UINT64_C(2000000000)
 
 static struct lsm_spans get_spans(const struct group_range_tree *tree)
@@ -42,7 +43,8 @@ struct attempt {
     struct lsm *lsm;
     struct range_files_request source;
     mono_ns patient_until_ns;
-    bool is_source_dropped;
+    bool is_source_dropped, has_source_forgotten;
+    struct node_set lacking_peers; /* The replicas of the target that have said they are behind. */
 };
 
 static int adopt_offer(struct task *task, const struct attempt *attempt,
@@ -104,6 +106,7 @@ static int adopt_remote(struct task *task, struct attempt *attempt, uint32_t nod
     struct tablets_in in;
     tablets_in_init(&in, store);
     int code = range_files_fetch(task, node, &attempt->source, &in, err);
+    attempt->has_source_forgotten |= code == ERR_SNAPSHOT_TOO_OLD;
     if (!code && !in.n_tablets)
         code = note_dropped_source(attempt, err);
 
@@ -146,6 +149,8 @@ static int copy_from_peer(struct task *task, struct attempt *attempt, uint32_t n
     struct tablets_in in;
     tablets_in_init(&in, group->store);
     int code = range_files_fetch(task, node, &request, &in, err);
+    if (code == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
+        attempt->lacking_peers = node_set_with(attempt->lacking_peers, node);
 
     bool has_files = !code && in.n_tablets;
     if (has_files)
@@ -180,6 +185,53 @@ static int try_replicas(struct task *task, struct attempt *attempt, uint32_t gro
     return err->code;
 }
 
+static bool is_recovered_since(const struct store *store, uint32_t group_id, raft_index index)
+{
+    const struct store_route_entry *route = store_find(store, group_id);
+    return route &&
+           atomic_load(&route->term_min) >> RAFT_EPOCH_SHIFT > index >> RECOVERY_INDEX_SHIFT;
+}
+
+/* Returns whether the rows were only in replicas or log entries that an operator has given up. */
+static bool are_rows_lost(const struct attempt *attempt)
+{
+    const struct group *group = attempt->apply->group;
+    const struct store *store = group->store;
+    bool is_loss_accepted = store_is_alone(store) ||
+                            is_recovered_since(store, group->id, attempt->apply->index) ||
+                            is_recovered_since(store, attempt->source.group, attempt->source.index);
+    struct node_set peers = node_set_without(node_set_load(&group->route->holders), store->node);
+    return is_loss_accepted && attempt->has_source_forgotten &&
+           node_set_is_subset(peers, attempt->lacking_peers);
+}
+
+/* Lets the group go on if no replica will ever supply the rows. Otherwise it keeps the error. */
+static int give_up_if_gone(struct task *task, const struct attempt *attempt, struct err *err)
+{
+    /* The source drops released keys only with their table, so a later entry drops this tree. */
+    struct group *group = attempt->apply->group;
+    if (attempt->is_source_dropped) {
+        drop_tree(attempt);
+        return 0;
+    }
+
+    if (!are_rows_lost(attempt)) {
+        /* As a follower, this replica can ask its peers. */
+        if (attempt->has_source_forgotten && group_is_leader(group))
+            group_resign(group);
+        return err->code;
+    }
+
+    if (group->store->log)
+        log_event(group->store->log, LOG_ERROR, "range_rows_lost", LOG_U64("group", group->id),
+                  LOG_U64("source", attempt->source.group),
+                  LOG_U64("storage", attempt->source.id.storage));
+    struct lsm_offer nothing;
+    lsm_offer_init_received(&nothing, group->store->lsm, NULL, 0, hlc_now(&group->store->hlc));
+    err_clear(err);
+    return adopt_offer(task, attempt, &nothing, err);
+}
+
 static int adopt_tree(struct task *task, struct attempt *attempt, struct err *err)
 {
     const struct group *group = attempt->apply->group;
@@ -187,18 +239,15 @@ static int adopt_tree(struct task *task, struct attempt *attempt, struct err *er
     int code = adopt_local(task, attempt, err);
     if (!code || code == ERR_DISK_FULL)
         return code;
+    attempt->has_source_forgotten = code == ERR_SNAPSHOT_TOO_OLD;
 
     /* A leader that serves reads must not get files that are ahead of its state. */
     code = try_replicas(task, attempt, attempt->source.group, adopt_remote, err);
     if (code && !group_is_leader(group))
         code = try_replicas(task, attempt, group->id, copy_from_peer, err);
 
-    /* The source drops released keys only with their table, so a later entry drops this tree too. */
-    bool is_lost = code && attempt->is_source_dropped && !is_stopping(group) &&
-                   env_mono_ns(task->env) >= attempt->patient_until_ns;
-    if (is_lost)
-        drop_tree(attempt);
-    return is_lost ? 0 : code;
+    bool is_overdue = !is_stopping(group) && env_mono_ns(task->env) >= attempt->patient_until_ns;
+    return code && is_overdue ? give_up_if_gone(task, attempt, err) : code;
 }
 
 /* ---- adopting all trees ---- */

@@ -1,8 +1,8 @@
 /* group_range_spread.c: finds out which replicas will never apply a log entry again.
  *
- * Having applied ADOPT is not enough. The drop of a tree can be durable ahead of the checkpoint, and
- * a replay of the entry would then need the source again. A replica that is asked therefore writes a
- * checkpoint. The method is STORE_METHOD_CHECKPOINT, from cluster version 15 on:
+ * Having applied ADOPT is not enough. The drop of a tree can be durable ahead of the checkpoint,
+ * and a replay of the entry would then need the source again. A replica that is asked therefore
+ * writes a checkpoint. The method is STORE_METHOD_CHECKPOINT, from cluster version 15 on:
  *
  *     request  u8 version = 1 | u32 group | u64 index
  *     answer   u8, which is 1 if the replica's checkpoint includes the entry

@@ -18,8 +18,8 @@
  */
 #include <stdlib.h>
 
-#include "storage/lsm/lsm_adopt.h"
 #include "storage/lsm/lsm_history.h"
+#include "storage/lsm/lsm_trim.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/tablet_stream.h"
 
@@ -155,7 +155,7 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
      * were installed earlier, the tablet would skip those entries, including their schema changes.
      */
     while (!rc && (group->applied.complete < in.tablets->flushed || is_ahead(group)) &&
-           !group->stopped && !group->snapshot.is_installing && !lsm_adopt_outdates_repair(lsm))
+           !group->stopped && !group->snapshot.is_installing && !lsm_repair_is_outdated(lsm))
         group_pause(task, group, REPAIR_LAG_MS);
     if (!rc && group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
@@ -169,6 +169,8 @@ static int repair_from(struct task *task, struct group *group, struct lsm *lsm, 
     if (!rc)
         rc = lsm_mend_finish(task, lsm, in.tablets->files, in.tablets->n_files, in.tablets->flushed,
                              err);
+    if (!rc)
+        lsm_trim_request(lsm, group->applied.complete);
     /* Keep the files if the store has failed. After a failed manifest commit, only crash recovery
      * can tell whether they belong to the tablet. */
     tablets_in_done(task, &in, !rc || atomic_load(&store->failed));

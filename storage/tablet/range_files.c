@@ -1,6 +1,7 @@
 /* range_files.c: pins, sends and receives the files of a move. */
 #include "storage/tablet/range_files.h"
 
+#include "storage/lsm/lsm_span_rows.h"
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/group_int.h"
 
@@ -44,13 +45,27 @@ static raft_index find_needed_index(const struct group *group,
     return may_be_trimmed ? flushed : request->index;
 }
 
-static bool may_supply(const struct group *group, const struct range_files_request *request)
+static bool is_releasing(const struct group *group, raft_index index)
 {
     const struct group_machine_ops *machine = group->store->config.machine;
+    return (machine->is_releasing && machine->is_releasing(group, index)) ||
+           store_has_bug(group->store, STORE_BUG_SOURCE_FORGOTTEN);
+}
+
+static bool may_supply(const struct group *group, const struct range_files_request *request)
+{
     if (!group_has_applied(group, find_needed_index(group, request)) || group_is_obsolete(group))
         return false;
-    return !request->spans.count || store_has_bug(group->store, STORE_BUG_SOURCE_FORGOTTEN) ||
-           (machine->is_releasing && machine->is_releasing(group, request->index));
+    return !request->spans.count || is_releasing(group, request->index);
+}
+
+static bool has_forgotten(const struct group *group, const struct range_files_request *request)
+{
+    /* A node that has gone on alone may have lost the entry. */
+    bool is_current = group_has_applied(group, request->index) ||
+                      (store_is_alone(group->store) && group_is_leader(group));
+    return request->spans.count && is_current && !group_is_obsolete(group) &&
+           !is_releasing(group, request->index);
 }
 
 static void await_entry(struct task *task, struct group *group, const struct pin_call *call)
@@ -71,6 +86,9 @@ static int pin_files(struct task *task, struct group *group,
                      const struct range_files_request *request, struct sent_tablet *out,
                      struct err *err)
 {
+    if (has_forgotten(group, request))
+        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "group %u no longer has the rows of entry %llu",
+                       group->id, (unsigned long long)request->index);
     if (!may_supply(group, request))
         return fail_unavailable(request, err);
     struct group_tablet *tablet = group_tablet_find(group, request->id);
@@ -88,7 +106,7 @@ static int pin_files(struct task *task, struct group *group,
     if (!code)
         tablet_pin(tablet->lsm, index, out);
     if (!code && request->spans.count)
-        lsm_spans_select_files(request->spans, out->files);
+        lsm_span_rows_select_files(request->spans, out->files);
     group_tablet_unuse(tablet);
     return code;
 }

@@ -24,8 +24,9 @@ struct range_files_request {
 };
 
 /* Pins the files of this node's replica, from any core. out->files is NULL if the tree has been
- * dropped. It waits for a replica that is behind until `until_ns`, and then while that advances. Fails
- * with object_not_in_prerequisite_state (55000) if the replica cannot supply the files. */
+ * dropped. It waits for a replica that is behind until `until_ns`, and then while that advances.
+ * Fails with object_not_in_prerequisite_state (55000) if the replica cannot supply the files, and
+ * with snapshot_too_old (72000) if its group no longer keeps the released keys. */
 int range_files_pin(struct task *task, struct store *store,
                     const struct range_files_request *request, mono_ns until_ns,
                     struct sent_tablet *out, struct err *err) MUST_CHECK;
