@@ -100,6 +100,9 @@ if [ "${2:-all}" = all ]; then
     hunt "stores: all four of store_sim" "$B/store_sim" --hunt 300
     hunt "stores: kept-file-omitted" "$B/store_sim" --scenes 1 --bug 1024
     hunt "stores: reuse-unpinned" "$B/store_sim" --scenes 1 --bug 2048
+    hunt "stores: source-ahead" "$B/store_sim" --scenes 200 --only "under faults" --bug 1048576
+    hunt "stores: source-forgotten" "$B/store_sim" --scenes 200 --only "under faults" --bug 2097152
+    hunt "stores: trims-ahead" "$B/store_sim" --scenes 200 --only "under faults" --bug 4194304
     # Otherwise a new leader restores the locks, and the check rarely matters.
     cluster locks-unchecked 256 60 "--lists --optimizations lock_reclaim=off"
     cluster ticket-unasked $((1 << 46)) 3 --forwarding

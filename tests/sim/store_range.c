@@ -13,6 +13,7 @@
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_range.h"
+#include "storage/tablet/range_files.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "tests/sim/store_sim_int.h"
 #include "tests/support/group_propose.h"
@@ -49,6 +50,7 @@ static struct {
     struct move moves[WORLD_GROUPS_MAX + 1];
     raft_index may_forget[WORLD_GROUPS_MAX + 1];
     bool is_dropping, is_calm;
+    bool loses_rows; /* Sources forget at once, so the rows are not compared. */
     uint32_t move_count;
 } shared;
 
@@ -265,7 +267,8 @@ static uint64_t hash_batch(struct batch *take_batch)
     return sum;
 }
 
-static bool has_rows(struct task *task, struct lsm *lsm, uint32_t slot, hlc_time ts, uint64_t hash)
+static bool has_rows(struct task *task, struct lsm_snapshot *take_snapshot, uint32_t slot,
+                     hlc_time ts, uint64_t hash)
 {
     struct arena arena;
     struct kv_schema schema;
@@ -276,10 +279,9 @@ static bool has_rows(struct task *task, struct lsm *lsm, uint32_t slot, hlc_time
                                  .spans = make_spans(slot / TABLE_SLOTS, 1U << slot, &arena).items,
                                  .n_spans = 1,
                                  .ts = ts};
-    struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
     struct lsm_scan *scan = NULL;
     struct err err;
-    int code = lsm_scan_open(task, snapshot, &spec, &scan, &err);
+    int code = lsm_scan_open(task, take_snapshot, &spec, &scan, &err);
     while (!code) {
         struct batch *batch;
         code = lsm_scan_next(task, scan, BATCH_ROWS, NULL, &batch, &err);
@@ -290,7 +292,7 @@ static bool has_rows(struct task *task, struct lsm *lsm, uint32_t slot, hlc_time
 
     if (scan)
         lsm_scan_close(scan);
-    lsm_snapshot_release(snapshot);
+    lsm_snapshot_release(take_snapshot);
     arena_done(&arena);
     return !code && !hash;
 }
@@ -302,16 +304,38 @@ static void check_slot(struct task *task, struct world *world, struct group *gro
     struct lsm *lsm = group_tablet(group, FIRST_STORAGE + table, 0);
     bool is_kept = (state.owned | state.outgoing.slots) >> slot & 1;
     hlc_time ts = state.write_counts[slot];
-    if (!is_kept || !ts || (table == DROPPED && shared.is_dropping) ||
+    if (!is_kept || !ts || shared.loses_rows || (table == DROPPED && shared.is_dropping) ||
         !group_has_applied(group, lsm ? lsm_flushed(lsm) : 0))
         return;
 
     if (table == VERSIONED && world->result->versions_checked % 2)
         ts = 1 + prng_below(sim_prng(world->sim), ts);
     world->result->versions_checked++;
-    if (!lsm || !has_rows(task, lsm, slot, ts, hash_expected(slot, ts)))
+    if (!lsm || !has_rows(task, lsm_snapshot_take(lsm), slot, ts, hash_expected(slot, ts)))
         world_violate(world, "node %u group %u: slot %u has the wrong rows at timestamp %llu",
                       group->store->node, group->id, slot, (unsigned long long)ts);
+}
+
+/* A source whose files are ahead of its state must either refuse or have the released rows. */
+static void check_supply(struct task *task, struct world *world, struct group *group, uint32_t slot)
+{
+    struct move move = load_state(group).outgoing;
+    struct lsm *lsm = group_tablet(group, FIRST_STORAGE + slot / TABLE_SLOTS, 0);
+    hlc_time ts = move.write_counts[slot];
+    if (!(move.slots >> slot & 1) || !ts || !lsm || lsm_flushed(lsm) <= group_applied(group))
+        return;
+
+    struct kv_span all_keys = {.start = (const uint8_t *)""};
+    struct range_files_request request = {
+        group->id, lsm_id(lsm), move.release_index, {&all_keys, 1}};
+    struct sent_tablet tree;
+    struct err refused;
+    if (range_files_pin(task, group->store, &request, 0, &tree, &refused) || !tree.files)
+        return;
+    if (!has_rows(task, lsm_snapshot_ref(tree.files), slot, ts, hash_expected(slot, ts)))
+        world_violate(world, "node %u group %u supplies the wrong rows of slot %u",
+                      group->store->node, group->id, slot);
+    tablet_unpin(&tree);
 }
 
 static void verify_group(struct task *task, struct world *world, struct group *group)
@@ -325,7 +349,7 @@ static void verify_group(struct task *task, struct world *world, struct group *g
         struct state state = load_state(group);
         bool is_kept = (state.owned | state.outgoing.slots) >> slot & 1;
         bool is_trimmed = lsm && !lsm->trim.is_wanted && !group->large.is_running;
-        if (is_trimmed && !is_kept && !has_rows(task, lsm, slot, UINT32_MAX, 0))
+        if (is_trimmed && !is_kept && !has_rows(task, lsm_snapshot_take(lsm), slot, UINT32_MAX, 0))
             world_violate(world, "node %u group %u: slot %u was not trimmed", group->store->node,
                           group->id, slot);
     }
@@ -355,14 +379,15 @@ static void act_as_source(struct task *task, struct world *world, struct group *
     struct state state = load_state(group);
     if (state.outgoing.slots) {
         shared.moves[group->id] = state.outgoing;
-        if (shared.may_forget[group->id] == state.outgoing.release_index)
+        if (shared.may_forget[group->id] == state.outgoing.release_index || shared.loses_rows)
             propose(task, group, OP_FORGET, state.outgoing);
         return;
     }
 
     struct move move = {.target = 1 + (uint32_t)prng_below(prng, world->n_groups)};
     move.slots = (uint32_t)prng_below(prng, 1U << SLOTS) & state.owned;
-    if (move.target == group->id || !move.slots)
+    bool is_previous_done = shared.may_forget[group->id] >= shared.moves[group->id].release_index;
+    if (move.target == group->id || !move.slots || !is_previous_done)
         return;
 
     struct arena arena;
@@ -412,6 +437,8 @@ static void act(struct task *task, struct world *world, struct group *group)
 {
     struct prng *prng = sim_prng(world->sim);
     check_slot(task, world, group, (uint32_t)prng_below(prng, SLOTS));
+    for (uint32_t slot = 0; slot < DROPPED * TABLE_SLOTS && !shared.loses_rows; slot++)
+        check_supply(task, world, group, slot);
     disturb_tree(task, world, group);
     if (!group_is_leader(group))
         return;
@@ -452,6 +479,14 @@ void range_plan_world(struct world *world)
     world->n_groups = 2 + world->seed % 3;
     world->level = RPC_LEVEL;
     shared.is_calm = true;
+}
+
+/* A node that has given up the others can have ADOPT in its log, and a source without the rows. */
+void range_plan_loss(struct world *world)
+{
+    range_plan_world(world);
+    world->n_nodes = 1;
+    shared.loses_rows = true;
 }
 
 static void expect_moves(struct world *world)

@@ -191,6 +191,7 @@ static const struct {
     {"groups take turns", refill_in_turns, 0, true, WORLD_GROUPS_MAX},
     {"quorum needs the snapshot", refill_for_quorum, 0, true, WORLD_GROUPS_MAX},
     {"ranges move", range_move_calmly, .plan = range_plan_world},
+    {"ranges lose their source", range_move_calmly, .plan = range_plan_loss},
     {"ranges move under faults", range_move_with_faults, .plan = range_plan_world},
 };
 

@@ -120,6 +120,7 @@ void refill_for_quorum(struct world *world);
 
 /* The scenes of store_range.c, and their world. */
 void range_plan_world(struct world *world);
+void range_plan_loss(struct world *world);
 void range_move_calmly(struct world *world);
 void range_move_with_faults(struct world *world);
 
