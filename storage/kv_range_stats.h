@@ -14,6 +14,7 @@ struct kv_range_stats {
     uint64_t rows;        /* Old versions can count as rows. */
     double reads, writes; /* Keys or spans per second, over the last 10 to 20 seconds. */
     bool grows_at_end;    /* Many recent writes had higher keys than the earlier ones. */
+    bool is_staged;       /* A job is filling the table, which is not in the catalog yet. */
 };
 
 struct kv_range_report {

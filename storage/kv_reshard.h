@@ -24,6 +24,9 @@
  * with KV_GROUP_FIRST. */
 enum { KV_GROUP_FIRST = 2 };
 uint32_t kv_data_group_count(struct kv *kv);
+/* Appends the ID of the physical table, as le64, for each LSM tree of at least `bytes_min`
+ * bytes. */
+void kv_list_large_tablets(struct kv *kv, uint64_t bytes_min, struct buf *storages);
 
 /* The groups among which a table's tablets are placed. */
 struct kv_group_list {

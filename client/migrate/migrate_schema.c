@@ -3,14 +3,6 @@
 
 #include "client/migrate/migrate_int.h"
 
-/* These values match what automatic resharding does by default. */
-enum {
-    LARGE_TABLE_BYTES = 512 << 20,
-    TABLET_BYTES = 128 << 20,
-    TABLETS_MIN = 12,
-    TABLETS_MAX = 1024
-};
-
 /* The IDs in cairn_import.deferred are ordered by stage, and each stage has this many. */
 enum { STAGE_IDS = 100000000 };
 
@@ -159,22 +151,6 @@ int migrate_schema_begin(struct migrate *m, struct err *err)
         m->schema_hash, m->omits_owners);
 }
 
-/* The option keeps the empty tablets from being merged. It is reset after the copy, so that the
- * table can grow. That may reshard the table, which is cheapest before it has its indexes. */
-static int split_for_copy(struct migrate *m, const struct migrate_table *t, struct err *err)
-{
-    int tablets = TABLETS_MIN;
-    while (tablets * 2 <= TABLETS_MAX && tablets < t->size_bytes / TABLET_BYTES)
-        tablets *= 2;
-    if (migrate_sql_run(&m->target, err, "ALTER TABLE %s SET (tablets = %d)", t->name, tablets))
-        return err->code;
-
-    /* Deferred statements of the first stage precede all others. */
-    return defer(m, MIGRATE_BEFORE_COPY,
-                 arena_printf(&m->arena, "the final tablets of %s", t->name),
-                 arena_printf(&m->arena, "ALTER TABLE %s RESET (tablets);", t->name), err);
-}
-
 int migrate_schema_create(struct migrate *m, struct err *err)
 {
     struct migrate_sql *s = &m->target;
@@ -188,11 +164,6 @@ int migrate_schema_create(struct migrate *m, struct err *err)
         return err->code;
     if (migrate_schema_add(m, err) || defer_unstable_checks(m, err))
         return err->code;
-    for (size_t i = 0; i < m->tables.count; i++) {
-        const struct migrate_table *t = m->tables.entries[i].value;
-        if (t->size_bytes > LARGE_TABLE_BYTES && split_for_copy(m, t, err))
-            return err->code;
-    }
     if (migrate_sql_run(s, err, "COMMIT"))
         return err->code;
     m->id = id;

@@ -1,10 +1,11 @@
-/* auto_reshard.c: periodically looks for tables that need more tablets and reshards them. */
+/* auto_reshard.c: periodically looks for tables that need other shards, and copies them. */
 #include "base/config/optimization.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/auto_move.h"
+#include "server/maintenance/auto_split.h"
 #include "server/maintenance/maintenance.h"
 #include "server/maintenance/reshard_candidates.h"
 #include "server/maintenance/reshard_runner.h"
@@ -12,59 +13,23 @@
 #include "server/maintenance/table_shuffle.h"
 #include "server/maintenance/unsplit_tables.h"
 #include "server/schema/rows/ddl_reshard.h"
-#include "server/schema/rows/index_hash.h"
 #include "server/schema/rows/tablespace_sync.h"
 #include "storage/kv_reshard.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store.h"
-#include "storage/tablet/store_regions.h"
 
 enum {
     CHECK_MS = 2000,
-    REST_MS = 600000,
-    RESTING_MAX = 64,
     TICK_TABLE = 20,
 };
 #define MS UINT64_C(1000000)
 
-/* The cooldown of a table that has just been resharded. Freshly copied rows are still in memory,
- * where they take many times their size on disk. The table is therefore left alone for a while,
- * unless its row count doubles or the number of groups changes. */
-struct rest {
-    uint32_t oid, n_groups;
-    uint64_t rows;
-    mono_ns until;
-};
-
 struct resharder {
     struct sql_node *node;
     struct reshard_runner runner;
-    uint32_t rest_count;
     uint32_t checked_success_count; /* The runner's success_count when the last check began. */
     uint64_t turn;                  /* See reshard_candidates_list. */
-    /* A ring buffer of the cooldowns of the most recently resharded tables. */
-    struct rest rests[RESTING_MAX];
 };
-
-static struct rest begin_cooldown(const struct resharder *g, const struct cat_object *table)
-{
-    struct rest rest = {
-        .oid = table->oid,
-        .n_groups = store_tablespace_groups(g->node->store, table->relation->tablespace, NULL),
-        .until = env_mono_ns(g->node->env) + REST_MS * MS};
-    uint64_t bytes;
-    kv_size_est(g->node->kv, table->relation->schema, &rest.rows, &bytes);
-    return rest;
-}
-
-static bool is_in_cooldown(const struct resharder *g, const struct rest *now)
-{
-    for (const struct rest *r = g->rests; r < g->rests + RESTING_MAX; r++)
-        if (r->oid == now->oid && r->n_groups == now->n_groups && now->rows < 2 * r->rows &&
-            env_mono_ns(g->node->env) < r->until)
-            return true;
-    return false;
-}
 
 /* The ALTER TABLE statement that the check of one table asks for. */
 struct step {
@@ -72,8 +37,6 @@ struct step {
     uint16_t tablets;
     int32_t column;                /* If not 0, the table gets this distribution column. */
     const struct cat_object *with; /* If not NULL, the table joins the family of this table. */
-    /* True if the checked table has grown or shrunk, so that its cooldown applies. */
-    bool is_by_size;
 };
 
 /* Returns the step that reshards `root` if `table`, which may be the same, calls for it. */
@@ -86,13 +49,7 @@ static struct step choose_by_demand(struct sql_node *node, const struct cat_obje
     if (root != table && heat == TABLE_LOAD_COLD)
         heat = TABLE_LOAD_NORMAL;
     uint16_t due = ddl_tablets_due(node, root->relation, r, heat);
-    if (!due || (ddl_tablets_requested(root->relation) &&
-                 !ddl_is_worth_moving(node, reshard_statement_weigh(node->kv, r))))
-        return (struct step){0};
-    return (struct step){.table = root,
-                         .tablets = due,
-                         .is_by_size =
-                             due == ddl_tablets_due(node, root->relation, r, TABLE_LOAD_NORMAL)};
+    return (struct step){.table = due ? root : NULL, .tablets = due};
 }
 
 static struct step choose_for_member(struct sql_node *node, const struct catalog_view *view,
@@ -123,8 +80,12 @@ static struct step choose_step(struct sql_node *node, const struct catalog_view 
         return choose_for_member(node, view, table);
     struct step step = choose_by_demand(node, table, table);
     int32_t column = 0;
-    const struct cat_object *top =
-        may_infer(node) ? distribution_infer(view, table, &column) : NULL;
+    const struct cat_object *top = may_infer(node) && !ddl_has_ranges(node, table->relation)
+                                       ? distribution_infer(view, table, &column)
+                                       : NULL;
+    if (top && ddl_has_ranges(node, top->relation))
+        return step;
+
     if (top && distribution_family(top)) {
         uint16_t shared = distribution_root(view, top)->relation->schema->n_shards;
         if (shared > 1 || step.tablets > 1)
@@ -178,24 +139,10 @@ static int reshard_if_due(struct task *task, struct resharder *g, struct catalog
     if (!db || !schema || temp_is_schema_name(schema->name))
         return 0;
     struct step step = choose_step(node, &view, table);
-    if (!step.table && node->defaults->s.tablet_size_max &&
-        index_hash_is_due(node, table->relation))
-        step = (struct step){table, table->relation->schema->n_shards, .is_by_size = true};
-    if (!step.table || !reshard_runner_is_ready(&g->runner, step.table->oid))
+    if (!step.table || !reshard_runner_is_ready(&g->runner, step.table->oid) ||
+        !reshard_statement_may_run(node))
         return 0;
-
-    /* A detached statement begins the cooldown, but may fail later. */
-    struct rest rest = begin_cooldown(g, table);
-    bool is_retry = reshard_runner_state(&g->runner, step.table->oid) == RESHARD_FAILED;
-    bool must_rest = step.is_by_size && !is_retry && is_in_cooldown(g, &rest);
-    if (must_rest || !reshard_statement_may_run(node))
-        return 0;
-
-    if (run_reshard_statement(task, g, &view, &step, err))
-        return err->code;
-    if (reshard_runner_state(&g->runner, step.table->oid) != RESHARD_FAILED)
-        g->rests[g->rest_count++ % RESTING_MAX] = rest;
-    return 0;
+    return run_reshard_statement(task, g, &view, &step, err);
 }
 
 static int check_tables(struct task *task, struct resharder *g, struct err *err)
@@ -231,8 +178,12 @@ void auto_reshard_run(struct task *task, void *arg)
     reshard_runner_init(&g.runner, task, g.node);
     struct task *watcher =
         task_spawn_joinable(task_core(task), TASK_TXN, "tablespaces", tablespace_sync_run, arg);
+    struct auto_split *splitter = auto_split_create(g.node);
+    struct task *splitting =
+        task_spawn_joinable(task_core(task), TASK_TXN, "split_tablets", auto_split_run, splitter);
+    struct unsplit_sources sources = {&g.runner, splitter};
     struct task *reporter = task_spawn_joinable(task_core(task), TASK_TXN, "unsplit_tables",
-                                                unsplit_tables_run, &g.runner);
+                                                unsplit_tables_run, &sources);
     struct task *shuffler =
         task_spawn_joinable(task_core(task), TASK_TXN, "table_shuffle", table_shuffle_run, arg);
 
@@ -245,6 +196,8 @@ void auto_reshard_run(struct task *task, void *arg)
 
     task_shut_down(task, shuffler);
     task_shut_down(task, reporter);
+    task_shut_down(task, splitting);
+    auto_split_destroy(splitter);
     task_shut_down(task, watcher);
     reshard_runner_done(task, &g.runner);
     auto_move_done(&mover);

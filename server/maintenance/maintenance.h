@@ -7,13 +7,13 @@
 
 /* ---- resharding and moving tables ---- */
 
-/* auto_reshard.c: automatically reshards tables that have outgrown their tablets. It copies one
+/* auto_reshard.c: automatically changes the shards of tables for their load. It copies one
  * table at a time, with the same ALTER TABLE statement that a client would use (resharding.md).
  *
  * Every node runs this fiber on core 0, but only the leader of the system group acts. The fiber
  * stores nothing. It derives its work from the catalog and the tablet sizes, and an interrupted
  * reshard starts again. It also runs the checks of auto_move.h, and the fibers of
- * tablespace_sync.h and unsplit_tables.h.
+ * auto_split.h, tablespace_sync.h and unsplit_tables.h.
  */
 
 /* Runs the resharding loop until the task is canceled. `arg` is the struct sql_node. */

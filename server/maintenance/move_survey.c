@@ -76,7 +76,8 @@ static bool has_global_index(const struct cat_relation *r, int32_t column)
     return false;
 }
 
-static void add_table(struct move_survey *s, struct kv *kv, uint32_t index, struct buf *keys)
+static void add_table(struct move_survey *s, const struct sql_node *node, uint32_t index,
+                      struct buf *keys)
 {
     const struct cat_object *table = s->objects[index];
     const struct cat_relation *r = table->relation;
@@ -87,7 +88,7 @@ static void add_table(struct move_survey *s, struct kv *kv, uint32_t index, stru
     *t = (struct move_table){
         .id = r->schema->id,
         .schema = (uint64_t)table->db_oid << 32 | table->namespace_oid,
-        .bytes = reshard_statement_weigh(kv, r),
+        .bytes = reshard_statement_weigh(node->kv, r),
         .group = r->schema->groups[0],
         .tablet_count = r->schema->n_shards,
         .group_count = ddl_count_groups(r->schema),
@@ -97,7 +98,10 @@ static void add_table(struct move_survey *s, struct kv *kv, uint32_t index, stru
         .key_type = distribution_key_type(r),
         .is_fixed = distribution_is_declared(r) || ddl_tablets_requested(r)};
     t->has_global_index = has_global_index(r, column);
-    for (uint32_t shard = 0; shard < t->tablet_count; shard++)
+    /* Ranges move without a copy, and so must not push other tables out of their group either. */
+    bool has_ranges = ddl_has_ranges(node, r);
+    t->is_fixed |= has_ranges;
+    for (uint32_t shard = 0; shard < t->tablet_count && !has_ranges; shard++)
         s->view.groups[r->schema->groups[shard]].bytes += t->bytes / t->tablet_count;
     for (const struct cat_constraint *c = r->constraints; c < r->constraints + r->n_constraints;
          c++) {
@@ -109,14 +113,14 @@ static void add_table(struct move_survey *s, struct kv *kv, uint32_t index, stru
     }
 }
 
-static void add_tables(struct task *task, struct move_survey *s, struct kv *kv)
+static void add_tables(struct task *task, struct move_survey *s, const struct sql_node *node)
 {
     struct move_view *v = &s->view;
     struct buf keys = {0};
     list_objects(task, s);
     v->tables = arena_array(&s->arena, struct move_table, v->table_count + 1);
     for (uint32_t i = 0; i < v->table_count; i++) {
-        add_table(s, kv, i, &keys);
+        add_table(s, node, i, &keys);
         task_tick(task, TICK_TABLE);
     }
     v->foreign_keys = arena_memdup(&s->arena, keys.data, keys.len);
@@ -190,7 +194,7 @@ struct move_survey *move_survey_create(struct task *task, struct sql_node *node,
     s->tablespace = tablespace;
     s->catalog = node_catalog_get(node->catalog, NULL);
     v->groups = arena_array(&s->arena, struct move_group, KV_GROUP_FIRST + PLACE_DATA_GROUPS_MAX);
-    add_tables(task, s, node->kv);
+    add_tables(task, s, node);
     v->group_end = KV_GROUP_FIRST + kv_data_group_count(node->kv);
     for (uint32_t group = KV_GROUP_FIRST; group < v->group_end; group++) {
         v->groups[group].leader = balancer_group_leader(balancer, group);

@@ -6,10 +6,11 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/catalog_trait.h"
 #include "server/schema/rows/ddl_reshard.h"
-#include "storage/kv_skew.h"
+#include "storage/kv_reshard.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
-#include "storage/placement/tablet_plan.h"
+
+enum { LARGE_PER_SIZE_MAX = 8 };
 
 static void add_urgent(struct task *task, struct sql_node *node, struct catalog *catalog,
                        struct buf *oids)
@@ -17,7 +18,7 @@ static void add_urgent(struct task *task, struct sql_node *node, struct catalog 
     struct buf storages = {0};
     uint64_t size_max = ddl_tablet_bytes_max(node);
     if (size_max)
-        kv_list_large_tablets(node->kv, size_max / TABLET_WORTH_MOVING, &storages);
+        kv_list_large_tablets(node->kv, size_max / LARGE_PER_SIZE_MAX, &storages);
     balancer_list_hot_tables(controller_balancer(node->placement_controller), &storages);
     for (struct buf_reader in = buf_reader_of(storages.data, storages.len); buf_reader_left(&in);) {
         uint64_t storage = buf_take_le64(&in), at = storage;

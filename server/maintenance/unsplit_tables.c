@@ -3,23 +3,17 @@
 
 #include "base/json_writer.h"
 #include "base/runtime/periodic.h"
-#include "planner/catalog/distribution.h"
-#include "server/catalog/node_catalog.h"
+#include "server/maintenance/auto_split.h"
 #include "server/maintenance/reshard_candidates.h"
 #include "server/maintenance/reshard_runner.h"
-#include "server/maintenance/reshard_statement.h"
 #include "server/schema/rows/ddl_reshard.h"
-#include "server/session/session_standby.h"
-#include "storage/kv_skew.h"
+#include "storage/kv_reshard.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
-#include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 
 enum {
     LISTED_MAX = 200,
-    /* The limit is for the average, so a single tablet is reported only at this multiple. */
-    SKEW_FACTOR = 2,
     TICK_TABLE = 20,
 };
 #define REFRESH_NS UINT64_C(2000000000)
@@ -42,110 +36,101 @@ static const char *describe_statement(const struct reshard_runner *runner,
     }
 }
 
-/* Returns why a table has not been split, although its tablets are too large on average. */
-static const char *find_reason(const struct reshard_runner *runner, const struct catalog_view *view,
-                               const struct cat_object *table, struct arena *arena)
+/* Returns why the table is not divided into ranges as its size calls for, or NULL. */
+static const char *find_reason(const struct reshard_runner *runner, struct range_survey *survey,
+                               const struct cat_object *table)
 {
-    const struct cat_object *root = distribution_root(view, table);
     const struct kv_schema *schema = table->relation->schema;
-    if (table->namespace_oid == OID_PG_CATALOG)
-        return "system tables are not split";
-    if (ddl_tablets_requested(root->relation) == schema->n_shards)
-        return arena_printf(arena, "table \"%s\" has the option \"tablets\"", root->name);
-    if (schema->n_shards + ddl_count_groups(schema) > DDL_TABLETS_MAX)
-        return "the table has the highest possible number of tablets";
+    uint64_t size_max = ddl_tablet_bytes_max(survey->node);
+    uint64_t rows, bytes;
+    kv_size_est(survey->node->kv, schema, &rows, &bytes);
+    if (bytes > schema->n_shards * size_max) {
+        const char *refusal = range_survey_refusal(survey, table);
+        if (refusal)
+            return refusal;
+        if (store_level(survey->node->store) < KV_RANGE_LEVEL)
+            return "tablets split once the upgrade is finalized";
+    }
 
-    /* The root of its family, or of the family that it will join, is resharded first. */
-    int32_t column;
-    const struct cat_object *first =
-        distribution_family(table) ? root : distribution_infer(view, table, &column);
-    const char *reason = describe_statement(runner, table, arena);
-    if (!reason && first)
-        reason = describe_statement(runner, first, arena);
-    if (reason)
-        return reason;
-
-    if (!reshard_statement_may_run(runner->node))
-        return "resharding waits until all nodes are up and have disk space, and no replica is "
-               "moving";
-    return "the table waits for its turn, or was resharded in the last ten minutes";
+    /* The table may be on its way from a hash to ranges. */
+    return bytes > size_max ? describe_statement(runner, table, &survey->arena) : NULL;
 }
 
-static bool has_oversized_tablet(const struct sql_node *node, const struct kv_schema *schema)
-{
-    uint64_t rows, bytes;
-    kv_size_est(node->kv, schema, &rows, &bytes);
-    uint64_t largest_bytes = rows ? bytes / rows * kv_largest_tablet_est(node->kv, schema) : 0;
-    return largest_bytes > SKEW_FACTOR * ddl_tablet_bytes_max(node);
-}
+struct listing {
+    struct range_survey survey;
+    struct intmap listed; /* Its keys are the OIDs of the tables in `out`. */
+    struct buf *out;
+};
 
-/* Appends the table to the JSON array `out`, and returns true, if it should be split. */
-static bool put_table(const struct reshard_runner *runner, struct catalog *catalog,
-                      const struct cat_object *table, struct buf *out)
+/* Appends the table to the JSON array, unless it or the reason is NULL. */
+static void put_table(struct listing *list, const struct cat_object *table, const char *reason)
 {
-    const struct cat_object *database = catalog_find(catalog, table->db_oid);
+    struct range_survey *survey = &list->survey;
+    const struct cat_object *database = table ? catalog_find(survey->catalog, table->db_oid) : NULL;
+    if (!database || !reason || list->listed.count == LISTED_MAX ||
+        intmap_get(&list->listed, table->oid))
+        return;
+    intmap_put(&list->listed, table->oid, list);
+
     const struct kv_schema *schema = table->relation->schema;
-    uint64_t rows, bytes;
-    kv_size_est(runner->node->kv, schema, &rows, &bytes);
-    bool has_outgrown = bytes > schema->n_shards * ddl_tablet_bytes_max(runner->node);
-    if (!database || !(has_outgrown || has_oversized_tablet(runner->node, schema)))
-        return false;
-
-    struct arena arena;
-    arena_init(&arena, NULL);
-    const struct catalog_view view = {.catalog = catalog, .db_oid = table->db_oid};
+    const struct catalog_view view = {.catalog = survey->catalog, .db_oid = table->db_oid};
     const char *name =
-        arena_printf(&arena, "%s.%s.%s", database->name,
+        arena_printf(&survey->arena, "%s.%s.%s", database->name,
                      catalog_view_namespace_name(&view, table->namespace_oid), table->name);
-    const char *reason =
-        has_outgrown ? find_reason(runner, &view, table, &arena)
-                     : "too many rows have the same value in the column that chooses their tablet";
-
-    json_printf(out, "%s{\"name\":\"%s\",\"bytes\":%llu,\"tablet_count\":%u,\"reason\":\"%s\"}",
-                out->len ? "," : "[", name, (unsigned long long)bytes, schema->n_shards, reason);
-    arena_done(&arena);
-    return true;
+    uint64_t rows, bytes;
+    kv_size_est(survey->node->kv, schema, &rows, &bytes);
+    json_printf(list->out,
+                "%s{\"name\":\"%s\",\"bytes\":%llu,\"tablet_count\":%u,\"reason\":\"%s\"}",
+                list->out->len ? "," : "[", name, (unsigned long long)bytes,
+                ddl_count_tablets(survey->node, schema), reason);
 }
 
 /* Leaves `out` empty if there is no such table. */
-static void put_tables(struct task *task, const struct reshard_runner *runner, struct buf *out)
+static void put_tables(struct task *task, const struct unsplit_sources *sources, struct buf *out)
 {
-    struct catalog *catalog = node_catalog_get(runner->node->catalog, NULL);
+    struct sql_node *node = sources->runner->node;
+    struct listing list = {.out = out};
+    struct range_survey *survey = &list.survey;
     struct buf oids = {0};
-    reshard_candidates_list_urgent(task, runner->node, catalog, &oids);
+    range_survey_init(survey, node);
+    reshard_candidates_list_urgent(task, node, survey->catalog, &oids);
 
-    uint32_t count = 0;
-    for (size_t i = 0; i < oids.len / sizeof(uint32_t) && count < LISTED_MAX; i++) {
-        const struct cat_object *table = catalog_find(catalog, ((const uint32_t *)oids.data)[i]);
-        count += put_table(runner, catalog, table, out);
+    for (size_t i = 0; i < oids.len / sizeof(uint32_t); i++) {
+        const struct cat_object *table =
+            catalog_find(survey->catalog, ((const uint32_t *)oids.data)[i]);
+        put_table(&list, table, find_reason(sources->runner, survey, table));
         task_tick(task, TICK_TABLE);
     }
-    if (count)
+
+    for (uint32_t i = 0; i < kv_data_group_count(node->kv); i++) {
+        const struct group_notes *notes = &sources->splitter->regroup.notes[KV_GROUP_FIRST + i];
+        if (notes->tablet_obstacle)
+            put_table(&list, range_survey_find_table(survey, notes->stuck_table),
+                      notes->tablet_obstacle);
+        if (notes->obstacle)
+            put_table(&list, range_survey_find_table(survey, notes->largest_table),
+                      notes->obstacle);
+    }
+    if (out->len)
         buf_put_text(out, "]");
 
     buf_done(&oids);
-    catalog_unref(catalog);
-}
-
-/* A small cluster has nowhere to put more tablets, and a standby follows its primary. */
-static bool is_responsible(const struct sql_node *node)
-{
-    return store_leads_roster(node->store) && ddl_tablet_bytes_max(node) &&
-           node_set_count(store_nodes_counted(node->store)) >= PLACE_REPLICAS &&
-           !sql_node_is_in_recovery(node);
+    intmap_done(&list.listed);
+    range_survey_done(survey);
 }
 
 void unsplit_tables_run(struct task *task, void *arg)
 {
-    const struct reshard_runner *runner = arg;
+    const struct unsplit_sources *sources = arg;
+    const struct reshard_runner *runner = sources->runner;
     struct buf *published =
         balancer_unsplit_tables(controller_balancer(runner->node->placement_controller));
     struct err canceled;
     while (!periodic_sleep(task, REFRESH_NS, &canceled)) {
         /* Building the list yields, and a reader must not see a part of it. */
         struct buf list = {0};
-        if (is_responsible(runner->node))
-            put_tables(task, runner, &list);
+        if (auto_split_is_responsible(runner->node))
+            put_tables(task, sources, &list);
         buf_done(published);
         *published = list;
     }

@@ -8,7 +8,12 @@
 
 struct task;
 
-/* Refreshes the list until the task is canceled. `arg` is the node's struct reshard_runner. It must
+struct unsplit_sources {
+    const struct reshard_runner *runner;
+    const struct auto_split *splitter;
+};
+
+/* Refreshes the list until the task is canceled. `arg` is a struct unsplit_sources. It must
  * run on core 0. */
 void unsplit_tables_run(struct task *task, void *arg);
 

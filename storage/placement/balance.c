@@ -442,7 +442,7 @@ static bool balance_led_load(const struct cluster_load *s, struct balance_step *
 /* Returns the nodes to which the group's leadership may move in order to even out the counts. */
 static struct node_set find_successors(const struct cluster_load *s, const struct balance_group *g)
 {
-    if (balance_is_pinned(s->view, g))
+    if (balance_is_pinned(s->view, g) || g->has_ranges != s->is_for_ranges)
         return NODE_SET_EMPTY;
     struct node_set fit = find_group_leaders(s->view, g);
     for (uint32_t to = 0; g->load && (to = node_set_next(fit, to));)
@@ -518,11 +518,21 @@ static bool balance_leaders(const struct cluster_load *s, struct balance_step *s
         return false;
     step->group = choose_led_group(s, step->from, step->to);
     snprintf(step->text, sizeof step->text,
-             "transfer the leadership of group %u from node %u to %u: node %u leads %u data "
+             "transfer the leadership of group %u from node %u to %u: node %u leads %u %s "
              "groups and node %u leads %u",
-             step->group, step->from, step->to, busiest, s->of[busiest].leads, step->to,
-             s->of[step->to].leads);
+             step->group, step->from, step->to, busiest, s->of[busiest].leads,
+             s->is_for_ranges ? "large" : "data", step->to, s->of[step->to].leads);
     return true;
+}
+
+/* Empty groups must not make up for a node that leads none of the data. */
+static bool balance_range_leaders(const struct cluster_load *all, struct balance_step *step)
+{
+    struct cluster_load s = *all;
+    s.is_for_ranges = true;
+    for (uint32_t i = 1; i < s.view->n_groups; i++)
+        s.of[s.view->groups[i].leader].leads -= !s.view->groups[i].has_ranges;
+    return balance_leaders(&s, step);
 }
 
 /* ---- choosing and applying a step ---- */
@@ -576,7 +586,7 @@ static void explain_no_step(const struct cluster_load *s, struct balance_step *s
     else
         snprintf(step->text, sizeof step->text,
                  "node %u holds %.2f times the average amount of data, but no move would help, "
-                 "because groups move as a whole. Give the largest tables more tablets",
+                 "because groups move as a whole",
                  heaviest, skew);
 }
 
@@ -589,8 +599,9 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
         return;
     assert(!s.of[0].leads);
     if (!spread_over_zones(&s, step) && !add_group(&s, step) && !balance_replicas(&s, step) &&
-        !balance_sizes_and_load(&s, step) && !lead_from_preferred_zone(&s, step) &&
-        !attract_leader(view, step) && !balance_led_load(&s, step) && !balance_leaders(&s, step))
+        !lead_from_preferred_zone(&s, step) && !attract_leader(view, step) &&
+        !balance_led_load(&s, step) && !balance_range_leaders(&s, step) &&
+        !balance_leaders(&s, step))
         explain_no_step(&s, step);
     if (step->kind == BALANCE_COPY &&
         !transfer_leadership_first(&s, step->group, step->from, step) && step->back)

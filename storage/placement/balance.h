@@ -21,6 +21,9 @@
  *    without making the load less even. Leaders that are on the preferred node or with their
  *    clients count, but are not moved.
  *
+ * While a group has a model, it moves to that group's nodes, and rules 3 and 4 pause. Rule 6 first
+ * evens out the groups with ranges among themselves, and then moves only the leaders of the others.
+ *
  * Zones take precedence over rules 2 to 6. A replica of any group first moves out of a zone that
  * has too many of them (zone_map.h), and no other rule moves one into such a zone. A group with a
  * replica in the preferred zone is led from there, unless the preferred node can lead it.
@@ -47,8 +50,8 @@
  *    replica move is followed by a replica move. Rule 5 may raise the last three values, but under
  *    a steady load it moves a leader to a node from which rules 5 and 6 never move it again.
  * 2. A replica is moved for its size only if the gain is at least one twentieth of the mean and at
- *    least BALANCE_GAIN_BYTES_MIN, so that noise causes no moves. Moves for load have such limits
- *    too.
+ *    least BALANCE_GAIN_BYTES_MIN or one tablet, so that noise causes no moves. Moves for load have
+ *    such limits too.
  * 3. Every group keeps its replicas on eligible nodes. A replica is moved only to a disk with
  *    free space for twice its size.
  */
@@ -73,7 +76,9 @@ struct balance_group {
     /* Whether several transfers of its leadership were requested lately, as happens while a long
      * transaction prevents them. Rules 3 and 4 then avoid moving the leader's replica. */
     bool resists_transfer;
-    uint8_t slot; /* The slot of its tablespace (tablespace_record.h). */
+    uint8_t slot;    /* The slot of its tablespace (tablespace_record.h). */
+    bool has_ranges; /* It holds a part of a table that has been split. */
+    uint32_t model;  /* The group to whose nodes it must move, or 0. */
 };
 
 struct balance_view {
@@ -98,6 +103,7 @@ struct balance_view {
     uint32_t n_groups;
     /* Element i describes the group with ID i + 1. */
     struct balance_group groups[1 + PLACE_DATA_GROUPS_MAX];
+    uint64_t tablet_bytes_max; /* Unless it is 0, a gain of this many bytes is worth a move. */
 };
 
 enum balance_kind {

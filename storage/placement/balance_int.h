@@ -10,6 +10,7 @@ enum { BYTES_PERCENT_MAX = 110 };
 struct cluster_load {
     const struct balance_view *view;
     struct balance_share of[NODE_SET_MAX + 1];
+    bool is_for_ranges; /* The leaderships are only those of the groups with ranges. */
 };
 
 /* Returns how much the larger of two amounts shrinks if `moved` goes from one to the other. */
@@ -31,8 +32,7 @@ bool balance_has_room(const struct balance_view *view, const struct balance_grou
 /* Returns whether the group's leader must not be moved merely to even out counts or load. */
 bool balance_is_pinned(const struct balance_view *v, const struct balance_group *g);
 
-/* Rules 3 and 4. They return whether they have filled in a step. */
+/* Applies rules 3 and 4, or moves a group to its model. Returns whether it has filled in a step. */
 bool balance_replicas(const struct cluster_load *s, struct balance_step *step);
-bool balance_sizes_and_load(const struct cluster_load *s, struct balance_step *step);
 
 #endif

@@ -148,7 +148,7 @@ static void choose_replica(const struct cluster_load *s, uint32_t to, struct bal
                    step->group, step->from, to, s->of[step->from].copies, s->of[to].copies);
 }
 
-bool balance_replicas(const struct cluster_load *s, struct balance_step *step)
+static bool even_out_counts(const struct cluster_load *s, struct balance_step *step)
 {
     struct node_set takers = balance_targets(s->view);
     uint32_t most = 0;
@@ -285,7 +285,7 @@ static void describe_exchange(const struct exchange *x, uint64_t mean)
                    x->is_by_load ? "load" : "amount of data");
 }
 
-bool balance_sizes_and_load(const struct cluster_load *s, struct balance_step *step)
+static bool even_out_sizes_and_load(const struct cluster_load *s, struct balance_step *step)
 {
     uint64_t n = larger_of(node_set_count(s->view->nodes), 1);
     uint64_t bytes = 0;
@@ -296,14 +296,17 @@ bool balance_sizes_and_load(const struct cluster_load *s, struct balance_step *s
     }
     bytes /= n;
     load /= n;
-    uint64_t below = larger_of(bytes * (100 - BYTES_PERCENT_MIN) / 100, BALANCE_GAIN_BYTES_MIN / 2);
-    struct exchange x = {
-        .s = s,
-        .step = step,
-        .bytes_min = bytes > below ? bytes - below : 0,
-        .bytes_max = larger_of(bytes * BYTES_PERCENT_MAX / 100, bytes + BALANCE_GAIN_BYTES_MIN / 2),
-        .load_max = load * LOAD_PERCENT_MAX / 100,
-        .gain = (int64_t)larger_of(bytes / BYTES_PER_GAIN, BALANCE_GAIN_BYTES_MIN)};
+    uint64_t gain_min = BALANCE_GAIN_BYTES_MIN;
+    if (s->view->tablet_bytes_max && s->view->tablet_bytes_max < gain_min)
+        gain_min = s->view->tablet_bytes_max;
+    uint64_t below = larger_of(bytes * (100 - BYTES_PERCENT_MIN) / 100, gain_min / 2);
+    struct exchange x = {.s = s,
+                         .step = step,
+                         .bytes_min = bytes > below ? bytes - below : 0,
+                         .bytes_max =
+                             larger_of(bytes * BYTES_PERCENT_MAX / 100, bytes + gain_min / 2),
+                         .load_max = load * LOAD_PERCENT_MAX / 100,
+                         .gain = (int64_t)larger_of(bytes / BYTES_PER_GAIN, gain_min)};
     list_groups(&x);
     if (!find_exchange(&x)) {
         x.is_by_load = true;
@@ -313,4 +316,46 @@ bool balance_sizes_and_load(const struct cluster_load *s, struct balance_step *s
     }
     describe_exchange(&x, x.is_by_load ? load : bytes);
     return true;
+}
+
+/* ---- bringing groups to the same nodes ---- */
+
+/* Chooses a move toward the group's model, if it ranks above *best_rank. The group that is farthest
+ * away goes first, so that a batch serves many groups, and a leader's replica goes last. */
+static void approach_model(const struct balance_view *v, uint32_t group, uint32_t *best_rank,
+                           struct balance_step *step)
+{
+    const struct balance_group *g = &v->groups[group - 1];
+    struct node_set wanted = v->groups[g->model - 1].holders;
+    struct node_set strays = node_set_minus(g->holders, wanted);
+    for (uint32_t from = 0; (from = node_set_next(strays, from));) {
+        uint32_t rank = (2 * node_set_count(strays)) + (from != g->leader);
+        for (uint32_t to = 0; (to = node_set_next(wanted, to));) {
+            if (rank <= *best_rank || !balance_may_move(v, g, from, to) ||
+                !balance_has_room(v, g, to))
+                continue;
+            *best_rank = rank;
+            *step = (struct balance_step){BALANCE_COPY, group, from, to};
+            (void)snprintf(step->text, sizeof step->text,
+                           "move a replica of group %u from node %u to %u: it is about to share "
+                           "files with group %u",
+                           group, from, to, g->model);
+        }
+    }
+}
+
+bool balance_replicas(const struct cluster_load *s, struct balance_step *step)
+{
+    bool has_models = false;
+    uint32_t best_rank = 0;
+    for (uint32_t i = 1; i < s->view->n_groups; i++) {
+        if (!s->view->groups[i].model)
+            continue;
+        has_models = true;
+        approach_model(s->view, i + 1, &best_rank, step);
+    }
+
+    if (has_models)
+        return best_rank > 0;
+    return even_out_counts(s, step) || even_out_sizes_and_load(s, step);
 }

@@ -75,6 +75,10 @@ struct group_watch {
     uint32_t transfer_requests; /* The number of consecutive leadership transfer requests. */
     struct leader_affinity affinity;
     bool was_moving; /* Whether its nodes were moving any replicas at the last check. */
+    uint64_t reported_bytes; /* The last value in the average `bytes`. */
+    uint64_t range_bytes;    /* See balancer_note_ranges. */
+    mono_ns changed_at;
+    uint32_t model; /* See balancer_align_group. */
 };
 
 struct watch {
@@ -111,6 +115,7 @@ struct balancer {
     struct balance_view view;
     struct balance_batch batch;
     struct buf unsplit_tables; /* See balancer_unsplit_tables. */
+    uint64_t tablet_bytes_max;
 };
 
 struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir)
@@ -195,6 +200,40 @@ uint64_t balancer_group_bytes(const struct balancer *b, uint32_t group)
     return b->seen.of_group[group].bytes;
 }
 
+enum heat balancer_recent_table_load(const struct balancer *b, uint64_t table)
+{
+    return table_load_recent(&b->heat, table, (uint64_t)OPTIMIZATION(sustained_load_seconds));
+}
+
+struct balancer_activity balancer_group_activity(const struct balancer *b, uint32_t group)
+{
+    const struct group_watch *w = &b->seen.of_group[group];
+    return (struct balancer_activity){w->leader != 0, w->changed_at, w->load};
+}
+
+void balancer_set_tablet_size(struct balancer *b, uint64_t bytes)
+{
+    b->tablet_bytes_max = bytes;
+}
+
+void balancer_note_ranges(struct balancer *b, uint32_t group, uint64_t bytes)
+{
+    b->seen.of_group[group].range_bytes = bytes;
+}
+
+void balancer_align_group(struct balancer *b, uint32_t group, uint32_t model)
+{
+    struct group_watch *w = &b->seen.of_group[group];
+    if (w->model == model)
+        return;
+
+    /* The group's next moves neither repeat nor undo its earlier ones. */
+    w->model = model;
+    w->moved_at = w->advised_at = 0;
+    w->transfer_requests = 0;
+    b->seen.is_at_rest = false;
+}
+
 uint32_t balancer_group_leader(const struct balancer *b, uint32_t group)
 {
     return b->seen.of_group[group].last_leader;
@@ -251,7 +290,7 @@ static void note_disk(struct node_watch *w, const struct node_stats_answer *answ
 
 /* Records the per-group entries of a node's response. */
 static void note_groups(struct balancer *b, uint32_t node, struct node_stats_answer *answer,
-                        uint16_t *leaders)
+                        mono_ns now, uint16_t *leaders)
 {
     struct watch *seen = &b->seen;
     uint32_t entry;
@@ -264,10 +303,15 @@ static void note_groups(struct balancer *b, uint32_t node, struct node_stats_ans
         if (entry & NODE_STATS_SENT) {
             node_set_add(&seen->reported, node);
             w->requests += value;
+            if (w->requests > 1) /* One may be the controller's own request for a report. */
+                w->changed_at = now;
             if (atomic_load(&b->follows_workload))
                 leader_affinity_count(&w->affinity, node, value);
         } else {
             w->bytes = w->bytes ? w->bytes - w->bytes / SMOOTHING + value / SMOOTHING : value;
+            if (value != w->reported_bytes)
+                w->changed_at = now;
+            w->reported_bytes = value;
             leaders[group] = (uint16_t)node;
         }
     }
@@ -306,7 +350,7 @@ static void poll_node(struct task *task, struct balancer *b, uint32_t node,
         return;
     if (leaders && !node_stats_answer_take(reply.msg, reply.msg_len, &answer, &ignored)) {
         note_disk(&b->seen.of_node[node], &answer);
-        note_groups(b, node, &answer, leaders);
+        note_groups(b, node, &answer, env_mono_ns(task->env), leaders);
         struct buf_reader tables = buf_reader_of(reply.payload, reply.payload_len);
         size_t len = 0;
         const uint8_t *report = samples ? buf_take_sized(&tables, &len) : NULL;
@@ -552,6 +596,7 @@ static void fill_view(struct balancer *b, struct store *store,
     for (uint32_t node = 1; node <= NODE_SET_MAX; node++)
         v->free_bytes[node] = b->seen.of_node[node].free_bytes;
     v->n_groups = store_group_count(store);
+    v->tablet_bytes_max = b->tablet_bytes_max;
     v->load_gain_min = (uint64_t)OPTIMIZATION(balance_load_requests);
     uint32_t needed = node_set_count(v->nodes);
     needed = b->seen.groups_needed[0] > needed ? b->seen.groups_needed[0] : needed;
@@ -561,11 +606,14 @@ static void fill_view(struct balancer *b, struct store *store,
     for (uint32_t i = 0; i < v->n_groups; i++) {
         const struct group_watch *w = &b->seen.of_group[i + 1];
         bool is_loaded = scales_out && w->load * NEGLIGIBLE_PER_GAIN >= (double)v->load_gain_min;
+        bool has_ranges = b->tablet_bytes_max && w->range_bytes;
         v->groups[i] = (struct balance_group){
             .holders = store_group_holders(store, i + 1),
             .leader = w->leader,
             .slot = b->dir->identity.roster.tablespaces.slot_of[i + 1],
-            .bytes = w->bytes,
+            .bytes = has_ranges ? w->range_bytes : w->bytes,
+            .has_ranges = has_ranges,
+            .model = w->model,
             .load = is_loaded ? (uint64_t)w->load : 0,
             .demand = leader_affinity_demand(&w->affinity, now),
             .resists_transfer =
@@ -821,6 +869,14 @@ static void put_steps(struct balance_view *view, struct balance_step step, struc
     buf_put_text(out, "],");
 }
 
+static bool has_models(const struct balance_view *view)
+{
+    for (uint32_t i = 1; i < view->n_groups; i++)
+        if (view->groups[i].model)
+            return true;
+    return false;
+}
+
 void balancer_explain(struct balancer *b, struct store *store,
                       const struct cluster_observation *sight, bool plans, struct admin_result *out,
                       struct buf *members)
@@ -834,6 +890,8 @@ void balancer_explain(struct balancer *b, struct store *store,
     uint64_t left_ms = step.kind ? wait_ns(b, &step, env_mono_ns(store_env(store))) / MS : 0;
     if (out->done && !off && b->dir->identity.roster.n_closed)
         *out = (struct admin_result){.text = "waiting: a new group does not accept tablets yet"};
+    else if (out->done && !off && has_models(&b->view))
+        *out = (struct admin_result){.text = "waiting: groups are splitting or merging"};
     else if (left_ms)
         snprintf(out->text, sizeof out->text, "in %llu s: %s",
                  (unsigned long long)(left_ms + 999) / 1000, step.text);

@@ -59,6 +59,24 @@ void balancer_list_hot_tables(const struct balancer *b, struct buf *tables);
 uint32_t balancer_table_overload(const struct balancer *b, uint64_t table);
 /* Returns the size of the group's files, or 0 if it is unknown. */
 uint64_t balancer_group_bytes(const struct balancer *b, uint32_t group);
+/* Returns table_load_recent of the table. */
+enum heat balancer_recent_table_load(const struct balancer *b, uint64_t table);
+
+struct balancer_activity {
+    bool has_leader;
+    mono_ns changed_at; /* When the group last had requests, or its files changed their size. */
+    double load;        /* Requests per second. */
+};
+struct balancer_activity balancer_group_activity(const struct balancer *b, uint32_t group);
+/* Sets `tablet_size_max` in bytes, or 0 while tablets do not split. It must be called on core 0. */
+void balancer_set_tablet_size(struct balancer *b, uint64_t bytes);
+/* Sets the size of a group that has ranges, whose files may also hold the keys of other groups.
+ * `bytes` is 0 for any other group. */
+void balancer_note_ranges(struct balancer *b, uint32_t group, uint64_t bytes);
+/* Has the group moved to the nodes of the group `model`, and keeps other replicas from being
+ * rebalanced, until it is called with a `model` of 0. */
+void balancer_align_group(struct balancer *b, uint32_t group, uint32_t model);
+
 /* Returns the last known leader of the group, or 0. */
 uint32_t balancer_group_leader(const struct balancer *b, uint32_t group);
 /* Returns the nodes that may get more data and lead it. */

@@ -20,7 +20,7 @@ struct move_table {
      * cannot be sharded by that column. */
     uint64_t key_type;
     bool has_global_index; /* An index does not begin with the column that would shard it. */
-    bool is_fixed;  /* Its owner has chosen its layout, or a copy of it has failed recently. */
+    bool is_fixed;  /* It has ranges or a chosen layout, or a copy of it has failed recently. */
     bool has_moved; /* It has moved recently. */
 };
 
@@ -54,7 +54,7 @@ struct move_view {
     struct move_group *groups;
     uint32_t group_end, foreign_count;
     uint64_t group_bytes_max; /* A group that is larger is relieved. */
-    uint64_t shard_bytes_max; /* A table that is larger is sharded by the rules for its size. */
+    uint64_t shard_bytes_max; /* A table that is larger is not copied into more shards. */
 
     struct move_table *tables;
     uint32_t table_count;

@@ -105,6 +105,16 @@ enum heat table_load_of(const struct table_load_map *map, uint64_t table)
                : TABLE_LOAD_NORMAL;
 }
 
+enum heat table_load_recent(const struct table_load_map *map, uint64_t table, uint64_t seconds)
+{
+    const uint64_t second_ns = 1000000000;
+    const struct table_rate *t = intmap_get(&map->tables, table);
+    if ((map->round_at - map->began_at) / second_ns < seconds || (t && t->hot_since))
+        return TABLE_LOAD_HOT;
+    bool was_warm = t && t->warm_at && (map->round_at - t->warm_at) / second_ns < seconds;
+    return was_warm ? TABLE_LOAD_NORMAL : TABLE_LOAD_COLD;
+}
+
 uint32_t table_load_overload(const struct table_load_map *map, uint64_t table)
 {
     const struct table_rate *t = intmap_get(&map->tables, table);

@@ -50,6 +50,9 @@ void table_load_end_round(struct table_load_map *map, const struct table_load_li
                           mono_ns now);
 /* Returns whether the table was hot, cold or neither as of the last completed measurement round. */
 enum heat table_load_of(const struct table_load_map *map, uint64_t table);
+/* Returns whether the table exceeds the limit now, or has been cold for the last `seconds`. It
+ * counts as hot until measurements have run for that long. */
+enum heat table_load_recent(const struct table_load_map *map, uint64_t table, uint64_t seconds);
 /* Returns how many times the limit fits into the request rate of a hot table, or else 0. */
 uint32_t table_load_overload(const struct table_load_map *map, uint64_t table);
 

@@ -10,7 +10,7 @@
 . "$(dirname "$0")/../cluster/support/common.sh"
 PATH=$PATH:/usr/lib/postgresql/15/bin
 SETTINGS='rebalance_delay = 3s
-tablet_size_max = 4MB' start_cluster "$1"
+tablet_size_max = 256kB' start_cluster "$1"
 pgbench -i -q -s "${SCALE:-10}" "$(node_url 1)" 2>/dev/null || exit 1
 
 skews() {
@@ -53,7 +53,7 @@ replace() {
     await_rest 4
 }
 
-await_rest 3
+await_rest 1
 pgbench -n -N -M prepared -c 8 -R "${RATE:-300}" -T 3600 --max-tries 10 -l --log-prefix "$DIR/commits" "$(node_url 1)" &
 LOAD_PID=$!
 step calm sleep "${CALM_S:-20}"

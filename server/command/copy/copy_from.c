@@ -19,6 +19,7 @@
 #include "planner/catalog/relkind.h"
 #include "server/command/copy/copy_int.h"
 #include "server/command/copy/copy_reader.h"
+#include "server/command/copy/copy_spread.h"
 #include "server/query/plan/plan_cache.h"
 #include "server/query/portal/portal_store.h"
 #include "server/query/portal/retry_point.h"
@@ -58,6 +59,7 @@ struct copy_in {
     /* ON_ERROR ignore. The last skipped line keeps a batch that is read again from counting. */
     bool skips_row;
     uint64_t skipped_count, skipped_line;
+    struct kv_load *load; /* NULL unless the rows are spread over the nodes. */
 };
 
 /* ---- where it went wrong ---- */
@@ -555,6 +557,8 @@ static int pull_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
                      struct err *err)
 {
     struct copy_in *c = ctx;
+    if (c->load)
+        kv_load_advance(task, c->s->txn.kv, c->load, false);
     *out = NULL;
     c->n_rows = 0;
     c->failed_row = UINT32_MAX;
@@ -735,6 +739,7 @@ static int run_copy_in(struct task *task, struct utility_run *u, struct copy_in 
     p->source = pull_rows;
     p->source_ctx = c;
     p->failed_row = &c->failed_row;
+    c->load = copy_spread_begin(u->s, c->table);
 
     retry_point_init(&c->point, u->s);
     c->point.portal = p;
@@ -742,6 +747,10 @@ static int run_copy_in(struct task *task, struct utility_run *u, struct copy_in 
     while (rc && prepare_retry(c, err))
         rc = run_plan(task, u, c, stmt, err);
     retry_point_done(&c->point, u->s);
+
+    if (!rc && c->load)
+        kv_load_advance(task, u->s->txn.kv, c->load, true);
+    kv_load_destroy(u->s->txn.kv, c->load);
 
     if (!rc && c->skipped_count && c->o.verbosity != COPY_LOG_SILENT)
         session_notice(u->s, "NOTICE", ERR_OK, "%llu %s skipped due to data type incompatibility",

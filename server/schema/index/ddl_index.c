@@ -12,7 +12,6 @@
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_tablespace_use.h"
 #include "server/schema/index/index_job.h"
-#include "server/schema/rows/index_hash.h"
 #include "server/session/ddl_event.h"
 #include "storage/kv_cluster_version.h"
 
@@ -153,8 +152,8 @@ static bool has_same_rows(const struct cat_relation *a, const struct cat_relatio
 static int build_and_add(struct ddl *d, struct cat_object *draft, struct cat_index *x,
                          struct err *err)
 {
-    if (index_hash_measure_rows(d, draft, x, err) || ddl_create_index_storage(d, draft, x, err) ||
-        ddl_fill_index(d, draft, x, err) || ddl_own(d, draft->oid, err))
+    if (ddl_create_index_storage(d, draft, x, err) || ddl_fill_index(d, draft, x, err) ||
+        ddl_own(d, draft->oid, err))
         return err->code;
     const struct cat_object *newest = catalog_view_object(d->view, draft->oid);
     if (!newest || !has_same_rows(draft->relation, newest->relation) ||

@@ -28,7 +28,6 @@
 #include "server/schema/event/event_collect.h"
 #include "server/schema/index/index_job.h"
 #include "server/schema/rows/ddl_verify.h"
-#include "server/schema/rows/index_hash.h"
 #include "server/schema/rows/tablet_fit.h"
 #include "server/session/option.h"
 #include "types/func/library_version.h"
@@ -42,8 +41,6 @@ static int rebuild_index(struct ddl *d, struct cat_object *table, struct cat_ind
                          struct err *err)
 {
     int rc = kv_storage_drop(d->task, d->txn, x->schema, err);
-    if (!rc)
-        rc = index_hash_measure_rows(d, table, x, err);
     if (!rc)
         rc = ddl_create_index_storage(d, table, x, err);
     return rc ? rc : ddl_fill_index(d, table, x, err);
@@ -185,7 +182,6 @@ static int choose_indexes(struct ddl *d, const struct cat_object *table, struct 
             (!b->only || x->oid == b->only) && !(b->concurrently && is_for_job(d, table, x));
         /* Every entry of every index contains the primary key. */
         bool is_needed = x->primary && ddl_compare_stamps(d->view, x) == KEY_STAMP_OTHER;
-        is_needed |= is_named && !b->concurrently && index_hash_is_doubtful(d, r, x);
         b->any |= b->chosen[i] = is_needed || (is_named && is_doubtful(d, x, b->concurrently));
         verifies |= wanted[i] = is_named && !b->chosen[i] && can_differ(d, r, x);
     }

@@ -12,7 +12,6 @@
 #include "executor/exec_run.h"
 #include "executor/vector_method.h"
 #include "executor/write/entry_build.h"
-#include "executor/write/key_sample.h"
 #include "planner/backfill_plan.h"
 #include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/index_kind.h"
@@ -41,7 +40,6 @@ struct row_source {
     /* The pending permission error if the owner may not execute a function that the index uses,
      * otherwise NULL. */
     const struct err *refusal;
-    struct kv_skew *skew; /* If not NULL, index keys are sampled into it instead of written. */
     const struct entry_scan *part; /* NULL stands for the whole table. */
     bool has_ended;
     struct bytes_view *row_keys; /* The keys of the last batch's rows, if entries are tagged. */
@@ -189,11 +187,8 @@ static int run_fill(struct ddl *d, const struct fill_request *wish, const struct
     source->sink.add_point = pass_point;
     if (!rc && source->sorters)
         rc = exec_build_entries(&plan, &env, &source->sink, err);
-    else if (!rc && !source->skew)
+    else if (!rc)
         rc = exec_run(&plan, &env, err);
-    else if (!rc && !source->refusal)
-        rc = exec_sample_keys(&plan, &env,
-                              &(struct key_sampler){source->skew, kv_skew_thin, kv_skew_add}, err);
     rc = run_as_owner_end(s, &loan, rc, err);
     d->host.read = read_before;
     return rc;
@@ -465,19 +460,6 @@ int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct c
         d->s->txn.tables_only = true;
     return fill_from(d, table->relation, &(struct fill_request){.table = table, .index = index},
                      err);
-}
-
-int ddl_sample_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
-                     struct kv_skew *skew, struct err *err)
-{
-    struct fill_request wish = {.table = table, .index = index};
-    struct kv_read read;
-    int rc = ddl_read_latest(d, table->relation->schema, &read, err);
-    rc = rc ? rc
-            : scan_table(table->relation, &wish, &read, &(struct row_source){.d = d, .skew = skew},
-                         err);
-    d->s->monitor.progress.rows_done = 0;
-    return rc;
 }
 
 int ddl_add_entries(struct ddl *d, const struct cat_object *table, const struct cat_index *index,

@@ -7,7 +7,6 @@
 #include "executor/vector_method.h"
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/rows/entry_sorter.h"
-#include "storage/kv_skew.h"
 
 /* Switches the session's catalog view to the database `db_oid`. The caller must switch back before
  * the statement ends. */
@@ -18,9 +17,6 @@ int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err) MUST_CH
 int ddl_copy_rows(struct ddl *d, const struct cat_relation *from, const struct cat_object *to,
                   const struct kv_read *read, const struct intmap *numbers,
                   struct err *err) MUST_CHECK;
-/* Adds a sample of the keys that ddl_fill_index would write to `skew`. */
-int ddl_sample_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
-                     struct kv_skew *skew, struct err *err) MUST_CHECK;
 /* Adds the entries of `rows`, which have the columns of ddl_column_ids, to `sorters`. The first
  * sorter is the table's, and those of its secondary indexes follow. A sorter may be NULL. The table
  * need not be in the catalog, and no uniqueness or exclusion is checked. */

@@ -28,10 +28,10 @@
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/rows/copy_yield.h"
 #include "server/schema/rows/ddl_distribution.h"
-#include "server/schema/rows/index_hash.h"
 #include "server/schema/rows/reshard_copy.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_range.h"
 #include "storage/kv_reshard.h"
 #include "storage/kv_schema.h"
 #include "storage/kv_temp.h"
@@ -66,9 +66,30 @@ bool ddl_may_reshard(const struct cat_object *obj)
     return r && r->kind == 'r' && !r->system && !r->is_foreign && r->schema;
 }
 
-bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)
+uint32_t ddl_count_tablets(const struct sql_node *node, const struct kv_schema *schema)
 {
-    return ddl_tablet_bytes_max(node) && bytes > ddl_tablet_bytes_max(node) / TABLET_WORTH_MOVING;
+    struct arena arena;
+    uint32_t count = 0;
+    arena_init(&arena, NULL);
+    for (uint16_t shard = 0; shard < schema->n_shards; shard++)
+        count += kv_range_list(node->kv, schema, shard, &arena).count;
+    arena_done(&arena);
+    return count;
+}
+
+static bool has_moved(const struct sql_node *node, const struct cat_relation *r)
+{
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        if (r->indexes[i].schema && kv_range_has_moved(node->kv, r->indexes[i].schema->id))
+            return true;
+    return kv_range_has_moved(node->kv, r->schema->id);
+}
+
+bool ddl_has_ranges(const struct sql_node *node, const struct cat_relation *r)
+{
+    uint64_t rows, bytes;
+    kv_size_est(node->kv, r->schema, &rows, &bytes);
+    return bytes > r->schema->n_shards * ddl_tablet_bytes_max(node) || has_moved(node, r);
 }
 
 uint16_t ddl_tablets_requested(const struct cat_relation *r)
@@ -88,8 +109,7 @@ uint32_t ddl_count_groups(const struct kv_schema *schema)
     return n;
 }
 
-/* Counts the nodes that can work for a tablespace. */
-static uint32_t count_nodes(const struct store *store, uint32_t tablespace)
+uint32_t ddl_count_nodes(const struct store *store, uint32_t tablespace)
 {
     uint32_t groups[PLACE_DATA_GROUPS_MAX];
     struct node_set nodes = {0};
@@ -109,7 +129,7 @@ struct family_demand {
     const struct catalog_view *view;
     uint64_t bytes;
     uint32_t overload;
-    bool is_automatic, is_used;
+    bool is_automatic, is_used, has_ranges, needs_hash;
 };
 
 /* Returns the number of tablets that `r` should be resharded to now, or 0. If automatic resharding
@@ -126,14 +146,15 @@ static uint16_t count_due(const struct family_demand *f, const struct cat_relati
         .bytes = f->bytes,
         .overload = f->overload,
         .is_cold = !f->is_used,
-        .first_group_bytes = balancer ? balancer_group_bytes(balancer, r->schema->groups[0]) : 0,
+        .has_ranges = ddl_tablets_requested(r) ? has_moved(node, r) : f->has_ranges,
+        .needs_hash = f->needs_hash || distribution_is_declared(r) ||
+                      store_level(node->store) < KV_RANGE_LEVEL,
         .size_max = ddl_tablet_bytes_max(node),
-        .many_groups_bytes = (uint64_t)OPTIMIZATION(many_groups_bytes),
         .n_groups = store_tablespace_groups(node->store, r->tablespace, NULL),
-        .n_nodes = count_nodes(node->store, r->tablespace),
+        .n_nodes = ddl_count_nodes(node->store, r->tablespace),
         .n_cores = core_running()->runtime->serving_count,
         .can_add_groups = balancer && balancer_can_add_groups(balancer, node->store),
-        .follows_new_groups = !balancer || store_level(node->store) < KV_LEVEL_SCALE_OUT};
+        .is_manual = !balancer};
     if (!facts.n_groups)
         return 0;
     struct tablet_plan plan = tablet_plan_of(&facts);
@@ -143,8 +164,17 @@ static uint16_t count_due(const struct family_demand *f, const struct cat_relati
     return 0;
 }
 
-static void add_load(struct family_demand *f, const struct kv_schema *schema, enum heat heat)
+/* The hash of a family also keeps transactions in one group, so less load justifies it. */
+static bool is_hash_justified(struct sql_node *node, const struct cat_relation *r)
 {
+    enum heat heat =
+        balancer_recent_table_load(controller_balancer(node->placement_controller), r->schema->id);
+    return heat == TABLE_LOAD_HOT || (heat == TABLE_LOAD_NORMAL && r->distribution_column);
+}
+
+static void add_load(struct family_demand *f, const struct cat_relation *r, enum heat heat)
+{
+    const struct kv_schema *schema = r->schema;
     uint64_t rows, bytes;
     kv_size_est(f->node->kv, schema, &rows, &bytes);
     uint32_t overload = heat == TABLE_LOAD_HOT
@@ -154,20 +184,22 @@ static void add_load(struct family_demand *f, const struct kv_schema *schema, en
     f->bytes = bytes > f->bytes ? bytes : f->bytes;
     f->overload = overload > f->overload ? overload : f->overload;
     f->is_used |= heat != TABLE_LOAD_COLD;
+    f->has_ranges |= ddl_has_ranges(f->node, r);
+    f->needs_hash |= f->is_automatic && is_hash_justified(f->node, r);
 }
 
 uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *layout,
                          const struct cat_relation *measured, enum heat heat)
 {
     struct family_demand f = {.node = node, .is_automatic = true};
-    add_load(&f, measured->schema, heat);
+    add_load(&f, measured, heat);
     return count_due(&f, layout);
 }
 
 static void add_demand(struct family_demand *f, const struct cat_object *table)
 {
     const struct kv_schema *schema = table->relation->schema;
-    add_load(f, schema,
+    add_load(f, table->relation,
              f->is_automatic ? controller_table_load(f->node->placement_controller, schema->id)
                              : TABLE_LOAD_NORMAL);
 }
@@ -183,7 +215,8 @@ static void add_inferred_demand(struct family_demand *f, const struct cat_object
         compute_tick(1);
         const struct cat_object *above =
             child ? distribution_inferred_parent(f->view, child, &column) : NULL;
-        if (!above || above->oid != parent->oid || distribution_family(child))
+        if (!above || above->oid != parent->oid || distribution_family(child) ||
+            ddl_has_ranges(f->node, child->relation))
             continue;
         add_demand(f, child);
         add_inferred_demand(f, child, depth + 1);
@@ -358,7 +391,7 @@ int ddl_add_groups_for(struct ddl *d, const struct cat_object *table, struct err
         store_level(node->store) < WORKLOAD_LEVEL)
         return 0;
     uint32_t tablespace = table->relation->tablespace;
-    uint32_t node_count = count_nodes(node->store, tablespace);
+    uint32_t node_count = ddl_count_nodes(node->store, tablespace);
     uint32_t count = store_tablespace_groups(node->store, tablespace, NULL), promised;
     uint32_t wanted =
         tablet_plan_groups_for_option(ddl_tablets_requested(table->relation), count,
@@ -667,8 +700,7 @@ bool ddl_reshard_may_move(struct ddl *d, const struct cat_object *old, struct ca
 {
     *tablets_due = find_tablets_due(d, new);
     return choose_tablets(d, old, new, *tablets_due) ||
-           ddl_needs_new_row_ids(old->relation, new->relation) ||
-           index_hash_is_due(d->s->node, old->relation) || find_unaligned(d, new, 0);
+           ddl_needs_new_row_ids(old->relation, new->relation) || find_unaligned(d, new, 0);
 }
 
 int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_object *new,
@@ -689,11 +721,6 @@ int ddl_reshard_table(struct ddl *d, const struct cat_object *old, struct cat_ob
     uint16_t due =
         job_copy && d->s->is_background ? job_copy->tablets_due : find_tablets_due(d, new);
     bool must_move = choose_tablets(d, old, new, due) || is_renumbered;
-    struct kv_copy pacing = {.pace = d->s->is_background ? pace_background_work : NULL,
-                             .arg = &(struct resharding){.d = d, .table = old}};
-    if ((must_move || index_hash_is_due(d->s->node, old->relation)) &&
-        index_hash_measure_entries(d, old->relation, r, &pacing, &must_move, err))
-        return err->code;
     if (!must_move)
         return 0;
     if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_RESHARD, "reshard a table", err))

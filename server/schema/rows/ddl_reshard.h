@@ -11,6 +11,7 @@ struct ast_list;
 struct ddl;
 struct reshard_copy;
 struct sql_node;
+struct store;
 
 enum { DDL_TABLETS_MAX = 1024 };
 
@@ -18,9 +19,12 @@ enum { DDL_TABLETS_MAX = 1024 };
 uint64_t ddl_tablet_bytes_max(const struct sql_node *node);
 /* Returns whether `obj` is a table or materialized view whose rows ALTER TABLE can reshard. */
 bool ddl_may_reshard(const struct cat_object *obj);
-/* Returns whether a table of `bytes` bytes is large enough to be redistributed over the Raft groups
- * automatically. */
-bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes);
+/* Returns the number of tablets that this node knows in all shards of `schema`. */
+uint32_t ddl_count_tablets(const struct sql_node *node, const struct kv_schema *schema);
+/* Returns whether the table or an index has left its root groups, or is large enough to split. */
+bool ddl_has_ranges(const struct sql_node *node, const struct cat_relation *r);
+/* Counts the nodes that can work for a tablespace. */
+uint32_t ddl_count_nodes(const struct store *store, uint32_t tablespace);
 /* Returns the value of the table's `tablets` option, or 0 if it is not set and the cluster chooses
  * the number. */
 uint16_t ddl_tablets_requested(const struct cat_relation *r);

@@ -8,7 +8,6 @@
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/common/ddl_virtual.h"
 #include "server/schema/rows/ddl_reshard.h"
-#include "server/schema/rows/index_hash.h"
 #include "server/session/session_role.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_cluster_version.h"
@@ -53,10 +52,8 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
     if (rc)
         return rc;
     const struct kv_schema *placed = table->relation->schema;
-    struct kv_schema *fresh =
+    *schema =
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
-    index_hash_inherit(d->s->node, table->relation, index, fresh);
-    *schema = fresh;
     if (ddl_assign_groups(d, table, placed, *schema, err))
         return err->code;
     if (how == FILLED_BY_JOB)
@@ -203,10 +200,7 @@ int ddl_build_index(struct ddl *d, const struct cat_object *old, struct cat_obje
         return err->code;
     if (ddl_defer_scan(d, old))
         return 0;
-    /* REINDEX CONCURRENTLY blocks writers at this point, so it keeps the hash without a scan. */
-    int rc = index->valid || !index->schema ? index_hash_measure_rows(d, new, index, err) : 0;
-    if (!rc)
-        rc = ddl_oblige_writers(d, old, new, err);
+    int rc = ddl_oblige_writers(d, old, new, err);
     if (!rc)
         rc = ddl_create_index_storage(d, new, index, err);
     return rc || !index->valid ? rc : ddl_fill_index(d, new, index, err);

@@ -9,6 +9,7 @@
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_load.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_range.h"
 #include "storage/kv_row.h"
@@ -483,6 +484,8 @@ void kv_write_note_start(struct kv_txn *txn, const struct kv_write *write)
     txn->writes.table_bits |= kv_txn_table_bit(write->schema);
     if (txn->sample)
         kv_sampler_note_write(txn, write);
+    if (txn->load)
+        kv_load_note_write(txn->load, write);
 }
 
 void kv_write_note_results(struct kv_txn *txn, const struct kv_write *write, uint8_t *results,

@@ -7,7 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "storage/kv_skew.h"
+#include "storage/kv_reshard.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/group_activity.h"
 #include "storage/tablet/store_sparse.h"
@@ -547,16 +547,6 @@ void kv_size_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows, 
         *rows += size.rows;
         *bytes += size.bytes;
     }
-}
-
-uint64_t kv_largest_tablet_est(struct kv *kv, const struct kv_schema *schema)
-{
-    uint64_t largest = 0;
-    for (uint16_t shard = 0; shard < schema->n_shards; shard++) {
-        uint64_t rows = find_size(kv, schema, shard).rows;
-        largest = rows > largest ? rows : largest;
-    }
-    return largest;
 }
 
 float kv_outdated_share_est(struct kv *kv, const struct kv_schema *schema)

@@ -231,6 +231,7 @@ struct kv_txn {
     struct kv_txn_undo undo;
     struct kv_txn_commit commit;
     struct kv_txn_first_scan first_scan;
+    struct kv_load *load; /* The running load that is being spread, or NULL. */
 };
 
 /* Returns the transaction's state in the group, or NULL if it has none or `txn` is NULL. */

@@ -128,17 +128,6 @@ hold_snapshot() {
     event "snapshot closes"
 }
 
-# A cluster adds Raft groups when its first table outgrows tablet_size_max, and copies the table to
-# them. A small table takes that step here, so that the orders are loaded only once.
-add_groups() {
-    sql "$(node_url 1)" -c "ALTER SYSTEM SET tablet_size_max = '8MB'" -c '\o /dev/null' -c 'SELECT pg_reload_conf()' \
-        -c "CREATE TABLE filler WITH (tablets = 12) AS SELECT string_agg(sha512(i::text::bytea), '')
-            FROM generate_series(1, 200000) i GROUP BY i / 16" || exit 1
-    eventually grep -q event=table_spread "$DIR"/nodes/*.log
-    sql "$(node_url 1)" -c 'DROP TABLE filler' -c 'ALTER SYSTEM RESET tablet_size_max' \
-        -c '\o /dev/null' -c 'SELECT pg_reload_conf()' || exit 1
-}
-
 set_up() {
     mkdir -p "$OUT" "$DIR/nodes"
     : >"$RECORD"
@@ -149,7 +138,6 @@ set_up() {
     done
     for n in 1 2 3; do start_limited_node $n; done
     eventually status status
-    [ -n "$COUNTS_ONLY" ] || add_groups
     sql "$(node_url 1)" <<'SQL' || exit 1
 CREATE TABLE orders (id int PRIMARY KEY, account int NOT NULL, payload bytea) WITH (tablets = 12);
 CREATE INDEX ON orders (account);

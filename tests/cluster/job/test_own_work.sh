@@ -2,7 +2,7 @@
 # Tests how clients interact with the automatic resharding of a growing table. Clients can terminate
 # it, it releases its locks in a deadlock, and it does not prevent DROP DATABASE.
 . "$(dirname "$0")/../support/common.sh"
-SETTINGS='tablet_size_max = 8' start_cluster "$1"
+OPTIMIZATIONS=${OPTIMIZATIONS:-normal},sustained_load_seconds=eager SETTINGS='tablet_size_max = 8' start_cluster "$1"
 A=$(node_url 1)
 SHOP=${A%/*}/shop
 is_at_work() { sql "$A" -c "SELECT 1 / count(*) FROM pg_stat_activity WHERE query LIKE 'ALTER%'"; }
@@ -10,7 +10,10 @@ has_a_table() { sql "$SHOP" -c "SELECT 1 / count(*) FROM pg_locks WHERE mode = '
 has_ended_with() { grep -q "table_not_spread.* err=$1" "$DIR"/nodes/*.log; }
 
 sql "$A" -c 'CREATE DATABASE shop' || exit 1
-sql "$SHOP" -c 'CREATE TABLE a (v text)' -c 'CREATE TABLE b (v text)' -c 'CREATE TABLE c (v text)' || exit 1
+# A hashed table without an option is copied into ranges once it is large.
+for table in a b c; do
+    sql "$SHOP" -c "CREATE TABLE $table (v text) WITH (tablets = 2)" -c "ALTER TABLE $table RESET (tablets)" || exit 1
+done
 feed 3 sql "$SHOP" >"$DIR/user.out" 2>&1
 echo "BEGIN; LOCK a, b, c IN ROW EXCLUSIVE MODE; SELECT 'locked';" >&3
 eventually grep -q locked "$DIR/user.out"

@@ -2,6 +2,7 @@
 # Tables that share a key are co-located, by declaration or by inference from their foreign keys.
 # One tenant's rows and index entries then lie in one shard, also after DDL, a dump and a restore.
 . "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/hot_table.sh"
 SETTINGS='tablet_size_max = 0' start_cluster "$1"
 A=$(node_url 1) B=$(node_url 2)
 ask() { sql "$B" -c "$1" 2>&1 | paste -sd ' '; }
@@ -135,7 +136,7 @@ sql "$A" -c 'ALTER TABLE early SET (distribute_by = a, colocate_with = second)' 
 check 'a new root keeps the tablets, and a former one stays apart' \
     'audit|audit|Tenant|f|5|t early|early|a|f|2|t first|first|a|f|1|t early|second|a|f|2|t' "$(ask "$FAMILIES")"
 
-# Only `sale` grows. `kind` and `log` share no key with it, and `fixed` has a number of tablets.
+# Only `sale` is busy. `kind` and `log` share no key with it, and `fixed` has a number of tablets.
 sql "$A" <<'END' || exit 1
 DROP TABLE audit, invoice, late, early, first, second;
 CREATE TABLE kind (id int PRIMARY KEY);
@@ -152,9 +153,10 @@ INSERT INTO shop VALUES (1);
 INSERT INTO till VALUES (1, 1);
 INSERT INTO sale SELECT 1, 1, i, NULL, md5(i::text) FROM generate_series(1, 1500) i;
 END
-printf '%s\n' 'tablet_size_max = 64' 'rebalance_delay = -1' >>"$DIR/settings"
+printf '%s\n' 'tablet_size_max = 512MB' 'tablet_load_max = 20' 'rebalance_delay = 500' >>"$DIR/settings"
 kill -HUP "$(node_pid 1)" "$(node_pid 2)" "$(node_pid 3)"
 is_inferred() {
+    read_often sale 'shop = 1 AND id = 1'
     [ "$(ask 'SELECT family, member, distribute_by FROM cairn_colocated_tables WHERE inferred AND aligned AND tablets > 1 ORDER BY member::text')" = \
         'shop|receipt|shop shop|sale|shop shop|shop|id shop|till|shop' ]
 }

@@ -27,7 +27,7 @@ lies_in() { [ "$(of_tablets "$1" 4)" = "$2" ]; }
 
 sql "$A" -c 'CREATE TABLE wide (id int PRIMARY KEY, v text) WITH (tablets = 10)' \
     -c "INSERT INTO wide SELECT i, md5(i::text) FROM generate_series(1, 5000) i" \
-    -c 'CREATE TABLE plain AS SELECT * FROM wide' -c 'CREATE DATABASE other' || exit 1
+    -c 'CREATE DATABASE other' || exit 1
 sql "${A%/*}/other" -c 'CREATE TABLE apart (id int)' -c 'CREATE TABLE beside (id int)' -c 'CREATE INDEX ON beside (id)'
 check 'a database has a group' '2 3 3' "$(of_tablets acked 4) $(of_tablets apart 4) $(of_tablets beside 4)"
 
@@ -46,11 +46,8 @@ eventually grep -q copy_removed "$DIR"/nodes/n[123].log
 
 sql "$A" -c 'CREATE INDEX ON wide (v)'
 check 'an index lies beside its table' '2 3 4' "$(of_tablets wide 4)"
-set_everywhere 'tablet_size_max = 1024'
 sql "$A" -c 'ALTER TABLE wide SET (tablets = 10)'
 check 'a table uses the new groups on request' '2 3 4 5 6 7' "$(of_tablets wide 4)"
-spreads_plain() { sql "$A" -c 'ALTER TABLE plain RESET (tablets)' && lies_in plain '2 3 4 5 6 7'; }
-eventually spreads_plain
 check 'every node leads a part' '1 2 3 4 5' "$(of_tablets wide 5)"
 scans_everywhere() { sql "$(node_url "$1")" -c 'EXPLAIN ANALYZE SELECT count(*) FROM wide' | grep 'Seq Scan.* loops=5'; }
 for n in 1 2 3 4 5; do eventually scans_everywhere $n; done

@@ -32,9 +32,9 @@ for megabytes in ${MEGABYTES:-1 4 16}; do
         FROM generate_series(1024 * $loaded + 1, 1024 * $megabytes) i" || exit 1
     loaded=$megabytes
 
-    # A tablet has between 128 and 512 kB, and a file ends after about 64 kB.
-    settles "tablets for $megabytes MB" $((2 * megabytes)) $((8 * megabytes + 24)) count_tablets
-    settles 'their groups' 12 24 count_groups
+    # A tablet has between 128 and 512 kB, a group up to 8 MB, and a file ends after about 64 kB.
+    settles "tablets for $megabytes MB" $((2 * megabytes)) $((8 * megabytes)) count_tablets
+    settles 'their groups' $((megabytes / 8 + 1)) $((megabytes / 3 + 1)) count_groups
     sql "$A" -c 'VACUUM event'
     settles "files for $megabytes MB" $((12 * megabytes)) $((32 * megabytes + 48)) metric table_files
     settles 'bytes of the WAL' 1 $((8 << 20)) metric log_bytes

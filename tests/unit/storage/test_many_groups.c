@@ -10,11 +10,12 @@
 
 #include "base/prng.h"
 #include "storage/placement/balance_batch.h"
+#include "storage/placement/group_plan.h"
 #include "storage/placement/tablet_plan.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)
-enum { COPIES_PER_NODE = 3, TABLES_MAX = 64 };
+enum { COPIES_PER_NODE = 3 };
 
 static struct balance_view view;
 static struct balance_share shares[NODE_SET_MAX + 1];
@@ -116,87 +117,57 @@ static void raise_groups(uint32_t n_groups)
     assert_int_equal(view.n_groups, 1 + n_groups);
 }
 
-/* ---- tables ---- */
+/* ---- splitting groups ---- */
 
-static struct table {
-    uint32_t tablets, first;
-    uint64_t bytes;
-} tables[TABLES_MAX];
-static uint32_t n_tables;
-
-static struct tablet_facts facts_of(const struct table *t)
+/* Splits the first data group, as auto_regroup.c does. Returns the effort of the rebalancing. */
+static struct effort split_first_group(uint64_t tablet_bytes_max)
 {
-    uint32_t n_groups = view.n_groups - 1;
-    return (struct tablet_facts){.tablets = t->tablets,
-                                 .groups = t->tablets < n_groups ? t->tablets : n_groups,
-                                 .bytes = t->bytes,
-                                 .first_group_bytes = view.groups[1 + t->first].bytes,
-                                 .size_max = 512 * MIB,
-                                 .many_groups_bytes = 8 * MIB,
-                                 .n_groups = n_groups,
-                                 .n_nodes = n_nodes,
-                                 .n_cores = 1,
-                                 .can_add_groups = true};
-}
+    static struct group_facts facts[PLACE_DATA_GROUPS_MAX];
+    struct balance_group *source = &view.groups[1];
+    struct group_view groups = {.groups = facts,
+                                .count = view.n_groups - 1,
+                                .node_count = n_nodes,
+                                .bytes = source->bytes,
+                                .tablet_bytes_max = tablet_bytes_max,
+                                .group_bytes_max = 16 * tablet_bytes_max};
+    for (uint32_t i = 0; i < groups.count; i++)
+        facts[i] = (struct group_facts){
+            .id = i + 2, .holders = source[i].holders, .bytes = source[i].bytes};
 
-static struct tablet_plan plan_for(struct tablet_facts facts)
-{
-    return tablet_plan_of(&facts);
-}
+    uint32_t part_count = group_plan_split(&groups, facts).part_count;
+    for (uint32_t i = 1; i < part_count; i++)
+        view.groups[group_plan_take_spare(&groups, facts)->id - 1].model = facts[0].id;
+    assert_int_equal(settle().bytes, 0);
 
-static void weigh_groups(const struct table *except, uint64_t *weights)
-{
-    uint32_t n_groups = view.n_groups - 1;
-    memset(weights, 0, n_groups * sizeof *weights);
-    for (const struct table *t = tables; t < tables + n_tables; t++)
-        for (uint32_t i = 0; t != except && i < t->tablets; i++)
-            weights[(t->first + i) % n_groups] += t->bytes / t->tablets;
-    for (uint32_t i = 0; i < n_groups; i++)
-        view.groups[1 + i].bytes = weights[i];
-}
-
-/* Loads 5 GB in pieces into `count` tables of very different sizes, and reshards them meanwhile. */
-static void load_tables(uint32_t count)
-{
-    uint64_t weights[PLACE_DATA_GROUPS_MAX];
-    n_tables = count;
-    for (uint32_t i = 0; i < count; i++)
-        tables[i] = (struct table){.tablets = 1};
-    for (int piece = 0; piece < 80; piece++) {
-        tables[prng_below(&prng, 1 + prng_below(&prng, count))].bytes += 64 * MIB;
-        weigh_groups(NULL, weights);
-        for (struct table *t = tables; t < tables + count; t++) {
-            struct tablet_plan plan = plan_for(facts_of(t));
-            if (!plan.tablets)
-                continue;
-            raise_groups(plan.n_groups);
-            weigh_groups(t, weights);
-            t->tablets = plan.tablets;
-            t->first = plan.tablets < plan.n_groups
-                           ? tablet_plan_first_group(weights, plan.n_groups, plan.tablets)
-                           : 0;
-            weigh_groups(NULL, weights);
-            assert_int_equal(plan_for(facts_of(t)).tablets, 0);
-        }
+    view.tablet_bytes_max = tablet_bytes_max;
+    for (struct balance_group *g = source; g < view.groups + view.n_groups; g++) {
+        if (!g->model && g != source)
+            continue;
+        assert_true(node_set_equal(g->holders, source->holders));
+        g->bytes = groups.bytes / part_count;
+        g->has_ranges = true;
+        g->model = 0;
     }
-    settle();
+    return settle();
 }
 
-static void test_fourth_node_takes_its_share(void **state)
+static void test_split_group_reaches_all_nodes(void **state)
 {
-    for (uint64_t seed = 1; seed <= 120; seed++) {
-        form(seed, seed % 4 ? 0 : 3);
-        load_tables(1 + (uint32_t)(seed % 3 ? seed % 5 : seed % 40));
-        /* With three zones, the new node shares one replica of everything with one other node. */
-        uint64_t share = n_zones ? 5 * GIB / 2 : 5 * GIB * 3 / 4;
-        add_nodes(4);
-        struct effort effort = settle();
-        assert_in_range(100 * effort.bytes / share, 80, 119);
-        assert_true(effort.bytes == shares[4].bytes && effort.records < effort.moves);
-        for (uint32_t total = 4; total <= 40; total += 6) {
-            add_nodes(total);
-            for (uint32_t i = 0; i < n_tables; i++)
-                assert_int_equal(plan_for(facts_of(&tables[i])).tablets, 0);
+    for (uint64_t seed = 0; seed < 60; seed++) {
+        uint32_t zones = seed % 2 ? 0 : 3;
+        uint32_t total = (uint32_t)(zones ? 6 + (seed / 2 % 4 * 3) : 4 + (seed / 2 % 12));
+        uint64_t tablet_bytes = seed % 3 ? MIB : GIB;
+        uint64_t part_bytes = 3 * tablet_bytes;
+        form(seed, zones);
+        add_nodes(total);
+        settle();
+
+        view.groups[1].bytes = total * part_bytes;
+        struct effort effort = split_first_group(tablet_bytes);
+        assert_in_range(100 * effort.bytes / (part_bytes * 3 * (total - 3)), 100, 119);
+        for (uint32_t node = 1; node <= total; node++) {
+            assert_int_equal(shares[node].bytes, 3 * part_bytes);
+            assert_int_equal(shares[node].led_bytes, part_bytes);
         }
     }
 }
@@ -217,26 +188,44 @@ static void test_unequal_groups_move_one_share(void **state)
     }
 }
 
+/* ---- hashed tables ---- */
+
+static struct tablet_facts facts_of(uint32_t tablets, uint64_t bytes)
+{
+    return (struct tablet_facts){.tablets = tablets,
+                                 .groups = tablets < 3 ? tablets : 3,
+                                 .bytes = bytes,
+                                 .has_ranges = bytes > 512 * MIB * tablets,
+                                 .size_max = 512 * MIB,
+                                 .n_groups = 3,
+                                 .n_nodes = 3,
+                                 .n_cores = 1,
+                                 .can_add_groups = true};
+}
+
+static struct tablet_plan plan_for(struct tablet_facts facts)
+{
+    return tablet_plan_of(&facts);
+}
+
 static void test_tablet_rules(void **state)
 {
-    form(1, 0);
-    struct tablet_facts f = facts_of(&(struct table){.tablets = 1, .bytes = 400 * MIB});
-    f.n_nodes = f.n_groups = 6;
+    /* A table with ranges is copied neither for its size nor for its load. */
+    struct tablet_facts f = facts_of(1, 5 * GIB);
+    f.overload = 9;
     assert_int_equal(plan_for(f).tablets, 0);
-    f.follows_new_groups = true;
-    f.can_add_groups = false;
-    assert_int_equal(plan_for(f).tablets, 6);
 
-    /* A large table of an upgraded cluster is copied once, whether it has the option or not. */
-    f = facts_of(&(struct table){.tablets = 27, .bytes = 5 * GIB});
-    assert_true(plan_for(f).tablets == 48 && plan_for(f).n_groups == 24);
+    /* A large table of an upgraded cluster loses its hash, unless that has a purpose. */
+    f = facts_of(27, 5 * GIB);
+    assert_int_equal(plan_for(f).tablets, 1);
     f.requested = 27;
-    assert_true(plan_for(f).tablets == 27 && plan_for(f).n_groups == 24);
-    f.can_add_groups = false;
+    assert_int_equal(plan_for(f).tablets, 0);
+    f.requested = 0;
+    f.needs_hash = f.is_cold = true;
     assert_int_equal(plan_for(f).tablets, 0);
 
     /* A hot table gets a group for each core, in steps that its load must justify. */
-    f = facts_of(&(struct table){.tablets = 1, .bytes = MIB});
+    f = facts_of(1, MIB);
     f.overload = 1;
     assert_true(plan_for(f).tablets == 3 && plan_for(f).n_groups == 3);
     f.n_cores = 16;
@@ -416,7 +405,7 @@ static void test_tablets_option_adds_groups_only_for_many_cores(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_fourth_node_takes_its_share),
+        cmocka_unit_test(test_split_group_reaches_all_nodes),
         cmocka_unit_test(test_unequal_groups_move_one_share),
         cmocka_unit_test(test_tablet_rules),
         cmocka_unit_test(test_tablets_option_adds_groups_only_for_many_cores),

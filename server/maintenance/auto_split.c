@@ -1,0 +1,222 @@
+/* auto_split.c: examines groups, and splits and merges their tablets. */
+#include "server/maintenance/auto_split.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/runtime/periodic.h"
+#include "server/schema/rows/ddl_reshard.h"
+#include "server/session/session.h"
+#include "server/session/session_standby.h"
+#include "storage/kv_reshard.h"
+#include "storage/placement/balancer.h"
+#include "storage/placement/controller.h"
+#include "storage/tablet/store.h"
+
+/* A tablet with this fraction of a busy group's load is halved, so that a part can leave. */
+enum { HOT_PER_GROUP = 3 };
+#define CHECK_NS UINT64_C(2000000000)
+
+struct auto_split *auto_split_create(struct sql_node *node)
+{
+    struct auto_split *splitter = mem_zalloc(1, sizeof *splitter);
+    splitter->regroup.node = node;
+    return splitter;
+}
+
+void auto_split_destroy(struct auto_split *splitter)
+{
+    auto_regroup_reset(&splitter->regroup);
+    free(splitter);
+}
+
+/* A small cluster has nowhere to put more tablets, and a standby follows its primary. */
+bool auto_split_is_responsible(const struct sql_node *node)
+{
+    return store_leads_roster(node->store) && ddl_tablet_bytes_max(node) &&
+           node_set_count(store_nodes_counted(node->store)) >= PLACE_REPLICAS &&
+           !sql_node_is_in_recovery(node);
+}
+
+/* ---- one group ---- */
+
+struct exam {
+    struct range_survey survey;
+    struct range_trees trees;
+    struct group_notes *notes;
+    uint64_t size_max;
+};
+
+/* Returns whether any tablet has changed. The next check repeats what has failed. */
+static bool define_tablets(struct task *task, struct exam *exam, struct kv_ranges ranges)
+{
+    struct err ignored;
+    uint32_t done_count;
+    exam->notes->examined_at = 0;
+    return !kv_range_define(task, exam->survey.node->kv, ranges, &done_count, &ignored) &&
+           done_count;
+}
+
+static void log_split(struct exam *exam, const struct range_tree *tree)
+{
+    struct sql_node *node = exam->survey.node;
+    const struct cat_object *table = range_survey_find_table(&exam->survey, tree->schema->home);
+    if (!table)
+        return;
+
+    uint64_t rows;
+    uint64_t bytes;
+    kv_size_est(node->kv, tree->schema, &rows, &bytes);
+    log_event(node->log, LOG_INFO, "table_spread",
+              LOG_TEXT("database", catalog_find(exam->survey.catalog, table->db_oid)->name),
+              LOG_TEXT("table", table->name), LOG_U64("bytes", bytes),
+              LOG_U64("tablets", ddl_count_tablets(node, tree->schema)));
+}
+
+/* Returns why the tablet was not split, or NULL. */
+static const char *split_tablet(struct task *task, struct exam *exam, const struct range_tree *tree,
+                                const struct kv_range *range, enum kv_range_measure measure,
+                                uint32_t part_count)
+{
+    struct arena *arena = &exam->survey.arena;
+    struct kv_ranges samples;
+    struct err ignored;
+    if (kv_range_divide(task, exam->survey.node->kv, range, measure,
+                        part_count * RANGE_PLAN_SAMPLES_PER_PART, arena, &samples, &ignored))
+        return "the group of one of its tablets does not respond";
+    if (samples.count < 2)
+        return "one of its tablets has too few keys to be divided";
+
+    if (!define_tablets(task, exam, range_plan_split(tree->schema, samples, part_count, arena)))
+        return "the group of one of its tablets cannot change it now";
+    if (tree->schema->id == tree->schema->home)
+        log_split(exam, tree);
+    return NULL;
+}
+
+static void split_tablets(struct task *task, struct exam *exam, const struct range_tree *tree)
+{
+    for (uint32_t i = 0; i < tree->tablet_count && !tree->is_whole; i++) {
+        const struct kv_range_stats *tablet = &tree->tablets[i];
+        const struct kv_range *range = &tablet->range;
+        uint32_t part_count = range_plan_count_parts(tablet->bytes, exam->size_max);
+        const char *obstacle =
+            part_count > 1 ? split_tablet(task, exam, tree, range, KV_RANGE_BY_SIZE, part_count)
+                           : NULL;
+        if (obstacle) {
+            exam->notes->stuck_table = tablet->table;
+            exam->notes->tablet_obstacle = obstacle;
+        }
+
+        /* The load of a growing end would stay in its last part. */
+        bool is_hot = exam->notes->needs_relief && !tablet->grows_at_end &&
+                      HOT_PER_GROUP * (tablet->reads + tablet->writes) > exam->trees.load;
+        if (is_hot && part_count == 1 && (range->span.start_len || range->span.end))
+            (void)split_tablet(task, exam, tree, range, KV_RANGE_BY_LOAD, 2);
+    }
+}
+
+static void merge_tablets(struct task *task, struct exam *exam)
+{
+    struct group_notes *notes = exam->notes;
+    bool is_due =
+        auto_regroup_has_lasted(exam->survey.node, !notes->needs_relief, &notes->mergeable_since);
+    bool is_waiting = false;
+    for (uint32_t i = 0; i < exam->trees.count; i++) {
+        const struct range_tree *tree = &exam->trees.items[i];
+        struct kv_ranges merged = range_plan_merge(tree, exam->size_max, &exam->survey.arena);
+        if (merged.count && !((is_due || tree->is_whole) && define_tablets(task, exam, merged)))
+            is_waiting = true;
+    }
+    if (!is_waiting)
+        notes->mergeable_since = 0;
+}
+
+static void take_notes(struct exam *exam, uint32_t group)
+{
+    struct sql_node *node = exam->survey.node;
+    struct balancer *balancer = controller_balancer(node->placement_controller);
+    struct group_notes *notes = exam->notes;
+    notes->examined_at = env_mono_ns(node->env);
+    notes->bytes = exam->trees.bytes;
+    notes->guest_bytes = 0;
+    notes->has_guests = notes->has_ranges = notes->is_hot = false;
+    notes->tablet_obstacle = NULL;
+
+    uint64_t largest_bytes = 0;
+    for (uint32_t i = 0; i < exam->trees.count; i++) {
+        const struct range_tree *tree = &exam->trees.items[i];
+        if (range_survey_root_group(tree) != group) {
+            notes->has_guests = true;
+            notes->guest_bytes += tree->bytes;
+        }
+        if (tree->tablets[0].range.span.start_len || tree->tablets[0].range.span.end) {
+            notes->has_ranges = true;
+            notes->is_hot |= balancer_table_load(balancer, tree->schema->home) == TABLE_LOAD_HOT;
+        }
+        if (tree->bytes > largest_bytes) {
+            largest_bytes = tree->bytes;
+            notes->largest_table = tree->schema->home;
+        }
+    }
+    balancer_note_ranges(balancer, group,
+                         notes->has_ranges || notes->has_guests ? notes->bytes : 0);
+}
+
+static void examine_group(struct task *task, struct auto_split *splitter, uint32_t group)
+{
+    struct exam exam = {.notes = &splitter->regroup.notes[group],
+                        .size_max = splitter->tablet_bytes_max};
+    struct err ignored; /* The status names a group that is down. */
+    range_survey_init(&exam.survey, splitter->regroup.node);
+    if (!range_survey_read(task, &exam.survey, group, exam.size_max, &exam.trees, &ignored)) {
+        take_notes(&exam, group);
+        for (uint32_t i = 0; i < exam.trees.count; i++)
+            split_tablets(task, &exam, &exam.trees.items[i]);
+        merge_tablets(task, &exam);
+    }
+    range_survey_done(&exam.survey);
+}
+
+/* ---- all groups ---- */
+
+static void examine_groups(struct task *task, struct auto_split *splitter)
+{
+    struct sql_node *node = splitter->regroup.node;
+    struct balancer *balancer = controller_balancer(node->placement_controller);
+    uint32_t count = kv_data_group_count(node->kv);
+    splitter->turn++;
+    for (uint32_t i = 0; i < count && !task_is_cancelled(task); i++) {
+        uint32_t group = KV_GROUP_FIRST + i;
+        struct group_notes *notes = &splitter->regroup.notes[group];
+        struct balancer_activity activity = balancer_group_activity(balancer, group);
+        bool is_merge_due =
+            notes->mergeable_since && auto_regroup_has_lasted(node, true, &notes->mergeable_since);
+        bool is_due = activity.changed_at >= notes->examined_at || is_merge_due ||
+                      i == splitter->turn % count;
+        /* A request to a group without a leader would hold up the others. */
+        if (is_due && activity.has_leader)
+            examine_group(task, splitter, group);
+    }
+}
+
+void auto_split_run(struct task *task, void *arg)
+{
+    struct auto_split *splitter = arg;
+    struct sql_node *node = splitter->regroup.node;
+    struct err canceled;
+    while (!periodic_sleep(task, CHECK_NS, &canceled)) {
+        bool is_on = auto_split_is_responsible(node) && store_level(node->store) >= KV_RANGE_LEVEL;
+        uint64_t size_max = is_on ? ddl_tablet_bytes_max(node) : 0;
+        if (size_max != splitter->tablet_bytes_max) {
+            auto_regroup_reset(&splitter->regroup);
+            balancer_set_tablet_size(controller_balancer(node->placement_controller), size_max);
+            splitter->tablet_bytes_max = size_max;
+        }
+
+        if (size_max) {
+            examine_groups(task, splitter);
+            auto_regroup_check(task, &splitter->regroup);
+        }
+    }
+}
