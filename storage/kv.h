@@ -296,7 +296,7 @@ node_id kv_self(struct kv *kv);
 void kv_size_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes);
 
 /* For statistics, from the replicas this node holds as they are now: no reading timestamp, no
- * locks, perhaps behind the leaders. Nothing held here: no rows. */
+ * locks, perhaps behind the leaders. Nothing held here: no rows, but see kv_range_sample. */
 /* About rows_max rows, in runs of neighbours spread over the keys. `take` gets each batch and owns
  * it. */
 int kv_sample(struct task *task, struct kv *kv, const struct kv_schema *schema,

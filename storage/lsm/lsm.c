@@ -535,13 +535,12 @@ void lsm_stats_get(const struct lsm *lsm, struct lsm_stats *out)
         out->memtable_bytes += memtable_bytes(lsm->frozen[i]);
     }
     struct lsm_count count = lsm_count_estimate(lsm);
-    double kept_share = lsm_estimate_kept_share(lsm);
-    out->rows_est = (uint64_t)(kept_share * (double)count.live_rows);
+    out->rows_est = count.live_rows;
     out->outdated_share = (float)(count.versions - count.live_rows) / (float)(count.versions + 1);
     out->runs = lsm->version->n_runs;
     for (size_t r = 0; r < lsm->version->n_runs; r++)
         out->files += lsm->version->runs[r].n_files;
     out->file_bytes = lsm->version->bytes;
-    out->bytes_est = (uint64_t)(kept_share * (double)(out->memtable_bytes + out->file_bytes));
+    out->bytes_est = out->memtable_bytes + out->file_bytes;
     out->awaits_horizon = lsm_purge_awaits_horizon(lsm);
 }

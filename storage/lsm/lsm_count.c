@@ -60,11 +60,7 @@ void lsm_count_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uint6
 {
     struct lsm_count count = lsm_count_estimate(lsm);
     count.at_ns = env_mono_ns(task->env);
-    double kept_share = lsm_estimate_kept_share(lsm);
-    if (kept_share < 1) { /* A scan would count the foreign keys too. */
-        count.live_rows = (uint64_t)(kept_share * (double)count.live_rows);
-        count.versions = (uint64_t)(kept_share * (double)count.versions);
-    } else if (is_estimate_exact(lsm, &count)) {
+    if (is_estimate_exact(lsm, &count)) {
         lsm->count = count;
     } else if (is_current(&lsm->count, &count)) {
         count = lsm->count;

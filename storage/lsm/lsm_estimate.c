@@ -54,13 +54,3 @@ uint64_t lsm_estimate_dead_bytes(const struct lsm *lsm)
     double live_share = live_rows < full_rows ? (double)live_rows / (double)full_rows : !!live_rows;
     return v->bytes - (uint64_t)(live_share * (double)oldest->bytes);
 }
-
-double lsm_estimate_kept_share(const struct lsm *lsm)
-{
-    const struct lsm_version *v = lsm->version;
-    uint64_t foreign_rows = 0;
-    for (size_t r = 0; lsm->trim.is_wanted && r < v->n_runs; r++)
-        for (size_t i = 0; i < v->runs[r].n_files; i++)
-            foreign_rows += v->runs[r].files[i]->foreign_rows;
-    return foreign_rows ? 1 - (double)foreign_rows / (double)lsm_count_estimate(lsm).versions : 1;
-}

@@ -259,8 +259,6 @@ void lsm_count_add_excess(struct lsm *lsm, int64_t rows);
 /* Estimates the bytes of files that a purge would free once the horizon has passed all writes. New
  * rows outside the last run cannot be told from updates, so they count too. */
 uint64_t lsm_estimate_dead_bytes(const struct lsm *lsm);
-/* Returns the share of the stored versions that no trim has found to be foreign. */
-double lsm_estimate_kept_share(const struct lsm *lsm);
 
 /* ---- lsm_backlog.c ---- */
 /* Updates the node's write pressure after the tablet's runs or lsm->has_backlog have changed. */

@@ -14,6 +14,7 @@
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_scan_int.h"
 #include "storage/lsm/lsm_scan_pause.h"
+#include "storage/lsm/lsm_weigh.h"
 #include "storage/lsm/manifest_int.h"
 #include "tests/support/rt_test.h"
 
@@ -470,6 +471,39 @@ static int take_sample(void *ctx, struct batch *b, struct err *err)
     return 0;
 }
 
+static void count_piece(void *count, const uint8_t *key, uint32_t key_len, double bytes)
+{
+    ++*(uint32_t *)count;
+}
+
+/* The weight, the pieces and the sample of a span follow its rows, even within one block. */
+static void check_span(struct task *task, struct lsm_snapshot *s, struct lsm_sample sample,
+                       int64_t first, int64_t end)
+{
+    struct err err;
+    struct row_of low = {0}, high = {0};
+    make(&low, first, 1);
+    make(&high, end, 1);
+    sample.span = (struct kv_span){low.key.data, high.key.data, (uint32_t)low.key.len,
+                                   (uint32_t)high.key.len};
+
+    struct lsm_weight weight = {0};
+    rt_ok(lsm_weigh(task, s, &sample.span, &weight, &err), &err);
+    double ratio = weight.versions / (double)(end - first);
+    rt_check(ratio > 0.85 && ratio < 1.15 && weight.bytes > 0);
+
+    uint32_t piece_count = 0;
+    rt_ok(lsm_weigh_pieces(task, s, &sample.span, 40, count_piece, &piece_count, &err), &err);
+    rt_check(piece_count >= 40);
+
+    struct sampled got = {0};
+    sample.ctx = &got;
+    rt_ok(lsm_sample(task, s, &sample, &err), &err);
+    rt_check(got.least == first && got.most < end && got.most > (first + end) / 2);
+    row_done(&low);
+    row_done(&high);
+}
+
 /* From all over the keys, both ends included, whether the rows are in memory or in files. */
 static void body_sample(struct task *task, void *arg)
 {
@@ -496,6 +530,8 @@ static void body_sample(struct task *task, void *arg)
         rt_check(got.n > 1000 && got.n < 4000 && got.least == 0 && got.most == 29999);
         for (int i = 0; i < 10; i++)
             rt_check(got.tenths[i] > 0 && got.tenths[i] < got.n / 3);
+        check_span(task, s, sample, 5000, 5050);
+        check_span(task, s, sample, 7000, 22000);
         rt_ok(lsm_zone_add(task, s, 1, &arena, &zone, &err), &err);
         rt_check(zone.has_bounds == flushed && zone.rows == (flushed ? 30000 : 0));
         rt_check(!flushed || (zone.min.u.i64 == 0 && zone.max.u.i64 == 29999 && !zone.nulls));
