@@ -57,7 +57,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "Example\n"
      "  journalctl --unit cairnd --output cat | cairnctl debug bundle --log -\n",
      ctl_bundle_main},
-    {"tablet ls", "[TABLE]", "Show the replicas and the leader of each tablet.",
+    {"tablet ls", "[TABLE]", "Show the nodes, size, load and keys of each tablet.",
      "--url --plain --json",
      "The exit status is 1 if there is no such table.\n"
      "\n"

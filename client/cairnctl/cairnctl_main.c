@@ -14,6 +14,7 @@
 #include "client/cairnctl/cairnctl_advise.h"
 #include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_ask.h"
+#include "client/cairnctl/cairnctl_bounds.h"
 #include "client/cairnctl/cairnctl_cluster.h"
 #include "client/cairnctl/cairnctl_commands.h"
 #include "client/cairnctl/cairnctl_contact.h"
@@ -105,7 +106,7 @@ static void look_at(struct ctl_cluster *c, const char *first, struct answers *an
 
 /* ---- a table on the terminal ---- */
 
-enum { COLUMNS_MAX = 12 };
+enum { COLUMNS_MAX = 13 };
 
 struct sheet {
     const char *title;
@@ -360,6 +361,8 @@ struct part { /* one tablet */
     char database[64], schema[64], table[64], index[64];
     const struct ctl_group *group;
     uint64_t shard, rows, bytes;
+    uint64_t storage, range, reads, writes;
+    bool has_load;
 };
 
 static int compare_parts(const void *a, const void *b)
@@ -369,10 +372,11 @@ static int compare_parts(const void *a, const void *b)
     by = by ? by : strcmp(x->schema, y->schema);
     by = by ? by : strcmp(x->table, y->table);
     by = by ? by : strcmp(x->index, y->index);
-    return by ? by : (x->shard > y->shard) - (x->shard < y->shard);
+    by = by ? by : (x->shard > y->shard) - (x->shard < y->shard);
+    return by ? by : (x->range > y->range) - (x->range < y->range);
 }
 
-/* Every tablet, by table, index and shard. The caller frees. */
+/* Every tablet, by table, index, shard and key. The caller frees. */
 static struct part *list_parts(const struct ctl_cluster *c, size_t *n)
 {
     size_t room = 0;
@@ -394,6 +398,11 @@ static struct part *list_parts(const struct ctl_cluster *c, size_t *n)
             p->shard = json_number(t, "shard");
             p->rows = json_number(t, "rows");
             p->bytes = json_number(t, "bytes");
+            p->storage = json_number(t, "storage");
+            p->range = json_number(t, "range");
+            p->reads = json_number(t, "reads_per_second");
+            p->writes = json_number(t, "writes_per_second");
+            p->has_load = json_has(t, "reads_per_second");
         }
     }
     qsort(parts, *n, sizeof *parts, compare_parts);
@@ -627,10 +636,34 @@ static bool is_meant(const struct part *p, const char *name)
            strcmp(name, full) == 0;
 }
 
+/* `end` is the end of the sorted parts. Only a split shard needs a SQL connection. */
+static struct ctl_key_range find_keys(const struct ctl_cluster *c, struct ctl_bounds *bounds,
+                                      const struct part *p, const struct part *end)
+{
+    bool is_split = p->range || (p + 1 < end && p[1].range);
+    if (is_split && !is_system(p))
+        ctl_bounds_load(bounds, c, p->database);
+    return ctl_bounds_find(bounds,
+                           (struct ctl_tablet_id){p->storage, p->shard, p->range, p->group->id});
+}
+
+static void print_range_json(const struct part *p, struct ctl_key_range keys)
+{
+    print_json(",\"range\":%llu", (unsigned long long)p->range);
+    if (*keys.start)
+        print_json(",\"start_key\":\"%s\"", keys.start);
+    if (*keys.end)
+        print_json(",\"end_key\":\"%s\"", keys.end);
+    if (p->has_load)
+        print_json(",\"reads_per_second\":%llu,\"writes_per_second\":%llu",
+                   (unsigned long long)p->reads, (unsigned long long)p->writes);
+}
+
 static int print_tablets_json(const struct ctl_cluster *c, const char *first, const char *table)
 {
     size_t n, shown = 0;
     struct part *parts = list_parts(c, &n);
+    struct ctl_bounds bounds = {0};
     begin_json(c, first);
     print_json(",\"tablets\":[");
     for (size_t i = 0; i < n; i++) {
@@ -640,10 +673,13 @@ static int print_tablets_json(const struct ctl_cluster *c, const char *first, co
             continue;
         print_json("%s{\"table\":\"%s\"", shown++ ? "," : "", table_name(p, name));
         print_json(",\"index\":\"%s\"", p->index);
-        print_json(",\"shard\":%llu,\"group\":%u,\"leader\":%u,\"rows\":%llu,\"bytes\":%llu}",
+        print_json(",\"shard\":%llu,\"group\":%u,\"leader\":%u,\"rows\":%llu,\"bytes\":%llu",
                    (unsigned long long)p->shard, p->group->id, p->group->leader,
                    (unsigned long long)p->rows, (unsigned long long)p->bytes);
+        print_range_json(p, find_keys(c, &bounds, p, parts + n));
+        printf("}");
     }
+    ctl_bounds_done(&bounds);
     printf("]}\n");
     free(parts);
     return CTL_DONE;
@@ -651,23 +687,32 @@ static int print_tablets_json(const struct ctl_cluster *c, const char *first, co
 
 static int run_tablets(const struct ctl_cluster *c, const struct options *o)
 {
-    static const char *const headers[] = {"table",    "index", ">shard", ">group", "leader",
-                                          "replicas", "state", ">rows",  ">size",  NULL};
+    static const char *const headers[] = {"table",     "index", ">shard", ">group", "leader",
+                                          "replicas",  "state", ">rows",  ">size",  ">reads/s",
+                                          ">writes/s", "from",  "to",     NULL};
     struct sheet s = sheet_of(NULL, headers);
+    struct ctl_bounds bounds = {0};
     size_t n;
     struct part *parts = list_parts(c, &n);
     for (size_t i = 0; i < n; i++) {
         const struct part *p = &parts[i];
         char name[CELL + 64], shard[CELL], group[CELL], leader[CELL], replicas[CELL];
-        char rows[CELL], size[CELL];
+        char rows[CELL], size[CELL], reads[CELL] = "", writes[CELL] = "";
         if (!is_meant(p, o->table))
             continue;
+        struct ctl_key_range keys = find_keys(c, &bounds, p, parts + n);
+        if (p->has_load) {
+            number_text(p->reads, reads);
+            number_text(p->writes, writes);
+        }
         add_row(&s, (char *[]){(char *)table_name(p, name), (char *)p->index,
                                number_text(p->shard, shard), number_text(p->group->id, group),
                                leader_text(p->group->leader, leader),
                                replicas_text(p->group, replicas), (char *)p->group->note,
-                               number_text(p->rows, rows), size_text(p->bytes, size)});
+                               number_text(p->rows, rows), size_text(p->bytes, size), reads, writes,
+                               (char *)keys.start, (char *)keys.end});
     }
+    ctl_bounds_done(&bounds);
     bool found = s.rows > 0;
     free(parts);
     if (found)

@@ -79,6 +79,8 @@ struct view;
 
 /* placement_view.c: adds the rows of cairn_table_placement, one for each table of the database. */
 int placement_view_add_rows(struct view *v, struct err *err) MUST_CHECK;
+/* tablet_view.c: adds the rows of cairn_tablets, one for each tablet of the database. */
+int tablet_view_add_rows(struct view *v, struct err *err) MUST_CHECK;
 
 /* Registers the RPC method by which other nodes ask for this node's links. */
 void link_view_serve(struct sql_node *node);

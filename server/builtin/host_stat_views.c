@@ -64,6 +64,7 @@ static const struct {
     {"cairn_node_stat_indexes", view_indexes, VIEW_USER | VIEW_BY_NODE},
     {"cairn_stat_links", link_view_add_rows},
     {"cairn_table_placement", placement_view_add_rows},
+    {"cairn_tablets", tablet_view_add_rows},
     {"pg_locks", view_transaction_locks},
     {"cairn_lock_waits", view_lock_waits},
     {"cairn_row_locks", view_row_locks},

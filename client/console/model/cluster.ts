@@ -23,7 +23,12 @@ interface Member {
 }
 
 export interface Tablet {
+  storage: number;
   shard: number;
+  /** The position in a split shard, counted from 0. */
+  range?: number;
+  reads_per_second?: number;
+  writes_per_second?: number;
   rows: number;
   bytes: number;
   database?: string;

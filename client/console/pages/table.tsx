@@ -23,6 +23,18 @@ interface Index {
   idx_scan: number | null;
 }
 
+/** The keys are null if they are unbounded, or if the role may not read them. */
+interface Bounds {
+  id: string;
+  start_key: string | null;
+  end_key: string | null;
+}
+
+type TabletRow = Tablet & { group: Group; bounds?: Bounds };
+
+const BOUNDS_QUERY = `
+  SELECT concat_ws(' ', storage_id, shard, range_number, group_id) AS id, start_key, end_key
+  FROM cairn_tablets WHERE relation = to_regclass($1)`;
 const ATTRIBUTES_QUERY = `
   SELECT attname, format_type(atttypid, atttypmod) AS type, attnotnull FROM pg_attribute
   WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`;
@@ -62,25 +74,45 @@ function indexTable(rows: Index[]): Child {
   return <Table columns={columns} rows={rows} />;
 }
 
-function tabletTable({ groups }: Cluster, isWanted: (tablet: Tablet) => boolean): Child {
-  const rows = groups
+function listTablets({ groups }: Cluster, isWanted: (tablet: Tablet) => boolean): TabletRow[] {
+  return groups
     .flatMap((group) =>
       (group.tablets ?? []).filter(isWanted).map((tablet) => ({ ...tablet, group })),
     )
-    .sort((a, b) => (a.index ?? "").localeCompare(b.index ?? "") || a.shard - b.shard);
+    .sort(
+      (a, b) =>
+        (a.index ?? "").localeCompare(b.index ?? "") ||
+        a.shard - b.shard ||
+        (a.range ?? 0) - (b.range ?? 0),
+    );
+}
+
+function describeKeys({ bounds, range }: TabletRow): string {
+  if (!bounds?.start_key && !bounds?.end_key) return `range ${range ?? 0}`;
+  return `${bounds.start_key ?? "start"} to ${bounds.end_key ?? "end"}`;
+}
+
+function tabletTable(rows: TabletRow[]): Child {
   if (!rows.length)
     return (
       <Empty icon="nodes" title="No tablets">
         No node that answers stores rows under this name.
       </Empty>
     );
-  const columns: Column<Tablet & { group: Group }>[] = [
+  const isSplit = rows.some((row) => row.range);
+  const columns: Column<TabletRow>[] = [
     { title: "Table or index", cell: (row) => row.index ?? row.table },
     { title: "Shard", cell: (row) => row.shard },
+    ...(isSplit ? [{ title: "Keys", cell: describeKeys }] : []),
     { title: "Group", style: "wide", cell: (row) => row.group.id },
     { title: "Replicas", cell: (row) => replicaChips(row.group) },
     numberColumn("Size", "bytes", bytes),
   ];
+  if (isSplit)
+    columns.push(
+      { title: "Reads/s", style: "number wide", cell: (row) => compact(row.reads_per_second) },
+      { title: "Writes/s", style: "number wide", cell: (row) => compact(row.writes_per_second) },
+    );
   return <Table columns={columns} rows={rows} />;
 }
 
@@ -91,6 +123,16 @@ export function tablePage(context: Context): JSX.Element {
   const quoted = [schema, name].map((part) => `"${part.replace(/"/g, '""')}"`).join(".");
   const isWanted = (tablet: Tablet): boolean =>
     tablet.database === database && tablet.schema === schema && tablet.table === name;
+  async function loadTablets(signal: AbortSignal): Promise<TabletRow[]> {
+    const rows = listTablets(await loadCluster(signal, true), isWanted);
+    if (!rows.some((row) => row.range)) return rows;
+
+    const bounds = await query<Bounds>(BOUNDS_QUERY, { params: [quoted], database, signal });
+    const byId = new Map(bounds.map((item) => [item.id, item]));
+    for (const row of rows)
+      row.bounds = byId.get([row.storage, row.shard, row.range, row.group.id].join(" "));
+    return rows;
+  }
   function once<T>(load: (signal: AbortSignal) => Promise<T>, render: (value: T) => Child): Child {
     return live(context.signal, new Source(context.signal, 0, load), render);
   }
@@ -118,10 +160,7 @@ export function tablePage(context: Context): JSX.Element {
         )}
       </Card>
       <Card title="Tablets" tools={chipLegend()}>
-        {once(
-          (signal) => loadCluster(signal, true),
-          (cluster) => tabletTable(cluster, isWanted),
-        )}
+        {once(loadTablets, tabletTable)}
       </Card>
     </Page>
   );

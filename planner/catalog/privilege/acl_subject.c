@@ -54,6 +54,8 @@ static bool is_closed_table(const char *name)
         return false; /* They hide the statements of other roles themselves. */
     if (strcmp(name, "cairn_colocated_tables") == 0 || strcmp(name, "cairn_table_placement") == 0)
         return false; /* They show little more than pg_class does. */
+    if (strcmp(name, "cairn_tablets") == 0)
+        return false; /* It hides the values of keys itself. */
     return begins_with(name, closed) || strcmp(name, "pg_largeobject") == 0 ||
            strcmp(name, "pg_user_mapping") == 0 || strcmp(name, "pg_statistic") == 0;
 }
