@@ -1,6 +1,7 @@
 /* fragment.c: runs one instance of a plan fragment. */
 #include "executor/fragment.h"
 
+#include "base/runtime/compute.h"
 #include "executor/batch_store.h"
 
 struct fragment_input *fragment_find_input(struct fragment_input *inputs, uint32_t fragment)
@@ -54,6 +55,66 @@ int fragment_open(struct exec_plan *plan, struct exec_env env,
         key_filter_visit_targets((*out)->root, instance->filters[i].column, instance->add_filter,
                                  &instance->filters[i].keys);
     return 0;
+}
+
+uint32_t fragment_find_span(const struct fragment_layout *layout, const uint8_t *key, size_t len)
+{
+    uint32_t low = 0;
+    for (uint32_t high = layout->shard_count; high - low > 1;) {
+        uint32_t middle = (low + high) / 2;
+        const struct kv_span *span = &layout->spans[middle];
+        if (key_compare(key, len, span->start, span->start_len) < 0)
+            high = middle;
+        else
+            low = middle;
+    }
+    return low;
+}
+
+static bool ends_within(const struct kv_span *span, const struct kv_span *share)
+{
+    return span->point || !share->end ||
+           (span->end && key_compare(span->end, span->end_len, share->end, share->end_len) <= 0);
+}
+
+/* Appends the parts of `rest` that belong to the instance. */
+static void add_own_parts(const struct fragment_instance *instance, struct kv_span rest,
+                          struct buf *parts)
+{
+    const struct fragment_layout *layout = instance->layout;
+    uint32_t at = fragment_find_span(layout, rest.start, rest.start_len);
+    for (; !ends_within(&rest, &layout->spans[at]); at++) {
+        if (layout->owners[at] == layout->owners[at + 1])
+            continue;
+
+        struct kv_span part = rest;
+        part.end = rest.start = layout->spans[at].end;
+        part.end_len = rest.start_len = layout->spans[at].end_len;
+        if (layout->owners[at] == instance->index)
+            buf_put(parts, &part, sizeof part);
+    }
+    if (layout->owners[at] == instance->index)
+        buf_put(parts, &rest, sizeof rest);
+}
+
+bool fragment_restrict_spans(const struct fragment_instance *instance, struct kv_scan_spec *spec,
+                             struct arena *arena)
+{
+    if (!instance->layout || !instance->layout->spans)
+        return true;
+
+    struct buf parts = {0};
+    if (!spec->n_spans)
+        add_own_parts(instance, (struct kv_span){.start = (const uint8_t *)""}, &parts);
+    for (uint32_t i = 0; i < spec->n_spans; i++) {
+        add_own_parts(instance, spec->spans[i], &parts);
+        compute_tick(1);
+    }
+
+    spec->n_spans = (uint32_t)(parts.len / sizeof *spec->spans);
+    spec->spans = parts.len ? arena_memdup(arena, parts.data, parts.len) : NULL;
+    buf_done(&parts);
+    return spec->n_spans > 0;
 }
 
 /* A scan is free to ignore a filter. Applying all of it again makes the instance's rows independent

@@ -9,8 +9,9 @@
 
 #include "executor/exec_int.h"
 #include "executor/key_filter.h"
+#include "storage/kv_readers.h"
 
-enum { FRAGMENT_NODES_MAX = 64, FRAGMENT_SHARDS_MAX = 1024, FRAGMENT_FILTERS_MAX = 4 };
+enum { FRAGMENT_NODES_MAX = 64, FRAGMENT_SHARDS_MAX = KV_SHARES_MAX, FRAGMENT_FILTERS_MAX = 4 };
 
 /* The assignment of a table's shards to the instances of a fragment. */
 struct fragment_layout {
@@ -18,6 +19,8 @@ struct fragment_layout {
     uint32_t shard_count;
     node_id nodes[FRAGMENT_NODES_MAX];   /* The node of each instance. */
     uint8_t owners[FRAGMENT_SHARDS_MAX]; /* The instance of each shard. */
+    /* If it is not NULL, these ascending key ranges take the place of the table's only shard. */
+    const struct kv_span *spans;
 };
 
 /* The address of the rows that one instance has produced for a shuffle (shuffle.h). */
@@ -92,6 +95,11 @@ bool fragment_may_defer_error(int code);
 MUST_CHECK int fragment_open(struct exec_plan *plan, struct exec_env env,
                              const struct fragment_instance *instance, struct arena *arena,
                              struct exec **out, struct err *err);
+/* Cuts the spans of a scan down to the instance's key ranges. Returns false if none is left. */
+bool fragment_restrict_spans(const struct fragment_instance *instance, struct kv_scan_spec *spec,
+                             struct arena *arena);
+/* Returns the number of the layout's key range that has the key. */
+uint32_t fragment_find_span(const struct fragment_layout *layout, const uint8_t *key, size_t len);
 /* Returns the next batch of an instance, or NULL at its end. */
 MUST_CHECK int fragment_next(struct exec *x, struct batch **out, struct err *err);
 

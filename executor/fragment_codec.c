@@ -41,6 +41,25 @@ static void put_layout(struct buf *out, const struct fragment_layout *layout)
 {
     buf_put_varint(out, layout->instance_count);
     buf_put_sized(out, layout->owners, layout->shard_count);
+    for (uint32_t i = 1; layout->spans && i < layout->shard_count; i++)
+        buf_put_sized(out, layout->spans[i].start, layout->spans[i].start_len);
+}
+
+static const struct kv_span *take_spans(struct buf_reader *in, uint32_t count, struct arena *arena)
+{
+    struct kv_span *spans = arena_array(arena, struct kv_span, count);
+    spans[0].start = (const uint8_t *)"";
+    for (uint32_t i = 1; i < count; i++) {
+        struct kv_span *last = &spans[i - 1];
+        size_t len = 0;
+        const uint8_t *key = buf_take_sized(in, &len);
+        in->bad = in->bad || key_compare(key, len, last->start, last->start_len) <= 0;
+        if (in->bad)
+            return NULL;
+        last->end = spans[i].start = arena_memdup(arena, key, len);
+        last->end_len = spans[i].start_len = (uint32_t)len;
+    }
+    return spans;
 }
 
 static const struct fragment_layout *take_layout(struct buf_reader *in,
@@ -49,11 +68,13 @@ static const struct fragment_layout *take_layout(struct buf_reader *in,
     struct fragment_layout *layout = arena_new(arena, struct fragment_layout);
     layout->instance_count = take_below(in, FRAGMENT_NODES_MAX + 1);
     layout->shard_count = take_below(in, FRAGMENT_SHARDS_MAX + 1);
-    in->bad |= layout->shard_count != table->n_shards;
+    bool has_spans = table->n_shards == 1 && layout->shard_count > 1;
+    in->bad |= !has_spans && layout->shard_count != table->n_shards;
     for (uint32_t i = 0; i < layout->shard_count; i++) {
         layout->owners[i] = buf_take_u8(in);
         in->bad |= layout->owners[i] >= layout->instance_count;
     }
+    layout->spans = has_spans ? take_spans(in, layout->shard_count, arena) : NULL;
     return layout;
 }
 

@@ -5,7 +5,8 @@
  *
  *     start    := fragment, layout, index, [reader's schema and layout, for a shuffle],
  *                 budget, session, filter count, filter*, input*
- *     layout   := instance count, sized instance of each shard
+ *     layout   := instance count, sized instance of each shard or key range,
+ *                 sized start of each key range but the first
  *     session  := parameter count, sized parameters (row.h), sized kv_read, worker count and cost,
  *                 memory limit, environment (portable_env.h)
  *     filter   := column, kind (1), exact (1), min (8), max (8), word count,

@@ -150,7 +150,7 @@ static int run_producers(struct fragment_inputs *inputs, struct fragment_instanc
     struct exec *x = inputs->gather->x;
     struct fragment_layout *layout = arena_new(inputs->arena, struct fragment_layout);
     const struct shuffle_producer *earlier = inputs->producers;
-    if (!remote_lay_out(x, instance.exchange, layout))
+    if (!remote_lay_out(x->env.task, x, instance.exchange, inputs->arena, layout))
         return err_set(err, ERR_CONNECTION_FAILURE, "a table's leader cannot run a plan fragment");
     if (fragment_inputs_shuffle(inputs, instance.exchange, layout, err))
         return err->code;

@@ -82,19 +82,24 @@ static bool same_build(struct exec_remote *r, node_id node)
 
 /* ---- gateway ---- */
 
-bool remote_lay_out(const struct exec *x, const struct plan_exchange *exchange,
-                    struct fragment_layout *layout)
+bool remote_lay_out(struct task *task, const struct exec *x, const struct plan_exchange *exchange,
+                    struct arena *arena, struct fragment_layout *layout)
 {
-    const struct kv_schema *schema = x->plan->schemas[fragment_of(x->plan, exchange)->place];
-    node_id nodes[FRAGMENT_SHARDS_MAX];
-    if (!x->env.remote || schema->n_shards > FRAGMENT_SHARDS_MAX)
+    const struct plan_child_fragment *child = plan_child_of(&x->plan->plan, exchange);
+    struct kv_share_request request = {.schema = x->plan->schemas[child->fragment.place],
+                                       .read = &x->read,
+                                       .division = child->division,
+                                       .is_long = (double)exchange->op.cost_est >=
+                                                  (double)OPTIMIZATION(replica_fragment_cost),
+                                       .is_partial = child->has_bounds};
+    if (!x->env.remote || request.schema->n_shards > FRAGMENT_SHARDS_MAX)
         return false;
-    if ((double)exchange->op.cost_est >= (double)OPTIMIZATION(replica_fragment_cost))
-        x->env.remote->hooks.place_readers(x->env.kv, schema, &x->read, nodes);
-    else
-        kv_place(x->env.kv, schema, nodes);
+
+    struct kv_shares shares = x->env.remote->hooks.place_readers(task, x->env.kv, &request, arena);
+    const node_id *nodes = shares.nodes;
     layout->instance_count = 0;
-    layout->shard_count = schema->n_shards;
+    layout->shard_count = shares.count;
+    layout->spans = shares.spans;
     for (uint32_t s = 0; s < layout->shard_count; s++) {
         if (nodes[s] == 0 || !same_build(x->env.remote, nodes[s]))
             return false;

@@ -14,6 +14,7 @@
 
 #include "executor/exec.h"
 #include "planner/plan/plan_progress.h"
+#include "storage/kv_readers.h"
 
 struct rpc;
 struct fragment_instance;
@@ -24,9 +25,9 @@ struct remote_stream;
 
 /* Functions from the parts of the server that this folder does not depend on. */
 struct remote_hooks {
-    /* Chooses the node that reads each shard of a long scan (storage/kv_readers.h). */
-    void (*place_readers)(struct kv *kv, const struct kv_schema *schema, const struct kv_read *read,
-                          node_id *nodes);
+    /* Chooses the node that reads each share of a scan (storage/kv_readers.h). */
+    struct kv_shares (*place_readers)(struct task *task, struct kv *kv,
+                                      const struct kv_share_request *request, struct arena *arena);
     /* Gives a runtime filter to a scan (op/exchange.h). */
     void (*add_filter)(void *filter, struct op *scan, uint32_t column);
     /* Collects the counters of an unfinished instance (exec_progress.h). */
@@ -53,10 +54,11 @@ uint16_t exec_remote_node_count(const struct exec_remote *r);
 uint64_t exec_remote_memory(const struct exec_remote *r);
 struct shuffle_service *remote_shuffles(struct exec_remote *r);
 
-/* Assigns each shard of a fragment's table to the node that leads it now, or for long work to any
- * of its replicas. Returns false if such a node is unknown or runs another build. */
-bool remote_lay_out(const struct exec *x, const struct plan_exchange *exchange,
-                    struct fragment_layout *layout);
+/* Assigns each share of a fragment's table to the node that leads it now, or for long work to any
+ * of its replicas. Returns false if such a node is unknown or runs another build. Without a task,
+ * the layout may be uneven. */
+bool remote_lay_out(struct task *task, const struct exec *x, const struct plan_exchange *exchange,
+                    struct arena *arena, struct fragment_layout *layout);
 /* Starts an instance on its node and sends it its broadcasts. It must outlive the stream. */
 int remote_start(struct exec *x, const struct fragment_instance *instance,
                  struct remote_stream **out, struct err *err) MUST_CHECK;

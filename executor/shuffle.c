@@ -77,10 +77,13 @@ static void find_shards_by_hash(struct exec *x, struct batch *b, uint16_t *shard
     }
 }
 
-static inline uint32_t find_table_shard(const struct kv_schema *table,
+static inline uint32_t find_table_shard(const struct fragment_layout *reader,
+                                        const struct kv_schema *table,
                                         const struct plan_key_part *part, const uint8_t *key,
                                         size_t len)
 {
+    if (table->n_shards == 1)
+        return fragment_find_span(reader, key, len);
     if (table->hash_method == KEY_HASH_PREFIX)
         return key_prefix_shard(key, len, table->n_shards);
     struct key_part form = {.kind = part->kind,
@@ -99,6 +102,7 @@ static int find_shards_of_table(struct exec *x, struct batch *b, uint16_t *shard
     const struct plan_key_part *part =
         plan_at(&x->plan->plan, plan->key_part, struct plan_key_part);
     const struct kv_schema *table = x->plan->schemas[x->instance->reader_schema];
+    const struct fragment_layout *reader = x->instance->reader;
     const struct vec *keys = &b->cols[plan->key_column];
     uint32_t count = batch_count(b);
     size_t width = keys->kind == part->kind ? key_vec_width(keys) : 0;
@@ -106,7 +110,7 @@ static int find_shards_of_table(struct exec *x, struct batch *b, uint16_t *shard
         uint8_t *encoded = arena_alloc(b->arena, count * width);
         key_vec_store(keys, part->desc, b->sel, count, encoded, width);
         for (uint32_t i = 0; i < count; i++)
-            shards[i] = (uint16_t)find_table_shard(table, part, encoded + i * width, width);
+            shards[i] = (uint16_t)find_table_shard(reader, table, part, encoded + i * width, width);
         return 0;
     }
     struct buf key = {0};
@@ -115,7 +119,7 @@ static int find_shards_of_table(struct exec *x, struct batch *b, uint16_t *shard
         struct datum value = vec_datum(keys, batch_row(b, i));
         buf_reset(&key);
         rc = key_put(&key, part, &value, err);
-        shards[i] = rc ? 0 : (uint16_t)find_table_shard(table, part, key.data, key.len);
+        shards[i] = rc ? 0 : (uint16_t)find_table_shard(reader, table, part, key.data, key.len);
     }
     buf_done(&key);
     return rc;

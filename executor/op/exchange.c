@@ -299,7 +299,7 @@ static void add_sources(struct exchange_op *e, const struct fragment_layout *lay
                                                             .filter_count = e->filter_count,
                                                             .add_filter = exchange_filter_scan,
                                                             .remote = e->op.x->env.remote};
-    if (layout && feeds_locks(e))
+    if (layout && !layout->spans && feeds_locks(e))
         order_for_locks(e, layout);
 }
 
@@ -355,11 +355,11 @@ static int run_with_shuffles(struct exchange_op *e, const struct fragment_layout
 
 /* Returns whether other nodes take part in the fragment now. SERIALIZABLE must see the lookups of a
  * join in the transaction. */
-static bool lay_out(struct exchange_op *e, struct fragment_layout *layout)
+static bool lay_out(struct task *task, struct exchange_op *e, struct fragment_layout *layout)
 {
     struct exec *x = e->op.x;
     return !(e->plan->has_joins && x->read.isolation == KV_SERIALIZABLE) &&
-           remote_lay_out(x, e->plan, layout) &&
+           remote_lay_out(task, x, e->plan, &e->arena, layout) &&
            (layout->instance_count > 1 || layout->nodes[0] != kv_self(x->env.kv));
 }
 
@@ -381,7 +381,7 @@ static bool runs_in_place(struct exchange_op *e)
     struct fragment_layout layout;
     if (e->plan->inputs.n && (e->local || e->inputs.sources))
         return e->local != NULL;
-    return !lay_out(e, &layout) || gathers_small_table(e);
+    return !lay_out(NULL, e, &layout) || gathers_small_table(e);
 }
 
 static int open_in_place(struct exchange_op *e, struct err *err)
@@ -415,7 +415,7 @@ static int open_sources(struct exchange_op *e, struct err *err)
         return err->code;
     e->opened = true;
     struct fragment_layout *layout = arena_new(&e->arena, struct fragment_layout);
-    if (e->inputs.is_too_large || !lay_out(e, layout)) {
+    if (e->inputs.is_too_large || !lay_out(x->env.task, e, layout)) {
         add_sources(e, NULL);
         return 0;
     }
@@ -585,7 +585,8 @@ void exchange_filter_scan(void *filter, struct op *scan, uint32_t column)
  * equal ranges of hash values, so each shard of that table corresponds to consecutive ones here. */
 void exchange_restrict_scan(struct exec *x, const struct plan_scan *plan, struct kv_scan_spec *spec)
 {
-    if (plan->reads_all_shards)
+    /* Key ranges are applied when the scan opens (fragment_restrict_spans). */
+    if (plan->reads_all_shards || spec->schema->n_shards == 1)
         return;
     const struct plan_exchange *exchange = plan_exchange_of(&x->plan->plan, x->env.fragment);
     assert(exchange);

@@ -10,6 +10,7 @@
 #include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
+#include "executor/fragment.h"
 #include "executor/op/exchange.h"
 #include "executor/op/topn_threshold.h"
 #include "storage/kv_lock_ahead.h"
@@ -435,6 +436,8 @@ static int open_scan(struct scan_op *s, struct err *err)
     buf_reset(&s->bytes);
     s->empty = false;
     int rc = make_spans(s, err);
+    if (rc == 0 && !s->empty && x->instance && !s->plan->reads_all_shards)
+        s->empty = !fragment_restrict_spans(x->instance, &s->spec, &s->arena);
     if (rc == 0 && !s->empty)
         rc = make_tests(s, err);
     if (rc || s->empty)

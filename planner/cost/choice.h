@@ -5,6 +5,7 @@
 #include "planner/cost/plan_guide.h"
 
 struct cat_object;
+struct kv_schema;
 struct stat_keys;
 
 enum { CHOICE_TEXT_BYTES = 1024 };
@@ -25,6 +26,8 @@ struct cost_judge {
      * NULL if they are not available. It is called like `keyed`. */
     const struct stat_column *(*frequent)(void *ctx, const struct cat_object *table,
                                           int32_t attnum);
+    /* Returns the number of key ranges of a physical table with one shard. It may be NULL. */
+    uint32_t (*count_ranges)(void *ctx, const struct kv_schema *schema);
     const struct plan_guide *guide; /* The steps that the plan should have, or NULL. */
     /* Row count hints (opt/node/row_hints.h), or NULL if all row counts are estimated. */
     const struct row_hints *given;

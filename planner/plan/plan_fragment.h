@@ -8,7 +8,9 @@
 struct plan_child_fragment {
     struct plan_fragment fragment;
     plan_off exchange;
-    uint32_t is_on_demand; /* It is a broadcast of one value that waits until a reader asks. */
+    uint16_t is_on_demand; /* It is a broadcast of one value that waits until a reader asks. */
+    uint8_t division;      /* An enum kv_division. */
+    uint8_t has_bounds;    /* The scan that places it reads only some key ranges. */
 };
 
 /* Returns the exchange that reads a fragment, or NULL for the root fragment. */
@@ -21,10 +23,16 @@ static inline const struct plan_exchange *plan_exchange_of(const struct plan *pl
                    struct plan_exchange);
 }
 
-static inline bool plan_is_on_demand(const struct plan *plan, const struct plan_exchange *exchange)
+static inline const struct plan_child_fragment *plan_child_of(const struct plan *plan,
+                                                              const struct plan_exchange *exchange)
 {
     plan_off at = plan_list_get(plan, plan_head(plan)->fragments, exchange->fragment);
-    return plan_at(plan, at, struct plan_child_fragment)->is_on_demand;
+    return plan_at(plan, at, struct plan_child_fragment);
+}
+
+static inline bool plan_is_on_demand(const struct plan *plan, const struct plan_exchange *exchange)
+{
+    return plan_child_of(plan, exchange)->is_on_demand;
 }
 
 #endif

@@ -506,7 +506,9 @@ static void describe_exchange(struct planner *p, const struct pnode *n, struct b
     const struct pexchange *x = n->exchange;
     buf_put_text(title, titles[x->kind]);
     if (x->table)
-        buf_printf(details, "From: tablets of %s", x->table->rel->object->name);
+        buf_printf(details, "From: %s of %s",
+                   x->division == KV_DIVIDE_BY_SHARD ? "tablets" : "key ranges",
+                   x->table->rel->object->name);
     else
         buf_put_text(details, "From: gateway");
     if (x->kind == PLAN_EXCHANGE_SHUFFLE)

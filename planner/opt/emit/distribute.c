@@ -83,6 +83,10 @@ struct pnode *distribute_scan(struct planner *p, struct pnode *n)
     struct pexchange gather = {.kind = PLAN_EXCHANGE_GATHER, .table = find_chain_scan(p, chain)};
     if (!gather.table || !(splits || sends_order(chain, gather.table)))
         return n;
+    /* The first rows, in key order or under a LIMIT, need few of the tablets. */
+    bool is_long = n->cost >= (double)OPTIMIZATION(distributed_plan_cost);
+    if (is_long && !gather.table->ordered && way_divides_keys(p, gather.table))
+        gather.division = KV_DIVIDE_BY_KEY;
     if (chain == n)
         return distribute_exchange(p, n, gather);
     if (!portable_node(p, n, false) ||
@@ -115,13 +119,17 @@ static void add_scan(struct planner *p, struct pnode *n, struct ways *out)
     out->replicated.node = way_copy_node(p, n, NULL, NULL);
     out->replicated.node->reads_all_shards = true;
     out->replicated.cost = n->cost + way.fetch_cost;
+    way.node = n;
+    way.cost = n->cost * way_weight(p, &way);
+    if (way.has_ranges && way_is_single(&way))
+        way.cost += way.fetch_cost * way_weight(p, &way);
+    if (n->ordered && way.division == KV_DIVIDE_BY_FIRST_COLUMN)
+        out->sorted = way;
     if (n->ordered || reads_few_rows(n))
         return;
     /* SERIALIZABLE reads only from leaders, so its scans always become fragments. */
     if (!p->opt->serializable && OPTIMIZATION(whole_table_reads))
         out->gateway.node->reads_all_shards = true;
-    way.node = n;
-    way.cost = n->cost * way_weight(p, &way);
     ways_offer_partitioned(out, way);
 }
 
@@ -232,6 +240,17 @@ static void add_above(struct planner *p, const struct pnode *n, const struct way
         add_append(p, n, below, right, out);
 }
 
+static void add_above_sorted(struct planner *p, const struct pnode *n, const struct way *below,
+                             struct ways *out)
+{
+    if (n->kind == PLAN_OP_FILTER)
+        out->sorted = way_extend(p, below, n);
+    else if (n->kind == PLAN_OP_PROJECT)
+        out->sorted = project(p, n, below);
+    else if (n->kind == PLAN_OP_AGGREGATE && n->n_sort)
+        distribute_sorted_group(p, n, below, out);
+}
+
 static bool is_join(const struct pnode *n)
 {
     return n->kind == PLAN_OP_HASH_JOIN || n->kind == PLAN_OP_NESTED_JOIN;
@@ -273,6 +292,8 @@ static void add_distributed(struct planner *p, struct pnode *n, struct ways *con
         add_scan(p, n, out);
     } else {
         add_replicated(p, n, below, out);
+        if (below[0]->sorted.node)
+            add_above_sorted(p, n, &below[0]->sorted, out);
         for (uint32_t i = 0; i < below[0]->count; i++)
             add_above(p, n, &below[0]->partitioned[i], below[1], out);
     }

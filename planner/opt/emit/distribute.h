@@ -8,6 +8,7 @@
 #define CAIRN_PLANNER_OPT_EMIT_DISTRIBUTE_H
 
 #include "planner/opt/node/opt.h"
+#include "storage/kv_readers.h"
 
 /* The details of an EXCHANGE node, whose child is the root of a fragment. */
 struct pexchange {
@@ -18,7 +19,14 @@ struct pexchange {
     /* The scan whose shards a shuffle follows, or NULL if it uses a hash of its own. */
     const struct pnode *target;
     bool is_on_demand; /* The broadcast has one value, which is computed when a reader asks. */
+    enum kv_division division; /* How the instances share `table`. */
 };
+
+/* Returns the position of the key part by which the instances of a fragment share a table. */
+static inline uint32_t distribute_key_part(const struct kv_schema *schema)
+{
+    return schema->n_shards > 1 ? schema->n_hash_parts - 1U : 0;
+}
 
 /* Returns the cheapest distribution of an expensive plan, and any other plan unchanged.
  * `is_drained` says whether the caller will probably read all rows. */

@@ -146,6 +146,16 @@ void distribute_group(struct planner *p, const struct pnode *n, const struct way
     ways_offer_partitioned(out, finish(p, n, way_shuffle(p, &reduced, out->growth, column, NULL)));
 }
 
+void distribute_sorted_group(struct planner *p, const struct pnode *n, const struct way *below,
+                             struct ways *out)
+{
+    struct ways found = {0};
+    if (!offer_complete(p, n, below, &found))
+        return;
+    found.partitioned->loses_order = true;
+    ways_offer_partitioned(out, *found.partitioned);
+}
+
 void distribute_window(struct planner *p, const struct pnode *n, const struct way *below,
                        struct ways *out)
 {

@@ -23,6 +23,8 @@ struct way {
     /* The rows lack the order of a UNION ALL or a window, so their reader must not depend on it. */
     bool loses_order;
     double fetch_cost; /* The additional cost if its scans run away from their leaders. */
+    enum kv_division division;
+    bool has_ranges; /* The table is split, so its root group says nothing about its rows. */
 };
 
 struct ways {
@@ -35,6 +37,7 @@ struct ways {
     double growth;
     bool may_fail;            /* A condition or a projection here or below can raise an error. */
     const struct ways *input; /* The ways of the first child, or NULL. */
+    struct way sorted; /* Each instance has its key ranges of an ordered scan, in that order. */
 };
 
 static inline uint64_t column_bit(int64_t column)
@@ -44,7 +47,7 @@ static inline uint64_t column_bit(int64_t column)
 
 static inline bool way_is_single(const struct way *way)
 {
-    return way->table->schema->n_shards == 1;
+    return way->table->schema->n_shards == 1 && way->division == KV_DIVIDE_BY_SHARD;
 }
 
 /* ---- distribute_way.c ---- */
@@ -59,6 +62,8 @@ double way_gateway_weight(const struct planner *p);
 double way_weight(const struct planner *p, const struct way *way);
 /* Returns the network cost of a scan or a lookup join on a node that does not lead its table. */
 double way_fetch_cost(const struct planner *p, const struct pnode *n);
+/* Returns whether the instances of a fragment should share a scan by key ranges. */
+bool way_divides_keys(struct planner *p, const struct pnode *n);
 /* Returns the partitioning of the table that a scan or a lookup join reads, without a cost. */
 struct way way_of_table(struct planner *p, const struct pnode *n);
 /* Returns `below` with a copy of `n` on top, which runs in the same instances. */
@@ -96,6 +101,9 @@ bool distribute_may_split(const struct pnode *n);
 /* Adds the ways to run an AGGREGATE or a DISTINCT above `below`. */
 void distribute_group(struct planner *p, const struct pnode *n, const struct way *below,
                       struct ways *out);
+/* Adds the way to run an AGGREGATE that needs sorted rows above ways.sorted. */
+void distribute_sorted_group(struct planner *p, const struct pnode *n, const struct way *below,
+                             struct ways *out);
 /* Adds the ways to run a WINDOW and the SORT below it above `below`. */
 void distribute_window(struct planner *p, const struct pnode *n, const struct way *below,
                        struct ways *out);

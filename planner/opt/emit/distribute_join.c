@@ -150,7 +150,8 @@ void distribute_lookup(struct planner *p, const struct pnode *n, const struct wa
     struct way table = way_of_table(p, n);
     bool has_key = n->schema->n_hash_parts == 1 && n->n_keys &&
                    (below->keys & column_bit(node_find(n->child[0], n->left_keys[0])));
-    if (!way_is_aligned(below, &table) || !(has_key || way_is_single(below)))
+    if (below->has_ranges || table.has_ranges || !way_is_aligned(below, &table) ||
+        !(has_key || way_is_single(below)))
         way.cost += table.fetch_cost * way_weight(p, below);
     ways_offer_partitioned(out, way);
 }

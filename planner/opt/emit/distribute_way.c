@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "base/encoding/key_bucket.h"
+#include "planner/cost/choice.h"
 #include "planner/cost/live_cost.h"
 #include "planner/opt/emit/distribute_int.h"
 #include "planner/opt/node/learned_rows.h"
@@ -26,6 +27,14 @@ enum { REPLICAS = 3, KEYS_PER_NODE_MIN = 16 };
 static double count_nodes(const struct planner *p)
 {
     return p->opt->node_count ? p->opt->node_count : REPLICAS;
+}
+
+/* A table with several shards is shared by those, so its ranges do not count. */
+static double count_ranges(const struct planner *p, const struct kv_schema *schema)
+{
+    const struct cost_judge *judge = p->opt->judge;
+    bool is_known = judge && judge->count_ranges && schema->n_shards == 1;
+    return is_known ? judge->count_ranges(p->opt->ctx, schema) : 1;
 }
 
 static double transfer_cost(const struct planner *p, double rows, const struct pnode *n)
@@ -58,7 +67,10 @@ double way_own_cost(const struct pnode *n)
 
 double way_instance_count(const struct planner *p, const struct way *way)
 {
-    return fmin(way->table->schema->n_shards, count_nodes(p));
+    const struct kv_schema *schema = way->table->schema;
+    double most = way->division == KV_DIVIDE_BY_SHARD ? schema->n_shards
+                                                      : fmax(count_ranges(p, schema), REPLICAS);
+    return fmin(most, count_nodes(p));
 }
 
 double way_gateway_weight(const struct planner *p)
@@ -76,8 +88,11 @@ double way_fetch_cost(const struct planner *p, const struct pnode *n)
     double share = fmax(1 - REPLICAS / count_nodes(p), REMOTE_SHARE_MIN);
     double rows = n->kind == PLAN_OP_SCAN && n->n_tests ? n->fetched : n->scanned;
     double requests = n->kind == PLAN_OP_SCAN ? 1 : ceil(n->child[0]->rows / BATCH_ROWS);
-    return REQUEST_COST +
-           share * (transfer_cost(p, rows, n) + requests * n->schema->n_shards * REQUEST_COST);
+    /* A key range is rarely in more than one group, whereas the keys of lookups scatter. */
+    bool is_narrow = n->kind == PLAN_OP_SCAN && n->n_spans;
+    double groups =
+        n->schema->n_shards * (is_narrow ? 1 : fmin(count_ranges(p, n->schema), count_nodes(p)));
+    return REQUEST_COST + share * (transfer_cost(p, rows, n) + requests * groups * REQUEST_COST);
 }
 
 /* ---- partitioning ---- */
@@ -107,7 +122,7 @@ static const struct phys_part *find_hashed_part(struct planner *p, const struct 
     struct phys_part *parts;
     phys_key(n->rel->object->relation, n->index && !n->index->primary ? n->index : NULL, p->arena,
              &parts);
-    return &parts[n->schema->n_hash_parts - 1];
+    return &parts[distribute_key_part(n->schema)];
 }
 
 /* A text has the same bucket whether or not a sort key precedes it. */
@@ -123,14 +138,24 @@ static uint64_t sort_version_of(const struct pnode *n)
     return index && index->keys->collation == COLLATION_DATABASE ? index->keys->sort_version : 0;
 }
 
-struct way way_of_table(struct planner *p, const struct pnode *n)
+bool way_divides_keys(struct planner *p, const struct pnode *n)
 {
-    const struct kv_schema *schema = n->schema;
-    struct way way = {.table = n, .fetch_cost = way_fetch_cost(p, n)};
-    bool hashes_one_column = hash_method_of(schema) == KEY_HASH_VALUE ||
-                             (schema->hash_method == KEY_HASH_PREFIX && schema->n_hash_parts == 1);
-    if (schema->n_shards == 1 || !hashes_one_column)
-        return way;
+    /* Rows that may be locked must come in the order of their groups (transactions.md, W7). */
+    if (n->kind != PLAN_OP_SCAN || n->with_key || count_nodes(p) < 2 ||
+        n->cost < (double)OPTIMIZATION(distributed_plan_cost))
+        return false;
+
+    double ranges = count_ranges(p, n->schema);
+    if (ranges < 2)
+        return false;
+    bool exceeds_tablet = !n->n_spans || n->scanned * ranges > rel_known(p, n->rel)->rows;
+    return OPTIMIZATION_CHOOSES(distributed_operators, exceeds_tablet);
+}
+
+/* Returns `way` with the type and the output columns of the key part that places its rows. */
+static struct way find_keys(struct planner *p, struct way way)
+{
+    const struct pnode *n = way.table;
     const struct phys_part *part = find_hashed_part(p, n);
     bool is_sorted_text = part->collation == COLLATION_DATABASE && part->attnum &&
                           (part->type == TYPE_TEXT || part->type == TYPE_VARCHAR);
@@ -141,6 +166,32 @@ struct way way_of_table(struct planner *p, const struct pnode *n)
         if (n->ids[i] == (is_sorted_text ? (uint32_t)part->attnum : part->column_id))
             way.keys |= column_bit(i);
     return way;
+}
+
+/* Ranges end between values of the first column only if it has enough of them for even shares. */
+static struct way divide_keys(struct planner *p, struct way way)
+{
+    const struct pnode *n = way.table;
+    struct way keyed = find_keys(p, way);
+    way.division = KV_DIVIDE_BY_KEY;
+    keyed.division = KV_DIVIDE_BY_FIRST_COLUMN;
+    for (uint32_t i = 0; i < n->n_outs; i++)
+        if (keyed.keys & column_bit(i) && way_choose_key(p, &n->outs[i], 1, n->scanned) == 0)
+            return n->n_spans && n->spans->n_eq ? way : keyed;
+    return way;
+}
+
+struct way way_of_table(struct planner *p, const struct pnode *n)
+{
+    const struct kv_schema *schema = n->schema;
+    struct way way = {
+        .table = n, .fetch_cost = way_fetch_cost(p, n), .has_ranges = count_ranges(p, schema) > 1};
+    if (schema->n_shards == 1)
+        return way_divides_keys(p, n) ? divide_keys(p, way) : way;
+
+    bool hashes_one_column = hash_method_of(schema) == KEY_HASH_VALUE ||
+                             (schema->hash_method == KEY_HASH_PREFIX && schema->n_hash_parts == 1);
+    return hashes_one_column ? find_keys(p, way) : way;
 }
 
 struct way way_extend(struct planner *p, const struct way *below, const struct pnode *n)
@@ -154,6 +205,15 @@ struct way way_extend(struct planner *p, const struct way *below, const struct p
     return way;
 }
 
+/* Returns whether equal values are encoded alike in the first key parts of both tables. */
+static bool has_same_key_bytes(const struct way *a, const struct way *b)
+{
+    const struct kv_key_part *x = a->table->schema->key;
+    const struct kv_key_part *y = b->table->schema->key;
+    return a->key_type == b->key_type && x->desc == y->desc && x->nulls_first == y->nulls_first &&
+           sort_version_of(a->table) == sort_version_of(b->table);
+}
+
 /* A shard is a range of hash values, so a table with a multiple of another table's shards divides
  * each of that table's shards evenly. */
 bool way_is_aligned(const struct way *a, const struct way *b)
@@ -161,18 +221,19 @@ bool way_is_aligned(const struct way *a, const struct way *b)
     const struct kv_schema *x = a->table->schema;
     const struct kv_schema *y = b->table->schema;
     if (way_is_single(a) || way_is_single(b))
-        return x->n_shards == y->n_shards;
+        return way_is_single(a) && way_is_single(b);
     if (a->has_own_hash || b->has_own_hash)
         return a->has_own_hash == b->has_own_hash && a->key_type == b->key_type;
+    /* All scans of a fragment get the same key ranges, wherever their tables have been split. */
+    if (a->division != KV_DIVIDE_BY_SHARD || b->division != KV_DIVIDE_BY_SHARD)
+        return a->division == b->division && has_same_key_bytes(a, b);
     if (hash_method_of(x) != hash_method_of(y) ||
         (x->n_shards % y->n_shards && y->n_shards % x->n_shards))
         return false;
     if (hash_method_of(x) == KEY_HASH_VALUE)
         return a->key_type == b->key_type ||
                (type_is_integer(a->key_type) && type_is_integer(b->key_type));
-    return a->key_type == b->key_type && x->key[0].desc == y->key[0].desc &&
-           x->key[0].nulls_first == y->key[0].nulls_first &&
-           sort_version_of(a->table) == sort_version_of(b->table);
+    return has_same_key_bytes(a, b);
 }
 
 static bool has_same_groups(const struct kv_schema *a, const struct kv_schema *b)
@@ -190,7 +251,7 @@ struct way way_merge(const struct way *a, const struct way *b)
     struct way way = is_at_a ? *a : *b;
     double moved_cost = is_at_a ? b->fetch_cost : a->fetch_cost;
     way.cost = a->cost + b->cost;
-    if (has_same_groups(x, y))
+    if (x->id == y->id || (!a->has_ranges && !b->has_ranges && has_same_groups(x, y)))
         way.fetch_cost += moved_cost;
     else
         way.cost += moved_cost;
@@ -219,7 +280,8 @@ struct pnode *distribute_exchange(struct planner *p, struct pnode *child, struct
 
 struct way way_gather(struct planner *p, const struct way *from)
 {
-    struct pexchange details = {.kind = PLAN_EXCHANGE_GATHER, .table = from->table};
+    struct pexchange details = {
+        .kind = PLAN_EXCHANGE_GATHER, .table = from->table, .division = from->division};
     /* The instances share one half of a transfer's work, and the gateway does the other half. */
     double weight = (way_weight(p, from) + (1 + count_nodes(p)) / 2) / 2;
     return (struct way){.node = distribute_exchange(p, from->node, details),
@@ -262,11 +324,13 @@ struct way way_shuffle(struct planner *p, const struct way *from, double growth,
     struct way way = {.table = target ? target->table : from->table,
                       .keys = column_bit(column),
                       .key_type = type,
-                      .has_own_hash = !target || target->has_own_hash};
+                      .has_own_hash = !target || target->has_own_hash,
+                      .division = target ? target->division : from->division};
     struct pexchange details = {.kind = PLAN_EXCHANGE_SHUFFLE,
                                 .table = from->table,
                                 .key_column = (uint32_t)column,
-                                .target = way.has_own_hash ? NULL : way.table};
+                                .target = way.has_own_hash ? NULL : way.table,
+                                .division = from->division};
     double rows = from->node->rows * growth;
     double cost =
         START_COST * way_instance_count(p, from) * (1 + way_instance_count(p, &way)) +

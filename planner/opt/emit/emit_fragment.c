@@ -24,7 +24,7 @@ static plan_off emit_shard_key(struct planner *p, const struct pnode *scan)
     struct plan_list parts = emit_key_parts(
         p, scan->rel->object->relation, scan->index && !scan->index->primary ? scan->index : NULL);
     const struct plan written = {.data = p->pb.data};
-    return plan_list_get(&written, parts, scan->schema->n_hash_parts - 1U);
+    return plan_list_get(&written, parts, distribute_key_part(scan->schema));
 }
 
 /* `draft` is NULL for a fragment that runs at the gateway. */
@@ -68,7 +68,9 @@ int emit_exchange(struct planner *p, struct pnode *n, struct plan_list merge, pl
     /* The columns of a partial aggregation are states, which the node's expressions do not show. */
     x.op.cols = plan_at(&p->pb, fragment.root, struct plan_op)->cols;
     *out = plan_put(&p->pb, &x, sizeof x);
-    struct plan_child_fragment child = {fragment, *out, details->is_on_demand};
+    struct plan_child_fragment child = {
+        fragment, *out, details->is_on_demand, (uint8_t)details->division,
+        details->division != KV_DIVIDE_BY_SHARD && details->table->n_spans};
     p->fragments[p->n_fragments++] = plan_put(&p->pb, &child, sizeof child);
     struct fragment_draft *reader = p->draft;
     if (reader) {

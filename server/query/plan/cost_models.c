@@ -14,6 +14,7 @@
 #include "server/query/learn/learning.h"
 #include "server/query/plan/statistics_keyed.h"
 #include "server/session/session_admission.h"
+#include "storage/kv_range_stats.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"
 
@@ -259,11 +260,16 @@ static float estimate_changed_share(void *session, const struct kv_schema *schem
     return kv_outdated_share_est(((struct session *)session)->node->kv, schema);
 }
 
+static uint32_t count_ranges(void *session, const struct kv_schema *schema)
+{
+    return kv_range_count(((struct session *)session)->node->kv, &(struct kv_range){schema->id});
+}
+
 void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
                         struct planner_options *options)
 {
     options->machine = cost_models_machine(task, s->node);
-    *j = (struct session_judge){.judge = {session_keyed_rows, session_frequent_keys},
+    *j = (struct session_judge){.judge = {session_keyed_rows, session_frequent_keys, count_ranges},
                                 .session = s,
                                 .stamp = s->node->models->stamp};
     j->learning.cache_bytes = s->node->store ? store_block_cache_bytes(s->node->store) : UINT64_MAX;

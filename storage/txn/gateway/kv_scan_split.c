@@ -20,15 +20,16 @@ struct kv_scan_parts {
     uint32_t n;
 };
 
-/* Splits the stream's single key span into n + 1 parts. `keys` holds the `n` split keys back to
+/* Splits one of the stream's key spans into n + 1 parts. `keys` holds the `n` split keys back to
  * back, and ends[i] is the end offset of key i. */
 static void split_span(struct kv_scan *scan, struct kv_scan_parts *cut, const struct kv_stream *s,
-                       const struct buf *keys, const uint32_t *ends, uint32_t n)
+                       const struct kv_span *whole, const struct buf *keys, const uint32_t *ends,
+                       uint32_t n)
 {
     const uint8_t *bytes = arena_memdup(&scan->arena, keys->data, keys->len);
     struct kv_span *spans = arena_array(&scan->arena, struct kv_span, n + 1);
     for (uint32_t i = 0; i <= n; i++) {
-        spans[i] = s->spans[0];
+        spans[i] = *whole;
         if (i > 0) {
             spans[i].start = spans[i - 1].end;
             spans[i].start_len = spans[i - 1].end_len;
@@ -46,28 +47,42 @@ static struct lsm_scan *get_tablet_scan(const struct kv_stream *s)
     return s->local ? txn_scan_tablet(s->local) : s->temp.rows;
 }
 
+static int split_by_size(struct task *task, struct kv_scan *scan, struct kv_scan_parts *cut,
+                         const struct kv_stream *s, const struct kv_span *span, uint32_t n_wanted,
+                         struct err *err)
+{
+    struct buf keys = {0};
+    uint32_t *ends = arena_array(&scan->arena, uint32_t, n_wanted), n = 0;
+    struct lsm_snapshot *snapshot = lsm_scan_snapshot(get_tablet_scan(s));
+    int code = lsm_snapshot_split(task, snapshot, span, n_wanted, &keys, ends, &n, err);
+    lsm_snapshot_release(snapshot);
+    /* If a file is unreadable, leave the span in one part. Reading that part falls back to a
+     * healthy replica. */
+    if (!code || lsm_is_unreadable(code)) {
+        split_span(scan, cut, s, span, &keys, ends, code ? 0 : n);
+        code = 0;
+    }
+    buf_done(&keys);
+    return code;
+}
+
 static int split_stream(struct task *task, struct kv_scan *scan, struct kv_scan_parts *cut,
                         const struct kv_stream *s, uint32_t n_wanted, struct err *err)
 {
-    if (s->spec.n_spans > 1) {
+    if (s->spec.n_spans > n_wanted) {
         uint32_t each = (s->spec.n_spans + n_wanted - 1) / n_wanted;
         for (uint32_t at = 0, left; (left = s->spec.n_spans - at); at += left < each ? left : each)
             cut->parts[cut->n++] = (struct scan_part){s, s->spans + at, left < each ? left : each};
         return 0;
     }
-    struct buf keys = {0};
-    uint32_t *ends = arena_array(&scan->arena, uint32_t, n_wanted), n = 0;
-    struct lsm_snapshot *snapshot = lsm_scan_snapshot(get_tablet_scan(s));
-    int code = lsm_snapshot_split(task, snapshot, s->spans, n_wanted, &keys, ends, &n, err);
-    lsm_snapshot_release(snapshot);
-    /* If a file is unreadable, leave the span in one part. Reading that part falls back to a
-     * healthy replica. */
-    if (!code || lsm_is_unreadable(code)) {
-        split_span(scan, cut, s, &keys, ends, code ? 0 : n);
-        code = 0;
+
+    /* A few spans can be long, as the key ranges of a fragment are. */
+    for (const struct kv_span *span = s->spans; span < s->spans + s->spec.n_spans; span++) {
+        uint32_t count = span->point ? 1 : n_wanted / s->spec.n_spans;
+        if (split_by_size(task, scan, cut, s, span, count, err))
+            return err->code;
     }
-    buf_done(&keys);
-    return code;
+    return 0;
 }
 
 int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
@@ -116,6 +131,13 @@ static void shorten_start(struct kv_scan *scan, struct kv_span *span)
         span->start_len = (uint32_t)(at - start);
 }
 
+static bool continues(const struct scan_part *last, const struct scan_part *next)
+{
+    const struct kv_span *a = last->spans, *b = next->spans;
+    return last->stream == next->stream &&
+           key_compare(a->end, a->end_len, b->start, b->start_len) == 0;
+}
+
 uint32_t kv_scan_align_parts(struct kv_scan *scan, const struct kv_scan_parts **cut)
 {
     enum { MERGED_SHARE_MAX = 8 };
@@ -124,11 +146,10 @@ uint32_t kv_scan_align_parts(struct kv_scan *scan, const struct kv_scan_parts **
     struct scan_part *parts = arena_array(&scan->arena, struct scan_part, old->n);
     uint32_t count = 0;
     for (const struct scan_part *part = old->parts; part < old->parts + old->n; part++) {
-        const struct kv_stream *whole = part->stream->parent ? part->stream->parent : part->stream;
-        if (whole->spec.n_spans > 1)
+        if (part->n_spans > 1 || part->spans->point)
             return 0;
         struct kv_span span = *part->spans;
-        if (count && parts[count - 1].stream == part->stream) {
+        if (count && continues(&parts[count - 1], part)) {
             struct kv_span *last = &spans[count - 1];
             shorten_start(scan, &span);
             bool is_merged =
@@ -138,9 +159,11 @@ uint32_t kv_scan_align_parts(struct kv_scan *scan, const struct kv_scan_parts **
             if (is_merged)
                 continue;
         } else if (count && parts[count - 1].stream->spec.shard == part->stream->spec.shard) {
-            /* The boundary between two groups cannot be shifted. */
-            shorten_start(scan, &span);
-            if (span.start_len != part->spans->start_len)
+            /* The boundary between two groups or two spans cannot be shifted. */
+            const struct kv_span *last = &spans[count - 1];
+            struct kv_span value = span;
+            shorten_start(scan, &value);
+            if (key_compare(value.start, value.start_len, last->end, last->end_len) < 0)
                 return 0;
         }
         spans[count] = span;
