@@ -560,6 +560,24 @@ static int pull_root(struct exec *x, uint32_t rows_max, struct batch **out, stru
     return rc;
 }
 
+static bool is_caused_by_data(int rc)
+{
+    return rc == ERR_CARDINALITY_VIOLATION || !strncmp(err_sqlstate(rc), "22", 2);
+}
+
+/* Rows from a lease that has ended may be inconsistent, and may also have caused the error `rc`. */
+static int confirm_snapshot(struct exec *x, int rc, struct batch **out, struct err *err)
+{
+    if (x->env.lane_of || (rc && !is_caused_by_data(rc)))
+        return rc;
+    int lost = kv_snapshot_confirm(x->env.txn, &x->read, err);
+    if (lost && !rc) {
+        batch_destroy(*out);
+        *out = NULL;
+    }
+    return lost ? lost : rc;
+}
+
 int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct task *task = x->env.task;
@@ -575,6 +593,7 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
     if (x->limit)
         exec_limit_begin(x);
     int rc = pull_root(x, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
+    rc = confirm_snapshot(x, rc, out, err);
     if (!rc && !*out && x->finish_writers)
         rc = x->finish_writers(x, err);
     if (!rc)

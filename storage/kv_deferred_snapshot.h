@@ -32,6 +32,9 @@ void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read);
 /* Acquires a deferred snapshot from all groups of the statement's tables, and fails as
  * kv_stmt_begin does. Does nothing if no snapshot is deferred. */
 int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
+/* Must follow the last read of a query that has deferred its snapshot and allows followers. Fails
+ * with KV_RETRY_STATEMENT if a lease under which it has read has ended (F14). `txn` may be NULL. */
+int kv_snapshot_confirm(struct kv_txn *txn, const struct kv_read *read, struct err *err) MUST_CHECK;
 /* Forgets the deferred snapshot, if any, of a statement that has failed. */
 void kv_snapshot_abandon(struct kv_txn *txn);
 

@@ -15,6 +15,11 @@ int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err)
     return 0;
 }
 
+int kv_snapshot_confirm(struct kv_txn *txn, const struct kv_read *read, struct err *err)
+{
+    return 0;
+}
+
 void kv_snapshot_abandon(struct kv_txn *txn)
 {
 }

@@ -116,10 +116,15 @@ int kv_snapshot_serve(struct task *task, struct kv *kv, struct buf_reader reques
                             .deadline_ns = read->deadline_ns,
                             .body = request.at,
                             .body_len = buf_reader_left(&request)};
-    int code = txn_send(task, kv, &call, true, &result, err);
+
+    /* The root of tables that have moved is not worth a request. The scans check table locks. */
+    bool asks_root = !kv_group_is_remote(kv, group) || !kv_tables_have_moved(kv, request);
+    int code = asks_root ? txn_send(task, kv, &call, true, &result, err) : 0;
+    if (!asks_root)
+        result.clock = hlc_now(kv->hlc);
 
     /* The gateway may not know that other groups have keys of the tables. */
-    if (!code && kv_tables_have_moved(kv, request)) {
+    if (!code && (!asks_root || kv_tables_have_moved(kv, request))) {
         buf_reset(&result.body);
         buf_put_u8(&result.body, 0);
     }

@@ -27,6 +27,20 @@ static void take_snapshot(struct kv_scan *scan)
     scan->deferred_read = NULL;
 }
 
+static int acquire_with_read_index(struct task *task, struct kv_scan *scan,
+                                   const struct table_list *tables, struct err *err)
+{
+    struct kv_open_request request = {&kv_scan_first_leaf(scan)->group, 1, .begins_statement = true,
+                                      .closed_tables = tables};
+    int code = kv_txn_open_groups(task, scan->txn, &request, err);
+    if (code)
+        return code;
+
+    kv_snapshot_publish(scan->txn, scan);
+    take_snapshot(scan);
+    return 0;
+}
+
 int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *err)
 {
     bool is_one_remote = has_one_remote_leaf(scan);
@@ -34,6 +48,19 @@ int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *e
         take_snapshot(scan);
         return 0;
     }
+
+    /* A lease shows that its table is not locked, and other groups check that when they scan. */
+    struct kv_txn *txn = scan->txn;
+    if (!kv_scan_covers_statement(scan) && kv_scan_take_leases(scan)) {
+        kv_txn_mark_partial(txn);
+        kv_snapshot_publish(txn, NULL);
+        take_snapshot(scan);
+        return 0;
+    }
+
+    struct table_list tables;
+    if (is_one_remote && kv_follower_expects_more_scans(scan, &tables))
+        return acquire_with_read_index(task, scan, &tables, err);
 
     /* A single leader can choose the snapshot while it serves the scan. */
     if (is_one_remote && OPTIMIZATION(snapshot_with_first_request)) {

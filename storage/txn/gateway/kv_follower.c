@@ -6,6 +6,7 @@
 #include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_members.h"
+#include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/route/nearest_replica.h"
 
 bool kv_follower_may_read(const struct kv_txn *txn, const struct kv_schema *schema)
@@ -129,6 +130,22 @@ int kv_follower_open_read_index(struct task *task, struct kv_txn *txn, struct er
     if (!code && kv_statement_has_moved(txn)) /* The response has reported the first move. */
         kv_txn_mark_partial(txn);
     return code;
+}
+
+bool kv_follower_expects_more_scans(const struct kv_scan *scan, struct table_list *tables)
+{
+    const struct kv_txn *txn = scan->txn;
+    if (!txn->follower.may_lease_shard || txn->first_scan.is_only_read ||
+        !OPTIMIZATION(follower_reads))
+        return false;
+
+    /* The small tables and the growing ends of the large ones stay together in the root. */
+    const struct kv_stream *leaf = kv_scan_first_leaf(scan);
+    if (leaf->group != kv_group_of(txn->kv, leaf->spec.schema, leaf->spec.shard))
+        return false;
+
+    struct txn_group *g = read_index_replica(txn->kv, leaf->group);
+    return g && kv_statement_has_moved(txn) && list_tables(txn, tables) && !is_paused(g, tables);
 }
 
 /* Returns whether the request should also ask for read indexes, and then fills `tables`. */

@@ -20,6 +20,11 @@ void kv_follower_take_lease(struct kv_txn *txn, uint32_t group, hlc_time ts);
 /* Returns true if a read lease gives the deferred snapshot of a scan with a single remote stream,
  * and publishes that snapshot. */
 bool kv_follower_take_shard_lease(struct task *task, const struct kv_scan *scan);
+/* Sets `lease_ts` in the leaves that F14 allows, and returns whether these are all. */
+bool kv_scan_take_leases(struct kv_scan *scan);
+/* Returns whether a query's first scan, which has one remote leaf, should ask for a read index for
+ * the query's later scans, and then fills `tables`. */
+bool kv_follower_expects_more_scans(const struct kv_scan *scan, struct table_list *tables);
 /* Acquires the snapshot of a statement in one group together with a read index. */
 int kv_follower_open_read_index(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 

@@ -49,6 +49,8 @@ static bool may_leave_leader(const struct kv_stream *s)
 static struct txn_group *find_replica(const struct kv_stream *s)
 {
     struct txn_group *g = txn_local_group(s->scan->kv, s->group);
+    if (s->lease_ts)
+        return g;
     if (!g || (g->leading && s->scan->read.read_ts > atomic_load(&g->closed.newest)))
         return NULL;
     return may_leave_leader(s) ? g : NULL;
@@ -65,7 +67,8 @@ node_id kv_stream_find_nearest(const struct kv_stream *s)
 static bool is_closed(struct txn_group *g, const struct kv_stream *s)
 {
     uint64_t index;
-    return closed_covers(&g->closed, s->spec.schema->home, s->scan->read.read_ts, &index);
+    return s->lease_ts ||
+           closed_covers(&g->closed, s->spec.schema->home, s->scan->read.read_ts, &index);
 }
 
 /* Counts a scan that has to go to the leader, and returns whether to ask for a read index. */
@@ -189,6 +192,12 @@ static void run_open(struct task *task, void *arg)
     struct follower_open *o = arg;
     struct kv_stream *s = o->stream;
     struct kv_read read = kv_stream_read(s);
+    if (s->lease_ts) {
+        read.read_ts = s->lease_ts;
+        read.opened = &s->group;
+        read.n_opened = 1;
+        read.n_pending = 0;
+    }
     o->code = txn_scan_open_closed(task, o->g, &read, &s->spec, &s->local, &o->err);
 }
 

@@ -174,6 +174,7 @@ void kv_pieces_route(struct kv_stream *stream)
 {
     assert(!stream->pieces && !stream->local && !stream->fetching && stream->spec.n_spans);
     stream->has_moved = true;
+    stream->lease_ts = 0;
     if (stream->spec.n_spans == 1 && stream->spans->point) {
         stream->group = group_of_point(stream, stream->spans);
         return;

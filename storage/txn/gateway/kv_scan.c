@@ -177,7 +177,11 @@ static int enroll_streams(struct task *task, struct kv_scan *scan, struct err *e
 
 int kv_scan_prepare_leaves(struct task *task, struct kv_scan *scan, struct err *err)
 {
-    int code = scan->deferred_read ? kv_first_scan_prepare(task, scan, err) : 0;
+    int code = 0;
+    if (scan->deferred_read)
+        code = kv_first_scan_prepare(task, scan, err);
+    else
+        kv_scan_take_leases(scan);
     if (!code && scan->txn && scan->txn->ssi.serial && !kv_is_temp(scan->spec->schema->id))
         code = enroll_streams(task, scan, err);
     return code ? code : kv_scan_request_read_indexes(task, scan, err);

@@ -59,6 +59,7 @@ struct kv_stream {
     bool has_moved;  /* Whether the directory has chosen `group`, and not the catalog. */
     struct kv_pieces *pieces;              /* The streams that read in its place, or NULL. */
     struct kv_stream *parent, *next_piece; /* The `ordinals` of a piece are those of its parent. */
+    hlc_time lease_ts; /* The timestamp at which a lease lets the local replica serve it, or 0. */
 };
 
 struct kv_scan {

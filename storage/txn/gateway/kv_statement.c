@@ -378,6 +378,8 @@ static int begin_statement(struct task *task, struct kv_txn *txn,
     if (code)
         return code;
     fill_read(txn, read);
+    if (strategy == READ_FIRST_SCAN && facts.has_moved && txn->follower.may_lease_shard)
+        txn->leases = (struct kv_txn_leases){.read_seq = read->read_seq};
 
     /* An enclosing statement that writes compares row versions with the transaction's timestamp,
      * which a follower's older snapshot therefore must not lower. */

@@ -210,6 +210,25 @@ hlc_time closed_use_leases(struct closed_timestamps *c, const struct table_list 
     return are_leased ? ts : 0;
 }
 
+struct held_lease closed_find_lease(struct closed_timestamps *c, uint64_t table)
+{
+    struct held_lease lease = {0};
+    lock_take(&c->lock);
+    const struct closed_table *entry = find_table(c, table);
+    if (entry)
+        lease = (struct held_lease){entry->ts, entry->lease_until_us, c->revocations};
+    lock_give(&c->lock);
+    return lease;
+}
+
+uint64_t closed_count_revocations(struct closed_timestamps *c)
+{
+    lock_take(&c->lock);
+    uint64_t count = c->revocations;
+    lock_give(&c->lock);
+    return count;
+}
+
 hlc_time closed_revoke_lease(struct closed_timestamps *c, uint64_t table)
 {
     lock_take(&c->lock);

@@ -54,6 +54,13 @@ struct read_index_start {
     uint64_t revocations;
 };
 
+/* A lease lasts until `until_us`, provided that the group still has this number of revocations. */
+struct held_lease {
+    hlc_time ts;
+    uint64_t until_us;
+    uint64_t revocations;
+};
+
 struct closed_table {
     uint64_t id;
     hlc_time ts;
@@ -109,6 +116,9 @@ bool closed_is_paused(struct closed_timestamps *c, const struct table_list *tabl
  * caller should request or renew. */
 hlc_time closed_use_leases(struct closed_timestamps *c, const struct table_list *tables,
                            uint64_t now_us, uint64_t round_trip_us, struct table_list *wanted);
+/* Returns the table's lease, whose `until_us` is 0 if there is none. */
+struct held_lease closed_find_lease(struct closed_timestamps *c, uint64_t table);
+uint64_t closed_count_revocations(struct closed_timestamps *c);
 /* Gives up the table's lease, and returns a timestamp above which its next write must commit. */
 hlc_time closed_revoke_lease(struct closed_timestamps *c, uint64_t table);
 

@@ -199,6 +199,19 @@ struct kv_txn_first_scan {
     bool is_only_read;   /* The statement reads nothing but the spans of that scan. */
 };
 
+enum { KV_LEASED_GROUPS_MAX = 8 };
+
+/* The read leases that must outlast a query (kv_leased_scan.c). */
+struct kv_txn_leases {
+    uint32_t read_seq; /* That of the last query that may use leases in this way, or 0. */
+    uint32_t count;
+    uint64_t until_us; /* The first of the leases ends then. */
+    struct kv_leased_group {
+        struct txn_group *replica;
+        uint64_t revocations;
+    } groups[KV_LEASED_GROUPS_MAX];
+};
+
 struct kv_txn {
     struct kv *kv;
     struct kv_core *core;
@@ -232,6 +245,7 @@ struct kv_txn {
     struct kv_txn_commit commit;
     struct kv_txn_first_scan first_scan;
     struct kv_load *load; /* The running load that is being spread, or NULL. */
+    struct kv_txn_leases leases;
 };
 
 /* Returns the transaction's state in the group, or NULL if it has none or `txn` is NULL. */

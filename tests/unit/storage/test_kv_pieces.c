@@ -22,6 +22,7 @@ struct fixture {
     struct arena arena;
     struct kv *kv;
     uint64_t random;
+    bool allows_follower;
 };
 
 /* A scan with the rows that it must return. */
@@ -90,8 +91,9 @@ static struct kv_txn *begin(struct fixture *f, uint8_t isolation, enum kv_snapsh
 {
     const struct kv_schema *schema = &f->table.schema;
     struct kv_txn *txn = kv_txn_begin(f->kv, &(struct kv_txn_options){.isolation = isolation});
-    struct kv_statement statement = {&schema, 1, .use = use, .is_read_only = true,
-                                     .can_retry = true};
+    struct kv_statement statement = {&schema,           1,
+                                     .use = use,        .is_read_only = true,
+                                     .can_retry = true, .allows_follower = f->allows_follower};
     struct kv_statement_start start;
     rt_ok(kv_statement_begin(f->task, txn, &statement, read, &start, &err), &err);
     if (start.strategy == READ_FIRST_SCAN)
@@ -333,6 +335,52 @@ static void run_request_counts(struct task *task, void *arg)
     tear_down(&f);
 }
 
+/* Returns the number of requests that the whole scan has sent. */
+static uint64_t read_all(struct fixture *f, struct query *q, struct kv_txn *txn,
+                         const struct kv_read *read)
+{
+    struct kv_scan_stats stats;
+    struct kv_scan *scan = open_scan(f, q, txn, read);
+    while (check_batch(f, q, scan, BATCH_ROWS) >= 0)
+        continue;
+    rt_check(q->seen_count == q->row_count);
+
+    kv_scan_stats_get(scan, &stats);
+    kv_scan_close(f->task, scan);
+    return stats.remote_requests;
+}
+
+/* Leases save all requests of a query in several groups, and a write makes it restart (F14). */
+static void run_leases(struct task *task, void *arg)
+{
+    struct fixture f;
+    struct query q;
+    struct kv_read read;
+    set_up(task, &f, 3, "read_leases=eager,read_lease_reads=1,follower_reads=off");
+    spread_ranges(&f);
+    init_query(&f, &q);
+    add_range(&f, &q, 0, KEY_END);
+    q.spec.ordered = f.allows_follower = true;
+
+    struct kv_txn *txn;
+    for (int attempt = 0;; attempt++) {
+        f.kv = f.cluster.nodes[attempt / 8 % 3].kv;
+        txn = begin(&f, KV_READ_COMMITTED, KV_SNAPSHOT_FOR_SCANS, &read);
+        if (!read_all(&f, &q, txn, &read) && !read.n_opened &&
+            !kv_snapshot_confirm(txn, &read, &err))
+            break;
+        kv_abort(task, txn);
+        rt_check(attempt < 2000);
+        rt_ok(task_sleep(task, 10 * MS, &err), &err);
+    }
+
+    put_rows(&f, (int64_t[]){1}, 1);
+    rt_check(kv_snapshot_confirm(txn, &read, &err) == ERR_SERIALIZATION_FAILURE);
+    rt_check(kv_txn_retry(txn) == KV_RETRY_STATEMENT);
+    kv_abort(task, txn);
+    tear_down(&f);
+}
+
 static void run_parts(struct task *task, void *arg)
 {
     struct fixture f;
@@ -413,6 +461,11 @@ static void test_request_counts(void **state)
     rt_test_run(run_request_counts, NULL);
 }
 
+static void test_leases(void **state)
+{
+    rt_test_run(run_leases, NULL);
+}
+
 static void test_parts(void **state)
 {
     rt_test_run(run_parts, NULL);
@@ -426,11 +479,9 @@ static void test_write_skew(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_same_rows),
-        cmocka_unit_test(test_final_snapshot),
-        cmocka_unit_test(test_partial_snapshot),
-        cmocka_unit_test(test_request_counts),
-        cmocka_unit_test(test_parts),
+        cmocka_unit_test(test_same_rows),        cmocka_unit_test(test_final_snapshot),
+        cmocka_unit_test(test_partial_snapshot), cmocka_unit_test(test_request_counts),
+        cmocka_unit_test(test_leases),           cmocka_unit_test(test_parts),
         cmocka_unit_test(test_write_skew),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
