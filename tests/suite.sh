@@ -169,7 +169,7 @@ list_cluster_scripts() {
         # These depend on how fast a statement runs.
         admission | cost_model | greedy) script alone "$name" ;;
         # These expect that no leader changes and no node seems slow unless the script causes it.
-        colocation | console_incidents | follower_reads | reference_tables | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | shares | stall | tablespace_regions | tablets | transfers | zones)
+        colocation | console_incidents | follower_reads | reference_tables | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | shares | stall | tablespace_regions | tablets | transfers | range_transfers | zones)
             script sensitive "$name"
             ;;
         # These mount file systems and check what the nodes report about their disks.
@@ -216,6 +216,7 @@ list_disturbed() {
         tests/sql/pg/session/lastval_arguments.slt tests/sql/pg/write/late_checks_and_locks.slt
     disturb disturb/moves --rounds 1..3 --only move tests/sql/pg/catalog/declared_size.slt
     disturb_all disturb/ranges --rounds 1..1 --every 15 --only split,join
+    disturb disturb/repeated_column --seeds 2..2 --only split,join tests/sql/walls/index_column_twice.slt
     disturb disturb/jobs --seeds 1..4 --only restart tests/sql/pg/schema/job_steps.slt
     disturb disturb/subqueries --seeds 1..2 --rounds 1..2 --only restart tests/sql/pg/security/access_leaks.slt
 }

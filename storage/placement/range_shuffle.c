@@ -16,11 +16,24 @@ struct attempt {
     struct arena arena;
     struct buf key; /* One of the `sampled_count` keys, or empty. */
     uint32_t sampled_count;
+    uint32_t *columns; /* The IDs of the sampled columns. A key can have a column twice. */
+    uint16_t column_count;
 };
 
 static uint32_t draw(const struct attempt *a, uint32_t count)
 {
     return (uint32_t)prng_below(a->shuffle->prng, count);
+}
+
+/* Returns the position of a key part among the sampled columns, and adds it if necessary. */
+static uint16_t find_column(struct attempt *a, uint32_t part)
+{
+    uint32_t id = a->schema->columns[a->schema->key[part].column].id;
+    for (uint16_t i = 0; i < a->column_count; i++)
+        if (a->columns[i] == id)
+            return i;
+    a->columns[a->column_count] = id;
+    return a->column_count++;
 }
 
 static int take_sample(void *ctx, struct batch *take_batch, struct err *err)
@@ -33,7 +46,8 @@ static int take_sample(void *ctx, struct batch *take_batch, struct err *err)
         buf_reset(&a->key);
         for (uint32_t i = 0; i < a->schema->n_key; i++) {
             struct key_part part = kv_schema_key_part(a->schema, i);
-            struct datum value = vec_datum(&take_batch->cols[i], batch_row(take_batch, chosen));
+            struct datum value =
+                vec_datum(&take_batch->cols[find_column(a, i)], batch_row(take_batch, chosen));
             key_append(&a->key, &part, &value);
         }
     }
@@ -45,11 +59,11 @@ static int take_sample(void *ctx, struct batch *take_batch, struct err *err)
 static uint16_t choose_bound(struct attempt *a)
 {
     const struct kv_schema *schema = a->schema;
-    uint32_t *columns = arena_array(&a->arena, uint32_t, schema->n_key);
+    a->columns = arena_array(&a->arena, uint32_t, schema->n_key);
     for (uint32_t i = 0; i < schema->n_key; i++)
-        columns[i] = schema->columns[schema->key[i].column].id;
+        find_column(a, i);
     struct err ignored;
-    if (kv_sample(a->task, a->shuffle->kv, schema, columns, schema->n_key,
+    if (kv_sample(a->task, a->shuffle->kv, schema, a->columns, a->column_count,
                   1 + draw(a, SAMPLED_ROWS_MAX), take_sample, a, &ignored))
         buf_reset(&a->key);
     if (!a->key.len)
