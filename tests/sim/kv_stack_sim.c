@@ -194,8 +194,12 @@ static void run_node(struct task *task, void *arg)
     bool checked = false, tidied = false;
     while (!node->fatal && !node->stop && !w->over) {
         store_invariants_check(node->store);
-        if (w->calm && node->i == 1 && kv_work_is_checked(w->work) && !w->tidy)
+        if (w->calm && node->i == 1 && kv_work_is_checked(w->work) && !w->tidy) {
+            /* The check locks a table, which after a move is a commit in several groups. */
+            if (moves_ranges)
+                (void)!task_sleep(task, 5 * SIM_SECOND, &err);
             w->tidy = true;
+        }
         if (w->tidy && !tidied) {
             check_tidy(node);
             tidied = true;

@@ -6,8 +6,10 @@
 #   TRANSFER_SECONDS   the minimum duration of each mode (default: 3)
 #   TRANSFER_MODES     any of healthy, skewed and faults (default: healthy faults); the mode skewed
 #                      is a healthy cluster whose clocks differ
+#   TRANSFER_RANGES    1 makes the tablets key ranges that keep splitting, merging and moving
 #   NODES              3 or 4; four nodes use the clock service
 . "$(dirname "$0")/../support/common.sh"
+[ -z "${TRANSFER_RANGES:-}" ] || OPTIMIZATIONS="${OPTIMIZATIONS:-normal},shuffle_ranges=retry"
 start_cluster "$1"
 count=${NODES:-3}
 nodes=$(seq "$count")
@@ -75,6 +77,15 @@ inject_faults() {
     echo "$turn partitions and $turn kills"
 }
 
+# A table with one shard is in several groups only if a range has moved.
+has_moved() { [ "$(status tablet ls account --plain | grep "$mode" | cut -f 4 | sort -u | wc -l)" -gt 1 ]; }
+
+use_ranges() {
+    sql "$(database_url "$mode")" -c 'ALTER TABLE account SET (tablets = 1)' -c 'ALTER TABLE journal SET (tablets = 2)' \
+        -c 'CREATE INDEX ON account (balance)' || exit 1
+    eventually has_moved
+}
+
 for mode in ${TRANSFER_MODES:-healthy faults}; do
     case $mode in
     healthy | skewed) expects=healthy pass_time='sleep' ;;
@@ -82,6 +93,7 @@ for mode in ${TRANSFER_MODES:-healthy faults}; do
     *) echo "unknown mode: $mode" && exit 2 ;;
     esac
     sql "$(node_url 1)" -c "CREATE DATABASE $mode" -c "\\c $mode" -f tests/cluster/transaction/transfers.sql || exit 1
+    [ -z "${TRANSFER_RANGES:-}" ] || use_ranges
     if [ "$mode" != healthy ]; then
         start_relays
         for n in $nodes; do crash "$n"; done
