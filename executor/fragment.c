@@ -111,6 +111,9 @@ bool fragment_restrict_spans(const struct fragment_instance *instance, struct kv
         compute_tick(1);
     }
 
+    static const uint16_t only_shard = 0;
+    spec->shards = &only_shard; /* This marks the scan as a share. */
+    spec->n_shards = 1;
     spec->n_spans = (uint32_t)(parts.len / sizeof *spec->spans);
     spec->spans = parts.len ? arena_memdup(arena, parts.data, parts.len) : NULL;
     buf_done(&parts);

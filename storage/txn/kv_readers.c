@@ -3,6 +3,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_range_stats.h"
 #include "storage/kv_readers.h"
+#include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_scan.h"
 
 /* Up to so many ranges are each divided among their replicas. More of them even out anyway. */
@@ -123,13 +124,22 @@ static struct kv_ranges divide_ranges(struct task *task, struct kv *kv, struct k
     return all;
 }
 
-static struct kv_ranges choose_ranges(struct task *task, struct kv *kv,
-                                      const struct kv_share_request *request, struct arena *arena)
+/* A short statement asks only some groups for its snapshot. The others need their leaders. */
+static bool has_asked_groups(const struct kv_read *read, struct kv_ranges ranges)
 {
-    struct kv_ranges by_group = kv_range_route(kv, request->schema, 0, NULL, arena);
-    if (!uses_followers(kv, request))
-        return by_group;
+    if (read->n_opened && kv_read_is_final(read))
+        return true;
+    for (uint32_t i = 0; i < ranges.count; i++)
+        if (!kv_read_is_opened(read, ranges.items[i].group))
+            return false;
+    return true;
+}
 
+/* Returns ranges that are small enough to be evened out among the replicas. */
+static struct kv_ranges refine_ranges(struct task *task, struct kv *kv,
+                                      const struct kv_share_request *request,
+                                      struct kv_ranges by_group, struct arena *arena)
+{
     struct kv_ranges tablets = kv_range_list(kv, request->schema, 0, arena);
     struct kv_ranges coarse = request->is_partial ? tablets : by_group;
     if (task && coarse.count <= DIVIDED_RANGES_MAX && store_level(kv->store) >= KV_RANGE_LEVEL) {
@@ -168,7 +178,11 @@ static bool add_span(const struct kv_share_request *request, const struct kv_ran
 static struct kv_shares place_ranges(struct task *task, struct kv *kv,
                                      const struct kv_share_request *request, struct arena *arena)
 {
-    struct kv_ranges ranges = choose_ranges(task, kv, request, arena);
+    struct kv_ranges ranges = kv_range_route(kv, request->schema, 0, NULL, arena);
+    bool is_spread = uses_followers(kv, request) && has_asked_groups(request->read, ranges);
+    if (is_spread)
+        ranges = refine_ranges(task, kv, request, ranges, arena);
+
     struct kv_shares shares = {.nodes = arena_array(arena, node_id, ranges.count),
                                .spans = arena_array(arena, struct kv_span, ranges.count)};
     uint16_t counts[NODE_SET_MAX + 1] = {0};
@@ -182,7 +196,7 @@ static struct kv_shares place_ranges(struct task *task, struct kv *kv,
         node_id *node = &shares.nodes[shares.count - 1];
         *node = find_leader(kv, range->group);
         counts[*node]++;
-        if (uses_followers(kv, request))
+        if (is_spread)
             (void)move_share(kv, range->group, counts, node);
     }
     return shares;

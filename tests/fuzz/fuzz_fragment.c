@@ -13,8 +13,8 @@ enum { SHARDS = 3, COLUMNS = 3, BROADCAST = 1, SHUFFLE, TOP, FRAGMENTS };
 /* Makes the parts of a plan that the decoder reads: a shuffle with one input of each kind. */
 static struct exec_plan make_plan(struct arena *arena)
 {
-    static const struct kv_schema table = {.n_shards = SHARDS};
-    static const struct kv_schema *schemas[] = {&table};
+    static const struct kv_schema table = {.n_shards = SHARDS}, split_table = {.n_shards = 1};
+    static const struct kv_schema *schemas[] = {&table, &split_table};
     uint32_t fragments[FRAGMENTS] = {0};
     uint32_t exchanges[FRAGMENTS] = {0};
     struct plan_builder b;
@@ -32,7 +32,7 @@ static struct exec_plan make_plan(struct arena *arena)
     struct plan_header head = {.fragments = plan_put_list(&b, fragments, FRAGMENTS)};
     return (struct exec_plan){.plan = {.data = b.data, .size = b.size},
                               .head = memcpy(b.data, &head, sizeof head),
-                              .n_schemas = 1,
+                              .n_schemas = 2,
                               .schemas = schemas};
 }
 
@@ -133,6 +133,11 @@ static void draw_start(struct prng *prng, struct arena *arena, struct buf *out)
 {
     struct exec_plan plan = make_plan(arena);
     struct fragment_layout layout = {.instance_count = 2, .shard_count = SHARDS, .owners = {1}};
+    const struct kv_span spans[SHARDS] = {{0},
+                                          {.start = (const uint8_t *)"a", .start_len = 1},
+                                          {.start = (const uint8_t *)"ab", .start_len = 2}};
+    struct fragment_layout ranges = layout;
+    ranges.spans = spans;
     struct key_word words[] = {{(uint32_t)prng_next(prng)}, {0}, {1}};
     struct fragment_filter filter = {.keys = {.kind = PHYS_INT32, .n_words = 3, .words = words}};
     struct shuffle_ticket ticket = {.node = 2, .id = prng_next(prng)};
@@ -142,7 +147,8 @@ static void draw_start(struct prng *prng, struct arena *arena, struct buf *out)
     struct datum param = datum_i64((int64_t)prng_next(prng));
     struct fragment_start start = {.instance = {.exchange = plan_exchange_of(&plan.plan, TOP),
                                                 .layout = &layout,
-                                                .reader = &layout,
+                                                .reader = &ranges,
+                                                .reader_schema = 1,
                                                 .inputs = &broadcast,
                                                 .filters = &filter,
                                                 .filter_count = 1},

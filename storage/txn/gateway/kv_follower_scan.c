@@ -4,6 +4,7 @@
 #include "base/metric.h"
 #include "base/runtime/fan_out.h"
 #include "storage/kv_commit_ticket.h"
+#include "storage/kv_range_stats.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_pieces.h"
@@ -105,6 +106,15 @@ static bool is_hot(const struct kv_scan *scan)
     return scan->spec->n_spans && scan->spec->spans->is_hot;
 }
 
+/* Returns whether the scan is a fragment's share of a split table. This node has got that share
+ * because it has the replicas (kv_readers.h). */
+static bool is_range_share(const struct kv_scan *scan)
+{
+    const struct kv_schema *schema = scan->spec->schema;
+    return scan->spec->shards && schema->n_shards == 1 &&
+           kv_range_count(scan->kv, &(struct kv_range){schema->id}) > 1;
+}
+
 /* Returns whether the scan is likely to return so many rows that it should wait for read indexes
  * instead of fetching the rows from the leaders. */
 static bool is_large(const struct kv_scan *scan)
@@ -115,7 +125,7 @@ static bool is_large(const struct kv_scan *scan)
     uint64_t bytes;
     if (spec->limit_hint)
         return false;
-    if (is_hot(scan) || spec->n_spans >= OPTIMIZATION(follower_scan_spans))
+    if (is_hot(scan) || is_range_share(scan) || spec->n_spans >= OPTIMIZATION(follower_scan_spans))
         return true;
 
     bool is_range_of_one_shard = scan->n_streams == 1 && (first->start_len || first->end);
@@ -172,8 +182,11 @@ int kv_scan_request_read_indexes(struct task *task, struct kv_scan *scan, struct
             return 0;
         if (!r.replicas)
             r.replicas = arena_array(&scan->arena, struct txn_group *, kv_scan_count_leaves(scan));
-        if (read_index_replica(scan->kv, s->group) &&
-            !closed_is_paused(&g->closed, &pausing, read_index_clock_us(scan->kv)))
+
+        /* Fetching a whole share costs far more than a request that may be in vain. */
+        bool is_paused = closed_is_paused(&g->closed, &pausing, read_index_clock_us(scan->kv)) &&
+                         !is_range_share(scan);
+        if (read_index_replica(scan->kv, s->group) && !is_paused)
             r.replicas[r.count++] = g;
     }
 

@@ -14,7 +14,7 @@ enum { USES_MAX = 1024, KEY_BYTES_MAX = 256 };
 
 static void free_key(const struct key_use *use)
 {
-    free((void *)(uintptr_t)use->key);
+    free((void *)use->key);
 }
 
 static void clear_period(struct key_load_period *period)

@@ -7,6 +7,8 @@ export FIXED_LEADERS=1 CORES=2 OPTIMIZATIONS
 build=$1
 queries=tests/cluster/executor/range_fragments.sql
 forced=shuffle_ranges=retry,distributed_plan_cost=0,distributed_operators=eager
+# Followers serve such short queries only at a snapshot that holds in all groups.
+final='BEGIN ISOLATION LEVEL REPEATABLE READ'
 
 fill() { # TEMP or nothing
     echo "CREATE $1 TABLE buyer (id int PRIMARY KEY);
@@ -21,10 +23,21 @@ fill() { # TEMP or nothing
 }
 shows() { q "EXPLAIN $2" | grep -A 1 "$1" | grep 'key ranges of'; }
 
-start_cluster "$build"
+OPTIMIZATIONS=distributed_plan_cost=0,replica_fragment_cost=0,read_leases=off
+SETTINGS='tablet_size_max = 0' start_cluster "$build"
 sql "$(node_url 1)" -c 'CREATE TABLE hashed (id bigint PRIMARY KEY) WITH (tablets = 3)' \
     -c 'INSERT INTO hashed SELECT generate_series(1000, 2500)' -c "$(fill '')" || exit 1
 wanted=$(sql "$(node_url 1)" -c "$(fill TEMP)" -f $queries) || exit 1
+
+# Each node reads a part of one group from its own replica, so only the sums are sent.
+q "SELECT cairn_tablet_split('line', '{100}')" >/dev/null
+reads_own_replicas() {
+    q "$final; EXPLAIN (ANALYZE) SELECT sum(price) FROM line" "$1" | tee "$DIR/plan"
+    grep -q 'Scan.*loops=3' "$DIR/plan" && ! sed -n '/Scan/,$p' "$DIR/plan" | grep -q Network
+}
+for node in 1 2 3; do
+    eventually reads_own_replicas $node
+done
 stop_cluster
 
 # check_method EXCHANGE OPTIMIZATIONS
@@ -33,7 +46,8 @@ check_method() {
     start_cluster "$build"
     eventually shows "$1" 'SELECT count(*) FROM sale a JOIN sale b USING (buyer)'
     eventually shows Gather 'SELECT sum(price) FROM line'
-    for node in 1 2 3 1 2 3; do
+    for node in 1 2 3; do
+        check "the replicas through node $node with $2" "$wanted" "$(sql "$(node_url $node)" -c "$final" -f $queries 2>&1)"
         check "node $node with $2" "$wanted" "$(sql "$(node_url $node)" -f $queries 2>&1)"
     done
     check 'after a write' "$wanted" "$(sql "$(node_url 2)" -1 -c 'UPDATE line SET price = price WHERE sale % 50 = 0' -f $queries 2>&1)"
