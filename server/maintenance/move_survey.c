@@ -99,7 +99,7 @@ static void add_table(struct move_survey *s, const struct sql_node *node, uint32
         .is_fixed = distribution_is_declared(r) || ddl_tablets_requested(r)};
     t->has_global_index = has_global_index(r, column);
     /* Ranges move without a copy, and so must not push other tables out of their group either. */
-    bool has_ranges = ddl_has_ranges(node, r);
+    bool has_ranges = !ddl_tablets_requested(r) && ddl_has_ranges(node, r);
     t->is_fixed |= has_ranges;
     for (uint32_t shard = 0; shard < t->tablet_count && !has_ranges; shard++)
         s->view.groups[r->schema->groups[shard]].bytes += t->bytes / t->tablet_count;
