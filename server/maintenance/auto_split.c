@@ -94,6 +94,18 @@ static const char *split_tablet(struct task *task, struct exam *exam, const stru
     return NULL;
 }
 
+static bool is_hot(const struct exam *exam, const struct kv_range_stats *tablet)
+{
+    /* The writes to a growing end would stay in its last part. */
+    double load = tablet->reads + (tablet->grows_at_end ? 0 : tablet->writes);
+    if (!exam->notes->needs_relief || HOT_PER_GROUP * load <= exam->trees.load)
+        return false;
+
+    /* A small table is hashed for its load instead. */
+    const struct cat_object *table = range_survey_find_table(&exam->survey, tablet->table);
+    return table && ddl_has_ranges(exam->survey.node, table->relation);
+}
+
 static void split_tablets(struct task *task, struct exam *exam, const struct range_tree *tree)
 {
     for (uint32_t i = 0; i < tree->tablet_count && !tree->is_whole; i++) {
@@ -108,10 +120,7 @@ static void split_tablets(struct task *task, struct exam *exam, const struct ran
             exam->notes->tablet_obstacle = obstacle;
         }
 
-        /* The load of a growing end would stay in its last part. */
-        bool is_hot = exam->notes->needs_relief && !tablet->grows_at_end &&
-                      HOT_PER_GROUP * (tablet->reads + tablet->writes) > exam->trees.load;
-        if (is_hot && part_count == 1 && (range->span.start_len || range->span.end))
+        if (part_count == 1 && is_hot(exam, tablet))
             (void)split_tablet(task, exam, tree, range, KV_RANGE_BY_LOAD, 2);
     }
 }
