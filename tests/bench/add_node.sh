@@ -1,13 +1,13 @@
 #!/bin/sh
 # add_node.sh BUILD_DIR measures the growth of a cluster from three nodes to four.
 #
-# It loads MB megabytes of incompressible rows, waits until resharding and compaction have ended, and
+# It loads MB megabytes of incompressible rows, waits until splitting and compaction have ended, and
 # starts a light load of reads and writes through node 1. It then adds a fourth node and waits for
 # balance. The exit status is 1 if more than 1.2 times the new node's share was moved, a table was
 # copied, a client got an error, or the 99th percentile of the latency rose by more than 50 ms.
 #
 # Defaults: MB=5000 RATE=100 (transactions per second) CALM_S=30 WAIT_S=3600 (for each phase). The
-# disk needs about seven times MB, because a table has three replicas and is resharded once. For a
+# disk needs about five times MB, because a table has three replicas, of which some move. For a
 # small run, scale the tablets down too: MB=200 SETTINGS='tablet_size_max = 32MB'. A small group can
 # move as its whole Raft log, which may be much larger than its files.
 # shellcheck source=tests/cluster/support/common.sh
@@ -72,7 +72,6 @@ pgbench -n -f "$DIR/light.sql" -M prepared -c 4 -R "${RATE:-100}" -T 86400 -l --
 LOAD_PID=$!
 calm=$(($(date +%s) + 1))
 sleep "${CALM_S:-30}"
-tablets >"$DIR/tablets"
 stored=$(stored_bytes 1) elsewhere=$(metric replica_received_bytes 1 2 3) began=$(date +%s)
 
 note 'adding node 4'
@@ -98,7 +97,7 @@ p99() { # FROM TO
     awk -v from="$1" -v to="$2" '$5 >= from && $5 < to && $3 + 0 == $3 { print $3 }' "$DIR"/commits.* | sort -n |
         awk '{ us[NR] = $1 } END { printf "%.1f\n", us[int((NR * 99 + 99) / 100)] / 1000 }'
 }
-tablets | cmp -s - "$DIR/tablets"
+[ "$(sql "$A" -c "SELECT count(*) FROM cairn_jobs WHERE kind = 'reshard'")" = 0 ]
 copied=$?
 is_resharding "$A" && copied=1
 awk -v stored="$stored" -v moved=$moved -v share="$(stored_bytes 4)" \

@@ -6,7 +6,7 @@
 #                 statements of DDL, resharding and role changes. It kills a node of each cluster, and then
 #                 the whole primary. The promoted standby must equal a restore to the time that it applied.
 #                 FIRST_RUN numbers the first run, which is the seed of its choices.
-#   lag           reports the standby's largest lag while a growing table is resharded automatically,
+#   lag           reports the standby's largest lag while a growing table is split automatically,
 #                 which happens at TABLET_MEGABYTES (512)
 #   promotion     reports the time of a promotion for each size in MEGABYTES ("100 1000")
 #   cpu           compares the CPU time of both clusters during SECONDS_OF_LOAD (30) seconds of transfers
@@ -179,25 +179,25 @@ add_rows() { # NUMBER
 }
 create_bulk() { must query 'CREATE TABLE bulk (id bigint PRIMARY KEY, n int, noise bytea); CREATE INDEX ON bulk (n)'; }
 watch_lag() { while is_running; do standby lag_seconds >>"$ROOT/lags"; sleep 0.5; done; }
-is_resharded() { [ "$(query "SELECT count(*) FROM cairn_jobs WHERE kind = 'reshard' AND state = 'succeeded'")" -gt 0 ]; }
+is_split() { [ "$(query 'SELECT count(*) FROM cairn_tablets WHERE range_number > 0')" -gt 0 ]; }
 
 lag() {
     SETTINGS="tablet_size_max = '${TABLET_MEGABYTES:-512}MB'"
-    start_pair lag 3 # Smaller clusters do not reshard automatically.
+    start_pair lag 3 # Smaller clusters do not split tablets.
     SETTINGS=
     start_client watch_lag
     site east
     create_bulk
     start_client run_transfers 1 -R 50
     batches=0
-    until is_resharded; do
+    until is_split; do
         add_rows $batches >/dev/null && batches=$((batches + 1))
-        [ $batches -lt 300 ] || { round_is 'the table is resharded automatically' 1 && end_rounds; }
+        [ $batches -lt 300 ] || { round_is 'the table is split automatically' 1 && end_rounds; }
         sleep 2
     done
     catch_up east west
     stop_clients
-    echo "lag: at most $(sort -n "$ROOT/lags" | tail -n 1) s, with automatic resharding at $((batches * 10)) MB"
+    echo "lag: at most $(sort -n "$ROOT/lags" | tail -n 1) s, with a split at $((batches * 10)) MB"
     check 'the standby has all rows' $((batches * 10000)) "$(query 'SELECT count(*) FROM bulk')"
     remove_pair
 }
