@@ -8,6 +8,7 @@
 #ifndef CAIRN_SERVER_MAINTENANCE_AUTO_REGROUP_H
 #define CAIRN_SERVER_MAINTENANCE_AUTO_REGROUP_H
 
+#include "base/runtime/env.h"
 #include "server/maintenance/range_survey.h"
 #include "storage/placement/range_cut.h"
 #include "storage/tablet/place.h"
