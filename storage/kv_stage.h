@@ -52,7 +52,8 @@ MUST_CHECK int kv_stage_adopt(struct task *task, const struct kv_stage *stage, s
 MUST_CHECK int kv_stage_drop(struct task *task, const struct kv_stage *stage,
                              struct kv_tables tables, struct err *err);
 /* Drops all tablets of the job that were not adopted, and releases its hold. Call it after the job
- * has ended in any way. It visits the groups of `tables`, or all groups if that list is empty or any tablet has moved. */
+ * has ended in any way. It visits the groups of `tables`, or all groups if that list is empty or
+ * any tablet has moved. */
 MUST_CHECK int kv_stage_close(struct task *task, struct kv *kv, uint64_t job,
                               struct kv_tables tables, struct err *err);
 

@@ -7,7 +7,6 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "server/catalog/node_catalog.h"
-#include "server/session/session_standby.h"
 #include "storage/kv_reshard.h"
 #include "storage/tablet/store.h"
 
@@ -59,7 +58,7 @@ void table_shuffle_run(struct task *task, void *arg)
         if (task_sleep(task, prng_below(&prng, PAUSE_NS * node_set_count(store_nodes(node->store))),
                        &canceled))
             return;
-        if (store_level(node->store) < KV_RANGE_LEVEL || sql_node_is_in_recovery(node))
+        if (store_level(node->store) < KV_RANGE_LEVEL)
             continue;
 
         struct catalog *catalog = node_catalog_get(node->catalog, NULL);

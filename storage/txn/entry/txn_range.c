@@ -122,6 +122,24 @@ enum txn_move_phase txn_range_phase_of(const struct group *group, storage_id sto
     return outgoing.is_confirmed ? TXN_MOVE_CONFIRMED : TXN_MOVE_RELEASED;
 }
 
+struct range_map txn_range_served_map(const struct group *group, storage_id storage,
+                                      struct arena *arena)
+{
+    struct range_map map = find_map(group, storage, arena);
+    struct txn_move move = {0};
+    if (txn_range_phase_of(group, storage) == TXN_MOVE_RELEASED)
+        txn_range_find_outgoing(group, arena, &move);
+
+    for (uint32_t t = 0; t < move.files.tree_count; t++) {
+        const struct group_range_tree *tree = &move.files.trees[t];
+        if (tree->schema->id != storage)
+            continue;
+        struct range_map known = map, news = txn_move_map(&move, tree, arena);
+        range_map_merge(&known, &news, 0, arena, &map);
+    }
+    return map;
+}
+
 bool txn_range_is_releasing(const struct group *group, raft_index release_index)
 {
     struct arena arena;
@@ -302,8 +320,8 @@ static bool apply_adopt(struct applying *a, struct txn_answer *answer)
         change_map(a->apply, tree->schema->id, txn_move_root_map(tree, &a->arena), &a->arena);
     }
     assign_to_target(a);
-    txn_range_history_inherit(a->apply, &a->move, answer);
     note_changes(a);
+    txn_range_history_inherit(a->apply, &a->move, answer);
 
     uint8_t key[TXN_KEY_MAX], value[2 * sizeof(raft_index) + sizeof(hlc_time)];
     store_le64(value, a->move.files.release_index);

@@ -92,6 +92,9 @@ raft_index txn_range_find_adoption(const struct group *group, const struct txn_m
 hlc_time txn_range_find_adopted_ts(const struct group *group);
 /* Returns whether the group still keeps some keys of the move for an outgoing one (N9). */
 bool txn_range_keeps_keys(const struct group *group, const struct txn_move *move);
+/* Returns the storage's map, in which released keys are already with their target. */
+struct range_map txn_range_served_map(const struct group *group, storage_id storage,
+                                      struct arena *arena);
 /* Returns the phase of the outgoing move if that has a tree of the storage. */
 enum txn_move_phase txn_range_phase_of(const struct group *group, storage_id storage);
 /* Returns the threshold at which an outgoing move has frozen the storage (N6), or HLC_MAX. */

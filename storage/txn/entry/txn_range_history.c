@@ -3,6 +3,7 @@
 
 #include "storage/txn/entry/txn_gaps.h"
 #include "storage/txn/entry/txn_hold.h"
+#include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/entry/txn_table_hold.h"
 
 static bool has_state(const struct group *group, char letter, storage_id storage)
@@ -16,7 +17,9 @@ static bool has_state(const struct group *group, char letter, storage_id storage
 
 bool txn_range_history_is_pinned(const struct group *source, storage_id storage)
 {
-    return has_state(source, 'B', storage) || has_state(source, 'U', storage);
+    bool is_uncommitted = has_state(source, 'B', storage);
+    return (is_uncommitted && !txn_stage_may_move(source, storage)) ||
+           has_state(source, 'U', storage);
 }
 
 static void put_state(struct buf *out, const struct group *group, const void *prefix, size_t len)
@@ -43,8 +46,12 @@ void txn_range_history_put(struct buf *out, const struct group *source, const st
     for (uint32_t t = 0; t < move->files.tree_count; t++) {
         uint8_t key[TXN_KEY_MAX];
         storage_id storage = move->files.trees[t].schema->id;
-        for (const char *letter = "DVY"; *letter; letter++)
+        for (const char *letter = "BDVY"; *letter; letter++)
             put_state(out, source, key, txn_key_storage(key, *letter, storage));
+
+        uint64_t job = txn_stage_find_job(source, storage);
+        if (job)
+            put_state(out, source, key, txn_key_storage(key, 'J', job));
     }
 }
 
@@ -84,6 +91,8 @@ static void inherit_states(struct group_apply *target, struct buf_reader states,
                            struct txn_answer *answer)
 {
     for (struct group_state_item item; take_state(&states, &item);) {
+        if (item.key[0] == 'J')
+            txn_stage_inherit(target, &item);
         if (has_state(group_apply_group(target), (char)item.key[0], load_be64(item.key + 1)))
             continue;
         group_state_put(target, item.key, item.key_len, item.value, item.value_len);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/arena.h"
 #include "base/varint.h"
 #include "storage/sst/sst_compress.h"
 #include "storage/tablet/recovery_record.h"
@@ -57,6 +58,26 @@ static bool decode_write(const uint8_t *bytes, size_t size, struct txn_command *
     /* The kind is tested first, because every log entry comes here. */
     return size > 1 && bytes[1] == TXN_STAGE && txn_command_decode(bytes, size, command) &&
            command->session == TXN_STAGE_WRITE && txn_item_take(&command->items, item);
+}
+
+struct buf_reader txn_stage_versions(const struct buf *entry)
+{
+    struct txn_command command;
+    struct txn_item item;
+    bool is_write = decode_write(entry->data, entry->len, &command, &item);
+    return is_write ? command.items : buf_reader_of(NULL, 0);
+}
+
+bool txn_stage_take_version(struct buf_reader *in, uint16_t *shard, struct history_version *version)
+{
+    if (!buf_reader_left(in))
+        return false;
+    uint64_t head = varint_take(in);
+    *shard = (uint16_t)(head / 2);
+    version->ts = head % 2 ? buf_take_le64(in) : version->ts;
+    version->key = varint_take_sized(in, &version->key_len);
+    version->row = varint_take_sized(in, &version->row_len);
+    return !in->bad;
 }
 
 bool txn_stage_compress(const struct buf *entry, struct buf *out)
@@ -123,10 +144,15 @@ static void store_job(struct group_apply *apply, uint64_t id, const struct job_s
     buf_done(&value);
 }
 
-static bool is_staged(const struct group *group, uint64_t job, storage_id table)
+uint64_t txn_stage_find_job(const struct group *group, storage_id table)
 {
     struct txn_bulk bulk;
-    return txn_state_bulk(group, table, &bulk) && !bulk.txn.gateway && bulk.txn.number == job;
+    return txn_state_bulk(group, table, &bulk) && !bulk.txn.gateway ? bulk.txn.number : 0;
+}
+
+static bool is_staged(const struct group *group, uint64_t job, storage_id table)
+{
+    return txn_stage_find_job(group, table) == job;
 }
 
 static void mark_staged(struct group_apply *apply, uint64_t job, storage_id table,
@@ -161,6 +187,19 @@ static bool has_prepared_user(struct group *group, uint64_t job)
     return false;
 }
 
+/* Returns whether the target of a move may still need the files of a table of the job. */
+static bool has_outgoing_table(const struct group *group, uint64_t job)
+{
+    struct group_state_iter it;
+    struct group_state_item item;
+    for (group_state_seek(group, &it, "B", 1, NULL, 0); group_state_next(&it, &item);) {
+        storage_id table = load_be64(item.key + 1);
+        if (txn_range_phase_of(group, table) != TXN_MOVE_NONE && is_staged(group, job, table))
+            return true;
+    }
+    return false;
+}
+
 static void list_shard(void *shards, uint64_t storage, uint16_t shard, struct lsm *lsm)
 {
     buf_put_le16(shards, shard);
@@ -176,10 +215,11 @@ static void drop_if_staged(struct group_apply *apply, uint64_t job, storage_id t
     for (size_t at = 0; at < shards.len; at += sizeof(uint16_t))
         group_tablet_drop(apply, table, load_le16(shards.data + at));
     group_state_del(apply, key, txn_key_storage(key, 'B', table));
+    txn_range_drop(apply, table);
     buf_done(&shards);
 }
 
-static void close_job(struct group_apply *apply, const struct txn_command *command)
+static void close_job(struct group_apply *apply, uint64_t job, hlc_time stamp)
 {
     struct group_state_iter it;
     struct group_state_item item;
@@ -188,48 +228,54 @@ static void close_job(struct group_apply *apply, const struct txn_command *comma
     while (group_state_next(&it, &item))
         buf_put_le64(&tables, load_be64(item.key + 1));
     for (size_t at = 0; at < tables.len; at += sizeof(storage_id))
-        drop_if_staged(apply, command->txn.number, load_le64(tables.data + at));
+        drop_if_staged(apply, job, load_le64(tables.data + at));
     buf_done(&tables);
-    txn_table_hold_release_all(apply, command->txn.number);
-    store_job(apply, command->txn.number,
-              &(struct job_state){.stamp = command->stamp, .is_closed = true});
+    txn_table_hold_release_all(apply, job);
+    store_job(apply, job, &(struct job_state){.stamp = stamp, .is_closed = true});
 }
 
 /* ---- applying ---- */
 
-static uint64_t write_versions(struct group_apply *apply, storage_id table, struct buf_reader in)
+static uint64_t write_versions(struct group_apply *apply, storage_id table, struct buf_reader in,
+                               struct txn_answer *answer)
 {
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct range_map map = txn_range_served_map(group_apply_group(apply), table, &arena);
+    struct kv_range point = {.group = group_id(group_apply_group(apply)), .span.point = true};
+
     uint64_t count = 0;
-    for (hlc_time ts = 0; buf_reader_left(&in); count++) {
-        size_t key_len, row_len;
-        uint64_t head = varint_take(&in);
-        uint16_t shard = (uint16_t)(head / 2);
-        ts = head % 2 ? buf_take_le64(&in) : ts;
-        const uint8_t *key = varint_take_sized(&in, &key_len);
-        const uint8_t *row = varint_take_sized(&in, &row_len);
-        if (in.bad)
-            break;
+    for (struct history_version v = {0}; txn_stage_take_version(&in, &point.shard, &v); count++) {
+        point.span.start = v.key;
+        point.span.start_len = (uint32_t)v.key_len;
+        if (map.member_count && range_map_find_owner(&map, &point) != point.group) {
+            answer->verdict = TXN_NEWER;
+            continue;
+        }
+
         /* During log replay, the tablet may have been dropped already. */
-        if (row_len)
-            (void)group_tablet_put(apply, table, shard, key, key_len, ts, row, row_len);
+        if (v.row_len)
+            (void)group_tablet_put(apply, table, point.shard, v.key, v.key_len, v.ts, v.row,
+                                   v.row_len);
         else
-            (void)group_tablet_delete(apply, table, shard, key, key_len, ts, NULL, 0);
+            (void)group_tablet_delete(apply, table, point.shard, v.key, v.key_len, v.ts, NULL, 0);
     }
+    arena_done(&arena);
     return count;
 }
 
 static uint64_t apply_write(struct group_apply *apply, const struct txn_item *item,
-                            struct buf_reader in)
+                            struct buf_reader in, struct txn_answer *answer)
 {
     size_t len;
     if (!item->mode)
-        return write_versions(apply, item->storage, in);
+        return write_versions(apply, item->storage, in, answer);
     uint8_t *versions = sst_decompress(in.at, buf_reader_left(&in), NULL, 0, &len);
     if (!versions) {
         group_apply_refuse(apply, "its compression");
         return 0;
     }
-    uint64_t count = write_versions(apply, item->storage, buf_reader_of(versions, len));
+    uint64_t count = write_versions(apply, item->storage, buf_reader_of(versions, len), answer);
     free(versions);
     return count;
 }
@@ -243,7 +289,7 @@ static bool apply_item(struct group_apply *apply, const struct txn_command *comm
     bool exists = is_staged(group_apply_group(apply), id, item->storage);
     switch (command->session) {
     case TXN_STAGE_CREATE:
-        if (exists || job->is_sealed)
+        if (exists || job->is_sealed || !item->data_len)
             return exists;
         mark_staged(apply, id, item->storage, false);
         txn_copy_create_tablets(apply, item);
@@ -274,9 +320,8 @@ static bool apply_item(struct group_apply *apply, const struct txn_command *comm
 }
 
 /* Returns false if the entry is fenced. Otherwise it raises the fence to the entry's. */
-static bool pass_fence(struct job_state *job, const struct txn_command *command)
+static bool pass_fence(struct job_state *job, uint32_t epoch, uint32_t round)
 {
-    uint32_t epoch = command->txn.boot_epoch, round = command->epoch;
     if (job->is_closed || epoch < job->epoch || (epoch == job->epoch && round < job->round))
         return false;
     job->is_sealed &= epoch == job->epoch && round == job->round;
@@ -293,15 +338,16 @@ uint64_t txn_stage_apply(struct group_apply *apply, const struct txn_command *co
     struct buf_reader in = command->items;
     struct txn_item item = {0};
     answer->verdict = TXN_DONE;
-    if (command->flags & TXN_FREES && has_prepared_user(group, command->txn.number)) {
+    if (command->flags & TXN_FREES && (has_prepared_user(group, command->txn.number) ||
+                                       has_outgoing_table(group, command->txn.number))) {
         answer->verdict = TXN_PREPARED;
         return 0;
     }
     if (command->session == TXN_STAGE_CLOSE) {
-        close_job(apply, command);
+        close_job(apply, command->txn.number, command->stamp);
         return 0;
     }
-    if (!pass_fence(&job, command)) {
+    if (!pass_fence(&job, command->txn.boot_epoch, command->epoch)) {
         answer->verdict = TXN_STALE;
         return 0;
     }
@@ -319,7 +365,35 @@ uint64_t txn_stage_apply(struct group_apply *apply, const struct txn_command *co
         answer->verdict = TXN_GONE;
     store_job(apply, command->txn.number, &job);
     bool writes = command->session == TXN_STAGE_WRITE && answer->verdict == TXN_DONE;
-    return writes ? apply_write(apply, &item, in) : 0;
+    return writes ? apply_write(apply, &item, in, answer) : 0;
+}
+
+bool txn_stage_may_move(const struct group *group, storage_id table)
+{
+    uint64_t id = txn_stage_find_job(group, table);
+    if (!id)
+        return false;
+
+    struct job_state job = load_job(group, id);
+    bool may_lack_rows = (job.first_index ^ group_applied(group)) >> RECOVERY_INDEX_SHIFT;
+    return !job.is_sealed && !may_lack_rows;
+}
+
+void txn_stage_inherit(struct group_apply *apply, const struct group_state_item *item)
+{
+    const struct group *group = group_apply_group(apply);
+    uint64_t id = load_be64(item->key + 1);
+    struct job_state job = load_job(group, id), other = decode_job(item->value, item->value_len);
+    if (job.is_closed) {
+        close_job(apply, id, job.stamp);
+        return;
+    }
+
+    (void)pass_fence(&job, other.epoch, other.round);
+    if (!job.first_index)
+        job.first_index =
+            (group_applied(group) >> RECOVERY_INDEX_SHIFT << RECOVERY_INDEX_SHIFT) + 1;
+    store_job(apply, id, &job);
 }
 
 bool txn_stage_is_expired(const struct group_state_item *item, hlc_time before)

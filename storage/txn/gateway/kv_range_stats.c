@@ -75,6 +75,7 @@ static struct kv_range_stats take_tablet(struct buf_reader *in, uint32_t group)
     tablet.reads = (double)buf_take_varint(in) / TXN_STATS_RATE_SECONDS;
     tablet.writes = (double)buf_take_varint(in) / TXN_STATS_RATE_SECONDS;
     tablet.grows_at_end = buf_take_varint(in);
+    tablet.is_staged = buf_take_varint(in);
     return tablet;
 }
 

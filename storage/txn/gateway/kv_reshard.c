@@ -227,12 +227,17 @@ static int pass_on_gaps(struct worker *w, struct buf_reader *in, struct err *err
     time_ranges_put(&entry, &gaps);
 
     const struct kv_schema *to = r->copy->to;
-    bool is_told[TXN_GROUP_ID_MAX + 1] = {0};
+    struct kv *kv = r->txn->kv;
+    uint32_t groups[TXN_GROUP_ID_MAX], count = kv_range_add_members(kv, to, groups, 0);
     int code = 0;
-    for (uint32_t shard = 0; shard < to->n_shards && !code; shard++) {
-        if (!is_told[to->groups[shard]])
-            code = send_entry(w->task, r->txn, to->groups[shard], &entry, err);
-        is_told[to->groups[shard]] = true;
+    for (uint32_t i = 0; i < count && !code; i++) {
+        code = send_entry(w->task, r->txn, groups[i], &entry, err);
+
+        /* A staged tablet may have left its group before the entry arrived. */
+        if (!code && i + 1 == count) {
+            code = kv_range_refresh(w->task, kv, to, err);
+            count = kv_range_add_members(kv, to, groups, count);
+        }
     }
     buf_done(&entry);
     if (!code)

@@ -7,7 +7,10 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/fan_out.h"
+#include "storage/kv_history.h"
 #include "storage/kv_range.h"
+#include "storage/tablet/group_recovery.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/gateway/kv_batch.h"
@@ -34,6 +37,7 @@ struct kv_stage_writer {
     size_t entry_bytes;
     uint32_t entry_count;
     struct entry *entries;
+    uint32_t last_group;                   /* The group of the last version, or 0. */
     uint16_t places[TXN_GROUP_ID_MAX + 1]; /* For each group, 1 + its index in `entries`, or 0. */
 };
 
@@ -44,6 +48,8 @@ static struct entry *find_entry(struct kv_stage_writer *w, uint32_t group)
         w->entries = mem_resize(w->entries, (w->entry_count + 1) * sizeof *w->entries);
         w->entries[w->entry_count++] = (struct entry){.group = group};
         w->places[group] = (uint16_t)w->entry_count;
+        if (w->entry_bytes * w->entry_count > WRITER_BYTES_MAX)
+            w->entry_bytes /= 2;
     }
     return &w->entries[w->places[group] - 1];
 }
@@ -86,6 +92,9 @@ static int send_entry(struct task *task, void *writer, uint32_t index, struct er
             (verdict == TXN_PREPARED && task_sleep(task, OUTCOME_POLL_NS, err)))
             return err->code;
     } while (verdict == TXN_PREPARED);
+    if (verdict == TXN_NEWER) /* Some keys have moved, so the entry stays to be routed again. */
+        return 0;
+
     buf_reset(&e->bytes);
     if (verdict == TXN_STALE)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -104,11 +113,7 @@ struct kv_stage_writer *kv_stage_writer_create(const struct kv_stage *stage,
     struct kv_stage_writer *w = mem_zalloc(1, sizeof *w);
     w->stage = *stage;
     w->table = table;
-    for (uint32_t shard = 0; table && shard < table->n_shards; shard++)
-        (void)find_entry(w, table->groups[shard]);
     w->entry_bytes = (size_t)OPTIMIZATION(reshard_entry_bytes);
-    while (w->entry_bytes * w->entry_count > WRITER_BYTES_MAX)
-        w->entry_bytes /= 2;
     return w;
 }
 
@@ -117,18 +122,28 @@ void kv_stage_writer_set_urgent(struct kv_stage_writer *writer, bool is_urgent)
     writer->is_urgent = is_urgent;
 }
 
-int kv_stage_writer_put(struct task *task, struct kv_stage_writer *writer, uint32_t shard,
-                        const struct history_version *version, struct err *err)
+static bool ends_with_key(const struct entry *e, const struct history_version *version)
 {
-    assert(shard < writer->table->n_shards && version->ts);
-    assert((version->kind == HISTORY_PUT) == (version->row_len != 0));
-    struct entry *e = find_entry(writer, writer->table->groups[shard]);
-    /* The versions of a key stay in one entry (resharding.md, T7). Keys are spread evenly, so the
-     * other entries are nearly full too, and share the round trip. */
-    if (e->bytes.len >= writer->entry_bytes &&
-        key_compare(version->key, version->key_len, e->bytes.data + e->key_at, e->key_len) != 0 &&
-        kv_stage_writer_flush(task, writer, err))
-        return err->code;
+    return e->bytes.len &&
+           key_compare(version->key, version->key_len, e->bytes.data + e->key_at, e->key_len) == 0;
+}
+
+/* The versions of a key stay in one entry (resharding.md, T7), even if the directory changes. */
+static struct entry *route_version(struct kv_stage_writer *w, uint16_t shard,
+                                   const struct history_version *version)
+{
+    uint32_t group =
+        kv_range_group_of(w->stage.kv, w->table, shard, version->key, (uint32_t)version->key_len);
+    bool may_differ =
+        w->last_group && w->last_group != group && kv_range_has_moved(w->stage.kv, w->table->id);
+    if (!may_differ || !ends_with_key(find_entry(w, w->last_group), version))
+        w->last_group = group;
+    return find_entry(w, w->last_group);
+}
+
+static void append_version(struct task *task, struct kv_stage_writer *writer, struct entry *e,
+                           uint16_t shard, const struct history_version *version)
+{
     e->bytes.task = task;
     if (!e->bytes.len) {
         txn_stage_begin(&e->bytes, &writer->stage, TXN_STAGE_WRITE);
@@ -139,12 +154,87 @@ int kv_stage_writer_put(struct task *task, struct kv_stage_writer *writer, uint3
     e->key_len = version->key_len;
     e->last_ts = version->ts;
     e->bytes.task = NULL;
+}
+
+int kv_stage_writer_put(struct task *task, struct kv_stage_writer *writer, uint32_t shard,
+                        const struct history_version *version, struct err *err)
+{
+    assert(shard < writer->table->n_shards && version->ts);
+    assert((version->kind == HISTORY_PUT) == (version->row_len != 0));
+    struct entry *e = route_version(writer, (uint16_t)shard, version);
+
+    /* If keys are spread evenly, the other entries are nearly full too and share the round trip. */
+    if (e->bytes.len >= writer->entry_bytes && !ends_with_key(e, version)) {
+        if (kv_stage_writer_flush(task, writer, err))
+            return err->code;
+        e = route_version(writer, (uint16_t)shard, version);
+    }
+    append_version(task, writer, e, (uint16_t)shard, version);
     return 0;
+}
+
+/* Distributes the versions of the remaining entries anew. Returns false if there are none. */
+static bool route_again(struct task *task, struct kv_stage_writer *w)
+{
+    struct buf versions = {.task = task};
+    for (struct entry *e = w->entries; w->entries && e < w->entries + w->entry_count; e++) {
+        struct buf_reader in = txn_stage_versions(&e->bytes);
+        buf_put(&versions, in.at, buf_reader_left(&in));
+        buf_reset(&e->bytes);
+    }
+
+    bool has_versions = versions.len > 0;
+    struct buf_reader in = buf_reader_of(versions.data, versions.len);
+    struct history_version v = {0};
+    for (uint16_t shard; txn_stage_take_version(&in, &shard, &v); task_tick(task, 1))
+        append_version(task, w, route_version(w, shard, &v), shard, &v);
+    buf_done(&versions);
+    return has_versions;
+}
+
+/* Tests find no staged table in the catalog, so the writer moves the keys below its last one. */
+static void shuffle_tablets(struct task *task, struct kv_stage_writer *w)
+{
+    enum { PIECES_MAX = 4 };
+    struct kv *kv = w->stage.kv;
+    const struct entry *e = find_entry(w, w->last_group);
+    if (!e->bytes.len || store_level(kv->store) < KV_RANGE_LEVEL)
+        return;
+
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct kv_span below = {.end = e->bytes.data + e->key_at, .end_len = (uint32_t)e->key_len};
+    struct kv_ranges pieces = kv_range_route(kv, w->table, 0, &below, &arena);
+    struct kv_ranges last = {&pieces.items[pieces.count - 1], 1};
+
+    uint32_t groups[PLACE_DATA_GROUPS_MAX], done_count;
+    uint32_t count =
+        store_tablespace_groups(kv->store, store_group_tablespace(kv->store, e->group), groups);
+    struct err ignored;
+    if (count && pieces.count < PIECES_MAX)
+        (void)!kv_range_move(task, kv, last, groups[(e->group + pieces.count) % count], &done_count,
+                             &ignored);
+    arena_done(&arena);
 }
 
 int kv_stage_writer_flush(struct task *task, struct kv_stage_writer *writer, struct err *err)
 {
-    return fan_out(task, "kv_stage", writer->entry_count, send_entry, writer, err);
+    enum { DOUBLINGS_MAX = 5 };
+    if (writer->last_group && OPTIMIZATION(shuffle_ranges))
+        shuffle_tablets(task, writer);
+
+    for (uint32_t attempt = 0;; attempt += attempt < DOUBLINGS_MAX) {
+        if (fan_out(task, "kv_stage", writer->entry_count, send_entry, writer, err))
+            return err->code;
+        if (!route_again(task, writer))
+            return 0;
+
+        /* Keys in transit have no owner, and each attempt is a large log entry. */
+        if (kv_range_refresh(task, writer->stage.kv, writer->table, err) ||
+            (attempt && task_sleep(task, OUTCOME_POLL_NS << attempt, err)))
+            return err->code;
+        (void)route_again(task, writer);
+    }
 }
 
 void kv_stage_writer_destroy(struct kv_stage_writer *writer)
@@ -183,7 +273,7 @@ static void add_table(struct kv_stage_writer *w, const struct operation *o, uint
 {
     const struct kv_schema *table = o->tables.schemas[index];
     struct buf schema = {0};
-    if (o->op == TXN_STAGE_CREATE)
+    if (o->op == TXN_STAGE_CREATE && !kv_range_has_moved(w->stage.kv, table->id))
         kv_schema_encode(table, &schema);
     struct txn_item item = {
         .storage = table->id, .data = schema.data, .data_len = (uint32_t)schema.len};
@@ -275,10 +365,33 @@ int kv_stage_hold(struct task *task, const struct kv_stage *stage, struct kv_tab
     return run(task, stage, hold, err);
 }
 
+/* A recovered group that has lost a moved tablet may have got the stage back with another one. */
+static int check_moved_tablets(struct task *task, struct kv_txn *txn, struct kv_tables tables,
+                               struct err *err)
+{
+    struct buf page = {0};
+    int code = 0;
+    for (uint32_t i = 0; store_has_recovered_group(txn->kv->store) && i < tables.count; i++) {
+        const struct kv_schema *table = tables.schemas[i];
+        uint16_t shard_count = kv_range_has_moved(txn->kv, table->id) ? table->n_shards : 0;
+        for (uint16_t shard = 0; !code && shard < shard_count; shard++) {
+            hlc_time now = hlc_now(txn->kv->hlc);
+            struct history_range nothing = {now, now, now};
+            code = kv_history_read(task, txn, table, shard, &nothing, &page, err);
+            if (code == ERR_DATA_CORRUPTED || (!code && page.data[0] & HISTORY_DROPPED))
+                code = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                               "a recovered group has lost a new tablet of physical table %llu",
+                               (unsigned long long)table->id);
+        }
+    }
+    buf_done(&page);
+    return code;
+}
+
 static int adopt(struct task *task, const struct kv_stage *stage, struct kv_txn *txn,
                  struct operation seal, bool is_rewritten, struct err *err)
 {
-    if (run(task, stage, seal, err) ||
+    if (run(task, stage, seal, err) || check_moved_tablets(task, txn, seal.tables, err) ||
         kv_storages_change(task, txn, LOCK_OP_CREATE, is_rewritten, seal.tables.schemas,
                            seal.tables.count, err))
         return err->code;

@@ -729,7 +729,7 @@ static uint32_t enlist_groups(struct kv_txn *txn, uint8_t op, const struct kv_sc
                               uint32_t *groups)
 {
     bool is_new = op == LOCK_OP_CREATE || kv_txn_private(txn, schema->id);
-    uint32_t n = is_new ? kv_groups_of(txn->kv, schema, groups)
+    uint32_t n = is_new ? kv_groups_with_trees(txn->kv, schema, groups)
                         : kv_range_add_members(txn->kv, schema, groups, 0);
     for (uint32_t i = 0; i < n; i++)
         kv_txn_part(txn, groups[i])->rows = true;

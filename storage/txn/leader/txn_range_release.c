@@ -1,5 +1,6 @@
 /* txn_range_release.c: chooses the ranges that can change now, and defines or releases them. */
 #include "storage/txn/entry/txn_range_history.h"
+#include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/leader/txn_range_move.h"
 #include "storage/txn/route/range_request.h"
 
@@ -43,12 +44,13 @@ static struct kv_ranges take_ranges(struct buf_reader *in, struct arena *arena)
 
 /* ---- choosing the ranges ---- */
 
-/* Returns the schema of a committed tree that no transaction is changing, or NULL. */
+/* Returns the schema of a committed or staged tree that no transaction is changing, or NULL. */
 static const struct kv_schema *find_stable_schema(const struct txn_group *g, storage_id storage,
                                                   uint16_t shard)
 {
     const struct lock_row *row = lock_table_find(&g->locks, storage, LOCK_SHARD_CHANGES, "", 0);
-    if ((row && row->writer) || txn_state_bulk(g->group, storage, NULL))
+    bool is_uncommitted = txn_state_bulk(g->group, storage, NULL);
+    if ((row && row->writer) || (is_uncommitted && !txn_stage_may_move(g->group, storage)))
         return NULL;
 
     const struct kv_schema *schema = group_tablet_schema(g->group, storage, shard);

@@ -6,6 +6,7 @@
 
 #include "storage/lsm/lsm_weigh.h"
 #include "storage/txn/entry/txn_batch.h"
+#include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/owned_stats.h"
 #include "storage/txn/group/txn_group.h"
@@ -62,7 +63,8 @@ static struct lsm *find_user_tree(struct txn_group *g, struct tablet_id id)
     const struct kv_schema *schema = group_tablet_schema(g->group, id.storage, id.shard);
     bool is_table = schema && schema->home >= PLACE_SYSTEM_STORAGES &&
                     id.shard < schema->n_shards && schema->groups[id.shard];
-    if (!is_table || txn_state_bulk(g->group, id.storage, NULL))
+    bool may_move = is_table && schema->n_shards == 1 && txn_stage_may_move(g->group, id.storage);
+    if (!is_table || (txn_state_bulk(g->group, id.storage, NULL) && !may_move))
         return NULL;
     return group_tablet(g->group, id.storage, id.shard);
 }
@@ -90,6 +92,7 @@ static void put_tablet(struct buf *out, const struct kv_range_stats *tablet)
     buf_put_varint(out, (uint64_t)(tablet->reads * TXN_STATS_RATE_SECONDS));
     buf_put_varint(out, (uint64_t)(tablet->writes * TXN_STATS_RATE_SECONDS));
     buf_put_varint(out, tablet->grows_at_end);
+    buf_put_varint(out, tablet->is_staged);
 }
 
 static void put_report(struct request *r, struct kv_range_report report, struct key_uses uses)
@@ -103,6 +106,7 @@ static void put_report(struct request *r, struct kv_range_report report, struct 
         bool has_load = intmap_get(&loaded, t->range.storage);
         if (has_load)
             key_load_describe(uses, t);
+        t->is_staged = txn_stage_find_job(r->g->group, t->range.storage) != 0;
         put_tablet(r->out, t);
         task_tick(r->task, has_load ? uses.count : 1);
     }
