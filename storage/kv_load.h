@@ -9,7 +9,9 @@
 
 #include "storage/kv.h"
 
+struct kv_entries;
 struct kv_load;
+struct kv_private;
 
 /* `table` must have one shard, and must outlive the load. */
 struct kv_load *kv_load_create(const struct kv_schema *table, uint64_t tablet_bytes_max);
@@ -18,7 +20,14 @@ void kv_load_advance(struct task *task, struct kv_txn *txn, struct kv_load *load
 /* `txn` is the caller's present transaction. Both arguments may be NULL. */
 void kv_load_destroy(struct kv_txn *txn, struct kv_load *load);
 
-/* The transaction calls this for each of its writes. */
-void kv_load_note_write(struct kv_load *load, const struct kv_write *write);
+/* Spreads the bulk load of a table or index that `txn` has just created, unless the size is 0. */
+void kv_load_spread_new(struct kv_txn *txn, storage_id storage, uint64_t tablet_bytes_max);
+/* Acts as kv_load_advance for such a table. The transaction calls it, and fails with it. */
+int kv_load_advance_new(struct task *task, struct kv_txn *txn, struct kv_private *table,
+                        bool has_ended, struct err *err) MUST_CHECK;
+
+/* The transaction calls one of these for each of its writes to the table. */
+void kv_load_note_entries(struct kv_load *load, const struct kv_entries *entries);
+void kv_load_note_write(struct kv_load *load, const struct kv_write *write, uint64_t size_bytes);
 
 #endif

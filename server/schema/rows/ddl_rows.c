@@ -8,6 +8,7 @@
 #include "server/schema/common/ddl_int.h"
 #include "server/schema/common/ddl_virtual.h"
 #include "server/schema/rows/ddl_reshard.h"
+#include "server/session/load_spread.h"
 #include "server/session/session_role.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_cluster_version.h"
@@ -60,7 +61,10 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
         return 0;
     if (how == FILLED_BY_RESHARDING)
         return kv_copy_create_target(d->task, d->txn, *schema, table->arena, err);
-    return kv_storage_create(d->task, d->txn, *schema, how == FILLED_BY_REWRITE, table->arena, err);
+    if (kv_storage_create(d->task, d->txn, *schema, how == FILLED_BY_REWRITE, table->arena, err))
+        return err->code;
+    kv_load_spread_new(d->txn, *id, load_spread_tablet_bytes(d->s->node, table->relation));
+    return 0;
 }
 
 static int create_index_storage(struct ddl *d, struct cat_object *table, struct cat_index *index,

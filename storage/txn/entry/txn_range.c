@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "storage/tablet/recovery_record.h"
+#include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_range_history.h"
 
@@ -392,6 +393,22 @@ static bool apply_reconcile(struct applying *a)
     return true;
 }
 
+/* A late copy of the entry has an old epoch, or finds the table committed or dropped. */
+static bool apply_assign(struct applying *a)
+{
+    const struct group_range_tree *tree = a->move.files.trees;
+    struct txn_bulk bulk;
+    if (a->move.files.tree_count != 1 || !txn_state_bulk(a->group, tree->schema->id, &bulk) ||
+        bulk.filling == TXN_BULK_DROPPED)
+        return false;
+
+    change_map(a->apply, tree->schema->id, txn_move_root_map(tree, &a->arena), &a->arena);
+    assign_to_target(a);
+    group_tablet_create(a->apply, tree->schema, tree->shard);
+    note_changes(a);
+    return true;
+}
+
 static bool apply_step(struct applying *a, struct txn_answer *answer)
 {
     struct buf_reader in = a->command->items;
@@ -406,6 +423,8 @@ static bool apply_step(struct applying *a, struct txn_answer *answer)
         return apply_confirm(a);
     case TXN_RANGE_FORGET:
         return apply_forget(a);
+    case TXN_RANGE_ASSIGN:
+        return apply_assign(a);
     case TXN_RANGE_RECONCILE:
         return apply_reconcile(a);
     default:

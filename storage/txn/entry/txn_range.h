@@ -36,6 +36,7 @@ enum txn_range_step {
     /* It follows the recovery of the source (N14). The trees belong to one storage and have no
      * spans, and its map takes the place of the history. */
     TXN_RANGE_RECONCILE,
+    TXN_RANGE_ASSIGN, /* Both groups apply this move of the empty end of a private table (N16). */
 };
 
 enum txn_range_request {

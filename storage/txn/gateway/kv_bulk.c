@@ -4,8 +4,11 @@
 #include "base/config/optimization.h"
 #include "base/mem_budget.h"
 #include "storage/kv_bulk.h"
+#include "storage/kv_load.h"
+#include "storage/kv_range.h"
 #include "storage/kv_row.h"
 #include "storage/tablet/store_stall.h"
+#include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_txn.h"
@@ -51,7 +54,7 @@ int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct
     struct buf body = {.task = task}, bytes = {0};
     struct txn_result result = {0};
     struct txn_call call;
-    assert(bulk->n && p->bulk_seq);
+    assert(p->bulk_seq);
     if (store_stall_wait(task, txn->kv->store, bulk->group, bulk->body.len, err))
         return err->code;
     kv_schema_encode(schema, &bytes);
@@ -156,13 +159,19 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
     assert(!p->bulk_seq || p->bulk_seq == p->filling); /* what was taken back is filled anew */
     if (!p->bulk_seq)
         p->bulk_seq = p->filling = txn->used_seq = ++txn->seq;
+    if (kv_load_advance_new(task, txn, p, false, err))
+        return err->code;
     arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
-    struct kv_bulk *bulks = arena_array(&arena, struct kv_bulk, schema->n_shards);
+    if (p->load)
+        kv_load_note_write(p->load, write, kv_write_measure(write, &arena));
+    struct kv_bulk *bulks =
+        arena_array(&arena, struct kv_bulk, schema->n_shards + p->assignment_count);
     struct row_columns values = kv_row_columns(schema, write->columns, &arena);
     for (uint32_t i = 0; i < write->n_rows && !code; i++) {
         uint32_t shard = kv_schema_shard_of(schema, view_data(&write->keys[i]), write->keys[i].len);
-        struct kv_bulk *bulk =
-            find_bulk(bulks, &n, kv_group_of(txn->kv, schema, shard), write->n_rows, &arena);
+        uint32_t group = kv_range_group_of(txn->kv, schema, (uint16_t)shard,
+                                           view_data(&write->keys[i]), write->keys[i].len);
+        struct kv_bulk *bulk = find_bulk(bulks, &n, group, write->n_rows, &arena);
         bulk->body.task = task;
         size_t before = bulk->body.len;
         put_bulk_row(write, &values, i, shard, bulk);
@@ -196,7 +205,7 @@ int kv_bulk_drop(struct task *task, struct kv_txn *txn, const struct kv_private 
                                               .op = LOCK_OP_DROP,
                                               .data = schema.data,
                                               .data_len = (uint32_t)schema.len});
-    uint32_t groups[TXN_GROUP_ID_MAX], n = kv_groups_of(txn->kv, p->schema, groups);
+    uint32_t groups[TXN_GROUP_ID_MAX], n = kv_groups_with_trees(txn->kv, p->schema, groups);
     for (uint32_t i = 0; i < n && !code; i++)
         code = txn_send_command(task, txn->kv, groups[i], &command, 0, &answer, &status, err);
     buf_done(&command);
@@ -211,7 +220,7 @@ int kv_bulk_void(struct task *task, struct kv_txn *txn, const struct kv_private 
     int code = 0;
     assert(p->bulk_seq);
     kv_schema_encode(p->schema, &schema);
-    uint32_t groups[TXN_GROUP_ID_MAX], n = kv_groups_of(txn->kv, p->schema, groups);
+    uint32_t groups[TXN_GROUP_ID_MAX], n = kv_groups_with_trees(txn->kv, p->schema, groups);
     for (uint32_t i = 0; i < n && !code; i++) {
         struct txn_call call;
         kv_txn_call_init(txn, NULL, TXN_OP_VOID, groups[i], &call);

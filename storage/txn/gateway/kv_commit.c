@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_commit_ticket.h"
+#include "storage/kv_load.h"
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_certify.h"
@@ -582,6 +583,8 @@ int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct
     hlc_time ts = 0;
     /* Sealing can add a group, which must happen before the certification. */
     int code = txn->ssi.serial ? kv_change_set_seal(task, txn, SIZE_MAX, err) : 0;
+    for (struct kv_private *table = txn->created.tables; table && !code; table = table->next)
+        code = kv_load_advance_new(task, txn, table, true, err);
     if (!code && txn->ssi.serial)
         code = kv_serial_certify(task, txn, err);
     if (code) {

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "storage/kv_entries.h"
+#include "storage/kv_load.h"
 #include "storage/kv_range.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_txn.h"
@@ -109,12 +110,23 @@ int kv_entries_load(struct task *task, struct kv_txn *txn, const struct kv_schem
         p->bulk_seq = p->filling = txn->used_seq = ++txn->seq;
     if (!txn->commit.doomed)
         txn->retry = KV_RETRY_NONE;
-    struct kv_bulk bulk = {.group = kv_group_of(txn->kv, schema, entries->shard),
-                           .n = entries->count,
-                           .rows = list_positions(entries->count),
-                           .body = entries->bytes};
-    int code = kv_bulk_send(task, txn, TXN_OP_BULK, p, &bulk, results, err);
-    free(bulk.rows);
+
+    int code = kv_load_advance_new(task, txn, p, false, err);
+    if (p->load)
+        kv_load_note_entries(p->load, entries);
+
+    uint32_t *positions = list_positions(entries->count);
+    for (struct kv_entries rest = *entries; !code && rest.count;) {
+        uint32_t group;
+        struct kv_entries head = route_entries(txn->kv, schema, &rest, &group);
+        struct kv_bulk bulk = {group, head.count, positions + (entries->count - rest.count),
+                               head.bytes};
+        code = kv_bulk_send(task, txn, TXN_OP_BULK, p, &bulk, results, err);
+        rest.count -= head.count;
+        rest.bytes.data += head.bytes.len;
+        rest.bytes.len -= head.bytes.len;
+    }
+    free(positions);
     return code;
 }
 

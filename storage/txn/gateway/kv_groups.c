@@ -42,6 +42,28 @@ int kv_send_until_known(struct task *task, struct kv *kv, struct txn_call *call,
     return code;
 }
 
+int kv_send_entry(struct task *task, struct kv_txn *txn, uint32_t group, const struct buf *entry,
+                  struct err *err)
+{
+    struct txn_result result = {0};
+    struct txn_answer answer;
+    struct txn_call call = {.op = TXN_OP_PROPOSE,
+                            .group = group,
+                            .txn = txn->id,
+                            .body = entry->data,
+                            .body_len = entry->len};
+    int code = kv_send_until_known(task, txn->kv, &call, &result, err);
+    if (!code && (result.status != TXN_OK ||
+                  !txn_answer_decode(result.body.data, result.body.len, &answer) ||
+                  answer.verdict != TXN_DONE)) {
+        kv_txn_fail(txn, KV_RETRY_TXN);
+        code = err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "could not serialize access: group %u discarded the new tablets", group);
+    }
+    buf_done(&result.body);
+    return code;
+}
+
 struct parallel_calls {
     struct task_group children;
     fan_out_fn *fn;

@@ -32,6 +32,13 @@ int kv_groups_run(struct task *task, struct kv_txn *txn, uint32_t count, fan_out
  * without an error. */
 int kv_send_until_known(struct task *task, struct kv *kv, struct txn_call *call,
                         struct txn_result *result, struct err *err) MUST_CHECK;
+/* Has a repeatable entry about new tablets applied. Fails with serialization_failure (40001) if the
+ * group has discarded them. */
+int kv_send_entry(struct task *task, struct kv_txn *txn, uint32_t group, const struct buf *entry,
+                  struct err *err) MUST_CHECK;
+/* Appends the body of a TXN_OP_CHANGE, for an enum lock_op and an enum lock_creation. */
+void kv_encode_change(uint8_t op, uint8_t creation, const struct kv_schema *schema,
+                      struct buf *body);
 /* Acts as kv_txn_request for each of the distinct groups, and discards the responses. The first
  * request that fails cancels the others. */
 int kv_groups_request(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,

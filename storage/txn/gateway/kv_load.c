@@ -1,76 +1,24 @@
-/* kv_load.c: follows the highest key of a load, and moves the range above it. */
-#include <stdlib.h>
-
+/* kv_load.c: moves the range above the highest key of a load. */
 #include "base/config/optimization.h"
-#include "base/mem.h"
 #include "storage/kv_availability.h"
-#include "storage/kv_load.h"
+#include "storage/txn/gateway/kv_load_int.h"
 #include "storage/kv_range_stats.h"
 #include "storage/tablet/store_regions.h"
-#include "storage/txn/gateway/kv_batch.h"
+#include "storage/txn/gateway/kv_private_range.h"
 
 /* A piece of the load, which goes to one group, has this many times tablet_size_max. */
 enum { PIECE_TABLETS_MIN = 2, PIECE_TABLETS_MAX = 8 };
-
-struct kv_load {
-    const struct kv_schema *table;
-    uint64_t tablet_bytes_max;
-    struct buf above;                  /* The lowest key above all inserted ones. */
-    uint64_t piece_bytes, total_bytes; /* Only the rows that have raised `above` count. */
-    uint32_t first_group;              /* The group that had the table's end, once that has left. */
-    uint32_t piece_count;
-    uint64_t node_bytes[NODE_SET_MAX + 1];
-};
-
-struct kv_load *kv_load_create(const struct kv_schema *table, uint64_t tablet_bytes_max)
-{
-    struct kv_load *load = mem_zalloc(1, sizeof *load);
-    load->table = table;
-    load->tablet_bytes_max = tablet_bytes_max;
-    return load;
-}
-
-void kv_load_destroy(struct kv_txn *txn, struct kv_load *load)
-{
-    if (!load)
-        return;
-    if (txn)
-        txn->load = NULL;
-    buf_done(&load->above);
-    free(load);
-}
-
-void kv_load_note_write(struct kv_load *load, const struct kv_write *write)
-{
-    if (write->schema->id != load->table->id)
-        return;
-
-    uint32_t appended_count = 0;
-    for (const struct bytes_view *key = write->keys; key < write->keys + write->n_rows; key++) {
-        if (load->above.len &&
-            key_compare(view_data(key), key->len, load->above.data, load->above.len) < 0)
-            continue;
-        buf_reset(&load->above);
-        buf_put(&load->above, view_data(key), key->len);
-        buf_put_u8(&load->above, 0);
-        appended_count++;
-    }
-    if (!appended_count)
-        return;
-
-    struct arena arena;
-    arena_init(&arena, NULL);
-    load->piece_bytes += kv_write_measure(write, &arena) / write->n_rows * appended_count;
-    arena_done(&arena);
-}
+enum { SHUFFLED_PIECES_MAX = 6 }; /* Tests also spread this many over groups on the same nodes. */
 
 /* Returns the group of the tablespace whose nodes have received the least, which may be `present`.
  * Groups on the same nodes take turns. */
 static uint32_t choose_group(struct kv *kv, const struct kv_load *load, uint32_t present)
 {
-    uint32_t groups[PLACE_DATA_GROUPS_MAX];
-    uint32_t count =
-        store_tablespace_groups(kv->store, store_group_tablespace(kv->store, present), groups);
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    bool is_index = load->table->home != load->table->id; /* See ranges.md, N16. */
+    uint32_t count = is_index ? kv_range_add_members(kv, load->table, groups, 0)
+                              : store_tablespace_groups(
+                                    kv->store, store_group_tablespace(kv->store, present), groups);
     uint32_t best = present;
     uint64_t least_bytes = UINT64_MAX;
     for (uint32_t i = 0; i < count; i++) {
@@ -89,9 +37,10 @@ static uint32_t choose_group(struct kv *kv, const struct kv_load *load, uint32_t
         }
     }
 
+    bool is_shuffled = OPTIMIZATION(shuffle_ranges) && load->piece_count <= SHUFFLED_PIECES_MAX;
     bool has_same_nodes = node_set_equal(store_group_holders(kv->store, best),
                                          store_group_holders(kv->store, present));
-    return has_same_nodes ? present : best;
+    return has_same_nodes && !is_shuffled ? present : best;
 }
 
 /* Makes the end of the table a tablet, and returns whether that is almost empty. The rows of other
@@ -129,12 +78,11 @@ static bool is_piece_full(struct kv *kv, const struct kv_load *load)
             load->piece_bytes * node_count >= load->total_bytes);
 }
 
-void kv_load_advance(struct task *task, struct kv_txn *txn, struct kv_load *load, bool has_ended)
+/* Returns the group to which the end of the table should go now and sets *out, or returns 0. */
+static uint32_t end_piece(struct kv *kv, struct kv_load *load, bool has_ended, struct kv_range *out)
 {
-    struct kv *kv = txn->kv;
-    txn->load = load;
     if (has_ended ? !load->first_group : !is_piece_full(kv, load))
-        return;
+        return 0;
 
     struct kv_range end = {
         .storage = load->table->id,
@@ -149,11 +97,45 @@ void kv_load_advance(struct task *task, struct kv_txn *txn, struct kv_load *load
 
     /* Later inserts should commit in one group with those into the table's indexes again. */
     uint32_t target = has_ended ? load->first_group : choose_group(kv, load, end.group);
-    if (target == end.group || !split_off_if_empty(task, kv, &end))
+    *out = end;
+    return target == end.group ? 0 : target;
+}
+
+void kv_load_advance(struct task *task, struct kv_txn *txn, struct kv_load *load, bool has_ended)
+{
+    struct kv *kv = txn->kv;
+    struct kv_range end;
+    txn->load = load;
+    uint32_t target = end_piece(kv, load, has_ended, &end);
+    if (!target || !split_off_if_empty(task, kv, &end))
         return;
 
     struct err ignored;
     uint32_t done_count;
     load->first_group = load->first_group ? load->first_group : end.group;
     (void)!kv_range_move(task, kv, (struct kv_ranges){&end, 1}, target, &done_count, &ignored);
+}
+
+/* ---- new tables ---- */
+
+void kv_load_spread_new(struct kv_txn *txn, storage_id storage, uint64_t tablet_bytes_max)
+{
+    struct kv_private *table = kv_txn_private(txn, storage);
+    if (tablet_bytes_max && table->schema->n_shards == 1)
+        table->load = kv_load_create(table->schema, tablet_bytes_max);
+}
+
+int kv_load_advance_new(struct task *task, struct kv_txn *txn, struct kv_private *table,
+                        bool has_ended, struct err *err)
+{
+    /* The load does not know the keys of ordinary writes. */
+    if (!table->load || table->plain_rows || txn->commit.doomed)
+        return 0;
+
+    struct kv_range end;
+    uint32_t target = end_piece(txn->kv, table->load, has_ended, &end);
+    if (!target)
+        return 0;
+    table->load->first_group = table->schema->groups[0];
+    return kv_private_assign(task, txn, table, &end, target, err);
 }

@@ -74,29 +74,6 @@ struct worker {
     hlc_time key_oldest_ts;
 };
 
-/* Has the entry applied in the group. It is sent again until its outcome is known (T7). */
-static int send_entry(struct task *task, struct kv_txn *txn, uint32_t group,
-                      const struct buf *entry, struct err *err)
-{
-    struct txn_result result = {0};
-    struct txn_answer answer;
-    struct txn_call call = {.op = TXN_OP_PROPOSE,
-                            .group = group,
-                            .txn = txn->id,
-                            .body = entry->data,
-                            .body_len = entry->len};
-    int code = kv_send_until_known(task, txn->kv, &call, &result, err);
-    if (!code && (result.status != TXN_OK ||
-                  !txn_answer_decode(result.body.data, result.body.len, &answer) ||
-                  answer.verdict != TXN_DONE)) {
-        kv_txn_fail(txn, KV_RETRY_TXN);
-        code = err_set(err, ERR_SERIALIZATION_FAILURE,
-                       "could not serialize access: group %u discarded the new tablets", group);
-    }
-    buf_done(&result.body);
-    return code;
-}
-
 static int send_rows(struct worker *w, struct kv_bulk *bulk, struct err *err)
 {
     const struct round *r = w->round;
@@ -105,7 +82,7 @@ static int send_rows(struct worker *w, struct kv_bulk *bulk, struct err *err)
     if (store_stall_wait(w->task, r->txn->kv->store, bulk->group, bulk->body.len, err))
         return err->code;
     txn_command_set_items(&bulk->body, 1 + bulk->n);
-    int code = send_entry(w->task, r->txn, bulk->group, &bulk->body, err);
+    int code = kv_send_entry(w->task, r->txn, bulk->group, &bulk->body, err);
     bulk->n = 0;
     buf_reset(&bulk->body);
     return code;
@@ -231,7 +208,7 @@ static int pass_on_gaps(struct worker *w, struct buf_reader *in, struct err *err
     uint32_t groups[TXN_GROUP_ID_MAX], count = kv_range_add_members(kv, to, groups, 0);
     int code = 0;
     for (uint32_t i = 0; i < count && !code; i++) {
-        code = send_entry(w->task, r->txn, groups[i], &entry, err);
+        code = kv_send_entry(w->task, r->txn, groups[i], &entry, err);
 
         /* A staged tablet may have left its group before the entry arrived. */
         if (!code && i + 1 == count) {
@@ -431,8 +408,8 @@ struct ending {
 static int send_end(struct task *task, void *arg, uint32_t index, struct err *err)
 {
     struct ending *e = arg;
-    return send_entry(task, e->txn, load_le32(e->groups.data + index * sizeof(uint32_t)), &e->entry,
-                      err);
+    return kv_send_entry(task, e->txn, load_le32(e->groups.data + index * sizeof(uint32_t)),
+                         &e->entry, err);
 }
 
 static void put_end(struct kv *kv, struct buf *out, const struct kv_copy *copy)

@@ -6,12 +6,14 @@
 #include "base/runtime/fan_out.h"
 #include "base/runtime/log.h"
 #include "storage/kv_availability.h"
+#include "storage/kv_load.h"
 #include "storage/kv_savepoint.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
+#include "storage/txn/gateway/kv_private_range.h"
 #include "storage/txn/route/txn_buffer.h"
 
 uint32_t kv_savepoint(struct kv_txn *txn)
@@ -123,11 +125,13 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
             p->bulk_seq = 0;
         if (p->created_seq >= savepoint) {
             intmap_remove(&txn->created.by_id, p->id);
+            kv_load_destroy(NULL, p->load);
             *at = p->next;
         } else {
             at = &p->next;
         }
     }
+    kv_private_rejoin(task, txn, savepoint);
     return code;
 }
 
@@ -247,6 +251,7 @@ void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
     /* The locks of all sequence numbers so far may have been released, so new locks must use a new
      * number. */
     txn->seq++;
+    kv_private_rejoin(task, txn, savepoint);
 }
 
 void kv_withdraw_announcements(struct task *task, struct kv_txn *txn, int64_t before)

@@ -173,7 +173,7 @@ int kv_stage_writer_put(struct task *task, struct kv_stage_writer *writer, uint3
     return 0;
 }
 
-/* Distributes the versions of the remaining entries anew. Returns false if there are none. */
+/* Distributes the versions of the remaining entries again. Returns false if there are none. */
 static bool route_again(struct task *task, struct kv_stage_writer *w)
 {
     struct buf versions = {.task = task};

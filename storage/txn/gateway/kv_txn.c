@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/mem_budget.h"
+#include "storage/kv_load.h"
 #include "storage/kv_retry.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_change_set.h"
@@ -65,6 +66,8 @@ void kv_txn_free(struct kv_txn *txn)
     intmap_remove(&txn->core->txns, txn->id.number);
     list_remove(&txn->link);
     intmap_done(&txn->locks.by_table);
+    for (struct kv_private *table = txn->created.tables; table; table = table->next)
+        kv_load_destroy(NULL, table->load);
     intmap_done(&txn->created.by_id);
     intmap_done(&txn->writes.watches);
     buf_done(&txn->locks.ahead.bytes);

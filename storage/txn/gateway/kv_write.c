@@ -9,7 +9,6 @@
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_cluster_version.h"
-#include "storage/kv_load.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_range.h"
 #include "storage/kv_row.h"
@@ -22,6 +21,8 @@
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_held_rows.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
+#include "storage/txn/gateway/kv_load_int.h"
+#include "storage/txn/gateway/kv_private_range.h"
 #include "storage/txn/gateway/kv_sampler.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
@@ -484,8 +485,12 @@ void kv_write_note_start(struct kv_txn *txn, const struct kv_write *write)
     txn->writes.table_bits |= kv_txn_table_bit(write->schema);
     if (txn->sample)
         kv_sampler_note_write(txn, write);
-    if (txn->load)
-        kv_load_note_write(txn->load, write);
+    if (txn->load && txn->load->table->id == write->schema->id) {
+        struct arena arena;
+        arena_init(&arena, NULL);
+        kv_load_note_write(txn->load, write, kv_write_measure(write, &arena));
+        arena_done(&arena);
+    }
 }
 
 void kv_write_note_results(struct kv_txn *txn, const struct kv_write *write, uint8_t *results,
@@ -714,11 +719,11 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
 
 /* ---- storage changes ------------------------------------------------------------------------ */
 
-static void encode_change(uint8_t op, enum lock_creation creation, const struct kv_schema *schema,
-                          struct buf *body)
+void kv_encode_change(uint8_t op, uint8_t creation, const struct kv_schema *schema,
+                      struct buf *body)
 {
     buf_put_u8(body, op);
-    buf_put_u8(body, (uint8_t)creation);
+    buf_put_u8(body, creation);
     buf_put_varint(body, schema->id);
     kv_schema_encode(schema, body);
 }
@@ -759,7 +764,8 @@ static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op,
     int code = check_writable(txn, err);
     txn->retry = KV_RETRY_NONE;
     reserve_tablets(txn, op, schema);
-    encode_change(op, creation, schema, &body);
+    kv_private_note_change(txn, op, creation, schema);
+    kv_encode_change(op, creation, schema, &body);
     if (!code)
         code = kv_change_buffer_submit(task, txn, groups, enlist_groups(txn, op, schema, groups),
                                        op == LOCK_OP_CREATE, &body, err);
@@ -776,12 +782,13 @@ int kv_storages_change(struct task *task, struct kv_txn *txn, uint8_t op, bool i
     txn->retry = KV_RETRY_NONE;
     for (uint32_t i = 0; !code && i < count; i++) {
         const struct kv_schema *schema = schemas[i];
+        kv_private_note_change(txn, op, LOCK_CREATES_EMPTY, schema);
         for (uint32_t n = enlist_groups(txn, op, schema, groups); n--;) {
             struct kv_operation change = {.group = groups[n], .op = TXN_OP_CHANGE};
             /* A snapshot that is too old for an index can still do without it. */
             bool had_rows = is_rewritten && schema->home == schema->id;
-            encode_change(op, had_rows ? LOCK_CREATES_REWRITTEN : LOCK_CREATES_EMPTY, schema,
-                          &change.body);
+            kv_encode_change(op, had_rows ? LOCK_CREATES_REWRITTEN : LOCK_CREATES_EMPTY, schema,
+                             &change.body);
             buf_put(&list, &change, sizeof change);
         }
         struct kv_operation *changes = (void *)list.data;
@@ -817,7 +824,7 @@ int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *s
     schema->groups = groups;
     int code = kv_storage_announce(task, txn, schema, rewritten, err);
     if (!code)
-        (void)kv_txn_add_private(txn, schema);
+        kv_txn_add_private(txn, schema)->is_rewritten = rewritten;
     return code;
 }
 

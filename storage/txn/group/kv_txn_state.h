@@ -35,6 +35,13 @@ struct kv_private {
      * versions (resharding.md, T11). */
     bool is_newer_than_snapshot;
     const struct kv_schema *schema;
+
+    /* The rest is for a load that may continue in other groups (kv_private_range.h). */
+    struct kv_load *load;
+    bool is_rewritten;
+    const struct kv_private_change *last_change;
+    uint32_t joined_seq; /* The sequence number of its last creation outside the root group. */
+    uint32_t assignment_count;
 };
 
 /* The rows that a transaction has inserted into a table, less those it has deleted. */
@@ -151,6 +158,7 @@ struct kv_txn_created {
     struct intmap by_id;
     uint64_t tablet_bytes;    /* Reserved for the tablets that the commit will create. */
     uint16_t busy_bulk_lanes; /* A bit for each bulk request in flight (txn_command.h). */
+    uint32_t joined_seq;      /* The highest that a table has had. */
     uint64_t bulk_request_count;
 };
 

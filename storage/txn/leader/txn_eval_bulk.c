@@ -222,8 +222,7 @@ int txn_eval_void(struct task *task, struct txn_group *g, const struct txn_call 
     struct lsm_scan_spec spec = {.with_key = true, .ts = HLC_MAX, .spans = &all, .n_spans = 1};
     for (uint32_t i = 0; !code && i < schema->n_shards && result->status == TXN_OK; i++) {
         spec.schema = schema;
-        if (schema->groups[i] == group_id(g->group))
-            code = void_shard(task, g, call, &spec, (uint16_t)i, result, err);
+        code = void_shard(task, g, call, &spec, (uint16_t)i, result, err);
     }
     arena_done(&arena);
     return code;
