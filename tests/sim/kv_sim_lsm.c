@@ -517,3 +517,8 @@ void lsm_purge_start_flush(struct lsm *lsm)
 {
     /* A modeled tablet has no files. */
 }
+
+uint64_t lsm_flushed(const struct lsm *lsm)
+{
+    return 0;
+}
