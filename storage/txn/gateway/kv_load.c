@@ -1,7 +1,8 @@
 /* kv_load.c: moves the range above the highest key of a load. */
+#include "storage/txn/gateway/kv_load_int.h"
+
 #include "base/config/optimization.h"
 #include "storage/kv_availability.h"
-#include "storage/txn/gateway/kv_load_int.h"
 #include "storage/kv_range_stats.h"
 #include "storage/tablet/store_regions.h"
 #include "storage/txn/gateway/kv_private_range.h"
