@@ -7,7 +7,6 @@
 #include "base/runtime/periodic.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/session/session.h"
-#include "server/session/session_standby.h"
 #include "storage/kv_reshard.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
@@ -34,8 +33,7 @@ void auto_split_destroy(struct auto_split *splitter)
 bool auto_split_is_responsible(const struct sql_node *node)
 {
     return store_leads_roster(node->store) && ddl_tablet_bytes_max(node) &&
-           node_set_count(store_nodes_counted(node->store)) >= PLACE_REPLICAS &&
-           !sql_node_is_in_recovery(node);
+           node_set_count(store_nodes_counted(node->store)) >= PLACE_REPLICAS;
 }
 
 /* ---- one group ---- */

@@ -44,6 +44,7 @@ done
 
 await_applied 4 1
 same_dumps 'the standby' 1 4
+eventually holds 4 "SELECT count(DISTINCT group_id) > 1 FROM cairn_tablets WHERE relation = 'narrowed'::regclass"
 check 'the standby has loaded its tables once' 0 "$(grep -c 'again, because' "$(node_store 4).log")"
 at 1 0 '"findings":[],"skipped":[]' check --json
 end_rounds
