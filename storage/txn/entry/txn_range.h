@@ -44,7 +44,7 @@ enum txn_range_request {
      * assigned to the target. */
     TXN_RANGE_ASK_ASSIGN = 1,
     TXN_RANGE_ASK_READY,   /* A move. Returns whether the target can adopt it at once. */
-    TXN_RANGE_ASK_ADOPT,   /* A timestamp and a move. Returns the index of the entry, or 0. */
+    TXN_RANGE_ASK_ADOPT,   /* The timestamps of N7 and N13, and a move. Returns its index or 0. */
     TXN_RANGE_ASK_SPREAD,  /* That index. Returns an enum group_range_spread. */
     TXN_RANGE_ASK_REFRESH, /* A base table. Returns once none of its keys is in transit. */
 };

@@ -127,14 +127,12 @@ void owned_ranges_expect(struct txn_group *g, const struct txn_command *command)
     arena_done(&arena);
 }
 
-/* N13. The leader does not know who has read, written or deleted the adopted rows. */
+/* N13. The leader does not know who has read or deleted the adopted rows. */
 static void assume_conflicts(struct txn_group *g, const struct txn_move *move, hlc_time ts)
 {
     for (uint32_t t = 0; t < move->files.tree_count; t++)
         if (move->files.trees[t].span_count)
             serial_table_raise_for(&g->serial, move->files.trees[t].schema->id, ts);
-    if (g->serial.untracked_ts < ts)
-        g->serial.untracked_ts = ts;
     if (g->reinserted_ts < ts)
         g->reinserted_ts = ts;
 }

@@ -92,8 +92,8 @@ static int get_ready(struct task *task, struct txn_group *g, const struct txn_mo
     return *is_ready ? group_range_prepare(task, g->group, &move->files, err) : 0;
 }
 
-static int adopt(struct task *task, struct txn_group *g, hlc_time ts, const struct txn_move *move,
-                 uint64_t *index, struct err *err)
+static int adopt(struct task *task, struct txn_group *g, hlc_time ts, hlc_time writers_ts,
+                 const struct txn_move *move, uint64_t *index, struct err *err)
 {
     *index = txn_range_find_adoption(g->group, move);
     if (*index || g->ranges.arriving || lacks_schema_change(g, move))
@@ -106,6 +106,8 @@ static int adopt(struct task *task, struct txn_group *g, hlc_time ts, const stru
         hlc_merge_trusted(g->kv->hlc, ts);
         if (g->newest_ts < ts)
             g->newest_ts = ts;
+        if (g->serial.untracked_ts < writers_ts) /* N13 */
+            g->serial.untracked_ts = writers_ts;
         txn_range_propose(task, g, TXN_RANGE_ADOPT, ts, move);
     }
     g->ranges.arriving = NULL;
@@ -134,6 +136,7 @@ int txn_eval_range(struct task *task, struct txn_group *g, const struct txn_call
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint8_t request = buf_take_u8(&in);
     hlc_time ts = request == TXN_RANGE_ASK_ADOPT ? buf_take_varint(&in) : 0;
+    hlc_time writers_ts = request == TXN_RANGE_ASK_ADOPT ? buf_take_varint(&in) : 0;
     struct arena arena;
     arena_init(&arena, NULL);
 
@@ -145,7 +148,7 @@ int txn_eval_range(struct task *task, struct txn_group *g, const struct txn_call
     else if (request == TXN_RANGE_ASK_READY && txn_move_take(&in, &arena, &move))
         code = get_ready(task, g, &move, &answer, err);
     else if (request == TXN_RANGE_ASK_ADOPT && txn_move_take(&in, &arena, &move))
-        code = adopt(task, g, ts, &move, &answer, err);
+        code = adopt(task, g, ts, writers_ts, &move, &answer, err);
     else if (request == TXN_RANGE_ASK_SPREAD)
         answer = group_range_find_spread(task, g->group, buf_take_varint(&in));
     else if (request == TXN_RANGE_ASK_REFRESH)

@@ -13,6 +13,32 @@ struct mover {
     mono_ns adopted_ns;
 };
 
+static bool has_written(const struct serial_txn *txn, const struct txn_move *move)
+{
+    for (uint32_t t = 0; t < move->files.tree_count; t++)
+        if (span_set_has(&txn->writes, move->files.trees[t].schema->id, &(struct kv_span){0}))
+            return true;
+    return false;
+}
+
+/* Returns an upper bound on the commits of the SERIALIZABLE writers of the released keys (N13). */
+static hlc_time bound_writers(struct txn_group *g, hlc_time adopt_ts)
+{
+    list_each(struct serial_txn, txn, &g->serial.open, link)
+    {
+        if (has_written(txn, &g->ranges.outgoing))
+            return adopt_ts;
+    }
+
+    hlc_time bound = g->serial.untracked_ts;
+    list_each(struct serial_txn, txn, &g->serial.ended, link)
+    {
+        if (txn->end > bound && has_written(txn, &g->ranges.outgoing))
+            bound = txn->end;
+    }
+    return bound;
+}
+
 static bool send_adopt(struct task *task, struct mover *m)
 {
     struct txn_group *g = m->g;
@@ -23,9 +49,11 @@ static bool send_adopt(struct task *task, struct mover *m)
         return false;
 
     /* The keys are no longer served, so this is above all their reads and closed timestamps. */
+    hlc_time ts = txn_group_choose_ts(g);
     struct buf body = {0};
     buf_put_u8(&body, TXN_RANGE_ASK_ADOPT);
-    buf_put_varint(&body, txn_group_choose_ts(g));
+    buf_put_varint(&body, ts);
+    buf_put_varint(&body, bound_writers(g, ts));
     txn_move_put(&body, &g->ranges.outgoing);
     if (range_request_send(task, g->kv, m->name.target, &body, &m->adopt_index, &ignored))
         return false;

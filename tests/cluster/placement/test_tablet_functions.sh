@@ -29,6 +29,13 @@ check 'only a bound is removed' 'f|f' "$(q "SELECT cairn_tablet_merge('t', '{51}
 check 'tablets of two groups merge' 't|f' "$(q "SELECT cairn_tablet_merge('t', '{50}'), cairn_tablet_move('t', '{99}', 2)")"
 check_rows 'after the merge'
 
+q 'CREATE TABLE other AS SELECT 1 AS n' >/dev/null
+q "SELECT cairn_tablet_move('other', '{}', 3)" >/dev/null
+check 'a move fails no SERIALIZABLE reader of another table in the target' '1 t 1' "$(sql "$(node_url 1)" \
+    -c 'BEGIN ISOLATION LEVEL SERIALIZABLE' -c 'TABLE other' \
+    -c "\\! psql -XqAt $(node_url 2) -c 'UPDATE other SET n = 2' -c \"SELECT cairn_tablet_move('t', '{}', 3)\"" \
+    -c 'TABLE other' -c COMMIT 2>&1 | paste -sd ' ')"
+
 check 'a superuser is needed' 42501 "$(sqlstate "SET ROLE tenant; SELECT cairn_tablet_split('t', '{1}')")"
 check 'a view has no tablets' 42809 "$(sqlstate "SELECT cairn_tablet_split('v', '{1}')")"
 check 'a temporary table stays' 42809 "$(sqlstate "CREATE TEMP TABLE x (); SELECT cairn_tablet_move('x', '{}', 3)")"
