@@ -321,6 +321,7 @@ list_slow() {
     suite 'SQL files, repeated in optimization modes'
     sensitive modes/eager tests/cluster/sql/modes.sh "$B" eager
     sensitive modes/off_retry tests/cluster/sql/modes.sh "$B" off,retry
+    sensitive modes/ranges env TABLETS=1 tests/cluster/sql/modes.sh "$B" shuffle_ranges=retry
     sensitive modes/drawn tests/cluster/sql/modes.sh "$B" seed=2
     for part in 1 2 3; do
         sensitive "modes/off_three_nodes_$part" env NODES=3 PART="$part/3" tests/cluster/sql/modes.sh "$B" off

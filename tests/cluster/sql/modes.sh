@@ -6,6 +6,8 @@
 # NODES=3 runs the same tests on a cluster, which takes about three times as long.
 . "$(dirname "$0")/../support/common.sh"
 export OPTIMIZATIONS="$2" OWN_DATABASE=1 CORES=2 TABLETS="${TABLETS:-3}" NODES="${NODES:-1}"
+# A move can fail a SERIALIZABLE transaction (ranges.md, N13), so tablets move only if MODE says so.
+case $2 in *shuffle_ranges*) ;; *) OPTIMIZATIONS=$2,shuffle_ranges=normal ;; esac
 use_ram_disk
 FIXED_LEADERS=1 start_cluster "$1"
 sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
@@ -27,6 +29,8 @@ add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/tempo
 # others show that a rewrite and a wait are avoided, which is what the mode "off" disables.
 excluded='analyze|serializable_index'
 case $2 in off* | seed=*) excluded="$excluded|catalog_only_change|overlapping_index_builds" ;; esac
-# shellcheck disable=SC2046
-add_results "$1/tests/sql/iso" --url "$URLS" $(isolation_files | grep -Ev "/($excluded)\.iso")
+files=$(isolation_files | grep -Ev "/($excluded)\.iso")
+case $2 in *shuffle_ranges*) files=$(echo "$files" | xargs grep -Li serializable) ;; esac
+# shellcheck disable=SC2086
+add_results "$1/tests/sql/iso" --url "$URLS" $files
 end_rounds
