@@ -23,6 +23,13 @@ static bool in_span(const struct kv_span *span, const void *key, size_t len)
            ((!span->end && !span->end_len) || key_compare(key, len, span->end, span->end_len) < 0);
 }
 
+static bool overlaps(const struct manifest_file *file, const struct kv_span *span)
+{
+    return key_compare(file->max_key, file->max_key_len, span->start, span->start_len) >= 0 &&
+           (!span->end ||
+            key_compare(file->min_key, file->min_key_len, span->end, span->end_len) < 0);
+}
+
 static struct mem_node *next_on(const struct mem_node *n, uint32_t level)
 {
     return atomic_load_explicit(&n->links[level].next, memory_order_acquire);
@@ -60,11 +67,12 @@ static int cut(struct task *task, struct lsm_snapshot *s, const struct kv_span *
             biggest = s->mems[i];
     for (size_t r = 0; r < s->version->n_runs; r++)
         for (size_t i = 0; i < s->version->runs[r].n_files; i++)
-            in_files += s->version->runs[r].files[i]->meta.key_count;
-    if (biggest && biggest->count > in_files) {
+            if (overlaps(&s->version->runs[r].files[i]->meta, span))
+                in_files += s->version->runs[r].files[i]->meta.key_count;
+    if (biggest && biggest->count > in_files)
         cut_memtable(biggest, span, parts, cuts);
+    if (cuts->n) /* The memtable may have only the keys of other tablets. */
         return 0;
-    }
     return lsm_snapshot_split(task, s, span, parts, &cuts->keys, cuts->ends, &cuts->n, err);
 }
 
@@ -119,25 +127,41 @@ int lsm_sample(struct task *task, struct lsm_snapshot *s, const struct lsm_sampl
 
 /* ---- cutting a span into parts ---- */
 
+/* Returns the run whose files in the span are the biggest, or NULL if it has no files. Adopted and
+ * appended keys are often in other runs than the rest of their tree. */
+static const struct lsm_run *find_biggest_run(const struct lsm_snapshot *snapshot,
+                                              const struct kv_span *span)
+{
+    const struct lsm_run *biggest = NULL;
+    uint64_t bytes_max = 0;
+    for (size_t r = 0; r < snapshot->version->n_runs; r++) {
+        const struct lsm_run *run = &snapshot->version->runs[r];
+        uint64_t bytes = 0;
+        for (size_t i = 0; i < run->n_files; i++)
+            if (overlaps(&run->files[i]->meta, span))
+                bytes += run->files[i]->meta.size_bytes;
+
+        if (bytes > bytes_max) {
+            biggest = run;
+            bytes_max = bytes;
+        }
+    }
+    return biggest;
+}
+
 /* Cuts by the blocks of the biggest run: good enough, since the rest is small or alike. */
 int lsm_snapshot_split(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
                        uint32_t n, struct buf *keys, uint32_t *ends, uint32_t *n_keys,
                        struct err *err)
 {
     *n_keys = 0;
-    const struct lsm_run *run = NULL;
-    for (size_t i = 0; i < snapshot->version->n_runs; i++)
-        if (!run || snapshot->version->runs[i].bytes > run->bytes)
-            run = &snapshot->version->runs[i];
+    const struct lsm_run *run = find_biggest_run(snapshot, span);
     if (!run || n < 2)
         return 0;
     uint64_t total = 0, seen = 0;
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < run->n_files; i++) {
-            const struct manifest_file *meta = &run->files[i]->meta;
-            if (key_compare(meta->max_key, meta->max_key_len, span->start, span->start_len) < 0 ||
-                (span->end &&
-                 key_compare(meta->min_key, meta->min_key_len, span->end, span->end_len) >= 0))
+            if (!overlaps(&run->files[i]->meta, span))
                 continue;
             struct sst_index *index = NULL;
             int code = sst_file_index(task, run->files[i]->sst, NULL, &index, err);

@@ -504,6 +504,30 @@ static void check_span(struct task *task, struct lsm_snapshot *s, struct lsm_sam
     row_done(&high);
 }
 
+/* A span is sampled evenly even if the largest run or memtable has none of its keys. */
+static void check_minor_spans(struct task *task, struct lsm_node *node)
+{
+    struct err err;
+    struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){2, 0}, 1, &schema);
+    fill(lsm, 0, 13000, 5, 1);
+    rt_ok(lsm_flush(task, lsm, &err), &err);
+    fill(lsm, 13000, 21000, 6, 2);
+    rt_ok(lsm_flush(task, lsm, &err), &err);
+    fill(lsm, 21000, 30000, 7, 3);
+
+    struct lsm_snapshot *s = lsm_snapshot_take(lsm);
+    struct lsm_sample sample = {.schema = &schema,
+                                .column_ids = &(uint32_t){1},
+                                .n_columns = 1,
+                                .rows_max = 400,
+                                .n_parts = 8,
+                                .take = take_sample};
+    check_span(task, s, sample, 13000, 21000);
+    check_span(task, s, sample, 21000, 30000);
+    lsm_snapshot_release(s);
+    lsm_close(task, lsm);
+}
+
 /* From all over the keys, both ends included, whether the rows are in memory or in files. */
 static void body_sample(struct task *task, void *arg)
 {
@@ -513,6 +537,7 @@ static void body_sample(struct task *task, void *arg)
     struct arena arena;
     arena_init(&arena, NULL);
     open_in(task, "n", &node);
+    check_minor_spans(task, node);
     struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){1, 0}, 1, &schema);
     fill(lsm, 0, 30000, 5, 1);
     for (int flushed = 0; flushed < 2; flushed++) {
