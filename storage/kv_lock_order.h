@@ -11,7 +11,7 @@ enum { KV_ORDERED_ROWS = 512 };
 
 /* Returns whether the table has several shards, or ranges that have left their root group. */
 bool kv_is_divided(struct kv *kv, const struct kv_schema *schema);
-/* Returns the shard's rank in the lock order. Shards of lower rank are locked first. */
+/* Returns the rank of the shard's first tablet. Tablets of lower rank are locked first. */
 uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard);
 /* Returns the rank of the key's tablet in the high 32 bits, and the shard in the low ones. */
 uint64_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,

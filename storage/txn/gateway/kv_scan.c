@@ -147,6 +147,14 @@ static int compare_streams(const void *left, const void *right)
     return a->group != b->group ? (int)a->group - (int)b->group : a->spec.shard - b->spec.shard;
 }
 
+/* Rows that may be locked come in the order in which kv_lock visits the groups (W7). */
+static void order_for_locks(struct kv_scan *scan)
+{
+    for (struct kv_stream *s = scan->streams; s < scan->streams + scan->n_streams; s++)
+        s->group = kv_lock_rank(scan->kv, s->spec.schema, s->spec.shard);
+    qsort(scan->streams, scan->n_streams, sizeof *scan->streams, compare_streams);
+}
+
 static void add_streams(struct kv_scan *scan, uint32_t shard_count)
 {
     const struct kv_scan_spec *spec = scan->spec;
@@ -155,9 +163,8 @@ static void add_streams(struct kv_scan *scan, uint32_t shard_count)
     scan->streams = arena_alloc(&scan->arena, (is_one ? 1 : shard_count) * sizeof *scan->streams);
     for (uint32_t i = 0; i < shard_count; i++)
         add_stream(scan, spec->shards ? spec->shards[i] : (uint16_t)i, &routes);
-    /* Rows that may be locked come in the order in which kv_lock visits the groups (W7). */
     if (scan->n_streams > 1 && scan->txn && spec->with_key && !spec->shards && !scan->merges)
-        qsort(scan->streams, scan->n_streams, sizeof *scan->streams, compare_streams);
+        order_for_locks(scan);
     scan->merges &= scan->n_streams > 1;
     for (uint32_t i = 0; scan->merges && i < scan->n_streams; i++)
         scan->streams[i].spec.peer_count = (uint16_t)(scan->n_streams - 1);

@@ -181,7 +181,7 @@ bool kv_is_divided(struct kv *kv, const struct kv_schema *schema)
 
 uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t shard)
 {
-    return kv_group_of(kv, schema, shard);
+    return kv_range_group_of(kv, schema, (uint16_t)shard, (const uint8_t *)"", 0);
 }
 
 uint64_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,

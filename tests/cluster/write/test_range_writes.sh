@@ -39,6 +39,14 @@ contend 'upserts' "$one_by_one" \
     'INSERT INTO t SELECT generate_series(100, 800, 100) ON CONFLICT (id) DO UPDATE SET v = t.v + 1'
 check 'every update counts' $((12 * 1624)) "$(sql "$URL" -c 'SELECT sum(v) FROM t')"
 
+# Shards that have moved are locked in the order of their new groups (transactions.md, W7).
+sql "$URL" -c 'CREATE TABLE hashed (id int PRIMARY KEY) WITH (tablets = 6)' \
+    -c 'INSERT INTO hashed SELECT generate_series(1, 60)' || exit 1
+eventually moves hashed '' 3
+check 'the shards of one group are locked in the order of a plain scan' \
+    "$(sql "$URL" -c 'SELECT id FROM hashed WHERE id > 0' | xargs)" \
+    "$(sql "$URL" -c 'DELETE FROM hashed WHERE id > 0 RETURNING id' | xargs)"
+
 # The new keys are in group 3, and the row with the same code is in group 2 (transactions.md, U6).
 is_sleeping() { [ "$(sql "$URL" -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")" = 1 ]; }
 for n in 1 2 3; do
