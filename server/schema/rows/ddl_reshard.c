@@ -85,6 +85,13 @@ static bool has_moved(const struct sql_node *node, const struct cat_relation *r)
     return kv_range_has_moved(node->kv, r->schema->id);
 }
 
+/* Only root groups grant the leases of reference tables (transactions.md, F11). */
+static bool is_moved_reference(const struct sql_node *node, const struct cat_relation *r)
+{
+    const char *value = cat_option_value(r->options, r->n_options, "reference");
+    return value && strcmp(value, "true") == 0 && r->schema && node->store && has_moved(node, r);
+}
+
 bool ddl_has_ranges(const struct sql_node *node, const struct cat_relation *r)
 {
     uint64_t rows, bytes;
@@ -650,7 +657,8 @@ static bool choose_tablets(struct ddl *d, const struct cat_object *old, struct c
     if (d->has_groups)
         return true;
     if (!due || root != table)
-        return !is_hashed_as_defined(d, table->relation);
+        return !is_hashed_as_defined(d, table->relation) ||
+               is_moved_reference(d->s->node, table->relation);
     schema->n_shards = due;
     schema->groups = NULL;
     return true;
@@ -752,8 +760,11 @@ bool ddl_sets_placement(const struct ast_alter_table_stmt *stmt)
 int ddl_reshard(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                 const struct ast_list *options, struct err *err)
 {
+    bool gathers_ranges =
+        ddl_find_option(options, "reference") && is_moved_reference(d->s->node, new->relation);
+
     /* A temporary table always has one tablet, on this node. */
-    if (!names_placement(options) || kv_is_temp(old->relation->storage))
+    if (!(names_placement(options) || gathers_ranges) || kv_is_temp(old->relation->storage))
         return 0;
     return ddl_reshard_table(d, old, new, NULL, err);
 }

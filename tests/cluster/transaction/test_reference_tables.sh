@@ -38,6 +38,15 @@ eventually is_remote "$F"
 check 'the option gives no warning' '' "$(error_of 'ALTER TABLE rate SET (reference)')"
 eventually is_local "$F"
 
+sql "$L" -c 'ALTER TABLE rate RESET (reference)'
+for group in 3 4 2; do
+    eventually sql "$L" -c "SELECT cairn_tablet_move('rate', '{}', $group)"
+done
+check 'a table that has moved takes the option' '' "$(error_of 'ALTER TABLE rate SET (reference)')"
+for node in 1 2 3; do
+    eventually is_local "$(node_url $node)"
+done
+
 check 'a bad value' 'ERROR:  invalid value for option "reference": often' \
     "$(error_of 'ALTER TABLE rate SET (reference = often)')"
 check 'a temporary table' 'ERROR:  temporary table "t" cannot be a reference table' \
