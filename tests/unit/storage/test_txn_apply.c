@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
+#include "storage/tablet/group_range.h"
 #include "storage/tablet/state_map.h"
 #include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_ingest.h"
@@ -111,6 +112,15 @@ bool group_tablet_adopt(struct group_apply *a, struct group_tablet_name to,
     a->group->adopted = to;
     a->group->last_ts = ts;
     return true;
+}
+bool group_range_adopt(struct group_apply *a, const struct group_range_move *move)
+{
+    fail();
+    return false;
+}
+void group_range_note_change(struct group_apply *a, uint64_t storage, uint16_t shard)
+{
+    fail();
 }
 hlc_time group_gc_threshold(const struct group *group)
 {
