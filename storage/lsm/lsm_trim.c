@@ -295,8 +295,7 @@ int lsm_trim_prepare(struct task *task, struct lsm *lsm, struct lsm_spans spans,
     if (!code && !is_ending(lsm))
         code = find_file(task, lsm, spans, &unused, err);
 
-    /* The move may be what relieves a full disk. */
-    if (code == ERR_DISK_FULL || is_ending(lsm)) {
+    if (is_ending(lsm)) {
         err_clear(err);
         code = 0;
     }

@@ -19,7 +19,8 @@ void lsm_trim_request(struct lsm *lsm, uint64_t index);
 /* Starts a requested trim in the background. lsm_set_maintain repeats this until it is complete. */
 void lsm_trim_start(struct lsm *lsm);
 /* Does a requested trim without waiting for a compaction slot, and checks that the files can be
- * divided at the bounds of `spans`. The caller keeps the tree from being closed. */
+ * divided at the bounds of `spans`. The caller keeps the tree from being closed. After
+ * disk_full (53100) the move must not begin, because its adoption could need the same room. */
 int lsm_trim_prepare(struct task *task, struct lsm *lsm, struct lsm_spans spans,
                      struct err *err) MUST_CHECK;
 /* Trims the files that have keys within `unwanted` to `kept`, the kept keys as of the entry

@@ -286,6 +286,18 @@ static void check_stamps(struct fixture *f)
     rt_check(count_rows(f, &f->guest, 50) == ROWS - SPLIT - 5);
 }
 
+/* The adoption would have to rewrite the same file, and would block its group's log meanwhile. */
+static void check_no_room(struct fixture *f)
+{
+    move_keys(f, &f->root, &f->guest, upper);
+    trim(f, &f->guest);
+
+    /* A trim leaves room for one memtable, and no disk has room for this one. */
+    f->node->config.memtable_bytes_one = UINT64_MAX / 2;
+    rt_ok(lsm_trim_prepare(f->task, f->guest.lsm, upper, &f->err), &f->err);
+    rt_check(lsm_trim_prepare(f->task, f->root.lsm, upper, &f->err) == ERR_DISK_FULL);
+}
+
 typedef void case_fn(struct fixture *f);
 
 static void run_case(struct task *task, void *arg)
@@ -302,8 +314,8 @@ static void run_case(struct task *task, void *arg)
 
 static void test_moves(void **state)
 {
-    case_fn *cases[] = {check_cost,    check_cut_at_bounds, check_return,
-                        check_readers, check_restart,       check_stamps};
+    case_fn *cases[] = {check_cost,    check_cut_at_bounds, check_return, check_readers,
+                        check_restart, check_stamps,        check_no_room};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         rt_test_run_env(NULL, 1, run_case, (void *)&cases[i]);
 }
