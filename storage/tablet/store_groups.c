@@ -128,7 +128,12 @@ uint32_t store_bugs(const struct store *store)
 
 void store_set_copy_rate(struct store *store, uint64_t bytes_per_second)
 {
-    atomic_store(&store->copies.rate, bytes_per_second);
+    if (atomic_exchange(&store->copies.rate, bytes_per_second) == bytes_per_second)
+        return;
+
+    /* The reserved time slots were made for the old limit. */
+    atomic_store(&store->copies.sent_at, 0);
+    atomic_store(&store->copies.received_at, 0);
 }
 
 static void transfer_leadership(struct task *task, void *arg)

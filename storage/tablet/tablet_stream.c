@@ -79,12 +79,8 @@ static int throttle(struct task *task, struct store *store, _Atomic mono_ns *boo
                                                  start + bytes * UINT64_C(1000000000) / rate));
     while (!atomic_load(&store->stopping)) {
         now = env_mono_ns(task->env);
-        if (now >= start)
+        if (now >= start || atomic_load(&store->copies.rate) != rate)
             return 0;
-        if (atomic_load(&store->copies.rate) != rate) { /* The slots were made for the old limit. */
-            atomic_store(booked_until, now);
-            return 0;
-        }
         if (task_sleep(task, start - now < SLEEP_NS_MAX ? start - now : SLEEP_NS_MAX, err))
             return err->code;
     }
