@@ -145,7 +145,7 @@ struct lsm_file *lsm_file_get(struct lsm_node *node, const struct manifest_file 
     f->stored = get_stored(node, meta);
     f->sst = meta->stamped ? create_sst(node, meta) : f->stored->sst;
     if (meta->stamped)
-        sst_file_stamp(f->sst, meta->max_ts);
+        sst_file_stamp(f->sst, f->stored->sst, meta->max_ts);
     return f;
 }
 

@@ -85,13 +85,15 @@ struct sst_file *sst_file_create(struct sst_store *store, const char *path, uint
     f->uid = uid;
     f->generation = generation;
     lock_init(&f->load_lock);
+    f->original = f;
     return f;
 }
 
-void sst_file_stamp(struct sst_file *f, hlc_time ts)
+void sst_file_stamp(struct sst_file *f, struct sst_file *original, hlc_time ts)
 {
     assert(ts && !atomic_load(&f->keys));
     f->stamp = ts;
+    f->original = original;
 }
 
 void sst_file_mark_obsolete(struct sst_file *f)
@@ -223,18 +225,18 @@ static struct file *pick_surplus(struct sst_store *store)
 static void note_damage(struct sst_file *f, uint64_t offset)
 {
     uint64_t none = 0;
-    atomic_compare_exchange_strong(&f->damaged, &none, offset + 1);
+    atomic_compare_exchange_strong(&f->original->damaged, &none, offset + 1);
     atomic_fetch_add(&f->store->corrupt_blocks, 1);
 }
 
 bool sst_file_is_damaged(const struct sst_file *f)
 {
-    return atomic_load_explicit(&f->damaged, memory_order_relaxed) != 0;
+    return atomic_load_explicit(&f->original->damaged, memory_order_relaxed) != 0;
 }
 
 uint64_t sst_file_damaged_at(const struct sst_file *f)
 {
-    return atomic_load(&f->damaged) - 1;
+    return atomic_load(&f->original->damaged) - 1;
 }
 
 const char *sst_file_path(const struct sst_file *f)
@@ -863,7 +865,7 @@ int sst_file_verify(struct task *task, struct sst_file *f, struct arena *arena,
         code = damaged(f, f->footer.index.offset, err);
     if (code)
         return code;
-    atomic_store(&f->damaged, 0); /* whatever it was did not last */
+    atomic_store(&f->original->damaged, 0); /* whatever it was did not last */
     *info = f->props;
     info->min_key = arena_memdup(arena, f->props.min_key, f->props.min_key_len);
     info->max_key = arena_memdup(arena, f->props.max_key, f->props.max_key_len);

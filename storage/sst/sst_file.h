@@ -40,8 +40,9 @@ void sst_store_stats_get(struct sst_store *store, struct sst_store_stats *out);
 struct sst_file *sst_file_create(struct sst_store *store, const char *path, uint64_t size_bytes,
                                  uint64_t uid, uint32_t generation);
 /* Before anything is read: blocks and index say that every row has this timestamp. For files with
- * one version of each key. */
-void sst_file_stamp(struct sst_file *f, hlc_time ts);
+ * one version of each key. `original` is the same file without a stamp, and must outlive `f`.
+ * Corruption that is found through either is known to both. */
+void sst_file_stamp(struct sst_file *f, struct sst_file *original, hlc_time ts);
 /* The last one closes the descriptor (posted as a job to env) and, when the file is marked so,
  * unlinks it. */
 void sst_file_unref(struct sst_file *f, struct env *env);

@@ -49,6 +49,8 @@ struct sst_file {
         directory; /* The parts of the block index. It is empty if there is only one. */
     struct sst_key_schema *_Atomic keys;
     struct sst_info props; /* keys: malloc'ed */
+
+    struct sst_file *original; /* Its `damaged` applies. Without a stamp, it is this file. */
 };
 
 /* A cached block that needs no parsing: a filter, a page or a part of a long value. */

@@ -318,6 +318,9 @@ bool group_range_adopt(struct group_apply *apply, const struct group_range_move 
             round.failure = err;
         if (!round.failure.code) {
             group->adoption_index = 0;
+
+            /* A shared file may be known to be corrupt, and the source repairs only its tree. */
+            group_mend_start(group);
             return true;
         }
 
