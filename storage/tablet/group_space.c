@@ -5,6 +5,9 @@
  * it discards them, since the snapshot replaces them anyway. Otherwise it refuses the snapshot with
  * disk_full (53100) before it has written anything, and the leader backs off.
  *
+ * Files that another group shares (ranges.md, N8) count too, because that group trims or discards
+ * them in turn. Two stale replicas with the same files could otherwise never make room.
+ *
  * A replica that has no room to ingest files cannot apply later entries, and those may be the very
  * drops that would make room. It therefore asks the leader which tablets still exist and drops the
  * others early. Replay already allows a drop to be durable ahead of its entry (group_tablets.c).
