@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/collation.h"
@@ -255,4 +256,21 @@ const struct cat_object *distribution_infer(const struct catalog_view *view,
         top = above;
     }
     return NULL;
+}
+
+uint32_t distribution_range_family(const struct catalog_view *view, const struct cat_object *table,
+                                   int32_t *column)
+{
+    *column = table->relation->distribution_column;
+    if (*column)
+        return distribution_family(table);
+
+    const struct cat_object *top =
+        OPTIMIZATION(inferred_colocation) ? distribution_infer(view, table, column) : NULL;
+    if (top)
+        return distribution_family(top) ? distribution_family(top) : top->oid;
+
+    const struct cat_index *primary = phys_primary(table->relation);
+    *column = primary ? primary->keys[0].attnum : 0;
+    return table->oid;
 }

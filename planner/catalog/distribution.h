@@ -53,6 +53,10 @@ const struct cat_object *distribution_inferred_parent(const struct catalog_view 
  * NULL if it has neither. Sets *column to the distribution column of `table`. */
 const struct cat_object *distribution_infer(const struct catalog_view *view,
                                             const struct cat_object *table, int32_t *column);
+/* Returns the label of the tables whose ranges are cut at the same values, and sets *column to the
+ * column with those values, or to 0. They are a declared or inferred family, or `table` alone. */
+uint32_t distribution_range_family(const struct catalog_view *view, const struct cat_object *table,
+                                   int32_t *column);
 
 /* Foreign keys are followed through at most this many tables, which also ends cycles. */
 enum { DISTRIBUTION_DEPTH_MAX = 16 };

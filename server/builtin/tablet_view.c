@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "planner/catalog/distribution.h"
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
 #include "server/builtin/host.h"
@@ -20,7 +21,8 @@ struct listing {
     struct session_host host;
     struct arena arena;
     bool wants_stats;
-    struct intmap reports; /* It maps groups to their struct kv_range_report. */
+    struct intmap reports;         /* It maps groups to their struct kv_range_report. */
+    struct intmap hidden_families; /* Their column is unreadable in at least one member. */
 };
 
 /* A table or one of its secondary indexes. */
@@ -54,6 +56,37 @@ static bool may_read_keys(const struct catalog_view *view, const struct subject 
             return false;
     }
     return true;
+}
+
+static bool has_tablets(const struct cat_relation *r)
+{
+    return r->schema && !r->is_foreign && !kv_is_temp(r->storage);
+}
+
+static void find_hidden_families(struct listing *l)
+{
+    const struct catalog_view *view = &l->view->session->view;
+    const struct cat_object *table;
+    for (uint64_t at = 0; (table = catalog_view_next(view, CLASS_RELATION, &at));
+         task_tick(l->view->task, 100)) {
+        if (!has_tablets(table->relation))
+            continue;
+
+        int32_t column;
+        uint32_t family = distribution_range_family(view, table, &column);
+        struct phys_part part = {.attnum = column};
+        struct subject member = {table, .keys = {.parts = &part, .part_count = 1}};
+        if (column && !may_read_keys(view, &member))
+            intmap_put(&l->hidden_families, family, l);
+    }
+}
+
+/* The tables of a family are cut at the same values, so a bound can be the key of any of them. */
+static bool may_have_hidden_bounds(const struct listing *l, const struct subject *s)
+{
+    int32_t column;
+    uint32_t family = distribution_range_family(&l->view->session->view, s->table, &column);
+    return s->keys.parts[0].attnum == column && intmap_get(&l->hidden_families, family);
 }
 
 static int compare_ranges(const void *key, const void *item)
@@ -125,7 +158,7 @@ static int add_subject(struct listing *l, const struct cat_object *table,
     arena_init(&arena, &session->account);
     uint32_t part_count = phys_key(table->relation, index, &arena, &parts);
     struct subject s = {table, index, {&l->host.host.env, parts, part_count, &arena}};
-    s.shows_keys = may_read_keys(&session->view, &s);
+    s.shows_keys = may_read_keys(&session->view, &s) && !may_have_hidden_bounds(l, &s);
 
     const struct kv_schema *schema = index ? index->schema : table->relation->schema;
     int rc = 0;
@@ -144,7 +177,7 @@ static int add_subject(struct listing *l, const struct cat_object *table,
 static int add_table(struct listing *l, const struct cat_object *table, struct err *err)
 {
     const struct cat_relation *r = table->relation;
-    if (!r->schema || r->is_foreign || kv_is_temp(r->storage))
+    if (!has_tablets(r))
         return 0;
 
     int rc = add_subject(l, table, NULL, err);
@@ -163,12 +196,14 @@ int tablet_view_add_rows(struct view *v, struct err *err)
                      view_wants(v, "reads_per_second") || view_wants(v, "writes_per_second"));
     session_host_init(&l.host, session, &session->view, 0);
     arena_init(&l.arena, &session->account);
+    find_hidden_families(&l);
 
     int rc = 0;
     const struct cat_object *table;
     for (uint64_t at = 0; !rc && (table = catalog_view_next(&session->view, CLASS_RELATION, &at));)
         rc = add_table(&l, table, err);
 
+    intmap_done(&l.hidden_families);
     intmap_done(&l.reports);
     arena_done(&l.arena);
     return rc;

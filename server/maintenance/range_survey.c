@@ -3,10 +3,8 @@
 
 #include <string.h>
 
-#include "base/config/optimization.h"
 #include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/distribution.h"
-#include "planner/catalog/physical.h"
 #include "planner/catalog/relation_part.h"
 #include "server/catalog/node_catalog.h"
 #include "server/schema/rows/ddl_reshard.h"
@@ -86,26 +84,6 @@ static uint32_t find_set(const struct range_survey *survey, const struct cat_obj
     return ddl_has_ranges(survey->node, table->relation) ? table->oid : table->namespace_oid;
 }
 
-/* Returns the label of the table's declared or inferred family, and sets *column to its column. Any
- * other table forms a family with its indexes. */
-static uint32_t find_family(const struct range_survey *survey, const struct cat_object *table,
-                            int32_t *column)
-{
-    *column = table->relation->distribution_column;
-    if (*column)
-        return distribution_family(table);
-
-    const struct catalog_view view = {.catalog = survey->catalog, .db_oid = table->db_oid};
-    const struct cat_object *top =
-        OPTIMIZATION(inferred_colocation) ? distribution_infer(&view, table, column) : NULL;
-    if (top)
-        return distribution_family(top) ? distribution_family(top) : top->oid;
-
-    const struct cat_index *primary = phys_primary(table->relation);
-    *column = primary ? primary->keys[0].attnum : 0;
-    return table->oid;
-}
-
 /* Times, and references to another growing table, tend to rise as rows are added. */
 static bool seems_correlated(const struct range_survey *survey, const struct cat_object *table,
                              const struct cat_key_part *key)
@@ -144,7 +122,8 @@ static bool describe_tree(struct range_survey *survey, struct range_tree *tree)
         return tree->schema != NULL;
 
     int32_t column;
-    tree->family = find_family(survey, table, &column);
+    const struct catalog_view view = {.catalog = survey->catalog, .db_oid = table->db_oid};
+    tree->family = distribution_range_family(&view, table, &column);
     tree->set = find_set(survey, table);
     tree->is_whole = range_survey_refusal(survey, table) != NULL;
     tree->is_fixed =

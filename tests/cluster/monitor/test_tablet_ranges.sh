@@ -61,5 +61,9 @@ sees_keys() { q "$1; SET ROLE reader; SELECT count(start_key) + count(end_key) >
 check 'another column' 'f|t' "$(sees_keys 'GRANT SELECT (body) ON event TO reader')"
 check 'cairnctl without the privilege' '' "$(PGUSER=reader && export PGUSER && status tablet ls event --plain | cut -f 12,13 | tr -d '\t\n')"
 check 'the key column' 't|t' "$(sees_keys 'GRANT SELECT (id) ON event TO reader')"
+check 'an unreadable table that shares the bounds' 'f|t' "$(sees_keys 'CREATE TABLE detail (id int PRIMARY KEY REFERENCES event, n int)')"
+check 'its shared column' 't|t' "$(sees_keys 'GRANT SELECT (id) ON detail TO reader')"
+check 'its row security' 'f|t' "$(sees_keys 'ALTER TABLE detail ENABLE ROW LEVEL SECURITY')"
+check 'without that table' 't|t' "$(sees_keys 'DROP TABLE detail')"
 check 'row security' 'f|t' "$(sees_keys 'ALTER TABLE event ENABLE ROW LEVEL SECURITY')"
 end_rounds
