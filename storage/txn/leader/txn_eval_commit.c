@@ -111,7 +111,8 @@ static uint32_t put_holder(struct committing *c, const struct lock_holder *h, bo
                             .data = value ? value->data : NULL,
                             .data_len = value ? value->len : 0};
     /* Bulk rows made the tablets, maybe in an older form. Programs of level 1 leave them so at a
-     * CREATE, and would lose what newer columns hold: they are told to alter them first. */
+     * CREATE, and would lose what newer columns hold: they are told to alter them first. So is a
+     * group other than the root, where a CREATE changes no tablet (ranges.md, N16). */
     bool twice = item.op == LOCK_OP_CREATE && txn_state_bulk(c->g->group, item.storage, NULL);
     if (twice) {
         item.op = LOCK_OP_ALTER;

@@ -24,6 +24,10 @@ check 'COPY' 9000 "$({
     echo 'UPDATE copied SET note = note WHERE id % 500 = 0; SELECT count(*) FROM copied; COMMIT'
 } | script)"
 
+check 'a new column in all groups' 9090 "$(q "BEGIN; CREATE TABLE widened AS $ROWS; ALTER TABLE widened ADD n int DEFAULT 1;
+    SAVEPOINT s; DROP TABLE widened; ROLLBACK TO s;
+    UPDATE widened SET n = 2 WHERE id % 100 = 0; COMMIT; SELECT sum(n) FROM widened")"
+
 # The groups that joined during the failed COPY must still create the table, without the new index.
 check 'a duplicate in an earlier group' 'duplicate key' "$({
     echo 'BEGIN; CREATE TABLE repeated (id int PRIMARY KEY, note text); SAVEPOINT s; CREATE INDEX ON repeated (note);'
@@ -32,10 +36,15 @@ check 'a duplicate in an earlier group' 'duplicate key' "$({
     echo "ROLLBACK TO s; ROLLBACK TO s; INSERT INTO repeated $ROWS; COMMIT"
 } | script | sed -n 's/.*ERROR: *\([^ ]* [^ ]*\).*/\1/p')"
 
+# A COPY into an existing table moves its end too, and can be prepared.
+q 'CREATE TABLE prepared (id int PRIMARY KEY, note text)'
+check 'PREPARE' '' "$({ echo 'BEGIN;' && copy_into prepared '' '' && echo "PREPARE TRANSACTION 'load'"; } | script)"
+
 for node in 1 2 3; do stop_node $node; done
 for node in 1 2 3; do start_node $node; done
 eventually status status
-for table in selected viewed copied repeated; do
+check_silent 'COMMIT PREPARED' q "COMMIT PREPARED 'load'" 3
+for table in selected viewed copied repeated prepared; do
     check "the rows of $table" "$SUM" "$(sum_of $table)"
 done
 check_silent 'a later write' q 'UPDATE repeated SET note = note WHERE id % 500 = 0'
