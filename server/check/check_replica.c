@@ -1,6 +1,7 @@
 /* check_replica.c: compares the replicas of a table's or an index's tablets and reports those that
  * differ. */
 #include "server/check/check_int.h"
+#include "storage/kv_range.h"
 #include "storage/kv_replica.h"
 
 static void report_replica(struct check *c, const struct kv_schema *schema, const char *name,
@@ -26,6 +27,11 @@ static void report_replica(struct check *c, const struct kv_schema *schema, cons
     check_add_finding(c, (struct finding){"replica", name, what, repair});
 }
 
+static uint32_t count_tablets(const struct check *c, const struct kv_schema *schema, uint16_t shard)
+{
+    return kv_range_list(c->d.s->node->kv, schema, shard, c->d.arena).count;
+}
+
 int check_tablet_replicas(struct check *c, const struct kv_schema *schema, const char *name,
                           uint16_t shard, struct err *err)
 {
@@ -42,7 +48,7 @@ int check_tablet_replicas(struct check *c, const struct kv_schema *schema, const
                 report_replica(c, schema, name, shard, piece, r);
         }
     }
-    c->tablet_count += is_complete;
+    c->tablet_count += is_complete ? count_tablets(c, schema, shard) : 0;
     return 0;
 }
 
@@ -52,7 +58,7 @@ int check_replicas(struct check *c, const struct kv_schema *schema, const char *
     for (uint16_t shard = 0; shard < schema->n_shards; shard++) {
         if (!check_job_begin_step(c))
             continue;
-        c->tablet_count += is_verified;
+        c->tablet_count += is_verified ? count_tablets(c, schema, shard) : 0;
         int rc = is_verified ? 0 : check_tablet_replicas(c, schema, name, shard, err);
         if (rc) {
             while (++shard < schema->n_shards)
