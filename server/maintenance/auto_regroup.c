@@ -271,13 +271,23 @@ static int drop_departed(struct task *task, struct auto_regroup *regroup, struct
     return rc;
 }
 
+/* Overlapping writers would keep a group from ever splitting, so later attempts hold them back for
+ * longer. A merge is not worth that. */
+static uint32_t choose_drain_ms(const struct regroup_move *move)
+{
+    uint32_t drain_ms = (uint32_t)KV_RANGE_DRAIN_MS
+                        << (move->is_merge ? 0 : move->attempt_count / 2);
+    return drain_ms < KV_RANGE_DRAIN_MS_MAX ? drain_ms : KV_RANGE_DRAIN_MS_MAX;
+}
+
 static void move_tablets(struct task *task, struct auto_regroup *regroup, struct regroup_move *move)
 {
     struct sql_node *node = regroup->node;
     uint32_t count = move->part.ranges.count;
     uint32_t done_count;
     struct err ignored; /* The next attempt finds out what has moved. */
-    if (!kv_range_move(task, node->kv, move->part.ranges, move->target, &done_count, &ignored) &&
+    if (!kv_range_move_draining(task, node->kv, move->part.ranges, move->target,
+                                choose_drain_ms(move), &done_count, &ignored) &&
         done_count == count)
         move->part.ranges.count = 0;
     else if (drop_departed(task, regroup, move, &ignored) || move->part.ranges.count == count)

@@ -40,8 +40,8 @@ enum txn_range_step {
 };
 
 enum txn_range_request {
-    /* The target, and then storage, shard and span of ascending ranges. Returns how many were
-     * assigned to the target. */
+    /* The target, the time to drain in milliseconds, and then storage, shard and span of ascending
+     * ranges. Returns how many were assigned to the target. */
     TXN_RANGE_ASK_ASSIGN = 1,
     TXN_RANGE_ASK_READY,   /* A move. Returns whether the target can adopt it at once. */
     TXN_RANGE_ASK_ADOPT,   /* The timestamps of N7 and N13, and a move. Returns its index or 0. */

@@ -11,6 +11,8 @@
 /* Returns whether a lock or a running request keeps the span in this group (N5). It never waits. */
 bool txn_range_is_in_use(struct txn_group *g, const struct kv_schema *schema, uint16_t shard,
                          const struct kv_span *span);
+/* Returns false if a use of the range will probably outlast the longest fence. */
+bool txn_range_may_drain(struct txn_group *g, const struct kv_range *range);
 
 /* Serves TXN_RANGE_ASK_ASSIGN. */
 int txn_range_assign(struct task *task, struct txn_group *g, struct buf_reader in,

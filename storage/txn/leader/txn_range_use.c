@@ -138,3 +138,31 @@ bool txn_range_is_in_use(struct txn_group *g, const struct kv_schema *schema, ui
     return is_locked || txn_key_check_has_admitted(g, &range) || is_pinned_index(g, schema) ||
            has_replaced_rows(g, &range);
 }
+
+static bool has_old_row_lock(const struct txn_group *g, const struct kv_range *range)
+{
+    enum { EXAMINED_ROWS_MAX = 1000 };
+    const uint64_t old_us = UINT64_C(2000) * KV_RANGE_DRAIN_MS_MAX;
+    uint64_t now_us = hlc_wall_us(g->kv->hlc);
+    const struct kv_span *span = &range->span;
+    const struct lock_row *row =
+        lock_table_seek(&g->locks, range->storage, range->shard, span->start, span->start_len);
+
+    for (uint32_t i = 0; i < EXAMINED_ROWS_MAX; i++, row = lock_row_next(row)) {
+        if (!row || !txn_span_has_key(span, row->key, row->key_len))
+            return false;
+        list_each(struct lock_holder, holder, &row->holders, row_link)
+        {
+            const struct lock_txn *txn = holder->txn;
+            if (txn->phase == LOCK_ACTIVE && hlc_micros(txn->started) + old_us < now_us)
+                return true;
+        }
+    }
+    return false;
+}
+
+bool txn_range_may_drain(struct txn_group *g, const struct kv_range *range)
+{
+    return !has_old_row_lock(g, range) && !has_spilled_locks(g, range) &&
+           !has_replaced_rows(g, range);
+}

@@ -58,8 +58,9 @@ static void put_sorted(struct buf *out, struct kv_ranges ranges)
     free(sorted);
 }
 
-int kv_range_move(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t target,
-                  uint32_t *done_count, struct err *err)
+int kv_range_move_draining(struct task *task, struct kv *kv, struct kv_ranges ranges,
+                           uint32_t target, uint32_t drain_ms, uint32_t *done_count,
+                           struct err *err)
 {
     *done_count = 0;
     if (!ranges.count)
@@ -70,12 +71,19 @@ int kv_range_move(struct task *task, struct kv *kv, struct kv_ranges ranges, uin
     struct buf body = {0};
     buf_put_u8(&body, TXN_RANGE_ASK_ASSIGN);
     buf_put_varint(&body, target);
+    buf_put_varint(&body, drain_ms);
     put_sorted(&body, ranges);
 
     uint64_t count = 0;
     int code = range_request_send(task, kv, ranges.items[0].group, &body, &count, err);
     *done_count = (uint32_t)count;
     return code;
+}
+
+int kv_range_move(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t target,
+                  uint32_t *done_count, struct err *err)
+{
+    return kv_range_move_draining(task, kv, ranges, target, KV_RANGE_DRAIN_MS, done_count, err);
 }
 
 int kv_range_define(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t *done_count,
