@@ -487,7 +487,7 @@ static void fill_groups(struct txn_answer *answer, const struct txn_record *reco
 {
     answer->n_groups = record->n_groups < TXN_GROUPS_MAX ? record->n_groups : TXN_GROUPS_MAX;
     for (uint32_t i = 0; i < answer->n_groups; i++)
-        answer->groups[i] = load_le32(record->groups + 4 * i);
+        answer->groups[i] = (uint16_t)load_le32(record->groups + 4 * i);
 }
 
 static void apply_cas(struct applying *a)

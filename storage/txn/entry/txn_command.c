@@ -242,6 +242,11 @@ bool txn_resolves_take(struct buf_reader *entry, struct txn_command *out)
     return true;
 }
 
+void txn_answer_init(struct txn_answer *answer)
+{
+    memset(answer, 0, offsetof(struct txn_answer, groups));
+}
+
 void txn_answer_put(struct buf *out, const struct txn_answer *answer)
 {
     assert(answer->n_groups <= TXN_GROUPS_MAX);
@@ -267,8 +272,11 @@ bool txn_answer_decode(const uint8_t *bytes, size_t size, struct txn_answer *out
     out->n_groups = buf_take_le16(&in);
     if (out->n_groups > TXN_GROUPS_MAX)
         return false;
-    for (uint32_t i = 0; i < out->n_groups; i++)
-        out->groups[i] = buf_take_le32(&in);
+    for (uint32_t i = 0; i < out->n_groups; i++) {
+        uint32_t group = buf_take_le32(&in);
+        in.bad |= group > UINT16_MAX;
+        out->groups[i] = (uint16_t)group;
+    }
     return !in.bad;
 }
 

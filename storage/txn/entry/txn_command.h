@@ -225,9 +225,11 @@ struct txn_answer {
     uint64_t first; /* ALLOC, and a repeated BULK */
     hlc_time young; /* when the newest storage appeared that the entry made; not among its bytes */
     uint16_t n_groups;
-    uint32_t groups[TXN_GROUPS_MAX];
+    uint16_t groups[TXN_GROUPS_MAX];
 };
 
+/* Makes an empty answer, without the cost of zeroing `groups`. */
+void txn_answer_init(struct txn_answer *answer);
 void txn_answer_put(struct buf *out, const struct txn_answer *answer);
 bool txn_answer_decode(const uint8_t *bytes, size_t size, struct txn_answer *out);
 

@@ -2,7 +2,10 @@
  * locks allow buffered writes. */
 #include "storage/txn/gateway/kv_batch.h"
 
+#include <stdlib.h>
+
 #include "base/config/optimization.h"
+#include "base/mem.h"
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_groups.h"
@@ -71,7 +74,8 @@ int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operatio
     if (!count)
         return 0;
 
-    struct group_request requests[count < TXN_GROUP_ID_MAX ? count : TXN_GROUP_ID_MAX];
+    uint32_t max = count < TXN_GROUP_ID_MAX ? count : TXN_GROUP_ID_MAX;
+    struct group_request *requests = mem_alloc(max * sizeof *requests);
     uint32_t n = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t group = operations[i].group, at = 0;
@@ -83,7 +87,10 @@ int kv_send_operations(struct task *task, struct kv_txn *txn, struct kv_operatio
         /* This also adds all parts before the requests start, so that the array does not move. */
         kv_txn_part(txn, group)->rows |= operations[i].op == TXN_OP_WRITE;
     }
-    return kv_groups_run(task, txn, n, send_request, requests, err);
+
+    int code = kv_groups_run(task, txn, n, send_request, requests, err);
+    free(requests);
+    return code;
 }
 
 void kv_operations_done(struct kv_operation *operations, uint32_t count)
@@ -105,12 +112,15 @@ int kv_flush_writes(struct task *task, struct kv_txn *txn, struct err *err)
         return err->code;
 
     /* An empty combined request carries the buffered writes like any other request. */
-    struct group_request requests[txn->n_parts];
+    struct group_request *requests = mem_alloc((txn->n_parts + 1) * sizeof *requests);
     uint32_t n = 0;
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].buffered.len)
             requests[n++] = (struct group_request){.txn = txn, .group = txn->parts[i].group};
-    return kv_groups_run(task, txn, n, send_request, requests, err);
+
+    int code = kv_groups_run(task, txn, n, send_request, requests, err);
+    free(requests);
+    return code;
 }
 
 /* ---- locks that allow buffered writes ---- */

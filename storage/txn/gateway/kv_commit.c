@@ -170,7 +170,8 @@ static void ask_outcome(struct task *task, struct commit *c)
 static void commit_one(struct task *task, struct commit *c)
 {
     struct kv_part *part = c->parts[0];
-    struct txn_answer answer = {0};
+    struct txn_answer answer;
+    txn_answer_init(&answer);
     struct err err;
     err_clear(&err);
     for (uint32_t tries = 0; tries < 4; tries++) {

@@ -2,7 +2,9 @@
 #include "storage/txn/gateway/kv_snapshot.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
+#include "base/mem.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 
@@ -258,7 +260,7 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, const struct kv_op
                        struct err *err)
 {
     uint32_t n = request->n_groups;
-    struct opening openings[n + 1];
+    struct opening *openings = mem_alloc((n + 1) * sizeof *openings);
     for (uint32_t i = 0; i < n; i++)
         openings[i] = (struct opening){.txn = txn, .request = request, .group = request->groups[i]};
 
@@ -272,5 +274,6 @@ int kv_txn_open_groups(struct task *task, struct kv_txn *txn, const struct kv_op
             kv_txn_fail(txn, openings[i].retry);
         buf_done(&openings[i].pending);
     }
+    free(openings);
     return code;
 }

@@ -124,6 +124,42 @@ static int check_rewritten(struct kv_txn *txn, const struct kv_schema *const *sc
 
 /* ---- filling a struct kv_read ---- */
 
+/* Returns whether the list of the last read still describes the transaction's locks. */
+static bool has_current_holds(const struct kv_txn *txn)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < txn->n_parts; i++) {
+        const struct kv_part *part = &txn->parts[i];
+        assert(!part->incarnation == !part->lock_epoch); /* L3 */
+        if (!part->incarnation)
+            continue;
+        if (count == txn->reads.n_holds)
+            return false;
+
+        const struct kv_hold *hold = &txn->reads.holds[count++];
+        if (hold->group != part->group || hold->lock_epoch != part->lock_epoch ||
+            hold->incarnation != part->incarnation)
+            return false;
+    }
+    return count == txn->reads.n_holds;
+}
+
+static void list_holds(struct kv_txn *txn)
+{
+    uint16_t count = 0;
+    for (uint32_t i = 0; i < txn->n_parts; i++)
+        count += txn->parts[i].incarnation != 0;
+    txn->reads.n_holds = count;
+    if (!count)
+        return;
+
+    struct kv_hold *hold = arena_array(&txn->arena, struct kv_hold, count);
+    txn->reads.holds = hold;
+    for (const struct kv_part *part = txn->parts; part < txn->parts + txn->n_parts; part++)
+        if (part->incarnation)
+            *hold++ = (struct kv_hold){part->group, part->lock_epoch, part->incarnation};
+}
+
 /* Makes `read` see all writes of the transaction so far (R7), and rely on its present locks. */
 static void see_own_writes(struct kv_txn *txn, struct kv_read *read)
 {
@@ -133,23 +169,10 @@ static void see_own_writes(struct kv_txn *txn, struct kv_read *read)
     read->has_writes = txn->n_parts > 0;
     assert(read->read_seq > txn->used_seq);
 
-    struct kv_hold holds[txn->n_parts + 1];
-    uint16_t n = 0;
-    memset(holds, 0, sizeof holds); /* The padding is compared too. */
-    for (uint32_t i = 0; i < txn->n_parts; i++) {
-        const struct kv_part *part = &txn->parts[i];
-        assert(!part->incarnation == !part->lock_epoch); /* L3 */
-        if (!part->incarnation)
-            continue;
-        holds[n].group = part->group;
-        holds[n].lock_epoch = part->lock_epoch;
-        holds[n++].incarnation = part->incarnation;
-    }
-
-    /* Earlier reads keep their lists, so a list is copied only if it has changed. */
-    if (n && (n != txn->reads.n_holds || memcmp(txn->reads.holds, holds, n * sizeof *holds) != 0))
-        txn->reads.holds = arena_memdup(&txn->arena, holds, n * sizeof *holds);
-    read->n_holds = txn->reads.n_holds = n;
+    /* Earlier reads keep their lists, so a change needs a new one. */
+    if (!has_current_holds(txn))
+        list_holds(txn);
+    read->n_holds = txn->reads.n_holds;
     read->holds = txn->reads.holds;
 }
 

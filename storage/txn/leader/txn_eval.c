@@ -215,7 +215,7 @@ static int eval_look(struct task *task, struct txn_group *g, const struct txn_ca
         answer.ts = record.ts;
         answer.n_groups = record.n_groups;
         for (uint32_t i = 0; i < record.n_groups && i < TXN_GROUPS_MAX; i++)
-            answer.groups[i] = load_le32(record.groups + 4 * i);
+            answer.groups[i] = (uint16_t)load_le32(record.groups + 4 * i);
     } else if (call->txn.gateway) {
         txn_state_outcome(g->group, &call->txn, call->session, &answer);
     }

@@ -16,7 +16,7 @@ struct committing {
     struct txn_command head;
     uint64_t gates; /* the number the transaction's table locks here should have */
     struct buf_reader change_set;
-    uint32_t groups[TXN_GROUPS_MAX];
+    const uint8_t *groups; /* The participants in the request, as 32-bit numbers. */
 };
 
 static int decode_body(struct committing *c, struct err *err)
@@ -28,8 +28,7 @@ static int decode_body(struct committing *c, struct err *err)
     c->head.n_groups = buf_take_le16(&in);
     if (c->head.n_groups > TXN_GROUPS_MAX)
         in.bad = true;
-    for (uint32_t i = 0; i < c->head.n_groups && !in.bad; i++)
-        c->groups[i] = buf_take_le32(&in);
+    c->groups = buf_take(&in, c->head.n_groups * sizeof(uint32_t));
     if (c->head.flags & TXN_GATES)
         c->gates = buf_take_le64(&in);
     c->change_set = in;
@@ -46,7 +45,8 @@ static int decode_body(struct committing *c, struct err *err)
 static bool find_answer(struct committing *c, struct txn_answer *answer)
 {
     struct txn_command prepared;
-    *answer = (struct txn_answer){.generation = txn_state_generation(c->g->group)};
+    txn_answer_init(answer);
+    answer->generation = txn_state_generation(c->g->group);
     if (txn_state_outcome(c->g->group, &c->head.txn, c->head.session, answer))
         return !(c->g->kv->faults & TXN_FAULT_OUTCOME_UNCHECKED);
     if (c->prepare && txn_state_prepared(c->g->group, &c->head.txn, &prepared) &&
@@ -129,7 +129,10 @@ static void build_entry(struct committing *c, const struct lock_txn *txn, struct
 {
     uint32_t n = 0;
     c->head.stamp = hlc_now(c->g->kv->hlc);
-    txn_command_begin(out, &c->head, c->groups);
+    uint32_t groups[c->head.n_groups + 1];
+    for (uint32_t i = 0; i < c->head.n_groups; i++)
+        groups[i] = load_le32(c->groups + i * sizeof *groups);
+    txn_command_begin(out, &c->head, groups);
     if (c->head.flags & TXN_GATES) {
         uint8_t number[8];
         store_le64(number, c->gates);

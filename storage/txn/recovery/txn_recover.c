@@ -186,11 +186,14 @@ static void finish_recovery(struct task *task, struct recovery *r)
                                   .outcome = committed ? TXN_COMMITTED : TXN_ABORTED,
                                   .n_groups = a->n_groups,
                                   .ts = a->ts};
-    for (uint32_t i = 0; i < a->n_groups; i++)
-        decided.all |= a->groups[i] == r->group;
+    uint32_t groups[a->n_groups + 1];
+    for (uint32_t i = 0; i < a->n_groups; i++) {
+        groups[i] = a->groups[i];
+        decided.all |= groups[i] == r->group;
+    }
     if (!decided.all)
         decided.n_groups = 1;
-    txn_finish_start(kv_core_of(r->g->kv, task), &decided, decided.all ? a->groups : &r->group);
+    txn_finish_start(kv_core_of(r->g->kv, task), &decided, decided.all ? groups : &r->group);
 }
 
 /* Returns a group without a quorum that a failed recovery needed, or 0. */
