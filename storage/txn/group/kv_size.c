@@ -284,6 +284,17 @@ void kv_sizes_note_write(struct txn_group *g, uint64_t row_count)
 
 /* ---- sending the sizes to nodes without a replica ---- */
 
+/* Counts a round, and returns whether the sizes are repeated in it. Once they have been repeated
+ * unchanged, the interval grows with the groups per node, so that idle groups add no messages. */
+static bool advance_round(struct txn_group *g)
+{
+    const struct store *store = g->kv->store;
+    uint64_t groups_per_node = store_group_count(store) / node_set_count(store_nodes(store));
+    bool is_idle = ++g->sizes_rounds - g->sizes_changed_round > REPEAT_ROUNDS;
+    uint64_t interval = REPEAT_ROUNDS * (is_idle && groups_per_node ? groups_per_node : 1);
+    return (g->sizes_rounds + group_id(g->group)) % interval == 0;
+}
+
 /* Chooses who gets the sizes in `message` when heartbeats are sparse. Monitors get every change,
  * because automatic resharding runs on one of them. All nodes get large changes, and everything
  * again after a change of leader, replicas or liveness. A slow repetition replaces lost messages.
@@ -303,8 +314,10 @@ static struct node_set choose_receivers(struct txn_group *g, const struct store_
         rough = hash_combine(rough, round_size(buf_take_varint(&r)));
         rough = hash_combine(rough, round_size(buf_take_varint(&r)));
     }
+    if (exact != g->sizes_exact || rough != g->sizes_rough)
+        g->sizes_changed_round = g->sizes_rounds + 1;
     struct node_set receivers = NODE_SET_EMPTY;
-    if ((++g->sizes_rounds + group_id(g->group)) % REPEAT_ROUNDS == 0 || rough != g->sizes_rough)
+    if (advance_round(g) || rough != g->sizes_rough)
         receivers = store_nodes(store);
     else if (exact != g->sizes_exact)
         receivers = store_monitors(store);
@@ -362,6 +375,8 @@ static struct node_set encode_message(struct txn_group *g, const struct store_ro
     sizes->has_large_change = false;
     sizes->is_told = has_updates;
     lock_give(&kv->sizes_lock);
+    if (hash != g->sizes_audience)
+        g->sizes_changed_round = g->sizes_rounds + 1;
     g->sizes_audience = hash;
     if (!has_updates && store_is_sparse(kv->store))
         receivers = choose_receivers(g, route, message);
