@@ -175,11 +175,18 @@ static bool can_lead_evenly(uint32_t n_groups, uint32_t n_nodes)
     return n_groups >= n_nodes && 100 * most * n_nodes <= LEADS_PERCENT_MAX * n_groups;
 }
 
-uint32_t balance_doubled(uint32_t n_groups, uint32_t needed)
+uint32_t balance_doubled(uint32_t n_groups, uint32_t needed, uint32_t max)
 {
-    while (n_groups && n_groups < needed && 2 * n_groups <= PLACE_DATA_GROUPS_MAX)
+    while (n_groups && n_groups < needed && 2 * n_groups <= max)
         n_groups *= 2;
     return n_groups;
+}
+
+uint32_t balance_groups_goal(const struct balance_view *view, uint32_t needed, uint32_t level)
+{
+    uint32_t max = place_data_groups_max(level);
+    uint32_t goal = balance_doubled(view->n_groups - 1 - view->other_groups, needed, max);
+    return goal + view->other_groups <= max ? goal : max - view->other_groups;
 }
 
 static bool lacks_groups(const struct balance_view *v)

@@ -602,7 +602,7 @@ static void fill_view(struct balancer *b, struct store *store,
     needed = b->seen.groups_needed[0] > needed ? b->seen.groups_needed[0] : needed;
     fill_regions(b, sight, now);
     bool scales_out = store_level(store) >= KV_LEVEL_SCALE_OUT;
-    v->groups_goal = scales_out ? balance_doubled(v->n_groups - 1 - v->other_groups, needed) : 0;
+    v->groups_goal = scales_out ? balance_groups_goal(v, needed, store_level(store)) : 0;
     for (uint32_t i = 0; i < v->n_groups; i++) {
         const struct group_watch *w = &b->seen.of_group[i + 1];
         bool is_loaded = scales_out && w->load * NEGLIGIBLE_PER_GAIN >= (double)v->load_gain_min;

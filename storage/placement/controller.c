@@ -397,8 +397,9 @@ static uint32_t request_groups(struct placement_controller *s, struct store *sto
                                uint32_t tablespace, uint32_t wanted)
 {
     uint32_t count = store_tablespace_groups(store, tablespace, NULL);
-    uint32_t room = PLACE_DATA_GROUPS_MAX - store_data_group_count(store);
-    uint32_t goal = balance_doubled(count, wanted);
+    uint32_t max = place_data_groups_max(store_level(store));
+    uint32_t room = max - store_data_group_count(store);
+    uint32_t goal = balance_doubled(count, wanted, max);
     while (goal > count + room)
         goal /= 2;
     bool is_possible = balancer_can_add_groups(s->balancer, store);

@@ -24,7 +24,7 @@ static uint32_t larger_of(uint32_t a, uint32_t b)
 
 static uint32_t groups_for(const struct tablet_facts *f, uint32_t needed)
 {
-    return f->can_add_groups ? balance_doubled(f->n_groups, needed) : f->n_groups;
+    return f->can_add_groups ? balance_doubled(f->n_groups, needed, TABLET_PLAN_MAX) : f->n_groups;
 }
 
 /* Spreads a table whose groups each get more than the limit, up to one group for each core. */
@@ -33,7 +33,7 @@ static struct tablet_plan plan_for_load(const struct tablet_facts *f)
     uint32_t width =
         smaller_of(f->n_nodes * f->n_cores, larger_of(TABLET_SPREAD_MIN, GROWTH * f->groups));
     uint32_t n_groups = groups_for(f, width);
-    width = smaller_of(width, n_groups);
+    width = smaller_of(width, smaller_of(n_groups, TABLET_PLAN_MAX));
     if (f->overload < f->groups || width < 2 * f->groups)
         return (struct tablet_plan){0};
     return (struct tablet_plan){larger_of(width, f->tablets), n_groups};

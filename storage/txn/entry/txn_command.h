@@ -59,6 +59,7 @@
 
 #include "base/buf.h"
 #include "storage/kv.h"
+#include "storage/tablet/place.h"
 
 enum txn_kind {
     TXN_COMMIT = 1, /* one group: rows and locks and outcome in one entry */
@@ -185,7 +186,7 @@ struct txn_command {
     bool led;
 };
 
-enum { TXN_COMMAND_HEADER = 64, TXN_GROUPS_MAX = 1024 };
+enum { TXN_COMMAND_HEADER = 64, TXN_GROUPS_MAX = 1 + PLACE_DATA_GROUPS_MAX };
 
 /* Writes header and groups; items follow by txn_item_put / txn_finish_put. */
 void txn_command_begin(struct buf *out, const struct txn_command *command, const uint32_t *groups);

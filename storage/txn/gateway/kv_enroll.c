@@ -58,7 +58,7 @@ int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *grou
     if (!txn->ssi.serial->is_lazy && !kv_range_move_count(txn->kv))
         return 0;
 
-    uint32_t missing[TXN_GROUP_ID_MAX], missing_count = 0;
+    uint32_t missing[n < TXN_GROUP_ID_MAX ? n + 1 : TXN_GROUP_ID_MAX], missing_count = 0;
     for (uint32_t i = 0; i < n; i++) {
         if (groups[i] == PLACE_SYSTEM_GROUP) /* V2 */
             continue;

@@ -40,7 +40,7 @@ static void add_nodes(uint32_t total)
             if (a != b && a % n_zones == b % n_zones)
                 node_set_add(&view.zones.others[a], b);
     }
-    view.groups_goal = balance_doubled(view.n_groups - 1, total);
+    view.groups_goal = balance_groups_goal(&view, total, MANY_GROUPS_LEVEL);
 }
 
 static void form(uint64_t seed, uint32_t zones)
@@ -286,13 +286,51 @@ static void test_batch_is_one_record(void **state)
     struct admin_result result;
     id = (struct store_identity){.n_nodes = 3, .n_data_groups = 3, .level = STORE_ZONE_LEVEL};
     form(1, 0);
-    view.groups_goal = balance_doubled(3, 10);
+    view.groups_goal = balance_groups_goal(&view, 10, id.level);
     balance_next(&view, &first);
     balance_plan_batch(&view, &first, COPIES_PER_NODE, true, &batch);
     balance_batch_apply(&batch, &view, &id, &result);
     assert_true(id.roster.version == 1 && id.n_data_groups == 12 && id.roster.n_closed == 9);
     assert_string_equal(result.text, "add groups 5 to 13: 3 nodes share 3 data groups");
-    assert_int_equal(balance_doubled(3, 5000), 768);
+}
+
+static void test_limit_follows_cluster_version(void **state)
+{
+    form(1, 0);
+    assert_int_equal(balance_groups_goal(&view, 5000, MANY_GROUPS_LEVEL - 1), 768);
+    assert_int_equal(balance_groups_goal(&view, 5000, MANY_GROUPS_LEVEL), 3072);
+
+    view.other_groups = 384;
+    view.n_groups += view.other_groups;
+    assert_int_equal(balance_groups_goal(&view, 5000, MANY_GROUPS_LEVEL - 1), 1024 - 384);
+}
+
+static void test_record_of_thousands_of_groups(void **state)
+{
+    static struct store_identity id, decoded;
+    static struct balance_batch batch;
+    struct balance_step first;
+    struct admin_result result;
+    id = (struct store_identity){
+        .node_id = 1, .n_nodes = 30, .n_data_groups = 3, .level = MANY_GROUPS_LEVEL};
+    for (uint32_t i = 0; i < id.n_nodes; i++)
+        id.nodes[i].id = i + 1;
+
+    form(1, 3);
+    add_nodes(id.n_nodes);
+    view.groups_goal = balance_groups_goal(&view, 2500, id.level);
+    balance_next(&view, &first);
+    balance_plan_batch(&view, &first, COPIES_PER_NODE, true, &batch);
+    balance_batch_apply(&batch, &view, &id, &result);
+    assert_int_equal(settle().moves, 0);
+
+    struct buf record = {0};
+    struct err err;
+    store_identity_encode(&id, &record);
+    assert_in_range(record.len, 1, 26000);
+    assert_int_equal(store_identity_decode(record.data, record.len, &decoded, &err), 0);
+    assert_int_equal(decoded.n_data_groups, 3072);
+    buf_done(&record);
 }
 
 /* ---- load ---- */
@@ -411,6 +449,8 @@ int main(void)
         cmocka_unit_test(test_tablets_option_adds_groups_only_for_many_cores),
         cmocka_unit_test(test_hundred_nodes),
         cmocka_unit_test(test_batch_is_one_record),
+        cmocka_unit_test(test_limit_follows_cluster_version),
+        cmocka_unit_test(test_record_of_thousands_of_groups),
         cmocka_unit_test(test_hot_groups_are_separated),
         cmocka_unit_test(test_busy_groups_leave_no_node_without_a_leader),
         cmocka_unit_test(test_failing_transfer_blocks_no_moves),

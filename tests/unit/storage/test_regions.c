@@ -101,7 +101,8 @@ static void fill_view(void)
     view.n_groups = 1 + id.n_data_groups;
     uint32_t own_groups = tablespace_record_count_groups(&id, 0);
     view.other_groups = id.n_data_groups - own_groups;
-    view.groups_goal = balance_doubled(own_groups, node_set_count(view.nodes));
+    view.groups_goal =
+        balance_doubled(own_groups, node_set_count(view.nodes), PLACE_DATA_GROUPS_MAX);
     zone_map_init(&view.zones, &id);
     region_rules_init(&view.regions, &id, &preferred);
     for (uint32_t i = 0; i < view.n_groups; i++) {
