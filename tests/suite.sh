@@ -270,7 +270,7 @@ list_simulations() {
     simulation cluster_slow_links cluster --seeds 1..1 --slow-links --optimizations follower_backlog_bytes=65536
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_regions cluster --seeds 1..1 --regions
-    simulation cluster_scale cluster --scale 12,24
+    simulation cluster_scale cluster --scale 12,24,15:150
     simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \
         --optimizations sparse_heartbeat_nodes=eager
     simulation cluster_policies cluster --seeds 1..2 --policies --ms 8000

@@ -16,7 +16,8 @@
 
 enum {
     SIZES_MAX = 8,
-    NODES_MIN = 10,
+    NODES_MIN = 9,
+    GROUPS_MIN = 48,
     GUARDED_NODES_MAX = 40, /* Larger clusters need more stacks than the kernel allows mappings. */
     IDLE_ORDINARY_MAX = 70,
     IDLE_MEAN_MAX = 120,
@@ -25,10 +26,12 @@ enum {
 
 static const char *const level_names[SCALE_LEVELS] = {"READ COMMITTED", "REPEATABLE READ",
                                                       "SERIALIZABLE"};
-static const char *const shape_names[SCALE_SHAPES] = {"point read", "transfer"};
+static const char *const shape_names[SCALE_SHAPES] = {
+    "point read", "transfer", "point read in ranges", "transfer in ranges", "page in ranges"};
 /* The limits do not include the messages of Raft. They hold at every size, except that snapshots
  * ask each group of a table that has at most `statement_groups_asked` of them. */
-static const double message_limits[SCALE_LEVELS][SCALE_SHAPES] = {{3, 15}, {9, 19}, {17, 37}};
+static const double message_limits[SCALE_LEVELS][SCALE_SHAPES] = {
+    {3, 15, 4, 15, 4}, {9, 19, 9, 19, 9}, {17, 37, 17, 37, 17}};
 
 void scale_fail(const struct scale_world *w, const char *fmt, ...)
 {
@@ -103,6 +106,9 @@ static void note_ready(void *arg)
     set->node_dead_timeout = SCALE_DEAD_TIMEOUT_MS;
     set->rebalance_delay = -1;
     set->leader_follows_workload = false;
+    /* The controller's checks of tablets wake one group in turn, and would count as requests. */
+    if (m->w->given_groups)
+        set->tablet_size_max = 0;
     node_apply_settings(m->node);
     m->is_ready = true;
 }
@@ -124,6 +130,7 @@ static void start_machine(struct scale_world *w, uint32_t i, const char *join)
 {
     static const char *const zones[SCALE_ZONES] = {"a", "b", "c"};
     struct scale_machine *m = &w->machines[i];
+    uint32_t groups = w->given_groups ? w->given_groups : w->n - 3;
     m->node = mem_zalloc(1, sizeof *m->node);
     m->node->env = sim_node_env(w->sim, i);
     m->node->config =
@@ -132,7 +139,7 @@ static void start_machine(struct scale_world *w, uint32_t i, const char *join)
                              .rpc = m->rpc,
                              .join = join,
                              .zone = w->checks_numbers_only ? NULL : zones[i % SCALE_ZONES],
-                             .data_groups = w->checks_numbers_only ? 0 : w->n - 3,
+                             .data_groups = w->checks_numbers_only ? 0 : groups,
                              .log_segment_bytes = 1 << 20,
                              .build = RPC_LEVEL,
                              .ready = note_ready,
@@ -169,6 +176,11 @@ bool scale_has_voters(const struct scale_world *w)
 {
     const struct store_identity *id = &w->machines[0].node->store->dir->identity;
     return node_set_equal(store_identity_counted(id), zone_wanted_voters(id));
+}
+
+bool scale_has_replica(const struct scale_world *w, uint32_t node, uint32_t group)
+{
+    return node_set_has(store_group_holders(w->machines[0].node->store, group), node);
 }
 
 uint32_t scale_busiest_zone(const struct scale_world *w)
@@ -265,7 +277,7 @@ static void print_table(const struct scale_figures *all, uint32_t n)
 {
     printf("%-44s", "nodes / data groups");
     for (uint32_t i = 0; i < n; i++)
-        printf(" %7u / %3u", all[i].nodes, all[i].groups);
+        printf(" %6u / %4u", all[i].nodes, all[i].groups);
     printf("\nmessages for each transaction (+ Raft appends):\n");
     for (int level = 0; level < SCALE_LEVELS; level++) {
         for (int shape = 0; shape < SCALE_SHAPES; shape++) {
@@ -296,8 +308,11 @@ static bool is_within(const struct scale_figures *f, const char *what, double va
 
 static bool meets_limits(const struct scale_figures *f)
 {
-    bool ok = is_within(f, "the mean idle traffic", f->idle_mean, IDLE_MEAN_MAX);
-    ok &= is_within(f, "the median idle traffic", f->idle_ordinary, IDLE_ORDINARY_MAX);
+    bool ok = true;
+    if (f->nodes > STORE_VOTERS_MAX) { /* In a smaller cluster, every node is a monitor. */
+        ok &= is_within(f, "the mean idle traffic", f->idle_mean, IDLE_MEAN_MAX);
+        ok &= is_within(f, "the median idle traffic", f->idle_ordinary, IDLE_ORDINARY_MAX);
+    }
     ok &= is_within(f, "the simulated failover time", f->failover_ms, FAILOVER_MS_MAX);
     int levels = f->groups > OPTIMIZATION(statement_groups_asked) ? SCALE_LEVELS : 1;
     for (int level = 0; level < levels; level++) {
@@ -318,6 +333,12 @@ int scale_main(const struct cluster_config *config, const char *sizes, bool chec
     for (const char *at = sizes; !tried || *at; tried++) {
         char *end;
         unsigned long size = strtoul(at, &end, 10);
+        unsigned long groups = *end == ':' ? strtoul(end + 1, &end, 10) : 0;
+        if (groups && (groups < GROUPS_MIN || groups > PLACE_DATA_GROUPS_MAX)) {
+            fprintf(stderr, "cluster_sim: give %d to %d groups\n", GROUPS_MIN,
+                    PLACE_DATA_GROUPS_MAX);
+            return 2;
+        }
         if (size < NODES_MIN || size > STORE_NODES_MAX || tried == SIZES_MAX ||
             (*end && *end != ',')) {
             fprintf(stderr, "cluster_sim: give up to %d sizes of %d to %d nodes\n", SIZES_MAX,
@@ -325,8 +346,10 @@ int scale_main(const struct cluster_config *config, const char *sizes, bool chec
             return 2;
         }
         at = end + (*end == ',');
-        struct scale_world w = {
-            .config = config, .n = (uint32_t)size, .checks_numbers_only = checks_numbers_only};
+        struct scale_world w = {.config = config,
+                                .n = (uint32_t)size,
+                                .checks_numbers_only = checks_numbers_only,
+                                .given_groups = (uint32_t)groups};
         bool has_ended = run_apart(&w);
         if (has_ended && !checks_numbers_only)
             all[n++] = w.figures;

@@ -14,8 +14,17 @@
 enum {
     SCALE_ZONES = 3,
     SCALE_LEVELS = 3, /* The isolation levels. */
-    SCALE_SHAPES = 2, /* A point read and a transfer. */
     SCALE_DEAD_TIMEOUT_MS = 2000,
+};
+
+/* The transactions. Those on ranges run only if the number of groups is given. */
+enum {
+    SCALE_READ,
+    SCALE_TRANSFER,
+    SCALE_RANGE_READ,
+    SCALE_RANGE_TRANSFER,
+    SCALE_RANGE_PAGE,
+    SCALE_SHAPES
 };
 
 struct scale_figures {
@@ -46,9 +55,11 @@ struct scale_world {
     uint64_t appends;
     struct scale_figures figures;
     bool is_done;
+    uint32_t given_groups; /* The number of data groups, or 0 for three fewer than nodes. */
 };
 
-/* Runs one cluster for each size of the comma-separated list, and returns the exit status. */
+/* Runs one cluster for each size of the comma-separated list, and returns the exit status. A size
+ * is NODES or NODES:GROUPS. */
 int scale_main(const struct cluster_config *config, const char *sizes, bool checks_numbers_only);
 /* Prints the reason and ends the process of this cluster. */
 _Noreturn void scale_fail(const struct scale_world *w, const char *fmt, ...)
@@ -57,6 +68,7 @@ _Noreturn void scale_fail(const struct scale_world *w, const char *fmt, ...)
 bool scale_is_settled(const struct scale_world *w, uint32_t dead);
 /* Returns whether exactly those nodes vote that should. */
 bool scale_has_voters(const struct scale_world *w);
+bool scale_has_replica(const struct scale_world *w, uint32_t node, uint32_t group);
 /* Returns the zone whose running nodes lead the most groups. */
 uint32_t scale_busiest_zone(const struct scale_world *w);
 /* The client's main fiber, whose argument is the world. */

@@ -12,6 +12,9 @@ enum {
     ROWS_PER_GROUP = 50,
     PAIRS = 5, /* The transactions use so many pairs of rows in turn. */
     RUNS = 20,
+    SIZES_REPEATED_MS = 35000, /* By then, leaders have repeated the last change of their sizes. */
+    TABLETS_MAX = 1024,
+    GROUPS_PER_RANGE = 12,
     ORDINARY_MACHINE = 6, /* It is in the first zone. From here on, none begins as a monitor. */
     IDLE_SECONDS = 3,
     /* Longer than garbage collection spares the reads of a node that does not report them. */
@@ -139,18 +142,22 @@ static void measure_idle(struct scale_client *s)
     w->figures.idle_busiest = (double)sent[w->n - 1] * 1000 / (double)ms;
 }
 
-static void run_transactions(struct scale_client *s, int level, bool is_transfer, int count)
+static void run_transactions(struct scale_client *s, int level, int shape, int count)
 {
     static const char *const levels[SCALE_LEVELS] = {"READ COMMITTED", "REPEATABLE READ",
                                                      "SERIALIZABLE"};
+    const char *table = shape < SCALE_RANGE_READ ? "accounts" : "ranges";
+    int distance = shape < SCALE_RANGE_READ ? PAIRS : ROWS_PER_GROUP;
     for (int i = 0; i < count; i++) {
         int from = 1 + i % PAIRS;
         must(s, "BEGIN ISOLATION LEVEL %s", levels[level]);
-        if (is_transfer) {
-            must(s, "UPDATE accounts SET balance = balance - 1 WHERE id = %d", from);
-            must(s, "UPDATE accounts SET balance = balance + 1 WHERE id = %d", from + PAIRS);
+        if (shape == SCALE_TRANSFER || shape == SCALE_RANGE_TRANSFER) {
+            must(s, "UPDATE %s SET balance = balance - 1 WHERE id = %d", table, from);
+            must(s, "UPDATE %s SET balance = balance + 1 WHERE id = %d", table, from + distance);
+        } else if (shape == SCALE_RANGE_PAGE) {
+            must(s, "SELECT balance FROM ranges WHERE id > %d ORDER BY id LIMIT 10", from);
         } else {
-            must(s, "SELECT balance FROM accounts WHERE id = %d", from);
+            must(s, "SELECT balance FROM %s WHERE id = %d", table, from);
         }
         must(s, "COMMIT");
         pause_for(s, 10); /* What follows the acknowledgment belongs to the transaction too. */
@@ -234,21 +241,49 @@ static void measure_failover(struct scale_client *s)
     w->figures.failover_ms = ms_since(s, start);
 }
 
+/* Moves ranges to the highest groups that have no replica on the client's node, which is the last,
+ * so that all requests are messages at every size. */
+static void spread_ranges(struct scale_client *s)
+{
+    struct scale_world *w = s->w;
+    uint32_t count = w->given_groups / GROUPS_PER_RANGE,
+             group = PLACE_SYSTEM_GROUP + w->given_groups;
+    must(s, "CREATE TABLE ranges (id int PRIMARY KEY, balance int)");
+    must(s, "INSERT INTO ranges SELECT generate_series(1, %u), 0", count * ROWS_PER_GROUP);
+    must(s,
+         "SELECT count(cairn_tablet_split('ranges', ARRAY[(g * %d)::text])) "
+         "FROM generate_series(1, %u) g",
+         ROWS_PER_GROUP, count - 1);
+    for (uint32_t i = 0; i < count; i++) {
+        while (scale_has_replica(w, w->n, group))
+            group--;
+        must(s, "SELECT cairn_tablet_move('ranges', '{%u}', %u)", i * ROWS_PER_GROUP, group--);
+    }
+
+    /* This commit has more participants than any table has shards. */
+    must(s, "UPDATE ranges SET balance = 1; UPDATE accounts SET filler = 'y'");
+    expect(s, "SELECT sum(balance) FROM ranges", (int64_t)count * ROWS_PER_GROUP);
+}
+
 static void measure(struct scale_client *s)
 {
     struct scale_world *w = s->w;
     uint32_t rows = ROWS_PER_GROUP * w->figures.groups;
     must(s,
          "CREATE TABLE accounts (id int PRIMARY KEY, balance int, filler text) WITH (tablets = %u)",
-         w->figures.groups);
+         w->figures.groups < TABLETS_MAX ? w->figures.groups : TABLETS_MAX);
     must(s, "INSERT INTO accounts SELECT g, 0, repeat('x', 100) FROM generate_series(1, %u) g",
          rows);
     w->figures.create_ms = must(s, "CREATE TABLE small (id int PRIMARY KEY)");
     w->figures.alter_ms = must(s, "ALTER TABLE accounts ADD COLUMN note text");
+    if (w->given_groups) {
+        spread_ranges(s);
+        pause_for(s, SIZES_REPEATED_MS);
+    }
     await_quiet_groups(s);
     measure_idle(s);
     for (int level = 0; level < SCALE_LEVELS; level++) {
-        for (int shape = 0; shape < SCALE_SHAPES; shape++)
+        for (int shape = 0; shape < (w->given_groups ? SCALE_SHAPES : SCALE_RANGE_READ); shape++)
             measure_transactions(s, level, shape);
     }
     if (w->n <= OLD_SNAPSHOT_NODES_MAX)
