@@ -24,6 +24,8 @@
  * with KV_GROUP_FIRST. */
 enum { KV_GROUP_FIRST = 2 };
 uint32_t kv_data_group_count(struct kv *kv);
+/* Returns the size of a group as this node last heard it, including unflushed rows. */
+uint64_t kv_group_size_bytes(struct kv *kv, uint32_t group);
 /* Appends the ID of the physical table, as le64, for each LSM tree of at least `bytes_min`
  * bytes. */
 void kv_list_large_tablets(struct kv *kv, uint64_t bytes_min, struct buf *storages);

@@ -31,6 +31,7 @@ struct group_notes {
     storage_id largest_table, stuck_table;
     const char *tablet_obstacle; /* Why a tablet of `stuck_table` has not split, or NULL. */
     const char *obstacle;        /* Why the group has not split, or NULL. */
+    uint64_t heard_bytes;        /* kv_group_size_bytes before it was last examined. */
 };
 
 struct regroup_move {

@@ -175,9 +175,11 @@ static void examine_group(struct task *task, struct auto_split *splitter, uint32
     struct exam exam = {.notes = &splitter->regroup.notes[group],
                         .size_max = splitter->tablet_bytes_max};
     struct err ignored; /* The status names a group that is down. */
+    uint64_t heard_bytes = kv_group_size_bytes(splitter->regroup.node->kv, group);
     range_survey_init(&exam.survey, splitter->regroup.node);
     if (!range_survey_read(task, &exam.survey, group, exam.size_max, &exam.trees, &ignored)) {
         take_notes(&exam, group);
+        exam.notes->heard_bytes = heard_bytes;
         for (uint32_t i = 0; i < exam.trees.count; i++)
             split_tablets(task, &exam, &exam.trees.items[i]);
         merge_tablets(task, &exam);
@@ -186,6 +188,15 @@ static void examine_group(struct task *task, struct auto_split *splitter, uint32
 }
 
 /* ---- all groups ---- */
+
+/* A request would wake a quiescent group, so one that shows no change is rarely asked. */
+static bool may_skip_turn(struct sql_node *node, const struct group_notes *notes, uint32_t group)
+{
+    const uint64_t age_ns_max = 300 * UINT64_C(1000000000);
+    bool has_work = notes->is_hot || notes->needs_relief || notes->tablet_obstacle;
+    return !has_work && notes->heard_bytes == kv_group_size_bytes(node->kv, group) &&
+           env_mono_ns(node->env) - notes->examined_at < age_ns_max;
+}
 
 static void examine_groups(struct task *task, struct auto_split *splitter)
 {
@@ -200,7 +211,7 @@ static void examine_groups(struct task *task, struct auto_split *splitter)
         bool is_merge_due =
             notes->mergeable_since && auto_regroup_has_lasted(node, true, &notes->mergeable_since);
         bool is_due = activity.changed_at >= notes->examined_at || is_merge_due ||
-                      i == splitter->turn % count;
+                      (i == splitter->turn % count && !may_skip_turn(node, notes, group));
         /* A request to a group without a leader would hold up the others. */
         if (is_due && activity.has_leader)
             examine_group(task, splitter, group);

@@ -480,6 +480,14 @@ void kv_sizes_done(struct kv *kv)
 
 /* ---- estimates ---- */
 
+uint64_t kv_group_size_bytes(struct kv *kv, uint32_t group)
+{
+    lock_take(&kv->sizes_lock);
+    uint64_t bytes = kv->sizes[group] ? kv->sizes[group]->bytes : 0;
+    lock_give(&kv->sizes_lock);
+    return bytes;
+}
+
 void kv_list_large_tablets(struct kv *kv, uint64_t bytes_min, struct buf *storages)
 {
     for (uint32_t group = 1; group <= store_group_count(kv->store); group++) {

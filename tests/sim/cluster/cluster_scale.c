@@ -106,7 +106,7 @@ static void note_ready(void *arg)
     set->node_dead_timeout = SCALE_DEAD_TIMEOUT_MS;
     set->rebalance_delay = -1;
     set->leader_follows_workload = false;
-    /* The controller's checks of tablets wake one group in turn, and would count as requests. */
+    /* The controller's checks of the groups that were read would count as requests. */
     if (m->w->given_groups)
         set->tablet_size_max = 0;
     node_apply_settings(m->node);
