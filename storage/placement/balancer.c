@@ -74,7 +74,7 @@ struct group_watch {
     mono_ns moved_at, advised_at;
     uint32_t transfer_requests; /* The number of consecutive leadership transfer requests. */
     struct leader_affinity affinity;
-    bool was_moving; /* Whether its nodes were moving any replicas at the last check. */
+    bool was_moving;         /* Whether its nodes were moving any replicas at the last check. */
     uint64_t reported_bytes; /* The last value in the average `bytes`. */
     uint64_t range_bytes;    /* See balancer_note_ranges. */
     mono_ns changed_at;
