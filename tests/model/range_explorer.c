@@ -190,7 +190,7 @@ static void move_release(const struct model *m, const struct state *s, uint8_t g
         return;
 
     /* The groups other than the root are alike, so the first move needs only one target. */
-    int targets = s->move_count ? m->scenario->groups : 2;
+    uint8_t targets = s->move_count ? m->scenario->groups : 2;
     for (uint8_t target = 0; target < targets; target++) {
         struct state next = *s;
         next.groups[g].outgoing = ++next.move_count;

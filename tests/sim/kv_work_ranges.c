@@ -22,7 +22,7 @@ static void run_shuffler(struct task *task, void *arg)
         &w->counters.schema, &w->accounts.schema, &w->skew.table.schema, &w->parents.schema,
         &w->children.schema, &w->journal.schema,  &w->notes.schema};
     struct range_shuffle shuffle = {s->node.kv, s->store, prng, schemas,
-                                    sizeof schemas / sizeof *schemas};
+                                    sizeof schemas / sizeof(struct kv_schema *)};
 
     /* Read leases are granted only while a table is left alone, so some runs have long pauses. */
     uint64_t pause_ns = (w->world.seed % 3 ? 100 : 1000) * WORK_MS;

@@ -82,7 +82,7 @@ struct kv_postponed {
     /* For each write, the errors to report for its rows, or NULL if it is not a KV_INSERT. */
     const struct err **violations;
     uint32_t *row_counts;
-    struct commit *commit; /* The state of the commit once it has been sent (kv_commit.c). */
+    struct commit *commit;    /* The state of the commit once it has been sent (kv_commit.c). */
     struct kv_schema *tables; /* For each write, only the fields that route its keys. */
 };
 

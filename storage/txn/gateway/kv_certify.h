@@ -13,7 +13,7 @@
 struct kv_serial {
     hlc_time stamp, out;
     uint32_t n_groups; /* The highest ID in `groups`. */
-    bool is_lazy; /* Whether the transaction enrolls in a group when it first uses it (V10). */
+    bool is_lazy;      /* Whether the transaction enrolls in a group when it first uses it (V10). */
     struct kv_enrollment {
         /* The time at which this group's leader registered the transaction for conflict tracking,
          * or 0 if it has not. */
