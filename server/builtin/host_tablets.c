@@ -1,6 +1,8 @@
 /* host_tablets.c: changes the tablet of a key until the directory shows the requested layout. */
 #include "server/builtin/host_tablets.h"
 
+#include <assert.h>
+
 #include "executor/key_put.h"
 #include "planner/catalog/physical.h"
 #include "server/session/session_role.h"
@@ -85,6 +87,7 @@ static int encode_key(const struct host_answer *a, struct request *r, struct err
 
 static int find_target(const struct host_answer *a, struct request *r, struct err *err)
 {
+    assert(r->schema);
     struct store *store = a->host->session->node->store;
     r->target = (uint32_t)a->args[2].u.i32;
     bool is_data_group =
