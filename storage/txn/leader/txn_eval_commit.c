@@ -280,10 +280,14 @@ int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_cal
             return 0;
         }
     }
+    uint64_t incarnation = txn->incarnation;
     code = propose_entry(task, &c, txn, result, &answer, err);
     if (result->status == TXN_OK && !code) {
+        /* A late duplicate of the first request may have made a new entry since the commit. Its
+         * incarnation is unknown to the gateway, so it can never commit (L3). */
         txn = lock_table_txn(&g->locks, &call->txn);
-        assert(answer.verdict != TXN_COMMITTED || !txn || txn->phase != LOCK_ACTIVE); /* L7 */
+        bool has_locks = txn && txn->incarnation == incarnation && txn->phase == LOCK_ACTIVE;
+        assert(answer.verdict != TXN_COMMITTED || !has_locks); /* L7 */
         txn_answer_put(&result->body, &answer);
     }
     return code;
