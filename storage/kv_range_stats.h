@@ -31,6 +31,9 @@ int kv_range_report(struct task *task, struct kv *kv, uint32_t group, uint64_t b
 /* Reports the split, moved and loaded shards of this node's replica, at any cluster version. */
 int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, struct arena *arena,
                           struct kv_range_report *out, struct err *err) MUST_CHECK;
+/* Returns for how long this node's replica has owned the same keys. The result is 0 while keys that
+ * it has released are in transit, and UINT64_MAX if it has seen no move. */
+uint64_t kv_range_settled_ms(struct kv *kv, uint32_t group);
 
 /* These count in the node's directory the tablets that overlap a range, and those of the same shard
  * that precede a tablet. They are cheap. */

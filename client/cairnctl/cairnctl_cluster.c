@@ -116,13 +116,24 @@ static void take_group(struct ctl_cluster *c, struct ctl_node *node, const char 
         r->quarantined = json_true(answer, "quarantined");
         r->applied = json_number(answer, "applied");
     }
-    if (!group->tablets || (leads && !group->told_by_leader) || term > group->term)
+    if (!group->tablets || (leads && !group->told_by_leader) || term > group->term) {
         group->tablets = json_member(answer, "tablets");
+        group->settled_ms =
+            json_has(answer, "settled_ms") ? json_number(answer, "settled_ms") : UINT64_MAX;
+    }
     if (term > group->term || (term == group->term && (leads || !group->leader))) {
         group->leader = leader;
         group->told_by_leader = leads;
         group->term = term;
     }
+}
+
+bool cluster_tablets_are_settled(const struct ctl_cluster *c, uint64_t elapsed_ms)
+{
+    for (size_t i = 0; i < c->n_groups; i++)
+        if (c->groups[i].tablets && c->groups[i].settled_ms <= elapsed_ms)
+            return false;
+    return true;
 }
 
 /* For a node that has its majority, a link that is down says something only about the peer. */

@@ -68,6 +68,7 @@ struct ctl_group {
     bool told_by_leader;
     enum ctl_state state;
     char note[120];
+    uint64_t settled_ms; /* No tablet had moved for this long when `tablets` was listed. */
 };
 
 struct ctl_cluster {
@@ -94,6 +95,9 @@ void cluster_take(struct ctl_cluster *c, const char *status);
 void cluster_take_starting(struct ctl_cluster *c, uint32_t id, const char *status);
 /* Has a replica that answered not yet applied what was committed in the first round? */
 bool cluster_is_behind(const struct ctl_cluster *c, uint32_t node);
+/* Returns whether no tablet has moved in the time that it took to ask the nodes. Otherwise a tablet
+ * can be listed by no group, or by two. */
+bool cluster_tablets_are_settled(const struct ctl_cluster *c, uint64_t elapsed_ms);
 /* Returns whether both nodes have answered, and one of them cannot reach the other directly. */
 bool cluster_link_is_broken(const struct ctl_node *a, const struct ctl_node *b);
 /* Zones of different regions are different zones, even if they have the same name. */

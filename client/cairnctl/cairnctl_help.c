@@ -27,7 +27,7 @@ static const char closing[] =
     "\n"
     "Terms\n"
     "  node     One cairnd process with its data directory.\n"
-    "  tablet   One shard of a table or an index.\n"
+    "  tablet   A key range or a shard of a table or an index.\n"
     "  group    A set of tablets that Raft replicates on up to five nodes.\n"
     "  copy     A node's replica of a group.\n"
     "  leader   The replica that serves a group. Another takes over if its node fails.\n"

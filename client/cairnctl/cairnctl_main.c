@@ -777,6 +777,7 @@ struct look {
     const char *first; /* NULL: nobody answered */
     bool has_joined;
     struct ctl_contact_failure failure;
+    bool has_moving_tablets;
 };
 
 static void look_done(struct look *l)
@@ -789,12 +790,30 @@ static void look_done(struct look *l)
 /* An order needs a node; `status` and `tablet ls` wait for health. */
 static bool take_look(const struct options *o, struct look *l)
 {
+    uint64_t start_ms = ctl_clock_ms();
     l->first = ctl_contact_ask(o->url, &l->cluster, add_answer(&l->answers), &l->failure);
     l->has_joined = l->first && cluster_learn(&l->cluster, l->first);
     if (!l->has_joined || o->order.verb)
         return l->has_joined;
     look_at(&l->cluster, l->first, &l->answers);
+    l->has_moving_tablets = !cluster_tablets_are_settled(&l->cluster, ctl_clock_ms() - start_ms);
     return l->cluster.state == CTL_OK;
+}
+
+/* A move is brief, unless one of its groups is down. */
+static void await_settled_tablets(const struct options *o, struct look *l)
+{
+    enum { SETTLE_MS_MAX = 10000 };
+    uint64_t until_ms = ctl_clock_ms() + SETTLE_MS_MAX;
+    while (l->has_moving_tablets && l->cluster.state != CTL_DOWN && ctl_clock_ms() < until_ms) {
+        look_done(l);
+        ctl_sleep_ms(ROUND_MS);
+        (void)take_look(o, l);
+    }
+
+    if (l->has_moving_tablets)
+        fputs("cairnctl: warning: tablets are moving, so some may be missing or listed twice\n",
+              stderr);
 }
 
 static int report_no_cluster(const struct options *o, struct look *l)
@@ -852,6 +871,9 @@ static int run(struct options *o, bool tablets)
         look_done(&l);
         ctl_sleep_ms(LOOK_AGAIN_MS);
     }
+    if (tablets)
+        await_settled_tablets(o, &l);
+
     int rc;
     if (!l.has_joined)
         rc = report_no_cluster(o, &l);

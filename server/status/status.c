@@ -296,6 +296,11 @@ static void put_groups(struct task *task, struct sql_node *node, bool is_summary
             put_tablet_totals(&tablets, out);
         else
             put_tablets(node->kv, &tablets, &owners, out);
+
+        /* The groups are listed one after another, so a reader must know of moves in between. */
+        uint64_t settled_ms = kv_range_settled_ms(node->kv, g->group_id);
+        if (settled_ms != UINT64_MAX)
+            json_printf(out, ",\"settled_ms\":%llu", (unsigned long long)settled_ms);
         buf_put_u8(out, '}');
     }
     catalog_unref(catalog);

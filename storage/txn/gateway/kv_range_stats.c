@@ -116,6 +116,16 @@ int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, stru
     return report(task, kv, group, ASK_LOCAL, UINT64_MAX, arena, out, err);
 }
 
+uint64_t kv_range_settled_ms(struct kv *kv, uint32_t group)
+{
+    const struct txn_group *g = txn_local_group(kv, group);
+    if (g && g->ranges.has_released)
+        return 0;
+
+    mono_ns moved_at = g ? g->ranges.moved_at : 0;
+    return moved_at ? (env_mono_ns(kv->env) - moved_at) / TXN_MS : UINT64_MAX;
+}
+
 /* ---- counting ---- */
 
 uint32_t kv_range_count_before(struct kv *kv, const struct kv_range *tablet)

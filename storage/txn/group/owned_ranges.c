@@ -164,6 +164,8 @@ void owned_ranges_follow(struct txn_group *g, const struct txn_command *command,
     bool is_valid = txn_move_take(&in, &arena, &move);
     assert(is_valid);
 
+    if (command->session != TXN_RANGE_DEFINE && command->session != TXN_RANGE_FORGET)
+        g->ranges.moved_at = env_mono_ns(g->kv->env);
     if (answer->ts > g->ranges.adopted_ts)
         g->ranges.adopted_ts = answer->ts;
     if (g->leading && answer->ts)

@@ -32,6 +32,7 @@ struct owned_ranges {
     bool has_mover; /* A fiber completes the outgoing move. */
     struct wait_queue changed;
     _Atomic hlc_time adopted_ts; /* It is above all adopted rows before `served` has their keys. */
+    _Atomic mono_ns moved_at;    /* When the replica last applied a step of a move, or 0. */
 };
 
 void owned_ranges_init(struct owned_ranges *ranges);

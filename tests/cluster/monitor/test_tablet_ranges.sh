@@ -1,5 +1,5 @@
 #!/bin/sh
-# A table whose ranges lie in several groups has the right size and statistics on every node.
+# A table whose ranges are in several groups has the right size and statistics on every node.
 # cairn_tablets and "cairnctl tablet ls" show its ranges, and their keys only to those who may read
 # them.
 . "$(dirname "$0")/../support/common.sh"
@@ -55,6 +55,15 @@ key=$(status tablet ls note --plain | sed -n 2p | cut -f 12)
 check "the key $key is a SQL value" 1 "$(q "SELECT count(*) FROM note WHERE title = $key")"
 check 'it is the same in JSON' "$key" "$(echo "SELECT :'j'::json #>> '{tablets,1,start_key}'" | sql "$(node_url 1)" -v "j=$(status tablet ls note --json)")"
 check_absent 'the status has no keys' '<b>' status status --json
+
+# A tablet that is changing its group is listed exactly once.
+for round in $(seq 12); do
+    q "SELECT cairn_tablet_move('event', '{100}', 2 + $round % 3)" >/dev/null &
+    mover=$!
+    for _ in 1 2 3 4; do status tablet ls event --plain | wc -l; done
+    wait $mover
+done >"$DIR/counts"
+check 'the list during moves' 5 "$(sort -u "$DIR/counts")"
 
 # ---- privileges ----
 sees_keys() { q "$1; SET ROLE reader; SELECT count(start_key) + count(end_key) > 0, count(*) > 1 $EVENT"; }
