@@ -7,8 +7,8 @@
 #include "storage/lsm/lsm_steps.h"
 
 /* Runs become one, with one job for each step (lsm_steps.h). A job works in slices of SLICE_BYTES
- * of output, so that it can be ended when the tablet goes. The version installed at its
- * end is the current one minus inputs plus outputs: flushes go on meanwhile. */
+ * or one file of output, between which it can end or make way for other merges. The version
+ * installed at its end is the current one minus inputs plus outputs: flushes go on meanwhile. */
 
 enum { SLICE_BYTES = 8 << 20 };
 
@@ -37,6 +37,8 @@ struct compact_job {
     uint64_t rows_dropped, hash_dropped;
     struct deferred_tombstone deferred;
     uint64_t retained_rows; /* The kept versions that were dead by the end of the gaps. */
+    uint64_t newest_run;    /* No step has an input above the run with this ID. */
+    bool is_nested;
     bool ended;
     int code;
     struct err err;
@@ -159,7 +161,8 @@ static void run_slice(struct task *task, void *arg)
 {
     struct compact_job *job = arg;
     uint64_t rows = 0, bytes = 0;
-    while (bytes < SLICE_BYTES && rows < 1000000) {
+    size_t file_count = job->out.n_files;
+    while (bytes < SLICE_BYTES && rows < 1000000 && job->out.n_files == file_count) {
         struct sst_row row;
         bool found = false;
         job->code = lsm_merge_next(task, &job->merge, &found, &row, &job->err);
@@ -231,14 +234,48 @@ static bool is_bottom(const struct lsm_version *v, const struct lsm_pick *pick)
     return pick->first_run + pick->n_runs == v->n_runs;
 }
 
+static bool is_ending(const struct lsm *lsm)
+{
+    return lsm->closing || atomic_load(&lsm->dropped);
+}
+
+static uint64_t get_unit_bytes(const struct lsm *lsm)
+{
+    return lsm->node->config.memtable_bytes_one / 4096;
+}
+
+enum merge_kind {
+    MERGE_PLAIN,
+    MERGE_ALIGNING, /* Its output files end where those of the last run begin. */
+    MERGE_NESTED,   /* It runs between two slices of a merge of older runs. */
+};
+
+static int run_steps(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
+                     enum merge_kind kind, struct err *err);
+
+/* Merging a large tree takes minutes. The runs that are flushed meanwhile, in this tree and in
+ * those that wait for the slot, would stop all writers if they had to wait for its end. */
+static int make_way(struct task *task, const struct compact_job *job, struct err *err)
+{
+    struct lsm *lsm = job->lsm;
+    struct lsm_pick pick;
+    lsm_slot_lend(task, lsm);
+    if (job->is_nested ||
+        !lsm_pick_above(lsm->version, get_unit_bytes(lsm), job->newest_run, &pick))
+        return 0;
+    return run_steps(task, lsm, &pick, MERGE_NESTED, err);
+}
+
 static int run_job(struct task *task, struct compact_job *job, struct err *err)
 {
     int code = 0;
-    while (code == 0 && !job->ended && !job->lsm->closing && !atomic_load(&job->lsm->dropped)) {
+    while (code == 0 && !job->ended && !is_ending(job->lsm)) {
         job_run(task, run_slice, job);
         code = job->code;
         if (code)
             *err = job->err;
+        else if (!job->ended && !is_ending(job->lsm))
+            code = make_way(task, job, err);
     }
     return code;
 }
@@ -263,11 +300,6 @@ static bool has_larger_input_blocks(struct task *task, const struct compact_job 
             rows_in_large += f->row_count;
     }
     return rows_in_large > rows / 2;
-}
-
-static bool is_ending(const struct lsm *lsm)
-{
-    return lsm->closing || atomic_load(&lsm->dropped);
 }
 
 static int run_step(struct task *task, struct compact_job job, uint64_t run, bool large,
@@ -304,24 +336,34 @@ static int run_step(struct task *task, struct compact_job job, uint64_t run, boo
     return code;
 }
 
-static int run_steps(struct task *task, struct lsm *lsm, const struct lsm_pick *pick, bool aligns,
-                     struct err *err)
+static int run_steps(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
+                     enum merge_kind kind, struct err *err)
 {
     struct lsm_steps steps;
-    lsm_steps_init(&steps, lsm->version, pick, aligns);
-    uint64_t run = pick->into_last ? 0 : lsm->version->runs[pick->first_run].id;
+    lsm_steps_init(&steps, lsm->version, pick, kind == MERGE_ALIGNING);
+
+    /* A step may empty the newest input run, whose ID a flush must not take again. */
+    uint64_t newest_run = lsm->version->runs[pick->first_run].id;
+    lsm->run_floor = newest_run > lsm->run_floor ? newest_run : lsm->run_floor;
+
+    uint64_t run = pick->into_last ? 0 : newest_run;
     bool large = !run || steps.bytes >= lsm->node->config.memtable_bytes_one;
     struct compact_job job = {.lsm = lsm,
                               .spared = steps.bounds,
                               .n_spared = steps.bound_count,
+                              .newest_run = newest_run,
+                              .is_nested = kind == MERGE_NESTED,
                               .gc.is_bottom = is_bottom(lsm->version, pick)};
     int code = 0;
     for (size_t i = 0; i < steps.count && !code && !is_ending(lsm); i++) {
         job.inputs = steps.list[i].files;
         job.n_inputs = steps.list[i].file_count;
         job.bytes_in = steps.list[i].bytes;
-        code = run_step(task, job, run, large, err);
+        if (pick->runs_sparse_steps || !lsm_step_is_sparse(&steps.list[i]))
+            code = run_step(task, job, run, large, err);
         lsm_step_release(&steps.list[i]);
+        if (!code && i + 1 < steps.count && !is_ending(lsm))
+            code = make_way(task, &job, err);
     }
     lsm_steps_done(&steps);
     return code;
@@ -331,13 +373,13 @@ static int run_steps(struct task *task, struct lsm *lsm, const struct lsm_pick *
 static int run_aligned(struct task *task, struct lsm *lsm, struct lsm_pick pick, struct err *err)
 {
     struct lsm_pick upper = {.n_runs = pick.n_runs - 1, .only_file = -1};
-    int code = run_steps(task, lsm, &upper, true, err);
+    int code = run_steps(task, lsm, &upper, MERGE_ALIGNING, err);
     if (code || is_ending(lsm))
         return code;
     assert(lsm->version->n_runs >= 2); /* A merge of upper runs keeps a version of every key. */
     pick.first_run = lsm->version->n_runs - 2;
     pick.n_runs = 2;
-    return run_steps(task, lsm, &pick, false, err);
+    return run_steps(task, lsm, &pick, MERGE_PLAIN, err);
 }
 
 static void begin_purge(struct lsm *lsm)
@@ -358,7 +400,7 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
         begin_purge(lsm);
     int code = lsm_steps_need_alignment(lsm->version, pick, &space_bytes)
                    ? run_aligned(task, lsm, *pick, err)
-                   : run_steps(task, lsm, pick, false, err);
+                   : run_steps(task, lsm, pick, MERGE_PLAIN, err);
     lsm->is_purging = false;
     if (code || is_ending(lsm))
         return code;
@@ -366,7 +408,7 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
     lsm->stats.compactions++;
     atomic_fetch_add(&lsm->node->compactions, 1);
     if (pick->is_purge)
-        lsm->skipped_keys = lsm->skipped_at_flush = lsm->purge_backoff = 0;
+        lsm_purge_note_end(lsm, !pick->runs_sparse_steps);
     return 0;
 }
 
@@ -378,13 +420,13 @@ static struct lsm_pick pick_everything(const struct lsm *lsm, bool whole)
                              .into_last = true,
                              .is_purge = true,
                              .whole = whole,
+                             .runs_sparse_steps = whole || !lsm->purges_partly,
                              .only_file = -1};
 }
 
 static bool pick_at(const struct lsm *lsm, hlc_time horizon, struct lsm_pick *pick)
 {
-    uint64_t unit = lsm->node->config.memtable_bytes_one / 4096;
-    return lsm_pick_compaction(lsm->version, unit, horizon, pick);
+    return lsm_pick_compaction(lsm->version, get_unit_bytes(lsm), horizon, pick);
 }
 
 static bool pick_by_size(const struct lsm *lsm, struct lsm_pick *pick)
@@ -458,7 +500,6 @@ static void compact_in_background(struct task *task, void *arg)
     struct lsm_pick pick;
     struct err err;
     int code = 0;
-    lsm->has_backlog = true;
     lsm_publish_backlog(lsm);
     while (code == 0 && !lsm->closing && !atomic_load(&lsm->dropped) && pick_now(lsm, &pick)) {
         lsm_slot_take(task, lsm);
@@ -488,7 +529,7 @@ void lsm_schedule_compaction(struct lsm *lsm)
     struct lsm_pick pick;
     if (lsm->compacting || !pick_now(lsm, &pick))
         return;
-    lsm->compacting = true;
+    lsm->compacting = lsm->has_backlog = true;
     lsm_ref(lsm);
     lsm->background++;
     task_spawn(lsm->core, TASK_BACKGROUND, "lsm compaction", compact_in_background, lsm);

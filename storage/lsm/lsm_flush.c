@@ -200,13 +200,19 @@ bool lsm_lies_behind(const struct lsm_version *v, const void *key, uint32_t key_
     return true;
 }
 
+/* A compaction writes no key behind those that it reads. Other work that takes its place, such as
+ * a repair, needs all new files above the runs that it replaces. */
+bool lsm_may_extend_last_run(const struct lsm *lsm)
+{
+    return !lsm->compacting || lsm->has_backlog;
+}
+
 /* Rows whose keys come after all that is in files hide nothing. Many of them join the last run at
- * once: what is loaded in key order is written one time. A compaction that begins meanwhile writes
- * no key behind those it read; a mending needs what is flushed above it (lsm_repair.c). */
+ * once: what is loaded in key order is written one time. */
 static void begin_output(struct lsm *lsm, struct flush_job *job)
 {
     uint64_t bytes = 0, rows = 0, entries = 0;
-    bool behind = !lsm->compacting;
+    bool behind = lsm_may_extend_last_run(lsm);
     for (size_t i = 0; i < job->n_mems; i++) {
         const struct memtable *m = job->mems[i];
         bytes += memtable_bytes(m);

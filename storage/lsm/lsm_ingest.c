@@ -22,7 +22,7 @@ static void wait_for_edits(struct task *task, struct lsm *lsm, struct lsm *from)
 static uint64_t place_run(const struct lsm *lsm, const struct lsm_run *run, uint64_t *next)
 {
     const struct manifest_file *first = &run->files[0]->meta;
-    bool is_last = run->id == 0 && !lsm->compacting &&
+    bool is_last = run->id == 0 && lsm_may_extend_last_run(lsm) &&
                    lsm_lies_behind(lsm->version, first->min_key, first->min_key_len);
     return is_last ? 0 : (*next)++;
 }

@@ -165,6 +165,8 @@ struct lsm {
     uint64_t retained_rows;  /* The dead rows before that time that the purge had to keep. */
     struct lsm_trim trim;
     uint64_t adoption_index; /* The log entry of the last lsm_adopt_begin. */
+    bool purges_partly;      /* The wanted purge may skip its sparse steps. */
+    bool needs_full_purge;   /* The last purge was partial, and has left many dead rows. */
 };
 
 /* The snapshots that tablets have left for one core (lsm_share.h). */
@@ -193,6 +195,7 @@ struct lsm_node {
     _Atomic bool disk_full; /* the last flush found no space */
     _Atomic bool failed;
     _Atomic uint32_t excess_runs; /* The maximum among the tablets. */
+    uint32_t paused_count;        /* So many compactions have lent their slots. */
 };
 
 /* ---- lsm_node.c ---- */
@@ -211,6 +214,8 @@ void lsm_post_freeze(struct lsm *lsm);
 /* Waits for a compaction slot of the node. */
 void lsm_slot_take(struct task *task, struct lsm *lsm);
 void lsm_slot_give(struct lsm_node *node);
+/* Lends the caller's slot to a waiting tablet that slows writers down, and waits for its return. */
+void lsm_slot_lend(struct task *task, struct lsm *lsm);
 uint64_t lsm_new_uid(struct lsm_node *node);
 
 /* ---- lsm.c ---- */
@@ -274,6 +279,8 @@ void lsm_purge_on_horizon(struct lsm *lsm);
 void lsm_purge_on_gaps(struct lsm *lsm);
 /* Notes the inheriting versions that a flush or compaction has dropped or completed. */
 void lsm_purge_note_carry(struct lsm *lsm, const struct lsm_carry *carry);
+/* Notes that a purge has ended, so that the next one is full if a partial one was not enough. */
+void lsm_purge_note_end(struct lsm *lsm, bool was_partial);
 bool lsm_purge_awaits_horizon(const struct lsm *lsm);
 
 /* ---- lsm_purge_idle.c ---- */
@@ -288,6 +295,8 @@ int lsm_flush_frozen(struct task *task, struct lsm *lsm, struct err *err) MUST_C
 uint64_t lsm_next_run(const struct lsm *lsm);
 /* The key comes after all that are in files. */
 bool lsm_lies_behind(const struct lsm_version *v, const void *key, uint32_t key_len);
+/* Returns whether files whose keys lie behind all others may join the last run now. */
+bool lsm_may_extend_last_run(const struct lsm *lsm);
 /* Queues the edit by which the tablet has these files too, and with them all up to `index`. */
 struct manifest_commit *lsm_commit_flushed(struct task *task, struct lsm *lsm,
                                            const struct manifest_file *files, size_t n_files,
@@ -309,10 +318,14 @@ struct lsm_pick {
     bool is_purge;     /* It also takes the files of the last run that have dead rows. */
     bool whole;        /* every file of the runs, the last one included, overlapping or not */
     int64_t only_file; /* >= 0: this file of the last run alone, for its garbage */
+    bool runs_sparse_steps; /* See lsm_step_is_sparse. */
 };
 /* False: nothing to do. A run counts as at least `unit_bytes` large. */
 bool lsm_pick_compaction(const struct lsm_version *v, uint64_t unit_bytes, hlc_time horizon,
                          struct lsm_pick *pick);
+/* Picks only among the runs with an ID above `run_id`. Returns false if no merge of them is due. */
+bool lsm_pick_above(const struct lsm_version *v, uint64_t unit_bytes, uint64_t run_id,
+                    struct lsm_pick *pick);
 
 /* ---- lsm_compact.c ---- */
 /* Returns the size of the runs that the next compaction would merge, or 0 if none is due. */

@@ -274,6 +274,13 @@ static void grant_slot(struct core *core, struct core_msg *msg)
     lsm_unref(lsm);
 }
 
+static void wait_for_slot(struct task *task, struct lsm *lsm)
+{
+    while (!lsm->slot_granted)
+        wait_queue_wait_always(task, &lsm->idle);
+    lsm->slot_granted = false;
+}
+
 void lsm_slot_take(struct task *task, struct lsm *lsm)
 {
     struct lsm_node *node = lsm->node;
@@ -284,15 +291,12 @@ void lsm_slot_take(struct task *task, struct lsm *lsm)
     else
         list_push_back(&node->slot_waiters, &lsm->slot_link);
     lock_give(&node->lock);
-    if (free_slot)
-        return;
-    while (!lsm->slot_granted)
-        wait_queue_wait_always(task, &lsm->idle);
-    lsm->slot_granted = false;
+    if (!free_slot)
+        wait_for_slot(task, lsm);
 }
 
-/* Takes the tablet that slows writers down the most, or else the one that has waited longest. */
-static struct lsm *take_slot_waiter(struct lsm_node *node)
+/* Finds the tablet that slows writers down the most, or else the one that has waited longest. */
+static struct lsm *find_slot_waiter(struct lsm_node *node)
 {
     struct lsm *best = NULL;
     list_each(struct lsm, lsm, &node->slot_waiters, slot_link)
@@ -302,22 +306,46 @@ static struct lsm *take_slot_waiter(struct lsm_node *node)
         if (best->excess_runs >= atomic_load(&node->excess_runs))
             break;
     }
-    if (best)
-        list_remove(&best->slot_link);
     return best;
 }
 
 void lsm_slot_give(struct lsm_node *node)
 {
     lock_take(&node->lock);
-    struct lsm *lsm = take_slot_waiter(node);
-    if (lsm)
+    struct lsm *lsm = find_slot_waiter(node);
+    if (lsm) {
+        list_remove(&lsm->slot_link);
         lsm_ref(lsm); /* the slot passes on */
-    else
+    } else {
         node->slots_used--;
+    }
     lock_give(&node->lock);
     if (lsm)
         core_post(lsm->core, &lsm->slot_msg, grant_slot);
+}
+
+void lsm_slot_lend(struct task *task, struct lsm *lsm)
+{
+    enum { PAUSED_PER_SLOT = 2 }; /* A paused compaction keeps its memory and its output files. */
+    struct lsm_node *node = lsm->node;
+    lock_take(&node->lock);
+    const struct lsm *waiter = find_slot_waiter(node);
+    bool is_needed = waiter && waiter->excess_runs > lsm->excess_runs;
+    bool is_lent = is_needed && node->paused_count < PAUSED_PER_SLOT * node->config.compactions_max;
+    if (is_lent) {
+        node->paused_count++;
+        list_push_front(&node->slot_waiters, &lsm->slot_link);
+    }
+    lock_give(&node->lock);
+    if (!is_lent)
+        return;
+
+    lsm_slot_give(node);
+    wait_for_slot(task, lsm);
+
+    lock_take(&node->lock);
+    node->paused_count--;
+    lock_give(&node->lock);
 }
 
 void lsm_cache_size_set(struct lsm_node *node, uint32_t percent)

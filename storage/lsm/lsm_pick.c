@@ -60,6 +60,15 @@ size_t lsm_sound_runs(const struct lsm_version *v)
     return v->n_runs;
 }
 
+bool lsm_pick_above(const struct lsm_version *v, uint64_t unit_bytes, uint64_t run_id,
+                    struct lsm_pick *pick)
+{
+    size_t count = lsm_sound_runs(v);
+    while (count && v->runs[count - 1].id <= run_id)
+        count--;
+    return pick_similar(v, count, unit_bytes, pick) >= GROWTH_MIN || count > UPPER_RUNS_MAX;
+}
+
 bool lsm_pick_compaction(const struct lsm_version *v, uint64_t unit_bytes, hlc_time horizon,
                          struct lsm_pick *pick)
 {
@@ -75,7 +84,7 @@ bool lsm_pick_compaction(const struct lsm_version *v, uint64_t unit_bytes, hlc_t
         *pick = (struct lsm_pick){.n_runs = sound, .into_last = true, .only_file = -1};
         return true;
     }
-    if (pick_similar(v, upper, unit_bytes, pick) >= GROWTH_MIN || upper > UPPER_RUNS_MAX)
+    if (lsm_pick_above(v, unit_bytes, 0, pick))
         return true;
     return whole && pick_garbage(v, horizon, pick);
 }

@@ -15,6 +15,7 @@ void lsm_purge_start(struct lsm *lsm, bool rewrites_all_files)
     if (lsm_is_damaged(lsm))
         return;
     lsm->purges_all_files = rewrites_all_files || (lsm->purge_wanted && lsm->purges_all_files);
+    lsm->purges_partly = false;
     lsm->purge_wanted = true;
     lsm_note_change(lsm);
     lsm_post_freeze(lsm);
@@ -141,13 +142,27 @@ void lsm_purge_on_horizon(struct lsm *lsm)
     lsm->versions_at_horizon = count.versions;
     if (lsm->purge_wanted || lsm->is_purging)
         return;
-    if (!has_many_dead_rows(lsm, &count, AUTOMATIC_SHARE) &&
-        !(is_quiet && has_many_unmerged_rows(lsm)))
+
+    bool frees_space = has_many_dead_rows(lsm, &count, AUTOMATIC_SHARE);
+    if (!frees_space && !(is_quiet && has_many_unmerged_rows(lsm)))
         lsm->reclaim_ts = 0;
     else if (!lsm->reclaim_ts)
         lsm->reclaim_ts = count.newest_ts;
-    if (lsm->reclaim_ts && lsm->reclaim_ts <= atomic_load(&lsm->horizon) && !is_busy(lsm))
-        lsm_purge_start(lsm, false);
+    if (!lsm->reclaim_ts || lsm->reclaim_ts > atomic_load(&lsm->horizon) || is_busy(lsm))
+        return;
+
+    /* Deleting the oldest rows must not rewrite all the others because a few have been updated. */
+    lsm_purge_start(lsm, false);
+    lsm->purges_partly = frees_space && !lsm->needs_full_purge;
+}
+
+void lsm_purge_note_end(struct lsm *lsm, bool was_partial)
+{
+    lsm->skipped_keys = lsm->skipped_at_flush = lsm->purge_backoff = 0;
+
+    /* Only a full purge corrects an estimate that is too high. */
+    struct lsm_count count = lsm_count_estimate(lsm);
+    lsm->needs_full_purge = was_partial && has_many_dead_rows(lsm, &count, AUTOMATIC_SHARE);
 }
 
 /* Old snapshots keep some dead rows, which must not cause one purge after another. */

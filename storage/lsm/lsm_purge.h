@@ -3,8 +3,9 @@
  * A purge flushes the memtable and merges all runs into the last one, in the background. It leaves
  * the files of the last run alone that it would not change. It starts when scans have wasted more
  * work than it costs, when the horizon or the gaps let it free a quarter of the tablet, when an
- * idle tablet may shrink by a sixth, or for VACUUM. All functions run on the tablet's core and
- * never wait.
+ * idle tablet may shrink by a sixth, or for VACUUM. A purge that the horizon starts for dead rows
+ * is partial: it skips the key ranges with few changes (lsm_step_is_sparse). All functions run on
+ * the tablet's core and never wait.
  */
 #ifndef CAIRN_STORAGE_LSM_LSM_PURGE_H
 #define CAIRN_STORAGE_LSM_LSM_PURGE_H

@@ -99,6 +99,22 @@ void lsm_steps_init(struct lsm_steps *steps, const struct lsm_version *v,
     }
 }
 
+bool lsm_step_is_sparse(const struct lsm_step *step)
+{
+    /* This is far below the share that starts a merge, so the rest does not start another one. */
+    enum { CHANGE_SHARE = 16 };
+    uint64_t rows = 0, changed_rows = 0, upper_bytes = 0;
+    for (size_t i = 0; i < step->file_count; i++) {
+        const struct manifest_file *file = &step->files[i]->meta;
+        rows += file->row_count;
+        changed_rows += file->run ? file->row_count : lsm_file_dead_rows(step->files[i]);
+        upper_bytes += file->run ? file->size_bytes : 0;
+    }
+
+    /* Rows count too, because tombstones are small and free much space. */
+    return changed_rows * CHANGE_SHARE < rows && upper_bytes * CHANGE_SHARE < step->bytes;
+}
+
 void lsm_step_release(struct lsm_step *step)
 {
     while (step->file_count)

@@ -29,6 +29,8 @@ struct lsm_steps {
 /* With `aligns`, the pick must leave out the last run, all of whose files then become bounds. */
 void lsm_steps_init(struct lsm_steps *steps, const struct lsm_version *v,
                     const struct lsm_pick *pick, bool aligns);
+/* Returns whether the step would rewrite files of the last run for only a few changed rows. */
+bool lsm_step_is_sparse(const struct lsm_step *step);
 /* Releases the files of a step, so that they can be deleted. */
 void lsm_step_release(struct lsm_step *step);
 void lsm_steps_done(struct lsm_steps *steps);

@@ -16,6 +16,7 @@
 #include "tests/support/rt_test.h"
 
 enum { ROWS = 4000, ROW_BYTES = 400, FILE_BYTES = 64 << 10, BUDGET_BYTES = 8 << 20 };
+enum { ROWS_MAX = 2 * ROWS }; /* A tablet starts with ROWS rows. */
 enum { ID_KEY = 1, ID_TEXT, PAUSE_NS = 2000000 };
 
 static struct kv_column columns[] = {{.id = ID_KEY, .kind = PHYS_INT64, .dec_scale = -1},
@@ -82,7 +83,7 @@ struct tablet {
     struct lsm_node *node;
     struct lsm *lsm;
     hlc_time now;
-    hlc_time written_at[ROWS]; /* 0 stands for a deleted row. */
+    hlc_time written_at[ROWS_MAX]; /* 0 stands for a deleted row. */
 };
 
 static struct buf make_key(int64_t id)
@@ -94,9 +95,9 @@ static struct buf make_key(int64_t id)
 }
 
 /* Writes incompressible text to every `step`-th row, or deletes the rows if `len` is 0. */
-static void write_rows(struct tablet *t, int64_t first, int64_t step, uint32_t len)
+static void write_range(struct tablet *t, int64_t first, int64_t end, int64_t step, uint32_t len)
 {
-    for (int64_t id = first; id < ROWS; id += step) {
+    for (int64_t id = first; id < end; id += step) {
         struct buf key = make_key(id), text = {0}, row = {0};
         struct prng prng;
         for (prng_init(&prng, ++t->now); text.len <= len;)
@@ -114,9 +115,14 @@ static void write_rows(struct tablet *t, int64_t first, int64_t step, uint32_t l
     }
 }
 
+static void write_rows(struct tablet *t, int64_t first, int64_t step, uint32_t len)
+{
+    write_range(t, first, ROWS, step, len);
+}
+
 static void check_rows(struct tablet *t)
 {
-    for (int64_t id = 0; id < ROWS; id++) {
+    for (int64_t id = 0; id < ROWS_MAX; id++) {
         struct buf key = make_key(id);
         struct lsm_version_info info;
         struct err err;
@@ -279,6 +285,94 @@ static void memtables_raise_pressure_gradually(struct tablet *t)
     rt_check(!lsm_backlog_pressure(t->node));
 }
 
+static void flush_small_runs(struct tablet *t, int count)
+{
+    for (int i = 0; i < count; i++) {
+        write_rows(t, i, ROWS / 2, 8);
+        flush(t);
+    }
+}
+
+static void load_beside_compaction_is_not_rewritten(struct tablet *t)
+{
+    uint64_t before = t->lsm->stats.bytes_compacted;
+    lsm_slot_take(t->task, t->lsm);
+    flush_small_runs(t, 3);
+    write_range(t, ROWS, ROWS_MAX, 1, 3 * ROW_BYTES);
+    flush(t);
+
+    lsm_slot_give(t->node);
+    await_background(t);
+    rt_check(t->lsm->stats.bytes_compacted - before < FILE_BYTES);
+}
+
+static void growth_spares_files_with_few_updates(struct tablet *t)
+{
+    enum { ADDED = ROWS / 10, DELETED = ROWS / 10 };
+    hlc_time loaded_at = t->now;
+    write_range(t, 0, DELETED, 1, 0);
+    for (int i = 0; i < 3; i++) {
+        write_rows(t, DELETED + i, 200, ROW_BYTES);
+        write_range(t, ROWS + i * ADDED, ROWS + (i + 1) * ADDED, 1, ROW_BYTES);
+        flush(t);
+    }
+    await_background(t);
+
+    const struct lsm_version *v = t->lsm->version;
+    const struct lsm_run *last = &v->runs[v->n_runs - 1];
+    uint64_t spared_rows = 0;
+    for (size_t i = 0; i < last->n_files; i++)
+        if (last->files[i]->meta.max_ts <= loaded_at)
+            spared_rows += last->files[i]->meta.row_count;
+    rt_check(spared_rows > ROWS / 2 && last->files[0]->meta.delete_count > 0);
+    rt_check(v->rows - last->rows < ROWS / 50 && !lsm_compaction_debt(t->lsm));
+}
+
+static void retention_spares_files_with_few_updates(struct tablet *t)
+{
+    struct err err;
+    uint64_t bytes = t->lsm->version->bytes, compacted = t->lsm->stats.bytes_compacted;
+    rt_ok(optimization_configure("compaction_step_bytes=100000,reclaimed_bytes=4096", &err), &err);
+    write_rows(t, 0, 200, ROW_BYTES);
+    write_range(t, 0, ROWS / 3, 1, 0);
+    lsm_horizon_set(t->lsm, t->now);
+    await_background(t);
+    rt_check(t->lsm->version->bytes < bytes * 3 / 4);
+    rt_check(t->lsm->stats.bytes_compacted - compacted < bytes / 5);
+
+    /* A wrong estimate does not cause one partial purge after another. */
+    t->lsm->excess_rows = ROWS / 2;
+    for (int i = 0; i < 2; i++) {
+        lsm_horizon_set(t->lsm, ++t->now);
+        await_background(t);
+    }
+    rt_check(t->lsm->version->n_runs == 1 && !t->lsm->excess_rows);
+}
+
+/* The test waits for the slot in the name of another tablet, and so decides when the merge runs. */
+static void long_merge_makes_way(struct tablet *t)
+{
+    struct err err;
+    struct lsm *other =
+        lsm_create(t->node, t->task->core, (struct tablet_id){.storage = 2}, 1, &schema);
+    t->node->excess_runs = other->excess_runs = 100;
+    lsm_slot_take(t->task, other);
+    lsm_purge_start(t->lsm, true);
+    while (!list_node_is_in(&t->lsm->slot_link))
+        rt_ok(task_sleep(t->task, PAUSE_NS, &err), &err);
+
+    for (int turn = 0; turn < 6; turn++) {
+        lsm_slot_give(t->node);
+        lsm_slot_take(t->task, other);
+        rt_check(t->lsm->is_purging && t->lsm->version->n_runs <= 4);
+        flush_small_runs(t, 4);
+    }
+
+    t->node->excess_runs = other->excess_runs = 0;
+    lsm_slot_give(t->node);
+    lsm_close(t->task, other);
+}
+
 struct tablet_test {
     void (*run)(struct tablet *t);
 };
@@ -293,7 +387,7 @@ static void with_tablet(struct task *task, void *test)
                                      .level = &level};
     enum fs_result result;
     struct err err;
-    t.task = task;
+    t = (struct tablet){.task = task};
     rt_ok(fs_mkdir(task, "store", &result, &err), &err);
     rt_ok(lsm_node_open(task, "store", &config, &t.node, &err), &err);
     t.lsm = lsm_create(t.node, task->core, (struct tablet_id){.storage = 1}, 1, &schema);
@@ -329,6 +423,10 @@ int main(void)
         TABLET_TEST(few_long_rows_return_space),
         TABLET_TEST(repeated_scans_flush_the_memtable),
         TABLET_TEST(small_change_is_not_compacted),
+        TABLET_TEST(load_beside_compaction_is_not_rewritten),
+        TABLET_TEST(growth_spares_files_with_few_updates),
+        TABLET_TEST(retention_spares_files_with_few_updates),
+        TABLET_TEST(long_merge_makes_way),
         TABLET_TEST(runs_raise_pressure_gradually),
         TABLET_TEST(memtables_raise_pressure_gradually),
     };
