@@ -95,10 +95,13 @@ class Node:
     def exit_status(self) -> int | None:
         return self.process.poll() if self.process else None
 
-    def remove(self) -> None:
+    def kill(self) -> None:
         if self.process:
             self.process.kill()
             self.process.wait()
+
+    def remove(self) -> None:
+        self.kill()
         for group in self.groups:
             time.sleep(0.2)
             group.rmdir()
