@@ -10,6 +10,8 @@
  * In the "drop" scenarios, the physical table of one key is replaced while transactions run.
  * In the "undo" scenarios, a transaction rolls back to a savepoint. The request that releases its
  * locks may reach each leader at any later time, or never.
+ * In the "move" scenarios, one key moves to another group (ranges.md, N13). The move is one step,
+ * because neither group serves the key or certifies its readers while it is in transit.
  */
 #include <string.h>
 
@@ -36,6 +38,14 @@ enum rule {
     UNDONE_READS,
     EARLIER_WRITES,
     LATER_WRITES,
+    CARRY_ENDED,
+    CARRY_RUNNING,
+    CARRY_FLOOR,
+    CARRY_UNTRACKED,
+    CARRY_SAFE,
+    STAMPED_STAY,
+    PAIRED,
+    KNOWN_TARGET,
     RULES
 };
 static const struct rule_words rules[RULES] = {
@@ -57,6 +67,14 @@ static const struct rule_words rules[RULES] = {
     {"undone-reads", "V2", "a rollback keeps the predicate locks of reads"},
     {"earlier-writes", "V2", "a rollback keeps a lock that also covers a write before it"},
     {"later-writes", "L8", "a leader ignores a rollback that arrives after a later write"},
+    {"carry-ended", "N13", "the target gets the predicate locks of ended transactions"},
+    {"carry-running", "N13", "the target gets the predicate locks of running transactions"},
+    {"carry-floor", "N13", "the target inherits the floor"},
+    {"carry-untracked", "N13", "the target inherits the bound of the untracked writers"},
+    {"carry-safe", "N13", "the inherited floor includes the source's safe snapshot"},
+    {"stamped-stay", "N5", "the predicate locks of a stamped transaction keep a key in place"},
+    {"paired", "N13", "the target must report each move that the source reports"},
+    {"known-target", "V12", "a snapshot is not safe for keys that are in an unasked group"},
 };
 
 enum violation { NONE, CIRCLE, STUCK };
@@ -73,9 +91,10 @@ struct scenario {
     } plan[TXNS];
     uint8_t may_fail; /* The bit of the group whose leader may change, or 0. */
     bool is_lazy;
-    bool forgets;    /* The leader of `may_fail` forgets transactions instead of changing. */
-    uint8_t skipped; /* The bit of the group that a DEFERRABLE reader cannot reach, or 0. */
-    bool drops;      /* The table in `may_fail` is replaced, and the leader stays. */
+    bool forgets;           /* The leader of `may_fail` forgets transactions instead of changing. */
+    uint8_t skipped;        /* The bit of the group that a DEFERRABLE reader cannot reach, or 0. */
+    bool drops;             /* The table in `may_fail` is replaced, and the leader stays. */
+    uint8_t source, target; /* The key of the group `source` moves, unless that is 0. */
 };
 
 static const struct scenario scenarios[] = {
@@ -153,6 +172,61 @@ static const struct scenario scenarios[] = {
       64972},
      {{X, Y, .undone = X | Y}, {0, X}, {X | Y, 0, true}},
      X},
+    {{"move-skew", "write skew; the source's leader changes", true, true, 8767},
+     {{X, Y}, {Y, X}},
+     X,
+     .source = X,
+     .target = Y},
+    {{"move-target", "write skew; the target's leader changes", true, true, 6856},
+     {{X, Y}, {Y, X}},
+     Y,
+     .source = X,
+     .target = Y},
+    {{"move-lazy", "the same with a target that is new to both", true, true, 26296},
+     {{X, Y}, {Y, X}},
+     Z,
+     true,
+     .source = X,
+     .target = Z},
+    {{"move-forget", "write skew; the source forgets", true, true, 5098},
+     {{X, Y}, {Y, X}},
+     X,
+     true,
+     true,
+     .source = X,
+     .target = Z},
+    {{"move-ring", "each reads what the next writes", false, false, 557833},
+     {{X, Y}, {Y, Z}, {Z, X}},
+     0,
+     true,
+     .source = X,
+     .target = Y},
+    {{"move-report", "a reader closes the circle; the target's leader changes", false, false,
+      1839513},
+     {{X, Y}, {0, X}, {X | Y, 0}},
+     X,
+     true,
+     .source = Y,
+     .target = X},
+    {{"move-window", "a snapshot between a stamp and its commit", false, false, 508522},
+     {{X, Y}, {0, X | Z}, {Y | Z, 0}},
+     0,
+     true,
+     .source = Z,
+     .target = Y},
+    {{"move-defer", "the reader is DEFERRABLE; the target's leader changes", false, false, 210180},
+     {{X, Y}, {0, X}, {X | Y, 0, true}},
+     Z,
+     true,
+     .source = X,
+     .target = Z},
+    {{"move-skip", "the DEFERRABLE reader does not ask the target", false, true, 15072},
+     {{X, Y}, {0, X}, {X | Y, 0, true}},
+     0,
+     true,
+     .skipped = Z,
+     .source = Y,
+     .target = Z},
 };
 
 struct model {
@@ -162,6 +236,14 @@ struct model {
 
 enum phase { NEW, BEGUN, MARKED, STAMPED, PREPARED, COMMITTED, GONE };
 
+/* What the move means for one transaction. */
+struct travel {
+    bool is_late;      /* It reads and writes after the move. */
+    bool has_departed; /* The source has sent its locks while it was running. */
+    bool has_arrived;  /* The target has those locks. */
+    bool is_copied;    /* The target has a copy of the source's record of its end. */
+};
+
 /* The state of one transaction. `known`, `stamped`, `judged` and `told` are bitmaps of groups. */
 struct txn {
     uint8_t phase, snapshot, stamp, end;
@@ -170,6 +252,8 @@ struct txn {
     uint8_t released;  /* The groups that have released the locks of its undone writes. */
     bool follows_safe; /* It enrolled after a later snapshot had been found safe. */
     bool used_dropped; /* Its predicate locks in `may_fail` are on the dropped table. */
+    bool is_paired;    /* The target has reported the move under the current stamp. */
+    struct travel travel;
 };
 
 struct state {
@@ -178,6 +262,8 @@ struct state {
      * has lost its predecessor's predicate locks. It is 0 before the leader change. */
     uint8_t floor;
     uint8_t safe; /* The snapshot that was found safe in a lazy scenario, or 0. */
+    bool has_moved;
+    uint8_t moved_floor; /* The floor that the target has inherited. */
     struct txn txns[TXNS];
 };
 
@@ -219,6 +305,39 @@ static uint8_t write_locks(const struct model *m, const struct state *s, int t)
     return kept | (attempts(m, t) & (uint8_t)~s->txns[t].released);
 }
 
+/* Returns the groups to which the transaction sends its requests for the keys. */
+static uint8_t route(const struct model *m, const struct txn *x, uint8_t keys)
+{
+    uint8_t moved = x->travel.is_late ? keys & m->scenario->source : 0;
+    return moved ? (keys ^ moved) | m->scenario->target : keys;
+}
+
+/* Returns the groups whose leaders have a record of the transaction. */
+static uint8_t recorded_in(const struct model *m, const struct txn *x)
+{
+    return x->known | (x->travel.has_arrived ? m->scenario->target : 0);
+}
+
+/* Returns the keys for which a leader would have the transaction's predicate locks. */
+static uint8_t keys_in(const struct model *m, const struct txn *x, uint8_t group)
+{
+    uint8_t keys = x->known & group, moved = m->scenario->source;
+    if (group == m->scenario->target && (x->travel.has_arrived || (keys && x->travel.is_late)))
+        return keys | moved;
+    return group == moved && x->travel.is_late ? 0 : keys;
+}
+
+/* Returns the keys whose present owners know that they lack the transaction's predicate locks. */
+static uint8_t untracked_keys(const struct model *m, const struct state *s, const struct txn *x)
+{
+    uint8_t keys = m->scenario->is_lazy ? (uint8_t)~x->known : 0, moved = m->scenario->source;
+    if (!s->has_moved)
+        return keys;
+
+    bool is_tracked = x->travel.is_copied || keys_in(m, x, m->scenario->target) & moved;
+    return is_tracked || !m->on[CARRY_UNTRACKED] ? keys & (uint8_t)~moved : keys | moved;
+}
+
 static bool comes_before(const struct model *m, const struct state *s, int t, int u)
 {
     const struct txn *a = &s->txns[t], *b = &s->txns[u];
@@ -232,8 +351,9 @@ static bool comes_before(const struct model *m, const struct state *s, int t, in
  * byte-identical. */
 static void renumber(struct state *s)
 {
-    uint8_t *times[3 + 6 * TXNS] = {&s->clock, &s->floor, &s->safe}, rank[3 + 6 * TXNS + 2] = {0};
-    int n = 3;
+    uint8_t *times[4 + 6 * TXNS] = {&s->clock, &s->floor, &s->safe, &s->moved_floor};
+    uint8_t rank[4 + 6 * TXNS + 2] = {0};
+    int n = 4;
     for (struct txn *x = s->txns; x < s->txns + TXNS; x++) {
         uint8_t *own[] = {&x->snapshot, &x->stamp, &x->end, &x->in, &x->out, &x->ahead};
         memcpy(times + n, own, sizeof own);
@@ -277,22 +397,25 @@ static void draw_stamp(struct state *s, int t)
                       .known = x->known,
                       .released = x->released,
                       .follows_safe = x->follows_safe,
-                      .used_dropped = x->used_dropped};
+                      .used_dropped = x->used_dropped,
+                      .travel = x->travel};
     x->stamp = ++s->clock;
     x->out = x->ahead = NEVER;
 }
 
 enum verdict { DONE, WAIT, AGAIN };
 
-static enum verdict meet(const struct model *m, struct state *s, int t, int u, uint8_t group)
+/* Compares t's locks on `keys` with those in the record that `group` has made of u. */
+static enum verdict meet(const struct model *m, struct state *s, int t, int u, uint8_t group,
+                         uint8_t keys)
 {
     struct txn *x = &s->txns[t];
     const struct txn *other = &s->txns[u];
-    bool reads_other = read_locks(m, s, t) & write_locks(m, s, u) & group;
-    bool follows = write_locks(m, s, t) & (read_locks(m, s, u) | write_locks(m, s, u)) & group;
+    bool reads_other = read_locks(m, s, t) & write_locks(m, s, u) & keys;
+    bool follows = write_locks(m, s, t) & (read_locks(m, s, u) | write_locks(m, s, u)) & keys;
     bool stamped = other->stamped & group, ended = other->told & group;
     uint8_t place = !attempts(m, u) ? other->snapshot : stamped ? other->stamp : RUNNING;
-    if (u == t || other->phase < MARKED || !(other->known & group) || (!reads_other && !follows))
+    if (u == t || other->phase < MARKED || (!reads_other && !follows))
         return DONE;
     if (group == m->scenario->may_fail && x->used_dropped != other->used_dropped)
         return DONE;
@@ -315,8 +438,15 @@ static void judge(const struct model *m, const struct state *s, int t, uint8_t g
 {
     struct state next = *s;
     uint8_t floor = m->on[FLOOR] && group == m->scenario->may_fail ? s->floor : 0;
-    enum verdict verdict = write_locks(m, s, t) & group && s->txns[t].stamp <= floor ? AGAIN : DONE;
-    if (m->on[TICKET] && !(s->txns[t].known & group)) {
+    const struct txn *x = &s->txns[t];
+    bool is_target = group == m->scenario->target;
+    uint8_t keys = keys_in(m, x, group), moved = is_target ? keys & m->scenario->source : 0;
+    if (moved & (reads(m, t) | attempts(m, t)))
+        floor = most(floor, s->moved_floor);
+
+    enum verdict verdict = write_locks(m, s, t) & keys && x->stamp <= floor ? AGAIN : DONE;
+    bool has_ticket = !m->scenario->is_lazy || route(m, x, reads(m, t) | attempts(m, t)) & group;
+    if (m->on[TICKET] && !((has_ticket ? x->known : recorded_in(m, x)) & group)) {
         fail(m, s, t, taker, "one is not known to a leader");
         return;
     }
@@ -325,10 +455,14 @@ static void judge(const struct model *m, const struct state *s, int t, uint8_t g
         fail(m, s, t, taker, "a writer has read a dropped table");
         return;
     }
-    for (int u = 0; u < TXNS; u++)
-        verdict = most(verdict, meet(m, &next, t, u, group));
+    for (int u = 0; u < TXNS; u++) {
+        verdict = most(verdict, meet(m, &next, t, u, group, keys & keys_in(m, &s->txns[u], group)));
+        if (s->txns[u].travel.is_copied)
+            verdict = most(verdict, meet(m, &next, t, u, m->scenario->source, moved));
+    }
+    next.txns[t].is_paired |= is_target && x->travel.has_arrived;
     next.txns[t].in = most(next.txns[t].in, floor);
-    if (s->txns[t].follows_safe && write_locks(m, s, t) & group & ~m->scenario->skipped)
+    if (s->txns[t].follows_safe && write_locks(m, s, t) & keys && group != m->scenario->skipped)
         next.txns[t].in = most(next.txns[t].in, s->safe);
     next.txns[t].judged |= group;
     if (verdict != DONE)
@@ -345,9 +479,16 @@ static void decide(const struct model *m, const struct state *s, int t, struct t
     struct state next = *s;
     struct txn *x = &next.txns[t];
     uint8_t place = attempts(m, t) ? RUNNING : x->snapshot;
-    if ((m->on[PIVOT] && x->out <= least(x->in, place)) || (m->on[AHEAD] && x->ahead <= place)) {
+    bool is_unpaired = m->on[PAIRED] && x->travel.has_departed && !x->is_paired;
+    if (is_unpaired && !x->travel.has_arrived) {
+        fail(m, s, t, taker, "the target has lost the locks of a move");
+    } else if (is_unpaired) {
+        draw_stamp(&next, t);
+        take(m, taker, next, "only the source has reported a move");
+    } else if ((m->on[PIVOT] && x->out <= least(x->in, place)) ||
+               (m->on[AHEAD] && x->ahead <= place)) {
         fail(m, s, t, taker, "one fails for its dependencies");
-    } else if (writes(m, t) & ~x->known) {
+    } else if (route(m, x, writes(m, t)) & ~x->known) {
         fail(m, s, t, taker, "one has lost its locks");
     } else {
         x->phase = PREPARED;
@@ -363,12 +504,18 @@ static void defer(const struct model *m, const struct state *s, int t, struct ta
     uint8_t asked = (X | Y | Z) & (uint8_t)~m->scenario->skipped;
     uint8_t floor = !m->scenario->skipped ? s->floor : m->on[SKIPPED] ? NEVER : 0;
     bool again = x->known != asked;
+    if (m->on[KNOWN_TARGET] && s->has_moved && m->scenario->target & ~asked) {
+        fail(m, s, t, taker, "a key is in a group that was not asked");
+        return;
+    }
+
     for (int u = 0; u < TXNS && m->on[SAFE]; u++) {
         const struct txn *other = &s->txns[u];
         uint8_t known = other->known & asked;
-        if (known & ~other->told & writes(m, u) && other->snapshot < x->snapshot)
+        if (known & ~other->told & route(m, other, writes(m, u)) && other->snapshot < x->snapshot)
             return;
-        bool unseen = other->told & known & write_locks(m, s, u) && other->end > x->snapshot;
+        bool unseen =
+            other->told & known & route(m, other, write_locks(m, s, u)) && other->end > x->snapshot;
         bool unheard = m->on[UNHEARD] && other->stamp <= least(floor, x->snapshot);
         again |= unseen && (other->out <= x->snapshot || unheard);
     }
@@ -384,7 +531,8 @@ static void begin(const struct model *m, const struct state *s, int t, struct ta
     bool enrolls = !m->scenario->is_lazy || m->scenario->plan[t].defers;
     uint8_t asked = enrolls ? (X | Y | Z) & (uint8_t)~m->scenario->skipped : 0;
     for (int u = 0; u < TXNS && m->on[INHERITED]; u++)
-        if (s->txns[u].phase == PREPARED && writes(m, u) & ~s->txns[u].known & asked)
+        if (s->txns[u].phase == PREPARED &&
+            route(m, &s->txns[u], writes(m, u)) & ~s->txns[u].known & asked)
             return;
     next.txns[t] = (struct txn){.phase = BEGUN, .snapshot = ++next.clock, .known = asked};
     take(m, taker, next, "one takes a snapshot");
@@ -402,8 +550,8 @@ static void mark(const struct model *m, const struct state *s, int t, struct tak
     }
     for (int u = 0; u < TXNS; u++) {
         const struct txn *other = &s->txns[u];
-        bool is_untracked = m->scenario->is_lazy && m->on[UNTRACKED] && other->phase >= PREPARED &&
-                            reads(m, t) & writes(m, u) & ~other->known;
+        bool is_untracked = m->on[UNTRACKED] && other->phase >= PREPARED &&
+                            reads(m, t) & writes(m, u) & untracked_keys(m, s, other);
         if (u == t || !(writes(m, t) & writes(m, u) || is_untracked) || other->phase < MARKED)
             continue;
         if (other->phase < COMMITTED)
@@ -414,8 +562,9 @@ static void mark(const struct model *m, const struct state *s, int t, struct tak
         }
     }
     next.txns[t].phase = MARKED;
+    next.txns[t].travel.is_late = s->has_moved;
     if (m->scenario->is_lazy) {
-        next.txns[t].known = reads(m, t) | attempts(m, t);
+        next.txns[t].known = route(m, &next.txns[t], reads(m, t) | attempts(m, t));
         next.txns[t].follows_safe = m->on[GUARDED] && s->txns[t].snapshot < s->safe;
     }
     take(m, taker, next, "one reads and writes");
@@ -425,7 +574,10 @@ static void move_txn(const struct model *m, const struct state *s, int t, struct
 {
     struct state next = *s;
     struct txn *x = &next.txns[t];
-    uint8_t used = reads(m, t) | attempts(m, t);
+    uint8_t used = route(m, x, reads(m, t) | attempts(m, t));
+    if (x->travel.has_departed)
+        used |= m->scenario->target;
+
     if (x->phase == NEW) {
         begin(m, s, t, taker);
     } else if (x->phase == BEGUN) {
@@ -445,7 +597,7 @@ static void move_txn(const struct model *m, const struct state *s, int t, struct
         next = *s;
         if (x->phase == STAMPED && used & ~x->judged & group)
             judge(m, s, t, group, taker);
-        if (x->phase == COMMITTED && used & x->known & ~x->told & group) {
+        if (x->phase == COMMITTED && used & recorded_in(m, x) & ~x->told & group) {
             x->told |= group;
             take(m, taker, next, "a group hears of an end");
         }
@@ -490,6 +642,42 @@ static void drop_table(const struct model *m, struct state next, struct taker *t
     take(m, taker, next, "a table is replaced");
 }
 
+/* A transaction may first use other keys of the target after the move. */
+static void enroll_in_target(const struct model *m, struct state next, int t, struct taker *taker)
+{
+    struct txn *x = &next.txns[t];
+    bool is_new = !((x->known | reads(m, t) | attempts(m, t)) & m->scenario->target);
+    if (!m->scenario->is_lazy || x->phase != MARKED || !x->travel.has_departed || !is_new)
+        return;
+
+    x->known |= m->scenario->target;
+    take(m, taker, next, "one enrolls in the target");
+}
+
+static void move_key(const struct model *m, struct state next, struct taker *taker)
+{
+    uint8_t key = m->scenario->source;
+    for (int t = 0; t < TXNS; t++) {
+        struct txn *x = &next.txns[t];
+        if (x->phase < MARKED || x->phase == GONE || m->scenario->plan[t].defers)
+            continue;
+
+        bool has_row_lock = writes(m, t) & key && x->phase != COMMITTED;
+        bool has_locks = (reads(m, t) | attempts(m, t)) & x->known & key;
+        if (has_row_lock || (m->on[STAMPED_STAY] && has_locks && x->stamped & ~x->told & key))
+            return;
+
+        x->travel.is_copied = m->on[CARRY_ENDED] && has_locks && x->told & key;
+        x->travel.has_departed = m->on[CARRY_RUNNING] && has_locks && !(x->stamped & key);
+        x->travel.has_arrived = x->travel.has_departed;
+    }
+
+    uint8_t floor = m->on[CARRY_FLOOR] && m->scenario->may_fail == key ? next.floor : 0;
+    next.moved_floor = most(floor, m->on[CARRY_SAFE] ? next.safe : 0);
+    next.has_moved = true;
+    take(m, taker, next, "a key moves");
+}
+
 static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct model *m = model;
@@ -497,9 +685,12 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     for (int t = 0; t < TXNS; t++) {
         move_txn(m, from, t, taker);
         release_undone(m, from, t, taker);
+        enroll_in_target(m, next, t, taker);
     }
     for (int t = 0; t < TXNS && m->scenario->forgets; t++)
         forget(m, from, t, taker);
+    if (m->scenario->source && !next.has_moved)
+        move_key(m, next, taker);
     if (next.floor || !m->scenario->may_fail || m->scenario->forgets)
         return;
     next.floor = ++next.clock;
@@ -509,6 +700,8 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     }
     for (int t = 0; t < TXNS; t++)
         next.txns[t].known &= (uint8_t)~m->scenario->may_fail;
+    for (int t = 0; t < TXNS && m->scenario->may_fail == m->scenario->target; t++)
+        next.txns[t].travel.has_arrived = next.txns[t].travel.is_copied = false;
     take(m, taker, next, "a leader changes");
 }
 
@@ -560,6 +753,14 @@ static const struct planted planted[] = {
     {"undo-skew", {"undone-reads"}, CIRCLE},
     {"undo-skew", {"earlier-writes"}, CIRCLE},
     {"undo-skew", {"later-writes"}, CIRCLE},
+    {"move-skew", {"carry-ended"}, CIRCLE},
+    {"move-skew", {"carry-running"}, CIRCLE},
+    {"move-skew", {"carry-floor"}, CIRCLE},
+    {"move-forget", {"carry-untracked"}, CIRCLE},
+    {"move-skip", {"carry-safe"}, CIRCLE},
+    {"move-skew", {"stamped-stay"}, CIRCLE},
+    {"move-lazy", {"paired"}, CIRCLE},
+    {"move-skip", {"known-target"}, CIRCLE},
 };
 
 const struct protocol protocol = PROTOCOL("serial_explorer", COUNT(scenarios), start, make_model);
