@@ -357,6 +357,13 @@ int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_opt
     return 0;
 }
 
+int kv_predicate_lock_table(struct task *task, struct kv *kv, struct kv_txn *txn,
+                            const struct kv_read *read, const struct kv_schema *table,
+                            struct err *err)
+{
+    return 0;
+}
+
 void kv_txn_declare(struct kv_txn *txn, bool read_only, bool deferrable)
 {
 }

@@ -49,7 +49,7 @@ static const struct floor floors[] = {
       "server/subscription/pgclient/", "server/routine/native.h", "server/query/portal/foreign_"}},
     {"extensions/vector/index",
      {"base/", "types/", "executor/", "planner/plan/", "planner/catalog/", "storage/kv.h",
-      "storage/kv_key_lock.h", "storage/kv_lock_order.h"}},
+      "storage/kv_key_lock.h", "storage/kv_lock_order.h", "storage/kv_serial.h"}},
     {"extensions", {"base/", "types/"}},
     {"client", {"base/", "client/"}},
     {"tools", {"base/", "tools/"}},

@@ -25,6 +25,7 @@
 #include "extensions/vector/index/vector_search.h"
 #include "extensions/vector/vector.h"
 #include "planner/plan/plan_index.h"
+#include "storage/kv_serial.h"
 #include "types/expr/host.h"
 #include "types/type/bit.h"
 #include "types/type/float_rank.h"
@@ -375,27 +376,6 @@ static int count_wanted(struct vector_scan_op *v, struct err *err)
     return 0;
 }
 
-/* Any new row can change the result, so a SERIALIZABLE search takes a predicate lock on the whole
- * table. A scan does so for each tablet that it starts to read. */
-static int lock_predicate(struct vector_scan_op *v, struct err *err)
-{
-    struct exec *x = v->op.x;
-    const struct kv_schema *table = x->plan->schemas[v->plan->table_schema];
-    struct kv_scan_spec spec = {.schema = table, .with_key = true, .limit_hint = 1, .n_shards = 1};
-    int rc = 0;
-    for (uint16_t shard = 0; !rc && shard < table->n_shards; shard++) {
-        struct kv_scan *scan;
-        struct batch *b = NULL;
-        spec.shards = &shard;
-        if (kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &spec, &scan, err))
-            return err->code;
-        rc = kv_scan_next(x->env.task, scan, 1, &b, err);
-        batch_destroy(b);
-        kv_scan_close(x->env.task, scan);
-    }
-    return rc;
-}
-
 /* Fails as the distance operator would. */
 static int check_query(const struct plan_vector_scan *plan, const struct datum *query,
                        struct err *err)
@@ -449,7 +429,10 @@ static int start_search(struct vector_scan_op *v, struct err *err)
         return 0;
     if (x->read.isolation == KV_SERIALIZABLE) {
         search->read.isolation = KV_REPEATABLE_READ; /* Moving an entry must cause no conflict. */
-        if (lock_predicate(v, err))
+
+        /* Any new row can change the result. */
+        const struct kv_schema *table = x->plan->schemas[plan->table_schema];
+        if (kv_predicate_lock_table(x->env.task, x->env.kv, x->env.txn, &x->read, table, err))
             return err->code;
     }
     if (vector_search_open(search, err))
