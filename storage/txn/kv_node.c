@@ -72,6 +72,7 @@ static void state_loaded(void *machine)
     /* What the leader derives from the state store it builds when it starts leading. */
     struct txn_group *g = machine;
     g->applied = group_applied(g->group); /* none, of a replica that was shed */
+    g->has_loaded_state |= g->applied != 0;
     owned_ranges_load(g);
 }
 

@@ -87,6 +87,9 @@ static void draw_predicates(struct prng *prng, struct buf *out)
         struct serial_txn *txn = serial_enroll(&table, &(struct kv_txn_id){1, 1, i}, false, i, i);
         span_set_add(prng_below(prng, 2) ? &txn->reads : &txn->writes, 1,
                      &(struct kv_span){.start = &key, .start_len = 1, .point = true}, (uint32_t)i);
+        txn->has_fragments = prng_below(prng, 2);
+        if (prng_below(prng, 2))
+            buf_put(&txn->moves, (uint8_t[SERIAL_MOVE_BYTES]){key}, SERIAL_MOVE_BYTES);
         serial_stamp(txn, i, i + 1, false);
         if (prng_below(prng, 2))
             serial_commit(&table, txn, i + 2, SERIAL_NEVER);

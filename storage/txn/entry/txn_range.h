@@ -43,8 +43,10 @@ enum txn_range_request {
     /* The target, the time to drain in milliseconds, and then storage, shard and span of ascending
      * ranges. Returns how many were assigned to the target. */
     TXN_RANGE_ASK_ASSIGN = 1,
-    TXN_RANGE_ASK_READY,   /* A move. Returns whether the target can adopt it at once. */
-    TXN_RANGE_ASK_ADOPT,   /* The timestamps of N7 and N13, and a move. Returns its index or 0. */
+    TXN_RANGE_ASK_READY, /* A move. Returns whether the target can adopt it at once. */
+    /* The timestamp of N7, the conflicts (sized; serial_move.h) and a move. Returns the index of
+     * its entry or 0. */
+    TXN_RANGE_ASK_ADOPT,
     TXN_RANGE_ASK_SPREAD,  /* That index. Returns an enum group_range_spread. */
     TXN_RANGE_ASK_REFRESH, /* A base table. Returns once none of its keys is in transit. */
 };

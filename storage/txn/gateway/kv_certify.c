@@ -3,13 +3,15 @@
  * before it commits. */
 #include "storage/txn/gateway/kv_certify.h"
 
+#include <stdlib.h>
+
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_range.h"
 #include "storage/kv_serial.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/leader/txn_serial.h"
 
-enum { STAMPS_MAX = 32 };
+enum { STAMPS_MAX = 32, SAFE_RESPONSE_BYTES = 17 };
 
 void kv_txn_declare(struct kv_txn *txn, bool read_only, bool deferrable)
 {
@@ -64,10 +66,19 @@ void kv_serial_end(struct task *task, struct kv_txn *txn, bool committed, hlc_ti
     uint8_t body[16];
     store_le64(body, !committed ? 0 : commit_ts > serial->stamp ? commit_ts : serial->stamp);
     store_le64(body + 8, serial->out);
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
-        if (serial->groups[group].ticket)
+
+    /* Only a complete certification finds out where moves have carried the predicate locks. */
+    bool may_be_carried =
+        !committed && !txn->ssi.defers && serial->move_count != kv_range_move_count(txn->kv);
+    if (may_be_carried)
+        kv_serial_name_members(txn);
+
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++) {
+        const struct kv_enrollment *enrollment = &serial->groups[group];
+        if (enrollment->ticket || enrollment->used || (may_be_carried && enrollment->is_named))
             txn_post(task, txn->kv, txn, &(struct kv_part){.group = group}, TXN_OP_END, body,
                      sizeof body);
+    }
     txn->ssi.serial = NULL;
     txn->options.isolation = KV_REPEATABLE_READ;
 }
@@ -133,9 +144,11 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
     struct untracked_writers untracked_writers = {.first_unseen = SERIAL_NEVER};
     int code = 0;
     *again = false;
+    bool has_skipped = false;
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->ssi.serial->n_groups; group++)
-        if (txn->ssi.serial->groups[group].is_skipped)
-            untracked_writers.floor = SERIAL_NEVER; /* V12 */
+        has_skipped |= txn->ssi.serial->groups[group].is_skipped;
+    if (has_skipped)
+        untracked_writers.floor = SERIAL_NEVER; /* V12 */
 
     for (uint32_t group = PLACE_SYSTEM_GROUP;
          group <= txn->ssi.serial->n_groups && !code && !*again; group++) {
@@ -153,7 +166,14 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
             verdict != SERIAL_DONE ||
             (!code && txn->ssi.serial->groups[group].ticket &&
              may_miss_untracked_writer(&untracked_writers, &result.body, txn->snapshot.read_ts));
+
+        /* Keys in transit may be in a skipped group, which the directory does not show yet. */
+        if (has_skipped && !code && !*again && result.body.len > SAFE_RESPONSE_BYTES)
+            txn->ssi.serial->groups[group].is_skipped = true;
     }
+
+    /* Keys may have moved to a new group, whose writers were not checked (resharding.md, P3). */
+    *again |= store_group_count(txn->kv->store) > txn->ssi.serial->n_groups;
 
     kv_txn_waits_for(txn, NULL, 0, NULL, KV_WAIT_FOR_HOLDERS);
     buf_done(&result.body);
@@ -174,6 +194,8 @@ struct round {
     struct serial_edges edges;
     const uint32_t *groups;
     bool has_transit; /* A leader has a move that the directory may not show yet. */
+    struct buf moves; /* The `moves` of the transaction's records in all groups (N13). */
+    bool has_unpaired_move;
 };
 
 static int certify_in(struct task *task, void *arg, uint32_t index, struct err *err)
@@ -189,7 +211,10 @@ static int certify_in(struct task *task, void *arg, uint32_t index, struct err *
     edges.in = buf_take_le64(&in);
     edges.out = buf_take_le64(&in);
     edges.ahead = buf_take_le64(&in);
-    round->has_transit |= buf_reader_left(&in) > 0;
+    round->has_transit |= buf_reader_left(&in) && buf_take_u8(&in);
+    in.bad |= buf_reader_left(&in) % SERIAL_MOVE_BYTES != 0;
+    if (!in.bad)
+        buf_put(&round->moves, in.at, buf_reader_left(&in));
     buf_done(&result.body);
 
     if (code)
@@ -206,23 +231,75 @@ static int certify_in(struct task *task, void *arg, uint32_t index, struct err *
     return 0;
 }
 
-/* A fragment follows a move without telling the gateway, and can take predicate locks in any group
- * that has enrolled the transaction. Adds these groups after a move, and returns the count. */
-static uint32_t add_move_targets(const struct round *round, uint32_t *groups, uint32_t n)
+/* Marks the groups in which the transaction may have predicate locks because of a move as used. */
+static void use_move_targets(const struct round *round)
 {
     struct kv_serial *serial = round->txn->ssi.serial;
+    for (size_t at = 0; at < round->moves.len; at += SERIAL_MOVE_BYTES) {
+        uint32_t target = load_le32(round->moves.data + at);
+        if (target > TXN_GROUP_ID_MAX)
+            continue; /* The move then lacks its second report. */
+        kv_serial_reserve(round->txn, target);
+        serial->groups[target].used = true;
+    }
+
+    /* A fragment can follow a slow move that has not carried the transaction, into any group that
+     * has enrolled it. */
     bool has_moved =
         round->has_transit || serial->move_count != kv_range_move_count(round->txn->kv);
-    if (!serial->has_fragments || !has_moved)
-        return n;
+    if (serial->has_fragments && has_moved)
+        for (uint32_t group = PLACE_SYSTEM_GROUP + 1; group <= serial->n_groups; group++)
+            serial->groups[group].used |= serial->groups[group].ticket != 0;
+}
 
-    for (uint32_t group = PLACE_SYSTEM_GROUP + 1; group <= serial->n_groups; group++) {
-        if (serial->groups[group].ticket && !serial->groups[group].used) {
-            serial->groups[group].used = true;
-            groups[n++] = group;
-        }
+static int compare_moves(const void *a, const void *b)
+{
+    return memcmp(a, b, SERIAL_MOVE_BYTES);
+}
+
+/* Returns whether both groups of each move have reported it. */
+static bool are_paired(struct buf *moves)
+{
+    size_t count = moves->len / SERIAL_MOVE_BYTES;
+    if (count)
+        qsort(moves->data, count, SERIAL_MOVE_BYTES, compare_moves);
+
+    for (size_t i = 1; i < count; i += 2) {
+        const uint8_t *second = moves->data + i * SERIAL_MOVE_BYTES;
+        if (compare_moves(second - SERIAL_MOVE_BYTES, second) != 0)
+            return false;
     }
-    return n;
+    return count % 2 == 0;
+}
+
+static uint32_t count_used(const struct kv_serial *serial)
+{
+    uint32_t count = 0;
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
+        count += serial->groups[group].used;
+    return count;
+}
+
+/* Sends a new stamp to all used groups, and adds the groups to which their responses lead. */
+static int run_round(struct task *task, struct round *round, struct err *err)
+{
+    struct kv_txn *txn = round->txn;
+    struct kv_serial *serial = txn->ssi.serial;
+    uint32_t groups[serial->n_groups], n = 0;
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
+        if (serial->groups[group].used)
+            groups[n++] = group;
+
+    hlc_merge_trusted(txn->kv->hlc, txn->snapshot.read_ts);
+    serial->stamp = hlc_now(txn->kv->hlc);
+    round->groups = groups;
+    int code = kv_groups_run(task, txn, n, certify_in, round, err);
+    round->groups = NULL;
+
+    use_move_targets(round);
+    round->has_unpaired_move = !are_paired(&round->moves);
+    buf_done(&round->moves);
+    return code;
 }
 
 int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err)
@@ -235,24 +312,23 @@ int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err)
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].rows)
             use_group(serial, txn->parts[i].group);
-    uint32_t groups[serial->n_groups], n = 0;
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= serial->n_groups; group++)
-        if (serial->groups[group].used)
-            groups[n++] = group;
 
     /* All leaders must accept the same stamp, so one refusal repeats the round with a later one. */
     bool read_only = !txn->writes.table_bits && !txn->commit.drops;
-    for (uint32_t tries = 0; tries < STAMPS_MAX; tries++) {
-        struct round round = {txn, read_only, .edges = SERIAL_NO_EDGES, .groups = groups};
-        hlc_merge_trusted(txn->kv->hlc, txn->snapshot.read_ts);
-        serial->stamp = hlc_now(txn->kv->hlc);
-        int code = kv_groups_run(task, txn, n, certify_in, &round, err);
+    bool is_stamped_everywhere = false;
+    for (uint32_t tries = 0; tries < STAMPS_MAX;) {
+        struct round round = {txn, read_only, .edges = SERIAL_NO_EDGES};
+        uint32_t asked_count = count_used(serial);
+        int code = run_round(task, &round, err);
         if (code)
             return code;
 
-        uint32_t asked_count = n;
-        n = add_move_targets(&round, groups, n);
-        if (round.again || n > asked_count)
+        /* A target may respond before the locks arrive, but none leave a group that has a stamp. */
+        if (round.has_unpaired_move && is_stamped_everywhere)
+            return txn_fail_predicate_locks_lost(err);
+        is_stamped_everywhere = count_used(serial) == asked_count;
+        tries += is_stamped_everywhere;
+        if (round.again || round.has_unpaired_move || !is_stamped_everywhere)
             continue;
 
         serial->out = round.edges.out;

@@ -21,8 +21,9 @@ struct kv_serial {
         bool used;       /* Whether the transaction may hold predicate locks in this group. */
         bool is_named;   /* Whether the group stores a table of one of the statements so far. */
         bool is_skipped; /* Whether a DEFERRABLE transaction could not reach the group (V12). */
-    } * groups;          /* Indexed by group ID. */
-    struct kv_moved_table *moved_tables; /* The tables of the statements so far that had moved. */
+        bool knows_fragments; /* Whether the leader has received SERIAL_ENROLL_FRAGMENTS. */
+    } * groups;               /* Indexed by group ID. */
+    struct kv_named_table *named_tables; /* The base tables of the statements so far. */
     bool has_fragments;                  /* Whether scans may have run on other cores or nodes. */
     uint64_t move_count;                 /* The kv_range_move_count before the first statement. */
 };
@@ -45,6 +46,8 @@ uint8_t kv_serial_enroll_flags(const struct kv_txn *txn);
  * reads and writes of a transaction that has not enrolled. */
 int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
                      struct err *err) MUST_CHECK;
+/* Marks the groups to which keys of the named tables have moved as named. */
+void kv_serial_name_members(struct kv_txn *txn);
 /* Enrolls in all noted groups, for the scans that run on other cores or nodes. */
 int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 

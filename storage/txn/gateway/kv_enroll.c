@@ -8,8 +8,8 @@
 #include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/leader/txn_serial.h"
 
-struct kv_moved_table {
-    struct kv_moved_table *next;
+struct kv_named_table {
+    struct kv_named_table *next;
     storage_id id;
 };
 
@@ -22,6 +22,7 @@ uint8_t kv_serial_enroll_flags(const struct kv_txn *txn)
 struct enrolling {
     struct kv_txn *txn;
     const uint32_t *groups;
+    bool announces_fragments;
 };
 
 static int enroll_in(struct task *task, void *arg, uint32_t index, struct err *err)
@@ -33,6 +34,8 @@ static int enroll_in(struct task *task, void *arg, uint32_t index, struct err *e
     struct txn_call call;
     struct txn_result result = {0};
     uint8_t flags = kv_serial_enroll_flags(txn) | SERIAL_ENROLL_LATE;
+    if (enrolling->announces_fragments)
+        flags |= SERIAL_ENROLL_FRAGMENTS;
     kv_txn_call_init(txn, NULL, TXN_OP_ENROLL, group, &call);
     call.body = &flags;
     call.body_len = sizeof flags;
@@ -46,6 +49,7 @@ static int enroll_in(struct task *task, void *arg, uint32_t index, struct err *e
     if (!enrollment->ticket)
         enrollment->ticket = result.incarnation;
     enrollment->used = true;
+    enrollment->knows_fragments |= enrolling->announces_fragments;
     return 0;
 }
 
@@ -90,29 +94,54 @@ static int enroll_statement(struct task *task, struct kv_txn *txn, struct err *e
                                                     : kv_serial_enroll(task, txn, groups, n, err);
 }
 
-int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *err)
+void kv_serial_name_members(struct kv_txn *txn)
 {
     uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->ssi.serial->n_groups; group++)
-        if (txn->ssi.serial->groups[group].is_named)
-            groups[n++] = group;
-    for (const struct kv_moved_table *t = txn->ssi.serial->moved_tables; t; t = t->next)
-        n = kv_range_add_members(txn->kv, &(struct kv_schema){.id = t->id, .home = t->id}, groups,
-                                 n);
+    for (const struct kv_named_table *t = txn->ssi.serial->named_tables; t; t = t->next)
+        if (kv_range_member_count(txn->kv, t->id))
+            n = kv_range_add_members(txn->kv, &(struct kv_schema){.id = t->id, .home = t->id},
+                                     groups, n);
 
-    txn->ssi.serial->has_fragments = true;
-    return kv_serial_enroll(task, txn, groups, n, err);
+    for (uint32_t i = 0; i < n; i++) {
+        kv_serial_reserve(txn, groups[i]);
+        txn->ssi.serial->groups[groups[i]].is_named = true;
+    }
 }
 
-static void note_moved_table(struct kv_txn *txn, storage_id id)
+int kv_serial_enroll_named(struct task *task, struct kv_txn *txn, struct err *err)
 {
     struct kv_serial *serial = txn->ssi.serial;
-    for (const struct kv_moved_table *t = serial->moved_tables; t; t = t->next)
+    bool may_move = store_level(txn->kv->store) >= KV_RANGE_LEVEL;
+    serial->has_fragments = true;
+
+    /* Later moves carry the transaction along, and the responses reveal the earlier ones (N3). */
+    for (;;) {
+        uint32_t groups[TXN_GROUP_ID_MAX], n = 0;
+        kv_serial_name_members(txn);
+        for (uint32_t group = PLACE_SYSTEM_GROUP + 1; group <= serial->n_groups; group++) {
+            const struct kv_enrollment *enrollment = &serial->groups[group];
+            if ((enrollment->is_named || enrollment->used) && !enrollment->knows_fragments)
+                groups[n++] = group;
+        }
+
+        if (!n || !txn->snapshot.read_ts)
+            return 0;
+        if (!may_move)
+            return kv_serial_enroll(task, txn, groups, n, err);
+        if (fan_out(task, "kv_enroll", n, enroll_in, &(struct enrolling){txn, groups, true}, err))
+            return err->code;
+    }
+}
+
+static void name_table(struct kv_txn *txn, storage_id id)
+{
+    struct kv_serial *serial = txn->ssi.serial;
+    for (const struct kv_named_table *t = serial->named_tables; t; t = t->next)
         if (t->id == id)
             return;
 
-    struct kv_moved_table table = {serial->moved_tables, id};
-    serial->moved_tables = arena_memdup(&txn->arena, &table, sizeof table);
+    struct kv_named_table table = {serial->named_tables, id};
+    serial->named_tables = arena_memdup(&txn->arena, &table, sizeof table);
 }
 
 /* Fails with system_error (58000) if the statement that begins uses a group that was skipped when
@@ -147,8 +176,7 @@ int kv_serial_begin_statement(struct task *task, struct kv_txn *txn,
         return err->code;
     for (uint32_t i = 0; i < n_schemas; i++) {
         kv_serial_use(txn, schemas[i]);
-        if (kv_range_member_count(txn->kv, schemas[i]->home))
-            note_moved_table(txn, schemas[i]->home);
+        name_table(txn, schemas[i]->home);
     }
     return 0;
 }

@@ -127,16 +127,6 @@ void owned_ranges_expect(struct txn_group *g, const struct txn_command *command)
     arena_done(&arena);
 }
 
-/* N13. The leader does not know who has read or deleted the adopted rows. */
-static void assume_conflicts(struct txn_group *g, const struct txn_move *move, hlc_time ts)
-{
-    for (uint32_t t = 0; t < move->files.tree_count; t++)
-        if (move->files.trees[t].span_count)
-            serial_table_raise_for(&g->serial, move->files.trees[t].schema->id, ts);
-    if (g->reinserted_ts < ts)
-        g->reinserted_ts = ts;
-}
-
 static void follow_move(struct txn_group *g, const struct txn_move *move)
 {
     for (uint32_t t = 0; t < move->files.tree_count; t++)
@@ -168,8 +158,9 @@ void owned_ranges_follow(struct txn_group *g, const struct txn_command *command,
         g->ranges.moved_at = env_mono_ns(g->kv->env);
     if (answer->ts > g->ranges.adopted_ts)
         g->ranges.adopted_ts = answer->ts;
-    if (g->leading && answer->ts)
-        assume_conflicts(g, &move, answer->ts);
+    /* The leader does not know which of the adopted rows were inserted over a deletion. */
+    if (g->leading && answer->ts > g->reinserted_ts)
+        g->reinserted_ts = answer->ts;
     follow_move(g, command->session == TXN_RANGE_CONFIRM ? &g->ranges.outgoing : &move);
     arena_done(&arena);
 

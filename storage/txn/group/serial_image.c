@@ -12,7 +12,14 @@ static const size_t timestamps[] = {
     AT(stamp),  AT(first_stamp),   AT(place),          AT(end),
     AT(out),    AT(copy_edges.in), AT(copy_edges.out), AT(copy_edges.ahead)};
 enum { TIMESTAMP_COUNT = sizeof timestamps / sizeof *timestamps };
-enum { READ_ONLY = 1, JUDGED = 2, VAGUE = 4, HAS_READ_DROPPED = 8 };
+enum {
+    READ_ONLY = 1,
+    JUDGED = 2,
+    VAGUE = 4,
+    HAS_READ_DROPPED = 8,
+    HAS_FRAGMENTS = 16,
+    HAS_MOVES = 32
+};
 
 static void put_spans(const struct span_set *set, struct buf *out)
 {
@@ -29,7 +36,8 @@ static void put_txn(const struct serial_txn *txn, struct buf *out)
     txn_id_put(out, &txn->id);
     buf_put_varint(out, txn->phase);
     buf_put_varint(out, txn->read_only * READ_ONLY | txn->judged * JUDGED | txn->vague * VAGUE |
-                            txn->has_read_dropped * HAS_READ_DROPPED);
+                            txn->has_read_dropped * HAS_READ_DROPPED |
+                            txn->has_fragments * HAS_FRAGMENTS | (txn->moves.len ? HAS_MOVES : 0));
     buf_put_varint(out, txn->n_copies);
     for (size_t i = 0; i < TIMESTAMP_COUNT; i++)
         buf_put_varint(out, *(const hlc_time *)((const char *)txn + timestamps[i]));
@@ -37,6 +45,8 @@ static void put_txn(const struct serial_txn *txn, struct buf *out)
         buf_put_varint(out, txn->copies[i]);
     put_spans(&txn->reads, out);
     put_spans(&txn->writes, out);
+    if (txn->moves.len)
+        buf_put_sized(out, txn->moves.data, txn->moves.len);
 }
 
 void serial_image_put(const struct serial_table *table, struct buf *out)
@@ -72,6 +82,7 @@ static void take_txn(struct buf_reader *in, struct serial_table *table)
     txn.judged = flags & JUDGED;
     txn.vague = flags & VAGUE;
     txn.has_read_dropped = flags & HAS_READ_DROPPED;
+    txn.has_fragments = flags & HAS_FRAGMENTS;
     txn.n_copies = (uint32_t)buf_take_varint(in);
     for (size_t i = 0; i < TIMESTAMP_COUNT; i++)
         *(hlc_time *)((char *)&txn + timestamps[i]) = buf_take_varint(in);
@@ -79,7 +90,12 @@ static void take_txn(struct buf_reader *in, struct serial_table *table)
         txn.copies[i] = buf_take_varint(in);
     take_spans(in, &txn.reads);
     take_spans(in, &txn.writes);
-    in->bad |= txn.phase > SERIAL_ENDED;
+    if (flags & HAS_MOVES) {
+        struct buf_reader moves = txn_take_nested(in);
+        buf_put(&txn.moves, moves.at, buf_reader_left(&moves));
+    }
+
+    in->bad |= txn.phase > SERIAL_ENDED || txn.moves.len % SERIAL_MOVE_BYTES != 0;
     serial_table_append(table, &txn);
 }
 

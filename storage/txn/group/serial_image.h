@@ -2,10 +2,11 @@
  *
  *     image       := floor, untracked_ts, horizon, safe_snapshot, expects_late, transaction x n
  *     transaction := ID, phase, flags, n_copies, the timestamps that serial_image.c lists,
- *                    copy x SERIAL_COPIES, reads, writes
+ *                    copy x SERIAL_COPIES, reads, writes, [moves (sized)]
  *     reads, writes := count, (first, last (SPAN_PLACE_BYTES each), seq) x count
  *
- * The transactions are in the order of their lists.
+ * The transactions are in the order of their lists. A flag announces `moves`, which exist only
+ * from KV_RANGE_LEVEL on.
  */
 #ifndef CAIRN_STORAGE_TXN_GROUP_SERIAL_IMAGE_H
 #define CAIRN_STORAGE_TXN_GROUP_SERIAL_IMAGE_H

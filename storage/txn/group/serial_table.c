@@ -61,6 +61,7 @@ static void destroy(struct serial_txn *txn)
     list_remove(&txn->link);
     span_set_done(&txn->reads);
     span_set_done(&txn->writes);
+    buf_done(&txn->moves);
     mem_budget_free(BUDGET_CONFLICTS, txn);
 }
 
@@ -371,6 +372,8 @@ void serial_stamp(struct serial_txn *txn, hlc_time snapshot, hlc_time stamp, boo
 {
     assert(txn->phase != SERIAL_ENDED && stamp >= txn->stamp);
     txn->judged &= stamp == txn->stamp;
+    if (txn->phase == SERIAL_ENROLLED) /* The report of its end gets time to arrive (V6). */
+        txn->asked_ns = 0;
     txn->phase = SERIAL_STAMPED;
     txn->snapshot = snapshot;
     txn->stamp = txn->first_stamp = stamp;
@@ -425,20 +428,29 @@ static void drop_ended(struct serial_table *table, struct serial_txn *txn)
     destroy(txn);
 }
 
+/* Makes the record `txn` also stand for `other`, which has not ended earlier. */
+static void absorb(struct serial_table *table, struct serial_txn *txn,
+                   const struct serial_txn *other)
+{
+    table->ended_bytes -= txn_size_bytes(txn);
+    span_set_add_all(&txn->reads, &other->reads);
+    span_set_add_all(&txn->writes, &other->writes);
+    table->ended_bytes += txn_size_bytes(txn);
+
+    txn->vague |= other->vague;
+    txn->stamp = later(txn->stamp, other->stamp);
+    txn->first_stamp = earlier(txn->first_stamp, other->first_stamp);
+    txn->place = later(txn->place, other->place);
+    txn->out = earlier(txn->out, other->out);
+    txn->end = other->end;
+}
+
 static void absorb_next(struct serial_table *table, struct serial_txn *txn)
 {
     struct serial_txn *next = txn_at(&table->ended, txn->link.next);
     assert(next);
-    table->ended_bytes -= txn_size_bytes(txn);
-    span_set_add_all(&txn->reads, &next->reads);
-    span_set_add_all(&txn->writes, &next->writes);
-    table->ended_bytes += txn_size_bytes(txn);
     txn->vague = true;
-    txn->stamp = later(txn->stamp, next->stamp);
-    txn->first_stamp = earlier(txn->first_stamp, next->first_stamp);
-    txn->place = later(txn->place, next->place);
-    txn->out = earlier(txn->out, next->out);
-    txn->end = next->end;
+    absorb(table, txn, next);
     drop_ended(table, next);
 }
 
@@ -474,6 +486,41 @@ void serial_table_set_horizon(struct serial_table *table, hlc_time horizon)
     forget_some(table);
 }
 
+/* Inserts `txn` behind `before`, or as the first ended transaction if that is NULL. */
+static void insert_ended(struct serial_table *table, struct serial_txn *before,
+                         struct serial_txn *txn)
+{
+    list_insert_before(before ? before->link.next : table->ended.head.next, &txn->link);
+    table->n_ended++;
+    table->ended_bytes += txn_size_bytes(txn);
+}
+
+void serial_table_merge_ended(struct serial_table *table, struct serial_table *from)
+{
+    struct serial_txn *before = last_ended(table), *previous;
+    for (struct serial_txn *txn = last_ended(from); txn; txn = previous) {
+        previous = ended_before(from, txn);
+        while (before && before->end > txn->end)
+            before = ended_before(table, before);
+
+        /* Keys that move back and forth would otherwise double the records each time. */
+        struct serial_txn *same = before;
+        while (same && same->end == txn->end && memcmp(&same->id, &txn->id, sizeof txn->id) != 0)
+            same = ended_before(table, same);
+        if (same && same->end == txn->end) {
+            absorb(table, same, txn);
+            destroy(txn);
+        } else {
+            list_remove(&txn->link);
+            insert_ended(table, before, txn);
+        }
+    }
+
+    from->n_ended = 0;
+    from->ended_bytes = 0;
+    forget_some(table);
+}
+
 static void close_txn(struct serial_table *table, struct serial_txn *txn)
 {
     hashmap_remove(&table->txns, &txn->id, sizeof txn->id);
@@ -497,6 +544,7 @@ void serial_commit(struct serial_table *table, struct serial_txn *txn, hlc_time 
     }
     close_txn(table, txn);
     list_remove(&txn->link);
+    buf_done(&txn->moves);
     txn->phase = SERIAL_ENDED;
     txn->place = place_of(txn);
     txn->end = later(end, txn->stamp);
@@ -504,9 +552,7 @@ void serial_commit(struct serial_table *table, struct serial_txn *txn, hlc_time 
     struct serial_txn *before = last_ended(table);
     while (before && before->end > txn->end)
         before = ended_before(table, before);
-    list_insert_before(before ? before->link.next : table->ended.head.next, &txn->link);
-    table->n_ended++;
-    table->ended_bytes += txn_size_bytes(txn);
+    insert_ended(table, before, txn);
     forget_some(table);
 }
 

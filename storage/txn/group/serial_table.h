@@ -52,6 +52,9 @@ struct serial_edges {
 #define SERIAL_NO_EDGES ((struct serial_edges){0, SERIAL_NEVER, SERIAL_NEVER})
 
 enum { SERIAL_COPIES = 4 };
+/* A move of keys is identified by its target, its source (u32 each) and its release index (u64). */
+enum { SERIAL_MOVE_BYTES = 16 };
+enum { SERIAL_ASK_SOON = 1 }; /* This value of `asked_ns` is long ago. */
 
 struct serial_txn {
     struct kv_txn_id id;
@@ -81,8 +84,7 @@ struct serial_txn {
     /* For an ended transaction, the smallest certification timestamp among the transactions to
      * which it has a rw-conflict out, in any Raft group. */
     hlc_time out;
-    /* When the node that runs the transaction last confirmed that it is still running. Only the
-     * callers of this module use the field. */
+    /* When the node that runs the transaction last confirmed that it is still running. */
     uint64_t asked_ns;
     struct span_set reads, writes;
     /* The conflicts with the writers of the former tablets of resharded tables, if `n_copies` is
@@ -91,6 +93,10 @@ struct serial_txn {
     storage_id copies[SERIAL_COPIES];
     uint32_t n_copies;
     struct list_node link;
+    /* Whether it may read keys in the target of a move without enrolling there first (V10). */
+    bool has_fragments;
+    /* The moves that have carried the running transaction from or to this group (serial_move.h). */
+    struct buf moves;
 };
 
 struct serial_table {
@@ -149,6 +155,8 @@ struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn
                                  bool read_only, hlc_time now, hlc_time snapshot);
 /* Adds a copy of the transaction behind those of its phase, and takes its predicate locks. */
 void serial_table_append(struct serial_table *table, const struct serial_txn *take_txn);
+/* Takes the ended transactions out of `from`. One that both tables have keeps a single record. */
+void serial_table_merge_ended(struct serial_table *table, struct serial_table *from);
 /* Releases the predicate locks of a running transaction's writes from sequence number `since` on,
  * which ROLLBACK TO SAVEPOINT has undone. Those of its reads stay (V2). */
 void serial_roll_back(struct serial_table *table, const struct kv_txn_id *id, uint32_t since);

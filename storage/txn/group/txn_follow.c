@@ -409,7 +409,9 @@ void txn_group_started(struct txn_group *g, raft_term term)
      * did so at the latest possible timestamps (R6). */
     g->read_floor = group_read_floor(g->group);
     serial_table_raise(&g->serial, g->read_floor > g->newest_ts ? g->read_floor : g->newest_ts);
-    g->serial.untracked_ts = hlc_last(g->kv->hlc);
+    /* A new group has had no writers, and must not fail old snapshots on the keys it adopts. */
+    bool may_have_commits = g->has_loaded_state || g->newest_ts;
+    g->serial.untracked_ts = may_have_commits ? hlc_last(g->kv->hlc) : 0;
     bool is_ahead = hlc_micros(g->newest_ts) > hlc_wall_us(g->kv->hlc) + g->kv->offset_us;
     g->start_clock = hlc_last(g->kv->hlc);
     g->future_ts = is_ahead ? g->newest_ts : 0;

@@ -111,6 +111,7 @@ struct txn_group {
     mono_ns unpinned_until_ns; /* Until then, gateways must not buffer index entries (W3). */
     mono_ns replaced_since_ns; /* When `replaced` first kept a tablet in place, or 0. */
     uint64_t sizes_changed_round; /* `sizes_rounds` when the sizes or their audience changed. */
+    bool has_loaded_state; /* The replica has not itself applied all entries since the first. */
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

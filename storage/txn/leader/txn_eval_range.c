@@ -1,7 +1,10 @@
 /* txn_eval_range.c: serves TXN_OP_RANGE, and refuses the keys that a group does not own. */
 #include "storage/tablet/group_follower.h"
+#include "storage/txn/entry/txn_lock_report.h"
 #include "storage/txn/group/read_leases.h"
+#include "storage/txn/group/serial_move.h"
 #include "storage/txn/leader/txn_range_move.h"
+#include "storage/txn/recovery/txn_recovery.h"
 
 int txn_refuse_moved(struct task *task, struct txn_group *g, storage_id storage, uint16_t shard,
                      const struct kv_span *span, struct txn_result *result, struct err *err)
@@ -92,7 +95,20 @@ static int get_ready(struct task *task, struct txn_group *g, const struct txn_mo
     return *is_ready ? group_range_prepare(task, g->group, &move->files, err) : 0;
 }
 
-static int adopt(struct task *task, struct txn_group *g, hlc_time ts, hlc_time writers_ts,
+/* N13. This precedes the proposal, so a later leader has either these locks or a higher floor. */
+static void inherit_conflicts(struct txn_group *g, const struct txn_move *move,
+                              struct buf_reader conflicts)
+{
+    hlc_time now = hlc_now(g->kv->hlc);
+    if (serial_move_import(&g->serial, move, conflicts, now))
+        return;
+
+    /* A recovered group may adopt a confirmed move again (N14), which comes without conflicts. */
+    serial_table_raise(&g->serial, now);
+    g->serial.untracked_ts = now;
+}
+
+static int adopt(struct task *task, struct txn_group *g, hlc_time ts, struct buf_reader conflicts,
                  const struct txn_move *move, uint64_t *index, struct err *err)
 {
     *index = txn_range_find_adoption(g->group, move);
@@ -106,8 +122,7 @@ static int adopt(struct task *task, struct txn_group *g, hlc_time ts, hlc_time w
         hlc_merge_trusted(g->kv->hlc, ts);
         if (g->newest_ts < ts)
             g->newest_ts = ts;
-        if (g->serial.untracked_ts < writers_ts) /* N13 */
-            g->serial.untracked_ts = writers_ts;
+        inherit_conflicts(g, move, conflicts);
         txn_range_propose(task, g, TXN_RANGE_ADOPT, ts, move);
     }
     g->ranges.arriving = NULL;
@@ -136,9 +151,14 @@ int txn_eval_range(struct task *task, struct txn_group *g, const struct txn_call
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint8_t request = buf_take_u8(&in);
     hlc_time ts = request == TXN_RANGE_ASK_ADOPT ? buf_take_varint(&in) : 0;
-    hlc_time writers_ts = request == TXN_RANGE_ASK_ADOPT ? buf_take_varint(&in) : 0;
+    struct buf_reader conflicts =
+        request == TXN_RANGE_ASK_ADOPT ? txn_take_nested(&in) : (struct buf_reader){0};
     struct arena arena;
     arena_init(&arena, NULL);
+
+    /* The record of a transaction that was rolled back must not spread from move to move. */
+    if (request == TXN_RANGE_ASK_ASSIGN)
+        txn_upkeep_check_carried(task, g);
 
     struct txn_move move;
     uint64_t answer = 0;
@@ -148,7 +168,7 @@ int txn_eval_range(struct task *task, struct txn_group *g, const struct txn_call
     else if (request == TXN_RANGE_ASK_READY && txn_move_take(&in, &arena, &move))
         code = get_ready(task, g, &move, &answer, err);
     else if (request == TXN_RANGE_ASK_ADOPT && txn_move_take(&in, &arena, &move))
-        code = adopt(task, g, ts, writers_ts, &move, &answer, err);
+        code = adopt(task, g, ts, conflicts, &move, &answer, err);
     else if (request == TXN_RANGE_ASK_SPREAD)
         answer = group_range_find_spread(task, g->group, buf_take_varint(&in));
     else if (request == TXN_RANGE_ASK_REFRESH)

@@ -1,4 +1,5 @@
 /* txn_range_finish.c: completes a group's outgoing move, whoever began it (ranges.md, N6 to N9). */
+#include "storage/txn/group/serial_move.h"
 #include "storage/txn/leader/txn_range_move.h"
 #include "storage/txn/route/range_request.h"
 
@@ -13,32 +14,6 @@ struct mover {
     mono_ns adopted_ns;
 };
 
-static bool has_written(const struct serial_txn *txn, const struct txn_move *move)
-{
-    for (uint32_t t = 0; t < move->files.tree_count; t++)
-        if (span_set_has(&txn->writes, move->files.trees[t].schema->id, &(struct kv_span){0}))
-            return true;
-    return false;
-}
-
-/* Returns an upper bound on the commits of the SERIALIZABLE writers of the released keys (N13). */
-static hlc_time bound_writers(struct txn_group *g, hlc_time adopt_ts)
-{
-    list_each(struct serial_txn, txn, &g->serial.open, link)
-    {
-        if (has_written(txn, &g->ranges.outgoing))
-            return adopt_ts;
-    }
-
-    hlc_time bound = g->serial.untracked_ts;
-    list_each(struct serial_txn, txn, &g->serial.ended, link)
-    {
-        if (txn->end > bound && has_written(txn, &g->ranges.outgoing))
-            bound = txn->end;
-    }
-    return bound;
-}
-
 static bool send_adopt(struct task *task, struct mover *m)
 {
     struct txn_group *g = m->g;
@@ -48,12 +23,19 @@ static bool send_adopt(struct task *task, struct mover *m)
         g->ranges.outgoing.files.release_index != m->name.files.release_index)
         return false;
 
+    /* The previous leader may still hand over predicate locks on these keys. */
+    if (g->grace != GRACE_OVER)
+        return false;
+
     /* The keys are no longer served, so this is above all their reads and closed timestamps. */
     hlc_time ts = txn_group_choose_ts(g);
     struct buf body = {0};
     buf_put_u8(&body, TXN_RANGE_ASK_ADOPT);
     buf_put_varint(&body, ts);
-    buf_put_varint(&body, bound_writers(g, ts));
+    size_t begun = buf_begin_sized(&body);
+    if (g->ranges.has_released) /* After CONFIRM, the request only asks for the index. */
+        serial_move_export(&g->serial, &g->ranges.outgoing, &body);
+    buf_end_sized(&body, begun);
     txn_move_put(&body, &g->ranges.outgoing);
     if (range_request_send(task, g->kv, m->name.target, &body, &m->adopt_index, &ignored))
         return false;

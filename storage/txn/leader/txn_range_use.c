@@ -21,13 +21,13 @@ static bool has_row_locks(const struct txn_group *g, storage_id storage, uint16_
     return row && txn_span_has_key(span, row->key, row->key_len);
 }
 
-/* The target's floor covers a READ ONLY transaction, whose position is its snapshot (N13). */
+/* A transaction with a stamp may not ask this leader again, so it cannot follow a move (N13). */
 static bool has_predicate_locks(const struct txn_group *g, storage_id storage,
                                 const struct kv_span *span)
 {
     list_each(struct serial_txn, txn, &g->serial.open, link)
     {
-        if (!txn->read_only &&
+        if (txn->phase == SERIAL_STAMPED &&
             (span_set_has(&txn->reads, storage, span) || span_set_has(&txn->writes, storage, span)))
             return true;
     }

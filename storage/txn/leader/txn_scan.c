@@ -58,7 +58,7 @@ static const struct kv_span *find_foreign_span(struct txn_group *g,
 }
 
 /* Leaves the status at TXN_OK, without a wait, if the leader may read the spans now. Predicate
- * locks must not pass a fence (ranges.md, N5). */
+ * locks wait at a fence, so that the certifications on its keys come to an end (ranges.md, N5). */
 static int admit_spans(struct task *task, struct txn_group *g, const struct txn_scan_spec *spec,
                        bool takes_locks, struct txn_result *result, struct err *err)
 {

@@ -3,6 +3,7 @@
 
 #include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/group/leader_handover.h"
+#include "storage/txn/group/serial_move.h"
 #include "storage/txn/leader/txn_leader.h"
 
 int txn_fail_dependencies(struct err *err)
@@ -71,10 +72,13 @@ void txn_serial_enroll(struct txn_group *g, const struct txn_call *call, struct 
 {
     uint8_t flags = call->body[0];
     hlc_time snapshot = flags & SERIAL_ENROLL_LATE ? call->read_ts : SERIAL_NEVER;
-    const struct serial_txn *txn = serial_enroll(
-        &g->serial, &call->txn, flags & SERIAL_ENROLL_READ_ONLY, result->clock, snapshot);
+    struct serial_txn *txn = serial_enroll(&g->serial, &call->txn, flags & SERIAL_ENROLL_READ_ONLY,
+                                           result->clock, snapshot);
     g->serial.expects_late |= (flags & SERIAL_ENROLL_LAZY) != 0;
     result->incarnation = txn->ticket;
+
+    /* The request has waited in vain for a move in transit, which must not delay the commit too. */
+    txn->has_fragments |= (flags & SERIAL_ENROLL_FRAGMENTS) && !g->ranges.has_released;
 }
 
 /* ---- predicate locks ---- */
@@ -146,7 +150,30 @@ static struct serial_txn *find_by_ticket(const struct txn_group *g, const struct
                                          hlc_time ticket)
 {
     struct serial_txn *txn = serial_find(&g->serial, &call->txn);
-    return txn && txn->ticket == ticket ? txn : NULL;
+    if (!txn)
+        return NULL;
+
+    /* The gateway has no ticket for a record that a move has made, and checks `moves` instead. */
+    bool is_same = ticket ? txn->ticket == ticket : txn->moves.len > 0;
+    return is_same ? txn : NULL;
+}
+
+/* Returns whether the transaction's predicate locks are on their way to another group (N13). */
+static bool is_in_transit(const struct txn_group *g, const struct serial_txn *txn)
+{
+    const struct owned_ranges *ranges = &g->ranges;
+    if (ranges->has_released)
+        return serial_move_carries(&ranges->outgoing, txn);
+    return ranges->fence == RANGE_FENCE_SEALED && serial_move_carries(ranges->leaving, txn);
+}
+
+static void put_moves(const struct txn_group *g, const struct serial_txn *txn, struct buf *out)
+{
+    bool has_moves = txn && txn->moves.len;
+    if (has_moves || g->ranges.has_released)
+        buf_put_u8(out, g->ranges.has_released);
+    if (has_moves)
+        buf_put(out, txn->moves.data, txn->moves.len);
 }
 
 /* Waits until some SERIALIZABLE transaction in this group ends or gets a new certification
@@ -188,6 +215,12 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
             verdict = g->kv->faults & TXN_FAULT_MARKS_FORGIVEN ? SERIAL_DONE : SERIAL_LOST;
             break;
         }
+        if (is_in_transit(g, txn)) {
+            owned_ranges_await(task, g);
+            result->status = TXN_BUSY;
+            return 0;
+        }
+
         if (txn->stamp && stamp > txn->stamp)
             wait_queue_wake_all(&g->serial_news);
         serial_stamp(txn, snapshot, stamp, read_only);
@@ -205,8 +238,7 @@ int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_ca
     buf_put_le64(&result->body, edges.in);
     buf_put_le64(&result->body, edges.out);
     buf_put_le64(&result->body, edges.ahead);
-    if (g->ranges.has_released) /* A fragment may have read these keys in their target. */
-        buf_put_u8(&result->body, 1);
+    put_moves(g, find_by_ticket(g, call, ticket), &result->body);
     return code;
 }
 
@@ -238,6 +270,7 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
             g->serial.safe_snapshot = snapshot;
         buf_put_le64(&result->body, serial_table_floor(&g->serial, NULL));
         buf_put_le64(&result->body, serial_first_unseen(&g->serial, snapshot));
+        put_moves(g, NULL, &result->body);
     }
     for (uint32_t i = 0; verdict == SERIAL_WAIT && i < n; i++)
         kv_txn_id_put(&result->body, &others[i]);

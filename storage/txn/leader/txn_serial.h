@@ -5,10 +5,12 @@
  *     ENROLL   request   enum serial_enroll_flags (u8), then the body of an OPEN request
  *              response  as for OPEN; the incarnation field holds the ticket
  *     CERTIFY  request   ticket, snapshot, stamp, read only (u8)
- *              response  enum serial_verdict (u8), then in, out and ahead of serial_edges
+ *              response  enum serial_verdict (u8), then in, out and ahead of serial_edges, and
+ *                        optionally whether keys are in transit (u8) and the record's `moves`
  *     DEFER    request   ticket, snapshot
  *              response  enum serial_verdict (u8), sent within TXN_EDGE_NS, followed by
- *                        for DONE: the floor and serial_first_unseen (not from version 8)
+ *                        for DONE: the floor and serial_first_unseen (not from version 8),
+ *                        and one more byte if keys are in transit
  *                        for WAIT: the transactions waited for (u32, u32, u64 each)
  *     END      request   end (0 if aborted), out; there is no response
  *
@@ -24,6 +26,7 @@ enum serial_enroll_flags {
     SERIAL_ENROLL_READ_ONLY = 1,
     SERIAL_ENROLL_LAZY = 2, /* The transaction enrolls only in the groups that it uses (V10). */
     SERIAL_ENROLL_LATE = 4, /* It already has its snapshot, which is the request's read_ts. */
+    SERIAL_ENROLL_FRAGMENTS = 8, /* Every move must carry it. This needs KV_RANGE_LEVEL. */
 };
 
 /* An ENROLL request registers a SERIALIZABLE transaction with the leader, and contains an OPEN

@@ -66,4 +66,7 @@ bool txn_edges_push(struct txn_group *g, const struct kv_txn_id *waiter, hlc_tim
 int txn_fail_deadlock(const struct kv_txn *txn, struct err *err);
 void txn_deadlock_register(struct kv *kv);
 
+/* Asks the gateways now about the SERIALIZABLE transactions that moves have carried (V6, N13). */
+void txn_upkeep_check_carried(struct task *task, struct txn_group *g);
+
 #endif

@@ -239,11 +239,22 @@ static void tend_enrolled(struct task *task, struct txn_group *g, raft_term term
     for (uint32_t i = 0; i < n && txn_group_is_leading(g, term); i++) {
         bool keep = !is_gateway_gone(g->kv, &ids[i]) && txn_gateway_knows(task, g->kv, &ids[i]);
         struct serial_txn *txn = keep ? NULL : serial_find(&g->serial, &ids[i]);
-        if (!txn || lock_table_txn(&g->locks, &ids[i]))
+        bool was_just_stamped = txn && !txn->asked_ns;
+        if (!txn || was_just_stamped || lock_table_txn(&g->locks, &ids[i]))
             continue;
         serial_abandon(&g->serial, txn, hlc_now(g->kv->hlc));
         wait_queue_wake_all(&g->serial_news);
     }
+}
+
+void txn_upkeep_check_carried(struct task *task, struct txn_group *g)
+{
+    list_each(struct serial_txn, txn, &g->serial.open, link)
+    {
+        if (txn->moves.len && txn->phase == SERIAL_ENROLLED)
+            txn->asked_ns = SERIAL_ASK_SOON;
+    }
+    tend_enrolled(task, g, g->term);
 }
 
 /* ---- records and markers -------------------------------------------------------------------- */

@@ -6,7 +6,7 @@
 # NODES=3 runs the same tests on a cluster, which takes about three times as long.
 . "$(dirname "$0")/../support/common.sh"
 export OPTIMIZATIONS="$2" OWN_DATABASE=1 CORES=2 TABLETS="${TABLETS:-3}" NODES="${NODES:-1}"
-# A move can fail a SERIALIZABLE transaction (ranges.md, N13), so tablets move only if MODE says so.
+# Moves have a run of their own, so tablets move only if MODE says so.
 case $2 in *shuffle_ranges*) ;; *) OPTIMIZATIONS=$2,shuffle_ranges=normal ;; esac
 use_ram_disk
 FIXED_LEADERS=1 start_cluster "$1"
@@ -30,7 +30,6 @@ add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/tempo
 excluded='analyze|serializable_index'
 case $2 in off* | seed=*) excluded="$excluded|catalog_only_change|overlapping_index_builds" ;; esac
 files=$(isolation_files | grep -Ev "/($excluded)\.iso")
-case $2 in *shuffle_ranges*) files=$(echo "$files" | xargs grep -Li serializable) ;; esac
 # shellcheck disable=SC2086
 add_results "$1/tests/sql/iso" --url "$URLS" $files
 end_rounds

@@ -11,6 +11,7 @@
 #include "storage/kv_scan_split.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/kv_write_many.h"
+#include "storage/txn/group/txn_group.h"
 #include "tests/unit/storage/kv_cluster.h"
 
 enum { TABLE_ID = 20001, KEY_END = 600, RANGE_KEYS = 50, SPANS_MAX = 40, FIRST_GROUP = 2 };
@@ -411,33 +412,99 @@ static void run_parts(struct task *task, void *arg)
     tear_down(&f);
 }
 
-/* Two transactions read what the other writes, in a group that got the keys after their start. */
-static void run_write_skew(struct task *task, void *arg)
+/* ---- SERIALIZABLE transactions beside moves (ranges.md, N13) ---- */
+
+enum { STAYING_KEY = 2, UNREAD_KEY = 4, MOVING_KEY = 102, SKEW_STEPS = 4 };
+
+struct skew {
+    int move_step;      /* MOVING_KEY moves before this step. */
+    int move_count;     /* It moves this many times in a row. */
+    int first;          /* The transaction that commits first. */
+    bool has_cycle;     /* Otherwise only transaction 0 precedes the other. */
+    bool has_fragments; /* The reads bypass the gateway. */
+};
+
+static void read_key(struct fixture *f, struct kv_txn *txn, const struct kv_read *read, int64_t key)
 {
-    struct fixture f;
-    struct query q;
+    struct kv_rows rows = {0};
+    struct kv_rows_query query = {.table = &f->table, .keys = &key, .n_keys = 1};
+    rt_ok(kv_rows_read(f->task, f->kv, txn, read, &query, &rows, &err), &err);
+    kv_rows_done(&rows);
+}
+
+static int write_and_commit(struct fixture *f, struct kv_txn *txn, int64_t key)
+{
+    uint8_t result;
+    int code = kv_rows_write(f->task, txn, &f->table, KV_PUT, (int64_t[]){key, 1}, &result, &err);
+    rt_check(code || result == KV_ROW_OK);
+    if (!code)
+        return kv_commit(f->task, txn, NULL, &err);
+    kv_abort(f->task, txn);
+    return code;
+}
+
+/* The second commit fails exactly if there is a cycle, wherever the moves fall. */
+static void check_skew(struct fixture *f, struct skew skew, bool reads_late)
+{
+    const int64_t read_keys[] = {MOVING_KEY, STAYING_KEY};
+    const int64_t written_keys[] = {skew.has_cycle ? STAYING_KEY : UNREAD_KEY, MOVING_KEY};
     struct kv_read reads[2];
     struct kv_txn *txns[2];
-    set_up(task, &f, 1, "");
     for (int i = 0; i < 2; i++) {
-        txns[i] = begin(&f, KV_SERIALIZABLE, KV_SNAPSHOT_AT_START, &reads[i]);
-        rt_ok(kv_flush_writes(task, txns[i], &err), &err);
-    }
-    move_range(&f, 101, other_group(&f, 101));
-
-    /* Only a fragment of the first transaction uses the target. */
-    const int64_t keys[] = {101, 1};
-    for (int i = 0; i < 2; i++) {
-        init_query(&f, &q);
-        add_point(&f, &q, keys[i]);
-        check_rest(&f, &q, open_scan(&f, &q, NULL, &reads[i]));
+        txns[i] = begin(f, KV_SERIALIZABLE, KV_SNAPSHOT_AT_START, &reads[i]);
+        if (skew.has_fragments)
+            rt_ok(kv_flush_writes(f->task, txns[i], &err), &err);
     }
 
-    uint8_t result;
-    for (int i = 0; i < 2; i++)
-        rt_ok(kv_rows_put(task, txns[i], &f.table, &keys[!i], 1, &result, &err), &err);
-    rt_ok(kv_commit(task, txns[1], NULL, &err), &err);
-    rt_check(kv_commit(task, txns[0], NULL, &err) == ERR_SERIALIZATION_FAILURE);
+    /* In a script, a lowercase letter reads, and a capital writes and commits. */
+    const char *script = reads_late ? "aAbB" : "abAB";
+    for (int step = 0; step < SKEW_STEPS; step++) {
+        for (int i = 0; step == skew.move_step && i < skew.move_count; i++)
+            move_range(f, MOVING_KEY, other_group(f, MOVING_KEY));
+
+        int t = strchr("aA", script[step]) ? skew.first : !skew.first;
+        int expected = script[step] == 'B' && skew.has_cycle ? ERR_SERIALIZATION_FAILURE : 0;
+        if (strchr("ab", script[step]))
+            read_key(f, skew.has_fragments ? NULL : txns[t], &reads[t], read_keys[t]);
+        else
+            rt_check(write_and_commit(f, txns[t], written_keys[t]) == expected);
+    }
+}
+
+static void run_write_skew(struct task *task, void *optimizations)
+{
+    enum { VARIANTS = 16 };
+    struct fixture f;
+    set_up(task, &f, 1, optimizations);
+
+    /* The first move leads a fragment to a group that has never had keys of the table. */
+    for (int step = 0; step < SKEW_STEPS; step++) {
+        for (int v = 0; v < VARIANTS; v++) {
+            struct skew skew = {step, 1 + (v + step) % DATA_GROUPS, v & 1, v & 2, !(v & 4)};
+            check_skew(&f, skew, v & 8);
+        }
+    }
+    tear_down(&f);
+}
+
+/* The target loses a reader's predicate lock, and the reader then enrolls there afresh. */
+static void run_lost_in_target(struct task *task, void *optimizations)
+{
+    struct fixture f;
+    struct kv_read read;
+    set_up(task, &f, 1, optimizations);
+    uint32_t target = other_group(&f, MOVING_KEY);
+    struct txn_group *g = txn_local_group(f.kv, target);
+    rt_check(txn_group_is_here(g));
+
+    struct kv_txn *txn = begin(&f, KV_SERIALIZABLE, KV_SNAPSHOT_AT_START, &read);
+    read_key(&f, txn, &read, MOVING_KEY);
+    move_range(&f, MOVING_KEY, target);
+    rt_check(!g->serial.untracked_ts); /* Both groups are new. */
+
+    serial_table_clear(&g->serial);
+    read_key(&f, txn, &read, MOVING_KEY + 1);
+    rt_check(write_and_commit(&f, txn, STAYING_KEY) == ERR_SERIALIZATION_FAILURE);
     tear_down(&f);
 }
 
@@ -473,7 +540,10 @@ static void test_parts(void **state)
 
 static void test_write_skew(void **state)
 {
-    rt_test_run(run_write_skew, NULL);
+    char eager[] = "", lazy[] = "lazy_snapshot_groups=eager";
+    rt_test_run(run_write_skew, eager);
+    rt_test_run(run_write_skew, lazy);
+    rt_test_run(run_lost_in_target, lazy);
 }
 
 int main(void)
