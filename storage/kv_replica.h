@@ -35,11 +35,12 @@ struct kv_replicas {
     struct kv_replicas *next; /* The result for the shard's next keys in another group, or NULL. */
 };
 
-/* Compares the replicas of one shard and stores the result in *out. The caller must prevent the
- * table from being altered or dropped during the call. Fails if the Raft group has no leader. */
+/* Compares the replicas of a span, or of the whole shard if `span` is NULL, and stores the result
+ * in *out. The caller must prevent the table from being altered or dropped during the call. Fails
+ * if the Raft group has no leader. */
 int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema *schema,
-                        uint16_t shard, struct arena *arena, struct kv_replicas *out,
-                        struct err *err) MUST_CHECK;
+                        uint16_t shard, const struct kv_span *span, struct arena *arena,
+                        struct kv_replicas *out, struct err *err) MUST_CHECK;
 /* Replaces the tablet on `node` with a copy of the one on `source`, while both nodes keep serving.
  * Fails with invalid_parameter_value (22023) unless these are two different nodes with replicas of
  * the tablet. If the shard is in several groups, it repairs those in which `node` differs from

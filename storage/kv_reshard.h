@@ -76,7 +76,7 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
 int kv_copy_finish(struct task *task, struct kv_txn *txn, const struct kv_copy *copy,
                    struct err *err) MUST_CHECK;
 
-/* The share of one source tablet in a round of a copy into staged tablets. */
+/* The share of one key range of the source in a round of a copy into staged tablets. */
 struct kv_copy_part {
     const struct kv_stage *stage;
     uint16_t shard;
@@ -87,10 +87,11 @@ struct kv_copy_part {
     /* The callback runs after each page, in place of the copy's. It may change the two flags. */
     int (*pace)(struct task *task, struct kv_copy_part *part, struct err *err);
     bool should_stop;
-    bool is_urgent; /* Writers wait for the copy, so it ignores write pressure. */
+    bool is_urgent;      /* Writers wait for the copy, so it ignores write pressure. */
+    struct kv_span span; /* A zeroed span stands for the whole shard. */
 };
 
-/* Copies the versions in (copy->known, part->ts] until the tablet ends or should_stop is set. All
+/* Copies the versions in (copy->known, part->ts] until the span ends or should_stop is set. All
  * keys up to part->after are then durable. Fibers of one core may share `txn` and `copy`. It fails
  * as kv_copy_round does. */
 int kv_copy_run_part(struct task *task, struct kv_txn *txn, struct kv_copy *copy,

@@ -226,9 +226,12 @@ void tablet_cursor_restrict(const struct tablet_cursor *cursor, struct kv_read *
                             struct kv_scan_spec *spec, struct arena *arena)
 {
     struct kv_span *rest = arena_new(arena, struct kv_span);
-    rest->start_len = (uint32_t)cursor->next.len;
-    rest->start = rest->start_len ? arena_memdup(arena, cursor->next.data, rest->start_len)
-                                  : (const void *)"";
+    *rest = cursor->span;
+    if (cursor->next.len) {
+        rest->start = arena_memdup(arena, cursor->next.data, cursor->next.len);
+        rest->start_len = (uint32_t)cursor->next.len;
+    }
+
     spec->spans = rest;
     spec->shards = &cursor->shard;
     spec->n_spans = spec->n_shards = 1;

@@ -25,16 +25,17 @@ static inline void index_verification_set_entries(struct index_verification *ind
     index->surplus = count > index->matched ? count - index->matched : 0;
 }
 
-/* A position in one tablet, from which another transaction can continue a scan. */
+/* A position in a key range of one shard, from which another transaction can continue a scan. */
 struct tablet_cursor {
     uint16_t shard;
     hlc_time ts;
     struct buf next; /* The keys below this one have been read. */
     bool is_at_end;
-    bool should_stop; /* The progress callback may set it. */
+    bool should_stop;    /* The progress callback may set it. */
+    struct kv_span span; /* Its start is not NULL. */
 };
 
-/* Makes a scan return the rest of the tablet in key order, with the key as its last column. */
+/* Makes a scan return the rest of the span in key order, with the key as its last column. */
 void tablet_cursor_restrict(const struct tablet_cursor *cursor, struct kv_read *read,
                             struct kv_scan_spec *spec, struct arena *arena);
 /* Moves the cursor past a batch of that scan. Returns false at the end, where `rows` is NULL. */

@@ -140,9 +140,9 @@ int check_arrays(struct check *c, struct err *err) MUST_CHECK;
  * in the findings. With `is_verified`, the tablets are only counted. */
 int check_replicas(struct check *c, const struct kv_schema *schema, const char *name,
                    bool is_verified, struct err *err) MUST_CHECK;
-/* Compares the replicas of one tablet. */
+/* Compares the replicas of a span, or of the whole shard if `span` is NULL. */
 int check_tablet_replicas(struct check *c, const struct kv_schema *schema, const char *name,
-                          uint16_t shard, struct err *err) MUST_CHECK;
+                          uint16_t shard, const struct kv_span *span, struct err *err) MUST_CHECK;
 /* Checks the collations, range types and casts that the current user owns. */
 void check_types(struct check *c);
 

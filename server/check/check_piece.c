@@ -1,4 +1,4 @@
-/* check_piece.c: works on one subject of a sweep in one tablet.
+/* check_piece.c: works on one subject of a sweep in one key range.
  *
  *     checkpoint   0 u64 timestamp, 8 u32 unit and 12 u64 definition of the sweep, 20 u8 is at the
  *                  end, 21 u8 has failed, 22 varint counts, then the key at which to continue
@@ -223,7 +223,7 @@ static int advance(struct check *c, struct piece *p, struct err *err)
         p->cursor.is_at_end = true;
         return check_tablet_replicas(c, check_sweep_schema(r, p->subject),
                                      at ? r->indexes[at - 1].name : c->table->name, p->cursor.shard,
-                                     err);
+                                     &p->cursor.span, err);
     default:
         return walk_keys(c, p, err);
     }
@@ -258,11 +258,11 @@ int check_piece_run(struct task *task, struct job *worker, uint32_t number, void
 {
     struct piece p = {.sweep = sweep};
     /* The rows have the first slots. They come last, because the time remaining follows them. */
-    number = p.sweep->piece_count - 1 - number;
+    number = p.sweep->pieces.count - 1 - number;
     p.slot = SWEEP_SLOT + 1 + number;
-    for (p.subject = p.sweep->subjects; number >= p.subject->shard_count; p.subject++)
-        number -= p.subject->shard_count;
-    p.cursor = (struct tablet_cursor){.shard = (uint16_t)number, .ts = p.sweep->ts};
+    const struct work_unit *keys = &p.sweep->pieces.items[number];
+    p.subject = &p.sweep->subjects[keys->table];
+    p.cursor = (struct tablet_cursor){.shard = keys->shard, .ts = p.sweep->ts, .span = keys->span};
     p.counts = mem_zalloc(p.subject->width, sizeof *p.counts);
     int rc = 0;
     while (!rc && !p.cursor.is_at_end && !p.subject->has_failed && !p.sweep->is_outdated) {

@@ -33,12 +33,13 @@ static uint32_t count_tablets(const struct check *c, const struct kv_schema *sch
 }
 
 int check_tablet_replicas(struct check *c, const struct kv_schema *schema, const char *name,
-                          uint16_t shard, struct err *err)
+                          uint16_t shard, const struct kv_span *span, struct err *err)
 {
     struct kv_replicas all;
     bool is_complete = true;
     check_progress(c, "replicas of %s, shard %u of %u", name, shard + 1, schema->n_shards);
-    int rc = kv_replicas_compare(c->d.task, c->d.s->node->kv, schema, shard, c->d.arena, &all, err);
+    int rc = kv_replicas_compare(c->d.task, c->d.s->node->kv, schema, shard, span, c->d.arena, &all,
+                                 err);
     if (rc)
         return rc;
     for (const struct kv_replicas *piece = &all; piece; piece = piece->next) {
@@ -48,7 +49,7 @@ int check_tablet_replicas(struct check *c, const struct kv_schema *schema, const
                 report_replica(c, schema, name, shard, piece, r);
         }
     }
-    c->tablet_count += is_complete ? count_tablets(c, schema, shard) : 0;
+    c->tablet_count += is_complete && !span ? count_tablets(c, schema, shard) : 0;
     return 0;
 }
 
@@ -59,7 +60,7 @@ int check_replicas(struct check *c, const struct kv_schema *schema, const char *
         if (!check_job_begin_step(c))
             continue;
         c->tablet_count += is_verified ? count_tablets(c, schema, shard) : 0;
-        int rc = is_verified ? 0 : check_tablet_replicas(c, schema, name, shard, err);
+        int rc = is_verified ? 0 : check_tablet_replicas(c, schema, name, shard, NULL, err);
         if (rc) {
             while (++shard < schema->n_shards)
                 (void)check_job_begin_step(c);

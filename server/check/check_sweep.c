@@ -1,7 +1,8 @@
 /* check_sweep.c: plans the sweep of a table, and hands its results to the steps of the check.
  *
- *     plan   0 u16 tablets of the table, 2 u32 unit, 6 u64 definition, 14 u64 timestamp,
- *            22 for each subject a u8 kind and a u32 `at`
+ *     plan   0 u16 pieces of the rows, 2 u32 unit, 6 u64 definition, 14 u64 timestamp,
+ *            22 for each subject a u8 kind and a u32 `at`, then optionally a u8 BOUNDS_MARK and
+ *            bounds (work_units.h)
  */
 #include "server/check/check_sweep.h"
 
@@ -16,6 +17,7 @@
 #include "types/type/array.h"
 
 enum { UNIT_AT = 2, DEFINITION_AT = 6, TS_AT = 14, SUBJECTS_AT = 22, SUBJECT_BYTES = 5 };
+enum { BOUNDS_MARK = 0xff }; /* It is not a kind of subject. */
 
 /* ---- choosing the subjects ---- */
 
@@ -141,6 +143,25 @@ int check_sweep_take_work(struct task *task, struct job *job, uint64_t *work, st
     return rc;
 }
 
+/* Completes a plan with the bounds of its pieces, and with the number of those of the rows. */
+static int put_pieces(struct check *c, struct kv_tables all, struct buf *plan, struct err *err)
+{
+    struct buf bounds = {0};
+    work_units_choose_bounds(c->d.s->node, all, &bounds);
+    if (bounds.len) {
+        buf_put_u8(plan, BOUNDS_MARK);
+        buf_put(plan, bounds.data, bounds.len);
+    }
+
+    struct work_units rows;
+    int rc = work_units_list((struct kv_tables){all.schemas, 1},
+                             buf_reader_of(bounds.data, bounds.len), c->d.arena, &rows, err);
+    if (!rc)
+        store_le16(plan->data, (uint16_t)rows.count);
+    buf_done(&bounds);
+    return rc;
+}
+
 static int make_plan(struct check *c, const struct check_sweep *sweep, struct buf *plan,
                      struct err *err)
 {
@@ -153,11 +174,14 @@ static int make_plan(struct check *c, const struct check_sweep *sweep, struct bu
         return err->code;
     job_retreat(c->job, lost);
     buf_reset(plan);
-    buf_put_le16(plan, c->table->relation->schema->n_shards);
+    buf_put_le16(plan, 0);
     buf_put_le32(plan, sweep->unit);
     buf_put_le64(plan, sweep->definition);
     buf_put_le64(plan, read.read_ts);
     put_subjects(c, plan);
+    if (put_pieces(c, all, plan, err))
+        return err->code;
+
     /* The plan precedes the hold, because it tells the cleanup that there may be one. */
     return job_save_now(c->d.task, c->job, SWEEP_SLOT, plan, 0, err);
 }
@@ -181,22 +205,30 @@ static int take_plan(const struct cat_relation *r, const struct buf *plan,
                              [SWEEP_REPLICAS] = r->n_indexes + 1};
     struct buf_reader in = buf_reader_of(plan->data + TS_AT, plan->len - TS_AT);
     sweep->ts = buf_take_le64(&in);
-    sweep->piece_count = 0;
-    sweep->subject_count = (uint32_t)(buf_reader_left(&in) / SUBJECT_BYTES);
-    sweep->subjects = arena_array(&sweep->arena, struct sweep_subject, sweep->subject_count);
-    for (struct sweep_subject *s = sweep->subjects; s < sweep->subjects + sweep->subject_count;
-         s++) {
+    uint32_t count = 0;
+    for (size_t at = SUBJECTS_AT; at < plan->len && plan->data[at] != BOUNDS_MARK;
+         at += SUBJECT_BYTES)
+        count++;
+
+    const struct kv_schema **schemas = arena_array(&sweep->arena, const struct kv_schema *, count);
+    sweep->subject_count = count;
+    sweep->subjects = arena_array(&sweep->arena, struct sweep_subject, count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct sweep_subject *s = &sweep->subjects[i];
         s->kind = buf_take_u8(&in);
         s->at = buf_take_le32(&in);
-        if (s->kind > SWEEP_REPLICAS || s->at >= ends[s->kind])
+        if (in.bad || s->kind > SWEEP_REPLICAS || s->at >= ends[s->kind])
             return check_job_fail_malformed(err);
-        s->shard_count = check_sweep_schema(r, s)->n_shards;
+        schemas[i] = check_sweep_schema(r, s);
         s->width =
             1 + (s->kind <= SWEEP_INDEX ? SWEEP_INDEX_COUNTS * r->n_indexes + r->n_columns : 0);
         s->counts = arena_array(&sweep->arena, uint64_t, s->width);
-        sweep->piece_count += s->shard_count;
     }
-    return 0;
+
+    if (buf_reader_left(&in))
+        (void)buf_take_u8(&in); /* This is BOUNDS_MARK. */
+    return work_units_list((struct kv_tables){schemas, count}, in, &sweep->arena, &sweep->pieces,
+                           err);
 }
 
 /* Loads the plan, or makes a new one if that is not valid for the table. */
@@ -222,11 +254,11 @@ int check_sweep_run(struct task *task, struct job *job, struct check_sweep *swee
 {
     enum { ATTEMPTS_MAX = 3 };
     for (int attempt = 0; !attempt || (sweep->is_outdated && attempt < ATTEMPTS_MAX); attempt++) {
-        sweep->subject_count = sweep->piece_count = 0;
+        sweep->subject_count = sweep->pieces.count = 0;
         if (check_job_transact(task, job, sweep->oid, begin_sweep, sweep, err))
             return err->code;
         sweep->is_outdated = false;
-        if (job_for_each(task, job, sweep->piece_count, check_piece_run, sweep, err))
+        if (job_for_each(task, job, sweep->pieces.count, check_piece_run, sweep, err))
             return err->code;
     }
     return 0;

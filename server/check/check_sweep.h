@@ -1,6 +1,6 @@
 /* check_sweep.h: the parallel and resumable part of the check of a large table.
  *
- * A sweep divides the check into subjects, and each subject into one piece for each tablet. Workers
+ * A sweep divides the check into subjects, and each subject into pieces (work_units.h). Workers
  * take the pieces in short transactions, each of which ends with a checkpoint. A sweep reports
  * nothing. The ordinary steps of the check follow it and use its results. They repeat only the
  * subjects that have failed, so the findings are the same with and without a sweep.
@@ -12,6 +12,7 @@
 #define CAIRN_SERVER_CHECK_CHECK_SWEEP_H
 
 #include "server/check/check_int.h"
+#include "server/schema/rows/work_units.h"
 
 /* The job's slot for the plan of the current sweep. The slots of its pieces follow. */
 #define SWEEP_SLOT (UINT64_C(1) << 32)
@@ -32,7 +33,7 @@ enum { SWEEP_MATCHED, SWEEP_MISSING, SWEEP_CONFLICTS, SWEEP_INDEX_COUNTS };
 
 struct sweep_subject {
     enum sweep_kind kind;
-    uint32_t at, shard_count, width;
+    uint32_t at, width;
     bool has_failed;  /* A piece has met an error, or something that it cannot count. */
     uint64_t *counts; /* These are the `width` sums over the finished pieces. */
 };
@@ -45,7 +46,8 @@ struct check_sweep {
     mono_ns held_at;
     bool is_outdated; /* The table has been changed, or the timestamp has become too old. */
     struct sweep_subject *subjects; /* The first one is SWEEP_ROWS. */
-    uint32_t subject_count, piece_count;
+    uint32_t subject_count;
+    struct work_units pieces; /* Their `table` is the number of a subject. */
 };
 
 /* ---- check_sweep.c ---- */

@@ -417,6 +417,7 @@ static int run_attempt(struct ddl *d, struct job *job, struct attempt *attempt, 
     else if (rc)
         rc = online_copy_fail(&r.copy, err);
     note_obstacles(&r, attempt->all);
+    buf_done(&r.bounds);
     rewrite_foreign_done(&r);
     rewrite_plan_done(&r.plan);
     return rc;

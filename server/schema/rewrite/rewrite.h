@@ -10,6 +10,7 @@
 #include "server/job/job.h"
 #include "server/schema/common/ddl_deferral.h"
 #include "server/schema/rows/online_copy.h"
+#include "server/schema/rows/work_units.h"
 
 /* ---- the plan (rewrite_plan.c) ---- */
 
@@ -86,6 +87,8 @@ struct rewrite {
     bool is_serial;         /* One worker copies all tablets. */
     struct foreign_validation *validations;
     bool has_changed_reads; /* One of plan.reads has changed. */
+    struct buf bounds;      /* They divide the sources into the units. */
+    struct work_units units;
 
     /* The remaining members describe what a client's transaction did before the statement. */
     struct catalog_change *changes;
@@ -114,7 +117,7 @@ MUST_CHECK int rewrite_transact(struct task *task, struct rewrite *r, struct job
                                 struct err *err);
 /* Shows a copy of `object` to the transaction until its overlay is rolled back to d->seq. */
 void rewrite_show_object(struct ddl *d, const struct cat_object *object);
-/* Sets r->copy.round to the last round that was recorded, if there is one. */
+/* Sets r->copy.round to the last round that was recorded, if there is one, and sets r->units. */
 MUST_CHECK int rewrite_load_round(struct task *task, struct rewrite *r, struct err *err);
 /* Within a step of the job, discards the checkpoints of r->plan. */
 MUST_CHECK int rewrite_reset_rounds(struct task *task, struct rewrite *r, struct err *err);
@@ -126,11 +129,12 @@ MUST_CHECK int rewrite_check_reads(struct rewrite *r, struct err *err);
 
 /* ---- rows (rewrite_rows.c) ---- */
 
-/* A position in one tablet. */
+/* A position in a key range of one shard. */
 struct rewrite_cursor {
     uint16_t shard;
     bool is_at_end;
-    struct buf after; /* The last key that was read. It is empty at the start. */
+    struct buf after;    /* The last key that was read. It is empty at the start. */
+    struct kv_span span; /* A zeroed span stands for the whole shard. */
 };
 
 typedef int rewrite_rows_fn(void *arg, struct batch *take_rows, struct err *err);
@@ -146,8 +150,8 @@ MUST_CHECK int rewrite_list_changes(struct task *task, struct rewrite_step *step
 MUST_CHECK int rewrite_fetch(struct rewrite_step *step, struct kv_scan_spec spec, hlc_time ts,
                              const struct buf *keys, rewrite_rows_fn *fn, void *arg,
                              struct err *err);
-/* Passes the next rows of a tablet as of `ts` to `fn`, until the step is full. Each row is followed
- * by its key. */
+/* Passes the next rows of the cursor as of `ts` to `fn`, until the step is full. Each row is
+ * followed by its key. */
 MUST_CHECK int rewrite_scan_next(struct rewrite_step *step, struct kv_scan_spec spec, hlc_time ts,
                                  struct rewrite_cursor *cursor, rewrite_rows_fn *fn, void *arg,
                                  struct err *err);

@@ -1,11 +1,11 @@
 /* rewrite_round.c: divides a round of an online rewrite into transactions with checkpoints.
  *
- * A round with few changes is one transaction. Any other round makes two passes over the tablets of
+ * A round with few changes is one transaction. Any other round makes two passes over the units of
  * the sources, of which the first removes outdated rows and the second inserts the new ones (A2).
  * The version of the plan also covers the job's slots:
  *
- *     slot 0          := u32 round, u64 known, u64 ts, u8 is_finished
- *     slot 1 + tablet := u32 pass (2 * round, plus 1 for inserting), u8 is_at_end, last key
+ *     slot 0        := u32 round, u64 known, u64 ts, u8 is_finished, bounds (work_units.h)
+ *     slot 1 + unit := u32 pass (2 * round, plus 1 for inserting), u8 is_at_end, last key
  */
 #include "base/runtime/fan_out.h"
 #include "planner/catalog/catalog_type.h"
@@ -16,7 +16,7 @@
 
 /* While writers wait for the switch, a worker waits at most this long for a lock. */
 enum { LOCKED_WAIT_MS = 100 };
-enum { LISTING_FIBERS = 16 }; /* A round asks this many tablets for their changes at once. */
+enum { LISTING_FIBERS = 16 }; /* A round lists the changes of this many units at once. */
 /* While schema changes wait for the job, a worker waits at most this long for a lock. */
 enum { RESERVED_WAIT_MS = 3000 };
 
@@ -123,9 +123,26 @@ int rewrite_transact(struct task *task, struct rewrite *r, struct job *worker,
 
 /* ---- the start of a round ---- */
 
+/* No checkpoint refers to the units before the first round is recorded, so they are chosen then. */
+static int list_units(struct rewrite *r, struct err *err)
+{
+    struct ddl *d = r->copy.d;
+    const struct kv_schema **schemas =
+        arena_array(d->arena, const struct kv_schema *, r->plan.table_count);
+    struct kv_tables sources = {schemas, r->plan.table_count};
+    for (uint32_t i = 0; i < sources.count; i++)
+        schemas[i] = r->plan.tables[i].conversion.source->relation->schema;
+
+    if (!r->copy.round.ts)
+        work_units_choose_bounds(d->s->node, sources, &r->bounds);
+    return work_units_list(sources, buf_reader_of(r->bounds.data, r->bounds.len), d->arena,
+                           &r->units, err);
+}
+
 int rewrite_load_round(struct task *task, struct rewrite *r, struct err *err)
 {
     struct buf record = {0};
+    buf_reset(&r->bounds);
     int rc = job_load(task, r->job, 0, &record, NULL, err);
     if (!rc && record.len) {
         struct buf_reader in = buf_reader_of(record.data, record.len);
@@ -135,19 +152,22 @@ int rewrite_load_round(struct task *task, struct rewrite *r, struct err *err)
         r->finished_round = buf_take_u8(&in) ? r->recorded_round : 0;
         if (in.bad)
             rc = err_set(err, ERR_DATA_CORRUPTED, "a checkpoint of a table rewrite is malformed");
+        else
+            buf_put(&r->bounds, in.at, buf_reader_left(&in));
     }
     buf_done(&record);
-    return rc;
+    return rc ? rc : list_units(r, err);
 }
 
 static int save_round(struct task *task, struct job *job, const struct copy_round *round,
-                      bool is_finished, struct err *err)
+                      bool is_finished, const struct buf *bounds, struct err *err)
 {
     struct buf record = {0};
     buf_put_le32(&record, round->number);
     buf_put_le64(&record, round->known);
     buf_put_le64(&record, round->ts);
     buf_put_u8(&record, is_finished);
+    buf_put(&record, bounds->data, bounds->len);
     int rc = job_save(task, job, 0, &record, 0, err);
     buf_done(&record);
     return rc;
@@ -155,23 +175,22 @@ static int save_round(struct task *task, struct job *job, const struct copy_roun
 
 struct listing {
     struct rewrite_step *step;
-    struct buf *keys;      /* There is one list for each table. */
-    uint32_t table, shard; /* This tablet comes next. */
+    struct buf *keys; /* There is one list for each table. */
+    uint32_t next_unit;
 };
 
-/* Lists the changed keys of the tablets that no other fiber has taken, until the step is full. */
-static int list_tablets(struct task *task, void *arg, uint32_t fiber, struct err *err)
+/* Lists the changed keys of the units that no other fiber has taken, until the step is full. */
+static int list_changes(struct task *task, void *arg, uint32_t fiber, struct err *err)
 {
     struct listing *l = arg;
     const struct rewrite *r = l->step->rewrite;
     int rc = 0;
-    while (!rc && l->table < r->plan.table_count) {
+    while (!rc && l->next_unit < r->units.count) {
+        const struct work_unit *unit = &r->units.items[l->next_unit++];
         const struct kv_schema *source =
-            r->plan.tables[l->table].conversion.source->relation->schema;
-        struct rewrite_cursor cursor = {.shard = (uint16_t)l->shard};
-        struct buf *keys = &l->keys[l->table];
-        l->shard = (l->shard + 1) % source->n_shards;
-        l->table += !l->shard;
+            r->plan.tables[unit->table].conversion.source->relation->schema;
+        struct rewrite_cursor cursor = {.shard = unit->shard, .span = unit->span};
+        struct buf *keys = &l->keys[unit->table];
         rc = rewrite_list_changes(task, l->step, source, &r->copy.round, &cursor, keys, err);
         buf_done(&cursor.after);
     }
@@ -188,7 +207,7 @@ static int begin_step(struct rewrite_step *step, void *is_finished, struct err *
     for (uint32_t i = 0; !rc && round->known && i < plan->table_count; i++)
         rc = rewrite_check_source(step->d->view, &plan->tables[i], err);
     if (!rc && round->known)
-        rc = fan_out(step->d->task, "rewrite_changes", LISTING_FIBERS, list_tablets,
+        rc = fan_out(step->d->task, "rewrite_changes", LISTING_FIBERS, list_changes,
                      &(struct listing){.step = step, .keys = keys}, err);
     bool fits = *(bool *)is_finished = round->known && !rewrite_step_is_full(step);
     for (uint32_t i = 0; i < plan->table_count; i++) {
@@ -198,7 +217,8 @@ static int begin_step(struct rewrite_step *step, void *is_finished, struct err *
             rc = rewrite_insert_rows(step, &plan->tables[i], &keys[i], err);
         buf_done(&keys[i]);
     }
-    return rc ? rc : save_round(step->d->task, step->worker, round, fits, err);
+    return rc ? rc
+              : save_round(step->d->task, step->worker, round, fits, &step->rewrite->bounds, err);
 }
 
 static int begin_round(struct task *task, struct job *worker, uint32_t unit, void *arg,
@@ -213,22 +233,21 @@ static int begin_round(struct task *task, struct job *worker, uint32_t unit, voi
     return 0;
 }
 
-/* ---- passes over the tablets ---- */
+/* ---- passes over the units ---- */
 
 struct pass {
     struct rewrite *rewrite;
     bool inserts;
-    uint32_t tablet_count;
 };
 
-struct tablet_pass {
+struct unit_pass {
     const struct pass *pass;
     const struct rewrite_table *table;
     uint64_t slot, copied_count;
     struct rewrite_cursor cursor;
 };
 
-static int apply_next(struct rewrite_step *step, struct tablet_pass *p, struct err *err)
+static int apply_next(struct rewrite_step *step, struct unit_pass *p, struct err *err)
 {
     const struct copy_round *round = &step->rewrite->copy.round;
     struct buf keys = {0};
@@ -246,10 +265,10 @@ static int apply_next(struct rewrite_step *step, struct tablet_pass *p, struct e
     return rc;
 }
 
-/* Continues from the tablet's checkpoint, and saves the next one with the rows (A3). */
-static int tablet_step(struct rewrite_step *step, void *arg, struct err *err)
+/* Continues from the unit's checkpoint, and saves the next one with the rows (A3). */
+static int unit_step(struct rewrite_step *step, void *arg, struct err *err)
 {
-    struct tablet_pass *p = arg;
+    struct unit_pass *p = arg;
     const struct copy_round *round = &step->rewrite->copy.round;
     uint32_t number = 2 * round->number + p->pass->inserts;
     struct buf record = {0};
@@ -274,23 +293,19 @@ static int tablet_step(struct rewrite_step *step, void *arg, struct err *err)
     return rc;
 }
 
-static uint32_t count_tablets(const struct rewrite_table *t)
-{
-    return t->conversion.source->relation->schema->n_shards;
-}
-
-static int pass_tablet(struct task *task, struct job *worker, uint32_t unit, void *arg,
-                       struct err *err)
+static int pass_unit(struct task *task, struct job *worker, uint32_t unit, void *arg,
+                     struct err *err)
 {
     const struct pass *pass = arg;
     struct rewrite *r = pass->rewrite;
-    struct tablet_pass p = {.pass = pass, .table = r->plan.tables, .slot = 1 + unit};
+    const struct work_unit *keys = &r->units.items[unit];
+    struct unit_pass p = {.pass = pass,
+                          .table = &r->plan.tables[keys->table],
+                          .slot = 1 + unit,
+                          .cursor = {.shard = keys->shard, .span = keys->span}};
     int rc = 0;
-    while (unit >= count_tablets(p.table))
-        unit -= count_tablets(p.table++);
-    p.cursor.shard = (uint16_t)unit;
     while (!rc && !p.cursor.is_at_end &&
-           !(rc = rewrite_transact(task, r, worker, KV_READ_COMMITTED, tablet_step, &p, err))) {
+           !(rc = rewrite_transact(task, r, worker, KV_READ_COMMITTED, unit_step, &p, err))) {
         job_advance(worker, p.copied_count);
         /* The later rounds run at full speed, because they have to overtake the writers. */
         rc = r->copy.round.known ? task_check(task, err) : job_yield(task, worker, err);
@@ -303,8 +318,8 @@ static int pass_serially(struct task *task, struct job *worker, uint32_t unit, v
                          struct err *err)
 {
     const struct pass *pass = arg;
-    for (uint32_t i = 0; i < pass->tablet_count; i++)
-        if (pass_tablet(task, worker, i, arg, err))
+    for (uint32_t i = 0; i < pass->rewrite->units.count; i++)
+        if (pass_unit(task, worker, i, arg, err))
             return err->code;
     return 0;
 }
@@ -313,10 +328,8 @@ static int run_pass(struct rewrite *r, bool inserts, struct err *err)
 {
     struct task *task = r->copy.d->task;
     struct pass pass = {.rewrite = r, .inserts = inserts};
-    for (uint32_t i = 0; i < r->plan.table_count; i++)
-        pass.tablet_count += count_tablets(&r->plan.tables[i]);
     if (!r->is_serial) {
-        int rc = job_for_each(task, r->job, pass.tablet_count, pass_tablet, &pass, err);
+        int rc = job_for_each(task, r->job, r->units.count, pass_unit, &pass, err);
         if (rc != ERR_DEADLOCK_DETECTED)
             return rc;
         /* Workers that insert each other's keys deadlock. One worker finds the duplicate. */
@@ -329,16 +342,14 @@ static int run_pass(struct rewrite *r, bool inserts, struct err *err)
 int rewrite_reset_rounds(struct task *task, struct rewrite *r, struct err *err)
 {
     const struct buf empty = {0};
-    uint64_t slot = 1;
     int rc = rewrite_load_round(task, r, err);
-    for (uint32_t i = 0; i < r->plan.table_count; i++)
-        for (uint32_t left = count_tablets(&r->plan.tables[i]); !rc && left; left--)
-            rc = job_save(task, r->job, slot++, &empty, 0, err);
+    for (uint32_t i = 0; !rc && i < r->units.count; i++)
+        rc = job_save(task, r->job, 1 + i, &empty, 0, err);
     for (uint32_t i = 0; !rc && i < r->plan.foreign_keys.count; i++)
         rc = job_save(task, r->job, REWRITE_SLOT_FOREIGN + i, &empty, 0, err);
     /* The number keeps rising, because the groups refuse earlier rounds (resharding.md, T13). */
     struct copy_round none = {.number = r->recorded_round + 1};
-    return rc ? rc : save_round(task, r->job, &none, true, err);
+    return rc ? rc : save_round(task, r->job, &none, true, &empty, err);
 }
 
 int rewrite_run_round(struct rewrite *r, struct err *err)

@@ -52,7 +52,16 @@ int rewrite_list_changes(struct task *task, struct rewrite_step *step,
                                       .ts = round->ts,
                                       .after_ts = round->known,
                                       .after = cursor->after.data,
-                                      .after_len = cursor->after.len};
+                                      .after_len = cursor->after.len,
+                                      .end = cursor->span.end,
+                                      .end_len = cursor->span.end_len};
+        if (!cursor->after.len && cursor->span.start_len) {
+            /* All versions of the first key follow this position. */
+            range.after = cursor->span.start;
+            range.after_len = cursor->span.start_len;
+            range.after_ts = HLC_MAX;
+        }
+
         rc = kv_history_read(task, d->txn, schema, cursor->shard, &range, &page, err);
         if (!rc)
             rc = take_changes(step, buf_reader_of(page.data, page.len), cursor, keys, err);
@@ -127,12 +136,15 @@ int rewrite_scan_next(struct rewrite_step *step, struct kv_scan_spec spec, hlc_t
                       struct rewrite_cursor *cursor, rewrite_rows_fn *fn, void *arg,
                       struct err *err)
 {
+    struct kv_span rest = cursor->span;
     struct buf start = {0};
     if (cursor->after.len) { /* A zero byte makes the smallest key after the last one. */
         buf_put(&start, cursor->after.data, cursor->after.len);
         buf_put_u8(&start, 0);
+        rest.start = start.data;
+        rest.start_len = (uint32_t)start.len;
     }
-    spec.spans = &(struct kv_span){.start = start.data, .start_len = (uint32_t)start.len};
+    spec.spans = &rest;
     spec.shards = &cursor->shard;
     spec.n_spans = spec.n_shards = 1;
     spec.ordered = spec.with_key = true;

@@ -3,7 +3,7 @@
  * The job's slots have these little-endian formats, which belong to KV_LEVEL_LIVE_DATA:
  *
  *     plan := u32 round, u64 known, u64 ts, fingerprint (sized), u32 n, u32 group x n,
- *             u32 m, (age, target schema (sized)) x m
+ *             u32 m, (age, target schema (sized)) x m, bounds (work_units.h)
  *     unit := u32 round, u8 done, age, last copied key (sized)
  *     age  := u64 complete_from, u8 made
  *
@@ -66,6 +66,7 @@ static int save_plan(const struct reshard_copy *c, struct err *err)
         kv_schema_encode(c->copies[i].to, &out);
         buf_end_sized(&out, begun);
     }
+    buf_put(&out, c->bounds.data, c->bounds.len);
     int rc = job_save_now(c->driver.d->task, c->job, RESHARD_SLOT_PLAN, &out, 0, err);
     buf_done(&out);
     return rc;
@@ -103,6 +104,7 @@ static int decode_plan(struct reshard_copy *c, struct buf_reader in, struct aren
             return fail_malformed(c->job, err);
         c->copies[i].to = target;
     }
+    buf_put(&c->bounds, in.at, buf_reader_left(&in));
     return 0;
 }
 
@@ -126,6 +128,7 @@ void reshard_copy_done(struct reshard_copy *copy)
 {
     buf_done(&copy->groups);
     buf_done(&copy->fingerprint);
+    buf_done(&copy->bounds);
 }
 
 static uint32_t count_schemas(const struct cat_relation *r)
@@ -158,6 +161,15 @@ bool reshard_copy_can_resume(const struct reshard_copy *copy, const struct cat_o
     return can;
 }
 
+static struct kv_tables list_sources(const struct cat_relation *r, struct arena *arena)
+{
+    const struct kv_schema **sources =
+        arena_array(arena, const struct kv_schema *, count_schemas(r));
+    for (uint32_t i = 0; i < count_schemas(r); i++)
+        sources[i] = schema_at(r, i);
+    return (struct kv_tables){sources, count_schemas(r)};
+}
+
 static struct kv_tables list_targets(const struct reshard_copy *c)
 {
     const struct kv_schema **targets =
@@ -185,6 +197,8 @@ static int start(struct reshard_copy *c, struct cat_object *new, struct err *err
         add_group(c, to->schema->groups[shard]);
     buf_reset(&c->fingerprint);
     put_fingerprint(&c->fingerprint, c->table, new);
+    buf_reset(&c->bounds);
+    work_units_choose_bounds(d->s->node, c->driver.sources, &c->bounds);
     c->driver.round = (struct copy_round){.number = ++c->stage.round};
     if (save_plan(c, err))
         return err->code;
@@ -280,15 +294,15 @@ static int run_unit(struct task *task, struct job *worker, uint32_t number, void
     enum { KEY_BYTES_MAX = 512 << 10 }; /* A checkpoint has no room for a longer key. */
     struct reshard_copy *c = arg;
     const struct copy_round *round = &c->driver.round;
+    const struct work_unit *keys = &c->units.items[number];
     /* The first round has its own slots, because they hold the job's progress. */
     struct unit u = {.whole = c,
-                     .copy = c->copies,
+                     .copy = &c->copies[keys->table],
                      .worker = worker,
                      .slot = (uint64_t)c->table->oid << 32 | number << 1 | (round->known != 0)};
-    for (; number >= u.copy->from->n_shards; u.copy++)
-        number -= u.copy->from->n_shards;
     u.part = (struct kv_copy_part){.stage = &c->stage,
-                                   .shard = (uint16_t)number,
+                                   .shard = keys->shard,
+                                   .span = keys->span,
                                    .ts = round->ts,
                                    .pace = pace,
                                    .is_urgent = c->driver.is_locked};
@@ -309,7 +323,7 @@ static int run_unit(struct task *task, struct job *worker, uint32_t number, void
 static int take_units(struct task *task, void *arg, uint32_t fiber, struct err *err)
 {
     struct reshard_copy *c = arg;
-    while (c->next_unit < c->unit_count)
+    while (c->next_unit < c->units.count)
         if (run_unit(task, NULL, c->next_unit++, c, err))
             return err->code;
     return 0;
@@ -325,19 +339,17 @@ static int run_units(struct reshard_copy *c, struct err *err)
     uint64_t span_ms = (hlc_micros(round->ts) - hlc_micros(round->known)) / 1000;
     if (!c->driver.is_locked &&
         (!round->known || span_ms >= (uint64_t)OPTIMIZATION(reshard_checkpoint_ms)))
-        return job_for_each(task, c->job, c->unit_count, run_unit, c, err);
-    return fan_out(task, "reshard", c->unit_count < FIBERS_MAX ? c->unit_count : FIBERS_MAX,
+        return job_for_each(task, c->job, c->units.count, run_unit, c, err);
+    return fan_out(task, "reshard", c->units.count < FIBERS_MAX ? c->units.count : FIBERS_MAX,
                    take_units, c, err);
 }
 
 static int run_round(struct online_copy *driver, struct err *err)
 {
     struct reshard_copy *c = driver->arg;
-    c->unit_count = c->next_unit = 0;
-    for (uint32_t i = 0; i < c->copy_count; i++) {
+    c->next_unit = 0;
+    for (uint32_t i = 0; i < c->copy_count; i++)
         c->copies[i].known = driver->round.known;
-        c->unit_count += c->copies[i].from->n_shards;
-    }
     job_set_phase(c->job, driver->round.known ? "copying changes" : "copying rows");
     return save_plan(c, err) ? (int)err->code : run_units(c, err);
 }
@@ -345,10 +357,13 @@ static int run_round(struct online_copy *driver, struct err *err)
 int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_object *old,
                      struct cat_object *new, struct err *err)
 {
+    struct kv_tables sources = list_sources(old->relation, d->arena);
     copy->table = old;
     copy->driver = (struct online_copy){.d = d,
                                         .oids = &old->oid,
                                         .oid_count = 1,
+                                        .sources = sources,
+                                        .held = sources,
                                         .stage = &copy->stage,
                                         .round = copy->driver.round,
                                         .run_round = run_round,
@@ -356,11 +371,12 @@ int reshard_copy_run(struct ddl *d, struct reshard_copy *copy, const struct cat_
                                         .job = copy->job};
     if (reshard_copy_can_resume(copy, old, new) ? resume(copy, new, err) : start(copy, new, err))
         return err->code;
-    const struct kv_schema **sources =
-        arena_array(d->arena, const struct kv_schema *, copy->copy_count);
+    if (work_units_list(sources, buf_reader_of(copy->bounds.data, copy->bounds.len), d->arena,
+                        &copy->units, err))
+        return err->code;
+
     for (uint32_t i = 0; i < copy->copy_count; i++)
-        sources[i] = copy->copies[i].from = schema_at(old->relation, i);
-    copy->driver.sources = copy->driver.held = (struct kv_tables){sources, copy->copy_count};
+        copy->copies[i].from = sources.schemas[i];
     copy->driver.targets = list_targets(copy);
     copy->driver.keeps_timestamps = true;
     progress_set_phase(d->s, PHASE_COPYING, old->oid, 0, NULL);

@@ -1,10 +1,11 @@
 /* reshard_copy.h: the resumable copy of one table and its indexes by a resharding job
- * (resharding.md, T12 to T16). Each tablet of a source is a unit of work. */
+ * (resharding.md, T12 to T16). work_units.h divides the sources. */
 #ifndef CAIRN_SERVER_SCHEMA_ROWS_RESHARD_COPY_H
 #define CAIRN_SERVER_SCHEMA_ROWS_RESHARD_COPY_H
 
 #include "server/job/job.h"
 #include "server/schema/rows/online_copy.h"
+#include "server/schema/rows/work_units.h"
 #include "storage/kv_reshard.h"
 
 /* The first of the job's slots that this module uses. */
@@ -24,7 +25,9 @@ struct reshard_copy {
     struct kv_copy *copies; /* The table comes first, and then its secondary indexes. */
     uint32_t copy_count;
     uint32_t resumed_round; /* The round whose units may have checkpoints. */
-    uint32_t unit_count, next_unit;
+    uint32_t next_unit;
+    struct buf bounds;
+    struct work_units units;
 };
 
 /* Loads the job's plan into `copy`, which is zeroed apart from its public members. Call

@@ -148,10 +148,10 @@ static bool do_all_agree(const struct kv_replicas *all)
 }
 
 int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema *schema,
-                        uint16_t shard, struct arena *arena, struct kv_replicas *out,
-                        struct err *err)
+                        uint16_t shard, const struct kv_span *span, struct arena *arena,
+                        struct kv_replicas *out, struct err *err)
 {
-    struct kv_ranges pieces = kv_range_route(kv, schema, shard, NULL, arena);
+    struct kv_ranges pieces = kv_range_route(kv, schema, shard, span, arena);
     while (pieces.count) {
         const struct kv_range *piece = pieces.items;
         if (compare_piece(task, kv, schema, piece, arena, out, err) ||
@@ -161,7 +161,9 @@ int kv_replicas_compare(struct task *task, struct kv *kv, const struct kv_schema
         struct kv_ranges now = kv_range_route(kv, schema, shard, &piece->span, arena);
         bool has_moved = now.count > 1 || now.items[0].group != piece->group;
         if (has_moved && !do_all_agree(out)) {
-            struct kv_span rest = {.start = piece->span.start, .start_len = piece->span.start_len};
+            struct kv_span rest = pieces.items[pieces.count - 1].span;
+            rest.start = piece->span.start;
+            rest.start_len = piece->span.start_len;
             pieces = kv_range_route(kv, schema, shard, &rest, arena);
             continue;
         }
@@ -199,7 +201,7 @@ static int repair_where_needed(struct task *task, struct kv *kv, const struct kv
     struct kv_replicas first = {0};
     struct arena arena;
     arena_init(&arena, NULL);
-    int rc = kv_replicas_compare(task, kv, schema, at.shard, &arena, &first, err);
+    int rc = kv_replicas_compare(task, kv, schema, at.shard, NULL, &arena, &first, err);
     for (const struct kv_replicas *all = &first; !rc && all; all = all->next) {
         at.group = all->group;
         if (is_repaired[at.group] || !needs_repair(all, at.node, source))

@@ -52,11 +52,12 @@ struct round {
     bool has_versions;
     struct kv_schema sharding; /* That of the target, which may hash other key parts (H5). */
     hlc_time ts;
-    uint32_t next;           /* The next shard of the source that no worker has taken. */
+    uint32_t next;           /* The first of the ranges that no worker has taken. */
     struct time_ranges gaps; /* The gaps of the source that all groups of the target have. */
+    struct kv_ranges ranges; /* They cover the source. A copy into staged tablets has none. */
 };
 
-/* A worker copies one shard of the source at a time. Different shards have different keys. */
+/* A worker copies one range of the source at a time. Different ranges have different keys. */
 struct worker {
     struct task *task;
     struct round *round;
@@ -232,8 +233,8 @@ static int pace(struct worker *w, struct err *err)
     return code;
 }
 
-/* Copies the keys that follow w->after. */
-static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
+/* Copies the keys of the span that follow w->after. */
+static int copy_span(struct worker *w, uint16_t shard, const struct kv_span *span, struct err *err)
 {
     const struct round *r = w->round;
     struct kv_copy *copy = r->copy;
@@ -244,7 +245,16 @@ static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
                                       .floor = copy->known ? copy->known : r->ts,
                                       .ts = r->ts,
                                       .after = w->after.data,
-                                      .after_len = w->after.len};
+                                      .after_len = w->after.len,
+                                      .end = span->end,
+                                      .end_len = span->end_len};
+    if (!w->after.len && span->start_len) {
+        /* All versions of the first key follow this position. */
+        w->range.after = span->start;
+        w->range.after_len = span->start_len;
+        w->range.after_ts = HLC_MAX;
+    }
+
     while (!code && !(flags & HISTORY_LAST) && !w->has_stopped) {
         if (kv_history_request(w->task, r->txn, op, NULL, copy->from, shard, &w->range, &w->page,
                                err))
@@ -268,15 +278,16 @@ static int copy_shard(struct worker *w, uint16_t shard, struct err *err)
     return code;
 }
 
-static int copy_shards(struct task *task, void *round, uint32_t index, struct err *err)
+static int copy_ranges(struct task *task, void *round, uint32_t index, struct err *err)
 {
     struct round *r = round;
     struct worker w = {.task = task, .round = r, .n_bulks = kv_data_group_count(r->txn->kv)};
     int code = 0;
     w.bulks = mem_zalloc(w.n_bulks, sizeof *w.bulks);
-    while (!code && r->next < r->copy->from->n_shards) {
+    while (!code && r->next < r->ranges.count) {
+        const struct kv_range *range = &r->ranges.items[r->next++];
         buf_reset(&w.after);
-        code = copy_shard(&w, (uint16_t)r->next++, err);
+        code = copy_span(&w, range->shard, &range->span, err);
     }
     for (uint32_t i = 0; i < w.n_bulks; i++) {
         if (!code && w.bulks[i].n)
@@ -300,6 +311,22 @@ static uint32_t list_groups(struct kv *kv, const struct kv_schema *schema, struc
     return count;
 }
 
+/* The first round is divided by tablets. A later one reads little, and is divided by groups. */
+static struct kv_ranges list_ranges(struct kv *kv, const struct kv_copy *copy, struct arena *arena)
+{
+    struct buf all = {0};
+    for (uint16_t shard = 0; shard < copy->from->n_shards; shard++) {
+        struct kv_ranges own = copy->known ? kv_range_route(kv, copy->from, shard, NULL, arena)
+                                           : kv_range_list(kv, copy->from, shard, arena);
+        buf_put(&all, own.items, own.count * sizeof *own.items);
+    }
+
+    struct kv_ranges ranges = {arena_memdup(arena, all.data, all.len),
+                               (uint32_t)(all.len / sizeof(struct kv_range))};
+    buf_done(&all);
+    return ranges;
+}
+
 /* A throttled copy has one worker. So does one that cannot cancel a request without aborting. */
 static uint32_t count_workers(const struct round *r)
 {
@@ -308,7 +335,7 @@ static uint32_t count_workers(const struct round *r)
     uint32_t n = (uint32_t)OPTIMIZATION(reshard_parallel_tablets);
     if (r->copy->pace || !r->has_versions)
         return 1;
-    while (n > 1 && (n > r->copy->from->n_shards || n * n_buffers > BUFFERS_MAX))
+    while (n > 1 && (n > r->ranges.count || n * n_buffers > BUFFERS_MAX))
         n--;
     return n;
 }
@@ -364,7 +391,7 @@ int kv_copy_run_part(struct task *task, struct kv_txn *txn, struct kv_copy *copy
                        .after = part->after};
     part->should_stop = false;
     kv_stage_writer_set_urgent(w.writer, part->is_urgent);
-    int code = copy_shard(&w, part->shard, err);
+    int code = copy_span(&w, part->shard, &part->span, err);
     if (!code)
         code = kv_stage_writer_flush(task, w.writer, err);
     part->after = w.after;
@@ -393,7 +420,11 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
      * tombstones and be hidden. */
     r.target->plain_rows = true;
 
-    int code = fan_out(task, "kv_copy", count_workers(&r), copy_shards, &r, err);
+    struct arena arena;
+    arena_init(&arena, NULL);
+    r.ranges = list_ranges(txn->kv, copy, &arena);
+    int code = fan_out(task, "kv_copy", count_workers(&r), copy_ranges, &r, err);
+    arena_done(&arena);
     copy->known = r.ts;
     return code;
 }

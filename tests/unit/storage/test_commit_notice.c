@@ -145,7 +145,8 @@ static void check_resolve_follows_leader(struct task *task, struct fixture *f)
 static void expect_equal_replicas(struct task *task, struct fixture *f)
 {
     struct kv_replicas replicas;
-    rt_ok(kv_replicas_compare(task, f->kv, &f->table.schema, 0, &f->arena, &replicas, &err), &err);
+    rt_ok(kv_replicas_compare(task, f->kv, &f->table.schema, 0, NULL, &f->arena, &replicas, &err),
+          &err);
     for (uint32_t i = 0; i < replicas.count; i++)
         rt_check(replicas.items[i].state != KV_REPLICA_DIFFERS);
 }
