@@ -9,6 +9,7 @@
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
 #include "server/catalog/node_catalog.h"
+#include "server/maintenance/busy_ends.h"
 #include "server/maintenance/move_survey.h"
 #include "server/maintenance/reshard_runner.h"
 #include "server/maintenance/reshard_statement.h"
@@ -65,8 +66,12 @@ static void mark_moved(struct auto_move *mover, struct move_survey *s, mono_ns n
     for (uint32_t i = 0; i < s->view.table_count; i++) {
         uint32_t oid = s->objects[i]->oid;
         const struct moved_table *moved = intmap_get(&mover->moved, oid);
-        s->view.tables[i].is_fixed |= reshard_runner_state(mover->runner, oid) == RESHARD_DETACHED;
-        if (!moved || now >= moved->rests_until)
+        bool is_copying = reshard_runner_state(mover->runner, oid) == RESHARD_DETACHED;
+        bool is_resting = moved && now < moved->rests_until;
+        s->view.tables[i].is_fixed |= is_copying;
+        if (is_copying || is_resting)
+            s->view.tables[i].stripe_refusal = "a copy of it was started recently";
+        if (!is_resting)
             continue;
         s->view.tables[i].has_moved = !moved->has_failed;
         s->view.tables[i].is_fixed |= moved->has_failed;
@@ -110,7 +115,7 @@ static void put_statement(const struct move_survey *s, const struct move_step *s
 {
     const struct cat_object *table = s->objects[index];
     const struct catalog_view view = {.catalog = s->catalog, .db_oid = table->db_oid};
-    bool joins_family = step->tablet_count > 1 && !distribution_family(table);
+    bool joins_family = step->tablet_count > 1 && !step->is_striping && !distribution_family(table);
     uint32_t root = step->root ? (uint32_t)(step->root - s->view.tables) : step->tables[0];
     bool has_root = joins_family && index != root;
     reshard_statement_begin(sql, &view, table);
@@ -270,6 +275,7 @@ int auto_move_check(struct task *task, struct auto_move *mover, struct err *err)
         struct run run = {.mover = mover, .survey = move_survey_create(task, node, tablespace)};
         mover->turn++;
         mark_moved(mover, run.survey, now);
+        busy_ends_mark(run.survey, mover->notes);
         if (needs_plan(&run.survey->view))
             job_run(task, make_plan, &run);
         uint32_t interest = run.plan.is_due ? 4 : run.plan.step_count ? 3 : tablespace ? 1 : 2;

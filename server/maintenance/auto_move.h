@@ -11,16 +11,18 @@
 #include "base/hashmap.h"
 #include "base/runtime/env.h"
 
+struct group_notes;
 struct reshard_runner;
 struct sql_node;
 
-/* A struct that is zeroed apart from `node` and `runner` is the initial state. */
+/* A struct that is zeroed apart from `node`, `runner` and `notes` is the initial state. */
 struct auto_move {
     struct sql_node *node;
     struct reshard_runner *runner;
     uint32_t turn; /* It selects the tablespace that is planned next. */
     mono_ns planned_at;
-    struct intmap moved; /* The tables that have moved or have failed to, by OID. */
+    struct intmap moved;       /* The tables that have moved or have failed to, by OID. */
+    struct group_notes *notes; /* Those of auto_regroup, by group ID. */
 };
 
 /* Makes a plan if one is due, and carries it out. It must be called on core 0. It fails only if

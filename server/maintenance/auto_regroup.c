@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "server/maintenance/busy_ends.h"
 #include "server/maintenance/group_survey.h"
 #include "server/maintenance/move_survey.h"
 #include "server/maintenance/reshard_statement.h"
@@ -11,6 +12,7 @@
 #include "storage/kv_reshard.h"
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
+#include "storage/placement/end_plan.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_regions.h"
 
@@ -56,6 +58,30 @@ static const char *explain_split(const struct group_view *view, const struct gro
                         group->id, group->load, group->leader, 100 * group->pressure);
 }
 
+static void note_busy_table(struct group_notes *notes, storage_id table)
+{
+    if (notes->busy_table != table)
+        notes->stripe_obstacle = NULL;
+    notes->busy_table = table;
+}
+
+/* Cold tablets leave, or else the growing ends of unrelated tables do. */
+static struct range_cut cut_for_load(struct task *task, struct auto_regroup *regroup,
+                                     const struct group_facts *group, struct range_trees *trees,
+                                     struct range_goal goal)
+{
+    struct range_cut cut = {0};
+    if (!group->has_unrelated_writes)
+        cut = range_cut_make(trees, goal, &regroup->survey.arena);
+
+    storage_id busiest = end_plan_find_busiest(trees);
+    if (!cut.count && busiest)
+        cut = busy_ends_separate(task, &regroup->survey, trees);
+
+    note_busy_table(&regroup->notes[group->id], cut.count ? 0 : busiest);
+    return cut;
+}
+
 /* Returns the number of parts for which there is no spare group. */
 static uint32_t plan_split(struct task *task, struct auto_regroup *regroup, struct group_view *view,
                            struct group_facts *group, struct range_goal goal)
@@ -66,10 +92,13 @@ static uint32_t plan_split(struct task *task, struct auto_regroup *regroup, stru
     if (range_survey_read(task, &regroup->survey, group->id, 0, &trees, &ignored))
         return 0;
 
-    struct range_cut cut = range_cut_make(&trees, goal, arena);
-    if (!cut.count && goal.cause != RANGE_CAUSE_LOAD && regroup->notes[group->id].needs_relief) {
-        goal = group_plan_relieve(view, group);
+    struct range_cut cut = {0};
+    if (goal.cause != RANGE_CAUSE_LOAD)
         cut = range_cut_make(&trees, goal, arena);
+    if (!cut.count) {
+        goal = group_plan_relieve(view, group);
+        if (goal.part_count > 1)
+            cut = cut_for_load(task, regroup, group, &trees, goal);
     }
     if (!cut.count)
         rest(regroup, group->id, FUTILE_REST_NS);
@@ -197,7 +226,10 @@ static void plan_tablespace(struct task *task, struct auto_regroup *regroup, uin
         bool is_underused =
             notes->has_guests && group_plan_is_underused(&view, g, notes->guest_bytes);
         bool should_merge = auto_regroup_has_lasted(node, is_underused, &notes->underused_since);
-        notes->needs_relief = group_plan_relieve(&view, g).part_count > 1;
+        bool is_overloaded = group_plan_relieve(&view, g).part_count > 1;
+        notes->needs_relief = is_overloaded && !g->has_unrelated_writes;
+        if (!is_overloaded)
+            note_busy_table(notes, 0);
         if (!g->is_taken)
             notes->obstacle = goal.cause == RANGE_CAUSE_SIZE ? obstacle : NULL;
         if (obstacle || g->is_taken || regroup->move_count == REGROUP_MOVES_MAX)

@@ -32,6 +32,9 @@ struct group_notes {
     const char *tablet_obstacle; /* Why a tablet of `stuck_table` has not split, or NULL. */
     const char *obstacle;        /* Why the group has not split, or NULL. */
     uint64_t heard_bytes;        /* kv_group_size_bytes before it was last examined. */
+
+    storage_id busy_table; /* Its growing end keeps the group busy and cannot leave, or it is 0. */
+    const char *stripe_obstacle; /* Why that table is not striped, or NULL if that is unknown. */
 };
 
 struct regroup_move {

@@ -76,6 +76,9 @@ static bool may_infer(const struct sql_node *node)
 static struct step choose_step(struct sql_node *node, const struct catalog_view *view,
                                const struct cat_object *table)
 {
+    /* If stripes followed the load, a daily peak would copy a large table twice a day. */
+    if (ddl_keeps_stripes(node, table))
+        return (struct step){0};
     if (distribution_family(table))
         return choose_for_member(node, view, table);
     struct step step = choose_by_demand(node, table, table);
@@ -173,12 +176,12 @@ static int check_tables(struct task *task, struct resharder *g, struct err *err)
 void auto_reshard_run(struct task *task, void *arg)
 {
     struct resharder g = {.node = arg};
-    struct auto_move mover = {.node = arg, .runner = &g.runner};
     struct err err;
     reshard_runner_init(&g.runner, task, g.node);
     struct task *watcher =
         task_spawn_joinable(task_core(task), TASK_TXN, "tablespaces", tablespace_sync_run, arg);
     struct auto_split *splitter = auto_split_create(g.node);
+    struct auto_move mover = {.node = arg, .runner = &g.runner, .notes = splitter->regroup.notes};
     struct task *splitting =
         task_spawn_joinable(task_core(task), TASK_TXN, "split_tablets", auto_split_run, splitter);
     struct unsplit_sources sources = {&g.runner, splitter};

@@ -80,8 +80,8 @@ static struct group_facts describe_group(struct sql_node *node, const struct gro
                       now - leader->busy_since >= move_survey_sustained_ns(node) &&
                       100 * group.pressure >= (double)node->defaults->s.rebalance_cpu_percent;
     bool is_hot = notes->is_hot && group.load > (double)node->defaults->s.tablet_load_max;
-    group.is_busy =
-        notes->has_ranges && (is_pressed || is_hot) && !has_unrelated_writes(workload, id);
+    group.is_busy = notes->has_ranges && (is_pressed || is_hot);
+    group.has_unrelated_writes = group.is_busy && has_unrelated_writes(workload, id);
     return group;
 }
 

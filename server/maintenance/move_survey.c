@@ -96,7 +96,8 @@ static void add_table(struct move_survey *s, const struct sql_node *node, uint32
         .parent =
             index_of(s, has_family ? NULL : distribution_inferred_parent(&view, table, &column)),
         .key_type = distribution_key_type(r),
-        .is_fixed = distribution_is_declared(r) || ddl_tablets_requested(r)};
+        .is_fixed = distribution_is_declared(r) || ddl_tablets_requested(r),
+        .stripe_refusal = ddl_stripe_refusal(r)};
     t->has_global_index = has_global_index(r, column);
     /* Ranges move without a copy, and so must not push other tables out of their group either. */
     bool has_ranges = !ddl_tablets_requested(r) && ddl_has_ranges(node, r);
@@ -180,6 +181,8 @@ static void add_load(struct move_survey *s, struct sql_node *node, const struct 
                                                .is_busy = n->busy_since != 0,
                                                .is_sustained = is_settled && n->busy_since &&
                                                                now - n->busy_since >= sustained_ns};
+        if (n->busy_since)
+            s->view.nodes[id].busy_seconds = (double)(now - n->busy_since) / SECOND;
     }
     copy_samples(s, w);
 }
@@ -238,6 +241,8 @@ const char *move_survey_describe(struct move_survey *s, const struct move_step *
     if (step->root)
         return arena_printf(&s->arena, "co-locate %s with %s", tables,
                             name_table(s, (uint32_t)(step->root - s->view.tables)));
+    if (step->is_striping)
+        return arena_printf(&s->arena, "stripe %s over %u groups", tables, step->tablet_count);
     if (step->tablet_count > 1)
         return arena_printf(&s->arena, "shard %s into %u tablets", tables, step->tablet_count);
     return arena_printf(&s->arena, "move %s from group %u to %u", tables,

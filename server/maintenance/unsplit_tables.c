@@ -52,7 +52,7 @@ static const char *find_reason(const struct reshard_runner *runner, struct range
             return "tablets split once the upgrade is finalized";
     }
 
-    /* The table may be on its way from a hash to ranges. */
+    /* The table may be on its way from a hash to ranges, or to stripes. */
     return bytes > size_max ? describe_statement(runner, table, &survey->arena) : NULL;
 }
 
@@ -110,6 +110,12 @@ static void put_tables(struct task *task, const struct unsplit_sources *sources,
         if (notes->obstacle)
             put_table(&list, range_survey_find_table(survey, notes->largest_table),
                       notes->obstacle);
+        if (notes->stripe_obstacle)
+            put_table(
+                &list, range_survey_find_table(survey, notes->busy_table),
+                arena_printf(&survey->arena,
+                             "its growing end keeps group %u busy, and is not striped because %s",
+                             KV_GROUP_FIRST + i, notes->stripe_obstacle));
     }
     if (out->len)
         buf_put_text(out, "]");

@@ -1,4 +1,5 @@
-/* unsplit_tables.h: lists the tables whose tablets are too large, and says why they are not split.
+/* unsplit_tables.h: lists the tables whose tablets are too large or busy, and says why they are
+ * not split.
  *
  * Only the placement controller knows the reasons. It keeps the list in balancer_unsplit_tables,
  * from which the node's status and the status of rebalancing take it.

@@ -14,10 +14,11 @@ struct group_facts {
     uint32_t id, leader;
     struct node_set holders;
     uint64_t bytes;
-    double load;     /* Requests per second. */
-    double pressure; /* On its leader's core (workload.h). */
-    bool is_busy;    /* It has been overloaded for long enough, by work that can be divided. */
-    bool is_taken;   /* It cannot take part in another move now. */
+    double load;               /* Requests per second. */
+    double pressure;           /* On its leader's core (workload.h). */
+    bool is_busy;              /* It has ranges, and has been overloaded for long enough. */
+    bool is_taken;             /* It cannot take part in another move now. */
+    bool has_unrelated_writes; /* It is busy, but its load cannot be divided by keys. */
 };
 
 struct group_view {

@@ -179,7 +179,7 @@ static void list_groups(struct load_model *m)
     m->groups = arena_array(m->arena, struct load_group, v->group_end + m->core_count);
     for (uint32_t group = PLACE_DATA_GROUP_FIRST; group < v->group_end; group++) {
         const struct move_group *g = &v->groups[group];
-        bool is_target = g->leader && !g->is_foreign && node_set_is_subset(g->holders, v->fit);
+        bool is_target = move_view_is_target(v, group);
         m->groups[group] = (struct load_group){g->leader, g->holders, .is_target = is_target};
         is_leading[load_model_leader_core(m, group)] |= !g->is_foreign;
         led_by_node[g->leader] = is_target ? group : led_by_node[g->leader];

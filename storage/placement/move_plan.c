@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "storage/placement/shard_plan.h"
+#include "storage/placement/stripe_plan.h"
 #include "storage/tablet/place.h"
 
 enum {
@@ -24,7 +25,7 @@ enum {
  * by half the difference, up to this fraction of its present pressure. */
 #define LOCAL_ADVANTAGE 0.08
 
-enum remedy { MOVE_SCHEMAS, MOVE_SETS, SHARD_SET, REMEDY_COUNT };
+enum remedy { MOVE_SCHEMAS, MOVE_SETS, SHARD_SET, STRIPE_END, REMEDY_COUNT };
 
 /* The tables of a set that have one tablet, which move together. */
 struct piece {
@@ -247,6 +248,25 @@ static void shard_busiest(struct planner *p, uint32_t core, uint32_t group_end)
             shards.tables, shards.table_count, shards.groups, shards.tablet_count, NULL, NULL};
 }
 
+static void stripe_end(struct planner *p, uint32_t core)
+{
+    for (uint32_t table = 0; table < p->view->table_count; table++) {
+        uint32_t group = p->view->tables[table].busy_group;
+        struct shard_plan stripes;
+        bool is_candidate = group && !p->is_planned[table] && is_led_by(p->m, group, core);
+        if (!is_candidate || !stripe_plan_make(p->m, table, MOVED_COST, &stripes))
+            continue;
+
+        p->plan.steps[p->plan.step_count++] =
+            (struct move_step){.tables = stripes.tables,
+                               .table_count = 1,
+                               .groups = stripes.groups,
+                               .tablet_count = stripes.tablet_count,
+                               .is_striping = true};
+        return;
+    }
+}
+
 /* Returns a lower bound for the pressure on `other` that does not rest on the model's costs. A core
  * that took over all requests of the busy one would be as busy, and one that takes over a part ends
  * in between. Without this bound, an error of the model could pass a busy spot around forever. */
@@ -274,6 +294,8 @@ static double apply_remedy(struct planner *p, enum remedy remedy, uint32_t core,
     uint32_t step_count = p->plan.step_count;
     if (remedy == SHARD_SET)
         shard_busiest(p, core, group_end);
+    else if (remedy == STRIPE_END)
+        stripe_end(p, core);
     else
         move_pieces(p, remedy == MOVE_SCHEMAS ? TIE_SCHEMA : TIE_USE, core, group_end);
     if (p->plan.step_count == step_count)

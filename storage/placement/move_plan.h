@@ -5,8 +5,8 @@
  *    that would make the group busy or too large. Those that are written with the key of a sharded
  *    family join that family instead.
  * 2. A busy core is relieved. Whole schemas move away, or sets of related tables do, or the
- *    busiest set is sharded (shard_plan.h). Each of these remedies, and adding groups for it, must
- *    be considerably better than those before it.
+ *    busiest set is sharded (shard_plan.h), or a busy growing end is striped (stripe_plan.h). Each
+ *    of these remedies, and adding groups for it, must be considerably better than those before it.
  * 3. Whole schemas move from a group that is too large to the smallest one, unless that would make
  *    its core busy.
  *
@@ -15,7 +15,8 @@
  *    takes over its work, end at least 15% below the busy core's present pressure.
  * 2. Under a steady workload, the plans come to an end. No rule separates what rule 1 joins, rules
  *    1 and 3 cause no work for rule 2, and sharding always raises the number of a table's groups.
- * 3. No step names a fixed table, and none separates a set from a fixed table with one tablet.
+ * 3. Only striping names a fixed table, and no step separates a set from a fixed table with one
+ *    tablet.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_MOVE_PLAN_H
 #define CAIRN_STORAGE_PLACEMENT_MOVE_PLAN_H
@@ -32,6 +33,7 @@ struct move_step {
     const char *reason;
     /* If it is not NULL, the tables join the family of this table, and there are no groups. */
     const struct move_table *root;
+    bool is_striping; /* Its one table is hashed over the groups, and joins no family. */
 };
 
 struct move_plan {

@@ -22,6 +22,8 @@ struct move_table {
     bool has_global_index; /* An index does not begin with the column that would shard it. */
     bool is_fixed;  /* It has ranges or a chosen layout, or a copy of it has failed recently. */
     bool has_moved; /* It has moved recently. */
+    uint32_t busy_group;        /* The group that its growing end keeps busy, or 0. */
+    const char *stripe_refusal; /* A static text that says why it must not be striped, or NULL. */
 };
 
 struct move_foreign_key {
@@ -43,6 +45,7 @@ struct move_node {
     const double *core_cpu;
     bool is_busy;      /* The pressure on one of its cores (workload.h) has reached busy_share. */
     bool is_sustained; /* It has been busy for long enough to act. */
+    double busy_seconds;
 };
 
 struct move_view {
@@ -71,6 +74,13 @@ struct move_view {
 static inline uint32_t move_view_count_groups(const struct move_view *view, uint32_t end)
 {
     return end - PLACE_DATA_GROUP_FIRST - view->foreign_count;
+}
+
+/* Returns whether a data group may get tables of the view. */
+static inline bool move_view_is_target(const struct move_view *view, uint32_t group)
+{
+    const struct move_group *g = &view->groups[group];
+    return g->leader && !g->is_foreign && node_set_is_subset(g->holders, view->fit);
 }
 
 #endif

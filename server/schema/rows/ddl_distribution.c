@@ -223,6 +223,7 @@ static int set_groups(struct ddl *d, struct cat_object *table, const struct ast_
     schema->n_shards = count;
     schema->groups = groups;
     d->has_groups = true;
+    ddl_set_striped(table, count > 1 && !table->relation->distribution_column);
     return 0;
 }
 
@@ -234,6 +235,8 @@ int ddl_distribution_set(struct ddl *d, struct cat_object *table, const struct a
                               *with = ddl_find_option(options, "colocate_with"),
                               *tablets = ddl_find_option(options, "tablets");
     bool is_founder = distribution_is_declared(r) && !r->colocated_with;
+    if (tablets || (by && !reset))
+        ddl_set_striped(table, false);
     if (reset) {
         if (by)
             distribution_leave_family(r);

@@ -19,6 +19,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/core.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/declared_size.h"
 #include "planner/catalog/distribution.h"
 #include "planner/catalog/physical.h"
@@ -85,11 +86,16 @@ static bool has_moved(const struct sql_node *node, const struct cat_relation *r)
     return kv_range_has_moved(node->kv, r->schema->id);
 }
 
+static bool is_reference(const struct cat_relation *r)
+{
+    const char *value = cat_option_value(r->options, r->n_options, "reference");
+    return value && strcmp(value, "true") == 0;
+}
+
 /* Only root groups grant the leases of reference tables (transactions.md, F11). */
 static bool is_moved_reference(const struct sql_node *node, const struct cat_relation *r)
 {
-    const char *value = cat_option_value(r->options, r->n_options, "reference");
-    return value && strcmp(value, "true") == 0 && r->schema && node->store && has_moved(node, r);
+    return is_reference(r) && r->schema && node->store && has_moved(node, r);
 }
 
 bool ddl_has_ranges(const struct sql_node *node, const struct cat_relation *r)
@@ -103,6 +109,40 @@ uint16_t ddl_tablets_requested(const struct cat_relation *r)
 {
     const char *value = cat_option_value(r->options, r->n_options, "tablets");
     return value ? (uint16_t)strtoul(value, NULL, 10) : 0;
+}
+
+const char *ddl_stripe_refusal(const struct cat_relation *r)
+{
+    if (ddl_tablets_requested(r) || r->distribution_column || is_reference(r))
+        return "its options or its co-located tables determine its shards";
+
+    bool has_foreign_key = r->n_referenced_by > 0;
+    for (uint32_t i = 0; i < r->n_constraints; i++)
+        has_foreign_key |= r->constraints[i].kind == CONTYPE_FOREIGN;
+    if (has_foreign_key)
+        return "foreign keys tie its rows to others";
+
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        if (!r->indexes[i].primary && r->indexes[i].form != INDEX_EMPTY)
+            return "its indexes would make each insert commit in several groups";
+    return NULL;
+}
+
+void ddl_set_striped(struct cat_object *table, bool is_striped)
+{
+    cat_set_attribute(table, "striped", is_striped ? "true" : NULL);
+}
+
+bool ddl_keeps_stripes(const struct sql_node *node, const struct cat_object *table)
+{
+    const struct cat_relation *r = table->relation;
+    if (r->schema->n_shards == 1 || !cat_attribute(table, "striped") || ddl_stripe_refusal(r))
+        return false;
+
+    /* A table that had just split can be somewhat smaller after its copy. */
+    uint64_t rows, bytes;
+    kv_size_est(node->kv, r->schema, &rows, &bytes);
+    return bytes > ddl_tablet_bytes_max(node) / 2;
 }
 
 uint32_t ddl_count_groups(const struct kv_schema *schema)

@@ -23,6 +23,12 @@ bool ddl_may_reshard(const struct cat_object *obj);
 uint32_t ddl_count_tablets(const struct sql_node *node, const struct kv_schema *schema);
 /* Returns whether the table or an index has left its root groups, or is large enough to split. */
 bool ddl_has_ranges(const struct sql_node *node, const struct cat_relation *r);
+/* Returns a static text that says why the table's definition rules out stripes, or NULL. */
+const char *ddl_stripe_refusal(const struct cat_relation *r);
+/* Records whether the shards of a table that is being changed are stripes (placement.md). */
+void ddl_set_striped(struct cat_object *table, bool is_striped);
+/* Returns whether the table has stripes, still suits them, and is too large to lose them. */
+bool ddl_keeps_stripes(const struct sql_node *node, const struct cat_object *table);
 /* Counts the nodes that can work for a tablespace. */
 uint32_t ddl_count_nodes(const struct store *store, uint32_t tablespace);
 /* Returns the value of the table's `tablets` option, or 0 if it is not set and the cluster chooses

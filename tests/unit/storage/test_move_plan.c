@@ -13,6 +13,7 @@
 #include "base/encoding/key_bucket.h"
 #include "base/prng.h"
 #include "storage/placement/move_plan.h"
+#include "storage/placement/stripe_plan.h"
 #include "storage/tablet/place.h"
 
 enum {
@@ -179,12 +180,12 @@ static void apply_step(const struct move_step *step)
         is_used[targets[i]] = true;
     }
     for (const uint32_t *t = step->tables; t < step->tables + step->table_count; t++) {
-        assert_false(tables[*t].is_fixed);
+        assert_true(step->is_striping ? tables[*t].busy_group : !tables[*t].is_fixed);
         memcpy(tablet_groups[*t], targets, step->tablet_count * sizeof *targets);
         tables[*t].group = targets[0];
         tables[*t].tablet_count = step->tablet_count;
         tables[*t].group_count = group_count;
-        tables[*t].root = step->tablet_count > 1 ? root : MOVE_NO_TABLE;
+        tables[*t].root = step->tablet_count > 1 && !step->is_striping ? root : MOVE_NO_TABLE;
     }
     step_count++;
 }
@@ -542,6 +543,86 @@ static void test_random_clusters_reach_a_fixed_point(void **state)
     }
 }
 
+static void append_row(void)
+{
+    use(0, view.sample_count, KV_ACCESS_WRITES);
+}
+
+static void append_two_rows(void)
+{
+    append_row();
+    use(0, SAMPLES + view.sample_count, KV_ACCESS_WRITES);
+}
+
+static void append_to_two_tables(void)
+{
+    append_row();
+    use(1, view.sample_count, KV_ACCESS_WRITES);
+}
+
+static void append_to_either_table(void)
+{
+    use(draw(2), view.sample_count, KV_ACCESS_WRITES);
+}
+
+static void append_or_read_newest(void)
+{
+    use(0, view.sample_count, draw(10) ? KV_ACCESS_WRITES : KV_ACCESS_SCATTERS);
+}
+
+static void append_for_one_tenant(void)
+{
+    use(0, 7, KV_ACCESS_WRITES);
+}
+
+static void make_busy_end(double busy_seconds)
+{
+    make_cluster(9, 1, 1, 1);
+    add_tables(2, 2);
+    tables[0].is_fixed = tables[1].is_fixed = true;
+    tables[0].bytes = 2048 * MB;
+    tables[0].busy_group = PLACE_DATA_GROUP_FIRST;
+    for (uint32_t node = 1; node <= node_count; node++)
+        view.nodes[node].busy_seconds = busy_seconds;
+}
+
+static void test_busy_end_is_striped_once(void **state)
+{
+    make_busy_end(600);
+    assert_true(settle(append_row) > 2);
+    assert_int_equal(step_count, 1);
+    assert_int_equal(tables[0].tablet_count, 9);
+    assert_int_equal(tables[0].group_count, 9);
+}
+
+static void test_no_stripes_without_gain(void **state)
+{
+    static const struct {
+        transaction_fn *transaction;
+        double busy_seconds;
+        const char *obstacle;
+    } cases[] = {
+        {append_row, 60, "long enough"},
+        {append_two_rows, 600, "several groups"},
+        {append_to_two_tables, 600, "several groups"},
+        {append_to_either_table, 600, "other tables"},
+        {append_or_read_newest, 600, "every stripe"},
+        {append_for_one_tenant, 600, "same value"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        make_busy_end(cases[i].busy_seconds);
+        (void)settle(cases[i].transaction);
+        assert_int_equal(step_count, 0);
+        assert_non_null(strstr(stripe_plan_find_obstacle(&view, 0), cases[i].obstacle));
+    }
+
+    /* The time for SQL stays on the clients' nodes. */
+    make_busy_end(600);
+    sql_cost = 200;
+    (void)settle(append_row);
+    assert_int_equal(step_count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -564,6 +645,8 @@ int main(void)
         cmocka_unit_test(test_interrupted_sharding_is_completed),
         cmocka_unit_test(test_large_group_gives_schemas_away),
         cmocka_unit_test(test_tables_stay_in_their_tablespace),
+        cmocka_unit_test(test_busy_end_is_striped_once),
+        cmocka_unit_test(test_no_stripes_without_gain),
         cmocka_unit_test(test_random_clusters_reach_a_fixed_point),
     };
     arena_init(&arena, NULL);

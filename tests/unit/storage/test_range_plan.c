@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/encoding/key.h"
+#include "storage/placement/end_plan.h"
 #include "storage/placement/group_plan.h"
 
 enum { FULL = 1000, COLUMN_LEN = 5, TREES_MAX = 64 };
@@ -234,6 +235,35 @@ static void test_group_rules(void **state)
     assert_false(group_plan_may_merge(&view, &groups[1], groups, 5001));
 }
 
+static void test_unrelated_ends_are_separated(void **state)
+{
+    struct kv_range_stats *ends[3];
+    for (uint32_t i = 0; i < 3; i++) {
+        ends[i] = &add_tree(i + 1, 2, 10)[1];
+        ends[i]->writes = i == 2 ? 200 : 100;
+        ends[i]->grows_at_end = true;
+    }
+    trees.load = 400;
+    assert_int_equal(end_plan_find_busiest(&trees), 3);
+    assert_int_equal(end_plan_separate(&trees, 2, &arena).count, 0);
+
+    trees.items[2].set = 1;
+    struct range_cut cut = end_plan_separate(&trees, 2, &arena);
+    assert_true(part_of(cut, 1, 15) && part_of(cut, 2, 15) && !part_of(cut, 3, 15));
+
+    trees.items[0].is_fixed = true;
+    cut = end_plan_separate(&trees, 2, &arena);
+    assert_true(!part_of(cut, 1, 15) && !part_of(cut, 2, 15) && part_of(cut, 3, 15));
+
+    /* An end with most of the load would only make another group busy. */
+    ends[2]->writes = 800;
+    trees.load = 1000;
+    assert_int_equal(end_plan_separate(&trees, 2, &arena).count, 0);
+
+    trees.load = 10000;
+    assert_int_equal(end_plan_find_busiest(&trees), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -246,6 +276,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_small_tables_leave_with_their_indexes, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_load_is_halved_but_not_passed_on, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_unrelated_ends_are_separated, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_group_rules, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
