@@ -30,6 +30,9 @@
  *     READ_MARKED    u64 mark, as READ_HELD        -> as READ_HELD
  *     COPIED   staged x n                          -> nothing
  *     IS_DUE   nothing                             -> u8 whether a final file is needed
+ *     SPLITS   nothing                             -> splits x n (sized)
+ *     READ_PARTS   as READ_HELD, with an end (sized; empty: none) after each range
+ *                                                  -> as READ_HELD
  *     END      nothing                             -> nothing, and the statement ends
  *
  *     OBJECTS  versions of BACKUP_OBJECTS          -> nothing
@@ -41,6 +44,7 @@
  *     COMMIT   nothing                             -> nothing, and the statement ends
  *
  *     table := u64 storage, u16 shards, name (sized; empty: a part of the catalog)
+ *     splits := u64 storage, u16 shard, ascending keys (sized; each sized)
  *     drop  := u64 commit timestamp, u8 enum backup_drop, name of the table (sized)
  *
  * OPEN protects the row versions above `floor` from garbage collection until the next OPEN. In its
@@ -57,6 +61,9 @@
  * and staged. The tables then include the indexes as of `ts`, and staged tables can be read too.
  * READ_MARKED checks the groups for the given mark, and not for the `known` of each range. COPIED
  * says up to which timestamps the archive has the staged tables.
+ *
+ * SPLITS and READ_PARTS need KV_RANGE_LEVEL. SPLITS lists the keys between the tablets of a shard
+ * that has several. They may be outdated, because READ_PARTS accepts any bounds.
  *
  * NOTE (BACKUP_NOTE_LEVEL) says that the last OPEN has become a complete backup, whose age the
  * cluster then reports.
@@ -87,6 +94,8 @@ enum backup_request {
     BACKUP_ASK_COPIED,
     BACKUP_ASK_IS_DUE,
     BACKUP_ASK_BOUND,
+    BACKUP_ASK_SPLITS,
+    BACKUP_ASK_READ_PARTS,
 };
 
 enum backup_drop {

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/encoding/key.h"
 #include "base/mem.h"
 
 enum { SUMMARY_BYTES_MAX = 64 << 20 };
@@ -18,26 +19,69 @@ static void forget_saved(struct backup_chain *c)
     intmap_init(&c->saved);
 }
 
-/* Returns false if the segment's run has already ended. */
+static int compare_starts(const struct backup_part *a, const struct backup_part *b)
+{
+    return key_compare(a->start, a->start_len, b->start, b->start_len);
+}
+
+static void append_run(struct backup_run *run, struct backup_run *rest)
+{
+    rest->is_continuation = true;
+    run->last_segment->rest = rest;
+    run->last_segment = rest->last_segment;
+    run->kind = rest->kind;
+    run->position = rest->position;
+    run->pass = rest->pass;
+    run->n_versions += rest->n_versions;
+}
+
+/* Returns false if the segment's run has already ended, or has other bounds. */
 static bool add_segment(struct backup_chain *c, struct backup_run *segment)
 {
+    const struct backup_part *part = &segment->part;
     uint64_t name = name_shard(segment->storage, segment->shard);
-    struct backup_run *run = intmap_get(&c->saved, name);
-    if (!run) {
-        segment->last_segment = segment;
-        intmap_put(&c->saved, name, segment);
+    struct backup_run *highest = intmap_get(&c->saved, name), **link = &highest;
+    while (*link && compare_starts(&(*link)->part, part) > 0)
+        link = &(*link)->lower_part;
+
+    struct backup_run *run = *link;
+    segment->last_segment = segment;
+    if (!run || compare_starts(&run->part, part) != 0) {
+        segment->lower_part = run;
+        *link = segment;
+        intmap_put(&c->saved, name, highest);
         return true;
     }
-    if (!run->position.key_len)
+
+    if (!run->position.key_len ||
+        key_compare(run->part.end, run->part.end_len, part->end, part->end_len) != 0)
         return false;
-    segment->is_continuation = true;
-    run->last_segment->rest = segment;
-    run->last_segment = segment;
-    run->kind = segment->kind;
-    run->position = segment->position;
-    run->pass = segment->pass;
-    run->n_versions += segment->n_versions;
+    append_run(run, segment);
     return true;
+}
+
+/* Returns whether the parts up to `run` begin with the shard, and have no gap or overlap (BP3). */
+static bool are_adjacent(const struct backup_run *run)
+{
+    for (; run->lower_part; run = run->lower_part) {
+        const struct backup_part *lower = &run->lower_part->part;
+        if (key_compare(lower->end, lower->end_len, run->part.start, run->part.start_len) != 0)
+            return false;
+    }
+    return !run->part.start_len;
+}
+
+/* Makes one run of a shard's parts, given the highest. It is cut unless all its keys were read,
+ * because a resumed round can omit a dropped table whose history has expired. */
+static struct backup_run *join_parts(struct backup_run *run)
+{
+    bool is_cut = run->part.end_len || run->position.key_len;
+    for (struct backup_run *lower; (lower = run->lower_part); run = lower) {
+        is_cut |= lower->kind == BACKUP_CUT || lower->position.key_len;
+        append_run(lower, run);
+    }
+    run->kind = is_cut ? BACKUP_CUT : run->kind;
+    return run;
 }
 
 /* The runs of a round count once its last file is there. Returns false if they do not fit. */
@@ -52,12 +96,14 @@ static bool add_runs(struct backup_chain *c, struct backup_file *f)
     }
     if (f->is_checkpoint)
         return true;
+    for (size_t i = 0; i < c->saved.entry_count; i++)
+        if (!are_adjacent(c->saved.entries[i].value))
+            return false;
+
     const struct backup_file *last = backup_chain_last(c);
     c->gap_ts = last && f->from == last->ts ? c->gap_ts : f->ts;
     for (size_t i = 0; i < c->saved.entry_count; i++) {
-        struct backup_run *run = c->saved.entries[i].value;
-        /* A resumed round can omit a dropped table whose history has expired. */
-        run->kind = run->position.key_len ? BACKUP_CUT : run->kind;
+        struct backup_run *run = join_parts(c->saved.entries[i].value);
         run->older = intmap_put(&c->shards, name_shard(run->storage, run->shard), run);
     }
     forget_saved(c);
@@ -149,9 +195,12 @@ const struct backup_file *backup_chain_last(const struct backup_chain *c)
 }
 
 const struct backup_run *backup_chain_saved_run(const struct backup_chain *c, uint64_t storage,
-                                                uint16_t shard)
+                                                uint16_t shard, const struct backup_part *part)
 {
-    return intmap_get(&c->saved, name_shard(storage, shard));
+    const struct backup_run *run = intmap_get(&c->saved, name_shard(storage, shard));
+    while (run && compare_starts(&run->part, part) != 0)
+        run = run->lower_part;
+    return run;
 }
 
 const struct backup_run *backup_chain_run(const struct backup_chain *c,

@@ -27,7 +27,7 @@ struct backup_chain {
     hlc_time gap_ts;          /* The last round that did not continue the one before it. */
     struct buf summary;       /* The summary for the file that is being written. */
     struct intmap shards;     /* Maps each shard to its newest run. */
-    struct intmap saved;      /* The same for the checkpoints at the end of the chain. */
+    struct intmap saved;      /* Maps it to its highest part in the checkpoints at the end. */
     /* If it is not NULL, verification calls it after each block, so that other work can go on. */
     void (*yield)(void *context);
     void *yield_context;
@@ -50,9 +50,9 @@ const struct backup_file *backup_chain_last(const struct backup_chain *c);
 const struct backup_run *backup_chain_run(const struct backup_chain *c,
                                           const struct backup_file *last, uint64_t storage,
                                           uint16_t shard);
-/* Returns the shard's run in the checkpoints at the end of the chain, or NULL. */
+/* Returns the run that starts like `part` in the checkpoints at the end of the chain, or NULL. */
 const struct backup_run *backup_chain_saved_run(const struct backup_chain *c, uint64_t storage,
-                                                uint16_t shard);
+                                                uint16_t shard, const struct backup_part *part);
 
 /* Returns whether an archive has so many runs that a new full backup is worth its cost. */
 bool backup_chain_is_fragmented(const struct backup_chain *c);

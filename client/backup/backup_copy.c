@@ -1,5 +1,7 @@
 /* backup_copy.c: reads the shards of a round, several at a time.
  *
+ * A full backup divides a shard into parts at the bounds of its tablets (recovery.md, BP1 to BP3).
+ *
  * A shard that is already in the backup is updated in one of two ways, which may change from page
  * to page:
  * - By changes. The leader knows all changes and deletions since the last file, and sends those.
@@ -27,7 +29,7 @@ enum { SEGMENT_BYTES = 4 << 20, REST_US_MAX = 500000 };
 /* Staged tables get this part of the interval, so that a standby can load them without lagging. */
 enum { STAGED_TIME_DIVISOR = 3 };
 
-/* A shard that is being read. */
+/* A shard, or a part of one, that is being read. */
 struct lane {
     bool is_active;
     struct backup_table table;
@@ -43,6 +45,7 @@ struct lane {
     struct backup_merge *merge;
     const struct history_version *old;
     uint64_t rows_read, rows_estimate, work;
+    struct backup_part part;
 };
 
 struct copying {
@@ -58,6 +61,10 @@ struct copying {
     struct buf_reader staged;
     hlc_time stable_ts;
     uint64_t work_done; /* The work of the finished shards. */
+    struct buf splits;  /* The response to SPLITS, or empty. */
+    /* The keys of the next shard that no lane has taken yet, and their estimates. */
+    struct backup_part rest;
+    uint64_t rest_rows, rest_work;
 };
 
 static const char *name_of(const struct lane *l)
@@ -144,6 +151,7 @@ static int end_segment(struct backup_round *r, struct lane *l, uint8_t flags, st
         return backup_writer_end_run(l->writer, kind, err);
     if (kind == BACKUP_CHANGES && !l->spool.run.n_versions && !l->after.len && !l->had->is_staged)
         return 0;
+    l->spool.run.part = l->part;
     l->spool.run.is_staged = l->stable_ts;
     l->spool.run.pass.known = l->range.known;
     l->spool.run.pass.stable_ts = l->stable_ts;
@@ -184,6 +192,85 @@ static int take_page(struct copying *c, struct lane *l, struct buf_reader in, st
     c->work_done += l->work;
     close_lane(l);
     return rc;
+}
+
+/* ---- parts ---- */
+
+static struct buf_reader list_splits(const struct copying *c)
+{
+    struct buf_reader in = buf_reader_of(c->splits.data, c->splits.len);
+    return backup_list_take(&in);
+}
+
+/* Only a full backup has parts, because a comparison reads the earlier runs from their start. */
+static int fetch_splits(struct copying *c, struct err *err)
+{
+    struct backup_round *r = c->r;
+    struct backup_link *link = &r->job->link;
+    const struct backup_chain *chain = &r->job->chain;
+    r->file.has_parts = r->is_resumed && chain->files[chain->n_files - 1]->has_parts;
+    if (r->lane_count == 1 || r->file.level < KV_RANGE_LEVEL || backup_chain_last(chain))
+        return 0;
+
+    backup_link_request(link, BACKUP_ASK_SPLITS);
+    if (backup_round_ask(r, err))
+        return err->code;
+    buf_put(&c->splits, link->answer.data, link->answer.len);
+    struct buf_reader splits = list_splits(c);
+    r->file.has_parts |= buf_reader_left(&splits) > 0;
+    return 0;
+}
+
+/* Returns the keys between the tablets of the next shard. */
+static struct buf_reader find_splits(const struct copying *c)
+{
+    for (struct buf_reader in = list_splits(c); buf_reader_left(&in) && !in.bad;) {
+        uint64_t storage = buf_take_le64(&in);
+        uint16_t shard = buf_take_le16(&in);
+        struct buf_reader keys = backup_list_take(&in);
+        if (storage == c->table.storage && shard == c->shard)
+            return keys;
+    }
+    return buf_reader_of(NULL, 0);
+}
+
+/* Ends the part with its first tablet. Returns the number of tablets that it had. */
+static uint64_t cut_part(struct backup_part *part, struct buf_reader splits)
+{
+    uint64_t count = 1;
+    while (buf_reader_left(&splits) && !splits.bad) {
+        size_t len = 0;
+        const uint8_t *key = buf_take_sized(&splits, &len);
+        if (!key || key_compare(key, len, part->start, part->start_len) <= 0)
+            continue;
+        if (count++ == 1) {
+            part->end = key;
+            part->end_len = len;
+        }
+    }
+    return count;
+}
+
+/* Gives the next part to the lane. A saved part keeps its end, whatever the tablets are (BP1). */
+static void take_part(struct copying *c, struct lane *l, const struct backup_run *saved)
+{
+    l->part = c->rest;
+    uint64_t count = cut_part(&l->part, find_splits(c));
+    if (saved)
+        l->part = saved->part;
+
+    if (!l->part.start_len) {
+        c->rest_rows = c->shard_rows;
+        c->rest_work = c->shard_work;
+    }
+    l->rows_estimate = c->rest_rows / count;
+    l->work = c->rest_work / count;
+    c->rest_rows -= l->rows_estimate;
+    c->rest_work -= l->work;
+
+    c->rest = (struct backup_part){.start = l->part.end, .start_len = l->part.end_len};
+    if (!l->part.end_len)
+        c->shard++;
 }
 
 /* ---- all shards ---- */
@@ -297,21 +384,21 @@ static bool find_shard(struct copying *c)
     return true;
 }
 
-/* Gives the next shard to the lane. The lane stays inactive if the shard need not be read. */
+/* Gives the next part to the lane. The lane stays inactive if the part need not be read. */
 static int open_lane(struct copying *c, struct lane *l, struct err *err)
 {
     struct backup_round *r = c->r;
     const struct backup_chain *chain = &r->job->chain;
     const struct backup_file *last = backup_chain_last(chain);
     *l = (struct lane){.table = c->table,
-                       .shard = c->shard++,
+                       .shard = c->shard,
                        .range = {0, r->floor, r->file.ts},
                        .spool = {.file = &r->file, .is_spool = true},
-                       .writer = r->is_held ? &l->spool : &r->writer,
-                       .rows_estimate = c->shard_rows,
-                       .work = c->shard_work};
+                       .writer = r->is_held ? &l->spool : &r->writer};
     const struct backup_run *saved =
-        r->is_resumed ? backup_chain_saved_run(chain, l->table.storage, l->shard) : NULL;
+        r->is_resumed ? backup_chain_saved_run(chain, l->table.storage, l->shard, &c->rest) : NULL;
+    take_part(c, l, saved);
+
     bool is_missing = backup_lacks_table(&r->file, l->table.storage);
     backup_writer_begin_run(l->writer, l->table.storage, l->shard);
     l->is_active = !is_missing && (!saved || saved->position.key_len);
@@ -326,12 +413,17 @@ static int open_lane(struct copying *c, struct lane *l, struct err *err)
     l->rows_read = saved ? saved->n_versions : 0;
     if (saved)
         continue_after(l, &saved->position);
+    else if (l->part.start_len)
+        continue_after(l, &(struct history_version){
+                              .ts = HLC_MAX, .key = l->part.start, .key_len = l->part.start_len});
     return 0;
 }
 
 static struct buf *begin_request(struct backup_round *r)
 {
     const struct backup_file *last = backup_chain_last(&r->job->chain);
+    if (r->file.has_parts)
+        return backup_link_request(&r->job->link, BACKUP_ASK_READ_PARTS);
     if (!r->file.has_indexes || !last)
         return backup_link_request(&r->job->link,
                                    r->is_held ? BACKUP_ASK_READ_HELD : BACKUP_ASK_READ);
@@ -359,6 +451,8 @@ static int read_pages(struct copying *c, bool *has_ended, struct err *err)
         buf_put_le64(request, l->table.storage);
         buf_put_le16(request, l->shard);
         history_range_put(request, &l->range);
+        if (r->file.has_parts)
+            buf_put_sized(request, l->part.end, l->part.end_len);
     }
     int rc = *has_ended ? 0 : backup_round_ask(r, err);
     struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
@@ -385,8 +479,8 @@ static void show_and_rest(const struct copying *c, uint64_t worked_us)
     for (const struct lane *l = c->lanes; l < c->lanes + r->lane_count; l++) {
         if (!l->is_active)
             continue;
-        double share = (double)l->rows_read / (double)l->rows_estimate;
-        r->bar.done += share < 1 ? (uint64_t)(share * (double)l->work) : l->work - 1;
+        double share = (double)l->rows_read / (double)(l->rows_estimate + 1);
+        r->bar.done += share < 1 || !l->work ? (uint64_t)(share * (double)l->work) : l->work - 1;
         is_paced |= l->range.floor != l->range.known;
         name = l->table.name;
     }
@@ -442,7 +536,7 @@ static int copy_staged(struct copying *c, struct err *err)
 int backup_copy_tables(struct backup_round *r, struct err *err)
 {
     struct copying c = {.r = r};
-    int rc = 0;
+    int rc = fetch_splits(&c, err);
     backup_progress_bar(&r->bar, "reading the tables");
     for (bool has_ended = false; !rc;) {
         uint64_t began_us = backup_clock_us();
@@ -457,5 +551,6 @@ int backup_copy_tables(struct backup_round *r, struct err *err)
         rc = copy_staged(&c, err);
     for (size_t i = 0; i < BACKUP_LANES_MAX; i++)
         close_lane(&c.lanes[i]);
+    buf_done(&c.splits);
     return rc;
 }

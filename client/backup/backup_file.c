@@ -13,6 +13,8 @@ enum {
     FORMAT_PARTIAL = 2,
     FORMAT_SEGMENTS = 3,
     FORMAT_INDEXES = 4,
+    FORMAT_PARTS = 5,
+    FORMAT_INDEXES_PARTS = 6,
     FLAG_CHECKPOINT = 1,
     FLAG_SUMMARY = 2,
     KIND_STAGED = 64,
@@ -75,6 +77,10 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
         run->pass.stable_ts = buf_take_le64(in);
         run->pass.after = buf_take_sized(in, &run->pass.after_len);
     }
+    if (run->file->has_parts) {
+        run->part.start = buf_take_sized(in, &run->part.start_len);
+        run->part.end = buf_take_sized(in, &run->part.end_len);
+    }
     for (size_t i = 0; run->blocks && i < run->n_blocks; i++) {
         const uint8_t *entry = run->blocks + i * ENTRY_BYTES;
         uint32_t stored = load_le32(entry), bytes = load_le32(entry + 4);
@@ -134,9 +140,10 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
 static bool set_format(struct backup_file *f, uint32_t format)
 {
     f->is_partial = format == FORMAT_PARTIAL;
-    f->has_indexes = format == FORMAT_INDEXES;
-    f->has_segments = f->has_indexes || format == FORMAT_SEGMENTS;
-    return format >= FORMAT && format <= FORMAT_INDEXES;
+    f->has_indexes = format == FORMAT_INDEXES || format == FORMAT_INDEXES_PARTS;
+    f->has_parts = format == FORMAT_PARTS || format == FORMAT_INDEXES_PARTS;
+    f->has_segments = f->has_indexes || f->has_parts || format == FORMAT_SEGMENTS;
+    return format >= FORMAT && format <= FORMAT_INDEXES_PARTS;
 }
 
 static int check_head(struct backup_file *f, struct buf *bytes, struct err *err)
@@ -205,6 +212,8 @@ int backup_file_load(struct backup_store *store, uint64_t number, struct arena *
 
 static uint8_t get_format(const struct backup_file *f)
 {
+    if (f->has_parts)
+        return f->has_indexes ? FORMAT_INDEXES_PARTS : FORMAT_PARTS;
     if (f->has_indexes)
         return FORMAT_INDEXES;
     return f->has_segments ? FORMAT_SEGMENTS : f->is_partial ? FORMAT_PARTIAL : FORMAT;
@@ -427,6 +436,10 @@ int backup_writer_add_segment(struct backup_writer *w, struct backup_writer *spo
         buf_put_le64(&w->runs, spool->run.pass.known);
         buf_put_le64(&w->runs, spool->run.pass.stable_ts);
         buf_put_sized(&w->runs, spool->run.pass.after, spool->run.pass.after_len);
+    }
+    if (w->file->has_parts) {
+        buf_put_sized(&w->runs, spool->run.part.start, spool->run.part.start_len);
+        buf_put_sized(&w->runs, spool->run.part.end, spool->run.part.end_len);
     }
     buf_reset(&spool->runs);
     buf_reset(&spool->spooled);

@@ -28,6 +28,9 @@
  * precedes the first run. The kind of a staged table's run has 64 added, and its position is
  * followed by the members of struct backup_pass: u64 known, u64 stable_ts and a key (sized).
  *
+ * Formats 5 and 6 extend formats 3 and 4, for a full backup that divides shards into parts. A run
+ * ends with the start and the end of its part (sized). A segment continues the run of its part.
+ *
  * Integers are little endian. `storage` is the ID of a physical table, and `level` is the cluster
  * version. The file does not refer to Raft groups or nodes. A row is identified by (storage, shard,
  * key), regardless of how tablets are split or moved.
@@ -66,6 +69,12 @@ struct backup_pass {
     size_t after_len;
 };
 
+/* The keys of a shard from `start` to before `end`. An empty key sets no limit. */
+struct backup_part {
+    const uint8_t *start, *end;
+    size_t start_len, end_len;
+};
+
 /* The row versions of one shard in one backup file. */
 struct backup_run {
     const struct backup_file *file;
@@ -88,6 +97,9 @@ struct backup_run {
      * has its kind, position and number of versions. */
     struct backup_run *rest, *last_segment;
     bool is_continuation;
+    /* Each part is a run until its round is complete. The chain then joins them in key order. */
+    struct backup_part part;
+    struct backup_run *lower_part;
 };
 
 struct backup_file {
@@ -110,6 +122,7 @@ struct backup_file {
     struct buf_reader missing;   /* The tables that a partial file lacks (backup_partial.h). */
     uint64_t size_bytes, n_versions;
     struct backup_run *runs;
+    bool has_parts;
 };
 
 /* Reads and verifies the header and the index of file `number`. */
@@ -125,8 +138,8 @@ bool backup_file_load_summarized(struct backup_store *store, uint64_t number,
 /* Reads the header and the index of a file that was loaded from a summary, and compares them. */
 int backup_file_verify_index(const struct backup_file *f, struct err *err) MUST_CHECK;
 /* Decodes a file's index into *out, whose runs then point into `index`. The caller sets
- * out->is_partial, out->has_segments and out->has_indexes. Returns the file offset at which the
- * blocks end, or 0 if the index is malformed. */
+ * out->is_partial, out->has_segments, out->has_indexes and out->has_parts. Returns the file
+ * offset at which the blocks end, or 0 if the index is malformed. */
 uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,
                              struct backup_file *out);
 

@@ -114,6 +114,13 @@ bool backup_link_may_retry(int code)
            code == ERR_SYSTEM_ERROR || code == ERR_SERIALIZATION_FAILURE;
 }
 
+struct buf_reader backup_list_take(struct buf_reader *in)
+{
+    size_t len = 0;
+    const uint8_t *bytes = buf_take_sized(in, &len);
+    return buf_reader_of(bytes, bytes ? len : 0);
+}
+
 bool backup_table_take(struct buf_reader *in, struct backup_table *out)
 {
     size_t len;

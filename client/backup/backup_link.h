@@ -72,6 +72,8 @@ struct backup_table {
 /* Decodes the next table from a response. Returns false at the end, or for malformed input, in
  * which case in->bad is set. */
 bool backup_table_take(struct buf_reader *in, struct backup_table *out);
+/* Returns the next sized list of a response, which is empty for malformed input. */
+struct buf_reader backup_list_take(struct buf_reader *in);
 int backup_link_fail_answer(struct err *err);
 
 #endif

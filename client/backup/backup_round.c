@@ -153,19 +153,12 @@ void backup_release(struct backup_job *job)
 
 /* ---- opening ---- */
 
-static struct buf_reader take_list(struct buf_reader *in)
-{
-    size_t len = 0;
-    const uint8_t *bytes = buf_take_sized(in, &len);
-    return buf_reader_of(bytes, bytes ? len : 0);
-}
-
 /* Reads the unavailable groups and their tables from the response to OPEN_AVAILABLE. */
 static int take_unavailable(struct backup_round *r, struct buf_reader *in, struct err *err)
 {
     size_t groups_len = 0;
     const uint8_t *groups = buf_take_sized(in, &groups_len);
-    r->file.missing = take_list(in);
+    r->file.missing = backup_list_take(in);
     if (in->bad || groups_len % 4 || (backup_lacks_tables(&r->file) && !groups_len))
         return backup_link_fail_answer(err);
     r->file.is_partial = r->job->allows_partial && groups_len;
@@ -196,8 +189,8 @@ static int take_opened(struct backup_round *r, struct err *err)
         r->checkpoint_us = buf_take_le32(&in) * UINT64_C(1000);
         r->job->suggested_every_us = buf_take_le32(&in) * UINT64_C(1000);
         r->lane_count = buf_take_u8(&in);
-        r->file.drops = take_list(&in);
-        r->estimates = take_list(&in);
+        r->file.drops = backup_list_take(&in);
+        r->estimates = backup_list_take(&in);
     }
     uint32_t index_count = r->file.has_indexes ? buf_take_le32(&in) : 0;
     if (r->file.has_indexes && !backup_origin_take(&in, &r->file.origin))

@@ -23,6 +23,7 @@
 #include "server/status/backup_status.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_hold.h"
+#include "storage/kv_range.h"
 #include "storage/kv_recovery.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
@@ -167,6 +168,11 @@ static bool allows_bounds(const struct call *c)
 static bool allows_indexes(const struct call *c)
 {
     return store_level(c->s->node->store) >= BACKUP_INDEX_LEVEL;
+}
+
+static bool allows_parts(const struct call *c)
+{
+    return store_level(c->s->node->store) >= KV_RANGE_LEVEL;
 }
 
 /* Registers the offered tables that the catalog lacks, and appends them to `out`. */
@@ -362,13 +368,25 @@ static int read_lane(struct task *task, void *reads, uint32_t index, struct err 
     return rc;
 }
 
-static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark, struct err *err)
+/* Returns false if the end is malformed, or does not follow the range's position. */
+static bool take_end(struct buf_reader *in, struct history_range *range)
+{
+    const uint8_t *end = buf_take_sized(in, &range->end_len);
+    if (in->bad || !range->end_len)
+        return !in->bad;
+    range->end = end;
+    return key_compare(range->after, range->after_len, end, range->end_len) < 0;
+}
+
+static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark, bool has_ends,
+                           struct err *err)
 {
     struct read reads[BACKUP_LANES_MAX];
     uint32_t count = 0;
-    while (buf_reader_left(in))
+    for (; buf_reader_left(in); count++)
         if (count == BACKUP_LANES_MAX || !allows_holds(c) ||
-            !take_read(c, in, mark, &reads[count++]))
+            !take_read(c, in, mark, &reads[count]) ||
+            (has_ends && !take_end(in, &reads[count].range)))
             return refuse_request(err);
     int rc = fan_out(c->task, "backup_read", count, read_lane, reads, err);
     c->answer.task = c->task;
@@ -378,6 +396,39 @@ static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark,
     }
     c->answer.task = NULL;
     return rc;
+}
+
+static void put_splits(struct buf *out, struct kv_ranges tablets)
+{
+    buf_put_le64(out, tablets.items->storage);
+    buf_put_le16(out, tablets.items->shard);
+    size_t begun = buf_begin_sized(out);
+    for (uint32_t i = 1; i < tablets.count; i++)
+        buf_put_sized(out, tablets.items[i].span.start, tablets.items[i].span.start_len);
+    buf_end_sized(out, begun);
+}
+
+static int serve_splits(struct call *c, struct err *err)
+{
+    if (!c->keeper || !allows_parts(c))
+        return refuse_request(err);
+
+    struct arena arena;
+    arena_init(&arena, NULL);
+    size_t begun = buf_begin_sized(&c->answer);
+    for (size_t i = 0; i < c->sources.tables.entry_count; i++) {
+        const struct backup_source *table = c->sources.tables.entries[i].value;
+        for (uint16_t shard = 0; shard < table->schema->n_shards; shard++) {
+            struct kv_ranges tablets = kv_range_list(c->s->node->kv, table->schema, shard, &arena);
+            if (tablets.count > 1)
+                put_splits(&c->answer, tablets);
+            task_tick(c->task, 10 * tablets.count);
+            arena_reset(&arena);
+        }
+    }
+    buf_end_sized(&c->answer, begun);
+    arena_done(&arena);
+    return 0;
 }
 
 static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
@@ -442,7 +493,7 @@ static int serve_indexed(struct call *c, uint8_t request, struct buf_reader *in,
     if (!c->keeper || !allows_indexes(c))
         return refuse_request(err);
     if (request == BACKUP_ASK_READ_MARKED)
-        return serve_read_held(c, in, buf_take_le64(in), err);
+        return serve_read_held(c, in, buf_take_le64(in), false, err);
     if (request == BACKUP_ASK_COPIED)
         return job_archive_report(c->task, c->s->node, *in, err);
     buf_put_u8(&c->answer, needs_final_round(c));
@@ -473,7 +524,11 @@ static int serve(struct call *c, struct err *err)
     case BACKUP_ASK_READ:
         return serve_read(c, &in, err);
     case BACKUP_ASK_READ_HELD:
-        return serve_read_held(c, &in, 0, err);
+        return serve_read_held(c, &in, 0, false, err);
+    case BACKUP_ASK_READ_PARTS:
+        return allows_parts(c) ? serve_read_held(c, &in, 0, true, err) : refuse_request(err);
+    case BACKUP_ASK_SPLITS:
+        return serve_splits(c, err);
     case BACKUP_ASK_READ_MARKED:
     case BACKUP_ASK_COPIED:
     case BACKUP_ASK_IS_DUE:

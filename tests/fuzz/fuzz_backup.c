@@ -17,6 +17,7 @@ static void try_index(const uint8_t *data, size_t size)
     struct arena arena;
     struct backup_file file = {.has_segments = size && data[0] & 2};
     file.has_indexes = file.has_segments && data[0] & 1;
+    file.has_parts = file.has_segments && data[0] & 4;
     arena_init(&arena, NULL);
     uint64_t end = backup_index_decode(data, size, &arena, &file);
     for (const struct backup_run *run = file.runs; end && run; run = run->next) {
@@ -134,7 +135,8 @@ static void draw_origin(struct prng *prng, struct buf *out)
 static void draw_index(struct prng *prng, struct buf *out)
 {
     bool has_segments = prng_below(prng, 2), has_indexes = has_segments && prng_below(prng, 2);
-    memset(buf_extend(out, 84), 1 + has_segments + has_indexes, 84);
+    bool has_parts = has_segments && prng_below(prng, 2);
+    memset(buf_extend(out, 84), 1 + has_segments + has_indexes + (4 * has_parts), 84);
     if (has_segments) {
         buf_put_u8(out, 2); /* The file has a summary. */
         buf_put_le64(out, 1);
@@ -155,6 +157,10 @@ static void draw_index(struct prng *prng, struct buf *out)
         if (has_indexes) { /* The run is staged, and has a pass. */
             memset(buf_extend(out, 16), 1, 16);
             buf_put_sized(out, "key", n);
+        }
+        if (has_parts) {
+            buf_put_sized(out, "start", n);
+            buf_put_sized(out, "end", n);
         }
     }
 }

@@ -235,6 +235,65 @@ static void test_tidied_under_a_writer(void **state)
     }
 }
 
+/* Writes a full backup. Each segment has four characters: the start and the end of its part or "-",
+ * its only key, and "+" if it is unfinished, "!" if it is cut, or else a space. */
+static int write_parts(struct backup_chain *chain, const char *segments)
+{
+    struct err err;
+    struct backup_file file = {.ts = 1, .from = 1, .has_segments = true, .has_parts = true};
+    struct backup_writer w = {.file = &file}, spool = {.file = &file, .is_spool = true};
+    assert_int_equal(backup_chain_begin(chain, &file, &err), 0);
+    backup_writer_begin_run(&spool, STORAGE, 0);
+    for (const uint8_t *at = (const uint8_t *)segments; *at; at += 4) {
+        struct history_version v = {HISTORY_PUT, 1, at + 2, at, 1, 1};
+        enum backup_run_kind kind = at[3] == '!' ? BACKUP_CUT : BACKUP_BASE;
+        spool.run.part = (struct backup_part){at, at + 1, at[0] != '-', at[1] != '-'};
+        if (at[3] == '+')
+            spool.run.position = v;
+        assert_int_equal(backup_writer_add(&spool, &v, &err), 0);
+        assert_int_equal(backup_writer_add_segment(&w, &spool, kind, &err), 0);
+    }
+
+    assert_int_equal(backup_writer_finish(&w, &err), 0);
+    int rc = backup_chain_commit(chain, &err);
+    backup_chain_end(chain);
+    backup_writer_done(&spool);
+    backup_writer_done(&w);
+    return rc;
+}
+
+static void test_parts(void **state)
+{
+    static const struct {
+        const char *segments;
+        int code;
+        uint64_t row_count;
+    } cases[] = {
+        {"cec+e-e -ca+ced -cb ", 0, 5},
+        {"-ca cec "},
+        {"-ca+c-c "},
+        {"-ca!c-c "},
+        {"-ca c-c!"},
+        {"c-c ", ERR_DATA_CORRUPTED},
+        {"-ca e-e ", ERR_DATA_CORRUPTED},
+        {"-ea c-c ", ERR_DATA_CORRUPTED},
+        {"--a c-c ", ERR_DATA_CORRUPTED},
+        {"-ea+-cb e-e ", ERR_DATA_CORRUPTED},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct backup_chain chain;
+        make_chain(&chain, 0);
+        assert_int_equal(write_parts(&chain, cases[i].segments), cases[i].code);
+        assert_int_equal(verify(), cases[i].code);
+
+        const struct backup_run *run =
+            backup_chain_run(&chain, backup_chain_last(&chain), STORAGE, 0);
+        assert_int_equal(run ? run->n_versions : 0, cases[i].row_count);
+        unlink(path_of(&chain, backup_store_name_of(1).s));
+        remove_chain(&chain);
+    }
+}
+
 static void test_typed_moments(void **state)
 {
     static const char *const same[] = {
@@ -260,7 +319,7 @@ int main(void)
         cmocka_unit_test(test_every_moment),  cmocka_unit_test(test_every_byte),
         cmocka_unit_test(test_lost_and_cut),  cmocka_unit_test(test_tidied_under_a_writer),
         cmocka_unit_test(test_typed_moments), cmocka_unit_test(test_summary),
-        cmocka_unit_test(test_fragmentation),
+        cmocka_unit_test(test_fragmentation), cmocka_unit_test(test_parts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
