@@ -7,13 +7,15 @@
  *     START    description (sized)                 -> u64 job, u64 epoch
  *     STAGE    nothing                             -> (u64 saved rows, u8 is finished) for each
  *                                                     shard of each table that has a name,
- *                                                     u8 accepts BLOCKS
+ *                                                     u8 accepts BLOCKS, u32 ms between checkpoints
  *     JOIN     u64 job, u64 epoch                  -> nothing
  *     ROWS     u64 storage, u16 shard, u64 rows before these, versions, u8 is last
  *                                                  -> nothing
  *     BLOCKS   u64 storage, u16 shard, u64 rows of the shard, u8 is first, u8 is last,
  *              Zstandard frame of versions (sized) x n         -> nothing
- *     SAVE     nothing                             -> nothing
+ *     SHARE    u64 storage, u16 shard, u8 has frames, versions or frames as in BLOCKS
+ *                                                  -> nothing
+ *     SAVE     nothing                             -> u64 rows of SHARE since the last SAVE
  *     REPORT   u64 done, u64 total, u8 is ending               -> u8 is paused
  *     LEAVE    nothing                             -> nothing, and the statement ends
  *     ABANDON  u64 job, u64 epoch, error (sized; empty: canceled)
@@ -27,6 +29,9 @@
  *
  * From cluster version 14 on, PLAN can name a schema or a set of tables. Both have an empty new
  * name. The further tables of a set follow it, and an empty new schema leaves each in its own.
+ *
+ * Cluster version 15 adds SHARE, the response to SAVE, and the interval in that to STAGE. SHARE
+ * loads any rows of a shard, and leaves its checkpoint to a later ROWS without versions.
  *
  * When all shards are saved, the first connection sends BEGIN, then ROWS and INDEX of backup_wire.h
  * for the catalog's tables, and COMMIT. Without START, all tables are sent in that way. The
@@ -47,6 +52,7 @@ enum restore_ask {
     RESTORE_ASK_LEAVE,
     RESTORE_ASK_ABANDON,
     RESTORE_ASK_BLOCKS,
+    RESTORE_ASK_SHARE,
 };
 
 enum { RESTORE_BLOCK_BYTES_MAX = 1 << 20 }; /* A node decompresses a frame without yielding. */

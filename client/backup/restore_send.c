@@ -146,6 +146,7 @@ struct shard_queue {
     uint16_t shard;
     uint64_t saved_count;
     bool is_finished, accepts_blocks;
+    uint64_t checkpoint_us;
 };
 
 static bool advance_queue(struct shard_queue *q)
@@ -164,14 +165,30 @@ static bool advance_queue(struct shard_queue *q)
     return true;
 }
 
+static size_t choose_stream_count(const struct restoring *r)
+{
+    size_t node_count = r->job->link.n_nodes;
+    if (r->job->stream_count || r->bar.total < SMALL_VERSIONS)
+        return r->job->stream_count;
+    if (node_count < 2)
+        return 2;
+    return node_count < DEFAULT_STREAMS_MAX ? node_count : DEFAULT_STREAMS_MAX;
+}
+
+/* Returns whether all streams load the shard, because a single one would finish last. */
+static bool is_shared(const struct restoring *r, const struct shard_queue *q)
+{
+    size_t stream_count = choose_stream_count(r);
+    if (q->is_finished || q->table.n_shards >= stream_count || r->job->link.level < KV_RANGE_LEVEL)
+        return false;
+    uint64_t count = count_versions(r, q->table.storage, q->shard);
+    return count >= SMALL_VERSIONS && count * stream_count > r->bar.total;
+}
+
 static int open_streams(struct restoring *r, size_t shard_count, struct err *err)
 {
     struct backup_link *first = &r->job->link;
-    size_t count = r->job->stream_count;
-    if (!count && r->bar.total >= SMALL_VERSIONS)
-        count = first->n_nodes < 2                     ? 2
-                : first->n_nodes < DEFAULT_STREAMS_MAX ? first->n_nodes
-                                                       : DEFAULT_STREAMS_MAX;
+    size_t count = choose_stream_count(r);
     if (count <= 1) {
         r->streams[r->stream_count++] = (struct restore_stream){first};
         return 0;
@@ -228,6 +245,18 @@ static int report(struct restoring *r, struct backup_link *link, bool is_ending,
     return 0;
 }
 
+static bool is_report_due(const struct restoring *r)
+{
+    return backup_clock_us() - r->reported_us >= REPORT_US ||
+           r->bar.done - r->reported_done > r->bar.total / 10;
+}
+
+static void rest_paused(struct restoring *r)
+{
+    backup_progress_bar(&r->bar, "job %llu is paused", (unsigned long long)r->job_id);
+    backup_sleep_us(REPORT_US / 2);
+}
+
 /* Returns true if the shard needs no merge. A round without history has one version of each row. */
 static bool open_blocks(const struct restoring *r, struct restore_stream *s)
 {
@@ -241,15 +270,10 @@ static bool open_blocks(const struct restoring *r, struct restore_stream *s)
     return s->blocks.run;
 }
 
-static int send_blocks(struct restoring *r, struct restore_stream *s, struct err *err)
+static int put_blocks(struct restoring *r, struct restore_stream *s, struct buf *request,
+                      struct err *err)
 {
-    struct buf *request = backup_link_request(s->link, RESTORE_ASK_BLOCKS);
     uint64_t before = s->row_count, total = s->blocks.run->n_versions;
-    buf_put_le64(request, s->table.storage);
-    buf_put_le16(request, s->shard);
-    buf_put_le64(request, total);
-    buf_put_u8(request, !s->blocks.segment);
-    buf_put_u8(request, s->unsent_block_count <= REQUEST_BLOCKS);
     for (int n = 0; n < REQUEST_BLOCKS && s->unsent_block_count; n++) {
         struct buf_reader stored;
         if (backup_cursor_next_block(&s->blocks, &stored, err))
@@ -260,10 +284,32 @@ static int send_blocks(struct restoring *r, struct restore_stream *s, struct err
     r->row_count += s->row_count - before;
     r->bar.done += s->row_count - before;
     backup_progress_bar(&r->bar, "%llu rows; restoring %s", r->row_count, s->table.name);
+    return 0;
+}
+
+static int send_blocks(struct restoring *r, struct restore_stream *s, struct err *err)
+{
+    struct buf *request = backup_link_request(s->link, RESTORE_ASK_BLOCKS);
+    buf_put_le64(request, s->table.storage);
+    buf_put_le16(request, s->shard);
+    buf_put_le64(request, s->blocks.run->n_versions);
+    buf_put_u8(request, !s->blocks.segment);
+    buf_put_u8(request, s->unsent_block_count <= REQUEST_BLOCKS);
+    if (put_blocks(r, s, request, err))
+        return err->code;
     if (!s->unsent_block_count)
         close_shard(s);
     s->has_unsaved = true;
     return backup_link_send(s->link, err);
+}
+
+static int open_queued(struct restoring *r, struct restore_stream *s, const struct shard_queue *q,
+                       struct err *err)
+{
+    s->table = q->table;
+    s->shard = q->shard;
+    s->saved_count = q->saved_count;
+    return q->accepts_blocks && open_blocks(r, s) ? 0 : open_shard(r, s, err);
 }
 
 /* Sends the next request of a stream, if it has one. */
@@ -272,11 +318,8 @@ static int feed_stream(struct restoring *r, struct restore_stream *s, struct sha
 {
     bool has_shard = (s->merge || s->blocks.run) && !is_paused;
     while (!has_shard && !is_paused && advance_queue(q)) {
-        s->table = q->table;
-        s->shard = q->shard;
-        s->saved_count = q->saved_count;
-        has_shard = !q->is_finished;
-        if (has_shard && !(q->accepts_blocks && open_blocks(r, s)) && open_shard(r, s, err))
+        has_shard = !q->is_finished && !is_shared(r, q);
+        if (has_shard && open_queued(r, s, q, err))
             return err->code;
     }
     if (!has_shard) {
@@ -329,6 +372,128 @@ static int feed_streams(struct restoring *r, struct shard_queue *q, bool is_paus
     return 0;
 }
 
+/* ---- shards that all streams load together (recovery/restore.md, RS6) ---- */
+
+struct sharing {
+    struct restoring *r;
+    struct restore_stream source; /* It reads the shard, and has no link. */
+    bool is_paused, has_sent_all;
+};
+
+static int report_if_due(struct sharing *s, struct err *err)
+{
+    return is_report_due(s->r) ? report(s->r, &s->r->job->link, false, &s->is_paused, err) : 0;
+}
+
+/* Receives the link's outstanding response, if it has one. */
+static int await_response(struct sharing *s, struct backup_link *link, struct err *err)
+{
+    while (link->awaits && !backup_env_await_any(&link, 1, POLL_MS))
+        if (report_if_due(s, err))
+            return err->code;
+    return link->awaits ? backup_link_receive(link, err) : 0;
+}
+
+static int send_share(struct sharing *s, struct backup_link *link, struct err *err)
+{
+    struct restore_stream *source = &s->source;
+    bool has_frames = source->blocks.run != NULL;
+    struct buf *request = backup_link_request(link, RESTORE_ASK_SHARE);
+    buf_put_le64(request, source->table.storage);
+    buf_put_le16(request, source->shard);
+    buf_put_u8(request, has_frames);
+    if (has_frames ? put_blocks(s->r, source, request, err) : put_rows(s->r, source, request, err))
+        return err->code;
+
+    s->has_sent_all = has_frames ? !source->unsent_block_count : !source->row;
+    return await_response(s, link, err) ? err->code : backup_link_send(link, err);
+}
+
+/* Makes all streams save their rows, and adds these to the saved rows of the source. */
+static int save_streams(struct sharing *s, struct err *err)
+{
+    for (size_t i = 0; i < s->r->stream_count; i++) {
+        struct backup_link *link = s->r->streams[i].link;
+        backup_link_request(link, RESTORE_ASK_SAVE);
+        if (await_response(s, link, err) || backup_link_send(link, err))
+            return err->code;
+    }
+
+    for (size_t i = 0; i < s->r->stream_count; i++) {
+        struct backup_link *link = s->r->streams[i].link;
+        if (await_response(s, link, err))
+            return err->code;
+        if (link->answer.len != sizeof(uint64_t))
+            return err_set(err, ERR_CONNECTION_FAILURE, "a node has not confirmed its rows");
+        s->source.saved_count += load_le64(link->answer.data);
+    }
+    return 0;
+}
+
+static int save_checkpoint(struct sharing *s, struct err *err)
+{
+    const struct restore_stream *source = &s->source;
+    if (save_streams(s, err))
+        return err->code;
+    if (s->has_sent_all && source->saved_count != source->row_count)
+        return err_set(err, ERR_DATA_CORRUPTED,
+                       "the rows of %s in the backup differ in number from its index",
+                       source->table.name);
+
+    struct backup_link *link = s->r->streams[0].link;
+    struct buf *request = backup_link_request(link, RESTORE_ASK_ROWS);
+    buf_put_le64(request, source->table.storage);
+    buf_put_le16(request, source->shard);
+    buf_put_le64(request, source->saved_count);
+    buf_put_u8(request, s->has_sent_all);
+    return backup_link_send(link, err) ? err->code : save_streams(s, err);
+}
+
+static int share_shard(struct sharing *s, uint64_t checkpoint_us, struct err *err)
+{
+    struct restore_stream *source = &s->source;
+    for (; source->row && source->row_count < source->saved_count; source->row_count++)
+        if (backup_merge_next(source->merge, &source->row, err) || report_if_due(s, err))
+            return err->code;
+
+    for (size_t turn = 0; !s->has_sent_all;) {
+        while (s->is_paused) {
+            rest_paused(s->r);
+            if (report_if_due(s, err))
+                return err->code;
+        }
+
+        uint64_t due_us = backup_clock_us() + checkpoint_us;
+        do {
+            struct backup_link *link = s->r->streams[turn++ % s->r->stream_count].link;
+            if (send_share(s, link, err) || report_if_due(s, err))
+                return err->code;
+        } while (!s->has_sent_all && !s->is_paused && backup_clock_us() < due_us);
+        if (save_checkpoint(s, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int send_shared(struct restoring *r, struct shard_queue queue, bool *is_paused,
+                       struct err *err)
+{
+    int rc = 0;
+    while (!rc && advance_queue(&queue)) {
+        if (!is_shared(r, &queue))
+            continue;
+        struct sharing s = {.r = r, .is_paused = *is_paused};
+        rc = open_queued(r, &s.source, &queue, err);
+        if (!rc)
+            rc = share_shard(&s, queue.checkpoint_us, err);
+        close_shard(&s.source);
+        *is_paused = s.is_paused;
+    }
+    return rc;
+}
+
+/* ---- all shards of a job ---- */
+
 int restore_send_staged(struct restoring *r, struct err *err)
 {
     struct shard_queue queue = {buf_reader_of(r->tables.data, r->tables.len),
@@ -337,26 +502,26 @@ int restore_send_staged(struct restoring *r, struct err *err)
     size_t shard_count = 0;
     bool is_paused = false, is_idle = false;
     while (advance_queue(&all)) {
-        shard_count += !all.is_finished;
+        shard_count += is_shared(r, &all) ? BACKUP_STREAMS_MAX : !all.is_finished;
         r->row_count += all.saved_count;
         r->bar.done +=
             all.is_finished ? count_versions(r, all.table.storage, all.shard) : all.saved_count;
     }
     queue.accepts_blocks = buf_take_u8(&all.positions);
+    if (r->job->link.level >= KV_RANGE_LEVEL)
+        queue.checkpoint_us = buf_take_le32(&all.positions) * UINT64_C(1000);
     if (all.positions.bad)
         return backup_link_fail_answer(err);
-    if (report(r, &r->job->link, false, &is_paused, err) || open_streams(r, shard_count, err))
+    if (report(r, &r->job->link, false, &is_paused, err) || open_streams(r, shard_count, err) ||
+        send_shared(r, queue, &is_paused, err))
         return err->code;
     for (bool is_done = false; !is_done || is_paused;) {
         if (feed_streams(r, &queue, is_paused, &is_idle, err))
             return err->code;
         is_done = is_idle && !is_paused;
-        if (is_idle && is_paused) {
-            backup_progress_bar(&r->bar, "job %llu is paused", (unsigned long long)r->job_id);
-            backup_sleep_us(REPORT_US / 2);
-        }
-        bool is_due = is_idle || backup_clock_us() - r->reported_us >= REPORT_US ||
-                      r->bar.done - r->reported_done > r->bar.total / 10;
+        if (is_idle && is_paused)
+            rest_paused(r);
+        bool is_due = is_idle || is_report_due(r);
         if (is_due && report(r, &r->job->link, is_done, &is_paused, err))
             return err->code;
     }

@@ -43,6 +43,7 @@ struct restore_call {
     struct restore_load *load;
     struct restore_position position; /* How far BLOCKS has come in its shard. */
     struct buf block;
+    uint64_t shared_count; /* The rows of SHARE since the last SAVE. */
 };
 
 static int refuse_request(struct err *err)
@@ -288,6 +289,7 @@ static int serve_stage(struct restore_call *c, struct buf_reader *in, struct err
         }
     }
     buf_put_u8(c->answer, OPTIMIZATION(restore_stored_blocks) != 0);
+    buf_put_le32(c->answer, (uint32_t)OPTIMIZATION(restore_checkpoint_ms));
     return 0;
 }
 
@@ -313,7 +315,8 @@ static int serve_staged_rows(struct restore_call *c, struct buf_reader *in, stru
     return restore_load_rows(c->load, &position, &versions, err);
 }
 
-static int load_block(struct restore_call *c, struct buf_reader *in, struct err *err)
+static int load_block(struct restore_call *c, struct restore_position *position,
+                      struct buf_reader *in, struct err *err)
 {
     size_t len = 0;
     const uint8_t *frame = buf_take_sized(in, &len);
@@ -322,10 +325,10 @@ static int load_block(struct restore_call *c, struct buf_reader *in, struct err 
     buf_reserve(&c->block, RESTORE_BLOCK_BYTES_MAX);
     len = ZSTD_decompress(c->block.data, RESTORE_BLOCK_BYTES_MAX, frame, len);
     if (ZSTD_isError(len))
-        return restore_rows_fail(c->position.saved_id, "cannot be decompressed", err);
+        return restore_rows_fail(position->saved_id, "cannot be decompressed", err);
     task_tick(c->task, (uint32_t)(len / BYTES_PER_TICK));
     struct buf_reader versions = buf_reader_of(c->block.data, len);
-    return restore_load_rows(c->load, &c->position, &versions, err);
+    return restore_load_rows(c->load, position, &versions, err);
 }
 
 static int serve_blocks(struct restore_call *c, struct buf_reader *in, struct err *err)
@@ -340,7 +343,7 @@ static int serve_blocks(struct restore_call *c, struct buf_reader *in, struct er
         c->position.is_finished)
         return refuse_request(err);
     while (buf_reader_left(in))
-        if (load_block(c, in, err))
+        if (load_block(c, &c->position, in, err))
             return err->code;
     if (!is_last)
         return 0;
@@ -350,9 +353,29 @@ static int serve_blocks(struct restore_call *c, struct buf_reader *in, struct er
     return restore_load_rows(c->load, &c->position, in, err);
 }
 
+static int serve_share(struct restore_call *c, struct buf_reader *in, struct err *err)
+{
+    struct restore_position position = {.saved_id = buf_take_le64(in), .is_shared = true};
+    position.shard = buf_take_le16(in);
+    bool has_frames = buf_take_u8(in);
+    if (in->bad)
+        return refuse_request(err);
+
+    while (buf_reader_left(in))
+        if (has_frames ? load_block(c, &position, in, err)
+                       : restore_load_rows(c->load, &position, in, err))
+            return err->code;
+    c->shared_count += position.row_count;
+    return 0;
+}
+
 static int serve_save(struct restore_call *c, struct buf_reader *in, struct err *err)
 {
-    return restore_load_save(c->load, err);
+    if (restore_load_save(c->load, err))
+        return err->code;
+    buf_put_le64(c->answer, c->shared_count);
+    c->shared_count = 0;
+    return 0;
 }
 
 static int serve_report(struct restore_call *c, struct buf_reader *in, struct err *err)
@@ -546,6 +569,7 @@ static const struct {
     {RESTORE_ASK_JOIN, PLANNED, false, serve_join},
     {RESTORE_ASK_ROWS, LOADING | JOINED, false, serve_staged_rows},
     {RESTORE_ASK_BLOCKS, LOADING | JOINED, false, serve_blocks},
+    {RESTORE_ASK_SHARE, LOADING | JOINED, false, serve_share},
     {RESTORE_ASK_SAVE, LOADING | JOINED, false, serve_save},
     {RESTORE_ASK_REPORT, LOADING | JOINED, false, serve_report},
     {RESTORE_ASK_LEAVE, COLLECTING | PLANNED | JOINED, true, serve_leave},

@@ -1,4 +1,4 @@
-/* restore_explorer.c: the model checker for restore jobs (recovery/restore.md, RS1 to RS5).
+/* restore_explorer.c: the model checker for restore jobs (recovery/restore.md, RS1 to RS6).
  *
  * Two runners restore one shard of two rows with one index. The second can take the job over at any
  * time, while the first goes on until something refuses it. An operator may cancel the job, and the
@@ -10,13 +10,14 @@
 
 enum { RUNNERS = 2, ROWS = 2, ALL_ROWS = (1 << ROWS) - 1 };
 
-enum rule { LAYOUT, SAME_KEYS, ENTRIES_FIRST, FENCE, SEAL, RULES };
+enum rule { LAYOUT, SAME_KEYS, ENTRIES_FIRST, FENCE, SEAL, ALL_SAVE, RULES };
 static const struct rule_words rules[RULES] = {
     {"layout", "RS1", "a later runner uses the saved layout"},
     {"same_keys", "RS2", "a row that is sent again gets the same key"},
     {"entries_first", "RS3", "index entries are written before the checkpoint of their rows"},
     {"fence", "RS4", "only the current runner of a running job saves or commits"},
     {"seal", "RS5", "the adoption makes the groups refuse the writes of earlier runners"},
+    {"all_save", "RS6", "all connections save before the checkpoint of a shared shard"},
 };
 
 enum violation { NONE, WRONG_CONTENTS, VISIBLE_AFTER_CANCEL, STUCK };
@@ -28,6 +29,7 @@ enum step { NEW, CLAIMED, CREATED, LOADING, SEALED, ENDED };
 struct runner {
     uint8_t step, tablets, position;
     uint8_t sorted; /* The rows whose index entries are still in memory. */
+    uint8_t shared; /* The rows that another connection has yet to write with their entries. */
 };
 
 struct state {
@@ -80,13 +82,25 @@ static void move_loader(const bool *on, const struct state *s, uint8_t epoch, st
         take(taker, next, "a runner writes its index entries");
     }
     next = *s;
-    if ((!r->sorted || !on[ENTRIES_FIRST]) && may_commit(on, s, epoch) &&
-        s->checkpoint != r->position) {
+    if (r->position < ROWS) {
+        r->shared |= (uint8_t)(1 << r->position++);
+        take(taker, next, "a runner sends a row over another connection");
+    }
+    next = *s;
+    if (may_write && r->shared) {
+        next.rows[r->tablets] |= r->shared;
+        next.entries[r->tablets] |= r->shared;
+        r->shared = 0;
+        take(taker, next, "the other connection saves");
+    }
+    next = *s;
+    bool is_durable = (!r->sorted || !on[ENTRIES_FIRST]) && (!r->shared || !on[ALL_SAVE]);
+    if (is_durable && may_commit(on, s, epoch) && s->checkpoint != r->position) {
         next.checkpoint = r->position;
         take(taker, next, "a runner saves a checkpoint");
     }
     next = *s;
-    if (may_write && !r->sorted && s->checkpoint == ROWS) {
+    if (may_write && !r->sorted && !r->shared && s->checkpoint == ROWS) {
         next.group_epoch = on[SEAL] ? epoch : 0;
         r->step = SEALED;
         take(taker, next, "a runner adopts the tablets");
@@ -141,13 +155,13 @@ static void start(const void *model, void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"takeover", "two runners, a cancel and an application", true, true, 432};
+    return (struct world){"takeover", "two runners, a cancel and an application", true, true, 1248};
 }
 
 static const struct planted planted[] = {
     {"takeover", {"layout"}, WRONG_CONTENTS},        {"takeover", {"same_keys"}, WRONG_CONTENTS},
     {"takeover", {"entries_first"}, WRONG_CONTENTS}, {"takeover", {"fence"}, VISIBLE_AFTER_CANCEL},
-    {"takeover", {"seal"}, WRONG_CONTENTS},
+    {"takeover", {"seal"}, WRONG_CONTENTS},          {"takeover", {"all_save"}, WRONG_CONTENTS},
 };
 
 const struct protocol protocol = PROTOCOL("restore_explorer", 1, start, NULL);

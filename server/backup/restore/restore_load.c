@@ -434,7 +434,8 @@ int restore_load_rows(struct restore_load *load, struct restore_position *positi
         load_batches(load, position, versions, err) ||
         ddl_switch_database(&r->d, r->own_db_oid, err))
         return err->code;
-    load->positions[position->shard] = *position;
+    if (!position->is_shared)
+        load->positions[position->shard] = *position;
     uint64_t unsaved_ms = (env_mono_ns(r->d.task->env) - load->began_at) / 1000000;
     if (unsaved_ms >= (uint64_t)OPTIMIZATION(restore_checkpoint_ms) && restore_load_save(load, err))
         return err->code;

@@ -1,4 +1,4 @@
-/* restore_load.h: fills the staged tablets of a restore job (recovery.md, RS1 to RS5).
+/* restore_load.h: fills the staged tablets of a restore job (recovery.md, RS1 to RS6).
  *
  * Each connection has its own loader. It writes rows as they arrive, and sorts their index entries.
  * A checkpoint writes these entries, and then saves how many rows of each shard are complete. The
@@ -16,6 +16,7 @@ struct restore_position {
     uint16_t shard;
     uint64_t row_count;
     bool is_finished;
+    bool is_shared; /* Other connections load earlier rows, so this is no checkpoint (RS6). */
 };
 
 /* Creates a loader for a restore that was just opened. Until it is closed, the session's catalog
