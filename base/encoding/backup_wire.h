@@ -33,6 +33,8 @@
  *     SPLITS   nothing                             -> splits x n (sized)
  *     READ_PARTS   as READ_HELD, with an end (sized; empty: none) after each range
  *                                                  -> as READ_HELD
+ *     PACE     u8 percent of the time to work beside a busy application
+ *                                                  -> u8 percent for its current load (level 15)
  *     END      nothing                             -> nothing, and the statement ends
  *
  *     OBJECTS  versions of BACKUP_OBJECTS          -> nothing
@@ -96,6 +98,7 @@ enum backup_request {
     BACKUP_ASK_BOUND,
     BACKUP_ASK_SPLITS,
     BACKUP_ASK_READ_PARTS,
+    BACKUP_ASK_PACE,
 };
 
 enum backup_drop {

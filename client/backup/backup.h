@@ -52,6 +52,7 @@ struct backup_job {
     struct backup_name table, as;
     struct buf further_tables; /* The names after the first of a set, as in restore_wire.h. */
     const char *table_list;    /* The set as the user wrote it, or NULL. */
+    bool adapts_pace; /* Whether pace_percent applies only while the application is busy. */
 };
 
 int backup_create(struct backup_job *job, struct err *err) MUST_CHECK;

@@ -25,7 +25,7 @@
 #include "client/backup/backup_partial.h"
 #include "client/backup/backup_round_int.h"
 
-enum { SEGMENT_BYTES = 4 << 20, REST_US_MAX = 500000 };
+enum { SEGMENT_BYTES = 4 << 20, REST_US_MAX = 500000, PACE_INTERVAL_US = 250000 };
 /* Staged tables get this part of the interval, so that a standby can load them without lagging. */
 enum { STAGED_TIME_DIVISOR = 3 };
 
@@ -65,6 +65,7 @@ struct copying {
     /* The keys of the next shard that no lane has taken yet, and their estimates. */
     struct backup_part rest;
     uint64_t rest_rows, rest_work;
+    uint64_t pace_due_us;
 };
 
 static const char *name_of(const struct lane *l)
@@ -466,13 +467,36 @@ static int read_pages(struct copying *c, bool *has_ended, struct err *err)
     return rc;
 }
 
-/* Shows the progress, and sleeps in proportion to the work, to keep to --pace. A busy cluster
- * therefore gets longer pauses. Reading history is not paced, because it must keep up with writers.
- */
-static void show_and_rest(const struct copying *c, uint64_t worked_us)
+static int adapt_pace(struct copying *c, struct err *err)
+{
+    struct backup_job *job = c->r->job;
+    bool may_rise =
+        job->adapts_pace && job->pace_percent < 100 && job->link.level >= KV_RANGE_LEVEL;
+    if (!may_rise || backup_clock_us() < c->pace_due_us)
+        return 0;
+
+    buf_put_u8(backup_link_request(&job->link, BACKUP_ASK_PACE), (uint8_t)job->pace_percent);
+    if (backup_round_ask(c->r, err))
+        return err->code;
+    c->r->pace_percent = job->link.answer.len ? *job->link.answer.data : 0;
+    c->pace_due_us = backup_clock_us() + PACE_INTERVAL_US;
+    return c->r->pace_percent && c->r->pace_percent <= 100 ? 0 : backup_link_fail_answer(err);
+}
+
+/* Sleeps in proportion to the work, so a slow cluster gets longer pauses. */
+static int keep_pace(struct copying *c, uint64_t worked_us, struct err *err)
+{
+    if (adapt_pace(c, err))
+        return err->code;
+    uint64_t us = worked_us * (100 - c->r->pace_percent) / c->r->pace_percent;
+    backup_sleep_us(us < REST_US_MAX ? us : REST_US_MAX);
+    return 0;
+}
+
+/* Reading history is not paced, because it must keep up with writers. */
+static int show_and_rest(struct copying *c, uint64_t worked_us, struct err *err)
 {
     struct backup_round *r = c->r;
-    uint64_t us = worked_us * (100 - r->job->pace_percent) / r->job->pace_percent;
     const char *name = c->table.name;
     bool is_paced = false;
     r->bar.done = c->work_done;
@@ -487,8 +511,7 @@ static void show_and_rest(const struct copying *c, uint64_t worked_us)
     backup_progress_bar(&r->bar, "%llu rows, %s written; reading %s",
                         (unsigned long long)r->saved_rows + r->file.n_versions,
                         backup_text_size(r->saved_bytes + r->file.size_bytes).s, name);
-    if (is_paced)
-        backup_sleep_us(us < REST_US_MAX ? us : REST_US_MAX);
+    return is_paced ? keep_pace(c, worked_us, err) : 0;
 }
 
 static int save_checkpoint(struct copying *c, struct err *err)
@@ -543,8 +566,9 @@ int backup_copy_tables(struct backup_round *r, struct err *err)
         rc = read_pages(&c, &has_ended, err);
         if (rc || has_ended)
             break;
-        show_and_rest(&c, backup_clock_us() - began_us);
-        rc = yield(&c, err);
+        rc = show_and_rest(&c, backup_clock_us() - began_us, err);
+        if (!rc)
+            rc = yield(&c, err);
     }
     /* The offers of a resumed round are much newer than its timestamp. */
     if (!rc && r->job->copies_staged && !r->is_resumed)

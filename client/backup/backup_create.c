@@ -28,9 +28,10 @@ static void report(const struct backup_round *r, size_t first)
     if (job->json)
         print_json(
             "{\"as_of\":\"%s\",\"from\":\"%s\",\"incremental\":%s,\"tables\":%u,\"rows\":%llu,"
-            "\"bytes\":%llu,\"dry_run\":%s",
+            "\"bytes\":%llu,\"pace\":%u,\"dry_run\":%s",
             backup_text_timestamp(r->file.ts).s, backup_text_timestamp(r->file.from).s,
-            first ? "true" : "false", r->n_tables, rows, bytes, job->dry_run ? "true" : "false");
+            first ? "true" : "false", r->n_tables, rows, bytes, r->pace_percent,
+            job->dry_run ? "true" : "false");
     else if (job->dry_run)
         printf("would back up %s of %u tables of cluster %.8s to %s\n",
                first ? "the changes" : "all rows", r->n_tables, r->file.cluster,

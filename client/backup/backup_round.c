@@ -430,6 +430,7 @@ static int wait_while_paused(struct backup_round *r, struct err *err)
 
 int backup_round_run(struct backup_round *r, struct err *err)
 {
+    r->pace_percent = r->job->pace_percent;
     const struct backup_round fresh = *r;
     for (;;) {
         int rc = open_round(r, err);

@@ -37,6 +37,7 @@ struct backup_round {
     /* The name of a table whose data was lost to DDL or a restart before it was read, or "". */
     char lost[200];
     struct backup_bar bar;
+    uint32_t pace_percent; /* The current share of the time for reading. */
 };
 
 /* Runs a round for which the caller has set the first four fields. If the chain ends with usable

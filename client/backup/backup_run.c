@@ -150,6 +150,7 @@ static struct backup_job *open_job(const struct run *r, const char *place, struc
     struct backup_job *job = mem_alloc(sizeof *job);
     *job = (struct backup_job){.link = *r->link,
                                .pace_percent = r->schedule.pace_percent,
+                               .adapts_pace = !*r->schedule.values[SCHEDULE_PACE],
                                .is_recorded = true,
                                .is_scheduled = true,
                                .wants_indexes = r->schedule.has_indexes,

@@ -196,6 +196,7 @@ static int read_values(const struct ctl_arguments *a, struct backup_job *job)
     job->allows_partial = ctl_argument(a, "--allow-partial");
     job->lock_wait_us = (uint64_t)(timeout * 1e6);
     job->pace_percent = (uint32_t)pace;
+    job->adapts_pace = !percent;
     job->every_us = (uint64_t)(every * 1e6);
     job->json = ctl_argument(a, "--json");
     job->dry_run = ctl_argument(a, "--dry-run");

@@ -457,7 +457,7 @@ const struct ctl_option ctl_options[] = {
      "The time between full backups. Default: 7d, or --keep if that is shorter"},
     {"--verify-every", "INTERVAL", "The time between checks of every byte. Default: 1d"},
     {"--verify", NULL, "Also check every byte of all backups."},
-    {"--pace", "PERCENT", "The share of time spent reading whole tables. Default: 10"},
+    {"--pace", "PERCENT", "The share of time for reading whole tables. Default: 10 if busy"},
     {"--allow-partial", NULL,
      "Leave out the tables of unavailable Raft groups, or restore them empty."},
     {"--as-of", "TIME", "Use this point in time instead of the latest."},

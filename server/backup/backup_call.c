@@ -1,6 +1,7 @@
 /* backup_call.c: serves the backup and restore requests that cairnctl sends over the COPY protocol.
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/config/optimization.h"
 #include "base/encoding/backup_origin.h"
@@ -15,6 +16,7 @@
 #include "server/backup/role_call.h"
 #include "server/backup/standby_call.h"
 #include "server/catalog/node_catalog.h"
+#include "server/job/job.h"
 #include "server/job/job_archive.h"
 #include "server/monitor/measurement.h"
 #include "server/query/portal/portal.h"
@@ -48,7 +50,8 @@ struct call {
     struct standby_call *standby; /* It is NULL before the first request of a standby. */
     bool has_origins;             /* The last OPEN has listed BACKUP_ORIGINS. */
     bool has_ended;
-    bool is_audited; /* True once this backup has been written to the audit log. */
+    bool is_audited;       /* True once this backup has been written to the audit log. */
+    struct job_pace *pace; /* It is NULL before the first PACE request. */
 };
 
 static int refuse_request(struct err *err)
@@ -452,6 +455,20 @@ static int serve_bound(struct call *c, struct err *err)
     return 0;
 }
 
+static int serve_pace(struct call *c, struct buf_reader *in, struct err *err)
+{
+    uint8_t percent = buf_take_u8(in);
+    if (!c->keeper || !percent || percent > 100)
+        return refuse_request(err);
+
+    if (!c->pace)
+        c->pace = job_pace_create();
+    if (job_pace_raise(c->task, c->s->node, c->pace, &percent, err))
+        return err->code;
+    buf_put_u8(&c->answer, percent);
+    return 0;
+}
+
 struct note {
     const struct call *call;
     char place[600];
@@ -537,6 +554,8 @@ static int serve(struct call *c, struct err *err)
         return serve_hold(c, &in, err);
     case BACKUP_ASK_BOUND:
         return serve_bound(c, err);
+    case BACKUP_ASK_PACE:
+        return serve_pace(c, &in, err);
     case BACKUP_ASK_NOTE:
         return serve_note(c, &in, err);
     case BACKUP_ASK_END:
@@ -640,6 +659,7 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
         kv_abort(task, c.keeper);
     backup_sources_done(&c.sources);
     intmap_done(&c.staged);
+    free(c.pace);
     buf_done(&c.offers);
     buf_done(&c.passed_over);
     buf_done(&c.request);

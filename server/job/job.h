@@ -145,6 +145,13 @@ void job_retreat(struct job *job, uint64_t work);
  * but never while writers wait for the job. */
 int job_yield(struct task *task, struct job *job, struct err *err) MUST_CHECK;
 
+/* Measures the application's load for work that a client paces. The caller frees it with free(). */
+struct job_pace *job_pace_create(void);
+/* *percent is the share of the time to work beside a busy application. Raises it as far as the load
+ * since earlier calls allows. */
+int job_pace_raise(struct task *task, struct sql_node *node, struct job_pace *pace,
+                   uint8_t *percent, struct err *err) MUST_CHECK;
+
 typedef int job_unit_fn(struct task *task, struct job *worker, uint32_t unit, void *arg,
                         struct err *err);
 /* Calls `fn` for each unit below `count`, in up to max_job_workers fibers of this core. Each worker

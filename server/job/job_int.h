@@ -42,7 +42,7 @@ struct job_pace {
     uint64_t statement_us[NODE_SET_MAX + 1]; /* What each node reported last. */
     uint64_t added_us, load_percent;
     mono_ns sampled_at, rests_until;
-    bool is_sampling;
+    bool is_sampling, has_load;
 };
 
 struct job_runner {

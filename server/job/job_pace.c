@@ -5,6 +5,7 @@
  * time is empty, and the answer is a little-endian u64 of microseconds since the node's start.
  */
 #include "base/config/optimization.h"
+#include "base/mem.h"
 #include "base/metric.h"
 #include "server/job/job_int.h"
 #include "storage/tablet/node_fan_out.h"
@@ -39,18 +40,23 @@ void job_pace_serve(struct sql_node *node)
         rpc_handle(node->rpc, METHOD_STATEMENT_TIME, "statement_time", serve, node);
 }
 
+struct sampling {
+    struct sql_node *node;
+    struct job_pace *pace;
+};
+
 /* The time of a node that does not answer counts in a later sample. */
-static int sample_node(struct task *task, void *runner, uint32_t to, struct err *err)
+static int sample_node(struct task *task, void *sampling, uint32_t to, struct err *err)
 {
-    struct job_runner *r = runner;
-    struct sql_node *node = r->job.s->node;
+    const struct sampling *s = sampling;
+    struct sql_node *node = s->node;
     struct rpc_call call = {.to = to,
                             .method = METHOD_STATEMENT_TIME,
                             .cls = RPC_STATEMENT,
                             .timeout_ns = ANSWER_MS * JOB_MS};
     struct rpc_reply reply;
     struct err silence;
-    uint64_t before = r->pace.statement_us[to], now = before;
+    uint64_t before = s->pace->statement_us[to], now = before;
     if (to == kv_self(node->kv)) {
         now = sum_statement_us(node);
     } else if (store_node_alive(node->store, to) &&
@@ -58,34 +64,50 @@ static int sample_node(struct task *task, void *runner, uint32_t to, struct err 
         now = reply.msg_len >= sizeof now ? load_le64(reply.msg) : before;
         rpc_reply_done(&reply);
     }
-    r->pace.statement_us[to] = now;
-    r->pace.added_us += now > before ? now - before : 0;
+    s->pace->statement_us[to] = now;
+    s->pace->added_us += now > before ? now - before : 0;
     return 0;
 }
 
-static int sample(struct task *task, struct job_runner *r, struct err *err)
+static int sample(struct task *task, struct sql_node *node, struct job_pace *p, mono_ns started_at,
+                  struct err *err)
 {
-    struct job_pace *p = &r->pace;
     mono_ns before = p->sampled_at, now = env_mono_ns(task->env);
-    if (p->is_sampling || (now - (before ? before : r->started_at)) / JOB_MS <
+    if (p->is_sampling || (now - (before ? before : started_at)) / JOB_MS <
                               (uint64_t)OPTIMIZATION(job_load_sample_ms))
         return 0;
     p->is_sampling = true;
     p->sampled_at = now;
     p->added_us = 0;
-    int rc =
-        node_fan_out(task, "job_pace", store_nodes(r->job.s->node->store), sample_node, r, err);
+    int rc = node_fan_out(task, "job_pace", store_nodes(node->store), sample_node,
+                          &(struct sampling){node, p}, err);
     p->is_sampling = false;
+    p->has_load = before != 0;
     p->load_percent = before ? p->added_us * 100 / ((now - before) / 1000 + 1) : 0;
     return rc;
 }
 
-static uint64_t choose_work_percent(const struct job_runner *r)
+static uint64_t choose_work_percent(const struct job_pace *p, uint64_t least)
 {
-    uint64_t least = (uint64_t)r->job.s->settings->s.job_time_percent, load = r->pace.load_percent;
+    uint64_t load = p->load_percent;
     if (load < IDLE_LOAD_PERCENT)
         return 100;
     return load < BUSY_LOAD_PERCENT ? 100 - (100 - least) * load / BUSY_LOAD_PERCENT : least;
+}
+
+struct job_pace *job_pace_create(void)
+{
+    return mem_zalloc(1, sizeof(struct job_pace));
+}
+
+int job_pace_raise(struct task *task, struct sql_node *node, struct job_pace *pace,
+                   uint8_t *percent, struct err *err)
+{
+    if (sample(task, node, pace, 0, err))
+        return err->code;
+    if (pace->has_load)
+        *percent = (uint8_t)choose_work_percent(pace, *percent);
+    return 0;
 }
 
 /* Write pressure slows all writers down alike, so the job lets it fall first. The wait is limited,
@@ -101,10 +123,10 @@ static int await_storage(struct task *task, const struct store *store, struct er
 int job_pace_rest(struct task *task, struct job_runner *r, struct err *err)
 {
     struct job_pace *p = &r->pace;
-    if (sample(task, r, err))
+    if (sample(task, r->job.s->node, p, r->started_at, err))
         return err->code;
     mono_ns now = env_mono_ns(task->env);
-    uint64_t percent = choose_work_percent(r);
+    uint64_t percent = choose_work_percent(p, (uint64_t)r->job.s->settings->s.job_time_percent);
     uint64_t worked_ms = now > p->rests_until ? (now - p->rests_until) / JOB_MS : 0;
     if (percent == 100) {
         p->rests_until = now;
