@@ -30,11 +30,15 @@
  *     READ_MARKED    u64 mark, as READ_HELD        -> as READ_HELD
  *     COPIED   staged x n                          -> nothing
  *     IS_DUE   nothing                             -> u8 whether a final file is needed
- *     SPLITS   nothing                             -> splits x n (sized)
+ *     SPLITS   nothing                             -> splits x n (sized), u64 size from which
+ *                                                     workers copy a part
  *     READ_PARTS   as READ_HELD, with an end (sized; empty: none) after each range
  *                                                  -> as READ_HELD
  *     PACE     u8 percent of the time to work beside a busy application
  *                                                  -> u8 percent for its current load (level 15)
+ *     LEADERS  (u64 storage, u16 shard, key (sized)) x n
+ *                                                  -> live nodes (sized; u32 each), u32 node x n
+ *     DELEGATE u32 node, assignment                -> name of a data file, or error message (sized)
  *     END      nothing                             -> nothing, and the statement ends
  *
  *     OBJECTS  versions of BACKUP_OBJECTS          -> nothing
@@ -64,8 +68,11 @@
  * READ_MARKED checks the groups for the given mark, and not for the `known` of each range. COPIED
  * says up to which timestamps the archive has the staged tables.
  *
- * SPLITS and READ_PARTS need KV_RANGE_LEVEL. SPLITS lists the keys between the tablets of a shard
- * that has several. They may be outdated, because READ_PARTS accepts any bounds.
+ * SPLITS and the next four requests need KV_RANGE_LEVEL. SPLITS lists the keys between the tablets
+ * of a shard that has several. They may be outdated, because READ_PARTS accepts any bounds.
+ *
+ * LEADERS names the node that probably leads each key, or 0. DELEGATE needs no OPEN. It runs a
+ * worker on the node, and waits for its end. client/backup/backup_assignment.h defines its input.
  *
  * NOTE (BACKUP_NOTE_LEVEL) says that the last OPEN has become a complete backup, whose age the
  * cluster then reports.
@@ -99,6 +106,8 @@ enum backup_request {
     BACKUP_ASK_SPLITS,
     BACKUP_ASK_READ_PARTS,
     BACKUP_ASK_PACE,
+    BACKUP_ASK_LEADERS,
+    BACKUP_ASK_DELEGATE,
 };
 
 enum backup_drop {

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -55,14 +56,26 @@ static int start(const char *path, const char *const *argv, int input_fd, struct
     return 0;
 }
 
-int child_process_start(const char *const *argv, struct child_process *out, struct err *err)
+int child_process_start(const char *const *argv, struct buf_reader input, struct child_process *out,
+                        struct err *err)
 {
     char path[PATH_MAX + NAME_MAX] = "";
     char *slash = readlink("/proc/self/exe", path, PATH_MAX - 1) > 0 ? strrchr(path, '/') : NULL;
     if (!slash)
         return err_set(err, ERR_SYSTEM_ERROR, "could not start %s: %s", argv[0], strerror(errno));
     snprintf(slash + 1, NAME_MAX, "%s", argv[0]);
-    return start(path, argv, -1, out, err);
+    size_t len = buf_reader_left(&input);
+    if (!len)
+        return start(path, argv, -1, out, err);
+
+    /* Unlike a pipe, a file in memory takes any input without waiting for the child. */
+    int fd = memfd_create("input", MFD_CLOEXEC);
+    int rc = fd >= 0 && pwrite(fd, input.at, len, 0) == (ssize_t)len
+                 ? start(path, argv, fd, out, err)
+                 : err_set(err, ERR_SYSTEM_ERROR, "could not start %s: %s", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return rc;
 }
 
 int child_process_start_shell(const char *line, struct child_process *out, struct err *err)

@@ -11,8 +11,9 @@ struct child_process {
 };
 
 /* Starts the program argv[0] from the directory of the running program, with the same environment.
- * Its standard input and standard error are /dev/null. The call blocks while it loads. */
-int child_process_start(const char *const *argv, struct child_process *out,
+ * Its standard input has `input`, which other users cannot see, unlike the arguments. Its standard
+ * error is /dev/null. The call blocks while it loads. */
+int child_process_start(const char *const *argv, struct buf_reader input, struct child_process *out,
                         struct err *err) MUST_CHECK;
 /* Acts as child_process_start, but runs a command line with /bin/sh. The command is killed if this
  * process ends first. If a signal ends it, its status is 128 plus the number of the signal. */

@@ -8,6 +8,7 @@
 #define CAIRN_CLIENT_BACKUP_H
 
 #include "base/encoding/restore_wire.h"
+#include "client/backup/backup_assignment.h"
 #include "client/backup/backup_chain.h"
 #include "client/backup/backup_link.h"
 
@@ -53,6 +54,9 @@ struct backup_job {
     struct buf further_tables; /* The names after the first of a set, as in restore_wire.h. */
     const char *table_list;    /* The set as the user wrote it, or NULL. */
     bool adapts_pace; /* Whether pace_percent applies only while the application is busy. */
+    /* Whether the nodes can write to the store. `warn` is then told why a worker has failed. */
+    bool may_delegate;
+    void (*warn)(const char *text);
 };
 
 int backup_create(struct backup_job *job, struct err *err) MUST_CHECK;
@@ -60,6 +64,11 @@ int backup_archive(struct backup_job *job, struct err *err) MUST_CHECK;
 /* Archives the changes up to now, prints nothing, and leaves a hold in the cluster. If the chain is
  * empty, its full backup also covers the time from `since`, unless that is 0. */
 int backup_archive_once(struct backup_job *job, hlc_time since, struct err *err) MUST_CHECK;
+/* Copies an assigned part, or its beginning, into a new data file, and sets *number to that file.
+ * The link is not connected yet. */
+int backup_write_data_file(struct backup_store *store, const struct backup_link *link,
+                           const struct backup_assignment *assignment, uint64_t *number,
+                           struct err *err) MUST_CHECK;
 /* Returns whether a switchover is waiting for the next round of an archive with indexes. */
 bool backup_is_due(struct backup_job *job);
 /* Releases the job's hold, if it has one. A failure is only a warning, because holds expire. */

@@ -40,7 +40,7 @@ struct bucket {
     struct s3 *s3;
     const char *prefix; /* The key prefix, which is empty or ends with a slash. */
     struct intmap objects;
-    struct buf folders;              /* The folders in the last listing, each with a NUL. */
+    struct buf folders;              /* The result of list_folders in the last listing. */
     uint64_t highest;                /* The highest file number in that listing. */
     uint64_t batch_first, batch_end; /* The range of file numbers that was prefetched last. */
     size_t kept_bytes;
@@ -79,6 +79,8 @@ static void take_page(struct bucket *b, struct buf_reader in, uint64_t *highest)
         if (!s3_xml_text(entry, "Key", key.s, sizeof key.s) ||
             !s3_xml_text(entry, "Size", size, sizeof size) || strncmp(key.s, b->prefix, skip) != 0)
             continue;
+        if (backup_store_data_number_of(key.s + skip))
+            buf_put(&b->folders, key.s + skip, strlen(key.s + skip) + 1);
         uint64_t number = backup_store_number_of(key.s + skip);
         if (!number)
             continue;
@@ -283,7 +285,7 @@ static int begin_file(struct backup_store *s, uint64_t number, struct err *err)
     struct bucket *b = bucket_of(s);
     memcpy(b->key, key_of(b, number).s, sizeof b->key);
     /* Abort any upload that a killed writer left behind, which can only be for this file. */
-    if (!b->number)
+    if (!b->number && number < BACKUP_DATA_NUMBER_MIN)
         abort_uploads(b, b->key);
     b->upload.key = b->key;
     b->number = number;
@@ -344,7 +346,8 @@ static int remove_file(struct backup_store *s, uint64_t number, struct err *err)
     struct bucket *b = bucket_of(s);
     struct key key = key_of(b, number);
     struct s3_request r = {.method = "DELETE", .key = key.s, .may_be_missing = true};
-    int rc = intmap_get(&b->objects, number) ? s3_ask(b->s3, &r, err) : 0;
+    bool may_exist = number >= BACKUP_DATA_NUMBER_MIN || intmap_get(&b->objects, number);
+    int rc = may_exist ? s3_ask(b->s3, &r, err) : 0;
     buf_done(&r.answer);
     return rc;
 }
@@ -354,6 +357,7 @@ static void remove_folder(struct backup_store *s)
 {
     struct bucket *b = bucket_of(s);
     abort_uploads(b, key_of(b, b->highest + 1).s);
+    abort_uploads(b, arena_printf(&b->arena, "%s" BACKUP_DATA_PREFIX, b->prefix));
 }
 
 /* ---- opening and closing ---- */

@@ -53,7 +53,7 @@ static bool add_segment(struct backup_chain *c, struct backup_run *segment)
         return true;
     }
 
-    if (!run->position.key_len ||
+    if (!backup_run_is_unfinished(run) ||
         key_compare(run->part.end, run->part.end_len, part->end, part->end_len) != 0)
         return false;
     append_run(run, segment);
@@ -75,9 +75,9 @@ static bool are_adjacent(const struct backup_run *run)
  * because a resumed round can omit a dropped table whose history has expired. */
 static struct backup_run *join_parts(struct backup_run *run)
 {
-    bool is_cut = run->part.end_len || run->position.key_len;
+    bool is_cut = run->part.end_len || backup_run_is_unfinished(run);
     for (struct backup_run *lower; (lower = run->lower_part); run = lower) {
-        is_cut |= lower->kind == BACKUP_CUT || lower->position.key_len;
+        is_cut |= lower->kind == BACKUP_CUT || backup_run_is_unfinished(lower);
         append_run(lower, run);
     }
     run->kind = is_cut ? BACKUP_CUT : run->kind;
@@ -88,7 +88,7 @@ static struct backup_run *join_parts(struct backup_run *run)
 static bool add_runs(struct backup_chain *c, struct backup_file *f)
 {
     bool is_full = !c->shards.count;
-    c->full_bytes += is_full ? f->size_bytes : 0;
+    c->full_bytes += is_full ? f->size_bytes + f->data_bytes : 0;
     for (struct backup_run *run = f->runs; run; run = run->next) {
         if (!add_segment(c, run))
             return false;

@@ -25,7 +25,7 @@
 #include "client/backup/backup_partial.h"
 #include "client/backup/backup_round_int.h"
 
-enum { SEGMENT_BYTES = 4 << 20, REST_US_MAX = 500000, PACE_INTERVAL_US = 250000 };
+enum { SEGMENT_BYTES = 4 << 20, REST_US_MAX = 500000 };
 /* Staged tables get this part of the interval, so that a standby can load them without lagging. */
 enum { STAGED_TIME_DIVISOR = 3 };
 
@@ -65,7 +65,8 @@ struct copying {
     /* The keys of the next shard that no lane has taken yet, and their estimates. */
     struct backup_part rest;
     uint64_t rest_rows, rest_work;
-    uint64_t pace_due_us;
+    uint64_t delegated_bytes_min;
+    struct buf delegated; /* An array of struct backup_delegated_part. */
 };
 
 static const char *name_of(const struct lane *l)
@@ -217,9 +218,12 @@ static int fetch_splits(struct copying *c, struct err *err)
     if (backup_round_ask(r, err))
         return err->code;
     buf_put(&c->splits, link->answer.data, link->answer.len);
-    struct buf_reader splits = list_splits(c);
-    r->file.has_parts |= buf_reader_left(&splits) > 0;
-    return 0;
+    struct buf_reader in = buf_reader_of(c->splits.data, c->splits.len);
+    struct buf_reader splits = backup_list_take(&in);
+    if (r->job->may_delegate)
+        c->delegated_bytes_min = buf_take_le64(&in);
+    r->file.has_parts |= buf_reader_left(&splits) || r->bar.total >= c->delegated_bytes_min;
+    return in.bad ? backup_link_fail_answer(err) : 0;
 }
 
 /* Returns the keys between the tablets of the next shard. */
@@ -272,6 +276,27 @@ static void take_part(struct copying *c, struct lane *l, const struct backup_run
     c->rest = (struct backup_part){.start = l->part.end, .start_len = l->part.end_len};
     if (!l->part.end_len)
         c->shard++;
+}
+
+/* Leaves the lane's part to the workers. An empty segment fixes the bounds of a new part (BP2). */
+static int delegate_part(struct copying *c, struct lane *l, const struct backup_run *saved,
+                         struct err *err)
+{
+    struct backup_delegated_part part = {.assignment = {.has_indexes = c->r->file.has_indexes,
+                                                        .storage = l->table.storage,
+                                                        .shard = l->shard,
+                                                        .range = l->range,
+                                                        .part = l->part,
+                                                        .place = c->r->job->chain.store->place},
+                                         .rows_left = l->rows_estimate,
+                                         .work_left = l->work};
+    part.assignment.range.after = saved ? saved->position.key : l->part.start;
+    buf_put(&c->delegated, &part, sizeof part);
+
+    l->range.after_ts = HLC_MAX;
+    int rc = saved ? 0 : end_segment(c->r, l, 0, err);
+    close_lane(l);
+    return rc;
 }
 
 /* ---- all shards ---- */
@@ -402,7 +427,7 @@ static int open_lane(struct copying *c, struct lane *l, struct err *err)
 
     bool is_missing = backup_lacks_table(&r->file, l->table.storage);
     backup_writer_begin_run(l->writer, l->table.storage, l->shard);
-    l->is_active = !is_missing && (!saved || saved->position.key_len);
+    l->is_active = !is_missing && (!saved || backup_run_is_unfinished(saved));
     if (!l->is_active) {
         c->work_done += l->work;
         /* A cut run makes the next file copy all rows again. */
@@ -417,7 +442,9 @@ static int open_lane(struct copying *c, struct lane *l, struct err *err)
     else if (l->part.start_len)
         continue_after(l, &(struct history_version){
                               .ts = HLC_MAX, .key = l->part.start, .key_len = l->part.start_len});
-    return 0;
+
+    bool is_delegated = *l->table.name && l->work >= c->delegated_bytes_min;
+    return is_delegated ? delegate_part(c, l, saved, err) : 0;
 }
 
 static struct buf *begin_request(struct backup_round *r)
@@ -467,26 +494,10 @@ static int read_pages(struct copying *c, bool *has_ended, struct err *err)
     return rc;
 }
 
-static int adapt_pace(struct copying *c, struct err *err)
-{
-    struct backup_job *job = c->r->job;
-    bool may_rise =
-        job->adapts_pace && job->pace_percent < 100 && job->link.level >= KV_RANGE_LEVEL;
-    if (!may_rise || backup_clock_us() < c->pace_due_us)
-        return 0;
-
-    buf_put_u8(backup_link_request(&job->link, BACKUP_ASK_PACE), (uint8_t)job->pace_percent);
-    if (backup_round_ask(c->r, err))
-        return err->code;
-    c->r->pace_percent = job->link.answer.len ? *job->link.answer.data : 0;
-    c->pace_due_us = backup_clock_us() + PACE_INTERVAL_US;
-    return c->r->pace_percent && c->r->pace_percent <= 100 ? 0 : backup_link_fail_answer(err);
-}
-
 /* Sleeps in proportion to the work, so a slow cluster gets longer pauses. */
 static int keep_pace(struct copying *c, uint64_t worked_us, struct err *err)
 {
-    if (adapt_pace(c, err))
+    if (backup_round_adapt_pace(c->r, err))
         return err->code;
     uint64_t us = worked_us * (100 - c->r->pace_percent) / c->r->pace_percent;
     backup_sleep_us(us < REST_US_MAX ? us : REST_US_MAX);
@@ -556,9 +567,40 @@ static int copy_staged(struct copying *c, struct err *err)
     return 0;
 }
 
+int backup_copy_assigned(struct backup_round *r, struct err *err)
+{
+    const struct backup_assignment *a = r->assignment;
+    struct copying c = {.r = r};
+    struct lane *l = c.lanes;
+    *l = (struct lane){.is_active = true,
+                       .table = {.storage = a->storage},
+                       .shard = a->shard,
+                       .range = a->range,
+                       .spool = {.file = &r->file, .is_spool = true},
+                       .writer = &l->spool,
+                       .part = a->part};
+    backup_writer_begin_run(l->writer, a->storage, a->shard);
+    r->tables = buf_reader_of(NULL, 0); /* No lane takes another part. */
+
+    uint64_t until_us = backup_clock_us() + r->checkpoint_us;
+    int rc;
+    do {
+        uint64_t began_us = backup_clock_us();
+        bool has_ended;
+        rc = read_pages(&c, &has_ended, err);
+        if (!rc)
+            rc = keep_pace(&c, backup_clock_us() - began_us, err);
+    } while (!rc && l->is_active && backup_clock_us() < until_us);
+
+    if (!rc && l->is_active)
+        rc = end_segment(r, l, 0, err);
+    close_lane(l);
+    return rc;
+}
+
 int backup_copy_tables(struct backup_round *r, struct err *err)
 {
-    struct copying c = {.r = r};
+    struct copying c = {.r = r, .delegated_bytes_min = UINT64_MAX};
     int rc = fetch_splits(&c, err);
     backup_progress_bar(&r->bar, "reading the tables");
     for (bool has_ended = false; !rc;) {
@@ -570,11 +612,19 @@ int backup_copy_tables(struct backup_round *r, struct err *err)
         if (!rc)
             rc = yield(&c, err);
     }
+
+    if (!rc && c.delegated.len) {
+        r->bar.done = c.work_done;
+        rc = backup_delegate_parts(r, (struct backup_delegated_part *)c.delegated.data,
+                                   c.delegated.len / sizeof(struct backup_delegated_part), err);
+    }
+
     /* The offers of a resumed round are much newer than its timestamp. */
     if (!rc && r->job->copies_staged && !r->is_resumed)
         rc = copy_staged(&c, err);
     for (size_t i = 0; i < BACKUP_LANES_MAX; i++)
         close_lane(&c.lanes[i]);
     buf_done(&c.splits);
+    buf_done(&c.delegated);
     return rc;
 }

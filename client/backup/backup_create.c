@@ -23,7 +23,7 @@ static void report(const struct backup_round *r, size_t first)
     unsigned long long rows = 0, bytes = 0;
     for (size_t i = first; i < job->chain.n_files; i++) {
         rows += job->chain.files[i]->n_versions;
-        bytes += job->chain.files[i]->size_bytes;
+        bytes += job->chain.files[i]->size_bytes + job->chain.files[i]->data_bytes;
     }
     if (job->json)
         print_json(

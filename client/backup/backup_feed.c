@@ -292,7 +292,7 @@ static const struct backup_file *choose_end(const struct backup_feed *f)
     for (size_t i = first; i < c->n_files && c->files[i]->ts <= f->until; i++) {
         if (end && !f->step.is_reload && (bytes >= STEP_BYTES || i - first >= STEP_FILES))
             break;
-        bytes += c->files[i]->size_bytes;
+        bytes += c->files[i]->size_bytes + c->files[i]->data_bytes;
         end = may_end_step(f->source, c->files[i]) ? c->files[i] : end;
     }
     return end;

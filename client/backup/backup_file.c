@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <openssl/sha.h>
+#include <stdio.h>
 #include <zstd.h>
 
 #include "base/crypto/aead.h"
@@ -36,6 +37,23 @@ static int fail_damaged(const char *path, const char *what, uint64_t at, struct 
     return ERR_DATA_CORRUPTED;
 }
 
+static uint64_t locate_blocks(const struct backup_run *run)
+{
+    return run->data_number ? run->data_number : run->file->number;
+}
+
+static int fail_damaged_run(const struct backup_run *run, const char *what, uint64_t at,
+                            struct err *err)
+{
+    if (!run->data_number)
+        return fail_damaged(run->file->path, what, at, err);
+
+    char path[sizeof err->message];
+    snprintf(path, sizeof path, "%s/%s", run->file->store->place,
+             backup_store_name_of(run->data_number).s);
+    return fail_damaged(path, what, at, err);
+}
+
 static bool has_sum(const uint8_t *data, size_t len, const uint8_t *sum)
 {
     uint8_t found[BACKUP_SUM_BYTES];
@@ -55,7 +73,8 @@ static int read_at(const struct backup_file *f, struct buf *out, size_t len, uin
     return out->len == len ? 0 : fail_damaged(f->path, "end", at + out->len, err);
 }
 
-static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run *run)
+/* Adds the size of the run's blocks to *stored_bytes. */
+static bool take_run(struct buf_reader *in, uint64_t *stored_bytes, struct backup_run *run)
 {
     run->storage = buf_take_le64(in);
     run->shard = buf_take_le16(in);
@@ -67,7 +86,6 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
     run->n_versions = buf_take_le64(in);
     run->n_blocks = buf_take_le32(in);
     run->blocks = buf_take(in, (size_t)run->n_blocks * ENTRY_BYTES);
-    run->offset = *offset;
     if (run->file->has_segments) {
         run->position.ts = buf_take_le64(in);
         run->position.key = buf_take_sized(in, &run->position.key_len);
@@ -80,13 +98,17 @@ static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run 
     if (run->file->has_parts) {
         run->part.start = buf_take_sized(in, &run->part.start_len);
         run->part.end = buf_take_sized(in, &run->part.end_len);
+        run->data_number = buf_take_le64(in);
     }
+    if (run->data_number && run->data_number < BACKUP_DATA_NUMBER_MIN)
+        return false;
+
     for (size_t i = 0; run->blocks && i < run->n_blocks; i++) {
         const uint8_t *entry = run->blocks + i * ENTRY_BYTES;
         uint32_t stored = load_le32(entry), bytes = load_le32(entry + 4);
         if (!stored || !bytes || bytes > BACKUP_BYTES_MAX || stored > ZSTD_compressBound(bytes))
             return false;
-        *offset += stored;
+        *stored_bytes += stored;
     }
     return !in->bad && run->kind && run->kind <= BACKUP_CUT;
 }
@@ -127,8 +149,15 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
     for (struct backup_run **link = &out->runs; buf_reader_left(&in); link = &(*link)->next) {
         *link = arena_new(arena, struct backup_run);
         (*link)->file = out;
-        if (!take_run(&in, &offset, *link))
+        uint64_t stored_bytes = 0;
+        if (!take_run(&in, &stored_bytes, *link))
             return 0;
+
+        (*link)->offset = (*link)->data_number ? HEAD_BYTES : offset;
+        if ((*link)->data_number)
+            out->data_bytes += stored_bytes;
+        else
+            offset += stored_bytes;
         out->n_versions += (*link)->n_versions;
     }
     for (const struct backup_run *run = out->runs; run; run = run->next)
@@ -256,6 +285,18 @@ int backup_file_verify_index(const struct backup_file *f, struct err *err)
     return fail_damaged(f->path, "end", f->size_bytes - TAIL_BYTES, err);
 }
 
+int backup_run_verify_data_file(const struct backup_run *run, struct err *err)
+{
+    struct backup_file data;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    int rc = backup_file_load(run->file->store, run->data_number, &arena, &data, err);
+    arena_done(&arena);
+    if (rc || (data.ts == run->file->ts && get_format(&data) == get_format(run->file)))
+        return rc;
+    return fail_damaged_run(run, "head", 0, err);
+}
+
 /* ---- cursors ---- */
 
 /* Reads the run's next block, along with following blocks up to the store's read-ahead size. */
@@ -266,8 +307,14 @@ static int read_ahead(struct backup_cursor *c, struct err *err)
     do
         len += load_le32(run->blocks + i++ * ENTRY_BYTES);
     while (i < run->n_blocks && len < run->file->store->read_ahead_bytes);
-    if (read_at(run->file, &c->stored, len, run->offset + c->passed_bytes, err))
+
+    struct backup_store *store = run->file->store;
+    uint64_t at = run->offset + c->passed_bytes;
+    buf_reset(&c->stored);
+    if (store->ops->read(store, locate_blocks(run), at, len, &c->stored, err))
         return err->code;
+    if (c->stored.len != len)
+        return fail_damaged_run(run, "end", at + c->stored.len, err);
     c->ahead = buf_reader_of(c->stored.data, len);
     return 0;
 }
@@ -304,8 +351,7 @@ int backup_cursor_next_block(struct backup_cursor *c, struct buf_reader *stored,
     uint32_t len = load_le32(entry);
     const uint8_t *bytes = buf_take(&c->ahead, len);
     if (!has_sum(bytes, len, entry + 8))
-        return fail_damaged(c->segment->file->path, "block", c->segment->offset + c->passed_bytes,
-                            err);
+        return fail_damaged_run(c->segment, "block", c->segment->offset + c->passed_bytes, err);
     c->passed_bytes += len;
     *stored = buf_reader_of(bytes, len);
     return 0;
@@ -321,7 +367,7 @@ static int load_block(struct backup_cursor *c, struct err *err)
     buf_reset(&c->block);
     uint8_t *block = buf_extend(&c->block, bytes);
     if (ZSTD_decompress(block, bytes, stored.at, buf_reader_left(&stored)) != bytes)
-        return fail_damaged(c->segment->file->path, "block", offset, err);
+        return fail_damaged_run(c->segment, "block", offset, err);
     c->in = buf_reader_of(block, bytes);
     return 0;
 }
@@ -405,6 +451,34 @@ int backup_writer_add(struct backup_writer *w, const struct history_version *v, 
     return w->block.len >= HISTORY_PAGE_BYTES ? write_block(w, err) : 0;
 }
 
+/* Appends what precedes the entries of the run's blocks. */
+static void put_run_head(struct buf *out, const struct backup_run *run)
+{
+    buf_put_le64(out, run->storage);
+    buf_put_le16(out, run->shard);
+    buf_put_u8(out, (uint8_t)(run->kind + (run->is_in_doubt ? KIND_IN_DOUBT : 0) +
+                              (run->is_staged ? KIND_STAGED : 0)));
+    buf_put_le64(out, run->n_versions);
+    buf_put_le32(out, run->n_blocks);
+}
+
+/* Appends what follows the entries of a segment's blocks. */
+static void put_segment_tail(struct backup_writer *w, const struct backup_run *run)
+{
+    buf_put_le64(&w->runs, run->position.ts);
+    buf_put_sized(&w->runs, run->position.key, run->position.key_len);
+    if (run->is_staged) {
+        buf_put_le64(&w->runs, run->pass.known);
+        buf_put_le64(&w->runs, run->pass.stable_ts);
+        buf_put_sized(&w->runs, run->pass.after, run->pass.after_len);
+    }
+    if (w->file->has_parts) {
+        buf_put_sized(&w->runs, run->part.start, run->part.start_len);
+        buf_put_sized(&w->runs, run->part.end, run->part.end_len);
+        buf_put_le64(&w->runs, run->data_number);
+    }
+}
+
 int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind, struct err *err)
 {
     if (w->block.len && write_block(w, err))
@@ -414,12 +488,7 @@ int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind, st
     w->run.blocks = w->blocks.data;
     if (kind == BACKUP_CHANGES && !w->is_spool && !w->run.n_versions && !w->run.is_in_doubt)
         return 0;
-    buf_put_le64(&w->runs, w->run.storage);
-    buf_put_le16(&w->runs, w->run.shard);
-    buf_put_u8(&w->runs, (uint8_t)(kind + (w->run.is_in_doubt ? KIND_IN_DOUBT : 0) +
-                                   (w->run.is_staged ? KIND_STAGED : 0)));
-    buf_put_le64(&w->runs, w->run.n_versions);
-    buf_put_le32(&w->runs, w->run.n_blocks);
+    put_run_head(&w->runs, &w->run);
     buf_put(&w->runs, w->blocks.data, w->blocks.len);
     return 0;
 }
@@ -430,21 +499,34 @@ int backup_writer_add_segment(struct backup_writer *w, struct backup_writer *spo
     if (backup_writer_end_run(spool, kind, err) || append_bytes(w, &spool->spooled, err))
         return err->code;
     buf_put(&w->runs, spool->runs.data, spool->runs.len);
-    buf_put_le64(&w->runs, spool->run.position.ts);
-    buf_put_sized(&w->runs, spool->run.position.key, spool->run.position.key_len);
-    if (spool->run.is_staged) {
-        buf_put_le64(&w->runs, spool->run.pass.known);
-        buf_put_le64(&w->runs, spool->run.pass.stable_ts);
-        buf_put_sized(&w->runs, spool->run.pass.after, spool->run.pass.after_len);
-    }
-    if (w->file->has_parts) {
-        buf_put_sized(&w->runs, spool->run.part.start, spool->run.part.start_len);
-        buf_put_sized(&w->runs, spool->run.part.end, spool->run.part.end_len);
-    }
+    put_segment_tail(w, &spool->run);
     buf_reset(&spool->runs);
     buf_reset(&spool->spooled);
     backup_writer_begin_run(spool, spool->run.storage, spool->run.shard);
     return 0;
+}
+
+const struct backup_run *backup_writer_add_data_file(struct backup_writer *w,
+                                                     const struct backup_file *data)
+{
+    assert(w->file->has_parts && data->runs);
+    const struct backup_run *last = data->runs;
+    uint32_t block_count = 0;
+    for (const struct backup_run *run = data->runs; run; run = run->next) {
+        block_count += run->n_blocks;
+        last = run;
+    }
+
+    struct backup_run segment = *last;
+    segment.n_blocks = block_count;
+    segment.n_versions = data->n_versions;
+    segment.data_number = data->number;
+    put_run_head(&w->runs, &segment);
+    for (const struct backup_run *run = data->runs; run; run = run->next)
+        buf_put(&w->runs, run->blocks, (size_t)run->n_blocks * ENTRY_BYTES);
+    put_segment_tail(w, &segment);
+    w->file->n_versions += data->n_versions;
+    return last;
 }
 
 int backup_writer_finish(struct backup_writer *w, struct err *err)

@@ -1,7 +1,7 @@
 /* backup_file.h: one file of a backup, which holds the changes to the cluster's tablets since the
  * previous file.
  *
- *      0  "CAIRNBAK"      8  u32 format (1; 2 if partial; 3 with segments; 4 with indexes too)
+ *      0  "CAIRNBAK"      8  u32 format (1; 2 if partial; 3 to 6 with segments)
  *     12  block x n       zstd frames of versions (base/encoding/history.h), in index order
  *         index
  *    -40  u64 size of the index     -32  the file's checksum: SHA-256 of the index and its size
@@ -29,7 +29,12 @@
  * followed by the members of struct backup_pass: u64 known, u64 stable_ts and a key (sized).
  *
  * Formats 5 and 6 extend formats 3 and 4, for a full backup that divides shards into parts. A run
- * ends with the start and the end of its part (sized). A segment continues the run of its part.
+ * ends with the start and the end of its part (sized), and the u64 number of its data file or 0. A
+ * segment continues the run of its part. A position with the highest timestamp precedes its key,
+ * which may then be empty.
+ *
+ * A data file is a checkpoint outside the chain, with consecutive segments of one part. The run that
+ * refers to it repeats the entries of all its blocks, and has no blocks in its own file.
  *
  * Integers are little endian. `storage` is the ID of a physical table, and `level` is the cluster
  * version. The file does not refer to Raft groups or nodes. A row is identified by (storage, shard,
@@ -100,7 +105,13 @@ struct backup_run {
     /* Each part is a run until its round is complete. The chain then joins them in key order. */
     struct backup_part part;
     struct backup_run *lower_part;
+    uint64_t data_number; /* The data file that has the blocks at `offset`, or 0. */
 };
+
+static inline bool backup_run_is_unfinished(const struct backup_run *run)
+{
+    return run->position.key_len || run->position.ts == HLC_MAX;
+}
 
 struct backup_file {
     struct backup_store *store;
@@ -123,6 +134,7 @@ struct backup_file {
     uint64_t size_bytes, n_versions;
     struct backup_run *runs;
     bool has_parts;
+    uint64_t data_bytes; /* The size of the blocks that its runs have in data files. */
 };
 
 /* Reads and verifies the header and the index of file `number`. */
@@ -137,6 +149,8 @@ bool backup_file_load_summarized(struct backup_store *store, uint64_t number,
                                  struct backup_file *out);
 /* Reads the header and the index of a file that was loaded from a summary, and compares them. */
 int backup_file_verify_index(const struct backup_file *f, struct err *err) MUST_CHECK;
+/* Verifies the header and the index of the run's data file. A cursor verifies its blocks. */
+int backup_run_verify_data_file(const struct backup_run *run, struct err *err) MUST_CHECK;
 /* Decodes a file's index into *out, whose runs then point into `index`. The caller sets
  * out->is_partial, out->has_segments, out->has_indexes and out->has_parts. Returns the file
  * offset at which the blocks end, or 0 if the index is malformed. */
@@ -183,6 +197,10 @@ int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind,
 /* Moves the current run of `spool` into the file, and begins the next segment of the same shard. */
 int backup_writer_add_segment(struct backup_writer *w, struct backup_writer *spool,
                               enum backup_run_kind kind, struct err *err) MUST_CHECK;
+/* Adds one segment that refers to all runs of a loaded data file, which has at least one. Returns
+ * the last of these runs. */
+const struct backup_run *backup_writer_add_data_file(struct backup_writer *w,
+                                                     const struct backup_file *data);
 /* Appends the index and the checksum that end the file. */
 int backup_writer_finish(struct backup_writer *w, struct err *err) MUST_CHECK;
 void backup_writer_done(struct backup_writer *w);

@@ -11,7 +11,7 @@ static unsigned long long count_bytes(const struct backup_chain *c)
 {
     unsigned long long bytes = 0;
     for (size_t i = 0; i < c->n_files; i++)
-        bytes += c->files[i]->size_bytes;
+        bytes += c->files[i]->size_bytes + c->files[i]->data_bytes;
     return bytes;
 }
 
@@ -38,7 +38,7 @@ static bool next_restorable_range(const struct backup_chain *c, size_t *at,
         for (; *at <= end; ++*at) {
             s->files++;
             s->rows += c->files[*at]->n_versions;
-            s->bytes += c->files[*at]->size_bytes;
+            s->bytes += c->files[*at]->size_bytes + c->files[*at]->data_bytes;
         }
     }
     return s->from != 0;
@@ -94,6 +94,9 @@ static int verify_file(const struct backup_chain *chain, const struct backup_fil
     if (chain->yield)
         chain->yield(chain->yield_context);
     for (const struct backup_run *run = f->runs; run && !rc; run = run->next) {
+        if (run->data_number && backup_run_verify_data_file(run, err))
+            return err->code;
+
         struct backup_cursor c = {.run = run};
         while (!run->is_continuation && !(rc = backup_cursor_next(&c, err)) && c.version.kind) {
             bar->done++;
@@ -102,7 +105,7 @@ static int verify_file(const struct backup_chain *chain, const struct backup_fil
             const struct backup_file *read = c.segment->file;
             backup_progress_bar(bar, "%s: %s of %s", read->path,
                                 backup_text_size(c.segment->offset + c.passed_bytes).s,
-                                backup_text_size(read->size_bytes).s);
+                                backup_text_size(read->size_bytes + read->data_bytes).s);
             if (chain->yield)
                 chain->yield(chain->yield_context);
         }

@@ -7,6 +7,7 @@
  */
 #include "client/backup/backup_round_int.h"
 
+#include <openssl/rand.h>
 #include <stdio.h>
 
 #include "base/encoding/history_hold.h"
@@ -14,7 +15,7 @@
 #include "client/backup/backup_env.h"
 #include "client/backup/backup_partial.h"
 
-enum { PAUSE_US = 200000, PATIENCE_US = 60000000 };
+enum { PAUSE_US = 200000, PATIENCE_US = 60000000, PACE_INTERVAL_US = 250000 };
 /* How long to wait for a silent node before trying another. This is shorter than the time for which
  * the cluster retains row versions for a silent node (storage/txn/recovery/read_report.h). */
 enum { SILENCE_MS = 4000 };
@@ -247,9 +248,8 @@ static int choose_request(struct backup_round *r, struct err *err)
 {
     const struct backup_job *job = r->job;
     r->file.has_indexes = has_indexes(job);
-    /* An archive waits for unavailable groups instead. */
-    r->tolerates_groups =
-        !r->is_archive && !r->file.has_indexes && job->link.level >= BACKUP_PARTIAL_LEVEL;
+    bool waits_for_groups = r->is_archive || r->assignment || r->file.has_indexes;
+    r->tolerates_groups = !waits_for_groups && job->link.level >= BACKUP_PARTIAL_LEVEL;
     r->open_request = r->file.has_indexes                    ? BACKUP_ASK_OPEN_INDEXED
                       : job->link.level >= BACKUP_HOLD_LEVEL ? BACKUP_ASK_OPEN_HELD
                       : r->tolerates_groups                  ? BACKUP_ASK_OPEN_AVAILABLE
@@ -413,6 +413,22 @@ int backup_round_watch(struct backup_round *r, struct err *err)
     return rc;
 }
 
+int backup_round_adapt_pace(struct backup_round *r, struct err *err)
+{
+    struct backup_job *job = r->job;
+    bool may_rise =
+        job->adapts_pace && job->pace_percent < 100 && job->link.level >= KV_RANGE_LEVEL;
+    if (!may_rise || backup_clock_us() < r->pace_due_us)
+        return 0;
+
+    buf_put_u8(backup_link_request(&job->link, BACKUP_ASK_PACE), (uint8_t)job->pace_percent);
+    if (backup_round_ask(r, err))
+        return err->code;
+    r->pace_percent = job->link.answer.len ? *job->link.answer.data : 0;
+    r->pace_due_us = backup_clock_us() + PACE_INTERVAL_US;
+    return r->pace_percent && r->pace_percent <= 100 ? 0 : backup_link_fail_answer(err);
+}
+
 /* A paused backup ends its statement, so only its hold keeps row versions, and that expires. */
 static int wait_while_paused(struct backup_round *r, struct err *err)
 {
@@ -445,4 +461,52 @@ int backup_round_run(struct backup_round *r, struct err *err)
         buf_done(&r->opened);
         *r = fresh;
     }
+}
+
+/* ---- the round of a worker ---- */
+
+/* The worker sets no mark, because its rows count only once a file of the chain refers to them. */
+static int write_data_file(struct backup_round *r, struct err *err)
+{
+    struct backup_store *store = r->file.store;
+    if (RAND_bytes((uint8_t *)&r->file.number, sizeof r->file.number) != 1)
+        return err_set(err, ERR_SYSTEM_ERROR, "could not generate a random file name");
+    r->file.number |= BACKUP_DATA_NUMBER_MIN;
+
+    r->has_begun_file = true;
+    r->writer.file = &r->file;
+    if (store->ops->begin(store, r->file.number, err) || backup_copy_assigned(r, err))
+        return err->code;
+
+    if (*r->lost)
+        r->file.from = 0;
+    return backup_writer_finish(&r->writer, err) ? err->code : store->ops->commit(store, err);
+}
+
+int backup_write_data_file(struct backup_store *store, const struct backup_link *link,
+                           const struct backup_assignment *assignment, uint64_t *number,
+                           struct err *err)
+{
+    struct backup_job job = {
+        .chain = {.store = store}, .link = *link, .wants_indexes = assignment->has_indexes};
+    struct backup_round r = {.job = &job,
+                             .floor = assignment->range.floor,
+                             .file = {.store = store,
+                                      .ts = assignment->range.ts,
+                                      .floor = assignment->range.floor,
+                                      .is_checkpoint = true,
+                                      .has_parts = true},
+                             .pace_percent = assignment->pace_percent,
+                             .assignment = assignment};
+    bool has_failed =
+        backup_link_connect(&job.link, err) || open_round(&r, err) || write_data_file(&r, err);
+    if (!has_failed) {
+        *number = r.file.number;
+        backup_link_end(&job.link);
+    }
+
+    end_file(&r);
+    buf_done(&r.opened);
+    backup_link_done(&job.link);
+    return has_failed ? err->code : 0;
 }

@@ -52,6 +52,11 @@ static void report(const char *word, const char *text, const char *hint)
     fflush(stdout);
 }
 
+static void report_worker_failure(const char *text)
+{
+    report("worker_failed", text, "");
+}
+
 /* Reports an error as damage and returns 0, unless it says that the whole store is unusable. */
 static int take_damage(struct run *r, struct err *err)
 {
@@ -151,6 +156,8 @@ static struct backup_job *open_job(const struct run *r, const char *place, struc
     *job = (struct backup_job){.link = *r->link,
                                .pace_percent = r->schedule.pace_percent,
                                .adapts_pace = !*r->schedule.values[SCHEDULE_PACE],
+                               .may_delegate = backup_place_is_bucket(place),
+                               .warn = report_worker_failure,
                                .is_recorded = true,
                                .is_scheduled = true,
                                .wants_indexes = r->schedule.has_indexes,
@@ -442,17 +449,25 @@ static const char *value_of(const struct run *r, enum backup_schedule_field fiel
     return *r->schedule.values[field] ? r->schedule.values[field] : NULL;
 }
 
-static int run_steps(struct run *r, bool verifies, struct err *err)
+/* *access then refers to `keys`, which the caller wipes. */
+static int read_access(const struct run *r, struct operator_keys *keys,
+                       struct backup_access *access, struct err *err)
 {
-    struct operator_keys keys;
     const char *key = value_of(r, SCHEDULE_KEY);
-    struct backup_access access = {
+    *access = (struct backup_access){
         .s3 = {.endpoint = value_of(r, SCHEDULE_ENDPOINT),
                .region = value_of(r, SCHEDULE_REGION),
                .is_virtual_host = strcmp(r->schedule.values[SCHEDULE_ADDRESSING], "virtual") == 0,
                .part_bytes = (size_t)r->schedule.part_size_mb << 20},
-        .keys = key ? &keys : NULL};
-    if (key && key_source_read(key, &keys, err))
+        .keys = key ? keys : NULL};
+    return key ? key_source_read(key, keys, err) : 0;
+}
+
+static int run_steps(struct run *r, bool verifies, struct err *err)
+{
+    struct operator_keys keys;
+    struct backup_access access;
+    if (read_access(r, &keys, &access, err))
         return err->code;
     bool has_failed =
         backup_series_open(&r->series, r->schedule.values[SCHEDULE_TO], &access, err) ||
@@ -475,4 +490,66 @@ bool backup_run_schedule(const char *text, const struct backup_link *link, bool 
         return true;
     report(err.code == ERR_QUERY_CANCELED ? "canceled" : "failed", err.message, err.hint);
     return false;
+}
+
+/* ---- a worker ---- */
+
+/* The assignment points into `input`. */
+static int read_assignment(const struct run *r, struct buf *input, struct backup_assignment *out,
+                           struct err *err)
+{
+    char block[4096];
+    while (!feof(stdin) && !ferror(stdin))
+        buf_put(input, block, fread(block, 1, sizeof block, stdin));
+    if (!backup_assignment_decode(buf_reader_of(input->data, input->len), out))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "the worker's assignment is malformed");
+
+    const char *to = r->schedule.values[SCHEDULE_TO];
+    size_t len = strlen(to);
+    while (len && to[len - 1] == '/')
+        len--;
+    bool is_inside = strncmp(out->place, to, len) == 0 && out->place[len] == '/';
+    if (is_inside && backup_place_is_bucket(to))
+        return 0;
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   "%s is not in the bucket of the node's backup schedule", out->place);
+}
+
+static int write_assigned(const struct run *r, const struct backup_access *access,
+                          const struct backup_assignment *assignment, uint64_t *number,
+                          struct err *err)
+{
+    struct backup_store *store;
+    if (backup_place_open(assignment->place, access, &store, err))
+        return err->code;
+
+    /* A node with another endpoint or key must not write any rows. */
+    uint64_t size_bytes = 0;
+    int rc = store->ops->size(store, 1, true, &size_bytes, err);
+    if (!rc && size_bytes == BACKUP_MISSING)
+        rc = err_set(err, ERR_IO_ERROR, "there is no backup in %s", store->place);
+    if (!rc)
+        rc = backup_write_data_file(store, r->link, assignment, number, err);
+    store->ops->close(store);
+    return rc;
+}
+
+bool backup_run_worker(const char *text, const struct backup_link *link)
+{
+    struct run r = {.link = link};
+    struct backup_assignment assignment;
+    struct backup_access access;
+    struct operator_keys keys;
+    struct buf input = {0};
+    struct err err = {0};
+    uint64_t number = 0;
+    bool has_failed = backup_schedule_parse(text, &r.schedule, &err) ||
+                      read_assignment(&r, &input, &assignment, &err) ||
+                      read_access(&r, &keys, &access, &err) ||
+                      write_assigned(&r, &access, &assignment, &number, &err);
+    aead_wipe(&keys, sizeof keys);
+    buf_done(&input);
+
+    fputs(has_failed ? err.message : backup_store_name_of(number).s, stdout);
+    return !has_failed;
 }

@@ -187,6 +187,23 @@ int backup_series_find(const struct backup_series *s, hlc_time as_of, size_t *in
     return 0;
 }
 
+/* This includes the files of abandoned workers, to which the chain never referred. */
+static int delete_data_files(const struct backup_series *s, struct backup_store *store,
+                             struct err *err)
+{
+    struct buf names = {0};
+    int rc = store->ops->list_folders(store, &names, err);
+    const char *text = buf_text(&names);
+    for (size_t at = 0; !rc && at < names.len; at += strlen(text + at) + 1) {
+        uint64_t number = backup_store_data_number_of(text + at);
+        rc = number ? store->ops->remove(store, number, err) : 0;
+        if (s->yield)
+            s->yield(s->yield_context);
+    }
+    buf_done(&names);
+    return rc;
+}
+
 int backup_series_delete(const struct backup_series *s, size_t index, struct err *err)
 {
     struct backup_store *store;
@@ -202,6 +219,8 @@ int backup_series_delete(const struct backup_series *s, size_t index, struct err
         if (s->yield)
             s->yield(s->yield_context);
     }
+    if (!rc)
+        rc = delete_data_files(s, store, err);
     if (!rc)
         store->ops->remove_folder(store);
     store->ops->close(store);

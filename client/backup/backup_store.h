@@ -7,6 +7,8 @@
  *    interrupted writer leaves no numbered file behind.
  * 2. A lock admits one writer at a time. It is released when the writer's process ends, or soon
  *    after.
+ * 3. A data file (backup_file.h) has a random number from BACKUP_DATA_NUMBER_MIN on, which `list`
+ *    ignores. A bucket accepts it without the lock.
  *
  * The operations fail with object_in_use (55006) if another writer holds the lock, with io_error
  * (58030) if the system or the object store reports an error, and with the errors of
@@ -22,6 +24,8 @@
 #include "base/err.h"
 
 #define BACKUP_MISSING UINT64_MAX /* The size reported for a file that does not exist. */
+#define BACKUP_DATA_NUMBER_MIN (UINT64_C(1) << 63)
+#define BACKUP_DATA_PREFIX "data-"
 
 struct backup_store {
     const struct backup_store_ops *ops;
@@ -55,7 +59,7 @@ struct backup_store_ops {
     void (*end)(struct backup_store *s);
 
     /* The following three operations exist only in a directory or a bucket, not in a wrapper.
-     * `list_folders` appends the names below the place that may be folders, each with a NUL. */
+     * `list_folders` appends the names of possible folders and of data files, each with a NUL. */
     int (*list_folders)(struct backup_store *s, struct buf *names, struct err *err);
     /* Deletes a numbered file if it exists. The caller holds the lock. */
     int (*remove)(struct backup_store *s, uint64_t number, struct err *err);
@@ -83,10 +87,12 @@ int backup_scratch_open(struct backup_store **out, struct err *err) MUST_CHECK;
 struct backup_store_name {
     char s[32];
 };
-/* Returns a name such as "0000000001.backup". */
+/* Returns a name such as "0000000001.backup" or "data-8c1f0a5e77d2b340". */
 struct backup_store_name backup_store_name_of(uint64_t number);
 /* Returns 0 if `name` is not the name of a backup file. */
 uint64_t backup_store_number_of(const char *name);
+/* Returns 0 if `name` is not the name of a data file. */
+uint64_t backup_store_data_number_of(const char *name);
 /* Sets and returns an io_error (58030) with the message "could not <verb> <path>" and errno's text.
  */
 int backup_fail_system(const char *verb, const char *path, struct err *err);

@@ -85,6 +85,8 @@ int ctl_backup_run_main(int argc, char **argv)
     pthread_detach(watcher);
     if (is_follower(&a))
         return standby_follow(a.operands[0], &link) ? CTL_DONE : CTL_REFUSED;
+    if (ctl_argument(&a, "--worker"))
+        return backup_run_worker(a.operands[0], &link) ? CTL_DONE : CTL_REFUSED;
     return backup_run_schedule(a.operands[0], &link, ctl_argument(&a, "--verify")) ? CTL_DONE
                                                                                    : CTL_REFUSED;
 }

@@ -247,7 +247,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "--json " STORE_OPTIONS, STORE_HELP "The exit status is 5 if the backup is corrupt.\n",
      ctl_backup_main},
     {"backup run", "ARGUMENT...", "Run a schedule once. Only cairnd uses this.",
-     "--user --database --verify",
+     "--user --database --verify --worker",
      "The arguments are the value of backup_schedule, the node's Unix socket or SQL\n"
      "address, and the cluster ID.\n",
      ctl_backup_run_main},
@@ -457,6 +457,7 @@ const struct ctl_option ctl_options[] = {
      "The time between full backups. Default: 7d, or --keep if that is shorter"},
     {"--verify-every", "INTERVAL", "The time between checks of every byte. Default: 1d"},
     {"--verify", NULL, "Also check every byte of all backups."},
+    {"--worker", NULL, "Only write the part that standard input describes."},
     {"--pace", "PERCENT", "The share of time for reading whole tables. Default: 10 if busy"},
     {"--allow-partial", NULL,
      "Leave out the tables of unavailable Raft groups, or restore them empty."},

@@ -139,16 +139,21 @@ void s3_upload_done(struct s3_upload *u)
     *u = (struct s3_upload){.s3 = u->s3, .is_unconditional = u->is_unconditional};
 }
 
-int s3_upload_tidy(struct s3 *s3, const char *key, struct err *err)
+static bool has_prefix_in_folder(const char *key, const char *prefix)
+{
+    return strncmp(key, prefix, strlen(prefix)) == 0 && !strchr(key + strlen(prefix), '/');
+}
+
+int s3_upload_tidy(struct s3 *s3, const char *prefix, struct err *err)
 {
     struct s3_request r = {.method = "GET", .key = "", .may_be_missing = true};
-    int rc = ask_about(s3, &r, "prefix=", key, "&uploads=", err);
+    int rc = ask_about(s3, &r, "prefix=", prefix, "&uploads=", err);
     struct buf_reader in = buf_reader_of(r.answer.data, r.answer.len), upload;
     while (!rc && s3_xml_next(&in, "Upload", &upload)) {
         char found[KEY_BYTES_MAX + 1], id[S3_UPLOAD_ID_MAX];
-        if (s3_xml_text(upload, "Key", found, sizeof found) && strcmp(found, key) == 0 &&
-            s3_xml_text(upload, "UploadId", id, sizeof id))
-            abort_upload(s3, key, id);
+        if (s3_xml_text(upload, "Key", found, sizeof found) &&
+            has_prefix_in_folder(found, prefix) && s3_xml_text(upload, "UploadId", id, sizeof id))
+            abort_upload(s3, found, id);
     }
     buf_done(&r.answer);
     return rc;

@@ -33,8 +33,8 @@ int s3_upload_add(struct s3_upload *u, const void *data, size_t len, struct err 
 int s3_upload_finish(struct s3_upload *u, struct err *err) MUST_CHECK;
 /* Frees the upload's memory and aborts it if it is unfinished. Call this after every upload. */
 void s3_upload_done(struct s3_upload *u);
-/* Aborts all unfinished multipart uploads to `key`. Their parts are invisible, but are still
- * billed. */
-int s3_upload_tidy(struct s3 *s3, const char *key, struct err *err) MUST_CHECK;
+/* Aborts all unfinished multipart uploads to keys that begin with `prefix` and have no further
+ * slash. Their parts are invisible, but are still billed. */
+int s3_upload_tidy(struct s3 *s3, const char *prefix, struct err *err) MUST_CHECK;
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/runtime/wait_event.h"
 #include "server/backup/backup.h"
 #include "server/backup/backup_sources.h"
+#include "server/backup/backup_worker.h"
 #include "server/backup/restore/origin_rows.h"
 #include "server/backup/restore_call.h"
 #include "server/backup/role_call.h"
@@ -52,6 +53,7 @@ struct call {
     bool has_ended;
     bool is_audited;       /* True once this backup has been written to the audit log. */
     struct job_pace *pace; /* It is NULL before the first PACE request. */
+    bool has_delegated;
 };
 
 static int refuse_request(struct err *err)
@@ -431,7 +433,49 @@ static int serve_splits(struct call *c, struct err *err)
     }
     buf_end_sized(&c->answer, begun);
     arena_done(&arena);
+
+    bool is_alone = node_set_count(store_nodes(c->s->node->store)) == 1;
+    buf_put_le64(&c->answer, is_alone ? UINT64_MAX : (uint64_t)OPTIMIZATION(backup_worker_bytes));
     return 0;
+}
+
+static int serve_leaders(struct call *c, struct buf_reader *in, struct err *err)
+{
+    const struct sql_node *node = c->s->node;
+    if (!c->keeper || !allows_parts(c))
+        return refuse_request(err);
+
+    size_t begun = buf_begin_sized(&c->answer);
+    for (uint32_t id = 0; (id = node_set_next(store_nodes(node->store), id));)
+        if (store_node_alive(node->store, id))
+            buf_put_le32(&c->answer, id);
+    buf_end_sized(&c->answer, begun);
+
+    for (; buf_reader_left(in); task_tick(c->task, 10)) {
+        const struct backup_source *table = intmap_get(&c->sources.tables, buf_take_le64(in));
+        uint16_t shard = buf_take_le16(in);
+        size_t len = 0;
+        const uint8_t *key = buf_take_sized(in, &len);
+        if (in->bad || !table || shard >= table->schema->n_shards)
+            return refuse_request(err);
+
+        struct store_route route;
+        uint32_t group = kv_range_group_of(node->kv, table->schema, shard, key, (uint32_t)len);
+        buf_put_le32(&c->answer, store_route(node->store, group, &route) ? route.leader_node : 0);
+    }
+    return 0;
+}
+
+static int serve_delegate(struct call *c, struct buf_reader *in, struct err *err)
+{
+    uint32_t to = buf_take_le32(in);
+    bool is_member = node_set_has(store_nodes(c->s->node->store), to);
+    if (in->bad || !is_member || c->restore || !allows_parts(c))
+        return refuse_request(err);
+
+    c->has_delegated = true;
+    backup_worker_run(c->task, c->s->node, to, *in, &c->answer);
+    return task_check(c->task, err);
 }
 
 static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
@@ -546,6 +590,10 @@ static int serve(struct call *c, struct err *err)
         return allows_parts(c) ? serve_read_held(c, &in, 0, true, err) : refuse_request(err);
     case BACKUP_ASK_SPLITS:
         return serve_splits(c, err);
+    case BACKUP_ASK_LEADERS:
+        return serve_leaders(c, &in, err);
+    case BACKUP_ASK_DELEGATE:
+        return serve_delegate(c, &in, err);
     case BACKUP_ASK_READ_MARKED:
     case BACKUP_ASK_COPIED:
     case BACKUP_ASK_IS_DUE:
@@ -609,7 +657,8 @@ static int await_backup_request(struct call *c, struct err *err)
 static int serve_one_request(struct call *c, struct err *err)
 {
     struct session_client *client = c->s->client;
-    int rc = c->keeper || c->standby ? await_backup_request(c, err) : read_request(c, err);
+    bool may_idle = c->keeper || c->standby || c->has_delegated;
+    int rc = may_idle ? await_backup_request(c, err) : read_request(c, err);
     /* A schedule stops its archive by ending the process. Only a restore leaves work undone. */
     if (rc == ERR_CONNECTION_FAILURE && !c->restore) {
         c->has_ended = true;

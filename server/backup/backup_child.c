@@ -11,6 +11,7 @@ enum { KILL_POLLS_MAX = 20 };
 
 struct spawning {
     const char *const *argv;
+    struct buf_reader input;
     struct child_process *child;
     struct err *err;
     int rc;
@@ -40,7 +41,8 @@ static void choose_login(struct task *task, struct sql_node *node, struct arena 
 static void spawn_child(struct task *task, void *arg)
 {
     struct spawning *spawning = arg;
-    spawning->rc = child_process_start(spawning->argv, spawning->child, spawning->err);
+    spawning->rc =
+        child_process_start(spawning->argv, spawning->input, spawning->child, spawning->err);
 }
 
 int backup_child_start(struct task *task, struct sql_node *node, struct backup_command command,
@@ -56,7 +58,7 @@ int backup_child_start(struct task *task, struct sql_node *node, struct backup_c
     const char *argv[] = {"cairnctl",      command.family, "run",          declaration,
                           command.address, cluster,        "--user",       role,
                           "--database",    database,       command.option, NULL};
-    struct spawning spawning = {argv, out, err};
+    struct spawning spawning = {argv, command.input, out, err};
     job_run(task, spawn_child, &spawning);
     arena_done(&arena);
     return spawning.rc;

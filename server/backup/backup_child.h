@@ -10,6 +10,7 @@
 struct backup_command {
     const char *family, *declaration, *address;
     const char *option; /* It may be NULL. */
+    struct buf_reader input;
 };
 
 /* Starts the command, which logs in as the oldest superuser. The texts are copied at once. */

@@ -7,6 +7,7 @@
 #include "base/rpc/rpc.h"
 #include "server/backup/backup.h"
 #include "server/backup/backup_child.h"
+#include "server/backup/backup_worker.h"
 #include "server/backup/standby_runner.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_hold.h"
@@ -23,6 +24,7 @@ struct backup_scheduler {
     struct buf address, path;
     struct task *fiber;
     struct standby_runner follower;
+    struct backup_worker_host workers;
     bool is_loaded, had_schedule;
     uint32_t gossip_node; /* The node that was last sent the unchanged events. */
     mono_ns gossip_ns;
@@ -173,6 +175,8 @@ static void take_output(struct sql_node *node, struct run *run)
         const char *word = strsep(&text, "\t");
         if (text && strcmp(word, "deleted") == 0)
             log_event(node->log, LOG_INFO, "backup_deleted", LOG_TEXT("place", text));
+        if (text && strcmp(word, "worker_failed") == 0)
+            log_event(node->log, LOG_WARN, "backup_worker_failed", LOG_TEXT("reason", text));
         if (text && strcmp(word, "canceled") == 0) {
             note(node, BACKUP_EVENT_FAILED, text);
             node->backups->events.last[BACKUP_EVENT_FAILED].attempts = BACKUP_CANCELED;
@@ -317,6 +321,8 @@ struct backup_scheduler *backup_scheduler_create(struct sql_node *node, const ch
     b->node = node;
     buf_put_text(&b->address, address);
     b->follower = (struct standby_runner){node, buf_text(&b->address)};
+    b->workers = (struct backup_worker_host){node, buf_text(&b->address)};
+    backup_worker_serve(&b->workers);
     buf_printf(&b->path, "%s/backup-events", node->store_path);
     rpc_handle(node->rpc, METHOD_BACKUP_EVENTS, "backup_events", receive_events, node);
     return b;

@@ -5,6 +5,7 @@
 
 #include "base/config/backup_schedule.h"
 #include "base/encoding/backup_events.h"
+#include "client/backup/backup_assignment.h"
 #include "client/backup/backup_file.h"
 #include "client/backup/backup_link.h"
 #include "client/s3/s3_text.h"
@@ -22,7 +23,10 @@ static void try_index(const uint8_t *data, size_t size)
     uint64_t end = backup_index_decode(data, size, &arena, &file);
     for (const struct backup_run *run = file.runs; end && run; run = run->next) {
         assert(run->blocks + (size_t)run->n_blocks * ENTRY_BYTES <= data + size);
-        assert(run->offset + run->n_blocks <= (run->next ? run->next->offset : end));
+        const struct backup_run *next = run->next;
+        while (next && next->data_number)
+            next = next->next;
+        assert(run->data_number || run->offset + run->n_blocks <= (next ? next->offset : end));
         assert(!run->pass.after_len || run->pass.after + run->pass.after_len <= data + size);
     }
     arena_done(&arena);
@@ -90,6 +94,13 @@ static void try_s3_texts(const uint8_t *data, size_t size)
         assert(s3_xml_text(entry, "K", key, sizeof key) ? strlen(key) < size : !*key);
 }
 
+static void try_assignment(const uint8_t *data, size_t size)
+{
+    struct backup_assignment a;
+    if (backup_assignment_decode(buf_reader_of(data, size), &a))
+        assert(a.pace_percent && strlen(a.place) + a.part.start_len + a.part.end_len < size);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct history_version v, again;
@@ -114,6 +125,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     try_s3_texts(data, size);
     try_schedule(data, size);
     try_events(data, size);
+    try_assignment(data, size);
     buf_done(&out);
     return 0;
 }
@@ -161,6 +173,7 @@ static void draw_index(struct prng *prng, struct buf *out)
         if (has_parts) {
             buf_put_sized(out, "start", n);
             buf_put_sized(out, "end", n);
+            buf_put_le64(out, prng_below(prng, 2) ? BACKUP_DATA_NUMBER_MIN : 0);
         }
     }
 }
@@ -194,6 +207,14 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     if (!prng_below(prng, 3)) {
         buf_put_text(out, "[p]\naws_access_key_id = a\naws_secret_access_key=b\n"
                           "<C><K>a&amp;b</K></C><C><K>&#34;too long for it</K></C>");
+        return;
+    }
+    if (!prng_below(prng, 8)) {
+        struct backup_assignment a = {.pace_percent = 10,
+                                      .range = {0, 1, 2},
+                                      .part = {bytes, bytes, 2, 4},
+                                      .place = "s3://b"};
+        backup_assignment_put(out, &a);
         return;
     }
     if (!prng_below(prng, 8)) {

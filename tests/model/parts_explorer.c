@@ -1,19 +1,22 @@
 /* parts_explorer.c: the model checker for the parts of a full backup (recovery.md).
  *
- * Two lanes read a shard of four keys. The process can be lost at any time. Its successor continues
- * from the last checkpoint, and may find any other bounds of tablets.
+ * Lanes read a shard of four keys. The process can be lost at any time. Its successor continues
+ * from the last checkpoint, and may find any other bounds of tablets. A worker can read a part
+ * in place of a lane. It can fail, and can outlive the process that has started it.
  */
 #include <string.h>
 
 #include "tests/model/explorer.h"
 
-enum { KEYS = 4, LANES = 2 };
+enum { KEYS = 4 };
 
-enum rule { SAVED_BOUNDS, SAVED_POSITION, ALL_LANES, RULES };
+enum rule { SAVED_BOUNDS, SAVED_POSITION, ALL_LANES, READ_BACK, AWAITED, RULES };
 static const struct rule_words rules[RULES] = {
     {"saved_bounds", "BP1", "a saved part keeps its bounds"},
     {"saved_position", "BP1", "an unfinished part continues at its position"},
     {"all_lanes", "BP2", "a checkpoint has every part that was begun"},
+    {"read_back", "BP4", "the chain refers only to a data file that was read back"},
+    {"awaited", "BP5", "the data file of an abandoned worker is never used"},
 };
 
 enum violation { NONE, MISSING, REPEATED, STUCK };
@@ -25,7 +28,13 @@ struct part {
     uint8_t position, end;
 };
 
+struct worker {
+    uint8_t is_running, is_awaited, has_stored;
+    uint8_t start, key; /* The worker reads this key of the part with this start. */
+};
+
 struct state {
+    struct worker worker;
     struct part saved[KEYS], parts[KEYS];
     uint8_t next_start, is_complete;
     uint8_t violation;
@@ -68,6 +77,33 @@ static void complete(const struct state *s, struct taker *taker)
     taker->take(taker, &next, "the last file is committed");
 }
 
+static void move_worker(const bool *on, const struct state *s, struct taker *taker)
+{
+    const struct worker *w = &s->worker;
+    struct state next = *s;
+    next.worker.has_stored = true;
+    taker->take(taker, &next, "the worker stores its data file");
+
+    next = *s;
+    next.worker.is_awaited = false;
+    taker->take(taker, &next, "the worker is abandoned");
+
+    next.worker = (struct worker){0};
+    taker->take(taker, &next, "the worker fails");
+
+    if ((on[READ_BACK] && !w->has_stored) || (on[AWAITED] && !w->is_awaited))
+        return;
+    struct part *part = &next.parts[w->start];
+    if (!part->end)
+        return;
+    if (part->position > w->key)
+        next.violation = REPEATED;
+    else if (part->position < w->key || !w->has_stored)
+        next.violation = MISSING;
+    part->position = w->key + 1;
+    taker->take(taker, &next, "the data file becomes a segment");
+}
+
 static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const bool *on = model;
@@ -81,9 +117,17 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
         if (next.parts[start].position++ == s->parts[start].end)
             continue;
         busy_count++;
-        taker->take(taker, &next, "a lane reads a key");
+        if (!s->worker.is_awaited || s->worker.start != start)
+            taker->take(taker, &next, "a lane reads a key");
+
+        next = *s;
+        next.worker = (struct worker){true, true, false, (uint8_t)start, s->parts[start].position};
+        if (!s->worker.is_running)
+            taker->take(taker, &next, "a worker starts");
     }
-    if (s->next_start < KEYS && busy_count < LANES)
+    if (s->worker.is_running)
+        move_worker(on, s, taker);
+    if (s->next_start < KEYS)
         open_part(on, s, taker);
     if (s->next_start == KEYS && !busy_count)
         complete(s, taker);
@@ -97,6 +141,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     next = *s;
     memcpy(next.parts, s->saved, sizeof next.parts);
     next.next_start = 0;
+    next.worker.is_awaited = false;
     taker->take(taker, &next, "another process continues");
 }
 
@@ -107,14 +152,14 @@ static void start(const void *model, void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"resume", "two lanes, lost processes and changing bounds", true, true,
-                          1105};
+    return (struct world){"resume", "a worker, lost processes and changing bounds", true, true,
+                          35816};
 }
 
 static const struct planted planted[] = {
-    {"resume", {"saved_bounds"}, MISSING},
-    {"resume", {"saved_position"}, MISSING},
-    {"resume", {"all_lanes"}, REPEATED},
+    {"resume", {"saved_bounds"}, MISSING}, {"resume", {"saved_position"}, MISSING},
+    {"resume", {"all_lanes"}, REPEATED},   {"resume", {"read_back"}, MISSING},
+    {"resume", {"awaited"}, REPEATED},
 };
 
 const struct protocol protocol = PROTOCOL("parts_explorer", 1, start, NULL);

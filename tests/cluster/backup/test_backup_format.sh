@@ -1,5 +1,5 @@
 #!/bin/sh
-# Restores the stored backups of formats 3 and 4 (backups/README.md).
+# Restores the stored backups of formats 3 to 6 (backups/README.md).
 . "$(dirname "$0")/../support/common.sh"
 HERE=$(dirname "$0")/backups
 NODES=1 start_cluster "$1"
@@ -26,9 +26,12 @@ NODES=1 start_cluster "$1"
 ends 0 'restored as of' restore "$HERE/format-3" --as-of '2026-12-29 01:39:45+00'
 check 'no setting comes back from before cluster version 13' 0 "$(q 'SHOW lock_timeout')"
 
-stop_cluster
-rm -r "$DIR/nodes"
-NODES=1 start_cluster "$1"
-ends 0 'restored as of' restore "$HERE/format-4"
-check 'the objects and rows of format 4' "$(cat "$HERE/format-1.out")" "$(sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1)"
+for format in 4 5 6; do
+    stop_cluster
+    rm -r "$DIR/nodes"
+    NODES=1 start_cluster "$1"
+    ends 0 'every byte' backup verify "$HERE/format-$format"
+    ends 0 'restored as of' restore "$HERE/format-$format"
+    check "the objects and rows of format $format" "$(cat "$HERE/format-1.out")" "$(sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1)"
+done
 end_rounds

@@ -41,6 +41,6 @@ wait_healthy
 ends 0 'every byte' backup verify "$BACKUP"
 stored=$(status backup ls "$BACKUP" --json | grep -o '"rows":[0-9]*' | awk -F: '{ n += $2 } END { print n }')
 check 'no row was read twice' 1 $((stored < 40200))
-ends 0 restored restore "$BACKUP" --table big --as copy
+ends 0 'restored public.copy' restore "$BACKUP" --table big --as copy
 check 'the restored rows' "$(sum_of big)" "$(sum_of copy)"
 end_rounds

@@ -11,6 +11,7 @@
  *     old       If-None-Match is not implemented
  *     once      contains "METHOD STATUS CODE"; the next such request gets that error, and
  *               the file is removed
+ *     data      contains "STATUS CODE"; every PUT of a backup's data file gets that error
  *     expire    the next HEAD request renames this file to `expired`
  *     expired   contains a session token, which gets 400 ExpiredToken from then on
  *     slow      completing an upload sends blanks for a while before the response
@@ -196,7 +197,7 @@ static struct text read_fault_file(const char *path)
 
 static bool check_injected_faults(struct exchange *x)
 {
-    struct text once = read_fault_file("once");
+    struct text once = read_fault_file("once"), data = read_fault_file("data");
     size_t method_len = strlen(x->method);
     char *code;
     if (strcmp(x->method, "HEAD") == 0)
@@ -206,6 +207,9 @@ static bool check_injected_faults(struct exchange *x)
         refuse(x, 400, "ExpiredToken");
     } else if (strncmp(once.s, x->method, method_len) == 0 && unlink("once") == 0) {
         int status = (int)strtol(once.s + method_len, &code, 10);
+        refuse(x, status, code + 1);
+    } else if (*data.s && strcmp(x->method, "PUT") == 0 && strstr(x->path, "/data-")) {
+        int status = (int)strtol(data.s, &code, 10);
         refuse(x, status, code + 1);
     }
     return x->status == 200;
