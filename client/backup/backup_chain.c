@@ -104,6 +104,9 @@ static bool add_runs(struct backup_chain *c, struct backup_file *f)
     c->gap_ts = last && f->from == last->ts ? c->gap_ts : f->ts;
     for (size_t i = 0; i < c->saved.entry_count; i++) {
         struct backup_run *run = join_parts(c->saved.entries[i].value);
+        /* Unchanged parts are in the file only to show that none is missing. */
+        if (run->part.end_len && run->kind == BACKUP_CHANGES && !run->n_versions)
+            continue;
         run->older = intmap_put(&c->shards, name_shard(run->storage, run->shard), run);
     }
     forget_saved(c);

@@ -1,6 +1,6 @@
 /* backup_copy.c: reads the shards of a round, several at a time.
  *
- * A full backup divides a shard into parts at the bounds of its tablets (recovery.md, BP1 to BP3).
+ * A backup divides a shard into parts at the bounds of its tablets (recovery.md, BP1 to BP3).
  *
  * A shard that is already in the backup is updated in one of two ways, which may change from page
  * to page:
@@ -83,6 +83,14 @@ static int compare_keys(const struct history_version *a, const uint8_t *key, siz
     return key_compare(a->key, a->key_len, key, key_len);
 }
 
+/* Compares the backup's next row with `v`, or with the end of the part if `v` is NULL. */
+static int compare_old(const struct lane *l, const struct history_version *v)
+{
+    if (v)
+        return compare_keys(l->old, v->key, v->key_len);
+    return l->part.end_len && compare_keys(l->old, l->part.end, l->part.end_len) >= 0 ? 1 : -1;
+}
+
 /* Advances through the backup's rows up to the key of `v`, or to the end if `v` is NULL. The
  * cluster no longer has the rows between the previous key and that one, so they are written as
  * deletions. Fails if `v` refers to a row that the backup should have but lacks. */
@@ -90,20 +98,21 @@ static int compare_up_to(struct lane *l, const struct history_version *v, struct
 {
     bool is_known = false;
     int cmp;
-    if (!l->merge && (backup_merge_open(l->had, l->range.floor, &l->merge, err) ||
+    struct buf_reader after = buf_reader_of(l->range.after, l->range.after_len);
+    if (!l->merge && (backup_merge_open_from(l->had, l->range.floor, after, &l->merge, err) ||
                       backup_merge_next(l->merge, &l->old, err)))
         return err->code;
     /* A version above the floor does not show that its key existed at the floor. */
     int cmp_max = v && v->ts > l->range.floor ? -1 : 0;
     int after_min = l->range.after_ts > l->range.floor ? 0 : 1;
-    while (l->old && (cmp = v ? compare_keys(l->old, v->key, v->key_len) : -1) <= cmp_max) {
+    while (l->old && (cmp = compare_old(l, v)) <= cmp_max) {
         struct history_version gone = {.kind = HISTORY_DELETE,
                                        .ts = l->stable_ts ? l->stable_ts : l->range.floor,
                                        .key = l->old->key,
                                        .key_len = l->old->key_len};
         bool is_gone =
             cmp < 0 && compare_keys(l->old, l->range.after, l->range.after_len) >= after_min;
-        is_known = cmp == 0 && l->old->ts == v->ts;
+        is_known = v && cmp == 0 && l->old->ts == v->ts;
         if ((is_gone && backup_writer_add(l->writer, &gone, err)) ||
             backup_merge_next(l->merge, &l->old, err))
             return err->code;
@@ -151,7 +160,8 @@ static int end_segment(struct backup_round *r, struct lane *l, uint8_t flags, st
                                                         : BACKUP_BASE;
     if (!r->is_held)
         return backup_writer_end_run(l->writer, kind, err);
-    if (kind == BACKUP_CHANGES && !l->spool.run.n_versions && !l->after.len && !l->had->is_staged)
+    bool is_whole_shard = !l->after.len && !l->part.end_len;
+    if (kind == BACKUP_CHANGES && !l->spool.run.n_versions && is_whole_shard && !l->had->is_staged)
         return 0;
     l->spool.run.part = l->part;
     l->spool.run.is_staged = l->stable_ts;
@@ -204,14 +214,17 @@ static struct buf_reader list_splits(const struct copying *c)
     return backup_list_take(&in);
 }
 
-/* Only a full backup has parts, because a comparison reads the earlier runs from their start. */
 static int fetch_splits(struct copying *c, struct err *err)
 {
     struct backup_round *r = c->r;
     struct backup_link *link = &r->job->link;
     const struct backup_chain *chain = &r->job->chain;
     r->file.has_parts = r->is_resumed && chain->files[chain->n_files - 1]->has_parts;
-    if (r->lane_count == 1 || r->file.level < KV_RANGE_LEVEL || backup_chain_last(chain))
+
+    /* The frequent rounds of an archive must write nothing for a table that has not changed. */
+    bool is_full = !backup_chain_last(chain);
+    bool wants_parts = is_full || (!r->is_archive && !r->file.has_indexes);
+    if (r->lane_count == 1 || r->file.level < KV_RANGE_LEVEL || !wants_parts)
         return 0;
 
     backup_link_request(link, BACKUP_ASK_SPLITS);
@@ -220,7 +233,7 @@ static int fetch_splits(struct copying *c, struct err *err)
     buf_put(&c->splits, link->answer.data, link->answer.len);
     struct buf_reader in = buf_reader_of(c->splits.data, c->splits.len);
     struct buf_reader splits = backup_list_take(&in);
-    if (r->job->may_delegate)
+    if (is_full && r->job->may_delegate)
         c->delegated_bytes_min = buf_take_le64(&in);
     r->file.has_parts |= buf_reader_left(&splits) || r->bar.total >= c->delegated_bytes_min;
     return in.bad ? backup_link_fail_answer(err) : 0;
@@ -239,14 +252,29 @@ static struct buf_reader find_splits(const struct copying *c)
     return buf_reader_of(NULL, 0);
 }
 
-/* Ends the part with its first tablet. Returns the number of tablets that it had. */
-static uint64_t cut_part(struct backup_part *part, struct buf_reader splits)
+/* An incremental backup has one part for each lane, because the comparison of each part may have to
+ * merge all earlier changes. */
+static uint64_t choose_part_tablets(const struct backup_round *r, struct buf_reader splits)
+{
+    if (!backup_chain_last(&r->job->chain))
+        return 1;
+
+    uint64_t split_count = 0;
+    for (; buf_reader_left(&splits) && !splits.bad; split_count++)
+        backup_list_take(&splits);
+    return (split_count / BACKUP_LANES_MAX) + 1;
+}
+
+/* Ends the part at the next split that follows a multiple of `tablet_count` tablets. Returns the
+ * number of parts from its start to the end of the shard. */
+static uint64_t cut_part(struct backup_part *part, struct buf_reader splits, uint64_t tablet_count)
 {
     uint64_t count = 1;
-    while (buf_reader_left(&splits) && !splits.bad) {
+    for (uint64_t passed = 1; buf_reader_left(&splits) && !splits.bad; passed++) {
         size_t len = 0;
         const uint8_t *key = buf_take_sized(&splits, &len);
-        if (!key || key_compare(key, len, part->start, part->start_len) <= 0)
+        if (!key || passed % tablet_count ||
+            key_compare(key, len, part->start, part->start_len) <= 0)
             continue;
         if (count++ == 1) {
             part->end = key;
@@ -260,7 +288,8 @@ static uint64_t cut_part(struct backup_part *part, struct buf_reader splits)
 static void take_part(struct copying *c, struct lane *l, const struct backup_run *saved)
 {
     l->part = c->rest;
-    uint64_t count = cut_part(&l->part, find_splits(c));
+    struct buf_reader splits = find_splits(c);
+    uint64_t count = cut_part(&l->part, splits, choose_part_tablets(c->r, splits));
     if (saved)
         l->part = saved->part;
 

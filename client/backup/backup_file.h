@@ -28,12 +28,12 @@
  * precedes the first run. The kind of a staged table's run has 64 added, and its position is
  * followed by the members of struct backup_pass: u64 known, u64 stable_ts and a key (sized).
  *
- * Formats 5 and 6 extend formats 3 and 4, for a full backup that divides shards into parts. A run
+ * Formats 5 and 6 extend formats 3 and 4, for a backup that divides shards into parts. A run
  * ends with the start and the end of its part (sized), and the u64 number of its data file or 0. A
  * segment continues the run of its part. A position with the highest timestamp precedes its key,
  * which may then be empty.
  *
- * A data file is a checkpoint outside the chain, with consecutive segments of one part. The run that
+ * A data file is a checkpoint outside the chain, with consecutive segments of one part. A run that
  * refers to it repeats the entries of all its blocks, and has no blocks in its own file.
  *
  * Integers are little endian. `storage` is the ID of a physical table, and `level` is the cluster

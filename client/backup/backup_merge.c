@@ -101,9 +101,22 @@ static int fail_missing(struct err *err)
     return ERR_DATA_CORRUPTED;
 }
 
+/* Skips the parts below `key`. The first segment of a part stands for the rest of a joined run. */
+static const struct backup_run *seek_part(const struct backup_run *run, struct buf_reader key)
+{
+    for (const struct backup_run *segment = run->rest; segment; segment = segment->rest) {
+        const struct backup_part *part = &segment->part;
+        if (key_compare(part->start, part->start_len, key.at, buf_reader_left(&key)) > 0)
+            break;
+        if (segment->lower_part)
+            run = segment;
+    }
+    return run;
+}
+
 /* Merges the runs of the rounds after range.known, and all rows if that is 0. */
 static int open_runs(const struct backup_run *newest, struct backup_merge_range range,
-                     struct backup_merge **out, struct err *err)
+                     struct buf_reader key, struct backup_merge **out, struct err *err)
 {
     const struct backup_run *base = newest;
     size_t n = 0, first = 0;
@@ -118,12 +131,12 @@ static int open_runs(const struct backup_run *newest, struct backup_merge_range 
     arena_init(&m->arena, NULL);
     struct backup_run *queue = arena_array(&m->arena, struct backup_run, 2 * n + 1);
     for (n = 0; newest && newest != base; newest = newest->older)
-        queue[n++] = *newest;
+        queue[n++] = *seek_part(newest, key);
     int rc = 0;
     for (; !rc && n - first >= BACKUP_MERGE_WAYS; first += BACKUP_MERGE_WAYS)
         rc = fold(m, queue + first, &queue[n++], err);
     if (has_base)
-        queue[n++] = *base;
+        queue[n++] = *seek_part(base, key);
     if (!rc)
         rc = start(m, queue + first, n - first, err);
     if (rc)
@@ -136,14 +149,20 @@ static int open_runs(const struct backup_run *newest, struct backup_merge_range 
 int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct backup_merge **out,
                       struct err *err)
 {
-    return newest ? open_runs(newest, (struct backup_merge_range){.ts = moment}, out, err)
+    return backup_merge_open_from(newest, moment, buf_reader_of(NULL, 0), out, err);
+}
+
+int backup_merge_open_from(const struct backup_run *newest, hlc_time moment, struct buf_reader key,
+                           struct backup_merge **out, struct err *err)
+{
+    return newest ? open_runs(newest, (struct backup_merge_range){.ts = moment}, key, out, err)
                   : fail_missing(err);
 }
 
 int backup_merge_open_changes(const struct backup_run *newest, struct backup_merge_range range,
                               struct backup_merge **out, struct err *err)
 {
-    int rc = open_runs(newest, range, out, err);
+    int rc = open_runs(newest, range, buf_reader_of(NULL, 0), out, err);
     if (!rc)
         (*out)->returns_deletions = true;
     return rc;

@@ -19,6 +19,10 @@ struct backup_merge;
 int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct backup_merge **out,
                       struct err *err) MUST_CHECK;
 
+/* Acts as backup_merge_open, but may leave out the rows below `key`, or return outdated ones. */
+int backup_merge_open_from(const struct backup_run *newest, hlc_time moment, struct buf_reader key,
+                           struct backup_merge **out, struct err *err) MUST_CHECK;
+
 struct backup_merge_range {
     hlc_time known; /* Only the runs of later rounds are read. */
     hlc_time floor; /* Only newer versions are returned. */

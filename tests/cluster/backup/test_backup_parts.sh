@@ -3,7 +3,7 @@
 # the tablets have got other bounds and groups.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/jobs.sh"
-: "${OPTIMIZATIONS:=backup_checkpoint_ms=200}"
+OPTIMIZATIONS=${OPTIMIZATIONS:+$OPTIMIZATIONS,}backup_parallel_tablets=normal,backup_checkpoint_ms=200
 use_ram_disk
 start_cluster "$1"
 BACKUP=$DIR/backup
