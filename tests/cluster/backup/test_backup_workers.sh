@@ -89,8 +89,11 @@ eventually has_no_files canceled
 schedule_stalled survived --pace 100 --continuous --with-indexes
 runner=$(job_field "$JOB" node_id)
 victim=$((runner % 3 + 1))
+count_failures() { grep -ac "backup_worker_failed.*node $victim: " "$(node_store "$runner").log"; }
+has_failed_again() { [ "$(count_failures)" -gt "$before" ]; }
+before=$(count_failures)
 job_kill_node $victim
-eventually has_logged "$runner" "backup_worker_failed.*node $victim: .*connection"
+eventually has_failed_again
 rm "$STORE/data"
 job_await_state "$JOB" succeeded
 start_node $victim
