@@ -66,9 +66,11 @@ static int ask_once(struct backup_round *r, const struct buf *request, struct er
     struct backup_link *link = &r->job->link;
     if (!request->len)
         return ask_open(r, err);
-    buf_reset(&link->request);
-    buf_put(&link->request, request->data, request->len);
+
+    struct buf own = link->request;
+    link->request = *request;
     int rc = backup_link_ask(link, err);
+    link->request = own;
     /* An empty response means that the node failed, so fetch its error. */
     return rc || link->answer.len ? rc : backup_link_finish(link, err);
 }
