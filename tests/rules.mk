@@ -29,7 +29,7 @@ PROTOCOLS := reclaim cutover subscription txid journal position release shared a
 PROTOCOLS += relay closed_port reference leased_scan
 PROTOCOLS += switchover refill
 PROTOCOLS += tablespace foreign
-PROTOCOLS += standby cron gap range trim spread
+PROTOCOLS += standby cron gap range trim spread remnant
 PROTOCOLS += delegate advisory_home advisory_family yield
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
