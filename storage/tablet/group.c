@@ -145,7 +145,9 @@ static void act_on_effects(struct group *group)
     }
     if (role_changed)
         group_note_role(group);
-    if (healed && group->store->log)
+    if (healed && group->is_emptied)
+        group->is_emptied = false;
+    else if (healed && group->store->log)
         log_event(group->store->log, LOG_WARN, "group_refilled", LOG_U64("group", group->id));
 }
 

@@ -648,8 +648,10 @@ int group_recover(struct task *task, struct group *group, struct err *err)
     }
     if (!rc)
         group_retention_recover(task, group);
-    if (!rc && hard_state.quarantine != RAFT_HEALTHY && group->store->log &&
-        node_set_has(node_set_load(&group->route->holders), group->store->node))
+    bool is_quarantined = !rc && hard_state.quarantine != RAFT_HEALTHY;
+    group->is_emptied =
+        is_quarantined && !node_set_has(node_set_load(&group->route->holders), group->store->node);
+    if (is_quarantined && !group->is_emptied && group->store->log)
         log_event(group->store->log, LOG_ERROR, "group_quarantined", LOG_U64("group", group->id),
                   LOG_U64("kind", hard_state.quarantine));
     drop_entries(&rec);

@@ -66,6 +66,7 @@ static bool empty_replica(struct task *task, struct group *group, const struct r
     kept.commit = 0;
     if (kept.quarantine == RAFT_HEALTHY && !store_has_bug(store, STORE_BUG_SHED_EARLY))
         kept.quarantine = RAFT_LOG_LOST;
+    group->is_emptied = true;
     group->stopped = true; /* No events are delivered to Raft while the group is stopped. */
     group_withdraw_lease(group);
     group->busy++;

@@ -190,6 +190,7 @@ struct group {
     struct group_transfer transfer;
     struct group_repair repair;
     raft_index adoption_index; /* group_range.c: the entry that is adopting ranges, or 0. */
+    bool is_emptied;           /* Its quarantine comes from a removal, and not from corruption. */
 };
 
 #endif
