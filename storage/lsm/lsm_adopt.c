@@ -85,13 +85,13 @@ static void add_chosen(struct chosen *chosen, struct lsm_node *node, struct mani
 static int choose_file(struct task *task, struct lsm *lsm, const struct lsm_adoption *adoption,
                        struct lsm_file *file, struct chosen *chosen, struct err *err)
 {
-    uint64_t arriving_rows, outdated_rows;
-    if (lsm_span_rows_count(task, adoption->arriving, file, &arriving_rows, err) ||
-        lsm_span_rows_count(task, adoption->kept, file, &outdated_rows, err))
+    bool has_arriving, has_outdated;
+    if (lsm_span_rows_find(task, adoption->arriving, file, &has_arriving, err) ||
+        lsm_span_rows_find(task, adoption->kept, file, &has_outdated, err))
         return err->code;
-    if (!arriving_rows)
+    if (!has_arriving)
         return 0;
-    if (!outdated_rows) {
+    if (!has_outdated) {
         add_chosen(chosen, lsm->node, file->meta);
         return 0;
     }

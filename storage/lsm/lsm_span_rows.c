@@ -73,6 +73,35 @@ int lsm_span_rows_count(struct task *task, struct lsm_spans spans, const struct 
     return 0;
 }
 
+int lsm_span_rows_find(struct task *task, struct lsm_spans spans, const struct lsm_file *file,
+                       bool *is_found, struct err *err)
+{
+    uint64_t row_count = 0;
+    spans = lsm_spans_find_overlapping(spans, &file->meta);
+    for (uint32_t i = 0; i < spans.count && !row_count;) {
+        struct kv_span span = lsm_spans_take_touching(spans, &i);
+        if (lsm_span_rows_count(task, (struct lsm_spans){&span, 1}, file, &row_count, err))
+            return err->code;
+    }
+    *is_found = row_count > 0;
+    return 0;
+}
+
+bool lsm_span_rows_need_flush(struct lsm_spans spans, const struct lsm *lsm)
+{
+    for (size_t m = 0; m <= lsm->n_frozen; m++) {
+        const struct memtable *memtable = m ? lsm->frozen[m - 1] : lsm->mem;
+        for (uint32_t i = 0; i < spans.count; i++) {
+            const struct kv_span *span = &spans.items[i];
+            const struct mem_node *first =
+                memtable_seek(memtable, span->start, span->start_len, HLC_MAX);
+            if (first && lsm_spans_contain(spans, mem_node_key(first), first->key_len))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* ---- copying ---- */
 
 struct copy {

@@ -16,6 +16,11 @@ void lsm_span_rows_select_files(struct lsm_spans spans, struct lsm_snapshot *sna
 /* Counts the row versions exactly. It reads one block for each bound that falls within the file. */
 int lsm_span_rows_count(struct task *task, struct lsm_spans spans, const struct lsm_file *file,
                         uint64_t *row_count, struct err *err) MUST_CHECK;
+/* Finds out whether the spans have any row version. It stops at the first span that has one. */
+int lsm_span_rows_find(struct task *task, struct lsm_spans spans, const struct lsm_file *file,
+                       bool *is_found, struct err *err) MUST_CHECK;
+/* Returns whether a memtable has a version within the spans. It must run on the tree's core. */
+bool lsm_span_rows_need_flush(struct lsm_spans spans, const struct lsm *lsm);
 /* Writes all versions within the spans to new, durable files of the same run, with the columns of
  * `lsm`, on whose core it must run. It fails if `lsm` is closed or dropped. The caller ends *out
  * with lsm_out_done in any case. */

@@ -351,10 +351,16 @@ void group_range_note_change(struct group_apply *apply, uint64_t storage, uint16
 
 /* ---- preparing ---- */
 
+enum { PREPARE_PASSES_MAX = 3, SLOW_PASS_NS = 50000000 };
+
 struct preparation {
+    struct store *store;
+    const struct store_route_entry *route;
     struct group *group;
     const struct group_range_move *move;
     uint32_t next_tree;
+    struct err *err;
+    int code;
 };
 
 static int prepare_next_trees(struct task *task, void *arg, uint32_t fiber, struct err *err)
@@ -379,12 +385,47 @@ static int prepare_next_trees(struct task *task, void *arg, uint32_t fiber, stru
     return 0;
 }
 
+static void prepare_replica(struct task *task, void *arg)
+{
+    struct preparation *all = arg;
+    if (atomic_load(&all->store->stopping)) /* The group may be closed already. */
+        return;
+
+    all->group = all->route->group;
+    all->group->busy++;
+    all->code =
+        fan_out(task, "prepare move", count_fibers(all->move), prepare_next_trees, all, all->err);
+    group_spawned_end(all->group);
+}
+
+static int prepare_group(struct task *task, struct store *store, uint32_t id,
+                         const struct group_range_move *move, struct err *err)
+{
+    struct preparation all = {
+        .store = store, .route = store_find(store, id), .move = move, .err = err};
+    if (all.route)
+        core_call_cancelable(task, store->runtime->cores[all.route->core], task->cls,
+                             prepare_replica, &all);
+    return all.code;
+}
+
 int group_range_prepare(struct task *task, struct group *group, const struct group_range_move *move,
                         struct err *err)
 {
-    struct preparation all = {group, move};
-    group->busy++;
-    int code = fan_out(task, "prepare move", count_fibers(move), prepare_next_trees, &all, err);
-    group_spawned_end(group);
-    return code;
+    struct store *store = group->store;
+    uint32_t id = group->id;
+    if (id == move->source)
+        return prepare_group(task, store, id, move, err);
+
+    /* The target takes the files of this node's replica of the source, which need not lead. The
+     * memtables fill again during a slow pass. */
+    bool is_slow = true;
+    for (int pass = 0; is_slow && pass < PREPARE_PASSES_MAX; pass++) {
+        mono_ns began_ns = env_mono_ns(store->env);
+        if (prepare_group(task, store, id, move, err) ||
+            prepare_group(task, store, move->source, move, err))
+            return err->code;
+        is_slow = env_mono_ns(store->env) - began_ns > SLOW_PASS_NS;
+    }
+    return 0;
 }

@@ -33,7 +33,7 @@ bool group_range_adopt(struct group_apply *apply, const struct group_range_move 
 void group_range_note_change(struct group_apply *apply, uint64_t storage, uint16_t shard);
 
 /* Does ahead of a move, in the source or the target, what would make group_range_adopt slow on this
- * replica. */
+ * node. */
 int group_range_prepare(struct task *task, struct group *group, const struct group_range_move *move,
                         struct err *err) MUST_CHECK;
 

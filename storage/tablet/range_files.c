@@ -98,8 +98,10 @@ static int pin_files(struct task *task, struct group *group,
     /* The released keys have not been written since their entry. */
     raft_index index = request->spans.count ? request->index : group->applied.complete;
     raft_index unflushed = lsm_unflushed_from(tablet->lsm);
+    bool needs_flush = request->spans.count ? lsm_span_rows_need_flush(request->spans, tablet->lsm)
+                                            : unflushed && unflushed <= index;
     group_tablet_use(tablet);
-    int code = unflushed && unflushed <= index ? lsm_flush(task, tablet->lsm, err) : 0;
+    int code = needs_flush ? lsm_flush(task, tablet->lsm, err) : 0;
     if (!code && (tablet->dropped || !may_supply(group, request)))
         code = fail_unavailable(request, err);
 
@@ -172,6 +174,7 @@ static int send_files(struct task *task, struct store *store,
     if (range_files_pin(task, store, request, 0, &tablet, err))
         return err->code;
 
+    tablet.is_urgent = request->spans.count > 0;
     uint8_t has_tree = tablet.files != NULL;
     int code = rpc_stream_send(task, stream, &has_tree, 1, NULL, 0, err);
     if (!code && has_tree)
@@ -226,6 +229,7 @@ static int receive_files(struct task *task, struct rpc_stream *stream,
     if (result != RPC_GOT || head.msg_len != 1 || head.msg[0] > 1)
         return fail_malformed(err);
 
+    in->is_urgent = request->spans.count > 0;
     tablets_in_expect(in, head.msg[0]);
     int code = tablets_in_receive(task, in, stream, err);
     if (code || !in->n_tablets)

@@ -115,7 +115,7 @@ static int send_file(struct task *task, struct rpc_stream *stream, struct store 
     size_t got = 1;
     for (uint64_t at = 0; !rc && got; at += got) {
         rc = lsm_file_read(task, files, file->number, at, piece, PIECE_BYTES, &got, err);
-        if (!rc)
+        if (!rc && !tablet->is_urgent)
             rc = throttle(task, store, &store->copies.sent_at, got, err);
         if (!rc && got)
             rc = send_part(task, stream, PART_DATA, NULL, piece, got, err);
@@ -414,7 +414,9 @@ static int write_piece(struct task *task, struct tablets_in *in, const struct rp
     if (!in->incoming)
         return fail_malformed(err);
     snapshot_count(store, SNAPSHOT_RECEIVED, part->payload_len);
-    int rc = throttle(task, store, &store->copies.received_at, part->payload_len, err);
+    int rc = in->is_urgent
+                 ? 0
+                 : throttle(task, store, &store->copies.received_at, part->payload_len, err);
     return rc ? rc : lsm_incoming_write(task, in->incoming, part->payload, part->payload_len, err);
 }
 

@@ -42,6 +42,7 @@ struct sent_tablet {
     /* If this is set, it is called before a file is sent, and its error ends the stream. */
     int (*before_file)(struct task *task, void *arg, struct err *err);
     void *arg;
+    bool is_urgent; /* Statements wait for the files, so the rate limit does not apply. */
 };
 
 /* Pins the tablet's current files for sending. All log entries up to the index `flushed` must
@@ -54,7 +55,7 @@ size_t tablet_list_files(const struct sent_tablet *tablet, struct buf *list);
 int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct buf *state,
                       struct err *err) MUST_CHECK;
 /* Sends a pinned tablet and its files, throttled to the store's rate limit for replica copies.
- * Fails if the store shuts down. */
+ * An urgent tablet is not throttled. Fails if the store shuts down. */
 int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_tablet *tablet,
                 struct store *store, struct err *err) MUST_CHECK;
 /* Sends the END element, which tells the receiver that the stream is complete. */
@@ -96,6 +97,7 @@ struct tablets_in {
     hlc_time stamp;
     bool ended;
     uint64_t kept_bytes, pinned_bytes; /* The sizes of the listed files that the node has. */
+    bool is_urgent;                    /* See struct sent_tablet. */
 };
 
 void tablets_in_init(struct tablets_in *in, struct store *store);
