@@ -65,11 +65,9 @@ int kv_range_define(struct task *task, struct kv *kv, struct kv_ranges ranges, u
  * both groups. */
 int kv_range_move(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t target,
                   uint32_t *done_count, struct err *err) MUST_CHECK;
-/* Acts as kv_range_move, but makes new writers of the ranges wait for up to `drain_ms` instead of
- * KV_RANGE_DRAIN_MS, so that the running ones can end. */
-int kv_range_move_draining(struct task *task, struct kv *kv, struct kv_ranges ranges,
-                           uint32_t target, uint32_t drain_ms, uint32_t *done_count,
-                           struct err *err) MUST_CHECK;
-enum { KV_RANGE_DRAIN_MS = 20, KV_RANGE_DRAIN_MS_MAX = 1280 };
+/* Acts as kv_range_move, but also moves the gaps between locked keys, and counts each
+ * gap. A locked key stays behind in a tablet of its own, a *remnant* (ranges.md, N5). */
+int kv_range_move_gaps(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t target,
+                       uint32_t *done_count, struct err *err) MUST_CHECK;
 
 #endif

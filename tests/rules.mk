@@ -113,7 +113,7 @@ $(B)/tests/fuzz/fuzz_sql: $(B)/obj/tests/fuzz/fuzz_sql.o $(B)/lib/libparser.a $(
 #   build/tests/sim/kv_sim --seeds 1..500, or --bugs
 OBJ_kv_work := $(patsubst %,$(B)/obj/tests/sim/kv_%.o,work work_combined work_end work_follower work_journal work_keys work_lazy skew two_phase)
 OBJ_kv_sim := $(OBJ_kv_work) $(patsubst %.c,$(B)/obj/%.o,$(filter-out %/kv_replica.c,$(sort $(wildcard tests/sim/kv_sim*.c storage/txn/*.c storage/txn/*/*.c))) tests/support/kv_rows.c storage/kv_schema.c storage/sst/sst_compress.c storage/tablet/place.c \
-	storage/tablet/node_fan_out.c storage/tablet/node_set.c storage/tablet/state_map.c)
+	storage/lsm/lsm_spans.c storage/tablet/node_fan_out.c storage/tablet/node_set.c storage/tablet/state_map.c)
 $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/kv_*.c)): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(B)/tests/sim/kv_sim: $(OBJ_kv_sim) $(B)/lib/libbase.a
 	@mkdir -p $(@D)

@@ -273,7 +273,14 @@ static void request_alignment(struct auto_regroup *regroup, const struct regroup
         balancer_align_group(balancer_of(regroup), follower, is_wanted ? model : 0);
 }
 
-/* Keeps the ranges of which the source still owns a part. */
+static struct kv_span copy_span(struct kv_span span, struct arena *arena)
+{
+    span.start = span.start_len ? arena_memdup(arena, span.start, span.start_len) : "";
+    span.end = span.end ? arena_memdup(arena, span.end, span.end_len) : NULL;
+    return span;
+}
+
+/* Keeps the parts of the ranges that the source still owns. */
 static int drop_departed(struct task *task, struct auto_regroup *regroup, struct regroup_move *move,
                          struct err *err)
 {
@@ -283,54 +290,80 @@ static int drop_departed(struct task *task, struct auto_regroup *regroup, struct
     arena_init(&arena, NULL);
     int rc = kv_range_report(task, regroup->node->kv, move->source, 0, &arena, &report, err);
 
-    uint32_t kept_count = 0;
+    struct buf kept = {0};
     for (uint32_t i = 0; !rc && i < ranges->count; i++) {
-        bool is_owned = false;
-        for (uint32_t k = 0; k < report.count && !is_owned; k++) {
-            struct kv_range owned = report.items[k].range;
-            is_owned = owned.storage == ranges->items[i].storage &&
-                       owned.shard == ranges->items[i].shard &&
-                       range_plan_intersect(&owned.span, &ranges->items[i].span);
+        for (uint32_t k = 0; k < report.count; k++) {
+            const struct kv_range *owned = &report.items[k].range;
+            struct kv_range part = ranges->items[i];
+            bool is_same_tree = owned->storage == part.storage && owned->shard == part.shard;
+            if (!is_same_tree || !range_plan_intersect(&part.span, &owned->span))
+                continue;
+            part.span = copy_span(part.span, &regroup->survey.arena);
+            buf_put(&kept, &part, sizeof part);
         }
-        if (is_owned)
-            ranges->items[kept_count++] = ranges->items[i];
         task_tick(task, 1 + (report.count / 16));
     }
 
     if (!rc)
-        ranges->count = kept_count;
+        *ranges = (struct kv_ranges){arena_memdup(&regroup->survey.arena, kept.data, kept.len),
+                                     (uint32_t)(kept.len / sizeof *ranges->items)};
+    buf_done(&kept);
     arena_done(&arena);
     return rc;
 }
 
-/* Overlapping writers would keep a group from ever splitting, so later attempts hold them back for
- * longer. A merge is not worth that. */
-static uint32_t choose_drain_ms(const struct regroup_move *move)
+/* Returns the number of tablets that have left. */
+static uint32_t send_tablets(struct task *task, struct auto_regroup *regroup,
+                             struct regroup_move *move)
 {
-    uint32_t drain_ms = (uint32_t)KV_RANGE_DRAIN_MS
-                        << (move->is_merge ? 0 : move->attempt_count / 2);
-    return drain_ms < KV_RANGE_DRAIN_MS_MAX ? drain_ms : KV_RANGE_DRAIN_MS_MAX;
+    struct kv *kv = regroup->node->kv;
+    struct kv_ranges ranges = move->part.ranges;
+    uint32_t done_count = 0;
+    struct err ignored; /* The next attempt finds out what has moved. */
+    int rc = move->divided.count
+                 ? kv_range_move_gaps(task, kv, ranges, move->target, &done_count, &ignored)
+                 : kv_range_move(task, kv, ranges, move->target, &done_count, &ignored);
+
+    if (!move->divided.count && done_count == ranges.count)
+        move->part.ranges.count = 0;
+    else if (drop_departed(task, regroup, move, &ignored))
+        return done_count;
+    if (!done_count && move->part.ranges.count < ranges.count)
+        return ranges.count - move->part.ranges.count;
+
+    /* The files around a remnant are rewritten, so whole tablets go first. A merge is not worth
+     * that cost at all. */
+    if (!rc && !done_count && !move->is_merge && !move->divided.count)
+        move->divided = ranges;
+    return done_count;
 }
 
-static void move_tablets(struct task *task, struct auto_regroup *regroup, struct regroup_move *move)
+/* Restores the tablets whose gaps and remnants have all arrived. */
+static void join_divided(struct task *task, struct kv *kv, struct regroup_move *move)
+{
+    uint32_t done_count;
+    struct err ignored; /* The parts then merge like other small tablets. */
+    for (uint32_t i = 0; i < move->divided.count; i++)
+        move->divided.items[i].group = move->target;
+    (void)!kv_range_define(task, kv, move->divided, &done_count, &ignored);
+}
+
+/* Returns whether any tablet has moved. */
+static bool move_tablets(struct task *task, struct auto_regroup *regroup, struct regroup_move *move)
 {
     struct sql_node *node = regroup->node;
-    uint32_t count = move->part.ranges.count;
-    uint32_t done_count;
-    struct err ignored; /* The next attempt finds out what has moved. */
-    if (!kv_range_move_draining(task, node->kv, move->part.ranges, move->target,
-                                choose_drain_ms(move), &done_count, &ignored) &&
-        done_count == count)
-        move->part.ranges.count = 0;
-    else if (drop_departed(task, regroup, move, &ignored) || move->part.ranges.count == count)
-        return;
+    uint32_t count = send_tablets(task, regroup, move);
+    if (!count)
+        return false;
+    join_divided(task, node->kv, move);
 
     log_event(node->log, LOG_INFO, "tablets_moved", LOG_U64("from", move->source),
-              LOG_U64("to", move->target), LOG_U64("tablets", count - move->part.ranges.count),
+              LOG_U64("to", move->target), LOG_U64("tablets", count),
               LOG_TEXT("reason", move->reason));
     regroup->notes[move->source].examined_at = regroup->notes[move->target].examined_at = 0;
     regroup->notes[move->target].underused_since = 0;
     workload_restart(balancer_workload(balancer_of(regroup)));
+    return true;
 }
 
 static bool is_pending(const struct regroup_move *move)
@@ -344,9 +377,9 @@ static void attempt_move(struct task *task, struct auto_regroup *regroup, struct
     bool is_ready =
         !needs_same_nodes(move) || node_set_equal(store_group_holders(store, move->source),
                                                   store_group_holders(store, move->target));
-    if (is_ready)
-        move_tablets(task, regroup, move);
-    if (++move->attempt_count < ATTEMPTS_MAX || !move->part.ranges.count)
+    if (is_ready && move_tablets(task, regroup, move))
+        return;
+    if (++move->attempt_count < ATTEMPTS_MAX)
         return;
 
     rest(regroup, move->source, FAILED_REST_NS);

@@ -35,6 +35,7 @@ struct group_notes {
 
     storage_id busy_table; /* Its growing end keeps the group busy and cannot leave, or it is 0. */
     const char *stripe_obstacle; /* Why that table is not striped, or NULL if that is unknown. */
+    mono_ns remnants_due_at;     /* When its remnants may be tried again. */
 };
 
 struct regroup_move {
@@ -42,7 +43,9 @@ struct regroup_move {
     bool is_merge;
     struct range_part part; /* Its ranges are those that have yet to move. */
     const char *reason;
-    uint32_t attempt_count;
+    uint32_t attempt_count; /* The attempts that have moved nothing. */
+    struct kv_ranges
+        divided; /* The tablets that locks have kept in place, so that their gaps move. */
 };
 
 /* A struct that is zeroed apart from `node` is the initial state. */

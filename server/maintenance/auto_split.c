@@ -15,6 +15,7 @@
 /* A tablet with this fraction of a busy group's load is halved, so that a part can leave. */
 enum { HOT_PER_GROUP = 3 };
 #define CHECK_NS UINT64_C(2000000000)
+#define REMNANT_RETRY_NS UINT64_C(60000000000)
 
 struct auto_split *auto_split_create(struct sql_node *node)
 {
@@ -139,6 +140,47 @@ static void merge_tablets(struct task *task, struct exam *exam)
         notes->mergeable_since = 0;
 }
 
+/* Returns the group to which the neighbors of a remnant have moved, or 0 if the tablet stays. */
+static uint32_t find_remnant_target(struct sql_node *node, const struct range_tree *tree,
+                                    const struct kv_range *range)
+{
+    const struct kv_span *span = &range->span;
+    bool has_one_key = span->end_len == span->start_len + 1 && !span->end[span->start_len] &&
+                       !key_compare(span->start, span->start_len, span->end, span->start_len);
+    if (!has_one_key)
+        return 0;
+
+    /* Other nodes would fetch whole files for one row, while statements wait. */
+    uint32_t target =
+        kv_range_group_of(node->kv, tree->schema, range->shard, span->end, span->end_len);
+    bool has_same_nodes = node_set_equal(store_group_holders(node->store, range->group),
+                                         store_group_holders(node->store, target));
+    return target != range->group && has_same_nodes ? target : 0;
+}
+
+/* Moves the remnants whose locks have outlasted their plan (ranges.md, N5). */
+static void move_remnants(struct task *task, struct exam *exam, const struct range_tree *tree)
+{
+    struct sql_node *node = exam->survey.node;
+    struct kv_ranges run = {arena_array(&exam->survey.arena, struct kv_range, tree->tablet_count)};
+    for (uint32_t i = 0; i < tree->tablet_count;) {
+        uint32_t target = find_remnant_target(node, tree, &tree->tablets[i].range);
+        run.count = 0;
+        do
+            run.items[run.count++] = tree->tablets[i++].range;
+        while (i < tree->tablet_count &&
+               find_remnant_target(node, tree, &tree->tablets[i].range) == target);
+        if (!target)
+            continue;
+
+        uint32_t done_count;
+        struct err ignored; /* A later check tries again. */
+        if (kv_range_move(task, node->kv, run, target, &done_count, &ignored) ||
+            done_count < run.count)
+            exam->notes->remnants_due_at = env_mono_ns(node->env) + REMNANT_RETRY_NS;
+    }
+}
+
 static void take_notes(struct exam *exam, uint32_t group)
 {
     struct sql_node *node = exam->survey.node;
@@ -183,6 +225,11 @@ static void examine_group(struct task *task, struct auto_split *splitter, uint32
         for (uint32_t i = 0; i < exam.trees.count; i++)
             split_tablets(task, &exam, &exam.trees.items[i]);
         merge_tablets(task, &exam);
+
+        bool are_remnants_due =
+            !splitter->regroup.move_count && env_mono_ns(task->env) >= exam.notes->remnants_due_at;
+        for (uint32_t i = 0; are_remnants_due && i < exam.trees.count; i++)
+            move_remnants(task, &exam, &exam.trees.items[i]);
     }
     range_survey_done(&exam.survey);
 }

@@ -153,17 +153,25 @@ static bool merge(struct attempt *a, struct kv_ranges tablets)
 static bool move_several(struct attempt *a, uint32_t source)
 {
     struct kv_range chosen[MOVED_MAX];
+    bool may_divide = true;
     uint32_t count = 0;
     for (uint32_t i = 0; i < a->shuffle->schema_count; i++) {
         const struct kv_schema *schema = a->shuffle->schemas[i];
         for (uint16_t shard = 0; shard < schema->n_shards; shard++) {
             struct kv_ranges tablets = kv_range_list(a->shuffle->kv, schema, shard, &a->arena);
+            may_divide &= tablets.count <= 2 * TABLETS_MAX;
             for (uint32_t k = 0; k < tablets.count && count < MOVED_MAX; k++)
                 if (tablets.items[k].group == source && draw(a, 3))
                     chosen[count++] = tablets.items[k];
         }
     }
-    return count && move(a, (struct kv_ranges){chosen, count}, choose_target(a, source));
+
+    struct kv_ranges ranges = {chosen, count};
+    uint32_t target = choose_target(a, source);
+    struct err ignored;
+    if (!target || !may_divide)
+        return move(a, ranges, target);
+    return !kv_range_move_gaps(a->task, a->shuffle->kv, ranges, target, &count, &ignored) && count;
 }
 
 bool range_shuffle_try(struct task *task, const struct range_shuffle *shuffle,

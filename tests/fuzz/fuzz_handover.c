@@ -3,6 +3,7 @@
  */
 #include <assert.h>
 
+#include "storage/lsm/lsm_spans.h"
 #include "storage/txn/entry/txn_lock_report.h"
 #include "storage/txn/group/lock_image.h"
 #include "storage/txn/group/serial_image.h"
@@ -40,8 +41,25 @@ static bool copy_report(struct buf_reader in, struct buf *out)
     return is_valid;
 }
 
+static void drain_replaced(struct replaced_log *log, struct buf *out)
+{
+    struct kv_span all = {.start = (const uint8_t *)""};
+    replaced_log_put(out, log, 1, &(struct lsm_spans){&all, 1}, 0);
+    replaced_log_expire(log, UINT64_MAX);
+    assert(!log->size_bytes);
+}
+
+static bool copy_replaced(struct buf_reader in, struct buf *out)
+{
+    struct replaced_log log;
+    replaced_log_init(&log);
+    replaced_log_take(&in, &log, 1);
+    drain_replaced(&log, out);
+    return !in.bad;
+}
+
 static bool (*const copiers[])(struct buf_reader, struct buf *) = {copy_locks, copy_predicates,
-                                                                   copy_report};
+                                                                   copy_report, copy_replaced};
 enum { KINDS = sizeof copiers / sizeof *copiers };
 
 static void check_exact_copy(uint32_t kind, const uint8_t *bytes, size_t len)
@@ -98,6 +116,22 @@ static void draw_predicates(struct prng *prng, struct buf *out)
     serial_table_clear(&table);
 }
 
+static void draw_replaced(struct prng *prng, struct buf *out)
+{
+    struct replaced_log log;
+    replaced_log_init(&log);
+    for (uint32_t i = 1; i < 4; i++) {
+        uint8_t byte = (uint8_t)prng_below(prng, 3);
+        struct replaced_key key = {1, &byte, 1};
+        struct key_occupant occupant = {i, i + 1, view_of(&byte, i % 2)};
+        struct replaced_rows *rows = NULL;
+        replaced_rows_add(&rows, key, (struct replaced_row){i, i % 2, &byte, !byte}, NULL, 0);
+        replaced_rows_add_history(&rows, key, (struct move_history){&occupant, 1});
+        replaced_log_add(&log, rows, i);
+    }
+    drain_replaced(&log, out);
+}
+
 void fuzz_draw(struct prng *prng, struct buf *out)
 {
     uint32_t kind = (uint32_t)prng_below(prng, KINDS);
@@ -106,6 +140,8 @@ void fuzz_draw(struct prng *prng, struct buf *out)
         draw_locks(prng, out);
     else if (copiers[kind] == copy_predicates)
         draw_predicates(prng, out);
+    else if (copiers[kind] == copy_replaced)
+        draw_replaced(prng, out);
     else
         txn_lock_report_put(out, &(struct txn_lock_report){
                                      .txn = owner, .anchor_group = 2, .slot = prng_next(prng)});

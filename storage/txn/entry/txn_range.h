@@ -15,7 +15,7 @@
  *                     (u64 each)
  *
  * The body of a TXN_OP_RANGE is an enum txn_range_request (u8) and its arguments. The response is a
- * varint.
+ * varint. In a request to adopt, the replaced rows (replaced_rows.h) of each tree follow the move.
  */
 #ifndef CAIRN_STORAGE_TXN_ENTRY_TXN_RANGE_H
 #define CAIRN_STORAGE_TXN_ENTRY_TXN_RANGE_H
@@ -40,7 +40,7 @@ enum txn_range_step {
 };
 
 enum txn_range_request {
-    /* The target, the time to drain in milliseconds, and then storage, shard and span of ascending
+    /* The target, whether gaps may move (u8), and then storage, shard and span of ascending
      * ranges. Returns how many were assigned to the target. */
     TXN_RANGE_ASK_ASSIGN = 1,
     TXN_RANGE_ASK_READY, /* A move. Returns whether the target can adopt it at once. */

@@ -7,8 +7,8 @@
 #include "base/buf.h"
 #include "base/hashmap.h"
 #include "base/mem_budget.h"
+#include "storage/lsm/lsm_spans.h"
 #include "storage/txn/entry/kv_read.h"
-#include "storage/txn/entry/txn_rows.h"
 
 enum { ROWS_BYTES_MAX = 8 << 20, LOG_BYTES_MAX = 16 << 20, MAP_ENTRY_BYTES = 48 };
 
@@ -164,15 +164,20 @@ void replaced_log_expire(struct replaced_log *log, hlc_time ts)
     }
 }
 
-void replaced_log_add(struct replaced_log *log, struct replaced_rows *take_rows, hlc_time ts)
+static void append_rows(struct replaced_log *log, struct replaced_rows *take_rows, hlc_time ts)
 {
-    if (!take_rows)
-        return;
     const struct replaced_rows *last = rows_at(log, log->commits.head.prev);
     take_rows->ts = ts;
     take_rows->ts_max = last && last->ts_max > ts ? last->ts_max : ts;
     list_push_back(&log->commits, &take_rows->link);
     log->size_bytes += measure_rows(take_rows);
+}
+
+void replaced_log_add(struct replaced_log *log, struct replaced_rows *take_rows, hlc_time ts)
+{
+    if (!take_rows)
+        return;
+    append_rows(log, take_rows, ts);
     replaced_log_expire(log, 0);
 }
 
@@ -187,37 +192,14 @@ const struct replaced_row *replaced_log_find(const struct replaced_log *log,
             encode_key(key, &name);
         const struct replaced_row *row =
             rows->ts > after ? hashmap_get(&rows->keys, name.data, name.len) : NULL;
-        if (row) {
+        /* Commits that have come from another group are out of order. */
+        if (row && (!first || rows->ts <= *ts)) {
             first = row;
             *ts = rows->ts;
         }
     }
     buf_done(&name);
     return first;
-}
-
-static bool has_span(const struct hashmap *map, storage_id storage, const struct kv_span *span)
-{
-    for (size_t i = 0; i < map->entry_count; i++) {
-        const struct hashmap_entry *entry = &map->entries[i];
-        if (!entry->value)
-            continue;
-        struct buf_reader name = buf_reader_of(entry->key, entry->key_len);
-        if (buf_take_varint(&name) == storage &&
-            txn_span_has_key(span, name.at, (uint32_t)buf_reader_left(&name)))
-            return true;
-    }
-    return false;
-}
-
-bool replaced_log_has_span(const struct replaced_log *log, storage_id storage,
-                           const struct kv_span *span, hlc_time after)
-{
-    for (const struct replaced_rows *rows = rows_at(log, log->commits.head.prev);
-         rows && rows->ts_max > after; rows = rows_at(log, rows->link.prev))
-        if (has_span(&rows->keys, storage, span) || has_span(&rows->histories, storage, span))
-            return true;
-    return false;
 }
 
 const struct move_history *replaced_log_find_history(const struct replaced_log *log,
@@ -231,4 +213,148 @@ const struct move_history *replaced_log_find_history(const struct replaced_log *
             return history;
     }
     return NULL;
+}
+
+/* ---- passing records to another group ---- */
+
+enum record_kind { RECORD_END, RECORD_ROW, RECORD_HISTORY };
+
+static void put_row(struct buf *out, const struct replaced_row *row)
+{
+    buf_put_varint(out, row->seq);
+    buf_put_varint(out, row->is_repeated);
+    buf_put_sized(out, row->moved_to, row->moved_to_len);
+}
+
+static void put_history(struct buf *out, const struct move_history *history)
+{
+    buf_put_varint(out, history->count);
+    for (size_t i = 0; i < history->count; i++) {
+        const struct key_occupant *occupant = &history->occupants[i];
+        buf_put_varint(out, occupant->arrival_seq);
+        buf_put_varint(out, occupant->departure_seq);
+        buf_put_sized(out, view_data(&occupant->moved_to), occupant->moved_to.len);
+    }
+}
+
+static void put_records(struct buf *out, const struct hashmap *map, enum record_kind kind,
+                        storage_id storage, const struct lsm_spans *spans)
+{
+    for (size_t i = 0; i < map->entry_count; i++) {
+        const struct hashmap_entry *entry = &map->entries[i];
+        if (!entry->value)
+            continue;
+        struct buf_reader name = buf_reader_of(entry->key, entry->key_len);
+        if (buf_take_varint(&name) != storage ||
+            !lsm_spans_contain(*spans, name.at, buf_reader_left(&name)))
+            continue;
+
+        buf_put_varint(out, kind);
+        buf_put_sized(out, name.at, buf_reader_left(&name));
+        if (kind == RECORD_ROW)
+            put_row(out, entry->value);
+        else
+            put_history(out, entry->value);
+    }
+}
+
+void replaced_log_put(struct buf *out, const struct replaced_log *log, storage_id storage,
+                      const struct lsm_spans *spans, hlc_time after)
+{
+    struct buf records = {0};
+    list_each(struct replaced_rows, rows, &log->commits, link)
+    {
+        if (rows->ts <= after)
+            continue;
+        buf_reset(&records);
+        put_records(&records, &rows->keys, RECORD_ROW, storage, spans);
+        put_records(&records, &rows->histories, RECORD_HISTORY, storage, spans);
+        if (!records.len)
+            continue;
+
+        buf_put_varint(out, rows->ts);
+        buf_put(out, records.data, records.len);
+        buf_put_varint(out, RECORD_END);
+    }
+    buf_put_varint(out, 0);
+    buf_done(&records);
+}
+
+static const uint8_t *take_key(struct buf_reader *in, uint32_t *key_len)
+{
+    size_t len = 0;
+    const uint8_t *key = buf_take_sized(in, &len);
+    *key_len = in->bad ? 0 : (uint32_t)len;
+    return key;
+}
+
+static void take_row(struct buf_reader *in, struct replaced_rows *rows, struct replaced_key key)
+{
+    struct replaced_row row = {.seq = (uint32_t)buf_take_varint(in)};
+    row.is_repeated = buf_take_varint(in);
+    row.moved_to = take_key(in, &row.moved_to_len);
+    if (!in->bad)
+        replaced_rows_add(&rows, key, row, NULL, 0);
+}
+
+static void take_history(struct buf_reader *in, struct replaced_rows *rows, struct replaced_key key)
+{
+    struct buf occupants = {0};
+    uint64_t count = buf_take_varint(in);
+    in->bad |= !count;
+    for (uint64_t i = 0; i < count && !in->bad; i++) {
+        uint32_t len;
+        struct key_occupant occupant = {.arrival_seq = (uint32_t)buf_take_varint(in)};
+        occupant.departure_seq = (uint32_t)buf_take_varint(in);
+        const uint8_t *moved_to = take_key(in, &len);
+        if (len)
+            occupant.moved_to = view_of(moved_to, len);
+        buf_put(&occupants, &occupant, sizeof occupant);
+    }
+
+    struct move_history history = {(struct key_occupant *)occupants.data, count};
+    if (!in->bad)
+        replaced_rows_add_history(&rows, key, history);
+    buf_done(&occupants);
+}
+
+static void take_records(struct buf_reader *in, struct replaced_rows *rows, storage_id storage)
+{
+    for (uint64_t kind; (kind = buf_take_varint(in)) != RECORD_END && !in->bad;) {
+        struct replaced_key key = {storage};
+        key.key = take_key(in, &key.key_len);
+        if (kind == RECORD_ROW)
+            take_row(in, rows, key);
+        else if (kind == RECORD_HISTORY)
+            take_history(in, rows, key);
+        else
+            in->bad = true;
+    }
+}
+
+void replaced_log_take(struct buf_reader *in, struct replaced_log *log, storage_id storage)
+{
+    hlc_time ts = buf_take_varint(in);
+    if (!ts)
+        return;
+
+    /* A commit is known already if the request is repeated, or if its keys return. */
+    struct intmap known = {0};
+    list_each(struct replaced_rows, rows, &log->commits, link)
+    {
+        intmap_put(&known, rows->ts, rows);
+    }
+
+    for (; ts && !in->bad; ts = buf_take_varint(in)) {
+        struct replaced_rows *rows = intmap_get(&known, ts);
+        if (!rows) {
+            rows = create_rows();
+            append_rows(log, rows, ts);
+        }
+        log->size_bytes -= measure_rows(rows);
+        take_records(in, rows, storage);
+        log->size_bytes += measure_rows(rows);
+    }
+    intmap_done(&known);
+    replaced_log_expire(log, 0);
 }

@@ -9,14 +9,24 @@
  * (move_history.h).
  *
  * Both are bounded and exist only in the leader's memory. A key that is not remembered counts as
- * updated. They do not follow their keys to another group, but delay the move (txn_range_use.c).
+ * updated. They follow their keys to the leader of another group (ranges.md, N7), from
+ * KV_RANGE_LEVEL on:
+ *
+ *     list    := commit..., 0
+ *     commit  := timestamp, (row | history)..., 0
+ *     row     := 1, key, seq, is_repeated, moved_to
+ *     history := 2, key, count, (arrival_seq, departure_seq, moved_to) x count
+ *
+ * The numbers are varints, and the keys are sized.
  */
 #ifndef CAIRN_STORAGE_TXN_REPLACED_ROWS_H
 #define CAIRN_STORAGE_TXN_REPLACED_ROWS_H
 
+#include "base/buf.h"
 #include "base/list.h"
 #include "storage/kv.h"
 
+struct lsm_spans;
 struct replaced_rows;
 
 struct replaced_key {
@@ -74,11 +84,14 @@ void replaced_log_expire(struct replaced_log *log, hlc_time ts);
  * Returns NULL if none is known. The result is valid until the log changes. */
 const struct replaced_row *replaced_log_find(const struct replaced_log *log,
                                              struct replaced_key key, hlc_time after, hlc_time *ts);
-/* Returns whether a commit after `after` has recorded a key in the span, which is not a point. */
-bool replaced_log_has_span(const struct replaced_log *log, storage_id storage,
-                           const struct kv_span *span, hlc_time after);
 /* Returns the key's history in the commit at `ts`, or NULL. It is valid until the log changes. */
 const struct move_history *replaced_log_find_history(const struct replaced_log *log,
                                                      struct replaced_key key, hlc_time ts);
+
+/* Encodes what the commits after `after` have recorded about the keys in the spans. */
+void replaced_log_put(struct buf *out, const struct replaced_log *log, storage_id storage,
+                      const struct lsm_spans *spans, hlc_time after);
+/* Adds the encoded records that the log lacks. Malformed bytes set in->bad. */
+void replaced_log_take(struct buf_reader *in, struct replaced_log *log, storage_id storage);
 
 #endif

@@ -109,7 +109,6 @@ struct txn_group {
     uint64_t weighed_move_count;
     struct list admitted;      /* The running requests with keys (leader/txn_key_check.h). */
     mono_ns unpinned_until_ns; /* Until then, gateways must not buffer index entries (W3). */
-    mono_ns replaced_since_ns; /* When `replaced` first kept a tablet in place, or 0. */
     uint64_t sizes_changed_round; /* `sizes_rounds` when the sizes or their audience changed. */
     bool has_loaded_state; /* The replica has not itself applied all entries since the first. */
 };

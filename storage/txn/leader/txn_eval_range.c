@@ -95,6 +95,16 @@ static int get_ready(struct task *task, struct txn_group *g, const struct txn_mo
     return *is_ready ? group_range_prepare(task, g->group, &move->files, err) : 0;
 }
 
+/* The records describe past commits, so they do no harm if the adoption fails. Returns false if
+ * they are malformed. */
+static bool take_replaced_rows(struct buf_reader *in, struct txn_group *g,
+                               const struct txn_move *move)
+{
+    for (uint32_t t = 0; t < move->files.tree_count; t++)
+        replaced_log_take(in, &g->replaced, move->files.trees[t].schema->id);
+    return !in->bad;
+}
+
 /* N13. This precedes the proposal, so a later leader has either these locks or a higher floor. */
 static void inherit_conflicts(struct txn_group *g, const struct txn_move *move,
                               struct buf_reader conflicts)
@@ -167,7 +177,8 @@ int txn_eval_range(struct task *task, struct txn_group *g, const struct txn_call
         code = txn_range_assign(task, g, in, &arena, &answer, err);
     else if (request == TXN_RANGE_ASK_READY && txn_move_take(&in, &arena, &move))
         code = get_ready(task, g, &move, &answer, err);
-    else if (request == TXN_RANGE_ASK_ADOPT && txn_move_take(&in, &arena, &move))
+    else if (request == TXN_RANGE_ASK_ADOPT && txn_move_take(&in, &arena, &move) &&
+             take_replaced_rows(&in, g, &move))
         code = adopt(task, g, ts, conflicts, &move, &answer, err);
     else if (request == TXN_RANGE_ASK_SPREAD)
         answer = group_range_find_spread(task, g->group, buf_take_varint(&in));

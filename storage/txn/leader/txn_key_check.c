@@ -12,6 +12,7 @@ struct key_search {
     enum key_kind kind;
     const struct kv_range *range; /* For KEY_IS_IN_RANGE. */
     struct kv_range key;          /* The key that was examined last. */
+    struct buf *points;           /* If it is set, it gets every match, and the search goes on. */
 };
 
 static bool may_match(const struct key_search *search, const struct txn_rows *rows)
@@ -57,8 +58,11 @@ static bool search_rows(struct key_search *search, const struct txn_operation *o
 
         struct kv_span point = {.start = key, .start_len = (uint32_t)len, .point = true};
         search->key = (struct kv_range){rows.storage, rows.shard, .span = point};
-        if (matches(search))
+        if (!matches(search))
+            continue;
+        if (!search->points)
             return true;
+        buf_put(search->points, &point, sizeof point);
     }
     return false;
 }
@@ -102,6 +106,16 @@ bool txn_key_check_has_admitted(struct txn_group *g, const struct kv_range *rang
             return true;
     }
     return false;
+}
+
+void txn_key_check_list_admitted(struct txn_group *g, const struct kv_range *range,
+                                 struct buf *points)
+{
+    struct key_search search = {.g = g, .kind = KEY_IS_IN_RANGE, .range = range, .points = points};
+    list_each(struct txn_admission, admission, &g->admitted, link)
+    {
+        (void)search_call(&search, admission->call);
+    }
 }
 
 /* ---- the fence ---- */

@@ -2,7 +2,7 @@
  * runs (ranges.md, N4 and N5).
  *
  * Invariants:
- * 1. The keys of an admitted request keep their tablets in place, even before they are locked.
+ * 1. The keys of an admitted request stay in the group, even before they are locked.
  * 2. No copy of a request that was answered with TXN_MOVED writes a row. The keys can return only
  *    with an ADOPT, and the leader turns away every request that was sent before its last one.
  * 3. Buffered writes need no check. Their rows are locked, and their indexes are pinned (W3).
@@ -31,5 +31,9 @@ int txn_key_check_refuse(struct task *task, struct txn_group *g, const struct tx
 
 /* Returns whether an admitted request has a key in the range. */
 bool txn_key_check_has_admitted(struct txn_group *g, const struct kv_range *range);
+/* Appends a struct kv_span for each key that an admitted request has in the range. The spans borrow
+ * the keys from the requests. */
+void txn_key_check_list_admitted(struct txn_group *g, const struct kv_range *range,
+                                 struct buf *points);
 
 #endif

@@ -1,6 +1,8 @@
 /* txn_range_finish.c: completes a group's outgoing move, whoever began it (ranges.md, N6 to N9). */
+#include "storage/lsm/lsm_spans.h"
 #include "storage/txn/group/serial_move.h"
 #include "storage/txn/leader/txn_range_move.h"
+#include "storage/txn/recovery/read_report.h"
 #include "storage/txn/route/range_request.h"
 
 #define PAUSE_NS_MAX (128 * TXN_MS)
@@ -13,6 +15,18 @@ struct mover {
     raft_index adopt_index; /* The target's entry, or 0 if this fiber has not seen it. */
     mono_ns adopted_ns;
 };
+
+/* Only a snapshot from before a replacement can ask for it (L2, L13). */
+static void put_replaced_rows(struct buf *out, struct txn_group *g)
+{
+    struct time_ranges needed;
+    read_report_collect(g->kv, &needed);
+    for (uint32_t t = 0; t < g->ranges.outgoing.files.tree_count; t++) {
+        const struct group_range_tree *tree = &g->ranges.outgoing.files.trees[t];
+        struct lsm_spans spans = {tree->spans, tree->span_count};
+        replaced_log_put(out, &g->replaced, tree->schema->id, &spans, needed.items[0].first);
+    }
+}
 
 static bool send_adopt(struct task *task, struct mover *m)
 {
@@ -37,6 +51,7 @@ static bool send_adopt(struct task *task, struct mover *m)
         serial_move_export(&g->serial, &g->ranges.outgoing, &body);
     buf_end_sized(&body, begun);
     txn_move_put(&body, &g->ranges.outgoing);
+    put_replaced_rows(&body, g);
     if (range_request_send(task, g->kv, m->name.target, &body, &m->adopt_index, &ignored))
         return false;
 

@@ -4,14 +4,14 @@
 #include "storage/txn/leader/txn_range_move.h"
 #include "storage/txn/route/range_request.h"
 
-enum { FINISH_MS = 1000 };
+enum { DRAIN_MS = 20, FINISH_MS = 1000 };
 
 struct assignment {
     struct txn_group *g;
     raft_term term;
     struct arena *arena;
     struct kv_ranges ranges;
-    uint64_t drain_ms;
+    bool may_divide;
     struct txn_move move;
 };
 
@@ -75,11 +75,6 @@ static bool may_leave(struct txn_group *g, const struct kv_range *range)
     bool has_table_lock = lock_table_find(&g->locks, table, LOCK_SHARD_CHANGES, "", 0); /* N12 */
     return !has_table_lock && !txn_range_history_is_pinned(g->group, range->storage) &&
            !txn_range_history_is_pinned(g->group, table);
-}
-
-static bool is_worth_draining(struct txn_group *g, const struct kv_range *range)
-{
-    return may_leave(g, range) && txn_range_may_drain(g, range);
 }
 
 static bool is_free(struct txn_group *g, const struct kv_range *range)
@@ -149,7 +144,7 @@ static int prepare(struct task *task, struct assignment *a, uint64_t *is_ready, 
 /* A transaction that holds one range may lock others, so all must be free at the same time. */
 static int drain(struct task *task, struct assignment *a, struct err *err)
 {
-    mono_ns until = env_mono_ns(a->g->kv->env) + a->drain_ms * TXN_MS;
+    mono_ns until = env_mono_ns(a->g->kv->env) + DRAIN_MS * TXN_MS;
     uint32_t free_count = 0;
     while (free_count < a->ranges.count && env_mono_ns(a->g->kv->env) < until) {
         free_count = is_free(a->g, &a->ranges.items[free_count]) ? free_count + 1 : 0;
@@ -167,13 +162,13 @@ static int fence_and_release(struct task *task, struct assignment *a, uint64_t *
     if (txn_range_revoke_leases(task, a->g, &a->move, err))
         return err->code;
 
-    if (a->drain_ms > KV_RANGE_DRAIN_MS && !keep_ranges(a, is_worth_draining))
-        return 0;
     owned->fence = RANGE_FENCE_CLOSED;
     if (drain(task, a, err))
         return err->code;
 
     owned->fence = RANGE_FENCE_SEALED;
+    if (a->may_divide && keep_ranges(a, may_leave))
+        a->ranges = txn_range_find_gaps(a->g, a->ranges, a->arena);
     if (keep_ranges(a, is_free) && txn_range_propose(task, a->g, TXN_RANGE_RELEASE, 0, &a->move))
         *done_count = a->ranges.count;
     return 0;
@@ -219,9 +214,9 @@ int txn_range_assign(struct task *task, struct txn_group *g, struct buf_reader i
                      struct arena *arena, uint64_t *done_count, struct err *err)
 {
     uint64_t target = buf_take_varint(&in);
-    uint64_t drain_ms = buf_take_varint(&in);
-    struct assignment a = {g, g->term, arena, take_ranges(&in, arena), drain_ms};
-    if (in.bad || drain_ms > KV_RANGE_DRAIN_MS_MAX)
+    bool may_divide = buf_take_u8(&in);
+    struct assignment a = {g, g->term, arena, take_ranges(&in, arena), may_divide};
+    if (in.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "list of key ranges is malformed");
     if (target <= PLACE_SYSTEM_GROUP || target > store_group_count(g->kv->store))
         return err_set(err, ERR_UNDEFINED_OBJECT, "data group %llu does not exist",

@@ -6,12 +6,9 @@
 #include "storage/txn/leader/txn_key_check.h"
 #include "storage/txn/leader/txn_range_move.h"
 #include "storage/txn/leader/txn_spill_direct.h"
-#include "storage/txn/recovery/read_report.h"
 
 /* After a pin has delayed a move, the group grants no new ones for this long. */
 #define UNPINNED_NS (UINT64_C(60000) * TXN_MS)
-/* Replaced rows delay the moves of a group for at most this long. */
-#define REPLACED_PATIENCE_NS (UINT64_C(600000) * TXN_MS)
 
 static bool has_row_locks(const struct txn_group *g, storage_id storage, uint16_t shard,
                           const struct kv_span *span)
@@ -109,25 +106,6 @@ static bool is_pinned_index(struct txn_group *g, const struct kv_schema *schema)
     return false;
 }
 
-/* L2 and L13. The target would take a replaced row for an updated one, as a new leader does. A
- * group whose rows are replaced all the time must split nevertheless, so each period of patience is
- * followed by one in which they do not count. */
-static bool has_replaced_rows(struct txn_group *g, const struct kv_range *range)
-{
-    mono_ns now = env_mono_ns(g->kv->env);
-    if (!g->replaced.size_bytes || now - g->replaced_since_ns > 2 * REPLACED_PATIENCE_NS)
-        g->replaced_since_ns = 0;
-
-    struct time_ranges needed;
-    read_report_collect(g->kv, &needed);
-    if (!replaced_log_has_span(&g->replaced, range->storage, &range->span, needed.items[0].first))
-        return false;
-
-    if (!g->replaced_since_ns)
-        g->replaced_since_ns = now;
-    return now - g->replaced_since_ns < REPLACED_PATIENCE_NS;
-}
-
 bool txn_range_is_in_use(struct txn_group *g, const struct kv_schema *schema, uint16_t shard,
                          const struct kv_span *span)
 {
@@ -135,34 +113,5 @@ bool txn_range_is_in_use(struct txn_group *g, const struct kv_schema *schema, ui
     bool is_locked = has_row_locks(g, schema->id, shard, span) || has_spilled_locks(g, &range) ||
                      has_predicate_locks(g, schema->id, span) ||
                      txn_backfill_is_latched(g, schema->id, shard, NULL, 0);
-    return is_locked || txn_key_check_has_admitted(g, &range) || is_pinned_index(g, schema) ||
-           has_replaced_rows(g, &range);
-}
-
-static bool has_old_row_lock(const struct txn_group *g, const struct kv_range *range)
-{
-    enum { EXAMINED_ROWS_MAX = 1000 };
-    const uint64_t old_us = UINT64_C(2000) * KV_RANGE_DRAIN_MS_MAX;
-    uint64_t now_us = hlc_wall_us(g->kv->hlc);
-    const struct kv_span *span = &range->span;
-    const struct lock_row *row =
-        lock_table_seek(&g->locks, range->storage, range->shard, span->start, span->start_len);
-
-    for (uint32_t i = 0; i < EXAMINED_ROWS_MAX; i++, row = lock_row_next(row)) {
-        if (!row || !txn_span_has_key(span, row->key, row->key_len))
-            return false;
-        list_each(struct lock_holder, holder, &row->holders, row_link)
-        {
-            const struct lock_txn *txn = holder->txn;
-            if (txn->phase == LOCK_ACTIVE && hlc_micros(txn->started) + old_us < now_us)
-                return true;
-        }
-    }
-    return false;
-}
-
-bool txn_range_may_drain(struct txn_group *g, const struct kv_range *range)
-{
-    return !has_old_row_lock(g, range) && !has_spilled_locks(g, range) &&
-           !has_replaced_rows(g, range);
+    return is_locked || txn_key_check_has_admitted(g, &range) || is_pinned_index(g, schema);
 }

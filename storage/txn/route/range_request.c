@@ -58,9 +58,8 @@ static void put_sorted(struct buf *out, struct kv_ranges ranges)
     free(sorted);
 }
 
-int kv_range_move_draining(struct task *task, struct kv *kv, struct kv_ranges ranges,
-                           uint32_t target, uint32_t drain_ms, uint32_t *done_count,
-                           struct err *err)
+static int request_move(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t target,
+                        bool may_divide, uint32_t *done_count, struct err *err)
 {
     *done_count = 0;
     if (!ranges.count)
@@ -71,7 +70,7 @@ int kv_range_move_draining(struct task *task, struct kv *kv, struct kv_ranges ra
     struct buf body = {0};
     buf_put_u8(&body, TXN_RANGE_ASK_ASSIGN);
     buf_put_varint(&body, target);
-    buf_put_varint(&body, drain_ms);
+    buf_put_u8(&body, may_divide);
     put_sorted(&body, ranges);
 
     uint64_t count = 0;
@@ -83,7 +82,13 @@ int kv_range_move_draining(struct task *task, struct kv *kv, struct kv_ranges ra
 int kv_range_move(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t target,
                   uint32_t *done_count, struct err *err)
 {
-    return kv_range_move_draining(task, kv, ranges, target, KV_RANGE_DRAIN_MS, done_count, err);
+    return request_move(task, kv, ranges, target, false, done_count, err);
+}
+
+int kv_range_move_gaps(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t target,
+                       uint32_t *done_count, struct err *err)
+{
+    return request_move(task, kv, ranges, target, true, done_count, err);
 }
 
 int kv_range_define(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t *done_count,

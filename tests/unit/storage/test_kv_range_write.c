@@ -329,15 +329,70 @@ static void check_savepoint(struct fixture *f)
 static void check_replaced_row(struct fixture *f)
 {
     insert_low_and_high(f);
-    struct kv_txn *reader = begin(f), *txn = begin(f);
+    struct kv_txn *reader = begin(f);
+    struct kv_read old = f->read;
+    struct kv_txn *txn = begin(f);
     write_row(f, txn, KV_DELETE, HIGH);
     begin_statement(f, txn);
     write_row(f, txn, KV_INSERT, HIGH);
     commit(f, txn);
 
-    rt_check(!try_move(f->task, f, &f->table));
-    move(f->task, f, &f->index);
+    uint8_t result;
+    int64_t values[2];
+    move(f->task, f, &f->table);
+    rt_ok(kv_rows_lock_scanned(f->task, reader, &old, &f->table, HIGH, KV_LOCK_UPDATE, &result,
+                               values, &err),
+          &err);
+    rt_check(result == KV_ROW_GONE);
     commit(f, reader);
+}
+
+/* Moves what is free of the table's keys in ROOT, and returns the number of runs in one group. */
+static uint32_t move_gaps(struct fixture *f)
+{
+    struct kv_ranges all = kv_range_list(f->gateway, &f->table.schema, 0, &f->arena);
+    struct kv_ranges left = {all.items};
+    for (uint32_t i = 0; i < all.count; i++)
+        if (all.items[i].group == ROOT)
+            left.items[left.count++] = all.items[i];
+
+    for (uint32_t count = 0; !count;)
+        rt_ok(kv_range_move_gaps(f->task, f->gateway, left, OTHER, &count, &err), &err);
+    rt_ok(kv_range_refresh(f->task, f->gateway, &f->table.schema, &err), &err);
+    return kv_range_route(f->gateway, &f->table.schema, 0, NULL, &f->arena).count;
+}
+
+static void check_remnants(struct fixture *f)
+{
+    insert_low_and_high(f);
+    struct kv_txn *txn = begin(f);
+    write_row(f, txn, KV_DELETE, LOW);
+    write_row(f, txn, KV_INSERT, MIDDLE);
+    rt_check(move_gaps(f) == 5 && count_rows(f, &f->table) == 2);
+
+    uint8_t result;
+    struct kv_txn *rival = begin(f);
+    kv_txn_set_deadline(rival, 0, MS);
+    rt_check(kv_rows_write(f->task, rival, &f->table, KV_INSERT, (int64_t[]){MIDDLE, 1}, &result,
+                           &err) == ERR_LOCK_NOT_AVAILABLE);
+    kv_abort(f->task, rival);
+
+    write_row(f, txn, KV_DELETE, HIGH);
+    commit(f, txn);
+    while (move_gaps(f) > 1)
+        continue;
+    rt_check(count_rows(f, &f->table) == 1);
+}
+
+static void check_many_remnants(struct fixture *f)
+{
+    enum { REMNANTS_MAX = 128, ROWS = 200 };
+    struct kv_txn *txn = begin(f);
+    for (int64_t i = 0; i < ROWS; i++)
+        write_row(f, txn, KV_INSERT, 2 * i);
+    rt_check(move_gaps(f) == 2 * REMNANTS_MAX);
+    commit(f, txn);
+    rt_check(count_rows(f, &f->table) == ROWS);
 }
 
 /* Acts as an UPDATE of the indexed column. */
@@ -443,7 +498,7 @@ static void test_outdated_routes(void **state)
 static void test_tablets_in_use(void **state)
 {
     struct suite suite = {.checks = {check_savepoint, check_replaced_row, check_buffered_entries,
-                                     check_replay_after_undo}};
+                                     check_remnants, check_many_remnants, check_replay_after_undo}};
     rt_test_run(run_suite, &suite);
 }
 
