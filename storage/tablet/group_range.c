@@ -422,9 +422,11 @@ int group_range_prepare(struct task *task, struct group *group, const struct gro
     bool is_slow = true;
     for (int pass = 0; is_slow && pass < PREPARE_PASSES_MAX; pass++) {
         mono_ns began_ns = env_mono_ns(store->env);
-        if (prepare_group(task, store, id, move, err) ||
-            prepare_group(task, store, move->source, move, err))
+        if (prepare_group(task, store, id, move, err))
             return err->code;
+
+        struct err ignored = {0}; /* Another replica of the source can supply the files. */
+        (void)prepare_group(task, store, move->source, move, &ignored);
         is_slow = env_mono_ns(store->env) - began_ns > SLOW_PASS_NS;
     }
     return 0;
