@@ -522,6 +522,20 @@ static void reset_block(struct sst_builder *b)
     b->block_bytes = b->wide_bytes = 0;
 }
 
+/* Appends the data block behind its pages, which take `pages_bytes`, and returns where it begins.
+ * Every cold lookup expands the block, so compression must matter for the size of whole rows. */
+static size_t put_data_block(struct sst_builder *b, size_t pages_bytes)
+{
+    enum { GAIN_SHARE = 40 };
+    size_t at = put_block(b, SST_BLOCK_DATA, b->body.data, b->body.len, b->pieces, b->n_pieces);
+    size_t saved_bytes = sst_block_size(b->body.len) - (b->out.len - at);
+    if (!saved_bytes || saved_bytes >= pages_bytes / GAIN_SHARE)
+        return at;
+
+    b->out.len = at;
+    return put_block(b, SST_BLOCK_DATA, b->body.data, b->body.len, NULL, 0);
+}
+
 static int finish_block(struct task *task, struct sst_builder *b, struct err *err)
 {
     uint32_t n_rows = (uint32_t)b->first_bits.len;
@@ -529,12 +543,13 @@ static int finish_block(struct task *task, struct sst_builder *b, struct err *er
         return 0;
     bool settled = !b->any_repeat && !b->any_deleted;
     buf_reset(&b->body);
+    size_t pages_at = b->out.len;
     encode_body(b, &b->body, n_rows, settled);
     if (b->body.len > UINT32_MAX / 2)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "versions of one key exceed 2 GiB");
     for (uint16_t i = 0; i < b->config.schema->n_columns; i++)
         add_zone(&b->zone_cols[i], &b->cols[i]);
-    size_t at = put_block(b, SST_BLOCK_DATA, b->body.data, b->body.len, b->pieces, b->n_pieces);
+    size_t at = put_data_block(b, b->out.len - pages_at);
     add_index_entry(b, at, n_rows, settled);
     int code = verify_block(b, at, err);
     reset_block(b);
