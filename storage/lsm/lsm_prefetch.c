@@ -20,7 +20,8 @@ static int fetch_values(struct task *task, const struct lsm_found *at, sst_colum
     for (const struct enc_chunk *c = b->cols; code == 0 && c < b->cols + b->n_cols; c++) {
         if (!(wanted & sst_column_bit(c->column_id)) || !(c->in_pages || enc_is_blob(c, at->row)))
             continue;
-        if (enc_is_blob(c, at->row) && (unread & sst_column_bit(c->column_id)))
+        /* All paged values of a row are in one page. */
+        if (enc_is_blob(c, at->row) ? unread & sst_column_bit(c->column_id) : reader.page != NULL)
             continue;
         code = sst_file_value(task, &reader, at->file->sst, b, c, at->row, &arena, &value, err);
         arena_reset(&arena);

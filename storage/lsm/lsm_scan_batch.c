@@ -443,14 +443,32 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
     return 0;
 }
 
+/* Returns the end of the rows from `at` on that follow each other closely in one block. */
+static uint32_t find_adjacent_end(const struct scan_row *rows, uint32_t at, uint32_t count)
+{
+    enum { STEP_ROWS_MAX = 4 }; /* Old versions and deleted rows leave small gaps. */
+    uint32_t end = at + 1;
+    while (end < count && rows[end].block == rows[at].block &&
+           abs((int32_t)(rows[end].row - rows[end - 1].row)) <= STEP_ROWS_MAX)
+        end++;
+    return end;
+}
+
 /* Goes row by row, because the wide values of a row share a page. */
 static int gather_paged(struct task *task, struct lsm_scan *scan, struct batch *b, struct err *err)
 {
-    for (uint32_t k = 0, prefetched = 0; k < b->n_rows; k++) {
+    for (uint32_t k = 0, end = 0, prefetched = 0; k < b->n_rows; k++) {
         const struct scan_row *row = &scan->pending[k];
         sst_columns paged = row->block ? row->block->cached.in_pages & scan->wanted : 0;
-        if (paged && scan_wants_prefetch(scan))
-            scan_prefetch_values(task, scan, k, paged, &prefetched);
+        if (paged && k >= end)
+            end = find_adjacent_end(scan->pending, k, b->n_rows);
+        /* Adjacent rows share a read, so only the rows behind them gain from a prefetch. The pages
+         * of cold blocks are cold too, and need not prove it by another wait. */
+        bool is_cold =
+            scan_wants_prefetch(scan) || (!k && scan->reads.waits && !scan->stats.rows_out);
+        if (paged && is_cold)
+            scan_prefetch_values(task, scan, end == k + 1 || row->block->has_blobs ? k : end, paged,
+                                 &prefetched);
         uint64_t read_bytes = scan->reads.bytes_from_disk;
         for (uint32_t i = 0; paged && i < scan->spec.n_columns; i++) {
             uint32_t id = scan->columns[i].id;
@@ -459,8 +477,10 @@ static int gather_paged(struct task *task, struct lsm_scan *scan, struct batch *
             if (!c || !c->in_pages)
                 continue;
             struct datum d;
+            scan->values.rows_ahead = (int32_t)(scan->pending[end - 1].row - row->row);
             int code =
                 read_block_value(task, scan, row, &scan->columns[i], NULL, b->arena, &d, err);
+            scan->values.rows_ahead = 0;
             if (code)
                 return code;
             store_value(&b->cols[i], k, &d, b->arena);

@@ -10,7 +10,7 @@
 #include "base/mem_budget.h"
 #include "base/runtime/thread_number.h"
 
-enum { SHARDS = 16, QUEUE_NONE = 0, QUEUE_SMALL = 1, QUEUE_MAIN = 2, GHOSTS = 1024 };
+enum { SHARDS = 16, QUEUE_NONE = 0, QUEUE_SMALL = 1, QUEUE_MAIN = 2, GHOSTS = 1024, HITS_MAX = 3 };
 
 enum {
     READERS = 64, /* With more threads than this, some share a reader. */
@@ -253,7 +253,7 @@ static struct sst_cached *find_and_pin(struct shard *s, uint64_t hash, uint64_t 
         return NULL;
     sst_cached_ref(c);
     uint8_t hits = atomic_load_explicit(&c->hits, memory_order_relaxed);
-    if (hits < 3)
+    if (hits < HITS_MAX)
         set_hits(c, hits + 1);
     return c;
 }
@@ -305,7 +305,8 @@ struct sst_cached *sst_cache_get(struct sst_cache *cache, uint64_t file, uint64_
     return c;
 }
 
-struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *take)
+static struct sst_cached *put_entry(struct sst_cache *cache, struct sst_cached *take,
+                                    bool is_favored)
 {
     uint64_t hash = hash_place(take->file, take->offset);
     struct shard *s = shard_of(cache, hash);
@@ -328,12 +329,24 @@ struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *tak
     s->count++;
     atomic_store_explicit(&take->refs, 2, memory_order_relaxed);
     bool known = s->ghosts[hash % GHOSTS] == (uint32_t)(hash >> 20);
-    enqueue(s, take, known ? QUEUE_MAIN : QUEUE_SMALL);
+    enqueue(s, take, known || is_favored ? QUEUE_MAIN : QUEUE_SMALL);
+    if (is_favored)
+        set_hits(take, HITS_MAX);
     make_room(cache, s);
     if (s->count > s->mask)
         grow_tables(s);
     lock_give(&s->lock);
     return take;
+}
+
+struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *take)
+{
+    return put_entry(cache, take, false);
+}
+
+struct sst_cached *sst_cache_put_favored(struct sst_cache *cache, struct sst_cached *take)
+{
+    return put_entry(cache, take, true);
 }
 
 void sst_cache_remove(struct sst_cache *cache, struct sst_cached *cached)

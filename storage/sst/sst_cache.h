@@ -57,6 +57,9 @@ struct sst_cached *sst_cache_get(struct sst_cache *cache, uint64_t file, uint64_
  * thread was faster, frees `take` and returns that one's. file, offset, size_bytes and destroy
  * are set. An entry that omits a part that `take` has is replaced. */
 struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *take);
+/* Acts as sst_cache_put for a small entry that serves many blocks, such as a part of a filter. The
+ * entry starts as if it had been used often, so that the blocks of cold lookups leave before it. */
+struct sst_cached *sst_cache_put_favored(struct sst_cache *cache, struct sst_cached *take);
 /* Removes an entry that the caller has pinned, unless it has left the cache already. */
 void sst_cache_remove(struct sst_cache *cache, struct sst_cached *cached);
 void sst_cached_ref(struct sst_cached *cached);

@@ -608,28 +608,44 @@ static void destroy_bytes(struct sst_cached *cached)
     free(x);
 }
 
+struct sst_cached *sst_file_parse_bytes(const struct sst_file *f, struct sst_extent extent,
+                                        uint8_t type, uint8_t *take_data)
+{
+    struct sst_bytes *x = mem_zalloc(1, sizeof *x);
+    struct sst_place place = {f->uid, extent.offset, f->generation};
+    x->data = take_data;
+    bool is_intact = sst_block_check(x->data, extent.size, type, &place, &x->body, &x->len);
+    x->stored_bytes = sst_block_size(x->len);
+    if (!is_intact || !sst_block_expand(&x->data, &x->body, &x->len)) {
+        destroy_bytes(&x->cached);
+        return NULL;
+    }
+
+    x->cached = (struct sst_cached){.refs = 1,
+                                    .file = f->id,
+                                    .offset = extent.offset,
+                                    .size_bytes = sst_block_size(x->len) + sizeof *x,
+                                    .destroy = destroy_bytes};
+    count_rounding(x, 1);
+    return &x->cached;
+}
+
 int sst_file_bytes(struct task *task, struct sst_file *f, struct sst_extent extent, uint8_t type,
                    bool uses_cache, struct sst_reads *reads, struct sst_bytes **out,
                    struct err *err)
 {
     struct sst_cached *c = uses_cache ? sst_file_cached(f, extent.offset) : NULL;
     if (!c) {
-        struct sst_bytes *x = mem_zalloc(1, sizeof *x);
-        int code = read_block(task, f, extent, type, reads, &x->data, &x->body, &x->len, err);
-        x->stored_bytes = sst_block_size(x->len);
-        if (code == 0 && !sst_block_expand(&x->data, &x->body, &x->len))
-            code = damaged(f, extent.offset, err);
-        if (code) {
-            destroy_bytes(&x->cached);
+        uint8_t *data = NULL;
+        int code = sst_file_read_extent(task, f, extent, reads, &data, err);
+        if (code)
             return code;
-        }
-        x->cached = (struct sst_cached){.refs = 1,
-                                        .file = f->id,
-                                        .offset = extent.offset,
-                                        .size_bytes = sst_block_size(x->len) + sizeof *x,
-                                        .destroy = destroy_bytes};
-        count_rounding(x, 1);
-        c = uses_cache ? sst_cache_put(f->store->cache, &x->cached) : &x->cached;
+        c = sst_file_parse_bytes(f, extent, type, data);
+        if (!c)
+            return damaged(f, extent.offset, err);
+        if (uses_cache)
+            c = type == SST_BLOCK_FILTER ? sst_cache_put_favored(f->store->cache, c)
+                                         : sst_cache_put(f->store->cache, c);
     }
     if (c->destroy != destroy_bytes) {
         sst_cached_unref(c);

@@ -160,6 +160,9 @@ int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref
 struct sst_value_reader {
     struct sst_reads *reads;
     struct sst_bytes *page;
+    /* The caller will also ask for this many rows of the block after the present one, or before it
+     * if the number is negative. A page that is not cached is read together with theirs. */
+    int32_t rows_ahead;
 };
 void sst_value_reader_done(struct sst_value_reader *reader);
 /* Acts as sst_file_value, but returns the reference to a blob instead of reading the blob. */

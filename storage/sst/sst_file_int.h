@@ -71,6 +71,10 @@ int sst_file_read_ahead(struct task *task, struct sst_file *f, struct sst_extent
 /* Reads an extent into memory that the caller must free. */
 int sst_file_read_extent(struct task *task, struct sst_file *f, struct sst_extent e,
                          struct sst_reads *reads, uint8_t **data, struct err *err) MUST_CHECK;
+/* Verifies and expands a block that was read from the extent. Returns one reference to a struct
+ * sst_bytes that is not cached yet, or NULL if the block is corrupt. */
+struct sst_cached *sst_file_parse_bytes(const struct sst_file *f, struct sst_extent extent,
+                                        uint8_t type, uint8_t *take_data);
 /* Returns the pinned block that begins at extent.offset and ends within the extent. */
 int sst_file_bytes(struct task *task, struct sst_file *f, struct sst_extent extent, uint8_t type,
                    bool uses_cache, struct sst_reads *reads, struct sst_bytes **out,

@@ -213,7 +213,7 @@ int sst_file_index_part(struct task *task, struct sst_file *f, uint32_t part,
             free(data);
             return sst_file_fail_corrupt(f, extent.offset, err);
         }
-        c = sst_cache_put(f->store->cache, &create_index(f, &parsed, data, extent)->cached);
+        c = sst_cache_put_favored(f->store->cache, &create_index(f, &parsed, data, extent)->cached);
     }
     *out = container_of(c, struct sst_index, cached);
     return 0;

@@ -48,6 +48,9 @@ void sst_pages_write(const struct enc_build *const *columns, size_t column_count
         }
         sst_block_append(out, origin, SST_BLOCK_PAGE, page.data, page.len, compressor, pieces,
                          column_count);
+        /* Values that do not compress gain nothing from large pages. */
+        if (!count && !sst_block_is_compressed(out->data + begin))
+            page_bytes = (size_t)OPTIMIZATION(value_page_bytes);
         buf_put_le32(body, end);
         buf_put_le32(body, (uint32_t)(out->len - begin));
         row = end;
@@ -122,6 +125,14 @@ uint32_t sst_pages_size(const struct sst_block *block)
     return page_offset(block, block->n_pages);
 }
 
+struct sst_extent sst_pages_extent(const struct sst_block *block, uint32_t first, uint32_t last)
+{
+    assert(first <= last && last < block->n_pages);
+    uint32_t from = page_offset(block, first);
+    return (struct sst_extent){block->cached.offset - sst_pages_size(block) + from,
+                               page_offset(block, last + 1) - from};
+}
+
 struct sst_page_slot sst_pages_find(const struct sst_block *block, const struct enc_chunk *column,
                                     uint32_t row)
 {
@@ -136,6 +147,7 @@ struct sst_page_slot sst_pages_find(const struct sst_block *block, const struct 
     }
     uint32_t from = enc_heap_offset(column, row);
     struct sst_page_slot slot = {.page = page_extent(block, page),
+                                 .page_index = page,
                                  .len = enc_heap_offset(column, row + 1) - from};
     for (const struct enc_chunk *c = block->cols; c < block->cols + block->n_cols; c++) {
         if (!c->is_paged)

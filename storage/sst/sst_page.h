@@ -39,11 +39,15 @@ uint32_t sst_pages_size(const struct sst_block *block);
 bool sst_pages_load(struct sst_block *block, const uint8_t *pages, struct sst_place place,
                     sst_columns wanted);
 
+/* Returns the place in the file of the pages `first` to `last`. The block must know its offset. */
+struct sst_extent sst_pages_extent(const struct sst_block *block, uint32_t first, uint32_t last);
+
 /* The position of a value in the pages of its block. */
 struct sst_page_slot {
     struct sst_extent page; /* The offset counts from the first page. */
     uint32_t page_len;      /* The length of the page's uncompressed body. */
     uint32_t offset, len;   /* The value's bytes within that body. */
+    uint32_t page_index;
 };
 struct sst_page_slot sst_pages_find(const struct sst_block *block, const struct enc_chunk *column,
                                     uint32_t row);

@@ -1,6 +1,9 @@
 /* sst_value.c: reads the values that are stored outside their data block, in pages or blobs. */
+#include <stdlib.h>
+
 #include "base/config/optimization.h"
 #include "base/crc32c.h"
+#include "base/mem.h"
 #include "storage/sst/sst_file_int.h"
 #include "storage/sst/sst_page.h"
 
@@ -56,21 +59,85 @@ void sst_value_reader_done(struct sst_value_reader *reader)
     reader->page = NULL;
 }
 
-static int read_from_page(struct task *task, struct sst_value_reader *reader, struct sst_file *f,
-                          const struct sst_block *block, struct sst_page_slot slot,
-                          struct arena *arena, struct bytes_view *out, struct err *err)
+/* Loads the pages `first` to `last` into the cache with one read. */
+static int cache_pages(struct task *task, struct sst_file *f, const struct sst_block *block,
+                       uint32_t first, uint32_t last, struct sst_reads *reads, struct err *err)
 {
-    slot.page.offset += block->cached.offset - sst_pages_size(block);
-    if (!reader->page || reader->page->cached.file != f->id ||
-        reader->page->cached.offset != slot.page.offset) {
+    struct sst_extent all = sst_pages_extent(block, first, last);
+    uint8_t *data = NULL;
+    int code = sst_file_read_extent(task, f, all, reads, &data, err);
+
+    for (uint32_t page = first; !code && page <= last; page++) {
+        struct sst_extent one = sst_pages_extent(block, page, page);
+        uint8_t *copy = memcpy(mem_alloc(one.size), data + (one.offset - all.offset), one.size);
+        struct sst_cached *parsed = sst_file_parse_bytes(f, one, SST_BLOCK_PAGE, copy);
+        if (parsed)
+            sst_cached_unref(sst_cache_put(f->store->cache, parsed));
+        else
+            code = sst_file_fail_corrupt(f, one.offset, err);
+    }
+    free(data);
+    return code;
+}
+
+static bool is_page_cached(struct sst_file *f, const struct sst_block *block, uint32_t page)
+{
+    struct sst_cached *cached = sst_file_cached(f, sst_pages_extent(block, page, page).offset);
+    bool is_cached = cached != NULL;
+    sst_cached_unref(cached);
+    return is_cached;
+}
+
+/* Loads the page of `from`, which is not cached, and its neighbors toward the page `goal`. Does
+ * nothing if no neighbor needs to be read. */
+static int cache_adjacent_pages(struct task *task, struct sst_file *f,
+                                const struct sst_block *block, struct sst_page_slot from,
+                                uint32_t goal, struct sst_reads *reads, struct err *err)
+{
+    /* The limit keeps the cache from evicting the pages before they are used. */
+    uint64_t bytes_max = (uint64_t)OPTIMIZATION(adjacent_page_bytes);
+    uint32_t end = from.page_index;
+    for (uint64_t bytes = from.page_len; end != goal && bytes < bytes_max; bytes += from.page_len) {
+        uint32_t next = goal > end ? end + 1 : end - 1;
+        if (is_page_cached(f, block, next))
+            break;
+        end = next;
+    }
+
+    if (end == from.page_index)
+        return 0;
+    return end > from.page_index ? cache_pages(task, f, block, from.page_index, end, reads, err)
+                                 : cache_pages(task, f, block, end, from.page_index, reads, err);
+}
+
+static int read_from_page(struct task *task, struct sst_value_reader *reader, struct sst_file *f,
+                          const struct sst_block *block, const struct enc_chunk *column,
+                          uint32_t row, struct arena *arena, struct bytes_view *out,
+                          struct err *err)
+{
+    struct sst_page_slot slot = sst_pages_find(block, column, row);
+    struct sst_extent extent = slot.page;
+    extent.offset += block->cached.offset - sst_pages_size(block);
+    bool is_pinned = reader->page && reader->page->cached.file == f->id &&
+                     reader->page->cached.offset == extent.offset;
+
+    if (!is_pinned && reader->rows_ahead && !is_page_cached(f, block, slot.page_index)) {
+        uint32_t goal =
+            sst_pages_find(block, column, row + (uint32_t)reader->rows_ahead).page_index;
+        if (cache_adjacent_pages(task, f, block, slot, goal, reader->reads, err))
+            return err->code;
+    }
+
+    if (!is_pinned) {
         sst_value_reader_done(reader);
-        int code = sst_file_bytes(task, f, slot.page, SST_BLOCK_PAGE, true, reader->reads,
+        int code = sst_file_bytes(task, f, extent, SST_BLOCK_PAGE, true, reader->reads,
                                   &reader->page, err);
         if (code)
             return code;
     }
+
     if (reader->page->len != slot.page_len)
-        return sst_file_fail_corrupt(f, slot.page.offset, err);
+        return sst_file_fail_corrupt(f, extent.offset, err);
     *out = view_copy(arena, reader->page->body + slot.offset, slot.len);
     return 0;
 }
@@ -93,8 +160,7 @@ int sst_file_stored(struct task *task, struct sst_value_reader *reader, struct s
         return 0;
     }
     *out = (struct datum){.kind = PHYS_BYTES, .dec_scale = column->dec_scale};
-    return read_from_page(task, reader, f, block, sst_pages_find(block, column, row), arena,
-                          &out->u.bytes, err);
+    return read_from_page(task, reader, f, block, column, row, arena, &out->u.bytes, err);
 }
 
 int sst_file_value(struct task *task, struct sst_value_reader *reader, struct sst_file *f,

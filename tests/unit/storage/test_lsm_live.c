@@ -187,6 +187,46 @@ static void cold_row_takes_small_reads(struct tablet *t)
     rt_check(look_up(t, ROWS, 0, 1).stats.bytes_from_disk == 0);
 }
 
+enum { PAGE_ROWS = 50 };
+
+static struct kv_scan_stats read_page(struct tablet *t, int64_t first)
+{
+    struct buf keys = {0};
+    append_key(first, &keys);
+    uint32_t len = (uint32_t)keys.len;
+    append_key(first + 2 * (int64_t)PAGE_ROWS, &keys);
+    struct kv_span span = {keys.data, .end = keys.data + len, .start_len = len, .end_len = len};
+
+    struct kv_scan_stats stats = scan(t, 2, &span, 1).stats;
+    rt_check(stats.rows_out == PAGE_ROWS);
+    buf_done(&keys);
+    return stats;
+}
+
+static void adjacent_rows_share_a_read(struct tablet *t)
+{
+    load(t, ROWS / 10, WIDE_BYTES);
+    look_up(t, 0, 0, 1); /* This caches the first block. */
+
+    for (int64_t first = 100; first <= 300; first += 200, t->is_backward = true) {
+        struct kv_scan_stats cold = read_page(t, first);
+        rt_check(cold.blocks_from_disk == 1);
+        rt_check(cold.bytes_from_disk < PAGE_ROWS * WIDE_BYTES + 9000);
+        rt_check(read_page(t, first).bytes_from_disk == 0);
+    }
+}
+
+static void filter_outlasts_cold_rows(struct tablet *t)
+{
+    load(t, ROWS / 2, WIDE_BYTES);
+    look_up(t, 0, 0, 1);
+
+    /* Ranges use no filter. These have twice the size of the cache. */
+    for (int64_t first = ROWS / 5; first < ROWS; first += 2 * (int64_t)PAGE_ROWS)
+        read_page(t, first);
+    rt_check(look_up(t, 0, 0, 1).stats.blocks_from_disk == 2);
+}
+
 static void narrow_column_reads_no_text(struct tablet *t)
 {
     uint64_t file_bytes = load(t, ROWS, WIDE_BYTES).file_bytes;
@@ -412,6 +452,8 @@ int main(void)
     columns[1].absent = datum_null(PHYS_BYTES);
     const struct CMUnitTest tests[] = {
         TABLET_TEST(cold_row_takes_small_reads),
+        TABLET_TEST(adjacent_rows_share_a_read),
+        TABLET_TEST(filter_outlasts_cold_rows),
         TABLET_TEST(narrow_column_reads_no_text),
         TABLET_TEST(lookups_keep_the_cache_bounded),
         TABLET_TEST(long_values_end_a_batch),

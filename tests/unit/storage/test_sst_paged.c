@@ -191,9 +191,71 @@ static void test_encrypted(void **state)
     rt_test_run(check_file, &(struct paged){.is_encrypted = true});
 }
 
+/* Writes one block whose keys compress well and whose values do not, and returns the file. */
+static const uint8_t *build_with_text_keys(struct paged *p, size_t value_bytes)
+{
+    enum { BLOCK_ROWS = 800 };
+    struct kv_column texts[] = {{.id = 1, .kind = PHYS_BYTES, .dec_scale = -1}, columns[1]};
+    struct kv_schema keyed = {.n_columns = 2, .n_key = 1, .columns = texts, .key = key_parts};
+    struct sst_builder_config config = {&keyed, UID, .block_bytes = 1 << 20,
+                                        .codec = SST_CODEC_ZSTD, .with_pages = true};
+    struct sst_builder *builder;
+    rt_ok(sst_builder_open(p->task, "f.sst", &config, &builder, &p->err), &p->err);
+
+    struct prng prng;
+    prng_init(&prng, 1);
+    for (uint32_t id = 0; id < BLOCK_ROWS; id++) {
+        for (buf_reset(&p->text); p->text.len < value_bytes;)
+            buf_put_le64(&p->text, prng_next(&prng));
+        const uint8_t name[20] = {(uint8_t)(id >> 8), (uint8_t)id};
+        struct datum values[] = {datum_bytes(name, sizeof name),
+                                 datum_bytes(p->text.data, (uint32_t)p->text.len)};
+        buf_reset(&p->key);
+        key_append(&p->key, &(struct key_part){.kind = PHYS_BYTES, .dec_scale = -1}, values);
+        struct sst_row row = {p->key.data, (uint32_t)p->key.len, .ts = 1, .values = values};
+        rt_ok(sst_builder_add(p->task, builder, &row, &p->err), &p->err);
+    }
+
+    uint64_t hash;
+    enum fs_result result;
+    rt_ok(sst_builder_finish(p->task, builder, &p->arena, &p->info, &hash, &p->err), &p->err);
+    buf_reset(&p->text);
+    rt_ok(file_read_all(p->task, "f.sst", &p->text, &result, &p->err), &p->err);
+    return p->text.data;
+}
+
+static void check_layout(struct task *task, void *arg)
+{
+    enum { NARROW_BYTES = 40, WIDE_BYTES = 1000 };
+    struct paged p = {.task = task};
+    arena_init(&p.arena, NULL);
+
+    for (int is_wide = 0; is_wide < 2; is_wide++) {
+        const uint8_t *block =
+            build_with_text_keys(&p, is_wide ? WIDE_BYTES : NARROW_BYTES) + SST_HEADER_BYTES;
+        uint32_t large_pages = 0;
+        for (; block[8] == SST_BLOCK_PAGE; block += sst_block_size(load_le32(block + 4)))
+            large_pages += load_le32(block + 4) > 4096 + WIDE_BYTES;
+
+        /* Only the first page tries whether a larger size helps compression. */
+        rt_check(large_pages == 1);
+        rt_check(block[8] == SST_BLOCK_DATA && sst_block_is_compressed(block) == !is_wide);
+    }
+
+    buf_done(&p.key);
+    buf_done(&p.text);
+    arena_done(&p.arena);
+}
+
+static void test_lookups_pay_only_for_useful_compression(void **state)
+{
+    rt_test_run(check_layout, NULL);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_plain),
-                                       cmocka_unit_test(test_encrypted)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_plain), cmocka_unit_test(test_encrypted),
+        cmocka_unit_test(test_lookups_pay_only_for_useful_compression)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
