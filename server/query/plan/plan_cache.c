@@ -442,6 +442,11 @@ static bool may_share(const struct session *s, size_t len)
            (s->who.is_superuser || acl_is_enforced(&s->view));
 }
 
+static bool suits_all_values(const struct session *s, const struct cached_plan *p)
+{
+    return plan_shape_is_stable(&s->view, p) || plan_shape_is_one_range(&s->view, p);
+}
+
 /* Plans `pr` with parameters in place of its literals. Returns NULL unless that plan can replace
  * `own`, the plan that was made with the literals. */
 static struct cached_plan *make_shared_plan(struct task *task, struct session *s,
@@ -449,15 +454,14 @@ static struct cached_plan *make_shared_plan(struct task *task, struct session *s
                                             const struct cached_plan *own)
 {
     struct literal_target *targets;
-    struct prepared *generic = plan_shape_is_stable(&s->view, own)
-                                   ? plan_sharing_parameterize(task, s, pr, &targets)
-                                   : NULL;
+    struct prepared *generic =
+        suits_all_values(s, own) ? plan_sharing_parameterize(task, s, pr, &targets) : NULL;
     if (!generic)
         return NULL;
     struct cached_plan *p = NULL;
     struct err ignored;
     if (!make_pruned_plan(task, s, generic, NULL, NULL, &p, &ignored) &&
-        !(plan_shape_is_stable(&s->view, p) && plan_shape_equal(own, p) &&
+        !(suits_all_values(s, p) && plan_shape_equal(own, p) &&
           plan_sharing_settle_types(s, generic, targets, p))) {
         cached_plan_unref(p);
         p = NULL;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "planner/plan/plan_op.h"
 
 enum { OPERATORS_MAX = 32 };
@@ -84,11 +85,16 @@ static bool uses_only_plain_tables(const struct catalog_view *view, const struct
     return true;
 }
 
+static bool is_plain(const struct catalog_view *view, const struct cached_plan *plan)
+{
+    return !plan->refusal && !plan->momentary && !plan->needs_values &&
+           uses_only_plain_tables(view, plan);
+}
+
 bool plan_shape_is_stable(const struct catalog_view *view, const struct cached_plan *plan)
 {
     struct operators list;
-    if (plan->refusal || plan->momentary || plan->needs_values ||
-        !uses_only_plain_tables(view, plan) || !list_operators(plan, &list))
+    if (!is_plain(view, plan) || !list_operators(plan, &list))
         return false;
     bool has_join = false, has_range = false;
     for (uint32_t i = 0; i < list.count; i++) {
@@ -129,6 +135,58 @@ bool plan_shape_is_stable(const struct catalog_view *view, const struct cached_p
         }
     }
     return !(has_join && has_range);
+}
+
+/* Returns the span of a scan that has only one and tests nothing else, or NULL. */
+static const struct plan_span *find_exact_span(const struct plan *plan,
+                                               const struct plan_scan *scan)
+{
+    if (scan->spans.n != 1 || scan->tests.n || scan->filter)
+        return NULL;
+    const struct plan_span *span =
+        plan_at(plan, plan_list_get(plan, scan->spans, 0), struct plan_span);
+    return span->each ? NULL : span;
+}
+
+/* Returns whether `op` looks up one row of the scan's table for each entry, and discards none. */
+static bool fetches_rows_of(const struct plan_op *op, const struct plan_scan *scan)
+{
+    const struct plan_lookup_join *join = (const struct plan_lookup_join *)op;
+    return op->kind == PLAN_OP_LOOKUP_JOIN && join->table_oid == scan->table_oid &&
+           join->full_key && !join->tests.n && !join->residual;
+}
+
+bool plan_shape_is_one_range(const struct catalog_view *view, const struct cached_plan *plan)
+{
+    struct operators list;
+    if (!is_plain(view, plan) || !list_operators(plan, &list))
+        return false;
+
+    const struct plan_scan *scan = NULL;
+    for (uint32_t i = 0; i < list.count; i++)
+        if (list.items[i]->kind == PLAN_OP_SCAN)
+            scan = (const struct plan_scan *)list.items[i];
+    const struct plan_span *span = scan ? find_exact_span(list.plan, scan) : NULL;
+    if (!span)
+        return false;
+
+    bool has_limit = false, has_lookups = false;
+    for (uint32_t i = 0; i < list.count; i++) {
+        const struct plan_op *op = list.items[i];
+        if (op->kind == PLAN_OP_LIMIT)
+            has_limit |= ((const struct plan_limit *)op)->limit != 0;
+        else if (fetches_rows_of(op, scan))
+            has_lookups = true;
+        else if (op != &scan->op && op->kind != PLAN_OP_PROJECT && op->kind != PLAN_OP_EXCHANGE)
+            return false;
+    }
+
+    /* No plan can read less than the rows that it returns. */
+    if (has_limit && !has_lookups)
+        return true;
+    /* A plan with parameters has variants if the statistics show very frequent values. */
+    bool may_be_skewed = plan->variants || !OPTIMIZATION(plan_variants);
+    return !span->low && !span->high && !may_be_skewed;
 }
 
 static bool scans_equal(const struct plan *plan_a, const struct plan_scan *a,

@@ -12,8 +12,15 @@
  * that was read from the clock never qualify. */
 bool plan_shape_is_stable(const struct catalog_view *view, const struct cached_plan *plan);
 
+/* Returns true if the plan is a query that returns one range of an index and has no other
+ * condition. The range must be given by equalities, or be read under a LIMIT without lookups in the
+ * table. Only a very frequent value can then call for another plan, so this returns false if a plan
+ * with lookups or without a LIMIT has variants (plan_variant.h). */
+bool plan_shape_is_one_range(const struct catalog_view *view, const struct cached_plan *plan);
+
 /* Returns true if two plans have the same result columns, locks, operators and access paths. Both
- * must satisfy plan_shape_is_stable. `b` may have more conditions evaluated by storage than `a`. */
+ * must satisfy one of the functions above. `b` may have more conditions evaluated by storage than
+ * `a`. */
 bool plan_shape_equal(const struct cached_plan *a, const struct cached_plan *b);
 
 #endif
