@@ -3,28 +3,36 @@
 #
 # Each server gets a memory control group with a tenth of the table's size, and at least 256 MB, so
 # the script needs root. Cairn has default settings. One client for each server runs each workload,
-# both at the same time. The script prints the server's CPU time and the bytes that it read for one
-# statement, including background work. It uses the ports PORT to PORT + 3.
+# both at the same time. The script prints the server's CPU time and the bytes that it read from
+# the disk for one statement, including background work. It uses the ports PORT to PORT + 3.
 #
 #   DURATION=30   the seconds for each workload
-#   WORKLOADS     any of "sum point first index update insert"; the default is all of them
+#   WORKLOADS     any of "sum point first index page update insert"; the default is all of them
 #   DATA_DIR      keeps the loaded stores in this directory for the next run
+#   RATIO         models a larger machine whose data is this many times its memory. After the load,
+#                 each server restarts with the cache of that memory, and may use that much more
+#                 memory than it does when idle.
 set -euo pipefail
-[ $# -eq 3 ] || { sed -n '2,11s/^# \?//p' "$0"; exit 2; }
+[ $# -eq 3 ] || { sed -n '2,14s/^# \?//p' "$0"; exit 2; }
 BUILD=$1 GB=$3
 declare -A port=([cairn]=$2 [postgres]=$(($2 + 3))) pid=()
-: "${DURATION:=30}" "${WORKLOADS:=sum point first index update insert}"
+: "${DURATION:=30}" "${WORKLOADS:=sum point first index page update insert}"
 : "${PGBIN:=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)}"
 ROWS=$((GB * 1900000)) MEMORY_MB=$((GB * 102 > 256 ? GB * 102 : 256))
 DIR=${DATA_DIR:-$(mktemp -d)}
 GROUP=/sys/fs/cgroup/cairn-large-$$ LIMIT=memory.max
 [ ! -d /sys/fs/cgroup/memory ] || GROUP=/sys/fs/cgroup/memory/cairn-large-$$ LIMIT=memory.limit_in_bytes
 
-finish() {
+stop_both() {
     for server in "${!pid[@]}"; do
         kill -INT "${pid[$server]}" && wait "${pid[$server]}" || true
         rmdir "$GROUP-$server"
     done
+    pid=()
+}
+
+finish() {
+    stop_both
     [ -n "${DATA_DIR:-}" ] || rm -rf "$DIR"
 }
 trap finish EXIT
@@ -61,7 +69,7 @@ print_rows() { # FIRST COUNT
 counters() {
     for process in "${pid[$1]}" $(pgrep -P "${pid[$1]}"); do
         cat "/proc/$process/stat" "/proc/$process/io" 2>/dev/null || true
-    done | awk '/^rchar/ { r += $2 } /^wchar/ { w += $2 } NF > 17 { c += $14 + $15 + $16 + $17 }
+    done | awk '/^read_bytes/ { r += $2 } /^wchar/ { w += $2 } NF > 17 { c += $14 + $15 + $16 + $17 }
         END { printf "%.0f %.0f %.0f\n", c, r, w }'
 }
 
@@ -97,6 +105,7 @@ print_workload() {
     point) echo "SELECT * FROM orders WHERE id = ':high:low' \\gset" ;;
     first) echo 'SELECT * FROM orders WHERE customer = :customer ORDER BY at LIMIT 1' ;;
     index) echo 'SELECT * FROM orders WHERE customer = :customer' ;;
+    page) echo "SELECT * FROM orders WHERE id > ':high:low' ORDER BY id LIMIT 50" ;;
     update) echo "UPDATE orders SET total = total + 1 WHERE id = ':high:low'" ;;
     insert) echo "INSERT INTO orders VALUES (':high:new', :customer, now(), 'new', 1, ':new@example.com',
                   repeat(':new', 20), '{\"token\": \":new\"}')" ;;
@@ -114,6 +123,8 @@ measure() { # SERVER WORKLOAD
         '{ print ($4 - $1) * 1000 / hz / n, ($5 - $2) / 1024 / n, n }' >"$DIR/$1.result"
 }
 
+warm_up() { print_workload index | pgbench -n --transactions=500 -f - "$(url "$1")" >/dev/null; }
+
 on_both() {
     "$1" postgres "${@:2}" &
     local peer_job=$!
@@ -121,15 +132,33 @@ on_both() {
     wait "$peer_job"
 }
 
+start_both() { # POSTGRES_CACHE_KB CAIRN_CACHE_KB
+    start postgres "${as_postgres[@]}" "$PGBIN/postgres" -D "$DIR/postgres" -h 127.0.0.1 -p "${port[postgres]}" -k '' \
+        -c "shared_buffers=$1kB" -c jit=off -c random_page_cost=1.1
+    start cairn "$BUILD/cairnd" start --store "$DIR/cairn" --insecure --sql "127.0.0.1:${port[cairn]}" \
+        --rpc "127.0.0.1:$((port[cairn] + 1))" --http "127.0.0.1:$((port[cairn] + 2))" --set "block_cache_size=$2"
+}
+
+# An idle server's own memory would be negligible on the larger machine, so it does not count.
+restart_with_memory() { # MB
+    local idle_bytes
+    stop_both
+    start_both $(($1 * 1024 / 4)) $(($1 * 1024 / 8))
+    MEMORY_MB=$1
+    for server in "${!pid[@]}"; do
+        idle_bytes=$(awk '$1 == "rss" || $1 == "anon" { print $2 }' "$GROUP-$server/memory.stat")
+        echo $((idle_bytes + (MEMORY_MB << 20))) >"$GROUP-$server/$LIMIT"
+    done
+    on_both warm_up
+}
+
 mkdir -p "$DIR"
 chown postgres "$DIR"
 as_postgres=(setpriv --reuid postgres --regid postgres --clear-groups env -C /)
 [ -d "$DIR/postgres" ] || "${as_postgres[@]}" "$PGBIN/initdb" -A trust --locale=C "$DIR/postgres" >/dev/null
-start postgres "${as_postgres[@]}" "$PGBIN/postgres" -D "$DIR/postgres" -h 127.0.0.1 -p "${port[postgres]}" -k '' \
-    -c shared_buffers=$((MEMORY_MB / 4))MB -c jit=off -c random_page_cost=1.1
-start cairn "$BUILD/cairnd" start --store "$DIR/cairn" --insecure --sql "127.0.0.1:$2" \
-    --rpc "127.0.0.1:$(($2 + 1))" --http "127.0.0.1:$(($2 + 2))"
+start_both $((MEMORY_MB * 1024 / 4)) 0
 on_both load
+[ -z "${RATIO:-}" ] || restart_with_memory $((GB * 1024 / RATIO))
 echo "$ROWS rows in $MEMORY_MB MB of memory; Cairn's files have $(du -sm "$DIR/cairn/sst" | cut -f 1) MB"
 for workload in $WORKLOADS; do
     print_workload "$workload" >"$DIR/workload"
