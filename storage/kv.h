@@ -304,11 +304,14 @@ int kv_sample(struct task *task, struct kv *kv, const struct kv_schema *schema,
               int (*take)(void *ctx, struct batch *take_batch, struct err *err), void *ctx,
               struct err *err) MUST_CHECK;
 
-/* A column by the zone maps of its files: rows written lately are not in them. */
+/* A column by the zone maps of its files: rows written lately are not in them. A statement waits
+ * for the result, so it covers only some of the files of a large table. */
+enum { KV_ZONE_FILES_MAX = 64 };
 struct kv_zone {
     uint64_t rows, nulls; /* versions, not rows, where a row was changed */
     bool has_bounds;
-    struct datum min, max; /* no value lies outside; long bytes are cut to a prefix */
+    struct datum min, max; /* of these files; long bytes are cut to a prefix */
+    uint32_t file_count;
 };
 int kv_zone(struct task *task, struct kv *kv, const struct kv_schema *schema, uint32_t column_id,
             struct arena *arena, struct kv_zone *out, struct err *err) MUST_CHECK;

@@ -204,6 +204,10 @@ int lsm_zone_add(struct task *task, struct lsm_snapshot *s, uint32_t column_id, 
 {
     for (size_t r = 0; r < s->version->n_runs; r++) {
         for (size_t i = 0; i < s->version->runs[r].n_files; i++) {
+            if (zone->file_count == KV_ZONE_FILES_MAX)
+                return 0;
+            zone->file_count++;
+
             const struct lsm_file *f = s->version->runs[r].files[i];
             struct sst_zones *zones;
             int code = sst_file_zones(task, f->sst, NULL, &zones, err);

@@ -373,6 +373,23 @@ static void long_merge_makes_way(struct tablet *t)
     lsm_close(t->task, other);
 }
 
+static void statistics_read_few_zone_maps(struct tablet *t)
+{
+    write_range(t, ROWS, ROWS_MAX, 1, 3 * ROW_BYTES);
+    compact(t);
+    rt_check(t->lsm->version->runs[0].n_files > KV_ZONE_FILES_MAX);
+
+    struct lsm_snapshot *snapshot = lsm_snapshot_take(t->lsm);
+    struct kv_zone zone = {0};
+    struct arena arena;
+    struct err err;
+    arena_init(&arena, NULL);
+    rt_ok(lsm_zone_add(t->task, snapshot, ID_KEY, &arena, &zone, &err), &err);
+    rt_check(zone.has_bounds && zone.rows < ROWS_MAX);
+    arena_done(&arena);
+    lsm_snapshot_release(snapshot);
+}
+
 struct tablet_test {
     void (*run)(struct tablet *t);
 };
@@ -427,6 +444,7 @@ int main(void)
         TABLET_TEST(growth_spares_files_with_few_updates),
         TABLET_TEST(retention_spares_files_with_few_updates),
         TABLET_TEST(long_merge_makes_way),
+        TABLET_TEST(statistics_read_few_zone_maps),
         TABLET_TEST(runs_raise_pressure_gradually),
         TABLET_TEST(memtables_raise_pressure_gradually),
     };
