@@ -95,9 +95,15 @@ size_t stack_resident_bytes(void)
     return pages * page_bytes();
 }
 
+/* A frame with a large array touches only some of its pages, and would skip a smaller guard. */
+static size_t guard_bytes(void)
+{
+    return page_bytes() > STACK_RESERVE ? page_bytes() : STACK_RESERVE;
+}
+
 static struct stack *map_stack(size_t bytes)
 {
-    size_t guard = page_bytes();
+    size_t guard = guard_bytes();
     if (atomic_fetch_add_explicit(&stack_count, 1, memory_order_relaxed) >= STACK_COUNT_MAX &&
         !here.has_no_guards)
         goto out;
@@ -138,7 +144,7 @@ static void unmap_stack(struct stack *stack)
     lock_give(&registry->lock);
     char *lo = stack->lo;
     size_t bytes = stack->bytes;
-    munmap(lo - page_bytes(), bytes + page_bytes());
+    munmap(lo - guard_bytes(), bytes + guard_bytes());
     atomic_fetch_sub_explicit(&stack_count, 1, memory_order_relaxed);
 }
 

@@ -4,7 +4,11 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
+#include "base/runtime/stack_int.h"
 #include "base/runtime/sync.h"
 #include "tests/support/rt_test.h"
 
@@ -201,8 +205,20 @@ static int recurse_blindly(void *arg)
     return rc + (frame[7] == 1 ? 0 : 1);
 }
 
+/* The pages that a large frame can reach below the stack are reserved and cannot be read. */
+static void check_guard(void)
+{
+    size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
+    for (size_t below = page_bytes; below <= STACK_RESERVE; below += page_bytes) {
+        char *page = stack_thread()->lo - below;
+        rt_check(msync(page, page_bytes, MS_ASYNC) == 0);
+        rt_check(access(page, F_OK) != 0 && errno == EFAULT);
+    }
+}
+
 static void stack_body(struct task *task, void *arg)
 {
+    check_guard();
     struct depth blind = {.left = 20000, .task = task};
     size_t left = stack_left();
     rt_ok(stack_call_sized(64 * 1024 * 1024, recurse_blindly, &blind, &err), &err);
