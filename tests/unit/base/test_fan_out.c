@@ -38,6 +38,34 @@ static int fail_or_wait(struct task *task, void *arg, uint32_t index, struct err
     return rc;
 }
 
+enum { MANY_CALLS = 3 * FAN_OUT_FIBERS_MAX + 1 };
+
+struct many_calls {
+    uint32_t running, running_max;
+    uint8_t counts[MANY_CALLS];
+};
+
+static int count_call(struct task *task, void *arg, uint32_t index, struct err *err)
+{
+    struct many_calls *calls = arg;
+    calls->counts[index]++;
+    if (++calls->running > calls->running_max)
+        calls->running_max = calls->running;
+    task_yield(task);
+    calls->running--;
+    return 0;
+}
+
+static void check_many_calls(struct task *task)
+{
+    struct err err;
+    struct many_calls calls = {0};
+    rt_check(!fan_out(task, "test", MANY_CALLS, count_call, &calls, &err));
+    rt_check(calls.running_max == FAN_OUT_FIBERS_MAX);
+    for (uint32_t i = 0; i < MANY_CALLS; i++)
+        rt_check(calls.counts[i] == 1);
+}
+
 static void run_calls(struct task *task, void *arg)
 {
     struct err err;
@@ -60,6 +88,8 @@ static void run_calls(struct task *task, void *arg)
     rt_check(!fan_out(task, "test", CALLS, wait_for_all, &calls, &err));
     task_unmask(task);
     task_cancel_clear(task);
+
+    check_many_calls(task);
 }
 
 static void test_fan_out(void **state)
