@@ -60,6 +60,10 @@ struct placement_controller {
     /* When a majority of the nodes was first seen to have version `spread_version` of the
      * membership record, or 0 if not yet. */
     mono_ns spread_at;
+    /* The last inputs for which no automatic step was due. `rest_level` is 0 if there are none. */
+    struct cluster_observation rest_sight;
+    uint32_t rest_version, rest_level;
+    uint64_t plan_count;
 };
 
 /* ---- deciding ---- */
@@ -71,7 +75,7 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
     uint64_t patience_ms = atomic_load(&s->patience_ms);
     mono_ns now = env_mono_ns(store_env(store));
     struct node_set current = NODE_SET_EMPTY, known = store_identity_known(&s->dir->identity);
-    *sight = (struct cluster_observation){0};
+    memset(sight, 0, sizeof *sight);
     balancer_add_wishes(s->balancer, sight);
     sight->joined_lately = s->joined_at && now - s->joined_at < JOINED_LATELY_MS * MS;
     for (uint32_t node = 0; (node = node_set_next(known, node));) {
@@ -165,15 +169,46 @@ static bool is_sequenced(const struct admin_command *order)
     return !order->dry_run && order->verb != ADMIN_EXPLAIN;
 }
 
+/* Planning copies the membership record and visits every group. Its result depends only on that
+ * record and on the observation. Unequal padding would merely cause another plan. */
+static bool is_at_rest(const struct placement_controller *s,
+                       const struct cluster_observation *sight)
+{
+    const struct store_identity *id = &s->dir->identity;
+    return s->rest_version == id->roster.version && s->rest_level == store_identity_level(id) &&
+           !memcmp((const char *)&s->rest_sight, (const char *)sight, sizeof *sight);
+}
+
+static void plan_step(struct placement_controller *s, struct store_identity *next,
+                      const struct cluster_observation *sight, struct admin_result *out)
+{
+    s->plan_count++;
+    membership_next_step(next, sight, out);
+    if (out->changed)
+        return;
+
+    memcpy(&s->rest_sight, sight, sizeof *sight);
+    s->rest_version = s->dir->identity.roster.version;
+    s->rest_level = store_identity_level(&s->dir->identity);
+}
+
+uint64_t controller_plan_count(const struct placement_controller *placement_controller)
+{
+    return placement_controller->plan_count;
+}
+
 /* Executes the administrative command `order`, or takes the next automatic membership step if
  * `order` is NULL. Proposes the resulting membership record if there is a change. */
 static int decide(struct task *task, struct placement_controller *s, struct store *store,
                   const struct admin_command *order, struct admin_result *out, struct err *err)
 {
     struct cluster_observation sight;
+    observe_nodes(s, store, &sight);
+    if (!order && is_at_rest(s, &sight))
+        return 0;
+
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
-    observe_nodes(s, store, &sight);
     int rc = check_versions(s, sight.alive, order ? order->verb : 0, err);
     if (order && order->verb == ADMIN_FINALIZE && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
         for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
@@ -183,7 +218,7 @@ static int decide(struct task *task, struct placement_controller *s, struct stor
     if (!rc && order)
         rc = membership_apply_command(next, &sight, order, out, err);
     else if (!rc)
-        membership_next_step(next, &sight, out);
+        plan_step(s, next, &sight, out);
     bool proposes = !rc && out->changed && !(order && order->dry_run);
     /* The membership record of an earlier command may still be uncommitted in the Raft log. Even a
      * command that changes nothing therefore proposes a record with the same version, so that the

@@ -90,6 +90,8 @@ int controller_explain(struct task *task, struct placement_controller *placement
 int controller_recover(struct task *task, struct placement_controller *placement_controller,
                        const struct admin_command *order, struct admin_result *out,
                        struct buf *report, struct err *err) MUST_CHECK;
+/* Returns how often the controller has looked for an automatic membership step, for tests. */
+uint64_t controller_plan_count(const struct placement_controller *placement_controller);
 /* Stops the controller's fibers. Must be called before store_leave. */
 void controller_stop(struct task *task, struct placement_controller *placement_controller);
 /* Frees the controller, which may be NULL. Must be called after rpc_stop. */

@@ -76,6 +76,7 @@ void group_note_role(struct group *group)
     if (was && (group->role != RAFT_LEADER || group->term != was)) {
         group->started_term = 0;
         atomic_store(&group->route->leads, false);
+        route_summary_invalidate(group->store);
         group->store->config.machine->leader_stopped(group->machine, was);
         /* Nothing is applied here until the disk is back; the next leader knows sooner. */
         if (log_stands_still(group->store))
@@ -95,6 +96,7 @@ static void note_started(struct group *group)
         return;
     group->started_term = group->term;
     atomic_store(&group->route->leads, true);
+    route_summary_invalidate(group->store);
     group->store->config.machine->leader_started(group->machine, group->term);
     if (group->store->log)
         log_event(group->store->log, LOG_INFO, "group_leads", LOG_U64("group", group->id),
@@ -245,6 +247,7 @@ void group_conf_set(struct group *group, const struct raft_conf *conf)
     node_set_store(&group->route->learners, group_conf_nodes(conf, RAFT_LEARNER));
     node_set_store(&group->route->settled,
                    changing ? NODE_SET_EMPTY : group_conf_nodes(conf, RAFT_VOTER));
+    route_summary_invalidate(group->store);
 }
 
 struct node_set group_others(const struct group *group)

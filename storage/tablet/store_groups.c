@@ -72,6 +72,7 @@ int store_groups_add(struct task *task, struct store *store, struct err *err)
         if (rc)
             break;
         store->n_routes = i + 1;
+        route_summary_invalidate(store);
         store_groups_start(task, store, i);
     }
     free(configs);

@@ -21,6 +21,7 @@
 #include "raft/raft.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/starvation.h"
+#include "storage/tablet/route_summary.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 #include "storage/wal/wal.h"
@@ -259,6 +260,7 @@ struct store {
     struct store_upkeep upkeep;
     struct store_scrubber scrub;
     struct store_stall stall;
+    struct route_summary_cache route_summary;
 };
 
 static inline uint64_t store_now_us(const struct store *store)

@@ -107,8 +107,8 @@ static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
 
 static struct heartbeat make_heartbeat(struct store *store, uint8_t kind)
 {
-    /* A report takes a pass over all groups, which a monitor cannot afford for each answer. The
-     * version of the membership record must be current all the same (membership.md, M3). */
+    /* While routes change, a report takes a pass over all groups, which a monitor cannot afford for
+     * each answer. The membership version must be current all the same (membership.md, M3). */
     if (kind == PING || !store_is_sparse(store) ||
         store->live.report.roster_version != store_roster_version(store))
         store->live.report = store_report_of(store, store->node);
@@ -497,13 +497,14 @@ struct store_report store_report_of(const struct store *store, uint32_t node)
 {
     if (node != store->node)
         return store->peers[node].report;
-    uint32_t held;
-    struct store_report own = {.roster_version = store_roster_version(store),
-                               .in_place = !store_groups_moving(store, &held),
-                               .disk_full = store_disk_is_full(store)};
-    for (uint32_t i = 0; i < store->n_routes; i++)
-        own.leads |= atomic_load(&store->routes[i].leads);
-    return own;
+
+    /* The routes must be at least as new as the reported version (membership.md, M3). */
+    uint32_t version = store_roster_version(store);
+    struct route_summary summary = route_summary_get(store);
+    return (struct store_report){.roster_version = version,
+                                 .in_place = !summary.moving_count,
+                                 .leads = summary.is_leading,
+                                 .disk_full = store_disk_is_full(store)};
 }
 
 bool store_node_alive(const struct store *store, uint32_t node)

@@ -34,6 +34,7 @@ void store_roster_publish(struct store *store)
     for (uint32_t i = 0; i < id->n_nodes; i++)
         atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
     store_regions_publish(store);
+    route_summary_invalidate(store);
     atomic_store(&store->membership.open_group_count, store->n_routes - 1 - roster->n_closed);
     atomic_store(&store->n_nodes, id->n_nodes);
     node_set_store(&store->membership.known, store_identity_known(id));

@@ -229,13 +229,7 @@ struct node_set store_nodes_leaving(const struct store *store)
 
 uint32_t store_groups_moving(const struct store *store, uint32_t *held)
 {
-    uint32_t moving = 0;
-    *held = 0;
-    for (uint32_t i = 0; i < store->n_routes; i++) {
-        if (!store_route_has(&store->routes[i], store->node))
-            continue;
-        ++*held;
-        moving += !store_route_is_settled(&store->routes[i]);
-    }
-    return moving;
+    struct route_summary summary = route_summary_get(store);
+    *held = summary.held_count;
+    return summary.moving_count;
 }

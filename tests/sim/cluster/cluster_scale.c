@@ -11,6 +11,7 @@
 #include "base/rpc/rpc_int.h"
 #include "base/runtime/stack_int.h"
 #include "server/node/node.h"
+#include "storage/placement/controller.h"
 #include "storage/placement/membership_plan.h"
 #include "storage/tablet/store_int.h"
 
@@ -43,6 +44,17 @@ void scale_fail(const struct scale_world *w, const char *fmt, ...)
     printf("\n");
     fflush(stdout);
     _exit(1);
+}
+
+uint64_t scale_count_passes(const struct scale_world *w)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < w->n; i++) {
+        const struct node *node = w->machines[i].node;
+        count += node->store->route_summary.pass_count;
+        count += controller_plan_count(node->sql.placement_controller);
+    }
+    return count;
 }
 
 /* ---- counting messages ---- */

@@ -73,5 +73,7 @@ bool scale_has_replica(const struct scale_world *w, uint32_t node, uint32_t grou
 uint32_t scale_busiest_zone(const struct scale_world *w);
 /* The client's main fiber, whose argument is the world. */
 void scale_work_run(struct task *task, void *arg);
+/* Returns how often heartbeats and membership plans have visited all groups. */
+uint64_t scale_count_passes(const struct scale_world *w);
 
 #endif

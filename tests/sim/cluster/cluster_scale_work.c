@@ -132,7 +132,13 @@ static void measure_idle(struct scale_client *s)
     uint64_t rotation_ms = (uint64_t)w->n * 100, ms = rotation_ms;
     while (ms < (uint64_t)IDLE_SECONDS * 1000)
         ms += rotation_ms;
+
+    uint64_t passes_before = scale_count_passes(w);
     pause_for(s, ms);
+    if (scale_count_passes(w) != passes_before)
+        scale_fail(w, "idle nodes have visited all groups %u times",
+                   (unsigned)(scale_count_passes(w) - passes_before));
+
     for (uint32_t i = 0; i < w->n; i++)
         sum += sent[i] = w->machines[i].sent;
     qsort(sent, w->n, sizeof *sent, compare_counts);
