@@ -265,7 +265,7 @@ list_simulations() {
         --optimizations lock_log_bytes=eager,transaction_spill_bytes=eager
     simulation cluster_links cluster --seeds 1..2 --links --lanes
     simulation cluster_freeze cluster --seeds 1..1 --freeze
-    simulation cluster_gaps cluster --seeds 1..2 --gaps
+    simulation cluster_gaps cluster --seeds 1..3 --gaps
     simulation cluster_fence cluster --seeds 1..3 --fence --optimizations lock_log_bytes=65536
     simulation cluster_slow_links cluster --seeds 1..1 --slow-links --optimizations follower_backlog_bytes=65536
     simulation cluster_round_trips cluster --round-trips

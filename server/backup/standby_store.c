@@ -6,6 +6,7 @@
 #include "base/encoding/standby_wire.h"
 #include "base/mem.h"
 #include "server/routine/routine.h"
+#include "storage/kv_database.h"
 #include "storage/kv_fence.h"
 #include "storage/kv_schema.h"
 #include "storage/tablet/place.h"
@@ -150,6 +151,7 @@ int standby_begin(struct standby *sb, struct err *err)
     if (ddl_begin(&sb->d, err))
         return err->code;
     kv_txn_pass_fence(sb->d.txn);
+    kv_txn_set_database(sb->d.txn, KV_ALL_DATABASES);
     return 0;
 }
 

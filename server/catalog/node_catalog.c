@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/cluster_role.h"
 #include "server/catalog/catalog_store.h"
 #include "server/session/node_settings.h"
@@ -45,6 +46,24 @@ uint64_t node_catalog_generation(struct node_catalog *nc)
     cluster_role_read(current, &role);
     catalog_unref(current);
     return role.generation;
+}
+
+static uint32_t find_database(void *nc, storage_id storage)
+{
+    struct catalog *current = node_catalog_get(nc, NULL);
+    if (!current)
+        return KV_ALL_DATABASES;
+
+    uint64_t at = storage;
+    const struct cat_object *table = catalog_next_by_trait(current, TRAIT_STORAGE, &at);
+    uint32_t database = table && at == storage + 1 ? table->db_oid : KV_ALL_DATABASES;
+    catalog_unref(current);
+    return database;
+}
+
+struct kv_database_lookup node_catalog_database_lookup(struct node_catalog *nc)
+{
+    return (struct kv_database_lookup){find_database, nc};
 }
 
 static void swap_locked(struct node_catalog *nc, struct catalog *next)

@@ -17,6 +17,7 @@
 
 #include "base/lock.h"
 #include "planner/catalog/catalog.h"
+#include "storage/kv_database.h"
 
 struct node_settings;
 struct sql_node;
@@ -53,6 +54,8 @@ static inline uint64_t node_catalog_read_at(const struct node_catalog *nc)
 }
 /* Returns the cluster's generation (cluster_role.h). */
 uint64_t node_catalog_generation(struct node_catalog *nc);
+/* Returns a lookup of each table's database in the version that is current at the time. */
+struct kv_database_lookup node_catalog_database_lookup(struct node_catalog *nc);
 /* current := current + changes, at `version`, as far as they are news. */
 void node_catalog_apply(struct node_catalog *nc, const struct catalog_change *changes, uint32_t n,
                         hlc_time version);

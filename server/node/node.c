@@ -292,6 +292,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     int rc = kv_node_create(&kv_config, &node->sql.kv, err);
     if (rc)
         return rc;
+    kv_set_database_lookup(node->sql.kv, node_catalog_database_lookup(node->sql.catalog));
     struct type_env types;
     host_fragment_types(&node->sql, &types);
     uint32_t cores = node->runtime->core_count;

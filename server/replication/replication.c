@@ -13,6 +13,7 @@
 #include "server/session/session_role.h"
 #include "server/session/session_snapshot.h"
 #include "server/statement/statement.h"
+#include "storage/kv_database.h"
 #include "storage/tablet/store.h"
 
 enum { RESULT_COLUMNS = 4 };
@@ -132,6 +133,7 @@ static int choose_snapshot(struct replication_client *client, struct session *s,
                            "inside a transaction");
         options.isolation = KV_REPEATABLE_READ;
         *out = client->exporter = kv_txn_begin(s->node->kv, &options);
+        kv_txn_set_database(*out, s->db_oid);
     } else if (strcmp(action, "nothing") != 0) {
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "unrecognized value for CREATE_REPLICATION_SLOT option \"snapshot\": \"%s\"",

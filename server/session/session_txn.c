@@ -8,6 +8,7 @@
 #include "server/session/session.h"
 #include "server/session/session_standby.h"
 #include "server/session/transaction_timeout.h"
+#include "storage/kv_database.h"
 #include "storage/kv_serial.h"
 
 static uint8_t isolation_of(int choice) /* `choice` is a default_transaction_isolation value. */
@@ -82,6 +83,7 @@ struct kv_txn *session_kv(struct session *s)
     } else {
         options.isolation = (enum kv_isolation)t->isolation;
         t->kv = kv_txn_begin(s->node->kv, &options);
+        kv_txn_set_database(t->kv, s->db_oid);
     }
 
     if (t->isolation == KV_SERIALIZABLE)

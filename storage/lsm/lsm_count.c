@@ -73,3 +73,8 @@ void lsm_count_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uint6
     *live_rows = count.live_rows;
     *dead_rows = count.versions > count.live_rows ? count.versions - count.live_rows : 0;
 }
+
+hlc_time lsm_count_newest_ts(const struct lsm *lsm)
+{
+    return lsm_count_estimate(lsm).newest_ts;
+}

@@ -24,5 +24,7 @@ struct lsm_count {
  * tablet's core. The tablet may have been dropped when it returns. */
 void lsm_count_rows(struct task *task, struct lsm *lsm, uint64_t until_ns, uint64_t *live_rows,
                     uint64_t *dead_rows);
+/* Returns the timestamp of the newest stored version, or 0. It must run on the tablet's core. */
+hlc_time lsm_count_newest_ts(const struct lsm *lsm);
 
 #endif

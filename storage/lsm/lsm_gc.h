@@ -1,7 +1,7 @@
 /* lsm_gc.h: decides which row versions a flush or compaction drops (transactions.md, R29).
  *
- * A version is visible from its timestamp until that of its successor. It is dropped if that whole
- * time is below the horizon or within one *gap*, a range of timestamps at which reads are refused.
+ * A version is visible from its timestamp until that of its successor. It is dropped if all of that
+ * time is below the horizon or in a *gap*, a range of timestamps at which reads are refused.
  * The caller passes the versions of each key newest first. The module does no I/O.
  */
 #ifndef CAIRN_STORAGE_LSM_LSM_GC_H
@@ -36,8 +36,8 @@ static inline enum lsm_gc_action lsm_gc_decide(struct lsm_gc *gc, hlc_time ts, b
     gc->successor_ts = ts;
     if (successor_ts && successor_ts <= gc->horizon)
         return LSM_GC_DROP;
-    if (ts <= gc->horizon)
-        return is_deleted && gc->is_bottom ? LSM_GC_DROP_AND_LOG : LSM_GC_KEEP;
+    if (is_deleted && ts <= gc->horizon)
+        return gc->is_bottom ? LSM_GC_DROP_AND_LOG : LSM_GC_KEEP;
     if (!gc->gaps.count)
         return LSM_GC_KEEP;
 
@@ -45,7 +45,8 @@ static inline enum lsm_gc_action lsm_gc_decide(struct lsm_gc *gc, hlc_time ts, b
         bool may_drop = gc->is_bottom && time_ranges_contain(&gc->gaps, ts, ts);
         return may_drop ? LSM_GC_KEEP_IF_NEEDED : LSM_GC_KEEP;
     }
-    bool is_unread = successor_ts && time_ranges_contain(&gc->gaps, ts, successor_ts - 1);
+    hlc_time first = ts > gc->horizon ? ts : gc->horizon;
+    bool is_unread = successor_ts && time_ranges_contain(&gc->gaps, first, successor_ts - 1);
     return is_unread ? LSM_GC_DROP : LSM_GC_KEEP;
 }
 

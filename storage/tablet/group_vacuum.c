@@ -26,19 +26,22 @@ static struct lsm *find_lsm(struct group *group, struct tablet_id id)
 }
 
 /* Returns whether only old snapshots and holds still keep the rows that were dead at `ts`. */
-static bool has_collected(const struct group *group, hlc_time ts)
+static bool has_collected(const struct group *group, uint64_t storage, hlc_time ts)
 {
-    struct time_ranges gaps;
-    group_storage_gaps(group, 0, &gaps);
-    return group->gc_threshold >= ts || time_ranges_end(&gaps) > ts;
+    /* The hold of a job hides the group's gaps from a table, and waiting does not change that. */
+    struct time_ranges gaps, group_gaps;
+    group_storage_gaps(group, 0, &group_gaps);
+    group_storage_gaps(group, storage, &gaps);
+    return group->gc_threshold >= ts || time_ranges_end(&group_gaps) > ts ||
+           time_ranges_end(&gaps) > ts;
 }
 
 /* Waits until the group has applied `index` and has collected up to `horizon`, or gives up. */
-static int wait_for_group(struct task *task, struct group *group, uint64_t index, hlc_time horizon,
-                          mono_ns until, struct err *err)
+static int wait_for_group(struct task *task, struct group *group, uint64_t storage, uint64_t index,
+                          hlc_time horizon, mono_ns until, struct err *err)
 {
-    while ((group->applied.complete < index || !has_collected(group, horizon)) && !group->stopped &&
-           env_mono_ns(task->env) < until)
+    while ((group->applied.complete < index || !has_collected(group, storage, horizon)) &&
+           !group->stopped && env_mono_ns(task->env) < until)
         if (task_sleep(task, POLL_MS * MS_NS, err))
             return err->code;
     return 0;
@@ -62,7 +65,8 @@ static int purge(struct task *task, struct group *group, struct tablet_id id,
 int group_vacuum_tablet(struct task *task, struct group *group, struct tablet_id id, uint64_t index,
                         hlc_time began, enum kv_maintenance work, struct err *err)
 {
-    if (wait_for_group(task, group, index, 0, deadline_after(group, began, CATCH_UP_MS), err))
+    if (wait_for_group(task, group, id.storage, index, 0, deadline_after(group, began, CATCH_UP_MS),
+                       err))
         return err->code;
     struct lsm *lsm = find_lsm(group, id);
     uint64_t live_rows, dead_rows;
@@ -76,8 +80,8 @@ int group_vacuum_tablet(struct task *task, struct group *group, struct tablet_id
         return 0;
     }
     /* Recent versions are kept for a few seconds even without a reader. */
-    if (horizon <= began &&
-        wait_for_group(task, group, 0, horizon, deadline_after(group, began, HORIZON_MS), err))
+    if (horizon <= began && wait_for_group(task, group, id.storage, 0, horizon,
+                                           deadline_after(group, began, HORIZON_MS), err))
         return err->code;
     return purge(task, group, id, work == KV_MAINTAIN_REWRITE, err);
 }

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "storage/txn/entry/txn_gaps.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/entry/txn_table_hold.h"
 #include "storage/txn/gateway/kv_counter_writer.h"
@@ -153,6 +154,12 @@ static bool is_ahead(void *machine)
  * table that is still being filled may become such a table. */
 static bool ignores_gaps(const struct group *group, uint64_t storage)
 {
+    /* A set that has joined two gaps would drop versions that a later read is allowed to see. */
+    struct time_ranges gaps;
+    txn_gaps_get(group, &gaps);
+    if (!txn_gaps_add_own(group, storage, &gaps))
+        return true;
+
     uint8_t made = 0;
     bool is_frozen = txn_state_young(group, storage, &made) && made == TXN_MADE_FROZEN;
     bool is_outgoing = txn_range_frozen_threshold(group, storage) != HLC_MAX;

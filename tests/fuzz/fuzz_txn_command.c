@@ -6,6 +6,7 @@
 #include "base/encoding/time_ranges.h"
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_command.h"
+#include "storage/txn/group/needed_reads.h"
 #include "storage/txn/route/nearest_replica.h"
 #include "tests/fuzz/fuzz_main.h"
 
@@ -74,9 +75,36 @@ static void check_time_ranges(const uint8_t *data, size_t size)
     buf_done(&bytes);
 }
 
+/* Each database keeps its timestamps in a report, also when that is full. */
+static void check_needed_reads(const uint8_t *data, size_t size)
+{
+    enum { READS_MAX = 4 * NEEDED_READS_SCOPED_MAX };
+    struct buf_reader in = buf_reader_of(data, size);
+    struct needed_reads set, copy;
+    (void)needed_reads_take(&in, &set);
+    for (size_t i = 0; i + 4 <= size && i < READS_MAX; i++) {
+        hlc_time first = load_le16(data + i);
+        needed_reads_add(&set, data[i + 3], first, first + data[i + 2]);
+    }
+
+    struct buf bytes = {0};
+    needed_reads_put(&bytes, &set);
+    in = buf_reader_of(bytes.data, bytes.len);
+    bool is_taken = needed_reads_take(&in, &copy);
+    assert(is_taken);
+    for (size_t i = 0; i + 4 <= size && i < READS_MAX; i++) {
+        struct time_ranges times;
+        hlc_time first = load_le16(data + i);
+        needed_reads_select(&copy, data[i + 3], &times);
+        assert(time_ranges_contain(&times, first, first + data[i + 2]));
+    }
+    buf_done(&bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check_time_ranges(data, size);
+    check_needed_reads(data, size);
     check_tablets(data, size);
     struct buf_reader in = buf_reader_of(data, size);
     struct txn_command command;

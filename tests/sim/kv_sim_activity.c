@@ -1,5 +1,6 @@
 /* kv_sim_activity.c: storage/tablet/group_activity.h for the simulated world, in which every tablet
  * always counts as changed. */
+#include "storage/lsm/lsm_count.h"
 #include "storage/tablet/group_activity.h"
 #include "tests/sim/kv_sim_int.h"
 #include "tests/sim/kv_sim_lsm.h"
@@ -33,4 +34,9 @@ struct tablet_id lsm_id(const struct lsm *lsm)
 bool group_awaits_horizon(const struct group *group)
 {
     return false;
+}
+
+hlc_time lsm_count_newest_ts(const struct lsm *lsm)
+{
+    return HLC_MAX;
 }

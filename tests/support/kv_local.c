@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_cluster_version.h"
+#include "storage/kv_database.h"
 #include "storage/kv_export.h"
 #include "storage/kv_prepared.h"
 #include "storage/kv_retry.h"
@@ -362,6 +363,10 @@ int kv_predicate_lock_table(struct task *task, struct kv *kv, struct kv_txn *txn
                             struct err *err)
 {
     return 0;
+}
+
+void kv_txn_set_database(struct kv_txn *txn, uint32_t database)
+{
 }
 
 void kv_txn_declare(struct kv_txn *txn, bool read_only, bool deferrable)

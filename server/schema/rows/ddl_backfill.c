@@ -23,6 +23,7 @@
 #include "server/session/row_id.h"
 #include "server/session/run_as_owner.h"
 #include "server/session/session_role.h"
+#include "storage/kv_database.h"
 #include "storage/kv_reshard.h"
 
 /* Supplies full table rows to the backfill plan, either from a scan or from a single batch. */
@@ -433,6 +434,8 @@ int ddl_switch_database(struct ddl *d, uint32_t db_oid, struct err *err)
 {
     if (d->s->db_oid == db_oid)
         return 0;
+    if (d->s->txn.kv)
+        kv_txn_set_database(d->s->txn.kv, KV_ALL_DATABASES);
     d->s->db_oid = db_oid;
     /* Set a version number that no catalog has, which forces the session's catalog view to be
      * rebuilt for the new database. */

@@ -42,7 +42,7 @@
  *     'V' + storage: the table from which resharding copied it (txn_copy.h)
  *     'J' + job: its fence and its garbage collection hold (txn_stage.h)
  *     'U' + storage, job: a hold on one table (txn_table_hold.h)
- *     'Q' the times above the threshold that cannot be read (txn_gaps.h)
+ *     'Q', 'Q' + storage: the times above the threshold that cannot be read (txn_gaps.h)
  *     'N' + node: the fence of a gateway (txn_fence.h)
  *     'E', 'O', 'T': key ranges and their moves (txn_range.h)
  *     'W', 'X', 'Z': the change journal (txn_journal.h)

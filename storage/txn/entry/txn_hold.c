@@ -9,7 +9,7 @@
 #include "storage/tablet/group_retired.h"
 #include "storage/tablet/place.h"
 #include "storage/txn/entry/txn_range.h"
-#include "storage/txn/entry/txn_table_hold.h"
+#include "storage/txn/entry/txn_gaps.h"
 
 enum { RECORDS_MAX = 64, CHANGE_HEAD_BYTES = 9 };
 
@@ -189,8 +189,8 @@ void txn_hold_apply(struct group_apply *apply, const struct txn_command *command
     if (!txn_hold_has_mark(group, new.hold.previous))
         new.hold.previous = 0;
     hlc_time previous = new.hold.previous;
-    answer->first = previous && previous >= group_gc_threshold(group) &&
-                    !txn_table_has_gap(group, 0, previous, previous);
+    answer->first =
+        previous && previous >= group_gc_threshold(group) && !txn_gaps_contain(group, previous);
     answer->first |= txn_hold_is_new_group(group);
     struct record old = settle_others(apply, &new.hold);
     if (!new.hold.id) /* Such a request only releases other holds. */

@@ -32,14 +32,30 @@ static void put_state(struct buf *out, const struct group *group, const void *pr
     }
 }
 
-void txn_range_history_put(struct buf *out, const struct group *source, const struct txn_move *move)
+static void put_gaps(struct buf *out, const struct group *source, const struct txn_move *move)
 {
     struct time_ranges gaps;
     txn_gaps_get(source, &gaps);
-    buf_put_le64(out, group_gc_threshold(source));
     time_ranges_put(out, &gaps);
 
+    for (uint32_t t = 0; t < move->files.tree_count; t++) {
+        storage_id storage = move->files.trees[t].schema->id;
+        gaps.count = 0;
+        (void)txn_gaps_add_own(source, storage, &gaps);
+        if (gaps.count)
+            txn_gaps_put_table(out, storage, &gaps);
+    }
+}
+
+void txn_range_history_put(struct buf *out, const struct group *source, const struct txn_move *move)
+{
+    buf_put_le64(out, group_gc_threshold(source));
+
     size_t begun = buf_begin_sized(out);
+    put_gaps(out, source, move);
+    buf_end_sized(out, begun);
+
+    begun = buf_begin_sized(out);
     txn_hold_put_all(source, out);
     buf_end_sized(out, begun);
 
@@ -75,13 +91,14 @@ static bool lists_deferred_change(struct buf_reader states, storage_id storage)
 
 /* The target must not promise versions or dropped columns that the arriving rows lack. */
 static void restrict_tables(struct group_apply *target, const struct txn_move *move,
-                            struct buf_reader states, hlc_time complete_from)
+                            struct buf_reader states, hlc_time threshold, struct buf_reader gaps)
 {
     for (uint32_t t = 0; t < move->files.tree_count; t++) {
         storage_id storage = move->files.trees[t].schema->id;
         if (!move->files.trees[t].span_count)
             continue;
-        txn_table_hold_raise(target, storage, complete_from);
+        hlc_time gap_end = txn_gaps_end_in_entry(gaps, storage);
+        txn_table_hold_raise(target, storage, gap_end > threshold ? gap_end : threshold);
         if (!lists_deferred_change(states, storage))
             txn_hold_complete_change(target, storage);
     }
@@ -106,18 +123,16 @@ void txn_range_history_inherit(struct group_apply *target, const struct txn_move
 {
     struct buf_reader in = buf_reader_of(move->history, move->history_len);
     hlc_time threshold = buf_take_le64(&in);
-    struct buf_reader encoded_gaps = in;
-    struct time_ranges gaps;
-    hlc_time gap_end = time_ranges_take(&in, &gaps) ? time_ranges_end(&gaps) : 0;
-    size_t holds_len = 0;
+    size_t gaps_len = 0, holds_len = 0;
+    const uint8_t *gaps = buf_take_sized(&in, &gaps_len);
     const uint8_t *holds = buf_take_sized(&in, &holds_len);
 
-    restrict_tables(target, move, in, gap_end > threshold ? gap_end : threshold);
+    restrict_tables(target, move, in, threshold, buf_reader_of(gaps, gaps_len));
     inherit_states(target, in, answer);
 
     /* The marks are judged by the target's own threshold, so that rises last. */
     txn_hold_inherit(target, buf_reader_of(holds, holds_len));
     txn_hold_restrict_marks(target, buf_reader_of(holds, holds_len), threshold);
     group_gc_threshold_set(target, threshold);
-    txn_gaps_apply(target, encoded_gaps);
+    txn_gaps_apply(target, buf_reader_of(gaps, gaps_len));
 }

@@ -1,6 +1,6 @@
 /* txn_range_history.h: what the target of a move learns about the past of its rows (ranges.md, N7).
  *
- *     history := garbage collection threshold (u64), gaps (time_ranges.h),
+ *     history := garbage collection threshold (u64), gaps (sized; txn_gaps.h),
  *                the holds of backups (sized; txn_hold.h), state x n
  *     state   := a key of the source's state store, its value (sized each)
  */

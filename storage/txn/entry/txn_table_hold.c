@@ -98,6 +98,8 @@ hlc_time txn_table_gc_threshold(const struct group *group, storage_id table)
 void txn_table_gaps(const struct group *group, storage_id table, struct time_ranges *out)
 {
     txn_gaps_get(group, out);
+    if (table)
+        (void)txn_gaps_add_own(group, table, out);
     if (out->count)
         time_ranges_clip(out, 0, lower_to_holds(group, table, HLC_MAX) - 1);
 }

@@ -2,8 +2,8 @@
  * (resharding.md, T15). They need TABLE_HOLD_LEVEL.
  *
  * The garbage collection threshold of a table is the lowest of its group's threshold and its holds.
- * It never falls, because a hold is never set below it. The gaps of a table are those of its
- * group below its holds. They never shrink, because a hold is never set below their end.
+ * It never falls, because a hold is never set below it. The gaps of a table are its own and its
+ * group's, below its holds. They never shrink, because a hold is never set below their end.
  * The recovery of a group voids its holds, because older snapshots may have seen lost writes.
  * The state store has one key for each hold:
  *
@@ -24,7 +24,7 @@ void txn_table_hold_raise(struct group_apply *apply, storage_id table, hlc_time 
 void txn_table_hold_release_all(struct group_apply *apply, uint64_t job);
 bool txn_table_hold_is_expired(const struct group_state_item *item, hlc_time now);
 /* Returns the oldest timestamp at which the group's tablets of a table can be read. Here and
- * below, the table 0 stands for one without holds. */
+ * below, the table 0 stands for one without holds or gaps of its own. */
 hlc_time txn_table_gc_threshold(const struct group *group, storage_id table);
 /* Sets *out to the later timestamps at which they cannot be read (txn_gaps.h). */
 void txn_table_gaps(const struct group *group, storage_id table, struct time_ranges *out);

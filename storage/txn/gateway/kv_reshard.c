@@ -10,6 +10,7 @@
 #include "storage/kv_reshard.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/entry/txn_copy.h"
+#include "storage/txn/entry/txn_gaps.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_stage_int.h"
 #include "storage/txn/gateway/kv_txn.h"
@@ -202,7 +203,8 @@ static int pass_on_gaps(struct worker *w, struct buf_reader *in, struct err *err
     struct buf entry = {0};
     time_ranges_add_all(&gaps, &r->gaps);
     txn_command_begin(&entry, &(struct txn_command){.kind = TXN_GC}, NULL);
-    time_ranges_put(&entry, &gaps);
+    time_ranges_put(&entry, &(struct time_ranges){0}); /* Other tables keep their snapshots. */
+    txn_gaps_put_table(&entry, r->copy->to->id, &gaps);
 
     const struct kv_schema *to = r->copy->to;
     struct kv *kv = r->txn->kv;

@@ -12,7 +12,6 @@
 
 #include <stdatomic.h>
 
-#include "base/encoding/time_ranges.h"
 #include "base/hashmap.h"
 #include "base/lock.h"
 #include "base/rpc/rpc.h"
@@ -30,6 +29,7 @@
 #include "storage/txn/group/clock_state.h"
 #include "storage/txn/group/exported_snapshots.h"
 #include "storage/txn/group/kv_txn_state.h"
+#include "storage/txn/group/needed_reads.h"
 #include "storage/txn/group/range_directory.h"
 #include "storage/txn/group/reference_set.h"
 #include "storage/txn/group/temp_storage.h"
@@ -133,11 +133,12 @@ struct kv {
     const struct task *_Atomic finalizer;
     struct lock reads_lock; /* It protects `needed_reads`, also those of the cores. */
     /* The timestamps that each node has reported (read_report.h), indexed by node ID. */
-    struct time_ranges needed_reads[TXN_NODES_MAX + 1];
+    struct needed_reads needed_reads[TXN_NODES_MAX + 1];
 
     struct range_directory directory;
     uint32_t directory_process; /* It tells this directory from the node's earlier ones. */
     _Atomic uint64_t directory_positions[TXN_NODES_MAX + 1]; /* See range_gossip.h. */
+    struct kv_database_lookup database_lookup;
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */
@@ -181,7 +182,7 @@ struct kv_core {
     uint64_t lock_log_count;        /* The number of logs that were ever created. */
     /* For each Raft group, the highest term whose leader has asked for these logs. */
     uint64_t reported_terms[TXN_GROUP_ID_MAX + 1];
-    struct time_ranges needed_reads; /* The timestamps at which the core may still read. */
+    struct needed_reads needed_reads; /* The timestamps at which the core may still read. */
 };
 
 static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)

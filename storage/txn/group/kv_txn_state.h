@@ -254,6 +254,7 @@ struct kv_txn {
     struct kv_txn_first_scan first_scan;
     struct kv_load *load; /* The running load that is being spread, or NULL. */
     struct kv_txn_leases leases;
+    uint32_t read_database; /* See kv_txn_set_database. */
 };
 
 /* Returns the transaction's state in the group, or NULL if it has none or `txn` is NULL. */

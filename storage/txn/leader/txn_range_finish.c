@@ -19,12 +19,11 @@ struct mover {
 /* Only a snapshot from before a replacement can ask for it (L2, L13). */
 static void put_replaced_rows(struct buf *out, struct txn_group *g)
 {
-    struct time_ranges needed;
-    read_report_collect(g->kv, &needed);
+    hlc_time oldest_read = read_report_find_oldest(g->kv);
     for (uint32_t t = 0; t < g->ranges.outgoing.files.tree_count; t++) {
         const struct group_range_tree *tree = &g->ranges.outgoing.files.trees[t];
         struct lsm_spans spans = {tree->spans, tree->span_count};
-        replaced_log_put(out, &g->replaced, tree->schema->id, &spans, needed.items[0].first);
+        replaced_log_put(out, &g->replaced, tree->schema->id, &spans, oldest_read);
     }
 }
 

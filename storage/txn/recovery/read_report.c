@@ -10,6 +10,11 @@ static hlc_time find_time_ago(const struct kv *kv, uint64_t us)
     return hlc_make(now_us > us ? now_us - us : 0, 0);
 }
 
+void kv_txn_set_database(struct kv_txn *txn, uint32_t database)
+{
+    txn->read_database = database;
+}
+
 /* Returns the last timestamp that the transaction needs, apart from its future snapshots. */
 static hlc_time find_last_needed(const struct kv_txn *txn)
 {
@@ -28,14 +33,14 @@ void read_report_sample(struct kv_core *core, hlc_time stale_ts)
     oldest = stale_ts < oldest ? stale_ts : oldest;
 
     /* The sample stays in use until the next one, so it covers the snapshots to come. */
-    struct time_ranges needed = {0};
-    time_ranges_add(&needed, find_time_ago(kv, kv->retention_us), HLC_MAX);
-    time_ranges_add(&needed, oldest, HLC_MAX);
+    struct needed_reads needed = {0};
+    time_ranges_add(&needed.everywhere, find_time_ago(kv, kv->retention_us), HLC_MAX);
+    time_ranges_add(&needed.everywhere, oldest, HLC_MAX);
     list_each(struct kv_txn, txn, &core->active, link)
     {
         if (!txn->reads.oldest_ts)
             continue;
-        time_ranges_add(&needed, txn->reads.oldest_ts, find_last_needed(txn));
+        needed_reads_add(&needed, txn->read_database, txn->reads.oldest_ts, find_last_needed(txn));
         oldest = txn->reads.oldest_ts < oldest ? txn->reads.oldest_ts : oldest;
     }
 
@@ -47,12 +52,12 @@ void read_report_sample(struct kv_core *core, hlc_time stale_ts)
 
 static void receive_report(struct kv *kv, uint32_t node, struct buf_reader in)
 {
-    struct time_ranges needed = {0};
+    struct needed_reads needed = {0};
     hlc_time oldest = buf_take_le64(&in);
     if (in.bad || node > TXN_NODES_MAX)
         return;
-    if (!time_ranges_take(&in, &needed))
-        time_ranges_add(&needed, oldest, HLC_MAX);
+    if (!needed_reads_take(&in, &needed))
+        time_ranges_add(&needed.everywhere, oldest, HLC_MAX);
 
     lock_take(&kv->reads_lock);
     kv->needed_reads[node] = needed;
@@ -76,19 +81,20 @@ void read_report_register(struct kv *kv)
 /* Encodes this node's report, and returns its oldest timestamp. */
 static hlc_time encode_report(struct kv *kv, struct buf *out)
 {
-    struct time_ranges needed = {0};
+    struct needed_reads needed = {0};
     hlc_time oldest = hlc_now(kv->hlc);
     lock_take(&kv->reads_lock);
     for (uint32_t i = 0; i < kv->n_cores; i++) {
         hlc_time ts = atomic_load(&kv->cores[i]->oldest_read);
         oldest = ts < oldest ? ts : oldest;
-        time_ranges_add_all(&needed, &kv->cores[i]->needed_reads);
+        needed_reads_add_all(&needed, &kv->cores[i]->needed_reads);
     }
     lock_give(&kv->reads_lock);
 
     buf_put_le64(out, oldest);
-    if (needed.count > 1 && store_level(kv->store) >= VERSION_GAPS_LEVEL)
-        time_ranges_put(out, &needed);
+    bool has_details = needed.everywhere.count > 1 || needed.scoped_count;
+    if (has_details && store_level(kv->store) >= VERSION_GAPS_LEVEL)
+        needed_reads_put(out, &needed);
     return oldest;
 }
 
@@ -112,21 +118,30 @@ void read_report_send(struct kv *kv, struct core *core)
     buf_done(&message);
 }
 
-void read_report_collect(struct kv *kv, struct time_ranges *out)
+void read_report_collect(struct kv *kv, struct needed_reads *out)
 {
     struct node_set nodes = store_nodes(kv->store);
     hlc_time silent_ts = find_time_ago(kv, READ_REPORT_NS / 1000 + kv->retention_us);
-    out->count = 0;
-    time_ranges_add(out, find_time_ago(kv, kv->retention_us), HLC_MAX);
+    out->everywhere.count = out->scoped_count = 0;
+    time_ranges_add(&out->everywhere, find_time_ago(kv, kv->retention_us), HLC_MAX);
 
     lock_take(&kv->reads_lock);
     uint64_t now_ns = env_mono_ns(kv->env);
     for (uint32_t node = 0; (node = node_set_next(nodes, node));) {
         uint64_t at_ns = atomic_load(&kv->oldest_read_at[node]);
         if (!at_ns || now_ns - at_ns > READ_REPORT_NS)
-            time_ranges_add(out, silent_ts, HLC_MAX);
+            time_ranges_add(&out->everywhere, silent_ts, HLC_MAX);
         else
-            time_ranges_add_all(out, &kv->needed_reads[node]);
+            needed_reads_add_all(out, &kv->needed_reads[node]);
     }
     lock_give(&kv->reads_lock);
+}
+
+hlc_time read_report_find_oldest(struct kv *kv)
+{
+    struct needed_reads needed;
+    struct time_ranges times;
+    read_report_collect(kv, &needed);
+    needed_reads_select(&needed, KV_ALL_DATABASES, &times);
+    return times.items[0].first;
 }

@@ -5,7 +5,7 @@
  * READ_REPORT_NS, and its reads are then refused. In a large cluster, a node reports only while it
  * has a read that is older than the retention time. A message of TXN_METHOD_ACTIVE is:
  *
- *     0  u64 the oldest timestamp     8  all timestamps (time_ranges.h), from VERSION_GAPS_LEVEL on
+ *     0  u64 the oldest timestamp    8  all timestamps (needed_reads.h), from VERSION_GAPS_LEVEL on
  *
  * A message without the second part stands for all timestamps from the oldest on.
  */
@@ -21,7 +21,9 @@ void read_report_register(struct kv *kv);
 void read_report_sample(struct kv_core *core, hlc_time stale_ts);
 /* Sends the last samples of all cores to the other nodes. */
 void read_report_send(struct kv *kv, struct core *core);
-/* Sets *out to the timestamps at which any node may read. Its last range ends at HLC_MAX. */
-void read_report_collect(struct kv *kv, struct time_ranges *out);
+/* Sets *out to the timestamps at which any node may read. In each database, they reach HLC_MAX. */
+void read_report_collect(struct kv *kv, struct needed_reads *out);
+/* Returns the oldest of these timestamps. */
+hlc_time read_report_find_oldest(struct kv *kv);
 
 #endif

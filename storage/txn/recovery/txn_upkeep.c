@@ -13,21 +13,19 @@
 #include <assert.h>
 
 #include "base/cluster_version.h"
-#include "base/config/optimization.h"
 #include "base/runtime/periodic.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_lock_lease.h"
 #include "storage/tablet/group_activity.h"
 #include "storage/tablet/group_follower.h"
-#include "storage/txn/entry/txn_gaps.h"
 #include "storage/txn/entry/txn_hold.h"
-#include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
 #include "storage/txn/group/gateway_fence.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
+#include "storage/txn/recovery/gc_plan.h"
 #include "storage/txn/recovery/read_report.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/kv_clock.h"
@@ -445,41 +443,6 @@ static void tend_spilled(struct task *task, struct txn_group *g, raft_term term)
 
 /* ---- the collection threshold --------------------------------------------------------------- */
 
-static hlc_time find_oldest_read(struct kv *kv)
-{
-    struct time_ranges needed;
-    read_report_collect(kv, &needed);
-    return needed.items[0].first;
-}
-
-/* R28. Sets *gaps to the group's gaps and those between the `needed` ranges. Returns whether that
- * can free space, so that an idle group logs nothing. */
-static bool widen_gaps(const struct txn_group *g, const struct time_ranges *needed,
-                       struct time_ranges *gaps)
-{
-    /* A full set would join two gaps and so refuse a snapshot. The rest is left for copies. */
-    enum { GAPS_MAX = TIME_RANGES_MAX * 3 / 4 };
-    gaps->count = 0;
-    if (!OPTIMIZATION(version_gaps) || store_level(g->kv->store) < VERSION_GAPS_LEVEL)
-        return false;
-
-    hlc_time threshold = group_gc_threshold(g->group);
-    hlc_time written = g->newest_ts > g->start_clock ? g->newest_ts : g->start_clock;
-    bool frees_space = false;
-    txn_gaps_get(g->group, gaps);
-    for (uint32_t i = 1; i < needed->count; i++) {
-        hlc_time first = needed->items[i - 1].last + 1, last = needed->items[i].first - 1;
-        first = threshold > first ? threshold : first;
-        if (first > last || (gaps->count >= GAPS_MAX && !time_ranges_overlap(gaps, first, last)))
-            continue;
-
-        if (first <= written)
-            frees_space |= !time_ranges_contain(gaps, first, written < last ? written : last);
-        time_ranges_add(gaps, first, last);
-    }
-    return frees_space;
-}
-
 /* What was stamped before the answer was so ten minutes of this leadership ago. Not by the wall
  * clock: where it jumps (a machine that slept), traces of what is still on its way would go, and a
  * commit asked for again would be taken for unknown. */
@@ -535,27 +498,22 @@ static void tend_threshold(struct task *task, struct txn_group *g)
 {
     hlc_time traces_old = find_old_traces(g);
     struct buf command = {0};
-    struct time_ranges needed, gaps;
-    read_report_collect(g->kv, &needed);
-    time_ranges_add(&needed, txn_stage_oldest_hold(g->group, hlc_now(g->kv->hlc)), HLC_MAX);
-    txn_hold_add_needed(g->group, hlc_now(g->kv->hlc), &needed);
-
-    hlc_time threshold = needed.items[0].first;
-    bool has_new_gaps = widen_gaps(g, &needed, &gaps);
+    struct buf gaps = {0};
+    hlc_time threshold = gc_plan_make(g, &gaps);
     struct txn_command head = {.kind = TXN_GC, .ts = threshold, .stamp = traces_old};
     /* A full disk can stall a backup, which must not keep the tables dropped to make room. */
     if (txn_hold_has_due_changes(g->group, HLC_MAX) && store_is_disk_full(g->kv->store)) {
         head.flags = TXN_FREES;
         head.ts = group_gc_threshold(g->group);
     } else if (!needs_new_threshold(g, threshold)) {
-        if (!has_new_gaps)
+        if (!gaps.len)
             return;
         head.ts = 0;
     }
 
     txn_command_begin(&command, &head, NULL);
-    if (has_new_gaps)
-        time_ranges_put(&command, &gaps);
+    buf_put(&command, gaps.data, gaps.len);
+    buf_done(&gaps);
     if (txn_group_try_propose(task, g, &command) == TXN_OK && head.ts)
         g->gc_applied = group_applied(g->group);
 }
@@ -585,7 +543,7 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
     if (group_id(g->group) == PLACE_SYSTEM_GROUP)
         clock_service_maintain(g);
     if (g->serial.expects_late)
-        serial_table_set_horizon(&g->serial, find_oldest_read(g->kv));
+        serial_table_set_horizon(&g->serial, read_report_find_oldest(g->kv));
     tend_prepared(g);
     if (g->grace != GRACE_OVER || !gateway_fence_raise(task, g, gateway_fence_missing(g)))
         return;

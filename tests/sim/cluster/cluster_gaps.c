@@ -1,5 +1,5 @@
 /* cluster_gaps.c: old snapshots keep their row versions and no others, and a snapshot that has lost
- * its versions is refused (transactions.md, R27 to R32). The near client writes. */
+ * its versions is refused (transactions.md, R27 to R33). The near client writes. */
 #include <stdio.h>
 #include <string.h>
 
@@ -102,6 +102,26 @@ static void check_overlapping_readers(struct forward_scene *f)
         sql_done(&readers[i].client);
 }
 
+/* Pauses the reader's node until the reader has lost its versions. */
+static void silence_origin(struct forward_scene *f)
+{
+    sim_node_pause(f->w->sim, f->origin->i, true);
+    forward_scene_pause(f, 22 * SIM_SECOND);
+    sim_node_pause(f->w->sim, f->origin->i, false);
+    collect(f);
+}
+
+static void expect_too_old(struct forward_scene *f, struct sql_client *c)
+{
+    forward_scene_must(f, c, "SAVEPOINT s");
+    for (int id = 1; id <= ROWS; id++) {
+        char text[64];
+        (void)snprintf(text, sizeof text, "SELECT n FROM t WHERE id = %d", id);
+        expect(f, c, text, "72000");
+        forward_scene_must(f, c, "ROLLBACK TO s");
+    }
+}
+
 /* The target of the copy has been idle, so it has no gaps of its own. */
 static void check_silent_reader(struct forward_scene *f, bool is_copied)
 {
@@ -113,20 +133,11 @@ static void check_silent_reader(struct forward_scene *f, bool is_copied)
     begin_reader(f, &lost, f->origin);
     update_rows(f);
 
-    sim_node_pause(f->w->sim, f->origin->i, true);
-    forward_scene_pause(f, 22 * SIM_SECOND);
-    sim_node_pause(f->w->sim, f->origin->i, false);
-    collect(f);
+    silence_origin(f);
     if (is_copied)
         run(f, "ALTER TABLE t SET (tablets = 6)");
 
-    forward_scene_must(f, &lost.client, "SAVEPOINT s");
-    for (int id = 1; id <= ROWS; id++) {
-        char text[64];
-        (void)snprintf(text, sizeof text, "SELECT n FROM t WHERE id = %d", id);
-        expect(f, &lost.client, text, "72000");
-        forward_scene_must(f, &lost.client, "ROLLBACK TO s");
-    }
+    expect_too_old(f, &lost.client);
     check_reader(f, &kept);
     sql_done(&kept.client);
     sql_done(&lost.client);
@@ -170,6 +181,132 @@ static void check_exported_snapshot(struct forward_scene *f)
     forward_scene_must(f, &f->far, "COMMIT");
     sql_done(&older.client);
 }
+
+/* ---- other databases ---- */
+
+static void connect_other(struct forward_scene *f, struct sql_client *c)
+{
+    *c = (struct sql_client){.database = "other", .answer_ns = f->near.answer_ns};
+    work_ask(f->task, f->w->work, c, f->leader->i, "SELECT 1");
+}
+
+static void run_in_other(struct forward_scene *f, const char *text)
+{
+    struct sql_client c;
+    connect_other(f, &c);
+    forward_scene_must(f, &c, text);
+    sql_done(&c);
+}
+
+/* Opens a snapshot in the other database, whose table has rows in all groups. */
+static void begin_other(struct forward_scene *f, struct sql_client *c, const char *start)
+{
+    run_in_other(f, "UPDATE o SET n = 1");
+    connect_other(f, c);
+    forward_scene_must(f, c, start);
+    forward_scene_pause(f, SIM_SECOND);
+    run_in_other(f, "UPDATE o SET n = 2");
+}
+
+static void end_other(struct forward_scene *f, struct sql_client *c)
+{
+    run_in_other(f, "VACUUM FULL");
+    expect(f, c, "SELECT sum(n) FROM o", "40");
+    sql_done(c);
+}
+
+/* Snapshots of another database keep nothing, whether they are older or newer than its own. */
+static void check_other_database(struct forward_scene *f)
+{
+    struct sql_client older, newer;
+    struct reader own = {0};
+    begin_other(f, &older, begin);
+    run(f, "INSERT INTO t VALUES (0, 0)");
+    update_rows(f);
+    run(f, "DELETE FROM t WHERE id = 0");
+    collect(f);
+    expect_dead_rows(f, 0);
+
+    begin_reader(f, &own, f->origin);
+    update_rows(f);
+    begin_other(f, &newer, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT 1");
+    update_rows(f);
+    collect(f);
+    expect_dead_rows(f, ROWS);
+
+    check_reader(f, &own);
+    sql_done(&own.client);
+    end_other(f, &older);
+    end_other(f, &newer);
+}
+
+/* The snapshot of the other database prevents all gaps but those of single tables. */
+static void check_gaps_of_table(struct forward_scene *f, const char *relocation)
+{
+    struct sql_client other;
+    struct reader lost = {0};
+    run(f, "ALTER TABLE t SET (tablets = 1); ALTER TABLE t RESET (tablets)");
+    forward_scene_gather(f);
+    begin_other(f, &other,
+                "BEGIN ISOLATION LEVEL REPEATABLE READ; CREATE TABLE log AS SELECT 1 n;"
+                "ALTER TABLE log ADD CHECK (n > 0)");
+    begin_reader(f, &lost, f->origin);
+    update_rows(f);
+    silence_origin(f);
+    expect_dead_rows(f, 0);
+    expect_too_old(f, &lost.client);
+
+    run(f, relocation);
+    expect_too_old(f, &lost.client);
+
+    /* The third machine restarts, and then takes over all groups. */
+    struct machine *leader = f->leader;
+    f->leader = &f->w->machines[(f->origin->i + 1) % f->w->n];
+    world_crash(f->w, f->leader->i, SIM_SECOND);
+    forward_scene_pause(f, 8 * SIM_SECOND);
+    forward_scene_gather(f);
+    f->leader = leader;
+    expect_too_old(f, &lost.client);
+
+    sql_done(&lost.client);
+    end_other(f, &other);
+}
+
+/* The copy of a template takes its snapshot in a session of another database. Many tables and a
+ * slow link make it reach the last table long after that has changed. */
+static void check_template_copy(struct forward_scene *f)
+{
+    run_in_other(f, "DO $$ BEGIN FOR i IN 1..100 LOOP "
+                    "EXECUTE format('CREATE TABLE t%s AS SELECT 1 n', i); END LOOP; END $$");
+    run(f, "ALTER SYSTEM SET leader_follows_workload = off");
+    forward_scene_take_places(f);
+    forward_scene_gather(f);
+    sim_net_link_delay(f->w->sim, f->leader->i, f->origin->i, 100 * SIM_MS, 100 * SIM_MS);
+
+    f->far.answer_ns = 120 * SIM_SECOND;
+    forward_scene_send(f, &f->far, "CREATE DATABASE copied TEMPLATE other");
+    for (int i = 0; i < 15; i++) {
+        forward_scene_pause(f, SIM_SECOND);
+        run_in_other(f, "UPDATE t100 SET n = n + 1");
+    }
+    if (sql_await(f->task, &f->far, 'Z', NULL) != SQL_DONE)
+        cluster_work_fail(f->w->work, "the copy of a template failed: %s", f->far.message);
+}
+
+static void check_databases(struct forward_scene *f)
+{
+    run(f, "CREATE DATABASE other");
+    run_in_other(f, "CREATE TABLE o (id int PRIMARY KEY, n int) WITH (tablets = 6);"
+                    "INSERT INTO o SELECT generate_series(1, 40)");
+    check_other_database(f);
+    check_gaps_of_table(f, "ALTER TABLE t SET (tablets = 6)");
+    check_gaps_of_table(f,
+                        "SELECT cairn_tablet_move('t', '{1}', 2 + (group_id - 1) % 3) "
+                        "FROM cairn_tablets WHERE relation = 't'::regclass AND index_name IS NULL");
+    check_template_copy(f);
+}
+
+/* ---- actions of old transactions ---- */
 
 /* The far client acts after the near one's changes, which are separate transactions. */
 static const struct late_action {
@@ -262,6 +399,11 @@ void forward_check_gaps(struct forward_scene *f)
 {
     run(f, "CREATE TABLE t (id int PRIMARY KEY, n int, body text); CREATE INDEX ON t (n);"
            "INSERT INTO t SELECT i, 0, repeat(md5(i::text), i * 3) FROM generate_series(1, 40) i");
+    if (f->w->config->seed % 3 == 0) {
+        check_databases(f);
+        return;
+    }
+
     check_silent_reader(f, f->w->config->seed % 2);
     forward_scene_take_places(f);
     check_read_committed_query(f);

@@ -102,7 +102,12 @@ static void collect(struct fixture *f, hlc_time recent_ts)
 
     for (uint32_t i = 1; i < needed.count; i++)
         time_ranges_add(&f->gaps, needed.items[i - 1].last + 1, needed.items[i].first - 1);
-    f->horizon = needed.items[0].first;
+
+    /* A snapshot of another database can stop the horizon, and a gap then takes its place. */
+    if (needed.items[0].first && prng_chance(&f->prng, 0.5))
+        time_ranges_add(&f->gaps, 0, needed.items[0].first - 1);
+    else
+        f->horizon = needed.items[0].first;
     time_ranges_clip(&f->gaps, f->horizon, HLC_MAX);
     lsm_set_advance_horizons(&f->set);
 }
