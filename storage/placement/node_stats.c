@@ -63,13 +63,7 @@ int node_stats_serve(struct task *task, struct store *store, struct kv *kv, cons
     buf_put_le64(out, log.syncs);
     buf_put_le64(out, log.sync_ns_sum);
     buf_put_le64(out, free_bytes);
-    for (uint32_t group = 1; group <= store_group_count(store); group++) {
-        uint64_t bytes;
-        if (!store_weigh_led(task, store, group, &bytes, requests))
-            continue;
-        buf_put_le32(out, group);
-        buf_put_le64(out, bytes);
-    }
+    store_weigh_led(task, store, out, requests);
     if (with_sent)
         put_sent_requests(store, out);
     return 0;

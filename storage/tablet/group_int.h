@@ -123,8 +123,8 @@ bool group_propose_roster(struct group *group, const void *bytes, size_t size_by
 
 /* ---- group_reconfigure.c ---- */
 
-/* One step, if this replica leads and one is due. */
-void group_steer(struct group *group);
+/* One step, if this replica leads and one is due. Returns whether further steps may be due. */
+bool group_steer(struct group *group);
 /* Gives the lead to the node (0 = the best one) in a lull, or `anyway` after waiting for one. */
 bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, uint32_t lull_ms,
                      bool anyway);

@@ -140,16 +140,16 @@ static void make_goal(const struct group *group, struct node_set holders, struct
             goal->members[i].roles = RAFT_LEARNER;
 }
 
-void group_steer(struct group *group)
+bool group_steer(struct group *group)
 {
     struct store *store = group->store;
     struct node_set holders = node_set_load(&group->route->holders);
     struct raft_conf goal, next;
     if (group->transfer.target)
-        return;
+        return true;
     if (!group_is_leader(group)) {
         group->transfer.attempt_count = 0;
-        return;
+        return false;
     }
     make_goal(group, holders, &goal);
     enum raft_change step = raft_change_next(group->raft, &goal, store_now_us(store), &next);
@@ -158,7 +158,7 @@ void group_steer(struct group *group)
     if (step == RAFT_CHANGE_PROPOSE) {
         struct raft_event event = {.kind = RAFT_EV_PROPOSE_CONF, .new_conf = &next};
         group_step(group, &event);
-        return;
+        return true;
     }
     if (step == RAFT_CHANGE_HAND_OVER || store_node_drains(store, store->node))
         group->transfer.target = choose_transfer_target(group, holders);
@@ -169,4 +169,5 @@ void group_steer(struct group *group)
         group_spawn(group, "hand_over", run_leadership_transfer, group);
     else
         group->transfer.attempt_count = 0;
+    return step != RAFT_CHANGE_DONE || group->transfer.target;
 }

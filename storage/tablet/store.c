@@ -12,6 +12,7 @@
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_retention.h"
 #include "storage/tablet/place.h"
+#include "storage/tablet/route_visit.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/store_link.h"
 #include "storage/tablet/store_lsm.h"
@@ -402,9 +403,8 @@ void store_close(struct task *task, struct store *store)
 
 struct status_call {
     bool with_tablets;
-    struct store_route_entry *route;
     struct arena *arena;
-    struct store_group_status *out;
+    struct store_group_status *all; /* It is indexed like the routes. */
 };
 
 static const char *describe_damage(const struct lsm *lsm, struct arena *arena)
@@ -418,9 +418,9 @@ static const char *describe_damage(const struct lsm *lsm, struct arena *arena)
     return arena_memdup(arena, text, (size_t)len + 1);
 }
 
-static void fill_tablets(struct status_call *call, struct group *group)
+static void fill_tablets(struct status_call *call, struct group *group,
+                         struct store_group_status *out)
 {
-    struct store_group_status *out = call->out;
     out->n_tablets = (uint32_t)group->tablets.count;
     out->tablets = arena_array(call->arena, struct store_tablet_status, group->tablets.count + 1);
     for (size_t i = 0; i < group->tablets.count; i++) {
@@ -437,16 +437,16 @@ static void fill_tablets(struct status_call *call, struct group *group)
     }
 }
 
-static void fill_status(struct task *task, void *arg)
+static void fill_status(void *arg, struct store_route_entry *route)
 {
     struct status_call *call = arg;
-    struct group *group = call->route->group;
-    struct store_group_status *out = call->out;
-    struct raft_status *raft = arena_zalloc(call->arena, sizeof *raft);
+    struct group *group = route->group;
+    struct store_group_status *out = &call->all[route - group->store->routes];
+    struct raft_status *raft = &(struct raft_status){0};
     uint64_t now_us = store_now_us(group->store);
     raft_status(group->raft, raft);
     out->group_id = group->id;
-    out->core = call->route->core;
+    out->core = route->core;
     out->role = raft->role;
     out->quarantine = raft->quarantine;
     out->term = raft->term;
@@ -463,13 +463,13 @@ static void fill_status(struct task *task, void *arg)
     out->lease_left_us = until == RAFT_NEVER ? RAFT_NEVER : until > now_us ? until - now_us : 0;
     out->state_bytes = group->state.bytes;
     struct node_set voters = group_conf_current_nodes(group->store, &raft->conf, RAFT_VOTER);
-    out->n_replicas = store_route_list(call->route, voters, out->nodes);
+    out->n_replicas = store_route_list(route, voters, out->nodes);
     struct node_set arrived = node_set_intersect(
         voters, node_set_union(store_nodes_counted(group->store),
                                node_set_load(&group->store->membership.nonvoting)));
-    out->coming = node_set_minus(node_set_load(&call->route->holders), arrived);
+    out->coming = node_set_minus(node_set_load(&route->holders), arrived);
     if (call->with_tablets)
-        fill_tablets(call, group);
+        fill_tablets(call, group, out);
 }
 
 void store_stats_get(const struct store *store, struct wal_stats *log,
@@ -485,15 +485,13 @@ static int list_groups(struct task *task, struct store *store, bool with_tablets
 {
     uint32_t n_routes = store->n_routes;
     struct store_group_status *all = arena_array(arena, struct store_group_status, n_routes + 1);
+    struct status_call call = {with_tablets, arena, all};
+    route_visit_run(task, (struct route_visit){store, n_routes, false, fill_status, &call});
+
     size_t n = 0;
-    for (uint32_t i = 0; i < n_routes; i++) {
-        struct status_call call = {with_tablets, .route = &store->routes[i], .arena = arena,
-                                   .out = &all[n]};
-        if (!store_group(store, call.route->config.group_id))
-            continue;
-        core_call(task, store->runtime->cores[call.route->core], TASK_TXN, fill_status, &call);
-        n++;
-    }
+    for (uint32_t i = 0; i < n_routes; i++)
+        if (all[i].group_id)
+            all[n++] = all[i];
     *groups = all;
     *n_groups = n;
     return task_check(task, err);

@@ -172,9 +172,10 @@ struct core *store_group_core(const struct store *store, uint32_t group_id);
 /* The local replica; NULL when none. Use it on its core only. */
 struct group *store_group(const struct store *store, uint32_t group_id);
 
-/* False: it is not led here. *bytes: of its tablets' files. requests, unless NULL, gets u64 table |
- * u64 count for each tablet that had any (group_tablet_count_request), which begins anew. */
-bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes,
+/* Appends u32 group | u64 bytes of its files to `sizes` for each group that the node leads. Unless
+ * `requests` is NULL, it gets u64 table | u64 count for each of their tablets that had requests
+ * (group_tablet_count_request), and these counts begin anew. */
+void store_weigh_led(struct task *task, struct store *store, struct buf *sizes,
                      struct buf *requests);
 /* Whole tablets leave this node no faster, all streams together; 0: no limit. */
 void store_set_copy_rate(struct store *store, uint64_t bytes_per_second);

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/place.h"
+#include "storage/tablet/route_visit.h"
 
 struct open_call {
     struct store_core *sc;
@@ -84,9 +85,7 @@ int store_groups_add(struct task *task, struct store *store, struct err *err)
 struct leader_call {
     struct group *group;
     uint32_t target, lull_ms;
-    bool anyway, leads;
-    uint64_t bytes;
-    struct buf *requests;
+    bool anyway;
 };
 
 static void call_leader(struct task *task, struct store *store, uint32_t group_id, task_fn *fn,
@@ -99,13 +98,20 @@ static void call_leader(struct task *task, struct store *store, uint32_t group_i
     core_call(task, store->runtime->cores[route->core], TASK_TXN, fn, call);
 }
 
-static void measure_group(struct task *task, void *arg)
+struct measure_call {
+    struct buf *sizes, *requests;
+};
+
+static void measure_group(void *arg, struct store_route_entry *route)
 {
-    struct leader_call *call = arg;
-    call->leads = group_is_leader(call->group);
-    call->bytes = call->group->tablets.lsms.file_bytes;
+    const struct measure_call *call = arg;
+    if (group_is_leader(route->group)) {
+        buf_put_le32(call->sizes, route->config.group_id);
+        buf_put_le64(call->sizes, route->group->tablets.lsms.file_bytes);
+    }
+
     struct list_node *link;
-    while (call->requests && (link = list_pop_front(&call->group->tablets.requested))) {
+    while (call->requests && (link = list_pop_front(&route->group->tablets.requested))) {
         struct group_tablet *tablet = container_of(link, struct group_tablet, requested_link);
         buf_put_le64(call->requests, lsm_schema(tablet->lsm)->home);
         buf_put_le64(call->requests, tablet->requests);
@@ -113,13 +119,13 @@ static void measure_group(struct task *task, void *arg)
     }
 }
 
-bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes,
+void store_weigh_led(struct task *task, struct store *store, struct buf *sizes,
                      struct buf *requests)
 {
-    struct leader_call call = {.requests = requests};
-    call_leader(task, store, group_id, measure_group, &call);
-    *bytes = call.bytes;
-    return call.leads;
+    if (atomic_load(&store->stopping))
+        return;
+    struct measure_call call = {sizes, requests};
+    route_visit_run(task, (struct route_visit){store, store->n_routes, true, measure_group, &call});
 }
 
 uint32_t store_bugs(const struct store *store)

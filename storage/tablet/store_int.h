@@ -128,6 +128,8 @@ struct store_route_entry {
     _Atomic uint64_t requests_sent;
     /* Core 0: the membership version under which the replica last needed no change, or 0. */
     uint32_t idle_at_version;
+    bool was_leader;      /* Core 0: whether the replica led at the last of these checks. */
+    uint32_t check_count; /* Their number, for tests. */
 };
 
 /* store_membership.c: the published membership record. Core 0 writes it, and the version last. */

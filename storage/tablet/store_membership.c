@@ -247,7 +247,7 @@ struct reconfigure_call {
      * empty. */
     struct node_set moved_to;
     uint32_t epoch_to_start;
-    bool is_leader, has_data; /* The state in which the replica was found. */
+    bool is_leader, has_data, is_steering; /* The state in which the replica was found. */
 };
 
 static void reconfigure_group(struct task *task, void *arg)
@@ -256,7 +256,7 @@ static void reconfigure_group(struct task *task, void *arg)
     s->is_leader = group_is_leader(s->group);
     s->has_data = s->group->applied.index != 0;
     group_follow_recovery(task, s->group, s->epoch_to_start);
-    group_steer(s->group);
+    s->is_steering = group_steer(s->group);
     if (!node_set_is_empty(s->moved_to))
         group_shed(task, s->group, s->moved_to);
 }
@@ -283,20 +283,31 @@ static struct node_set find_successors(const struct store *store,
     return holders;
 }
 
-/* Lets a leader move its group, and deletes a replica that has moved away. A follower that stays
- * and a replica without data have nothing to do. Most are like that in a large cluster, so they are
- * visited only in one of IDLE_TURNS turns, and once after each new record. */
+/* Returns whether the replica leads, and is new to that or has to move the group or its leader. */
+static bool has_leader_work(const struct store *store, const struct store_route_entry *route)
+{
+    if (!atomic_load(&route->leads))
+        return false;
+    return !route->was_leader || !store_route_is_settled(route) ||
+           store_node_drains(store, store->node);
+}
+
+/* Lets a leader move its group, and deletes a replica that has moved away. A replica that stays in
+ * a settled group and one without data have nothing to do. Most are like that, so they are visited
+ * only in one of IDLE_TURNS turns, and once after each new record. */
 static void keep_group(struct task *task, struct store *store, struct store_route_entry *route,
                        uint32_t turn)
 {
     uint32_t version = store_roster_version(store);
-    if (route->idle_at_version == version && !atomic_load(&route->leads) &&
+    if (route->idle_at_version == version && !has_leader_work(store, route) &&
         (turn + route->config.group_id) % IDLE_TURNS)
         return;
     struct reconfigure_call s = {route->group, find_successors(store, route),
                                  store_epoch_to_start(store, route->config.group_id)};
     core_call(task, store->runtime->cores[route->core], TASK_TXN, reconfigure_group, &s);
-    bool is_idle = !s.is_leader && (!s.has_data || store_route_has(route, store->node));
+    route->check_count++;
+    route->was_leader = s.is_leader;
+    bool is_idle = !s.is_steering && (!s.has_data || store_route_has(route, store->node));
     route->idle_at_version = is_idle && !s.epoch_to_start ? version : 0;
 }
 

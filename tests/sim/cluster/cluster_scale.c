@@ -57,6 +57,19 @@ uint64_t scale_count_passes(const struct scale_world *w)
     return count;
 }
 
+uint32_t scale_take_checks_max(const struct scale_world *w)
+{
+    uint32_t most = 0;
+    for (uint32_t i = 0; i < w->n; i++) {
+        struct store *store = w->machines[i].node->store;
+        for (uint32_t r = 0; r < store->n_routes; r++) {
+            most = store->routes[r].check_count > most ? store->routes[r].check_count : most;
+            store->routes[r].check_count = 0;
+        }
+    }
+    return most;
+}
+
 /* ---- counting messages ---- */
 
 /* A process simulates one cluster, and the operations of an env have no argument for it. */

@@ -75,5 +75,7 @@ uint32_t scale_busiest_zone(const struct scale_world *w);
 void scale_work_run(struct task *task, void *arg);
 /* Returns how often heartbeats and membership plans have visited all groups. */
 uint64_t scale_count_passes(const struct scale_world *w);
+/* Returns the most membership checks that any replica has had since the previous call. */
+uint32_t scale_take_checks_max(const struct scale_world *w);
 
 #endif

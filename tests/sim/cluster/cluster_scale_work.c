@@ -134,7 +134,11 @@ static void measure_idle(struct scale_client *s)
         ms += rotation_ms;
 
     uint64_t passes_before = scale_count_passes(w);
+    (void)scale_take_checks_max(w);
     pause_for(s, ms);
+    uint32_t check_count = scale_take_checks_max(w);
+    if (check_count > 1 + ms / 3000)
+        scale_fail(w, "an idle replica had %u membership checks", check_count);
     if (scale_count_passes(w) != passes_before)
         scale_fail(w, "idle nodes have visited all groups %u times",
                    (unsigned)(scale_count_passes(w) - passes_before));
