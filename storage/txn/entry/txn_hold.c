@@ -8,8 +8,8 @@
 #include "storage/lsm/lsm_purge.h"
 #include "storage/tablet/group_retired.h"
 #include "storage/tablet/place.h"
-#include "storage/txn/entry/txn_range.h"
 #include "storage/txn/entry/txn_gaps.h"
+#include "storage/txn/entry/txn_range.h"
 
 enum { RECORDS_MAX = 64, CHANGE_HEAD_BYTES = 9 };
 
