@@ -25,7 +25,7 @@ static struct route_summary visit_routes(const struct store *store)
 struct route_summary route_summary_get(const struct store *store)
 {
     /* The cache is no part of the store's visible state. */
-    struct route_summary_cache *cache = &((struct store *)(uintptr_t)store)->route_summary;
+    struct route_summary_cache *cache = &((struct store *)store)->route_summary;
     uint64_t change_count = atomic_load(&cache->change_count);
     uint64_t packed = atomic_load(&cache->packed);
     if (packed >> CHANGES_SHIFT == change_count)
