@@ -9,6 +9,7 @@
  *
  * In the mode "healthy", every error is a failure. In the mode "faults", the errors of an
  * unavailable node or group are expected. The exit status is 0 if there was no failure.
+ * TRANSFERS_PAUSE_MS sets a client's pause between transactions. By default there is none.
  */
 #include <libpq-fe.h>
 #include <poll.h>
@@ -80,6 +81,7 @@ struct client {
 static struct client writers[NODES_MAX * WRITERS_PER_NODE], readers[NODES_MAX];
 static unsigned writer_count;
 static bool has_faults;
+static int pause_ms;
 static atomic_bool readers_stop, writers_stop;
 static atomic_long failures;
 static struct {
@@ -236,6 +238,12 @@ static int draw(struct client *c, int bound)
     return rand_r(&c->seed) % bound;
 }
 
+static void pause_client(void)
+{
+    if (pause_ms > 0 && !readers_stop)
+        poll(NULL, 0, pause_ms);
+}
+
 static enum fate transfer(struct client *c, long number)
 {
     bool is_hot = draw(c, 2);
@@ -264,6 +272,7 @@ static void *run_writer(void *client)
         buf_put_u8(&c->fates, (uint8_t)fate);
         if (fate == ACKNOWLEDGED)
             c->last_number = number;
+        pause_client();
     }
     return NULL;
 }
@@ -308,6 +317,7 @@ static void *run_reader(void *client)
         for (int kind = 0; kind < READINGS; kind++) {
             is_complete &= check_read(c, kind, &readings[kind]);
             check_recent_transfer(c);
+            pause_client();
         }
         rounds += is_complete;
     }
@@ -381,6 +391,9 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: transfers healthy|faults URL...\n");
         return 2;
     }
+    const char *pause_text = getenv("TRANSFERS_PAUSE_MS");
+    pause_ms = pause_text ? (int)strtol(pause_text, NULL, 10) : 0;
+
     unsigned node_count = (unsigned)argc - 2;
     sigset_t signals;
     int received;

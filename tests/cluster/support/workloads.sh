@@ -8,6 +8,7 @@
 #   start_workloads     creates the tables and starts the clients; TABLETS applies to the lists
 #   await_progress      waits until each workload has done some more work
 #   check_workloads     stops the clients and checks the results; all nodes must be running
+#   start_lists, check_lists   start and check only the appends to lists
 TPCC=tests/bench/tpcc WAREHOUSES=2 ITEMS=200 CUSTOMERS=12
 . "$TPCC/lib.sh"
 
@@ -51,9 +52,7 @@ repeat_client() {
     done
 }
 
-start_workloads() {
-    prepare_tpcc
-    sql "$(node_url 1)" -c 'CREATE SEQUENCE plain' -c 'CREATE SEQUENCE cached CACHE 7' || exit 1
+start_lists() {
     : >"$DIR/lists"
     # shellcheck disable=SC2046 # there are three ports
     "$BUILD/tests/cluster/lists" "$DIR/stop" "${TABLETS:-3}" \
@@ -61,6 +60,19 @@ start_workloads() {
     LISTS_PID=$!
     STARTED="$STARTED $!"
     eventually grep -q '^ready' "$DIR/lists"
+}
+
+check_lists() {
+    touch "$DIR/stop"
+    wait "$LISTS_PID"
+    lists_status=$?
+    round_is "$(tail -n 1 "$DIR/lists")" $lists_status
+}
+
+start_workloads() {
+    prepare_tpcc
+    sql "$(node_url 1)" -c 'CREATE SEQUENCE plain' -c 'CREATE SEQUENCE cached CACHE 7' || exit 1
+    start_lists
     CLIENT_PIDS=
     for n in 1 2 3; do
         for client in run_tpcc draw_values; do
@@ -85,9 +97,7 @@ check_workloads() {
     touch "$DIR/stop"
     # shellcheck disable=SC2086 # there are several process ids
     wait $CLIENT_PIDS
-    wait "$LISTS_PID"
-    lists_status=$?
-    round_is "$(tail -n 1 "$DIR/lists")" $lists_status
+    check_lists
     echo "$(count_lines run_tpcc) TPC-C transactions, $(count_lines draw_values) values of each sequence"
     for n in 1 2 3; do
         check_silent "TPC-C's consistency through node $n" tpcc_violations "$(node_url $n)"
