@@ -169,7 +169,7 @@ list_cluster_scripts() {
         # These depend on how fast a statement runs.
         admission | cost_model | greedy) script alone "$name" ;;
         # These expect that no leader changes and no node seems slow unless the script causes it.
-        colocation | console_incidents | follower_reads | reference_tables | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | shares | stall | tablespace_regions | tablets | transfers | range_transfers | zones)
+        colocation | console_incidents | follower_reads | reference_tables | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | shares | stall | tablespace_regions | tablets | transfers | range_soak | range_transfers | zones)
             script sensitive "$name"
             ;;
         # These mount file systems and check what the nodes report about their disks.
