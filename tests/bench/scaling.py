@@ -17,7 +17,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from typing import Iterator
+from typing import Iterator, Sequence
 
 TENANTS, ACCOUNTS, CLIENTS_PER_NODE = 36, 500, 24
 QUOTA_US, PERIOD_US = 1500, 10000
@@ -77,19 +77,29 @@ def limit_cpu(pid: int, cleanup: contextlib.ExitStack) -> None:
     (group / "cgroup.procs").write_text(str(pid))
 
 
+def mount_disk(path: pathlib.Path, size_bytes: int, cleanup: contextlib.ExitStack) -> None:
+    path.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size_bytes},mode=700", "tmpfs", path], check=True)
+    cleanup.callback(subprocess.check_call, ["umount", path])
+
+
 @contextlib.contextmanager
-def start_cluster(args: argparse.Namespace, nodes: int, cores: int) -> Iterator[Cluster]:
-    with tempfile.TemporaryDirectory() as folder:
+def start_cluster(args: argparse.Namespace, nodes: int, cores: int, options: Sequence[str] = (),
+                  disk_bytes: int = 0) -> Iterator[Cluster]:
+    """Starts nodes with further `options`. With `disk_bytes`, each store is a RAM disk of that size."""
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as mounts:
         cluster = Cluster(pathlib.Path(folder), args.port)
         peers = ",".join(f"127.0.0.1:{args.port + 100 + i}" for i in range(nodes))
         try:
             for i in range(nodes):
+                if disk_bytes:
+                    mount_disk(cluster.folder / str(i), disk_bytes, mounts)
                 ports = [f"--{name}=127.0.0.1:{args.port + offset + i}"
                          for name, offset in (("sql", 0), ("rpc", 100), ("http", 200))]
                 with open(f"{folder}/{i}.log", "wb") as log:
                     cluster.nodes.append(subprocess.Popen(
                         [args.build / "cairnd", "start", "--insecure", f"--store={folder}/{i}", f"--cores={cores}",
-                         f"--join={peers}", *ports], stdin=subprocess.DEVNULL, stdout=log, stderr=log))
+                         f"--join={peers}", *ports, *options], stdin=subprocess.DEVNULL, stdout=log, stderr=log))
             for i in range(nodes):
                 deadline = time.monotonic() + 60
                 while subprocess.run(["psql", "-Xc", "SELECT", cluster.url(i)], capture_output=True).returncode:
