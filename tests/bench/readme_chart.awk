@@ -8,7 +8,7 @@ BEGIN {
     FS = " *[|] *"
     WIDTH = 900; HEIGHT = 280; LINE = 16
     DOUBLING = 46 # The length of a bar for a factor of two.
-    FASTER = "#0072b2"; SLOWER = "#d55e00"; GREEN = "#007a58"; GRAY = "#666"
+    FASTER = "#0072b2"; SLOWER = "#d55e00"; GREEN = "#007a58"; PURPLE = "#9c3d8f"; GRAY = "#666"
 }
 
 /^\| / { rows[++row_count] = $0 }
@@ -98,29 +98,32 @@ function draw_transactions(    titles, i) {
 function node_x(nodes) { return 670 + 20 * nodes }
 function gain_y(gain) { return 224 - 60 * gain }
 
-# Draws the throughput on 3, 6 and 9 nodes relative to that on 3, with the legend in line `line`.
-function curve(label, legend, color, line,    i, gain, steps) {
-    for (i = 1; i <= 3; i++) {
-        gain = cell(label, i) / cell(label, 1)
-        steps = steps sprintf("%s%d %.1f", i == 1 ? "M" : "L", node_x(3 * i), gain_y(gain))
-        printf "<circle cx=\"%d\" cy=\"%.1f\" r=\"3\" fill=\"%s\"/>\n", node_x(3 * i), gain_y(gain), color
+# Draws a row's throughput from 3 to 9 nodes, divided by `base`. The row has `count` columns at even
+# steps. The legend goes into line `line`.
+function curve(label, count, base, legend, color, line,    i, x, gain, steps) {
+    for (i = 1; i <= count; i++) {
+        x = node_x(3 + 6 * (i - 1) / (count - 1))
+        gain = cell(label, i) / base
+        steps = steps sprintf("%s%d %.1f", i == 1 ? "M" : "L", x, gain_y(gain))
+        printf "<circle cx=\"%d\" cy=\"%.1f\" r=\"3\" fill=\"%s\"/>\n", x, gain_y(gain), color
     }
     draw_path(steps, color, "stroke-width=\"2\"")
     text(node_x(9) + 7, gain_y(gain) + 4, sprintf("%.1f×", gain), "start", color)
-    text(node_x(9) + 30, gain_y(0) - 10 - LINE * line, legend, "end", color)
+    text(node_x(9) + 30, gain_y(0) - 7 - LINE * line, legend, "end", color)
 }
 
 function draw_scaling(    i) {
     start_column(650)
-    heading("Throughput with 36 tenants")
+    heading("Throughput as nodes are added")
     draw_path("M" node_x(0) " " gain_y(3) "V" gain_y(0) "H" node_x(9), GRAY, "")
     draw_path("M" node_x(3) " " gain_y(1) "L" node_x(9) " " gain_y(3), "#999", "stroke-dasharray=\"4\"")
     for (i = 1; i <= 3; i++) {
         text(node_x(0) - 5, gain_y(i) + 4, i "×", "end", "#222")
         text(node_x(3 * i), gain_y(0) + LINE, 3 * i " nodes", "middle", "#222")
     }
-    curve("Shared tables", "Shared tables", GREEN, 1)
-    curve("A schema for each tenant", "A schema for each tenant", FASTER, 0)
+    curve("Shared tables", 3, cell("Shared tables", 1), "36 tenants in shared tables", GREEN, 2)
+    curve("A schema for each", 3, cell("A schema for each", 1), "A schema for each tenant", FASTER, 1)
+    curve("A shop with grown tables", 2, 1, "A grown shop without tenants", PURPLE, 0)
 }
 
 END {
