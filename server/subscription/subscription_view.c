@@ -120,19 +120,28 @@ int subscription_view_definitions(struct view *v, struct err *err)
     return add_all(v, false, add_definition, err);
 }
 
+/* Returns the table's letter in pg_subscription_rel. */
+static char describe_state(const struct entry *e, const struct subscription_table *table)
+{
+    if (table->state == SUBSCRIPTION_PENDING && table->oid == e->status.activity.copy_oid)
+        return 'd';
+
+    /* A table that is ahead of the stream has parts of transactions that other tables lack. */
+    if (table->state == SUBSCRIPTION_READY && e->progress.lsn < table->lsn)
+        return 's';
+    return (char)table->state;
+}
+
 static void add_tables(struct view *v, struct entry *e)
 {
     for (size_t i = 0; i < e->tables.count; i++) {
         const struct subscription_table *table = e->tables.entries[i].value;
-        bool is_copying =
-            table->state == SUBSCRIPTION_PENDING && table->oid == e->status.activity.copy_oid;
         if (!catalog_view_object(&v->session->view, table->oid))
             continue;
         view_begin_row(v, 0);
         view_set_int(v, "srsubid", e->obj->oid);
         view_set_int(v, "srrelid", table->oid);
-        system_row_parsed(v->rows, "srsubstate",
-                          is_copying ? "d" : (char[]){(char)table->state, 0});
+        system_row_parsed(v->rows, "srsubstate", (char[]){describe_state(e, table), 0});
         if (table->lsn)
             set_lsn(v, e, "srsublsn", table->lsn);
     }

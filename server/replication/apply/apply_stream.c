@@ -109,10 +109,26 @@ static int commit(struct stream *s, struct err *err)
     return 0;
 }
 
+/* Returns whether the stream has reached the position of a table since the last commit. */
+static bool has_reached_table(const struct stream *s)
+{
+    for (size_t i = 0; i < s->w->tables.count; i++) {
+        const struct subscription_table *table = s->w->tables.entries[i].value;
+        if (s->w->applied_lsn < table->lsn && table->lsn <= s->progress.lsn)
+            return true;
+    }
+    return false;
+}
+
 static bool is_commit_due(const struct stream *s)
 {
     if (s->is_in_transaction)
         return false;
+
+    /* An idle publisher must not delay the state "r" in pg_subscription_rel. */
+    if (!s->transaction_count && has_reached_table(s))
+        return true;
+
     mono_ns now = env_mono_ns(s->a->task->env);
     if (!s->transaction_count)
         return s->progress.lsn != s->w->applied_lsn &&

@@ -52,6 +52,7 @@ start_subscriber() {
     pg_dump --schema-only --no-publications "$(node_url 1)" | sql "$(node_url $SUBSCRIBER)" -o /dev/null -f - \
         -c "CREATE SUBSCRIPTION feed CONNECTION '$any_node' PUBLICATION everything" || exit 1
     eventually holds $SUBSCRIBER "SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel"
+    check 'wrong balances in a subscriber that has just become ready' 0 "$(audit $SUBSCRIBER)"
 }
 
 # ---- beside the faults ----
