@@ -22,13 +22,15 @@ function check(figure, name) {
     exit 1
 }
 
-# Returns the first number in a column of the first table row whose label starts with `label`.
-function cell(label, column,    i, cells) {
+# Returns the first number in a column of the first table row whose label starts with `label`. Of two
+# runs, as in "1.39 and 1.42", it returns the larger.
+function cell(label, column,    i, cells, runs) {
     for (i = 1; i <= row_count && index(rows[i], "| " label) != 1; i++)
         continue
     split(rows[i], cells)
     gsub(/[*,]/, "", cells[column + 2])
-    return check(cells[column + 2], label)
+    split(cells[column + 2], runs, / and /)
+    return check(larger(runs[1] + 0, runs[2] + 0), label)
 }
 
 function larger(a, b) { return a > b ? a : b }
@@ -74,11 +76,11 @@ function draw_queries(    odd, even) {
     bar("The same, 1% of the rows updated", 1 / check(after_updates, "changed rows"))
     bar("TPC-DS, scale 1", 1 / larger(cell(odd, 2), cell(even, 2)))
     bar("Its worst query", 1 / larger(cell(odd, 3), cell(even, 3)))
-    heading("Ten times as much data as memory,/against PostgreSQL, by CPU time")
+    heading("10 to 24 times as much data as memory,/against PostgreSQL, by CPU time")
     bar("Sum of a column", 1 / cell("The sum of one column", 2))
     bar("Update by key", 1 / cell("An update by key", 2))
-    bar("Read by key", 1 / cell("A row by its primary key", 2))
-    bar("Read by an index", 1 / cell("One row by an index", 2))
+    bar("Read by key", 1 / cell("A row by its primary key", 1))
+    bar("Read by an index", 1 / cell("One row by an index", 1))
 }
 
 function draw_transactions(    titles, i) {
