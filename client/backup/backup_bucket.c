@@ -79,14 +79,15 @@ static void take_page(struct bucket *b, struct buf_reader in, uint64_t *highest)
         if (!s3_xml_text(entry, "Key", key.s, sizeof key.s) ||
             !s3_xml_text(entry, "Size", size, sizeof size) || strncmp(key.s, b->prefix, skip) != 0)
             continue;
-        if (backup_store_data_number_of(key.s + skip))
+        uint64_t data_number = backup_store_data_number_of(key.s + skip);
+        if (data_number)
             buf_put(&b->folders, key.s + skip, strlen(key.s + skip) + 1);
         uint64_t number = backup_store_number_of(key.s + skip);
-        if (!number)
+        if (!number && !data_number)
             continue;
         struct object *o = arena_new(&b->arena, struct object);
         o->size_bytes = strtoull(size, NULL, 10);
-        intmap_put(&b->objects, number, o);
+        intmap_put(&b->objects, number ? number : data_number, o);
         *highest = number > *highest ? number : *highest;
     }
 }
@@ -233,7 +234,7 @@ static int read_file(struct backup_store *s, uint64_t number, uint64_t at, size_
 {
     struct bucket *b = bucket_of(s);
     const struct object *o = intmap_get(&b->objects, number);
-    if (o && number >= b->batch_end)
+    if (o && number >= b->batch_end && number < BACKUP_DATA_NUMBER_MIN)
         fetch_batch(b, number);
     if (o && (copy_from(&o->front, 0, at, len, out) ||
               copy_from(&o->back, o->size_bytes - o->back.len, at, len, out)))
@@ -346,8 +347,7 @@ static int remove_file(struct backup_store *s, uint64_t number, struct err *err)
     struct bucket *b = bucket_of(s);
     struct key key = key_of(b, number);
     struct s3_request r = {.method = "DELETE", .key = key.s, .may_be_missing = true};
-    bool may_exist = number >= BACKUP_DATA_NUMBER_MIN || intmap_get(&b->objects, number);
-    int rc = may_exist ? s3_ask(b->s3, &r, err) : 0;
+    int rc = intmap_get(&b->objects, number) ? s3_ask(b->s3, &r, err) : 0;
     buf_done(&r.answer);
     return rc;
 }

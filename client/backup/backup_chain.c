@@ -179,6 +179,19 @@ int backup_chain_extend(struct backup_chain *c, struct err *err)
     return load_next(c, NULL, err);
 }
 
+int backup_chain_check_files(const struct backup_chain *c, struct err *err)
+{
+    *err = c->broken;
+    if (err->code)
+        return err->code;
+
+    for (size_t i = 0; i < c->n_files; i++)
+        for (const struct backup_run *run = c->files[i]->runs; run; run = run->next)
+            if (run->data_number && backup_run_check_data_file(run, err))
+                return err->code;
+    return 0;
+}
+
 void backup_chain_close(struct backup_chain *c)
 {
     c->store->ops->close(c->store);

@@ -42,6 +42,9 @@ int backup_chain_open(struct backup_chain *c, struct backup_store *take_store,
 void backup_chain_close(struct backup_chain *c);
 /* Loads the next file, which another process has written. */
 int backup_chain_extend(struct backup_chain *c, struct err *err) MUST_CHECK;
+/* Fails if the chain is broken, or if a data file is missing or too short. Opening a chain ignores
+ * its data files, so that the loss of one leaves the other tables restorable. */
+int backup_chain_check_files(const struct backup_chain *c, struct err *err) MUST_CHECK;
 
 /* Returns the last file that is not a checkpoint, or NULL. */
 const struct backup_file *backup_chain_last(const struct backup_chain *c);

@@ -285,6 +285,22 @@ int backup_file_verify_index(const struct backup_file *f, struct err *err)
     return fail_damaged(f->path, "end", f->size_bytes - TAIL_BYTES, err);
 }
 
+int backup_run_check_data_file(const struct backup_run *run, struct err *err)
+{
+    uint64_t size_bytes_min = HEAD_BYTES + TAIL_BYTES;
+    for (size_t i = 0; i < run->n_blocks; i++)
+        size_bytes_min += ENTRY_BYTES + (uint64_t)load_le32(run->blocks + (i * ENTRY_BYTES));
+
+    struct backup_file data;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    int rc = find_file(run->file->store, run->data_number, &arena, &data, err);
+    if (!rc && data.size_bytes < size_bytes_min)
+        rc = fail_damaged(data.path, "end", data.size_bytes, err);
+    arena_done(&arena);
+    return rc;
+}
+
 int backup_run_verify_data_file(const struct backup_run *run, struct err *err)
 {
     struct backup_file data;

@@ -149,6 +149,8 @@ bool backup_file_load_summarized(struct backup_store *store, uint64_t number,
                                  struct backup_file *out);
 /* Reads the header and the index of a file that was loaded from a summary, and compares them. */
 int backup_file_verify_index(const struct backup_file *f, struct err *err) MUST_CHECK;
+/* Fails if the run's data file is missing, or too short for its blocks. */
+int backup_run_check_data_file(const struct backup_run *run, struct err *err) MUST_CHECK;
 /* Verifies the header and the index of the run's data file. A cursor verifies its blocks. */
 int backup_run_verify_data_file(const struct backup_run *run, struct err *err) MUST_CHECK;
 /* Decodes a file's index into *out, whose runs then point into `index`. The caller sets

@@ -82,8 +82,7 @@ int backup_list(struct backup_job *job, struct err *err)
     backup_drops_print(job);
     if (job->json)
         end_json(job, "]");
-    *err = c->broken;
-    return err->code;
+    return backup_chain_check_files(c, err);
 }
 
 /* A run is read with its first segment, and may extend into the later files of its round. */

@@ -117,10 +117,10 @@ static int examine_newest(struct run *r, bool *may_continue, struct err *err)
     uint64_t first_us = hlc_micros(backup_first_point(&chain));
     /* The full backup belongs to the run that is nearest to its time. */
     uint64_t reach_us = (uint64_t)time(NULL) * SECOND_US + r->schedule.every_us / 2;
-    *may_continue = !chain.broken.code && !(chain.n_files && chain.files[0]->has_indexes) &&
+    *may_continue = !backup_chain_check_files(&chain, err) &&
+                    !(chain.n_files && chain.files[0]->has_indexes) &&
                     count_rounds(&chain) < CHAIN_FILES_MAX &&
                     (!first_us || reach_us < first_us + r->schedule.full_every_us);
-    *err = chain.broken;
     *may_continue = *may_continue && !verify_catalog(&chain, err);
     backup_chain_close(&chain);
     return err->code ? take_damage(r, err) : 0;
@@ -355,8 +355,7 @@ static int resume_archive(struct run *r, bool *is_unfinished, struct err *err)
         struct backup_job *job = open_job(r, r->series.folders[r->series.count - back].place, err);
         if (!job)
             return err->code == ERR_CONFIG_FILE_ERROR ? take_damage(r, err) : err->code;
-        *err = job->chain.broken;
-        if (!err->code && backup_first_point(&job->chain))
+        if (!backup_chain_check_files(&job->chain, err) && backup_first_point(&job->chain))
             archive_into(r, job);
         else
             close_job(job);

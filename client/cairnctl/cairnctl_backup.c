@@ -295,6 +295,8 @@ static int run_on_chain(const struct request *q, const char *dir, struct err *er
         if (chain->n_files && !chain->broken.code)
             err_detail(err, "The first backup was not finished.");
     }
+    if (!rc && writes)
+        rc = backup_chain_check_files(chain, err);
     if (!rc && q->verb->kind != LOOK)
         rc = connect_cluster(q->arguments, &chain->arena, &job->link, err);
     if (!rc)

@@ -34,4 +34,14 @@ for format in 4 5 6; do
     ends 0 'restored as of' restore "$HERE/format-$format"
     check "the objects and rows of format $format" "$(cat "$HERE/format-1.out")" "$(sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1)"
 done
+
+# ---- A copy without one of its data files is neither listed as intact nor continued. ----
+cp -r "$HERE/format-6" "$DIR/copy"
+file=data-cde70fc608045ff1
+ends 0 'restorable as of' backup ls "$DIR/copy"
+truncate -s 100 "$DIR/copy/$file"
+ends 5 "$file is corrupt" backup ls "$DIR/copy"
+rm "$DIR/copy/$file"
+ends 5 "$file is missing" backup ls "$DIR/copy"
+ends 5 "$file is missing" backup create "$DIR/copy"
 end_rounds

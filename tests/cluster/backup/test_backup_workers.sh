@@ -70,6 +70,15 @@ truncate -s -1 "$file"
 ends 5 "${file##*/} is corrupt" backup verify "$STORE/vault/damaged" --key "$KEY"
 rm "$file"
 ends 5 "${file##*/}" backup verify s3://vault/damaged --endpoint "$ENDPOINT" --key "$KEY"
+ends 5 "${file##*/} is missing" backup ls s3://vault/damaged --endpoint "$ENDPOINT" --key "$KEY"
+
+# ---- A schedule adds nothing to a chain that lacks a data file. ----
+list_files damaged lock | xargs rm -f
+chain=damaged/$(basename "${file%/*}")
+before=$(count_bytes "$chain" '*.backup')
+schedule damaged --pace 100 --wait
+check 'the size of the damaged chain' "$before" "$(count_bytes "$chain" '*.backup')"
+check 'a new chain replaces it' 2 "$(list_files damaged 0000000001.backup | wc -l)"
 
 # ---- If all workers fail, one process copies the rows. ----
 echo '403 AccessDenied' >"$STORE/data"
