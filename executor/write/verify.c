@@ -313,7 +313,8 @@ static int verify_table(struct target *target, void *result, struct err *err)
     int rc = scan_table(&v, &scan_arena, err);
     arena_done(&scan_arena);
     const struct tablet_cursor *cursor = v.result->cursor;
-    bool has_metadata = !cursor || (!cursor->shard && cursor->is_at_end); /* It counts once. */
+    /* The metadata counts once, at the end of the first shard. */
+    bool has_metadata = !cursor || (!cursor->shard && !cursor->span.end && cursor->is_at_end);
     for (v.index = 1; !rc && has_metadata && v.index < target->n_indexes; v.index++)
         if (target->indexes[v.index].ops->verify_metadata)
             rc = target->indexes[v.index].ops->verify_metadata(&v, err);

@@ -56,4 +56,13 @@ must "SELECT cairn_tablet_split('t_n', '{4000}')"
 run_with_pause "SELECT cairn_check('t')" 'id % 2000 = 0'
 check 'the check counts each row of its snapshot once' 'true|8000' \
     "$(job_field "$JOB" "cairn_job_result(id)::json->>'ok', cairn_job_result(id)::json->>'rows'")"
+
+# The directory of a vector index must count once, or it would make up for surplus entries.
+create_tables
+must 'CREATE EXTENSION vector; CREATE TABLE knob AS SELECT 0 AS n'
+must "CREATE FUNCTION is_indexed(int) RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT \$1 > n FROM public.knob'"
+must 'CREATE INDEX t_v ON t USING ivfflat ((ARRAY[n, 1]::vector(2))) WITH (lists = 4) WHERE id <= 400 AND is_indexed(id)'
+must 'UPDATE knob SET n = 1'
+check 'the check finds a surplus entry of a vector index' 'entries missing: 0, surplus: 2' \
+    "$(q "SELECT cairn_check('t')" | grep -o 'entries missing: [0-9]*, surplus: [0-9]*')"
 end_rounds
