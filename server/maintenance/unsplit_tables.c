@@ -85,6 +85,23 @@ static void put_table(struct listing *list, const struct cat_object *table, cons
                 ddl_count_tablets(survey->node, schema), reason);
 }
 
+static void put_busy_end(struct listing *list, const struct reshard_runner *runner,
+                         const struct group_notes *notes, uint32_t group)
+{
+    struct arena *arena = &list->survey.arena;
+    const struct cat_object *table = range_survey_find_table(&list->survey, notes->busy_table);
+    if (!table)
+        return;
+
+    /* The obstacle was recorded before the plan, which may have started a copy. */
+    const char *reason = describe_statement(runner, table, arena);
+    if (!reason)
+        reason = arena_printf(arena,
+                              "its growing end keeps group %u busy, and is not striped because %s",
+                              group, notes->stripe_obstacle);
+    put_table(list, table, reason);
+}
+
 /* Leaves `out` empty if there is no such table. */
 static void put_tables(struct task *task, const struct unsplit_sources *sources, struct buf *out)
 {
@@ -111,11 +128,7 @@ static void put_tables(struct task *task, const struct unsplit_sources *sources,
             put_table(&list, range_survey_find_table(survey, notes->largest_table),
                       notes->obstacle);
         if (notes->stripe_obstacle)
-            put_table(
-                &list, range_survey_find_table(survey, notes->busy_table),
-                arena_printf(&survey->arena,
-                             "its growing end keeps group %u busy, and is not striped because %s",
-                             KV_GROUP_FIRST + i, notes->stripe_obstacle));
+            put_busy_end(&list, sources->runner, notes, KV_GROUP_FIRST + i);
     }
     if (out->len)
         buf_put_text(out, "]");

@@ -9,7 +9,6 @@ rebalance_cpu_percent = 100
 tablet_size_max = 0' start_cluster "$1"
 q() { sql "$(node_url 1)" -c "$1" || exit 1; }
 set_cluster() { q "ALTER SYSTEM SET $1" && q 'SELECT pg_reload_conf()' >/dev/null; }
-is_logged() { grep -q "$1" "$DIR"/nodes/*.log; }
 reports() { status status | grep "$1"; }
 has_shards() { [ "$(q "SELECT count(DISTINCT shard) FROM cairn_tablets WHERE relation = '$1'::regclass")" = "$2" ]; }
 group_of_end() {
@@ -18,8 +17,19 @@ group_of_end() {
 
 echo "INSERT INTO event VALUES ('');" >"$DIR/event"
 echo "INSERT INTO visit VALUES ('');" >"$DIR/visit"
-# The filter is evaluated at the leader, which is therefore much busier than the others on any machine.
-echo "SELECT n FROM event WHERE at = 'epoch' AND v = 'none';" >"$DIR/search"
+
+# Striping needs a node that is busy, and much busier than the others. The leader evaluates the filter
+# of the search, which grows until it costs 4 ms of CPU time. That is 12% of a core on any machine.
+cpu_ms() { awk -v hz="$(getconf CLK_TCK)" '{ print int(($14 + $15) * 1000 / hz) }' "/proc/$1/stat"; }
+calibrate_search() {
+    leader=$(node_pid "$(q "SELECT leader FROM cairn_tablets WHERE relation = 'event'::regclass AND range_number = 1")")
+    for rows in 1250 2500 5000 10000 20000 40000 80000; do
+        echo "SELECT n FROM event WHERE at = 'epoch' AND n <= $rows AND sha512(v) = 'none';" >"$DIR/search"
+        before=$(cpu_ms "$leader")
+        pgbench -n -M prepared -t 20 -f "$DIR/search" "$(node_url 1)" >/dev/null || exit 1
+        [ $(($(cpu_ms "$leader") - before)) -lt 80 ] || break
+    done
+}
 
 # run_until SCRIPTS COMMAND... runs the scripts through all nodes until the command succeeds.
 run_until() {
@@ -46,6 +56,7 @@ q VACUUM
 for table in event visit; do
     q "SELECT FROM cairn_tablet_split('$table', '{1960-01-01}') s, cairn_tablet_move('$table', '{}', 3) m"
 done
+calibrate_search
 set_cluster "tablet_size_max = '3MB'"
 
 are_apart() { [ "$(group_of_end event)" != "$(group_of_end visit)" ]; }
@@ -54,8 +65,27 @@ run_until 'event visit' are_apart
 run_until visit reports 'public.visit .*: its growing end keeps group .* because its indexes'
 check 'no table was copied' 0 "$(q 'SELECT count(*) FROM cairn_jobs')"
 
+# The lock keeps the copy from ending before the status has shown it.
+feed 3 sql "$(node_url 1)" >"$DIR/holder"
+echo "BEGIN; LOCK event IN ACCESS SHARE MODE; SELECT 'locked';" >&3
+eventually grep -q locked "$DIR/holder"
+has_reported_copy() {
+    status rebalance plan | tee -a "$DIR/plans"
+    grep -q 'stripe cairn.public.event over 6 groups' "$DIR/plans" &&
+        grep -Eq 'public.event .*: (table "event" is being copied|the copy waits)' "$DIR/plans"
+}
+is_striped() {
+    if [ -z "$is_unlocked" ]; then
+        has_reported_copy || return
+        echo 'COMMIT;' >&3
+        is_unlocked=1
+    fi
+    has_shards event 6
+}
+is_unlocked=
 set_cluster 'rebalance_cpu_percent = 1'
-run_until 'event@9 search' is_logged 'stripe cairn.public.event over 6 groups'
+run_until 'event@9 search' is_striped
+exec 3>&-
 check 'the old rows' 80000 "$(q "SELECT count(*) FROM event WHERE at = 'epoch'")"
 
 # The controller examines the older table first.
