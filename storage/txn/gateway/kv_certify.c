@@ -19,6 +19,11 @@ void kv_txn_declare(struct kv_txn *txn, bool read_only, bool deferrable)
     txn->ssi.defers = read_only && deferrable;
 }
 
+bool kv_serial_has_written(const struct kv_txn *txn)
+{
+    return txn->writes.table_bits || txn->commit.drops;
+}
+
 int kv_serial_begin(struct task *task, struct kv_txn *txn, uint32_t n_groups, struct err *err)
 {
     if (store_level(txn->kv->store) < KV_LEVEL_GRANTS &&
@@ -314,7 +319,7 @@ int kv_serial_certify(struct task *task, struct kv_txn *txn, struct err *err)
             use_group(serial, txn->parts[i].group);
 
     /* All leaders must accept the same stamp, so one refusal repeats the round with a later one. */
-    bool read_only = !txn->writes.table_bits && !txn->commit.drops;
+    bool read_only = !kv_serial_has_written(txn);
     bool is_stamped_everywhere = false;
     for (uint32_t tries = 0; tries < STAMPS_MAX;) {
         struct round round = {txn, read_only, .edges = SERIAL_NO_EDGES};

@@ -46,6 +46,8 @@ uint8_t kv_serial_enroll_flags(const struct kv_txn *txn);
  * reads and writes of a transaction that has not enrolled. */
 int kv_serial_enroll(struct task *task, struct kv_txn *txn, const uint32_t *groups, uint32_t n,
                      struct err *err) MUST_CHECK;
+/* Returns whether the transaction counts as a writer (V5), whatever it has declared. */
+bool kv_serial_has_written(const struct kv_txn *txn);
 /* Marks the groups to which keys of the named tables have moved as named. */
 void kv_serial_name_members(struct kv_txn *txn);
 /* Enrolls in all noted groups, for the scans that run on other cores or nodes. */

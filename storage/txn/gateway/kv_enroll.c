@@ -15,8 +15,10 @@ struct kv_named_table {
 
 uint8_t kv_serial_enroll_flags(const struct kv_txn *txn)
 {
+    /* SET TRANSACTION READ ONLY may follow a write, for which safe snapshots must wait (V9). */
+    bool is_read_only = txn->ssi.only_reads && !kv_serial_has_written(txn);
     bool is_lazy = txn->ssi.serial->is_lazy && !txn->ssi.defers;
-    return (txn->ssi.only_reads ? SERIAL_ENROLL_READ_ONLY : 0) | (is_lazy ? SERIAL_ENROLL_LAZY : 0);
+    return (is_read_only ? SERIAL_ENROLL_READ_ONLY : 0) | (is_lazy ? SERIAL_ENROLL_LAZY : 0);
 }
 
 struct enrolling {

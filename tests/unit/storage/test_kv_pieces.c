@@ -9,6 +9,7 @@
 #include "base/config/optimization.h"
 #include "storage/kv_range.h"
 #include "storage/kv_scan_split.h"
+#include "storage/kv_serial.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/kv_write_many.h"
 #include "storage/txn/group/txn_group.h"
@@ -508,6 +509,31 @@ static void run_lost_in_target(struct task *task, void *optimizations)
     tear_down(&f);
 }
 
+/* A writer declares itself READ ONLY, and then enrolls again for its fragments. A DEFERRABLE
+ * transaction must still wait for it (transactions.md, V9). */
+static void run_read_only_writer(struct task *task, void *optimizations)
+{
+    struct fixture f;
+    struct kv_read read;
+    uint8_t result;
+    set_up(task, &f, 1, optimizations);
+    struct kv_txn *writer = begin(&f, KV_SERIALIZABLE, KV_SNAPSHOT_AT_START, &read);
+    rt_ok(kv_rows_write(task, writer, &f.table, KV_PUT, (int64_t[]){STAYING_KEY, 1}, &result, &err),
+          &err);
+    kv_txn_declare(writer, true, false);
+    rt_ok(kv_flush_writes(task, writer, &err), &err);
+
+    struct kv_txn_options options = {.isolation = KV_SERIALIZABLE,
+                                     .deadline_ns = env_mono_ns(task->env) + 200 * MS};
+    struct kv_txn *report = kv_txn_begin(f.kv, &options);
+    kv_txn_declare(report, true, true);
+    rt_check(kv_stmt_begin(task, report, NULL, 0, NULL, &read, &err) == ERR_QUERY_CANCELED);
+
+    kv_abort(task, report);
+    rt_ok(kv_commit(task, writer, NULL, &err), &err);
+    tear_down(&f);
+}
+
 static void test_same_rows(void **state)
 {
     rt_test_run(run_same_rows, NULL);
@@ -544,6 +570,7 @@ static void test_write_skew(void **state)
     rt_test_run(run_write_skew, eager);
     rt_test_run(run_write_skew, lazy);
     rt_test_run(run_lost_in_target, lazy);
+    rt_test_run(run_read_only_writer, lazy);
 }
 
 int main(void)
