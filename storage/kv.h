@@ -191,6 +191,9 @@ struct kv_read {
     uint64_t deadline_ns; /* local monotonic; sent as time left */
     uint8_t class_;
     bool omits_committed; /* Scans return only the transaction's own rows (kv_own_rows.h). */
+    /* The tables whose owners the snapshot has asked, or NULL if the reader scans no others. It is
+     * not encoded, because a plan fragment scans only tables of its statement. */
+    const struct kv_kept_list *asked_tables;
 };
 void kv_read_encode(const struct kv_read *read, struct buf *out);
 int kv_read_decode(const uint8_t *data, size_t len, struct arena *arena, struct kv_read *out,

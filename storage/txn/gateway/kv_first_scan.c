@@ -229,7 +229,7 @@ int kv_first_scan_send(struct task *task, struct kv_stream *s, uint32_t rows_max
     scan->stats.remote_bytes += body.len;
     buf_done(&body);
 
-    /* The rows may lie in several groups now, so kv_lock sends its own requests. */
+    /* The rows may be in several groups now, so kv_lock sends its own requests. */
     if (!code && result->status == TXN_MOVED) {
         scan->lock_ahead_mode = KV_LOCK_NONE;
         return 0;

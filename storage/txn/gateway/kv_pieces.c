@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "storage/kv_range.h"
 #include "storage/kv_statement_snapshot.h"
+#include "storage/txn/gateway/kv_snapshot.h"
 
 /* Appends a piece without spans. */
 static struct kv_stream *add_piece(struct kv_stream *s, uint32_t group)
@@ -237,10 +238,11 @@ struct kv_read kv_stream_read(const struct kv_stream *leaf)
     if (!leaf->has_moved || !kv_read_is_final(&read) || kv_read_is_opened(&read, KV_EVERY_GROUP))
         return read;
 
-    /* A final snapshot that has asked the root has asked every group that had keys of the shard.
-     * Without the root, the keys may have come here from a group that was not asked. */
-    uint32_t root = kv_group_of(leaf->scan->kv, leaf->spec.schema, leaf->spec.shard);
-    read.n_opened = kv_read_is_opened(&read, root);
+    /* A final snapshot that has asked the root for this table has asked every group that had keys
+     * of the shard. Otherwise the keys may have come here from a group that was not asked. */
+    const struct kv_schema *schema = leaf->spec.schema;
+    uint32_t root = kv_group_of(leaf->scan->kv, schema, leaf->spec.shard);
+    read.n_opened = kv_read_is_opened(&read, root) && kv_read_has_asked_table(&read, schema->home);
     read.opened = &leaf->group;
     return read;
 }

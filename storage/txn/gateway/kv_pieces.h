@@ -1,6 +1,6 @@
 /* kv_pieces.h: routes a stream (kv_scan.h) to the groups that own its keys (ranges.md, N4).
  *
- * A stream whose spans lie in several groups is read through *pieces*, which are streams too. Key
+ * A stream whose spans are in several groups is read through *pieces*, which are streams too. Key
  * ranges get a piece for each run of keys in one group, as the scan advances. Points get one piece
  * for each group. A *leaf* is a stream without pieces, and reads one group. If that group refuses
  * it, its remaining spans are routed again.

@@ -20,31 +20,51 @@ struct opening {
     struct buf pending; /* The IDs of the undecided transactions. */
 };
 
-struct kv_group_list {
-    const struct kv_group_list *older;
-    uint32_t n;
-    uint32_t groups[];
+struct kv_kept_list {
+    const struct kv_kept_list *older;
+    uint32_t bytes;
+    uint32_t data[];
 };
 
 /* ---- keeping the snapshot ---- */
 
 /* Snapshots point to their list until the transaction ends. Statements alternate between a few
  * lists, so equal lists share one copy. */
-static const uint32_t *keep_groups(struct kv_txn *txn, const uint32_t *groups, uint32_t n)
+static const struct kv_kept_list *keep_list(struct kv_txn *txn, const struct kv_kept_list **newest,
+                                            const void *data, size_t bytes)
 {
     enum { SEARCHED_LISTS_MAX = 256 };
-    size_t bytes = n * sizeof *groups;
-    const struct kv_group_list *list = txn->reads.group_lists;
+    const struct kv_kept_list *list = *newest;
     for (uint32_t i = 0; list && i < SEARCHED_LISTS_MAX; i++, list = list->older)
-        if (list->n == n && !memcmp(list->groups, groups, bytes))
-            return list->groups;
+        if (list->bytes == bytes && !memcmp(list->data, data, bytes))
+            return list;
 
-    struct kv_group_list *copy = arena_alloc(&txn->arena, sizeof *copy + bytes);
-    copy->older = txn->reads.group_lists;
-    copy->n = n;
-    memcpy(copy->groups, groups, bytes);
-    txn->reads.group_lists = copy;
-    return copy->groups;
+    struct kv_kept_list *copy = arena_alloc(&txn->arena, sizeof *copy + bytes);
+    copy->older = *newest;
+    copy->bytes = (uint32_t)bytes;
+    memcpy(copy->data, data, bytes);
+    *newest = copy;
+    return copy;
+}
+
+void kv_read_name_tables(struct kv_txn *txn, struct kv_read *read)
+{
+    const struct buf *tables = &txn->statement.tables;
+    if (tables->len) /* Otherwise no group was asked. */
+        read->asked_tables = keep_list(txn, &txn->reads.table_lists, tables->data, tables->len);
+}
+
+bool kv_read_has_asked_table(const struct kv_read *read, storage_id table)
+{
+    const struct kv_kept_list *list = read->asked_tables;
+    if (!list)
+        return true;
+
+    struct buf_reader in = buf_reader_of(list->data, list->bytes);
+    for (; buf_reader_left(&in); (void)buf_take_u8(&in))
+        if (buf_take_varint(&in) == table)
+            return true;
+    return false;
 }
 
 /* Replaces the snapshot, and protects its row versions from garbage collection. */
@@ -52,7 +72,8 @@ static void install(struct kv_txn *txn, hlc_time ts, const uint32_t *opened, uin
 {
     txn->snapshot = (struct kv_snapshot){.read_ts = ts, .n_opened = (uint16_t)n};
     if (n)
-        txn->snapshot.opened = keep_groups(txn, opened, n);
+        txn->snapshot.opened =
+            keep_list(txn, &txn->reads.group_lists, opened, n * sizeof *opened)->data;
 
     if (!txn->reads.oldest_ts || ts < txn->reads.oldest_ts)
         txn->reads.oldest_ts = ts;
@@ -156,6 +177,7 @@ void kv_read_share(struct kv_read *read, const struct kv_read *whole)
     read->opened = whole->opened;
     read->n_pending = whole->n_pending;
     read->pending = whole->pending;
+    read->asked_tables = whole->asked_tables;
 }
 
 /* ---- asking the leaders ---- */

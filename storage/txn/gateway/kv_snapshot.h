@@ -27,6 +27,10 @@ void kv_txn_set_snapshot(struct kv_txn *txn, hlc_time ts, uint32_t first, uint32
 void kv_txn_mark_partial(struct kv_txn *txn);
 /* Makes `read` use the transaction's current snapshot. */
 void kv_txn_copy_snapshot(const struct kv_txn *txn, struct kv_read *read);
+/* Records that the snapshot of `read` is only for the tables of the current statement. */
+void kv_read_name_tables(struct kv_txn *txn, struct kv_read *read);
+/* Returns whether the snapshot was acquired for this base table. */
+bool kv_read_has_asked_table(const struct kv_read *read, storage_id table);
 /* Makes `read` see the same changes of other transactions as `whole`. Both must belong to the same
  * transaction. */
 void kv_read_share(struct kv_read *read, const struct kv_read *whole);

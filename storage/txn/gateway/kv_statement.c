@@ -414,6 +414,8 @@ static int begin_statement(struct task *task, struct kv_txn *txn,
     /* Only a snapshot from some of the groups can miss an acknowledged commit (R16). */
     bool is_for_all = facts.keeps_snapshot || statement->shared || statement->reads_other_tables;
     bool may_miss_commit = !is_for_all && kv_statement_scans(statement);
+    if (!is_for_all && !statement->stale.is_found)
+        kv_read_name_tables(txn, read);
     if (statement->shared)
         kv_read_share(read, statement->shared);
     else if (strategy == READ_LATEST)

@@ -298,6 +298,33 @@ static void run_partial_snapshot(struct task *task, void *arg)
     tear_down(&f);
 }
 
+/* The root of a moved table was asked only for another table, so its other groups are uncertain. */
+static void run_unnamed_table(struct task *task, void *arg)
+{
+    struct fixture f;
+    struct kv_read read;
+    set_up(task, &f, 1, "");
+    move_range(&f, 101, other_group(&f, 101));
+
+    struct kv_schema neighbor = f.table.schema;
+    neighbor.id = neighbor.home = TABLE_ID + 1;
+    struct kv_txn *txn = kv_txn_begin(f.kv, &(struct kv_txn_options){0});
+    rt_ok(kv_stmt_begin(task, txn, &(const struct kv_schema *){&neighbor}, 1, NULL, &read, &err),
+          &err);
+    rt_check(read.n_opened == 1 && kv_read_is_final(&read));
+
+    read.uncertain_limit = HLC_MAX;
+    put_rows(&f, (int64_t[]){101}, 1);
+    struct kv_rows rows = {0};
+    struct kv_rows_query all = {&f.table};
+    rt_check(kv_rows_read(task, f.kv, txn, &read, &all, &rows, &err) == ERR_SERIALIZATION_FAILURE);
+    rt_check(kv_txn_retry(txn) == KV_RETRY_STATEMENT);
+
+    kv_rows_done(&rows);
+    kv_abort(task, txn);
+    tear_down(&f);
+}
+
 static uint64_t count_requests(struct fixture *f, struct query *q, uint32_t rows)
 {
     struct kv_read read;
@@ -549,6 +576,11 @@ static void test_partial_snapshot(void **state)
     rt_test_run(run_partial_snapshot, NULL);
 }
 
+static void test_unnamed_table(void **state)
+{
+    rt_test_run(run_unnamed_table, NULL);
+}
+
 static void test_request_counts(void **state)
 {
     rt_test_run(run_request_counts, NULL);
@@ -579,7 +611,7 @@ int main(void)
         cmocka_unit_test(test_same_rows),        cmocka_unit_test(test_final_snapshot),
         cmocka_unit_test(test_partial_snapshot), cmocka_unit_test(test_request_counts),
         cmocka_unit_test(test_leases),           cmocka_unit_test(test_parts),
-        cmocka_unit_test(test_write_skew),
+        cmocka_unit_test(test_write_skew),       cmocka_unit_test(test_unnamed_table),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
