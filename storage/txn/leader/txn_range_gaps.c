@@ -13,6 +13,8 @@ enum {
     LOCKS_MAX = 4096,
     /* An older transaction would probably outlast the attempts to move its remnants. */
     AGE_US_MAX = 30000000,
+    /* The bounds are copied into the log entries of the move and into every node's directory. */
+    KEY_BYTES_MAX = 4096,
 };
 
 struct divider {
@@ -29,6 +31,15 @@ static bool has_old_holder(const struct lock_row *row, uint64_t now_us)
         if (txn->phase == LOCK_ACTIVE && hlc_micros(txn->started) + AGE_US_MAX < now_us)
             return true;
     }
+    return false;
+}
+
+static bool has_long_key(const struct buf *points)
+{
+    const struct kv_span *items = (const struct kv_span *)points->data;
+    for (size_t i = 0; i < points->len / sizeof *items; i++)
+        if (items[i].start_len > KEY_BYTES_MAX)
+            return true;
     return false;
 }
 
@@ -49,7 +60,7 @@ static bool list_used_keys(struct txn_group *g, const struct kv_range *range, st
     }
 
     txn_key_check_list_admitted(g, range, points);
-    return points->len <= bytes_max;
+    return points->len <= bytes_max && !has_long_key(points);
 }
 
 static int compare_starts(const void *left, const void *right)

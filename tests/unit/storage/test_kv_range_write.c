@@ -395,6 +395,27 @@ static void check_many_remnants(struct fixture *f)
     rt_check(count_rows(f, &f->table) == ROWS);
 }
 
+static void check_long_key(struct fixture *f)
+{
+    enum { KEY_BYTES = 5000 };
+    struct kv_txn *txn = begin(f);
+    struct bytes_view key = view_of(arena_array(&f->arena, uint8_t, KEY_BYTES), KEY_BYTES);
+    struct kv_listed_write row = make_write(f, &f->table, KV_INSERT, (int64_t[]){LOW, 1});
+    row.write.keys = &key;
+    rt_ok(kv_write(f->task, txn, &row.write, row.results, &err), &err);
+
+    /* The index shows that the group was ready for a move. */
+    struct kv_range ranges[] = {kv_range_list(f->gateway, &f->table.schema, 0, &f->arena).items[0],
+                                kv_range_list(f->gateway, &f->index.schema, 0, &f->arena).items[0]};
+    uint32_t count = 0;
+    while (!count)
+        rt_ok(kv_range_move_gaps(f->task, f->gateway, (struct kv_ranges){ranges, 2}, OTHER, &count,
+                                 &err),
+              &err);
+    rt_check(count == 1);
+    kv_abort(f->task, txn);
+}
+
 /* Acts as an UPDATE of the indexed column. */
 static struct kv_txn *update(struct fixture *f, int64_t key, int64_t value)
 {
@@ -498,7 +519,8 @@ static void test_outdated_routes(void **state)
 static void test_tablets_in_use(void **state)
 {
     struct suite suite = {.checks = {check_savepoint, check_replaced_row, check_buffered_entries,
-                                     check_remnants, check_many_remnants, check_replay_after_undo}};
+                                     check_remnants, check_many_remnants, check_long_key,
+                                     check_replay_after_undo}};
     rt_test_run(run_suite, &suite);
 }
 
