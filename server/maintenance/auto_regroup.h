@@ -36,6 +36,7 @@ struct group_notes {
     storage_id busy_table; /* Its growing end keeps the group busy and cannot leave, or it is 0. */
     const char *stripe_obstacle; /* Why that table is not striped, or NULL if that is unknown. */
     mono_ns remnants_due_at;     /* When its remnants may be tried again. */
+    uint64_t remnants_pause_ns;  /* The pause that ends then, or 0 if no remnant waits. */
 };
 
 struct regroup_move {

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/runtime/periodic.h"
+#include "server/maintenance/reshard_statement.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/session/session.h"
 #include "storage/kv_reshard.h"
@@ -15,7 +16,7 @@
 /* A tablet with this fraction of a busy group's load is halved, so that a part can leave. */
 enum { HOT_PER_GROUP = 3 };
 #define CHECK_NS UINT64_C(2000000000)
-#define REMNANT_RETRY_NS UINT64_C(60000000000)
+#define REMNANT_PAUSE_NS_MAX UINT64_C(60000000000)
 
 struct auto_split *auto_split_create(struct sql_node *node)
 {
@@ -158,9 +159,18 @@ static uint32_t find_remnant_target(struct sql_node *node, const struct range_tr
     return target != range->group && has_same_nodes ? target : 0;
 }
 
-/* Moves the remnants whose locks have outlasted their plan (ranges.md, N5). */
-static void move_remnants(struct task *task, struct exam *exam, const struct range_tree *tree)
+static bool may_move_remnants(const struct auto_regroup *regroup)
 {
+    const struct sql_node *node = regroup->node;
+    return !regroup->move_count && reshard_statement_may_run(node) &&
+           balancer_can_add_groups(controller_balancer(node->placement_controller), node->store);
+}
+
+/* Returns whether a remnant of the tree has yet to move. */
+static bool move_remnants(struct task *task, const struct auto_regroup *regroup, struct exam *exam,
+                          const struct range_tree *tree)
+{
+    bool is_waiting = false;
     struct sql_node *node = exam->survey.node;
     struct kv_ranges run = {arena_array(&exam->survey.arena, struct kv_range, tree->tablet_count)};
     for (uint32_t i = 0; i < tree->tablet_count;) {
@@ -175,10 +185,30 @@ static void move_remnants(struct task *task, struct exam *exam, const struct ran
 
         uint32_t done_count;
         struct err ignored; /* A later check tries again. */
-        if (kv_range_move(task, node->kv, run, target, &done_count, &ignored) ||
+        if (!may_move_remnants(regroup) ||
+            kv_range_move(task, node->kv, run, target, &done_count, &ignored) ||
             done_count < run.count)
-            exam->notes->remnants_due_at = env_mono_ns(node->env) + REMNANT_RETRY_NS;
+            is_waiting = true;
     }
+    return is_waiting;
+}
+
+/* Moves the remnants whose locks have outlasted their plan (ranges.md, N5). */
+static void retry_remnants(struct task *task, const struct auto_regroup *regroup, struct exam *exam)
+{
+    struct group_notes *notes = exam->notes;
+    if (env_mono_ns(task->env) < notes->remnants_due_at)
+        return;
+
+    bool is_waiting = false;
+    for (uint32_t i = 0; i < exam->trees.count; i++)
+        is_waiting |= move_remnants(task, regroup, exam, &exam->trees.items[i]);
+
+    /* Each attempt flushes the trees and holds back the writers of these keys. */
+    uint64_t pause_ns = notes->remnants_pause_ns ? 2 * notes->remnants_pause_ns : CHECK_NS;
+    pause_ns = pause_ns < REMNANT_PAUSE_NS_MAX ? pause_ns : REMNANT_PAUSE_NS_MAX;
+    notes->remnants_pause_ns = is_waiting ? pause_ns : 0;
+    notes->remnants_due_at = env_mono_ns(task->env) + notes->remnants_pause_ns;
 }
 
 static void take_notes(struct exam *exam, uint32_t group)
@@ -225,11 +255,7 @@ static void examine_group(struct task *task, struct auto_split *splitter, uint32
         for (uint32_t i = 0; i < exam.trees.count; i++)
             split_tablets(task, &exam, &exam.trees.items[i]);
         merge_tablets(task, &exam);
-
-        bool are_remnants_due =
-            !splitter->regroup.move_count && env_mono_ns(task->env) >= exam.notes->remnants_due_at;
-        for (uint32_t i = 0; are_remnants_due && i < exam.trees.count; i++)
-            move_remnants(task, &exam, &exam.trees.items[i]);
+        retry_remnants(task, &splitter->regroup, &exam);
     }
     range_survey_done(&exam.survey);
 }
@@ -257,7 +283,10 @@ static void examine_groups(struct task *task, struct auto_split *splitter)
         struct balancer_activity activity = balancer_group_activity(balancer, group);
         bool is_merge_due =
             notes->mergeable_since && auto_regroup_has_lasted(node, true, &notes->mergeable_since);
+        bool are_remnants_due =
+            notes->remnants_pause_ns && env_mono_ns(task->env) >= notes->remnants_due_at;
         bool is_due = activity.changed_at >= notes->examined_at || is_merge_due ||
+                      are_remnants_due ||
                       (i == splitter->turn % count && !may_skip_turn(node, notes, group));
         /* A request to a group without a leader would hold up the others. */
         if (is_due && activity.has_leader)
