@@ -28,9 +28,11 @@ struct kv_range_report {
  * group has a split table, and for a minute after a report with a tree of `bytes_min`. */
 int kv_range_report(struct task *task, struct kv *kv, uint32_t group, uint64_t bytes_min,
                     struct arena *arena, struct kv_range_report *out, struct err *err) MUST_CHECK;
-/* Reports the split, moved and loaded shards of this node's replica, at any cluster version. */
-int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, struct arena *arena,
-                          struct kv_range_report *out, struct err *err) MUST_CHECK;
+/* Reports the split, moved and loaded shards of this node's replica, at any cluster version.
+ * With `is_rough`, it reads no file, and the tablets of a tree get equal shares of its size. */
+int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, bool is_rough,
+                          struct arena *arena, struct kv_range_report *out,
+                          struct err *err) MUST_CHECK;
 /* Returns for how long this node's replica has owned the same keys. The result is 0 while keys that
  * it has released are in transit, and UINT64_MAX if it has seen no move. */
 uint64_t kv_range_settled_ms(struct kv *kv, uint32_t group);

@@ -168,14 +168,18 @@ static void put_tablet(struct kv *kv, const struct kv_range_stats *t, const stru
     buf_put_u8(out, '}');
 }
 
-/* Returns the ranges of a replica. `items` is NULL if its disk cannot tell their sizes now. */
+/* Returns the ranges of a replica. `items` is NULL if a file is unreadable. Weighing thousands of
+ * tablets takes seconds, in which the node would seem to be down, so it stops at `rough_at`. */
 static struct kv_range_report measure_ranges(struct task *task, struct sql_node *node,
-                                             uint32_t group, struct arena *arena)
+                                             uint32_t group, mono_ns rough_at, struct arena *arena)
 {
+    bool is_disk_stalled =
+        store_log_stalled_ms(node->store) || store_stall_blocks_disk(node->store);
+    bool is_rough = is_disk_stalled || env_mono_ns(node->env) >= rough_at;
+
     struct kv_range_report report;
     struct err ignored;
-    if (store_log_stalled_ms(node->store) || store_stall_blocks_disk(node->store) ||
-        kv_range_report_local(task, node->kv, group, arena, &report, &ignored))
+    if (kv_range_report_local(task, node->kv, group, is_rough, arena, &report, &ignored))
         return (struct kv_range_report){0};
     return report;
 }
@@ -287,10 +291,13 @@ static void put_groups(struct task *task, struct sql_node *node, bool is_summary
     struct owners owners;
     if (!is_summary)
         list_owners(catalog, arena, &owners);
+
+    const uint64_t weighing_ns = 500 * UINT64_C(1000000);
+    mono_ns rough_at = env_mono_ns(node->env) + weighing_ns;
     for (size_t i = 0; i < n; i++) {
         const struct store_group_status *g = &groups[i];
         begin_group(g, i == 0, out);
-        struct kv_range_report ranges = measure_ranges(task, node, g->group_id, arena);
+        struct kv_range_report ranges = measure_ranges(task, node, g->group_id, rough_at, arena);
         struct kv_range_report tablets = list_tablets(node->kv, g, ranges, arena);
         if (is_summary)
             put_tablet_totals(&tablets, out);

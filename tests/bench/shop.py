@@ -95,7 +95,7 @@ class Shop:
             raise OSError(result.stdout + result.stderr)
 
     def add_orders(self, count: int, pause_seconds: float = 0) -> None:
-        """Adds customers and their orders. The orders of one customer lie far apart."""
+        """Adds customers and their orders. The orders of one customer are far apart."""
         session = Session(self.cluster.port)
         first, added = self.customers + 1, count // ORDERS_PER_CUSTOMER
         self.customers += added

@@ -79,15 +79,21 @@ static struct kv_range_stats take_tablet(struct buf_reader *in, uint32_t group)
     return tablet;
 }
 
-static int report(struct task *task, struct kv *kv, uint32_t group, enum replica_choice choice,
-                  uint64_t bytes_min, struct arena *arena, struct kv_range_report *out,
-                  struct err *err)
+struct report_request {
+    enum replica_choice choice;
+    uint64_t bytes_min;
+    bool is_rough;
+};
+
+static int report(struct task *task, struct kv *kv, uint32_t group, struct report_request request,
+                  struct arena *arena, struct kv_range_report *out, struct err *err)
 {
     struct buf body = {0};
     struct buf_reader in;
     buf_put_u8(&body, TXN_STATS_REPORT);
-    buf_put_varint(&body, bytes_min);
-    if (ask(task, kv, group, choice, &body, arena, &in, err))
+    buf_put_varint(&body, request.bytes_min);
+    buf_put_varint(&body, request.is_rough);
+    if (ask(task, kv, group, request.choice, &body, arena, &in, err))
         return err->code;
 
     struct kv_range_report all = {.other_bytes = buf_take_varint(&in)};
@@ -107,13 +113,15 @@ static int report(struct task *task, struct kv *kv, uint32_t group, enum replica
 int kv_range_report(struct task *task, struct kv *kv, uint32_t group, uint64_t bytes_min,
                     struct arena *arena, struct kv_range_report *out, struct err *err)
 {
-    return report(task, kv, group, ASK_LEADER, bytes_min, arena, out, err);
+    struct report_request request = {ASK_LEADER, bytes_min};
+    return report(task, kv, group, request, arena, out, err);
 }
 
-int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, struct arena *arena,
-                          struct kv_range_report *out, struct err *err)
+int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, bool is_rough,
+                          struct arena *arena, struct kv_range_report *out, struct err *err)
 {
-    return report(task, kv, group, ASK_LOCAL, UINT64_MAX, arena, out, err);
+    struct report_request request = {ASK_LOCAL, UINT64_MAX, is_rough};
+    return report(task, kv, group, request, arena, out, err);
 }
 
 uint64_t kv_range_settled_ms(struct kv *kv, uint32_t group)

@@ -57,7 +57,7 @@ static struct kv_ranges cut_tree(struct txn_group *g, const struct lsm *lsm, boo
     return ranges;
 }
 
-int owned_stats_add_tablets(struct task *task, struct txn_group *g, struct lsm *lsm,
+int owned_stats_add_tablets(struct task *task, struct txn_group *g, struct lsm *lsm, bool is_rough,
                             struct arena *arena, struct buf *out, struct err *err)
 {
     struct kv_ranges ranges = cut_tree(g, lsm, false, arena);
@@ -67,7 +67,15 @@ int owned_stats_add_tablets(struct task *task, struct txn_group *g, struct lsm *
     struct kv_range_stats tablet = {
         .table = lsm_schema(lsm)->home, .bytes = whole.bytes_est, .rows = whole.rows_est};
 
-    struct lsm_snapshot *snapshot = ranges.count > 1 ? lsm_snapshot_take(lsm) : NULL;
+    uint32_t owned_count = 0;
+    for (uint32_t i = 0; i < ranges.count; i++)
+        owned_count += ranges.items[i].group == group;
+    if (!owned_count)
+        return 0;
+    tablet.bytes /= owned_count;
+    tablet.rows /= owned_count;
+
+    struct lsm_snapshot *snapshot = ranges.count > 1 && !is_rough ? lsm_snapshot_take(lsm) : NULL;
     int code = 0;
     for (uint32_t i = 0; !code && i < ranges.count; i++) {
         tablet.range = ranges.items[i];

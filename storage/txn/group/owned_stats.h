@@ -16,8 +16,9 @@ void owned_stats_list_trees(struct txn_group *g, struct buf *out);
 /* Moves the distinct trees of such a list to its front, in order, and returns their number. */
 size_t owned_stats_sort_trees(struct buf *trees);
 
-/* Appends a struct kv_range_stats, without a load, for each tablet that the group has in a tree. */
-int owned_stats_add_tablets(struct task *task, struct txn_group *g, struct lsm *lsm,
+/* Appends a struct kv_range_stats, without a load, for each tablet that the group has in a tree.
+ * With `is_rough`, it reads no file, and the tablets get equal shares of the tree. */
+int owned_stats_add_tablets(struct task *task, struct txn_group *g, struct lsm *lsm, bool is_rough,
                             struct arena *arena, struct buf *out, struct err *err) MUST_CHECK;
 
 /* The parts of a tree that its group owns, from 0 to 1. */

@@ -19,6 +19,7 @@ struct request {
     struct buf_reader in;
     struct buf *out;
     struct arena arena;
+    bool is_rough;
 };
 
 void txn_stats_put_range(struct buf *out, const struct kv_range *range)
@@ -76,7 +77,8 @@ static int measure_trees(struct request *r, struct buf *trees, struct buf *table
     const struct tablet_id *ids = (const struct tablet_id *)trees->data;
     for (size_t i = 0; i < count; i++) {
         struct lsm *lsm = find_user_tree(r->g, ids[i]);
-        if (lsm && owned_stats_add_tablets(r->task, r->g, lsm, &r->arena, tablets, err))
+        if (lsm &&
+            owned_stats_add_tablets(r->task, r->g, lsm, r->is_rough, &r->arena, tablets, err))
             return err->code;
         task_tick(r->task, 20);
     }
@@ -116,6 +118,8 @@ static void put_report(struct request *r, struct kv_range_report report, struct 
 static int report(struct request *r, struct err *err)
 {
     uint64_t bytes_min = buf_take_varint(&r->in);
+    r->is_rough = buf_take_varint(&r->in);
+
     struct buf trees = {0};
     kv_sizes_list_large(r->g, bytes_min, &trees);
     if (trees.len && r->g->leading)

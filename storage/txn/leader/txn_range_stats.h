@@ -4,8 +4,8 @@
  * are varints, and a span is encoded as in range_map.h.
  *
  *     range   := storage, shard, span
- *     REPORT  bytes_min.     Answer: other_bytes, and for each tablet: range, table, bytes, rows,
- *                            reads and writes in 1,000 seconds, grows_at_end, is_staged
+ *     REPORT  bytes_min, is_rough.    Answer: other_bytes, and for each tablet: range, table,
+ *             bytes, rows, reads and writes in 1,000 seconds, grows_at_end, is_staged
  *     DIVIDE  range, measure, part count.    Answer: the ascending keys (sized) between the parts
  *     SAMPLE  range, schema (sized), table rows, sample rows, column ID x n. The range gives its
  *             share of the sample.           Answer: batches (sized; txn_batch.h)

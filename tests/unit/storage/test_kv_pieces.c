@@ -8,6 +8,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_range.h"
+#include "storage/kv_range_stats.h"
 #include "storage/kv_scan_split.h"
 #include "storage/kv_serial.h"
 #include "storage/kv_statement_snapshot.h"
@@ -325,6 +326,22 @@ static void run_unnamed_table(struct task *task, void *arg)
     tear_down(&f);
 }
 
+/* A rough report has the same tablets as a measured one. */
+static void run_rough_report(struct task *task, void *arg)
+{
+    struct fixture f;
+    struct kv_range_report measured, rough;
+    set_up(task, &f, 1, "");
+    spread_ranges(&f);
+
+    rt_ok(kv_range_report_local(task, f.kv, FIRST_GROUP, false, &f.arena, &measured, &err), &err);
+    rt_ok(kv_range_report_local(task, f.kv, FIRST_GROUP, true, &f.arena, &rough, &err), &err);
+    rt_check(rough.count > 1 && rough.count == measured.count);
+    for (uint32_t i = 0; i < rough.count; i++)
+        rt_check(rough.items[i].bytes && rough.items[i].bytes == rough.items[0].bytes);
+    tear_down(&f);
+}
+
 static uint64_t count_requests(struct fixture *f, struct query *q, uint32_t rows)
 {
     struct kv_read read;
@@ -581,6 +598,11 @@ static void test_unnamed_table(void **state)
     rt_test_run(run_unnamed_table, NULL);
 }
 
+static void test_rough_report(void **state)
+{
+    rt_test_run(run_rough_report, NULL);
+}
+
 static void test_request_counts(void **state)
 {
     rt_test_run(run_request_counts, NULL);
@@ -612,6 +634,7 @@ int main(void)
         cmocka_unit_test(test_partial_snapshot), cmocka_unit_test(test_request_counts),
         cmocka_unit_test(test_leases),           cmocka_unit_test(test_parts),
         cmocka_unit_test(test_write_skew),       cmocka_unit_test(test_unnamed_table),
+        cmocka_unit_test(test_rough_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
