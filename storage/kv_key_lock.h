@@ -59,11 +59,16 @@ struct kv_followed_row {
     uint8_t result;       /* KV_ROW_OK, KV_ROW_MOVED or KV_ROW_GONE. */
     struct datum *values; /* With KV_ROW_MOVED, a value for each column of the schema. */
     uint32_t move_seq;    /* The sequence number of the move at `since`, or 0 if it is unknown. */
+    bool has_left_partition; /* It explains a KV_ROW_GONE. */
 };
 
 /* Replaces the key with the one that other transactions had given the row by `until` (L13). It
  * locks nothing. Before FOLLOW_KEY_LEVEL, the result is always KV_ROW_OK. */
 MUST_CHECK int kv_follow_key(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
                              struct arena *arena, struct err *err);
+/* Continues from `until` to this node's clock, which is above every commit that a lock has met. */
+MUST_CHECK int kv_follow_key_to_present(struct task *task, struct kv_txn *txn,
+                                        struct kv_followed_row *row, struct arena *arena,
+                                        struct err *err);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/runtime/compute.h"
 #include "executor/write/lock_backoff.h"
+#include "storage/kv_key_lock.h"
 #include "types/type/numeric/numeric_vec.h"
 #include "types/type/type.h"
 
@@ -43,48 +44,76 @@ void relock_restore(const struct relock *l, struct batch *rows, uint32_t i,
         replace_value(rows, l->ctid_suffix, i, datum_bytes("", 0));
 }
 
-/* Follows a row whose key was changed by a concurrent update. Locks the row at its new key `where`,
- * and repeats this until the row has not moved again. Fails with serialization_failure (40001)
- * after MOVES_MAX moves or if the row moved to another partition. */
+static int fail_left_partition(struct err *err)
+{
+    return err_set(err, ERR_SERIALIZATION_FAILURE,
+                   "tuple to be locked was already moved to another partition due to "
+                   "concurrent update");
+}
+
+/* Locks whichever row has the key now, and puts its latest version into rows[i]. With KV_ROW_MOVED,
+ * *moved_to is the key to which its last row has left. */
+static int lock_new_key(const struct relock *l, struct batch *rows, uint32_t i,
+                        struct bytes_view key, uint8_t *result, struct datum *moved_to,
+                        struct err *err)
+{
+    struct kv_lock_request request = {.schema = l->schema,
+                                      .read = &l->x->read,
+                                      .mode = l->mode,
+                                      .wait = l->wait,
+                                      .n_rows = 1,
+                                      .keys = &key,
+                                      .column_ids = l->ids,
+                                      .n_columns = (uint16_t)l->n_columns};
+    struct batch *changed = NULL;
+    int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, result, &changed, err);
+    if (rc || !changed)
+        return rc;
+
+    if (*result == KV_ROW_MOVED) {
+        struct datum next = vec_datum(&changed->cols[l->n_columns], 0);
+        *moved_to = compute_copy_datum(&next, rows->arena);
+    } else if (*result == KV_ROW_CHANGED) {
+        struct datum kd = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
+        take_version(l, rows, i, changed, 0);
+        vec_put(&rows->cols[l->key], i, &kd, rows->arena);
+    }
+    batch_destroy(changed);
+    return 0;
+}
+
+/* Follows a row whose key was changed by a concurrent update, and locks it at its new key. Other
+ * rows may have had the keys on its path, so it is traced before and after each lock (L13). Fails
+ * with serialization_failure (40001) after MOVES_MAX locks or if the row has left its partition. */
 static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, struct datum where,
                        bool *gone, struct err *err)
 {
-    struct bytes_view key = vec_datum(&rows->cols[l->key], i).u.bytes;
-    for (int step = 0; step < MOVES_MAX; step++) {
-        /* If the row's recorded new key equals its old key, the row moved to another partition (see
-         * target_remove). */
-        if (view_equal(&where.u.bytes, &key))
-            return err_set(err, ERR_SERIALIZATION_FAILURE,
-                           "tuple to be locked was already moved to another partition due to "
-                           "concurrent update");
-        key = view_copy(rows->arena, view_data(&where.u.bytes), where.u.bytes.len);
-        struct kv_lock_request request = {.schema = l->schema,
-                                          .read = &l->x->read,
-                                          .mode = l->mode,
-                                          .wait = l->wait,
-                                          .n_rows = 1,
-                                          .keys = &key,
-                                          .column_ids = l->ids,
-                                          .n_columns = (uint16_t)l->n_columns};
-        struct batch *changed = NULL;
-        uint8_t result;
-        int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, &result, &changed, err);
-        if (rc)
+    struct kv_followed_row row = {.schema = l->schema,
+                                  .until = l->x->read.read_ts,
+                                  .key = vec_datum(&rows->cols[l->key], i).u.bytes};
+    uint8_t result = KV_ROW_MOVED;
+    for (int step = 0; step <= MOVES_MAX; step++) {
+        if (kv_follow_key_to_present(l->x->env.task, l->x->env.txn, &row, rows->arena, err))
+            return err->code;
+
+        /* Before FOLLOW_KEY_LEVEL, only the lock reports a move. One to the same key is a move to
+         * another partition (target_remove). */
+        if (row.result == KV_ROW_OK && result == KV_ROW_MOVED) {
+            row.has_left_partition = view_equal(&where.u.bytes, &row.key);
+            row.key = view_copy(rows->arena, view_data(&where.u.bytes), where.u.bytes.len);
+            row.result = KV_ROW_MOVED;
+        }
+        if (row.has_left_partition)
+            return fail_left_partition(err);
+
+        *gone = row.result == KV_ROW_GONE || result == KV_ROW_GONE;
+        if (row.result != KV_ROW_MOVED)
+            return 0;
+
+        int rc = lock_new_key(l, rows, i, row.key, &result, &where, err);
+        *gone = result == KV_ROW_SKIPPED;
+        if (rc || *gone)
             return rc;
-        if (result == KV_ROW_MOVED && changed) {
-            struct datum next = vec_datum(&changed->cols[l->n_columns], 0);
-            where = compute_copy_datum(&next, rows->arena);
-            batch_destroy(changed);
-            continue;
-        }
-        *gone = result == KV_ROW_GONE || result == KV_ROW_SKIPPED;
-        if (result == KV_ROW_CHANGED && changed) {
-            struct datum kd = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
-            take_version(l, rows, i, changed, 0);
-            vec_put(&rows->cols[l->key], i, &kd, rows->arena);
-        }
-        batch_destroy(changed);
-        return 0;
     }
     return err_set(err, ERR_SERIALIZATION_FAILURE,
                    "could not serialize access due to concurrent update");

@@ -53,3 +53,9 @@ int kv_follow_key(struct task *task, struct kv_txn *txn, struct kv_followed_row 
     row->result = KV_ROW_OK;
     return 0;
 }
+
+int kv_follow_key_to_present(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
+                             struct arena *arena, struct err *err)
+{
+    return kv_follow_key(task, txn, row, arena, err);
+}

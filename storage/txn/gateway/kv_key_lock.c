@@ -363,7 +363,8 @@ int kv_follow_key(struct task *task, struct kv_txn *txn, struct kv_followed_row 
         if (task_check(task, err) || ask_for_move(task, txn, row, arena, &answer, err))
             return err->code;
         /* A move to the same key is one to another partition, which PostgreSQL does not follow. */
-        if (row->result == KV_ROW_MOVED && view_equal(&answer, &row->key))
+        row->has_left_partition = row->result == KV_ROW_MOVED && view_equal(&answer, &row->key);
+        if (row->has_left_partition)
             row->result = KV_ROW_GONE;
         if (row->result != KV_ROW_MOVED)
             break;
@@ -378,4 +379,13 @@ int kv_follow_key(struct task *task, struct kv_txn *txn, struct kv_followed_row 
         return err_set(err, ERR_DATA_CORRUPTED, "row of physical table %llu is malformed",
                        (unsigned long long)row->schema->id);
     return 0;
+}
+
+int kv_follow_key_to_present(struct task *task, struct kv_txn *txn, struct kv_followed_row *row,
+                             struct arena *arena, struct err *err)
+{
+    row->since = row->until;
+    row->until = hlc_now(txn->kv->hlc);
+    row->move_seq = 0;
+    return kv_follow_key(task, txn, row, arena, err);
 }

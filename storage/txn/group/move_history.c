@@ -52,20 +52,30 @@ static bool is_ordered(struct move_history history)
     return history.count > 0;
 }
 
-void move_history_record(struct lock_txn *txn, const struct kv_seq_range *voided, uint32_t n_void)
+void move_history_record(struct lock_txn *txn, bool has_other_groups,
+                         const struct kv_seq_range *voided, uint32_t n_void)
 {
-    if (!txn->moved_rows || txn->spill)
+    enum { ORDINARY_KEYS_MAX = 1000 };
+    bool has_departures = txn->moved_rows;
+    bool may_have_arrivals = has_other_groups && txn->replaced;
+    if (txn->spill || !(has_departures || may_have_arrivals))
         return;
     /* A later call, such as that of COMMIT PREPARED, may not know what was rolled back. */
     txn->moved_rows = false;
 
     bool has_reused_keys = txn->replaced != NULL;
+    uint32_t ordinary_left = has_other_groups ? ORDINARY_KEYS_MAX : 0;
     struct buf scratch = {0};
     list_each(struct lock_holder, holder, &txn->holders, txn_link)
     {
-        /* An ordinary change of a key writes each key once, and is not worth the memory. */
         const struct lock_row *row = holder->row;
-        if (row->writer != txn || !row->value || (!has_reused_keys && !row->value->older))
+        if (row->writer != txn || !row->value)
+            continue;
+
+        /* An ordinary change of a key writes each key once. It is worth the memory only if another
+         * group may have to tell several arrivals apart. */
+        bool is_ordinary = !has_reused_keys && !row->value->older;
+        if (is_ordinary && !ordinary_left)
             continue;
 
         struct move_history history = list_occupants(row, voided, n_void, &scratch);
@@ -74,8 +84,12 @@ void move_history_record(struct lock_txn *txn, const struct kv_seq_range *voided
 
         struct replaced_key key = {row->space->storage, row->key, row->key_len};
         bool is_reused = history.count > 1 && replaced_rows_has(txn->replaced, key);
-        if (is_reused || history.occupants[0].moved_to.len)
+        bool has_several_arrivals = is_reused && history.occupants[1].arrival_seq;
+        bool is_on_path = has_departures && (is_reused || history.occupants[0].moved_to.len);
+        if (is_on_path || has_several_arrivals) {
             replaced_rows_add_history(&txn->replaced, key, history);
+            ordinary_left -= is_ordinary;
+        }
     }
     buf_done(&scratch);
 }

@@ -13,8 +13,9 @@
 #include "storage/txn/group/lock_table.h"
 
 /* Records the histories of a transaction that has finished writing. It does nothing if the
- * transaction has changed no primary key or has spilled. */
-void move_history_record(struct lock_txn *txn, const struct kv_seq_range *voided, uint32_t n_void);
+ * transaction has spilled. With `has_other_groups`, a path may begin or go on elsewhere. */
+void move_history_record(struct lock_txn *txn, bool has_other_groups,
+                         const struct kv_seq_range *voided, uint32_t n_void);
 
 /* Returns the key's first occupant, or NULL if `history` is NULL. */
 const struct key_occupant *move_history_first(const struct move_history *history);

@@ -208,7 +208,7 @@ static int propose_entry(struct task *task, struct committing *c, struct lock_tx
     bool was_prepared =
         txn->phase == LOCK_PREPARED; /* re-staged: the first prepare goes on standing */
     replaced_rows_roll_back(txn->replaced, c->call->voided, c->call->n_void);
-    move_history_record(txn, c->call->voided, c->call->n_void);
+    move_history_record(txn, c->prepare && !txn->adopted.gateway, c->call->voided, c->call->n_void);
     build_entry(c, txn, &entry);
     hlc_time ts = txn_group_choose_ts(g);
     if (ts > txn_call_expiry(c->call)) {

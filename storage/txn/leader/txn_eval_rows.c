@@ -847,7 +847,7 @@ static int check_single_arrival(struct serving *s, struct replaced_key key, stru
         return 0;
     err_set(err, ERR_SERIALIZATION_FAILURE, "could not serialize access due to concurrent update");
     return err_detail(err, "Another transaction assigned the same primary key repeatedly, so the "
-                           "cursor's row cannot be identified.");
+                           "row cannot be identified.");
 }
 
 /* Returns the sequence number at which the commit at `ts` moved the followed row to `moved_to`, or

@@ -113,7 +113,7 @@ int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call 
     txn->parked = txn->kept = true;
     txn->parked_anchor = call->anchor_group;
     replaced_rows_roll_back(txn->replaced, call->voided, call->n_void);
-    move_history_record(txn, call->voided, call->n_void);
+    move_history_record(txn, true, call->voided, call->n_void);
     build_entry(call, txn, &entry);
     int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);
     buf_done(&entry);
