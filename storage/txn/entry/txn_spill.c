@@ -81,9 +81,10 @@ void txn_spill_row(struct buf *out, uint32_t seq, uint32_t since, uint8_t mode, 
 
 uint32_t txn_spill_row_since(const void *row, size_t len)
 {
+    /* A row that is read from a file has NULL in place of an absent column. */
     struct datum since;
-    return row_find(row, len, SIDE_SINCE, &since) == 1 ? (uint32_t)since.u.i64
-                                                       : txn_spill_row_seq(row, len);
+    bool is_stored = row_find(row, len, SIDE_SINCE, &since) == 1 && !since.null;
+    return is_stored ? (uint32_t)since.u.i64 : txn_spill_row_seq(row, len);
 }
 
 uint32_t txn_spill_row_seq(const void *row, size_t len)

@@ -5,7 +5,9 @@
 
 #include <cmocka.h>
 
+#include "base/encoding/row.h"
 #include "storage/txn/entry/txn_command.h"
+#include "storage/txn/entry/txn_spill.h"
 
 static const struct txn_finish items[] = {
     {TXN_RESOLVE, TXN_COMMITTED, true, {3, 2, UINT64_C(5) << 56 | 1}, 0, 1, 4, 0x0102},
@@ -116,9 +118,23 @@ static void test_truncated_entry(void **state)
     buf_done(&entry);
 }
 
+/* ROLLBACK TO releases a spilled lock by this number, which must therefore survive a flush. */
+static void test_spilled_lock_start(void **state)
+{
+    struct buf row = {0};
+    txn_spill_row(&row, 7, 7, KV_LOCK_UPDATE, 0, NULL, 0);
+    assert_int_equal(txn_spill_row_since(row.data, row.len), 7);
+
+    struct datum absent = datum_null(PHYS_INT64);
+    row_append(&row, TXN_SPILL_COLUMNS, &absent);
+    assert_int_equal(txn_spill_row_since(row.data, row.len), 7);
+    buf_done(&row);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_spilled_lock_start),
         cmocka_unit_test(test_both_forms_in_one_list),
         cmocka_unit_test(test_truncated_item),
         cmocka_unit_test(test_stored_bytes),
