@@ -38,6 +38,9 @@ for space in first second; do
     check_silent 'the tablespace is dropped' q "DROP TABLESPACE $space"
     check 'no tablet is left' 0 "$(groups_of "in_$space" 'group_id > 4')"
     check 'the rows' 5050 "$(q "SELECT sum(n) FROM in_$space" 3)"
+
+    # The next tablespace gets the same groups only after the controller has noticed the drop.
+    eventually grep -aq 'event=roster .*has been dropped' "$DIR"/nodes/*.log
 done
 ends 0 '"findings":[],"skipped":[]' check --json
 end_rounds
