@@ -22,7 +22,9 @@ for table in a b c; do
 done
 
 eventually has_a_table
-check 'terminated' t "$(sql "$A" -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'ALTER%'")"
+# While the job copies, its workers show the same query as its own session.
+check 'terminated' t "$(sql "$SHOP" -c "SELECT pg_terminate_backend(pid) FROM pg_locks
+    WHERE mode = 'ShareUpdateExclusiveLock' AND granted AND pid IN (SELECT pid FROM pg_stat_activity WHERE query LIKE 'ALTER%')")"
 eventually has_ended_with 57P01
 
 eventually has_a_table
