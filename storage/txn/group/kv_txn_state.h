@@ -94,9 +94,9 @@ struct kv_txn_reads {
     hlc_time oldest_ts;
     /* The provisional snapshot that the statement's first scan will replace, or NULL. */
     struct kv_read *deferred;
-    const struct kv_kept_list *group_lists;  /* The earlier values of `opened`, newest first. */
-    const struct kv_kept_list *table_lists;  /* The same for kv_read.asked_tables. */
-    const struct kv_hold *holds;             /* The locks that the last read relies on. */
+    const struct kv_kept_list *group_lists; /* The earlier values of `opened`, newest first. */
+    const struct kv_kept_list *table_lists; /* The same for kv_read.asked_tables. */
+    const struct kv_hold *holds;            /* The locks that the last read relies on. */
     uint16_t n_holds;
     struct kv_exported *exported; /* The most recently exported snapshot. */
     hlc_time newest_ts;           /* The newest snapshot, with its uncertainty interval. */

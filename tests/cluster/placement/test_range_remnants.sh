@@ -28,7 +28,7 @@ BEGIN;
 SELECT FROM item WHERE id = :first FOR UPDATE;
 UPDATE item SET n = n + 1 WHERE id = ANY (ARRAY(SELECT generate_series(:first, 19999, 500)));
 \sleep :pause ms
-END;
+COMMIT;
 END
 pgbench -n -c 6 -T 600 -f "$DIR/script" "$A" >"$DIR/client" 2>&1 &
 LOAD_PID=$!
