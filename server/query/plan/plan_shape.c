@@ -182,11 +182,13 @@ bool plan_shape_is_one_range(const struct catalog_view *view, const struct cache
     }
 
     /* No plan can read less than the rows that it returns. */
-    if (has_limit && !has_lookups)
-        return true;
+    bool has_only_equalities = !span->low && !span->high;
+    if (!has_lookups)
+        return has_limit || has_only_equalities;
+
     /* A plan with parameters has variants if the statistics show very frequent values. */
     bool may_be_skewed = plan->variants || !OPTIMIZATION(plan_variants);
-    return !span->low && !span->high && !may_be_skewed;
+    return has_only_equalities && !may_be_skewed;
 }
 
 static bool scans_equal(const struct plan *plan_a, const struct plan_scan *a,

@@ -15,7 +15,7 @@ bool plan_shape_is_stable(const struct catalog_view *view, const struct cached_p
 /* Returns true if the plan is a query that returns one range of an index and has no other
  * condition. The range must be given by equalities, or be read under a LIMIT without lookups in the
  * table. Only a very frequent value can then call for another plan, so this returns false if a plan
- * with lookups or without a LIMIT has variants (plan_variant.h). */
+ * with lookups has variants (plan_variant.h). */
 bool plan_shape_is_one_range(const struct catalog_view *view, const struct cached_plan *plan);
 
 /* Returns true if two plans have the same result columns, locks, operators and access paths. Both

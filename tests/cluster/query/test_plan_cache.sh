@@ -122,17 +122,18 @@ run "CREATE TABLE orders (id int PRIMARY KEY, customer bigint, at int, shop bigi
      INSERT INTO orders SELECT i, i % 2000, i, i % 2 * i, 'n' || i FROM generate_series(1, 20000) i;
      CREATE INDEX ON orders (customer, at); CREATE INDEX ON orders (shop)"
 run 'ANALYZE orders'
-# sharing CLAUSES runs a query with 100 values in place of "&". It prints the number of different
-# rows, and whether the statements shared a plan.
+# sharing CLAUSES [COLUMNS] runs a query with 100 values in place of "&". It prints the number of
+# different rows, and whether the statements shared a plan.
 sharing() {
     before=$(plans_made)
-    rows=$(seq 100 | sed "s/.*/SELECT * FROM orders WHERE $1;/" | sql "$URL" | sort -u | wc -l)
+    rows=$(seq 100 | sed "s/.*/SELECT ${2:-*} FROM orders WHERE $1;/" | sql "$URL" | sort -u | wc -l)
     [ $(($(plans_made) - before)) -lt 50 ] && echo "$rows shared" || echo "$rows own"
 }
 check "rows by an index share a plan" "1000 shared" "$(sharing 'customer = &')"
 check "first rows by an index share a plan" "100 shared" "$(sharing 'customer = & ORDER BY at LIMIT 1')"
 check "keyset pages share a plan" "104 shared" "$(sharing 'id > & ORDER BY id LIMIT 5')"
 check "a frequent value prevents sharing" "50 own" "$(sharing 'shop = &')"
+check "it does not if the index has all columns" "50 shared" "$(sharing 'shop = &' id)"
 check "a second condition prevents sharing" "500 own" "$(sharing 'customer = & AND shop = 0')"
 check "a range of any length prevents sharing" "100 own" "$(sharing 'id <= &')"
 end_rounds
