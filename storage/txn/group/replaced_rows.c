@@ -147,21 +147,40 @@ static struct replaced_rows *rows_at(const struct replaced_log *log, const struc
     return node == &log->commits.head ? NULL : container_of(node, struct replaced_rows, link);
 }
 
-static bool is_too_long(const struct replaced_log *log)
+static void remove_rows(struct replaced_log *log, struct replaced_rows *rows)
 {
-    return log->size_bytes > LOG_BYTES_MAX ||
-           (log->size_bytes > LOG_BYTES_MAX / 16 && !mem_budget_has_room(BUDGET_CONFLICTS, 0));
+    list_remove(&rows->link);
+    log->size_bytes -= measure_rows(rows);
+    replaced_rows_destroy(rows);
+}
+
+/* Removes the oldest commits until the log has at most `bytes_max`. */
+static void shrink_log(struct replaced_log *log, size_t bytes_max, bool spares_reused_keys)
+{
+    struct replaced_rows *rows = rows_at(log, log->commits.head.next);
+    while (rows && log->size_bytes > bytes_max) {
+        struct replaced_rows *next = rows_at(log, rows->link.next);
+        if (!spares_reused_keys || !rows->keys.count)
+            remove_rows(log, rows);
+        rows = next;
+    }
 }
 
 void replaced_log_expire(struct replaced_log *log, hlc_time ts)
 {
     struct replaced_rows *oldest;
-    while ((oldest = rows_at(log, log->commits.head.next)) &&
-           (oldest->ts <= ts || is_too_long(log))) {
-        list_remove(&oldest->link);
-        log->size_bytes -= measure_rows(oldest);
-        replaced_rows_destroy(oldest);
-    }
+    while ((oldest = rows_at(log, log->commits.head.next)) && oldest->ts <= ts)
+        remove_rows(log, oldest);
+
+    size_t limit = mem_budget_has_room(BUDGET_CONFLICTS, 0) ? LOG_BYTES_MAX : LOG_BYTES_MAX / 16;
+    if (log->size_bytes <= limit)
+        return;
+
+    /* Commits that have only histories go first, because tombstones tell most of that too. The
+     * margin keeps the next commits from searching the log again. */
+    size_t target = limit - limit / 64;
+    shrink_log(log, target, true);
+    shrink_log(log, target, false);
 }
 
 static void append_rows(struct replaced_log *log, struct replaced_rows *take_rows, hlc_time ts)
