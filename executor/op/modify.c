@@ -314,7 +314,8 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
 {
     struct exec *x = m->op.x;
     struct batch *kept, *new_rows = NULL;
-    claim_rows(m, rows, live, false);
+    if (!writers_have_moves(x))
+        claim_rows(m, rows, live, false);
     int rc = m->deleted || may_write_at_once(m, rows) ? write_at_once(m, rows, live, err) : 0;
     if (rc || !memchr(live, 1, rows->n_rows))
         return rc;

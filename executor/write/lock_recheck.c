@@ -3,6 +3,7 @@
 
 #include "base/runtime/compute.h"
 #include "executor/write/lock_backoff.h"
+#include "executor/write/writers.h"
 #include "storage/kv_key_lock.h"
 #include "types/type/numeric/numeric_vec.h"
 #include "types/type/type.h"
@@ -110,8 +111,9 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
         if (row.result != KV_ROW_MOVED)
             return 0;
 
+        /* The new key counts as unchanged only if this transaction has written the row there. */
         int rc = lock_new_key(l, rows, i, row.key, &result, &where, err);
-        *gone = result == KV_ROW_SKIPPED;
+        *gone = result == KV_ROW_SKIPPED || result == KV_ROW_OK;
         if (rc || *gone)
             return rc;
     }
@@ -232,6 +234,7 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
         case KV_ROW_MOVED: {
             bool gone = false;
             changed_out[i] = true;
+            writers_note_move(l->x);
             rc = follow_move(l, rows, i, vec_datum(&changed->cols[l->n_columns], k), &gone, err);
             live[i] = !gone;
             break;

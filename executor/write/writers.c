@@ -21,6 +21,7 @@ struct writers {
     struct target *whole;
     struct capture *waiting;
     bool is_known, are_disjoint;
+    bool has_moves;
 };
 
 static struct writers *writers_of(struct exec *x)
@@ -55,6 +56,17 @@ bool writers_are_disjoint(struct exec *x)
             ((const struct plan_with *)x->ops[i]->plan)->writes)
             all->are_disjoint = false;
     return all->are_disjoint;
+}
+
+void writers_note_move(struct exec *x)
+{
+    if (x->writers)
+        x->writers->has_moves = true;
+}
+
+bool writers_have_moves(struct exec *x)
+{
+    return writers_of(x)->has_moves;
 }
 
 static struct row_table *find_keys(struct exec *x, uint32_t table_oid)

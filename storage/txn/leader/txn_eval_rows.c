@@ -465,7 +465,9 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     *answer = KV_ROW_SKIPPED;
     if (!row && !s->claimed)
         return 0;
-    if (!own && (op == KV_INSERT || may_have_changed(s, key, key_len))) {
+    /* L2. What the transaction has written under this key may be another row than the one read. */
+    bool trusts_own = own && !(s->only_unchanged && s->call->isolation == KV_READ_COMMITTED);
+    if (!trusts_own && (op == KV_INSERT || may_have_changed(s, key, key_len))) {
         code = find_newest(s, key, key_len, &info, NULL, err);
         if (code || s->result->status != TXN_OK)
             return code;
@@ -606,7 +608,7 @@ static bool is_table_younger(const struct serving *s)
 
 /* L2. Finds out whether the row that the statement read has left its key, whatever has come there
  * since. If so, sets *ended and *ts, and `moved_to` is the row's new key or empty. At the call, *ts
- * is the timestamp of the key's newest version. */
+ * is the timestamp of the key's newest version, or HLC_MAX to examine that version too. */
 static int find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts, bool *ended,
                         struct buf *moved_to, struct err *err)
 {
@@ -720,6 +722,31 @@ static void skip_passed_keys(const struct serving *s, struct replaced_key key, h
     }
 }
 
+/* L2. The transaction has written the key. That was another row if the one that the statement read
+ * had left the key before. A foreign key check reads the transaction's latest writes at an earlier
+ * snapshot, so its KEY SHARE lock always means the written row. */
+static int judge_own_row(struct serving *s, uint8_t own, struct replaced_key key, struct buf *bytes,
+                         uint8_t *answer, struct err *err)
+{
+    *answer = own == LOCK_OP_DELETE ? KV_ROW_GONE : skips_own_row(s) ? KV_ROW_SKIPPED : KV_ROW_OK;
+    bool follows_moves = s->call->flags & TXN_CALL_SAME_ROW &&
+                         s->call->isolation == KV_READ_COMMITTED &&
+                         s->claim.mode != KV_LOCK_KEY_SHARE && s->storage >= PLACE_SYSTEM_STORAGES;
+    if (!follows_moves)
+        return 0;
+
+    hlc_time ts = HLC_MAX;
+    bool has_left = false;
+    int code = find_row_end(s, key, &ts, &has_left, bytes, err);
+    if (code || !has_left || s->result->status != TXN_OK)
+        return code;
+
+    skip_passed_keys(s, key, ts, &has_left, bytes);
+    if (has_left)
+        *answer = bytes->len ? KV_ROW_MOVED : KV_ROW_GONE;
+    return 0;
+}
+
 /* What the locked row has become since the statement read it. */
 static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                      struct buf *bytes, uint8_t *answer, struct err *err)
@@ -727,12 +754,9 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     struct lsm_version_info info;
     if (s->call->flags & TXN_CALL_KEY_LISTS)
         return judge_key(s, own, key, key_len, bytes, answer, err);
-    if (own) {
-        *answer = own == LOCK_OP_DELETE ? KV_ROW_GONE
-                  : skips_own_row(s)    ? KV_ROW_SKIPPED
-                                        : KV_ROW_OK;
-        return 0;
-    }
+    struct replaced_key row_key = {s->storage, key, key_len};
+    if (own)
+        return judge_own_row(s, own, row_key, bytes, answer, err);
     int code = find_newest(s, key, key_len, &info, NULL, err);
     if (code || s->result->status != TXN_OK)
         return code;
@@ -746,7 +770,6 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
         return fail_concurrent(s, key, key_len, info.deleted, err);
     bool ended = false;
     if (s->call->flags & TXN_CALL_SAME_ROW && s->storage >= PLACE_SYSTEM_STORAGES) {
-        struct replaced_key row_key = {s->storage, key, key_len};
         code = find_row_end(s, row_key, &info.ts, &ended, bytes, err);
         if (!code && s->result->status == TXN_OK && (ended || info.deleted))
             skip_passed_keys(s, row_key, info.ts, &ended, bytes);
