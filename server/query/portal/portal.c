@@ -507,7 +507,9 @@ enum { WITHHELD_STEP_ROWS = 256 };
 static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, struct batch **out,
                         struct err *err)
 {
-    struct kv_txn *txn = s->txn.kv;
+    /* A portal that a later statement resumes takes the timeouts of that statement. */
+    bool is_resumed = p->is_cursor || p->position > 0;
+    struct kv_txn *txn = is_resumed && s->txn.kv ? session_kv(s) : s->txn.kv;
     if (!txn || !s->retry_point || s->retry_point->portal != p)
         return auto_explain_next(p, rows_max, out, err);
 

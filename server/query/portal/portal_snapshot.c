@@ -143,6 +143,10 @@ int portal_begin_reading(struct task *task, struct session *s, struct portal *p,
     p->snapshot.may_restart = start.may_restart;
     *is_provisional = start.strategy == READ_FIRST_SCAN || start.strategy == READ_WRITE_ONLY;
 
+    /* Each FETCH and Execute has its own statement_timeout, which its task enforces. */
+    if (p->is_cursor || (p->bound && p->plan->command == PLAN_SELECT))
+        p->read.deadline_ns = 0;
+
     /* The routine's later statements share this snapshot. */
     bool is_new_for_all = statement.reads_other_tables && !statement.shared;
     if (p->snapshot.of_routine && is_new_for_all && s->txn.isolation == KV_READ_COMMITTED)
