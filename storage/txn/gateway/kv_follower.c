@@ -95,16 +95,20 @@ bool kv_follower_take_shard_lease(struct task *task, const struct kv_scan *scan)
     struct kv_txn *txn = scan->txn;
     const struct kv_schema *table = scan->spec->schema;
 
-    /* Table locks revoke leases only in the groups of the table, and an index may lie elsewhere. */
+    if (!txn->follower.may_lease_shard || !kv_follower_may_read(txn, table))
+        return false;
+
+    /* Without moves, a statement in one group has already tried the leases of that group. */
+    const struct kv_stream *leaf = kv_scan_first_leaf(scan);
     bool is_index = table->id != table->home;
-    if (!txn->follower.may_lease_shard || is_index || !kv_follower_may_read(txn, table))
+    if (is_index && !(kv_statement_has_moved(txn) && kv_stream_is_in_member(leaf)))
         return false;
 
     /* The snapshot of a lease is too old for any other group. */
     if (kv_statement_has_moved(txn) && !kv_scan_covers_statement(scan))
         return false;
 
-    uint32_t group = scan->streams[0].group;
+    uint32_t group = leaf->group;
     hlc_time ts = use_leases(task, txn->kv, group, &(struct table_list){1, {table->home}});
     if (!ts || txn->first_scan.move_count != kv_range_move_count(txn->kv))
         return false;

@@ -17,6 +17,9 @@ void kv_follower_examine(struct task *task, struct kv_txn *txn,
                          const struct kv_statement *statement, struct read_facts *facts);
 /* Makes the timestamp of read leases in the group the transaction's snapshot. */
 void kv_follower_take_lease(struct kv_txn *txn, uint32_t group, hlc_time ts);
+/* Returns whether the leaf's group is known to be a member of its table. Table locks revoke leases
+ * only in the members, and an index may have its root elsewhere. */
+bool kv_stream_is_in_member(const struct kv_stream *leaf);
 /* Returns true if a read lease gives the deferred snapshot of a scan with a single remote stream,
  * and publishes that snapshot. */
 bool kv_follower_take_shard_lease(struct task *task, const struct kv_scan *scan);

@@ -21,6 +21,14 @@ static bool depend_on(struct kv_txn_leases *leases, struct txn_group *g,
     return true;
 }
 
+bool kv_stream_is_in_member(const struct kv_stream *leaf)
+{
+    const struct kv_txn *txn = leaf->scan->txn;
+    const struct kv_schema *schema = leaf->spec.schema;
+    return schema->id == schema->home || txn->statement.n_groups == 1 ||
+           leaf->group != kv_group_of(txn->kv, schema, leaf->spec.shard);
+}
+
 static hlc_time take_lease(const struct kv_stream *leaf)
 {
     struct kv_txn *txn = leaf->scan->txn;
@@ -29,10 +37,8 @@ static hlc_time take_lease(const struct kv_stream *leaf)
     if (!g || g->leading)
         return 0;
 
-    /* Table locks revoke leases only in the members, and an index may have its root elsewhere. */
-    bool is_member = schema->id == schema->home || txn->statement.n_groups == 1 ||
-                     leaf->group != kv_group_of(txn->kv, schema, leaf->spec.shard);
-    if (!is_member || !read_index_use_leases(g, &(struct table_list){1, {schema->home}}))
+    if (!kv_stream_is_in_member(leaf) ||
+        !read_index_use_leases(g, &(struct table_list){1, {schema->home}}))
         return 0;
 
     struct held_lease lease = closed_find_lease(&g->closed, schema->home);

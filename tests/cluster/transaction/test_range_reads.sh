@@ -53,12 +53,24 @@ EOF
 )"
 done
 
-# This query reads only the index.
+# This query reads only the index, under a read lease until the table is locked.
+INDEX_QUERY='SELECT id FROM account WHERE balance = 12'
+is_local() {
+    yes "EXPLAIN ANALYZE $INDEX_QUERY;" | head -n 50 | run "$1" |
+        grep -A 2 'Index Only Scan' | grep -q 'remote requests=0'
+}
 for node in 1 2 3; do
+    for _ in $(seq 200); do
+        result=local
+        is_local "$node" && break
+        result=remote
+        sleep 0.1
+    done
+    check "node $node reads the index at its own replica" local "$result"
     check "node $node waits for a table lock" 'ERROR:  canceling statement due to lock timeout' "$(run 1 <<EOF | head -n 1
 BEGIN;
 LOCK account;
-\\! psql -X -q "$(node_url "$node")" -c 'SET lock_timeout = 100' -c 'SELECT max(balance) FROM account'
+\\! psql -X -q "$(node_url "$node")" -c 'SET lock_timeout = 100' -c '$INDEX_QUERY'
 EOF
 )"
 done
