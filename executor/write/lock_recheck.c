@@ -8,7 +8,8 @@
 #include "types/type/numeric/numeric_vec.h"
 #include "types/type/type.h"
 
-enum { MOVES_MAX = 100 };
+/* Tombstones can form a cycle, whereas each step of a trace is a later commit. */
+enum { UNTRACED_MOVES_MAX = 100 };
 
 /* Overwrites one value of a dense batch. Only numerics have several representations. If the value's
  * differs from the column's, both take the general one. */
@@ -85,7 +86,7 @@ static int lock_new_key(const struct relock *l, struct batch *rows, uint32_t i,
 
 /* Follows a row whose key was changed by a concurrent update, and locks it at its new key. Other
  * rows may have had the keys on its path, so it is traced before and after each lock (L13). Fails
- * with serialization_failure (40001) after MOVES_MAX locks or if the row has left its partition. */
+ * with serialization_failure (40001) after UNTRACED_MOVES_MAX or if the row has left its partition. */
 static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, struct datum where,
                        bool *gone, struct err *err)
 {
@@ -93,7 +94,7 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
                                   .until = l->x->read.read_ts,
                                   .key = vec_datum(&rows->cols[l->key], i).u.bytes};
     uint8_t result = KV_ROW_MOVED;
-    for (int step = 0; step <= MOVES_MAX; step++) {
+    for (int untraced_count = 0; untraced_count <= UNTRACED_MOVES_MAX;) {
         if (kv_follow_key_to_present(l->x->env.task, l->x->env.txn, &row, rows->arena, err))
             return err->code;
 
@@ -103,6 +104,7 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
             row.has_left_partition = view_equal(&where.u.bytes, &row.key);
             row.key = view_copy(rows->arena, view_data(&where.u.bytes), where.u.bytes.len);
             row.result = KV_ROW_MOVED;
+            untraced_count++;
         }
         if (row.has_left_partition)
             return fail_left_partition(err);

@@ -34,7 +34,7 @@ static bool take_result(const struct txn_rows *rows, struct buf_reader *results)
         return result == KV_ROW_OK;
     if (result == KV_ROW_CHANGED || result == KV_ROW_MOVED)
         (void)buf_take_sized(results, &len);
-    return result != KV_ROW_GONE && result != KV_ROW_SKIPPED;
+    return result != KV_ROW_GONE && result != KV_ROW_MOVED && result != KV_ROW_SKIPPED;
 }
 
 uint64_t txn_rows_count_granted(struct txn_rows rows, struct buf_reader *results)

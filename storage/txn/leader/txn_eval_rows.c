@@ -970,6 +970,14 @@ static uint8_t grant_key(const struct serving *s)
     return KV_ROW_OK;
 }
 
+/* A lock on a key that the row has left would deadlock with a writer that moves the row back. The
+ * gateways of earlier releases enter that lock into their lock logs, so it must stay for them. */
+static bool is_vacated(const struct serving *s, uint8_t answer)
+{
+    return answer == KV_ROW_GONE ||
+           (answer == KV_ROW_MOVED && store_level(s->g->kv->store) >= FOLLOW_KEY_LEVEL);
+}
+
 int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err)
 {
@@ -1014,7 +1022,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             code = judge_row(&s, own, key, (uint32_t)key_len, &bytes, &answer, err);
         if (code || result->status != TXN_OK)
             break;
-        if (row && answer == KV_ROW_GONE && fresh)
+        if (row && fresh && is_vacated(&s, answer))
             lock_release(&g->locks, s.txn, row);
         else if (row && txn_announces_write(call, answer))
             txn_announce_write(s.txn, row);
