@@ -29,7 +29,7 @@ PRODUCTS, ORDERS_PER_CUSTOMER, BATCH_ROWS = 2000, 5, 1000
 # An order takes these bytes in its table, and on a disk with its items, customer and index entries.
 ORDER_BYTES, ORDER_DISK_BYTES = 190, 290
 WAL_BYTES, DISK_SHARE = 24 << 20, 0.7
-SCALE, FIRST_SIZE, WARM_FACTOR = 1024, 4, 6
+SCALE, FIRST_SIZE, WARM_SECONDS = 1024, 4, 3
 SETTLED_SECONDS, LONG_WAIT_SECONDS = 10, 0.1
 NODE_OPTIONS = ["-c", "rebalance_delay=3000"]
 
@@ -262,11 +262,11 @@ def measure_statements(args: argparse.Namespace, shop: Shop) -> dict[str, Figure
 
     figures = {}
     for name, (_, text) in STATEMENTS.items():
-        # Each node must fill its cache, and get a read lease from each group. As many writes would
-        # multiply the small tables.
-        warm_count = args.transactions * (WARM_FACTOR if text.startswith("SELECT") else 1)
+        # Each node must fill its cache, and get a read lease from each group, which takes more than
+        # a second. As many writes would multiply the small tables.
+        warm_up = ["-T", str(WARM_SECONDS)] if text.startswith("SELECT") else ["-t", str(args.transactions)]
         scripts = shop.write_scripts(name)
-        shop.cluster.pgbench(1, *scripts, "-t", str(warm_count))
+        shop.cluster.pgbench(1, *scripts, *warm_up)
         figures[name] = measure(shop.cluster, 1, *scripts, "-t", str(args.transactions))
     return figures
 
