@@ -86,7 +86,7 @@ static int lock_new_key(const struct relock *l, struct batch *rows, uint32_t i,
 
 /* Follows a row whose key was changed by a concurrent update, and locks it at its new key. Other
  * rows may have had the keys on its path, so it is traced before and after each lock (L13). Fails
- * with serialization_failure (40001) after UNTRACED_MOVES_MAX or if the row has left its partition. */
+ * with serialization_failure (40001) in a cycle, or if the row has left its partition. */
 static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, struct datum where,
                        bool *gone, struct err *err)
 {
