@@ -217,6 +217,7 @@ list_disturbed() {
     disturb disturb/moves --rounds 1..3 --only move tests/sql/pg/catalog/declared_size.slt
     disturb_all disturb/ranges --rounds 1..1 --every 15 --only split,join
     disturb disturb/repeated_column --seeds 2..2 --only split,join tests/sql/walls/index_column_twice.slt
+    disturb disturb/redefined --seeds 1..2 --rounds 1..3 --only move tests/sql/pg/schema/index_redefined.slt
     disturb disturb/jobs --seeds 1..4 --only restart tests/sql/pg/schema/job_steps.slt
     disturb disturb/subqueries --seeds 1..2 --rounds 1..2 --only restart tests/sql/pg/security/access_leaks.slt
 }

@@ -15,8 +15,7 @@ enum { REFRESH_BYTES_MAX = 64 << 20, REFRESH_MS_MAX = 60 * 1000, NS_PER_MS = 100
 /* A lock wait ends before the default deadlock_timeout of a transaction that waits behind it. Once
  * a wait has failed, the others are short. */
 enum { LOCK_WAIT_MS = 900, SHORT_LOCK_WAIT_MS = 10 };
-/* A move of the table withdraws its lock request within this time (online_copy.c). */
-enum { MOVE_YIELD_MS = 500 };
+enum { RETRY_PAUSE_MS = 10 };
 
 struct refresh {
     struct ddl *d;
@@ -59,18 +58,20 @@ static int compare(const struct refresh *r, bool *differs, struct err *err)
     return rc;
 }
 
-/* A deadlock with a move of the table ends by itself, so the request is repeated once. */
+/* A move of the table releases its locks if it is the one to find a deadlock, for which it looks a
+ * few times a second (online_copy.c). The request is therefore repeated until its time is over. */
 static int lock_and_rebuild(const struct refresh *r, struct err *err)
 {
     struct ddl *d = r->d;
     struct session_savepoint before;
     ddl_rewrite_mark(d, &before);
 
+    mono_ns until = env_mono_ns(d->task->env) + (r->lock_wait_ms * NS_PER_MS);
     int rc = ddl_reindex_one(d, r->table->oid, r->index->oid, err);
-    if (rc == ERR_DEADLOCK_DETECTED && r->lock_wait_ms >= MOVE_YIELD_MS) {
+    while (rc == ERR_DEADLOCK_DETECTED && env_mono_ns(d->task->env) < until) {
         err_clear(err);
         rc = ddl_rewrite_undo(d, &before, err);
-        rc = rc ? rc : task_sleep(d->task, (uint64_t)MOVE_YIELD_MS * NS_PER_MS, err);
+        rc = rc ? rc : task_sleep(d->task, (uint64_t)RETRY_PAUSE_MS * NS_PER_MS, err);
         rc = rc ? rc : ddl_reindex_one(d, r->table->oid, r->index->oid, err);
     }
     savepoint_done(&before);
