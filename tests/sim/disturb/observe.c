@@ -4,8 +4,10 @@
 #include "base/hash.h"
 #include "parser/ast_print.h"
 #include "server/catalog/node_catalog.h"
+#include "server/node/node.h"
 #include "server/sequence/sequence.h"
 #include "server/session/advisory.h"
+#include "storage/kv_range.h"
 #include "tests/sim/cluster/cluster_audit.h"
 #include "tests/sim/disturb/disturb.h"
 
@@ -247,22 +249,34 @@ static void add_data(struct task *task, struct pass *pass)
     buf_done(&transcript);
 }
 
-/* Looks for indexes and replicas that differ, and for locks and tablets that were left. */
-static void add_audit(struct task *task, struct pass *pass)
+/* Returns false if ranges have moved meanwhile, so that the replicas were not comparable. */
+static bool audit_nodes(struct task *task, const struct pass *pass, struct cluster_audit *audit)
 {
+    struct kv *first = pass->world->machines[0].node->sql.kv;
+    uint64_t move_count = kv_range_move_count(first);
     struct intmap sums = {0};
-    struct cluster_audit audit = {0};
-    struct buf line = {0};
+    *audit = (struct cluster_audit){0};
 
     /* The first node's replicas are the standard, so they must have applied the last commit. */
     pass_sleep(task, 500 * SIM_MS);
-    for (uint32_t i = 0; i < pass->world->n && !*audit.fault; i++) {
-        cluster_audit_start(&audit, pass->world->machines[i].node, &sums);
-        while (!audit.done)
+    for (uint32_t i = 0; i < pass->world->n && !*audit->fault; i++) {
+        cluster_audit_start(audit, pass->world->machines[i].node, &sums);
+        while (!audit->done)
             pass_sleep(task, SIM_MS);
     }
     intmap_done(&sums);
+    return kv_range_move_count(first) == move_count;
+}
 
+/* Looks for indexes and replicas that differ, and for locks and tablets that were left. The keys
+ * that a move has left behind can follow it during the first attempt. */
+static void add_audit(struct task *task, struct pass *pass)
+{
+    struct cluster_audit audit;
+    if (!audit_nodes(task, pass, &audit) && *audit.fault)
+        (void)audit_nodes(task, pass, &audit);
+
+    struct buf line = {0};
     buf_put_text(&line, audit.fault);
     add_line(&pass->outcome->seen, ASPECT_DATA, false, &line);
 }
