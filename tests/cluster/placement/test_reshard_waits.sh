@@ -36,7 +36,8 @@ reports() { status status | grep "$1"; }
 eventually reports 'cairn.public.held (.* tablets): the copy waits for the transactions'
 eventually status status
 ends 0 'table "fixed" has the option "tablets"' rebalance status
-ends 0 '"unsplit_tables":' status --json
+ends 0 '"verdict":' status --json
+check 'the verdict has the list' 1 "$(grep -c '"verdict":.*"unsplit_tables":' "$DIR/said")"
 
 for statement in 'ANALYZE held' 'GRANT SELECT ON held TO PUBLIC' 'BEGIN; LOCK held IN SHARE MODE; END' \
     'DELETE FROM held WHERE id > 500'; do
