@@ -508,6 +508,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
             .table = plan_str(bytes, r->table_name),
             .key = r->key,
             .ctid_suffix = r->ctid_suffix,
+            .has_locked_input = r->has_locked_input,
             .columns = r->columns.n ? plan_at(bytes, r->columns.at, uint32_t) : NULL,
             .ids = r->column_ids.n ? plan_at(bytes, r->column_ids.at, uint32_t) : NULL,
             .keys = r->keys.n ? plan_at(bytes, r->keys.at, uint32_t) : NULL,

@@ -700,6 +700,7 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
                               .key = n,
                               .types = types,
                               .wait = KV_WAIT,
+                              .has_locked_input = plan->has_locked_input,
                               .mode = m->update && !plan->key_changes ? KV_LOCK_NO_KEY_UPDATE
                                                                       : KV_LOCK_UPDATE};
     m->set = op_alloc(x, sizeof *m->set * (plan->set.n + 1));

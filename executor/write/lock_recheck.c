@@ -46,6 +46,12 @@ void relock_restore(const struct relock *l, struct batch *rows, uint32_t i,
         replace_value(rows, l->ctid_suffix, i, datum_bytes("", 0));
 }
 
+/* As in PostgreSQL, FOR UPDATE does not return a version that its own transaction has replaced. */
+static bool is_query(const struct relock *l)
+{
+    return l->table && l->x->plan->head->command == PLAN_SELECT;
+}
+
 static int fail_left_partition(struct err *err)
 {
     return err_set(err, ERR_SERIALIZATION_FAILURE,
@@ -69,16 +75,20 @@ static int lock_new_key(const struct relock *l, struct batch *rows, uint32_t i,
                                       .n_columns = (uint16_t)l->n_columns};
     struct batch *changed = NULL;
     int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, result, &changed, err);
-    if (rc || !changed)
+    if (rc)
         return rc;
+
+    struct datum new_key = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
+    if (*result == KV_ROW_OK || *result == KV_ROW_CHANGED)
+        vec_put(&rows->cols[l->key], i, &new_key, rows->arena);
+    if (!changed)
+        return 0;
 
     if (*result == KV_ROW_MOVED) {
         struct datum next = vec_datum(&changed->cols[l->n_columns], 0);
         *moved_to = compute_copy_datum(&next, rows->arena);
     } else if (*result == KV_ROW_CHANGED) {
-        struct datum kd = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
         take_version(l, rows, i, changed, 0);
-        vec_put(&rows->cols[l->key], i, &kd, rows->arena);
     }
     batch_destroy(changed);
     return 0;
@@ -113,9 +123,10 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
         if (row.result != KV_ROW_MOVED)
             return 0;
 
-        /* The new key counts as unchanged only if this transaction has written the row there. */
+        /* The new key counts as unchanged only if this transaction has written the row there. A
+         * query skips such a row, and a writer finds out which command has written it. */
         int rc = lock_new_key(l, rows, i, row.key, &result, &where, err);
-        *gone = result == KV_ROW_SKIPPED || result == KV_ROW_OK;
+        *gone = result == KV_ROW_SKIPPED || (result == KV_ROW_OK && is_query(l));
         if (rc || *gone)
             return rc;
     }
@@ -204,16 +215,13 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
     }
     if (m == 0)
         return 0;
-    /* As in PostgreSQL, FOR UPDATE does not return a version that its own transaction has
-     * replaced. */
-    bool is_query = l->table && l->x->plan->head->command == PLAN_SELECT;
     struct kv_read read = l->x->read;
     struct kv_lock_request request = {.schema = l->schema,
                                       .read = &read,
                                       .mode = l->mode,
                                       .wait = l->wait,
-                                      .same_row = true,
-                                      .skips_rewritten = is_query,
+                                      .same_row = !l->has_locked_input,
+                                      .skips_rewritten = is_query(l),
                                       .n_rows = m,
                                       .keys = keys,
                                       .column_ids = l->ids,

@@ -26,6 +26,8 @@ struct relock {
     uint32_t n_keys;
     uint32_t ctid_suffix; /* See plan_lock_rel.ctid_suffix. */
     uint8_t backoff;      /* An enum lock_backoff_scope. */
+    /* The keys are the present ones of locked rows, and must not be followed again. */
+    bool has_locked_input;
 };
 
 struct relock_step {

@@ -240,6 +240,7 @@ struct query {
     bool shares;  /* the statement writes in more places than this one */
     bool leaves;  /* a DELETE of rows that go to another partition, or an UPDATE of rows that may */
     bool updates_settings; /* It is a query that stands for an UPDATE (settings_update.h). */
+    bool has_locked_input; /* See plan_modify.has_locked_input. */
 };
 
 /* Returns the number of targets that are not junk. They come first. */

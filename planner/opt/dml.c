@@ -248,6 +248,7 @@ static int plan_update_with_old(struct planner *p, const struct query *q, struct
         source->locks = arena_memdup(p->arena, update, sizeof *update);
         source->locks->recheck = n_terms ? expr_and(p->arena, terms, n_terms) : NULL;
         node_price(p, source);
+        update->has_locked_input = true;
     }
     return plan_writer(p, update, copy_old_row(p, q, source), out, err);
 }
@@ -306,7 +307,8 @@ static int plan_action(struct planner *p, const struct query *q, uint8_t command
                            .targets = q->targets,
                            .set_exprs = command == PLAN_UPDATE ? q->set_exprs : NULL,
                            .in_with = q->in_with,
-                           .shares = true};
+                           .shares = true,
+                           .has_locked_input = true};
     part->n_returning = returned->n;
     part->returning = arena_array(p->arena, struct target, returned->n + 1);
     for (uint32_t i = 0; i < returned->n; i++) {

@@ -560,6 +560,7 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
         dispatch_create(p, q, all, &stays, 2, row_by_row ? PLAN_ROUTE_ROWS : PLAN_ROUTE_GROUPS);
     struct query *update = arena_memdup(p->arena, q, sizeof *q);
     update->where = NULL;
+    update->has_locked_input = true;
     update->set_exprs = arena_array(p->arena, struct expr *, width + 1);
     for (uint32_t i = 0; i < width; i++)
         update->set_exprs[i] = q->set_exprs[i] ? row[i] : NULL;
@@ -772,6 +773,7 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
                           .conflict = q->conflict,
                           .returned = q->returned,
                           .in_with = q->in_with,
+                          .has_locked_input = q->has_locked_input,
                           .shares = !is_fed_from_outside(p, q)};
     set_returned(p, own, &returned);
     if (q->command != PLAN_INSERT) {

@@ -218,6 +218,8 @@ struct plan_modify {
         set; /* UPDATE: one program per full-row position over the child's columns; 0 = unchanged.
                 A DELETE whose rows leave for another partition has their new values here. */
     plan_off recheck; /* The first struct plan_recheck, or 0. */
+    /* A LOCK_ROWS below has locked the rows, so their keys are not those of the snapshot. */
+    bool has_locked_input;
 };
 
 /* The triggers of a relation that is not written itself; its target has no storages.
@@ -264,6 +266,7 @@ struct plan_lock_rel {
     uint16_t oid;
     /* If not 0, a child column that is set to PLAN_CTID_SUFFIX when the row is replaced. */
     uint16_t ctid_suffix;
+    bool has_locked_input; /* See plan_modify.has_locked_input. */
 };
 struct plan_lock_rows {
     struct plan_op op;

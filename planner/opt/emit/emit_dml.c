@@ -757,6 +757,7 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
     const struct query *q = n->query;
     struct plan_modify m = {
         .role = role_of(q), .command = q->command, .n_carried = (uint16_t)n->n_carried};
+    m.has_locked_input = q->has_locked_input || q->leaves;
     emit_base(p, n, kids, &m.op);
     if (q->leaves)
         value_needs_add_all(p);
@@ -829,6 +830,7 @@ struct lock_rels {
     struct planner *p;
     const struct pnode *child;
     const struct expr *ctid_suffix; /* That of the current relation, or NULL. */
+    bool has_locked_input;
     uint32_t *items, n, cap;
     struct err *err;
     int rc;
@@ -869,6 +871,7 @@ static void emit_lock_table(struct lock_rels *l, const struct rel *rel, uint32_t
         l->rc = ERR_INTERNAL_ERROR;
         return;
     }
+    x.has_locked_input = l->has_locked_input;
     x.ctid_suffix = l->ctid_suffix ? (uint16_t)node_find(l->child, l->ctid_suffix) : 0;
     x.columns = plan_put_list(&p->pb, columns, n);
     x.column_ids = plan_put_list(&p->pb, ids, n);
@@ -902,6 +905,7 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
         if (merge)
             l.rc = emit_program(p, n->child[0], NULL, &merge->choice, 1, false, &x.choice, err);
         x.source_start = merge && merge->has_by_source ? target.n_columns : 0;
+        l.has_locked_input = n->locks->has_locked_input;
         emit_lock_rel(&l, &target);
         split_terms(p->arena, n->locks->recheck, &terms, &n_terms, &cap);
     }
