@@ -119,6 +119,8 @@ void sim_clock_jump(struct sim *sim, uint32_t i, uint64_t ns);
 void sim_net_delay(struct sim *sim, uint64_t min_ns, uint64_t max_ns);
 void sim_net_link_delay(struct sim *sim, uint32_t from, uint32_t to, uint64_t min_ns,
                         uint64_t max_ns);
+/* Returns the number of socket writes from `from` to `to` so far. */
+uint64_t sim_net_write_count(const struct sim *sim, uint32_t from, uint32_t to);
 /* Nothing gets from `from` to `to` until unblocked. */
 void sim_net_block(struct sim *sim, uint32_t from, uint32_t to, bool blocked);
 /* Both directions between every node of the bit set `side` and every other. */

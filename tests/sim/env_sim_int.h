@@ -33,6 +33,7 @@ struct sim_link {
     enum sim_port port;
     uint64_t clogged_until;
     uint32_t packet_bytes_max, bytes_per_second; /* 0 means no limit. */
+    uint64_t write_count;
 };
 
 struct sim_disk {

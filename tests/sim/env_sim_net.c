@@ -85,6 +85,11 @@ void sim_net_link_delay(struct sim *sim, uint32_t from, uint32_t to, uint64_t mi
     sim->links[from][to].delay_max = max_ns;
 }
 
+uint64_t sim_net_write_count(const struct sim *sim, uint32_t from, uint32_t to)
+{
+    return sim->links[from][to].write_count;
+}
+
 void sim_net_block(struct sim *sim, uint32_t from, uint32_t to, bool blocked)
 {
     sim->links[from][to].blocked = blocked;
@@ -379,6 +384,7 @@ int sim_sock_queue(struct sock *sock, const struct file_iov *iov, int iov_count,
     struct sim *sim = s->node->sim;
     if (s->reset || s->shut)
         return broken(s, "send data to", err);
+    sim->links[s->local_node][s->remote_node].write_count++;
     bool may_cut = !sim->config.sends_whole_writes;
     size_t piece_max = transfer_ns(sim, s, 1) ? SLOW_PIECE_BYTES_MAX : PIECE_BYTES_MAX;
     for (int i = 0; i < iov_count; i++) {

@@ -50,7 +50,7 @@ struct cost_run {
     bool is_done;
 };
 
-static uint64_t count_syncs(const struct world *w)
+uint64_t commit_costs_count_syncs(const struct world *w)
 {
     uint64_t syncs = 0;
     for (uint32_t i = 0; i < w->n; i++) {
@@ -98,13 +98,14 @@ static int run_client(struct task *task, void *arg, uint32_t index, struct err *
 static struct cost measure(struct task *task, struct cost_run *r, bool is_batched)
 {
     struct err err;
-    struct cost before = {count_syncs(r->w), sim_now(r->w->sim)};
+    struct cost before = {commit_costs_count_syncs(r->w), sim_now(r->w->sim)};
     optimization_values[OPTIMIZATION_ID_lazy_resolution] = is_batched;
     optimization_values[OPTIMIZATION_ID_batched_spare_appends] = is_batched;
     r->started_count = 0;
     if (fan_out(task, "client", r->c->client_count, run_client, r, &err))
         cluster_work_fail(r->w->work, "%s", err.message);
-    return (struct cost){count_syncs(r->w) - before.syncs, sim_now(r->w->sim) - before.ns};
+    return (struct cost){commit_costs_count_syncs(r->w) - before.syncs,
+                         sim_now(r->w->sim) - before.ns};
 }
 
 static void run_cases(struct task *task, void *arg)

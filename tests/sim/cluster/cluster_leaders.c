@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/cluster_world.h"
 
 enum { PAUSE_MS_MAX = 100, FOLLOW_SECONDS_MAX = 12 };
+enum { GROUPS = PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_DEFAULT - 1 };
 
 struct leader_transfer {
     struct core_msg msg;
@@ -59,9 +60,19 @@ void leaders_move(struct world *w, uint32_t group, const struct machine *to, boo
     core_post(from->node->runtime->cores[0], &t->msg, start_transfer);
 }
 
+bool leaders_spread(struct world *w)
+{
+    bool are_placed = true;
+    for (uint32_t group = 1; group <= GROUPS; group++) {
+        const struct machine *home = &w->machines[(group - 1) % w->n];
+        are_placed &= leaders_find(w, group) == home;
+        leaders_move(w, group, home, false);
+    }
+    return are_placed;
+}
+
 void leaders_gather(struct world *w)
 {
-    enum { GROUPS = PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_DEFAULT - 1 };
     for (int seconds = 0; seconds < 60; seconds++) {
         bool are_gathered = true;
         for (uint32_t group = 1; group <= GROUPS; group++) {

@@ -15,7 +15,6 @@
 
 #include "base/metric.h"
 #include "server/node/node.h"
-#include "storage/tablet/place.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/cluster/sql_script.h"
 
@@ -35,7 +34,6 @@ enum {
     FIRST_COLOCATED_RUN = 501,
     LEADER_MACHINE = 1,
     OTHER_MACHINE = 2,
-    GROUPS = PLACE_DATA_GROUP_FIRST + PLACE_DATA_GROUPS_DEFAULT - 1,
 };
 
 enum gateway { GATEWAY_LEADER, GATEWAY_OTHER, GATEWAY_COUNT };
@@ -243,19 +241,6 @@ static void report(const struct trip_run *r)
     fflush(stdout);
 }
 
-/* Asks for the transfers that are needed to put each leader in its place. Returns whether all of
- * them are there already. */
-static bool place_leaders(struct world *w)
-{
-    bool are_placed = true;
-    for (uint32_t group = 1; group <= GROUPS; group++) {
-        const struct machine *home = &w->machines[(group - 1) % w->n];
-        are_placed &= leaders_find(w, group) == home;
-        leaders_move(w, group, home, false);
-    }
-    return are_placed;
-}
-
 static bool is_done(struct sim *sim, void *arg)
 {
     return ((const struct trip_run *)arg)->is_done;
@@ -271,12 +256,12 @@ void round_trips_run(struct world *w)
     r->client.log = w->config->verbose ? stderr : NULL;
     read_limits(r);
     sim_net_delay(w->sim, SHORT_DELAY_NS, SHORT_DELAY_NS);
-    for (int seconds = 0; seconds < 60 && !place_leaders(w); seconds++)
+    for (int seconds = 0; seconds < 60 && !leaders_spread(w); seconds++)
         sim_run_for(w->sim, SIM_SECOND);
     sim_node_start(w->sim, w->n, run_client, r);
     if (!sim_run_until(w->sim, is_done, r, 600 * SIM_SECOND))
         cluster_work_fail(w->work, "the transactions did not end");
-    if (!place_leaders(w))
+    if (!leaders_spread(w))
         cluster_work_fail(w->work, "the leaders did not stay in their places");
     if (!w->result->failed)
         report(r);

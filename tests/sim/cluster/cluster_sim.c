@@ -635,7 +635,8 @@ struct world *world_create(const struct cluster_config *config, struct cluster_r
     w->evens_out = config->members && config->seed % 4;
     /* An Execute is forwarded only if its Sync has arrived with it, and these checks assert where
      * each statement runs. */
-    bool sends_whole_writes = (config->forwarding || config->targets) && config->calm;
+    bool sends_whole_writes =
+        (config->forwarding || config->targets || config->costs) && config->calm;
     w->sim = sim_create(&(struct sim_config){.seed = config->seed,
                                              .sends_whole_writes = sends_whole_writes,
                                              .node_count = w->n + 1,
@@ -663,6 +664,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
         (config->forwarding ? forward_scene_run
          : config->load     ? load_scene_run
          : config->targets  ? targets_run
+         : config->costs    ? costs_run
          : config->syncs    ? commit_costs_run
                             : round_trips_run)(w);
         return;

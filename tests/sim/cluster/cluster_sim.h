@@ -67,6 +67,7 @@ struct cluster_config {
     bool targets;     /* With `round_trips`, nodes are far apart instead: cluster_targets.c. */
     bool gaps;        /* With `forwarding`, snapshots stay open instead: cluster_gaps.c. */
     bool ranges;      /* Tablets keep splitting, merging and moving. */
+    bool costs;       /* With `round_trips`, messages are counted instead: cluster_costs.c. */
 };
 
 struct cluster_result {

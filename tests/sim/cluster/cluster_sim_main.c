@@ -24,6 +24,7 @@
  *       --round-trips              measures typical transactions, and fails above their limits
  *       --targets                  checks the round trips between regions
  *       --commit-costs             checks that concurrent commits share their WAL syncs
+ *       --costs                    prints the messages and syncs of sharded transactions
  *       --load                     checks that many clients do not make each call more expensive
  *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
  *       --regions                  nine nodes run in three regions (cluster_regions.h)
@@ -120,7 +121,7 @@ static int usage(void)
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
                     "[--slow-links] [--distant] [--fence] [--gaps] [--targets] [--ranges] "
-                    "[--regions] [--links] [--commit-costs] [--load] [--verbose]\n");
+                    "[--regions] [--links] [--commit-costs] [--costs] [--load] [--verbose]\n");
     return 2;
 }
 
@@ -255,7 +256,8 @@ static bool take_flag(struct orders *o, const char *name)
         return c->calm = c->round_trips = c->syncs = true;
     if (!strcmp(name, "--load"))
         return c->calm = c->round_trips = c->load = true;
-    if (!strcmp(name, "--round-trips") || !strcmp(name, "--targets")) {
+    if (!strcmp(name, "--round-trips") || !strcmp(name, "--targets") || !strcmp(name, "--costs")) {
+        c->costs = !strcmp(name, "--costs");
         c->targets = !strcmp(name, "--targets");
         o->to = o->from;
         return c->calm = c->round_trips = true;

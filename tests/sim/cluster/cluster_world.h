@@ -64,6 +64,10 @@ void round_trips_run(struct world *w);
 void targets_run(struct world *w);
 /* Measures the syncs of commits in several groups, instead of running the workload. */
 void commit_costs_run(struct world *w);
+/* Returns the WAL syncs of all nodes so far. */
+uint64_t commit_costs_count_syncs(const struct world *w);
+/* Prints the messages and syncs of sharded transactions, instead of running the workload. */
+void costs_run(struct world *w);
 /* Measures what many clients cost one another, instead of running the workload. */
 void load_scene_run(struct world *w);
 /* Stops and crashes a leader under open transactions, instead of running the workload. */
@@ -80,6 +84,9 @@ struct machine *leaders_find(struct world *w, uint32_t group);
 /* Asks the group's leader, if there is one, to transfer the leadership. Unless the transfer is
  * forced, it happens only at a moment when no transaction holds locks in the group. */
 void leaders_move(struct world *w, uint32_t group, const struct machine *to, bool is_forced);
+/* Asks for the transfers that give the groups to the machines in turn, as in a new cluster. Returns
+ * whether all leaders are in their places already. */
+bool leaders_spread(struct world *w);
 /* Runs the simulation until the first machine leads all groups, for at most a minute. */
 void leaders_gather(struct world *w);
 /* Moves the leadership of a random group to a random machine. */

@@ -196,24 +196,48 @@ bool sql_connect(struct task *task, struct sql_client *c, const char *host, uint
     return end_statement(task, c, result == SQL_REFUSED ? SQL_LOST : result) == SQL_DONE;
 }
 
-static void put_extended(struct sql_client *c, const char *text)
+void sql_prepare(struct sql_client *c, const char *name, const char *text)
 {
     size_t at = begin_message(c, 'P');
-    put_string(c, "");
+    put_string(c, name);
     put_string(c, text);
     buf_put_be16(&c->out, 0);
     end_message(c, at);
-    at = begin_message(c, 'B');
+}
+
+/* Queues Bind, Execute and Sync. Parameters and results are in text format. */
+static void put_execution(struct sql_client *c, const char *name, const int64_t *values,
+                          uint16_t count)
+{
+    size_t at = begin_message(c, 'B');
     put_string(c, "");
-    put_string(c, "");
-    for (int i = 0; i < 3; i++) /* no formats, no values, no result formats */
-        buf_put_be16(&c->out, 0);
+    put_string(c, name);
+    buf_put_be16(&c->out, 0);
+    buf_put_be16(&c->out, count);
+    for (uint16_t i = 0; i < count; i++) {
+        char text[24];
+        uint32_t len = (uint32_t)snprintf(text, sizeof text, "%lld", (long long)values[i]);
+        buf_put_be32(&c->out, len);
+        buf_put(&c->out, text, len);
+    }
+    buf_put_be16(&c->out, 0);
     end_message(c, at);
+
     at = begin_message(c, 'E');
     put_string(c, "");
     buf_put_be32(&c->out, 0);
     end_message(c, at);
     end_message(c, begin_message(c, 'S'));
+}
+
+enum sql_result sql_execute(struct task *task, struct sql_client *c, const char *name,
+                            const int64_t *values, uint16_t count)
+{
+    if (!c->sock)
+        return SQL_LOST;
+    put_execution(c, name, values, count);
+    limit_silence(task, c);
+    return end_statement(task, c, send_all(task, c) ? read_answer(task, c) : SQL_LOST);
 }
 
 enum sql_result sql_run(struct task *task, struct sql_client *c, const char *fmt, ...)
@@ -230,7 +254,8 @@ enum sql_result sql_run(struct task *task, struct sql_client *c, const char *fmt
         return SQL_LOST;
     }
     if (c->extended) {
-        put_extended(c, text);
+        sql_prepare(c, "", text);
+        put_execution(c, "", NULL, 0);
     } else {
         size_t at = begin_message(c, 'Q');
         put_string(c, text);

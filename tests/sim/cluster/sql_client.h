@@ -45,6 +45,11 @@ void sql_done(struct sql_client *c); /* sql_close, and frees the buffers */
 
 enum sql_result sql_run(struct task *task, struct sql_client *c, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
+/* Queues a Parse message, which is sent with the next statement. */
+void sql_prepare(struct sql_client *c, const char *name, const char *text);
+/* Runs a prepared statement with integer parameters. */
+enum sql_result sql_execute(struct task *task, struct sql_client *c, const char *name,
+                            const int64_t *values, uint16_t count);
 /* For statements that converse by COPY. sql_send only sends; sql_await reads up to a message of one
  * of the types, appending CopyData to `data`, or to the statement's end. */
 bool sql_send(struct task *task, struct sql_client *c, char type, const void *body, size_t len);
