@@ -7,7 +7,8 @@
 #   cluster.sh [-k "WORKLOADS"] [-t "TARGETS"] [-c "CLIENTS"] [-T SECONDS] [-r RUNS] [-w SECONDS]
 #              [-d MICROSECONDS] [-m MODE] [-b SCALE] [-W WAREHOUSES] [-S] [-s TABLETS] [-1] [-p PORT] [-o DIR]
 #
-#   -k  any of: tpcb select serial tpcc sysbench (all but sysbench, which is its test oltp_read_write)
+#   -k  any of: tpcb select serial tpcc sysbench bank (the first four); sysbench is its test
+#       oltp_read_write, and bank is TPC-B with 1,000 branches and 20,000 accounts (costs/bank.sql)
 #   -t  any of: pg-sync leader other all (all four); `all` needs at least three clients
 #   -c  numbers of clients (1 8 32)    -T  seconds for each run (10)    -r  runs (5)
 #   -w  seconds of unmeasured load before each run of `other`, so leaders can move (10)
@@ -35,7 +36,7 @@ while getopts k:t:c:T:r:w:d:m:b:W:Ss:1p:o: o; do case $o in
     w) WARMUP=$OPTARG ;; d) DELAY=$OPTARG ;; m) MODE=$OPTARG ;; b) BANK=$OPTARG ;; W) WAREHOUSES=$OPTARG ;;
     S) ITEMS=2000 CUSTOMERS=60 ;; p) BASE=$OPTARG ;; o) OUT=$OPTARG ;;
     s) TABLETS=$OPTARG ;; 1) NODES=1 ;;
-    *) sed -n '2,25p' "$0"; exit 2 ;;
+    *) sed -n '2,26p' "$0"; exit 2 ;;
 esac; done
 CAIRND=${CAIRND:-$BIN/../../cairnd} PEER_PORT=$((BASE + 300)) cairn_pid='' relay_pid='' bad=0
 PG_URL="postgresql://postgres@127.0.0.1:$PEER_PORT/postgres"
@@ -93,6 +94,8 @@ load() { # URL
     fi
     ! has "$KINDS" serial || ask "$1" "CREATE TABLE serial_rows (id bigserial PRIMARY KEY, client int, note text)" ||
         fail "the table serial_rows was not created"
+    ! has "$KINDS" bank || sed 's/WITH (tablets = :tablets)//' "$HERE/costs/bank.sql" |
+        psql -X -q -v ON_ERROR_STOP=1 "$1" || fail "the bank was not loaded"
     ! has "$KINDS" tpcc || tpcc_load "$1" || fail "TPC-C was not loaded"
     ! has "$KINDS" sysbench || run_sysbench "$1" prepare >"$RUN/init" 2>&1 ||
         fail "sysbench prepare failed: $(cat "$RUN/init")"
@@ -103,6 +106,7 @@ run_pgbench() { # KIND ARGUMENT...
     tpcb) shift; pgbench -n -M "${MODE:-prepared}" "$@" ;;
     select) shift; pgbench -n -S -M "${MODE:-prepared}" "$@" ;;
     serial) shift; pgbench -n -f "$RUN/serial.sql" -M "${MODE:-prepared}" "$@" ;;
+    bank) shift; pgbench -n -f "$HERE/costs/tpcb.pgbench" -M "${MODE:-prepared}" "$@" ;;
     tpcc) shift; tpcc_pgbench -M "${MODE:-simple}" "$@" ;;
     esac
 }
@@ -118,7 +122,8 @@ run_clients() { # KIND CLIENTS SECONDS URL
 
 leader_of() { # KIND: prints the node that now leads the workload's main table
     case $1 in
-    tpcc) table=district ;; serial) table=serial_rows ;; sysbench) table=sbtest1 ;; *) table=pgbench_accounts ;;
+    tpcc) table=district ;; serial) table=serial_rows ;; sysbench) table=sbtest1 ;; bank) table=accounts ;;
+    *) table=pgbench_accounts ;;
     esac
     "$(dirname "$CAIRND")/cairnctl" tablet ls "$table" --plain --url "127.0.0.1:$((BASE + 200))" |
         awk -F '\t' 'NR == 1 { print $5 }' | grep -x '[123]'
@@ -174,6 +179,7 @@ violations() { # URL
            OR total <> (SELECT sum(bbalance) FROM pgbench_branches)" 2>&1
     ! has "$KINDS" serial || ask "$1" "SELECT 'a serial key was used twice' FROM serial_rows
         HAVING count(*) <> count(DISTINCT id)" 2>&1
+    ! has "$KINDS" bank || ask "$1" "$(cat "$HERE/costs/bank_check.sql")" 2>&1
     ! has "$KINDS" tpcc || tpcc_violations "$1"
     ! has "$KINDS" sysbench || for n in 1 2 3 4; do
         ask "$1" "SELECT 'sbtest$n has ' || count(*) || ' rows' FROM sbtest$n HAVING count(*) <> $BANK * 10000" 2>&1
@@ -182,7 +188,7 @@ violations() { # URL
 
 # ---- the run ----
 
-for kind in $KINDS; do has "tpcb select serial tpcc sysbench" "$kind" || fail "there is no workload $kind"; done
+for kind in $KINDS; do has "tpcb select serial tpcc sysbench bank" "$kind" || fail "there is no workload $kind"; done
 for target in $TARGETS; do has "pg-sync leader other all" "$target" || fail "there is no target $target"; done
 [ -x "$CAIRND" ] || fail "$CAIRND is not built: make all bench-tools"
 mkdir -p "$OUT" "$BENCH_DIR"
