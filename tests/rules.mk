@@ -293,7 +293,7 @@ $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/programs/crowd.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
-PRELOADED := $(patsubst %,$(B)/tests/cluster/%.so,clock crash_on jitter kill_at oauth_hook other_icu)
+PRELOADED := $(patsubst %,$(B)/tests/cluster/%.so,clock crash_on jitter kill_at oauth_hook other_icu steady)
 test-programs: $(PRELOADED)
 $(PRELOADED): $(B)/tests/cluster/%.so: tests/cluster/programs/%.c
 $(B)/tests/bench/relay_connect.so: tests/bench/relay_connect.c
@@ -302,6 +302,7 @@ $(PRELOADED) $(B)/tests/bench/relay_connect.so:
 	@echo "  LINK  $@"
 	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $< $(PRELOAD_FLAGS)
 $(B)/tests/cluster/other_icu.so: PRELOAD_FLAGS := -D_GNU_SOURCE -Wl,--no-as-needed -licui18n
+$(B)/tests/cluster/steady.so: PRELOAD_FLAGS := -D_GNU_SOURCE -pthread
 
 # tamper changes rows in a table file and keeps its checksums valid.
 $(B)/obj/tests/cluster/programs/tamper.o: | $(GEN_HDR_base)
