@@ -179,6 +179,17 @@ previous-release: $(PREVIOUS_BUILD)/cairnd
 build/releases/%/cairnd:
 	@echo "  BUILD $@"
 	@tests/cluster/upgrade/build_release.sh $* $(@D)
+# Builds the programs with a profile and link-time optimization (tools/release/README.md).
+.PHONY: release release-test
+release:
+	@CC='$(CC)' tools/release/build.sh $(B)
+# The test scripts look for their own programs beside the server.
+release-test: release
+	@deploy/deps.sh build test upgrade-test
+	@tools/build.sh WERROR=1 previous-release $(addprefix $(B)/tests/,bench/tpch_gen sql/slt sql/iso sql/wire \
+		cluster/load cluster/lists cluster/hostile cluster/greedy cluster/crash_on.so)
+	@ln -sfn ../tests $(B)/release/tests
+	@PREVIOUS_BUILD='$(PREVIOUS_BUILD)' tests/run.sh --release $(B)/release
 source-flags:
 	@echo $(SOURCE_FLAGS) -I/usr/include/postgresql $(CFLAGS)
 check:
@@ -227,6 +238,7 @@ help:
 	@echo 'make                 build build/cairnd, build/cairnsql and build/cairnctl'
 	@echo 'make deps            install the packages for building and testing (uses apt and sudo)'
 	@echo 'make demo            build, start three local nodes with sample data, and open a SQL shell'
+	@echo 'make release         build faster programs in build/release/, with a profile and LTO; needs gcc'
 	@echo 'make install         install the programs, the systemd unit and the manual under PREFIX'
 	@echo 'make uninstall       remove them again, but keep the data and a changed configuration'
 	@echo 'make deb             build a Debian package in build/dist/'
@@ -238,6 +250,7 @@ help:
 	@echo 'make test-fresh      run the simulators, generators and fuzzers with new seeds'
 	@echo 'make test-long       run the static analyzer, the linters and all other tests'
 	@echo 'make upgrade-test    upgrade a cluster under load from the previous release, or from PREVIOUS_BUILD=DIR'
+	@echo 'make release-test    test the release build with SQL, faults, memory limits and an upgrade; needs root'
 	@echo 'make test-programs   build all tests, for use with tests/run.sh build PATTERN...'
 	@echo 'make check           run only the unit tests'
 	@echo 'make asan, tsan      run the unit tests under AddressSanitizer or ThreadSanitizer'

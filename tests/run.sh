@@ -6,8 +6,9 @@
 # With patterns, only the tests whose name contains one of them run. LIST is --short (make test),
 # --long (make test-long, which consists of --static and --slow), --lint (make lint), --share (a part
 # of --slow), --fresh (make test-fresh), --upgrade (make upgrade-test), --sanitizers (make sanitize),
-# --bugs (make sim-bugs), --fuzz (make fuzz), --coverage (make coverage) or --subsystem NAME (make test
-# SUBSYSTEM=NAME). Without it, the tests come from both the short and the long list.
+# --bugs (make sim-bugs), --fuzz (make fuzz), --coverage (make coverage), --release (make
+# release-test) or --subsystem NAME (make test SUBSYSTEM=NAME). Without it, the tests come from both the
+# short and the long list.
 #
 #   JOBS           the number of processors to keep busy (all, but at most 8); see the kinds below
 #   CI=true        makes each skip a failure
@@ -26,12 +27,13 @@
 # retry after a failure. The summary repeats and counts these lines, and cmocka's skipped cases.
 set -u
 USAGE='usage: tests/run.sh [--short | --long | --static | --slow | --lint | --share | --fresh | --upgrade |
-                     --bugs | --fuzz | --sanitizers | --coverage | --subsystem NAME]... BUILD_DIR [PATTERN...]'
+                     --bugs | --fuzz | --sanitizers | --coverage | --release | --subsystem NAME]...
+                    BUILD_DIR [PATTERN...]'
 LISTS=
 while :; do
     case ${1:-} in
     --short | --long | --static | --slow | --lint | --share | --fresh | --upgrade | --bugs | --fuzz | \
-        --sanitizers | --coverage)
+        --sanitizers | --coverage | --release)
         LISTS="${LISTS:+$LISTS }${1#--}" && shift
         ;;
     --subsystem) LISTS="${LISTS:+$LISTS }subsystem" SUBSYSTEM=${2:?$USAGE} && shift 2 ;;

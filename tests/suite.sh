@@ -414,6 +414,24 @@ list_upgrade() {
     alone cluster/upgrade/upgrade_first.sh tests/cluster/upgrade/upgrade_first.sh "$B" "${FIRST_BUILD:?}"
 }
 
+# ---- make release-test ----
+
+# These tests use real nodes, because the simulators intercept calls that the release build inlines.
+list_release() {
+    suite 'SQL files, repeated with the release build'
+    script shared postgres:release TABLETS=3 PART=1/3
+    shared modes/drawn:release env PART=2/3 tests/cluster/sql/modes.sh "$B" seed=2
+    shared modes/ranges:release env TABLETS=1 PART=3/6 tests/cluster/sql/modes.sh "$B" shuffle_ranges=retry
+
+    suite 'cluster scripts, repeated with the release build'
+    background tidy/allocator tests/tidy/allocator.sh "$B/cairnd"
+    for name in tpch memory memory_budget bad_input crash_spread leader_faults; do
+        script alone "$name:release"
+    done
+    alone bench/partial_faults python3 -B tests/bench/partial_faults/run.py "$B" --nodes 3 --faults 11
+    alone cluster/upgrade/upgrade.sh:release tests/cluster/upgrade/upgrade.sh "$B" "${PREVIOUS_BUILD:?}"
+}
+
 # ---- make coverage ----
 
 # These are the tests of list_features that run Cairn's code, with fewer seeds for the simulators. To

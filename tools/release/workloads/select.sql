@@ -1,0 +1,2 @@
+-- A point select, like that of pgbench.
+SELECT balance FROM accounts WHERE id = :key;
