@@ -11,8 +11,8 @@ RUN deploy/deps.sh build rootfs
 # This includes the pg_dump of build/postgresql-18, if "deploy/deps.sh pg-dump" has installed it.
 COPY . .
 ARG COMMIT
-RUN make -j"$(nproc)" ${COMMIT:+COMMIT=$COMMIT} DEBUG_INFO= build/cairnd build/cairnsql build/cairnctl
-RUN deploy/image/rootfs.sh build /image
+RUN make ${COMMIT:+COMMIT=$COMMIT} DEBUG_INFO= release
+RUN deploy/image/rootfs.sh build/release /image
 
 FROM scratch
 COPY --from=build /image/root/ /

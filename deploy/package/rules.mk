@@ -12,17 +12,23 @@ unitdir = $(prefix)/lib/systemd/system
 
 INSTALLED_PROGRAMS := cairnd cairnctl cairnsql
 INSTALLED_TEXTS := README.md CONTRIBUTING.md SECURITY.md LICENSE NOTICE deploy/packages.txt
-BUILT_PROGRAMS := $(addprefix $(B)/,$(INSTALLED_PROGRAMS))
 SOURCE_DATE_EPOCH ?= $(or $(word 2,$(SOURCE_STAMP)),$(shell date +%s))
 # The time of the commit makes a later build sort after an earlier one.
 PACKAGE_VERSION = $(RELEASE)+git$(shell date -u -d @$(SOURCE_DATE_EPOCH) +%Y%m%d.%H%M%S).$(COMMIT)
 DIST_DIR = $(B)/dist
 PACKAGE_ENV = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) RELEASE=$(RELEASE)
 
+# PROGRAMS=DIR selects the programs. By default, packages have the release build, and so does an
+# installation if that build exists or is also a goal. It is brought up to date first.
+WANTS_RELEASE := $(filter release deb dist package-test,$(MAKECMDGOALS))$(wildcard $(B)/release/cairnd)
+PROGRAMS_DIR := $(or $(PROGRAMS),$(B)$(if $(WANTS_RELEASE),/release))
+BUILT_PROGRAMS := $(addprefix $(PROGRAMS_DIR)/,$(INSTALLED_PROGRAMS))
+PROGRAMS_GOAL := $(if $(PROGRAMS),$(BUILT_PROGRAMS),$(if $(WANTS_RELEASE),release,$(BUILT_PROGRAMS)))
+
 install: install-programs install-service install-help install-docs
 
-install-programs: $(BUILT_PROGRAMS)
-	install -D -m 755 -t "$(DESTDIR)$(bindir)" $^
+install-programs: $(PROGRAMS_GOAL)
+	install -D -m 755 -t "$(DESTDIR)$(bindir)" $(BUILT_PROGRAMS)
 
 # An existing settings file is kept. So is the flag --insecure in an existing unit, because the
 # node's clients depend on it.
@@ -37,8 +43,8 @@ install-service:
 		-e "/^Environment=.CAIRN_OPTIONS/s/\"\$$/$$kept\"/" deploy/cairnd.service >"$$unit"
 
 # This target runs the programs, so a cross-compiled build has to leave it out.
-install-help: $(BUILT_PROGRAMS)
-	$(PACKAGE_ENV) deploy/package/install_help.sh "$(DESTDIR)$(mandir)" "$(DESTDIR)$(datadir)" $^
+install-help: $(PROGRAMS_GOAL)
+	$(PACKAGE_ENV) deploy/package/install_help.sh "$(DESTDIR)$(mandir)" "$(DESTDIR)$(datadir)" $(BUILT_PROGRAMS)
 
 install-docs:
 	install -D -m 644 -t "$(DESTDIR)$(docdir)" $(INSTALLED_TEXTS)
@@ -59,16 +65,17 @@ uninstall:
 	if cmp -s deploy/cairnd.conf "$$etc/cairnd.conf"; then rm "$$etc/cairnd.conf" && find "$$etc" -type d -empty -delete; fi; \
 	[ ! -d "$$etc" ] || echo "The configuration in $$etc was kept."
 
-deb: $(BUILT_PROGRAMS)
+deb: $(PROGRAMS_GOAL)
 	@deploy/deps.sh deb
 	@rm -rf $(B)/deb
-	@$(MAKE) -s install DESTDIR=$(B)/deb/cairn/root prefix=/usr
+	@$(MAKE) -s install DESTDIR=$(B)/deb/cairn/root prefix=/usr PROGRAMS=$(PROGRAMS_DIR)
 	@$(PACKAGE_ENV) deploy/package/deb.sh $(B)/deb/cairn '$(PACKAGE_VERSION)' "$(DIST_DIR)"
 
-dist: $(BUILT_PROGRAMS)
+dist: $(PROGRAMS_GOAL)
 	@deploy/deps.sh dist
 	@rm -rf $(B)/archive
-	@$(MAKE) -s install-programs install-help install-docs DESTDIR=$(B)/archive/root prefix=
+	@$(MAKE) -s install-programs install-help install-docs DESTDIR=$(B)/archive/root prefix= \
+		PROGRAMS=$(PROGRAMS_DIR)
 	@$(PACKAGE_ENV) deploy/package/dist.sh $(B)/archive/root "$(DIST_DIR)"
 
 # Release 0.N has chart 1.N.0, which sorts after the chart 1.0.0 of the releases up to 0.12.
@@ -77,6 +84,6 @@ chart-version:
 	sed -i -e 's/^version: .*/version: $(RELEASE:0.%=1.%).0/' \
 		-e 's/^appVersion: .*/appVersion: "$(RELEASE)"/' deploy/helm/cairn/Chart.yaml
 
-package-test: $(BUILT_PROGRAMS)
+package-test: $(PROGRAMS_GOAL)
 	@deploy/deps.sh deb dist package-test image
 	+@deploy/package/package_test.sh '$(PACKAGE_VERSION)'

@@ -5,7 +5,7 @@ DIR=$(mktemp -d)
 if [ "$(realpath "$1")" != "$(realpath build)" ]; then
     skip 'the Makefile installs only the programs in build/'
 fi
-make -s install DESTDIR="$DIR" PREFIX=/opt/cairn >"$DIR/out" 2>&1
+make -s install PROGRAMS=build DESTDIR="$DIR" PREFIX=/opt/cairn >"$DIR/out" 2>&1
 round_is 'make install' "$?"
 "$DIR/opt/cairn/bin/cairnd" version | grep -q '^cairnd '
 round_is 'the program' "$?"
@@ -20,7 +20,7 @@ round_is 'the settings file is valid' "$?"
 sed -i 's/^#\([A-Za-z]\)/\1/' "$conf"
 check 'so are its examples' '' "$("$1/cairnd" config check "$conf" 2>&1 >"$DIR/out")"
 echo 'Environment="CAIRN_OPTIONS=--sql 127.0.0.1:7432 --rpc 127.0.0.1:7500 --http 127.0.0.1:7480 --insecure"' >"$unit"
-make -s install DESTDIR="$DIR" prefix=/opt/cairn >"$DIR/out" 2>&1
+make -s install PROGRAMS=build DESTDIR="$DIR" prefix=/opt/cairn >"$DIR/out" 2>&1
 check 'an insecure one stays so' 1 "$(grep -c '^Environment="CAIRN_OPTIONS=--insecure"$' "$unit")"
 test -s "$DIR/opt/cairn/share/doc/cairn/packages.txt" && test -s "$DIR/opt/cairn/lib/sysusers.d/cairn.conf"
 round_is 'what a second machine needs' "$?"
