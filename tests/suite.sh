@@ -420,8 +420,8 @@ list_upgrade() {
 list_release() {
     suite 'SQL files, repeated with the release build'
     script shared postgres:release TABLETS=3 PART=1/3
-    shared modes/drawn:release env PART=2/3 tests/cluster/sql/modes.sh "$B" seed=2
-    shared modes/ranges:release env TABLETS=1 PART=3/6 tests/cluster/sql/modes.sh "$B" shuffle_ranges=retry
+    sensitive modes/drawn:release env PART=2/3 tests/cluster/sql/modes.sh "$B" seed=2
+    sensitive modes/ranges:release env TABLETS=1 PART=3/6 tests/cluster/sql/modes.sh "$B" shuffle_ranges=retry
 
     suite 'cluster scripts, repeated with the release build'
     background tidy/allocator tests/tidy/allocator.sh "$B/cairnd"
