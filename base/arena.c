@@ -9,9 +9,11 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "base/mem_tag.h"
+#include "base/chunk_cache.h"
 
 enum { MEM_SMALL_BYTES = 1024 * 1024, POOL_LAG_BYTES = 128 * 1024 };
 enum { CHUNK_FIRST = 1024, CHUNK_MAX = 1024 * 1024, KEEP_MAX = 64 * 1024, ALIGN = 16 };
+enum { CHUNK_FIRST_MAX = 4096, SHORT_BYTES = 64 };
 
 struct arena_chunk {
     struct arena_chunk *next;
@@ -31,14 +33,13 @@ static bool is_of_budget(const struct mem_account *account)
     return (uintptr_t)account - (uintptr_t)budget_accounts < sizeof budget_accounts;
 }
 
-/* Passes a change on to the node's budget. Returns false if the account keeps no count itself. */
-static bool tell_budget(const struct mem_account *account, int64_t bytes)
+/* Passes a top account's change on to the node's budget. */
+static inline void tell_budget(const struct mem_account *account, int64_t bytes)
 {
     if (is_of_budget(account))
         mem_budget_add((enum budget_account)(account - budget_accounts), bytes);
-    else if (!account->parent && account->pool)
+    else if (account->pool)
         mem_budget_add(BUDGET_STATEMENTS, bytes);
-    return !is_of_budget(account);
 }
 
 /* Near the limit of the process, only small statements get more memory. */
@@ -88,7 +89,7 @@ uint64_t mem_room(const struct mem_account *account)
 }
 
 /* Small changes are not reported, so that short statements do not write to shared memory. */
-static void update_pool(struct mem_account *account)
+static inline void update_pool(struct mem_account *account)
 {
     uint64_t change = account->used_bytes - account->pooled_bytes; /* modulo 2^64 */
     if (change + POOL_LAG_BYTES <= 2 * (uint64_t)POOL_LAG_BYTES)
@@ -194,24 +195,44 @@ bool mem_charge(struct mem_account *account, uint64_t bytes)
     return true;
 }
 
+static inline void add_used(struct mem_account *account, uint64_t bytes)
+{
+    account->used_bytes += bytes;
+    if (account->used_bytes > account->peak_bytes)
+        account->peak_bytes = account->used_bytes;
+    if (account->pool)
+        update_pool(account);
+}
+
+static inline void subtract_used(struct mem_account *account, uint64_t bytes)
+{
+    account->used_bytes -= bytes;
+    if (account->pool)
+        update_pool(account);
+}
+
 void mem_charge_always(struct mem_account *account, uint64_t bytes)
 {
-    for (struct mem_account *a = account; a && tell_budget(a, (int64_t)bytes); a = a->parent) {
-        a->used_bytes += bytes;
-        if (a->used_bytes > a->peak_bytes)
-            a->peak_bytes = a->used_bytes;
-        if (a->pool)
-            update_pool(a);
-    }
+    if (!account)
+        return;
+
+    for (; account->parent; account = account->parent)
+        add_used(account, bytes);
+    if (!is_of_budget(account))
+        add_used(account, bytes);
+    tell_budget(account, (int64_t)bytes);
 }
 
 void mem_release(struct mem_account *account, uint64_t bytes)
 {
-    for (struct mem_account *a = account; a && tell_budget(a, -(int64_t)bytes); a = a->parent) {
-        a->used_bytes -= bytes;
-        if (a->pool)
-            update_pool(a);
-    }
+    if (!account)
+        return;
+
+    for (; account->parent; account = account->parent)
+        subtract_used(account, bytes);
+    if (!is_of_budget(account))
+        subtract_used(account, bytes);
+    tell_budget(account, -(int64_t)bytes);
 }
 
 void arena_init(struct arena *arena, struct mem_account *account)
@@ -228,22 +249,47 @@ static void count_rounding(struct arena_chunk *chunk, int sign)
         mem_budget_add(BUDGET_ALLOCATOR, sign * (int64_t)rounding);
 }
 
-static void free_chunks(struct arena *arena, struct arena_chunk *chunk)
+static struct arena_chunk *allocate_chunk(size_t size)
 {
-    while (chunk) {
-        struct arena_chunk *next = chunk->next;
-        mem_release(arena->account, chunk->size_bytes);
-        arena->total_bytes -= chunk->size_bytes;
-        count_rounding(chunk, -1);
-        free(chunk);
-        chunk = next;
+    struct arena_chunk *chunk = chunk_cache_take(size);
+    if (chunk) { /* A cached size is a power of two, which needs no rounding. */
+        chunk->size_bytes = size;
+        return chunk;
     }
+
+    chunk = malloc(size);
+    if (chunk) {
+        chunk->size_bytes = size;
+        count_rounding(chunk, 1);
+    }
+    return chunk;
+}
+
+/* Frees a list of chunks, and returns their size. */
+static size_t free_chunks(struct mem_account *account, struct arena_chunk *chunk)
+{
+    size_t bytes = 0;
+    for (const struct arena_chunk *c = chunk; c; c = c->next)
+        bytes += c->size_bytes;
+    mem_release(account, bytes); /* The account may be stored in one of the chunks. */
+
+    for (struct arena_chunk *next; chunk; chunk = next) {
+        next = chunk->next;
+        if (!chunk_cache_offer(chunk, chunk->size_bytes)) {
+            count_rounding(chunk, -1);
+            free(chunk);
+        }
+    }
+    return bytes;
 }
 
 void arena_done(struct arena *arena)
 {
-    free_chunks(arena, arena->chunks);
-    arena_init(arena, arena->account);
+    struct arena_chunk *chunks = arena->chunks;
+    struct mem_account *account = arena->account;
+    arena_init(arena, account);
+    if (chunks)
+        free_chunks(account, chunks);
 }
 
 static void use_chunk(struct arena *arena, struct arena_chunk *chunk)
@@ -263,7 +309,8 @@ void arena_reset(struct arena *arena)
             break;
         }
     }
-    free_chunks(arena, arena->chunks);
+    if (arena->chunks)
+        arena->total_bytes -= free_chunks(arena->account, arena->chunks);
     arena->chunks = keep;
     arena->at = arena->end = NULL;
     if (keep) {
@@ -297,6 +344,9 @@ static void *take_from_new_chunk(struct arena *arena, size_t bytes, bool refusab
     bool dedicated = need > size / 2 && need > CHUNK_FIRST;
     if (dedicated || need > size)
         size = need;
+    /* An arena that begins with a large struct would otherwise need a second chunk at once. */
+    if (dedicated && !arena->chunks && need <= CHUNK_FIRST_MAX)
+        size = need <= CHUNK_FIRST_MAX / 2 ? CHUNK_FIRST_MAX / 2 : CHUNK_FIRST_MAX;
     if (size < bytes)
         return NULL;
     if (refusable && arena->account) {
@@ -305,13 +355,11 @@ static void *take_from_new_chunk(struct arena *arena, size_t bytes, bool refusab
     } else {
         mem_charge_always(arena->account, size);
     }
-    struct arena_chunk *chunk = malloc(size);
+    struct arena_chunk *chunk = allocate_chunk(size);
     if (!chunk) {
         mem_release(arena->account, size);
         return NULL;
     }
-    chunk->size_bytes = size;
-    count_rounding(chunk, 1);
     arena->total_bytes += size;
     if (dedicated && arena->chunks) {
         link_behind(arena, chunk);
@@ -342,7 +390,7 @@ static void *alloc_aligned(struct arena *arena, size_t bytes, bool refusable)
     return take_from_new_chunk(arena, rounded, refusable);
 }
 
-void *arena_alloc(struct arena *arena, size_t bytes)
+static __attribute__((noinline)) void *alloc_or_abort(struct arena *arena, size_t bytes)
 {
     void *out = alloc_aligned(arena, bytes, false);
     if (!out) {
@@ -350,6 +398,24 @@ void *arena_alloc(struct arena *arena, size_t bytes)
         abort();
     }
     return out;
+}
+
+/* Returns true if `bytes` is not 0 and fits into the current chunk after it is rounded up. */
+static inline bool fits_chunk(const struct arena *arena, size_t bytes)
+{
+    return bytes - 1 < ((size_t)(arena->end - arena->at) & ~(size_t)(ALIGN - 1));
+}
+
+static inline void *take_from_chunk(struct arena *arena, size_t bytes)
+{
+    void *out = arena->at;
+    arena->at += (bytes + ALIGN - 1) & ~(size_t)(ALIGN - 1);
+    return out;
+}
+
+void *arena_alloc(struct arena *arena, size_t bytes)
+{
+    return fits_chunk(arena, bytes) ? take_from_chunk(arena, bytes) : alloc_or_abort(arena, bytes);
 }
 
 void *arena_block(size_t bytes)
@@ -376,9 +442,19 @@ void arena_take(struct arena *arena, void *take_block)
     link_behind(arena, chunk);
 }
 
+static __attribute__((noinline)) void *zalloc_or_abort(struct arena *arena, size_t bytes)
+{
+    return memset(alloc_or_abort(arena, bytes), 0, bytes);
+}
+
 void *arena_zalloc(struct arena *arena, size_t bytes)
 {
-    return memset(arena_alloc(arena, bytes), 0, bytes);
+    /* Clearing a fixed size needs no call. The excess is in the unused part of the chunk. */
+    if (bytes && bytes <= SHORT_BYTES && arena->end - arena->at >= SHORT_BYTES)
+        return memset(take_from_chunk(arena, bytes), 0, SHORT_BYTES);
+    if (fits_chunk(arena, bytes))
+        return memset(take_from_chunk(arena, bytes), 0, bytes);
+    return zalloc_or_abort(arena, bytes);
 }
 
 void *arena_try_alloc(struct arena *arena, size_t bytes)

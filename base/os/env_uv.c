@@ -22,6 +22,8 @@
 #include "base/os/helper_int.h"
 #include "base/os/process_clock.h"
 #include "base/runtime/stack_int.h"
+#include "base/chunk_cache.h"
+#include "base/config/optimization.h"
 
 static struct env_uv *of(struct env *env)
 {
@@ -415,6 +417,8 @@ static void *run_core(void *arg)
     struct core *core = uc->core;
     core->scheduler_fiber = stack_san_fiber_current();
     uc->schedstat_fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
+    if (OPTIMIZATION(arena_chunk_cache))
+        chunk_cache_open();
     uv_watch_thread_init();
     crash_handler_enter_thread(NULL);
     uv_watch_add(of(core->env), uc);
@@ -439,6 +443,7 @@ static void *run_core(void *arg)
     uv_run(&uc->loop, UV_RUN_NOWAIT);
     stack_pool_empty(&stack_thread()->segments);
     stack_pool_empty(&stack_thread()->stacks);
+    chunk_cache_close();
     crash_handler_leave_thread();
     return NULL;
 }
