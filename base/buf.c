@@ -41,8 +41,10 @@ void buf_put_long(struct buf *buf, const void *data, size_t n)
 
 void buf_done(struct buf *buf)
 {
-    free(buf->data);
+    uint8_t *data = buf->data;
     *buf = (struct buf){0};
+    if (data) /* Most buffers of a short statement are never used. */
+        free(data);
 }
 
 void buf_printf(struct buf *buf, const char *fmt, ...)

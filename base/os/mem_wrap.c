@@ -1,6 +1,8 @@
 /* mem_wrap.c: the allocator's calls as a program linked with --wrap sees them. */
+#include <malloc.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #include "base/mem.h"
@@ -8,6 +10,8 @@
 #include "base/os/mem_trim.h"
 
 enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
+/* jemalloc has fast paths only for malloc and free, and only up to this size. */
+enum { SMALL_BYTES = 4096 };
 
 void *__real_malloc(size_t n);
 void *__real_calloc(size_t count, size_t n);
@@ -55,6 +59,13 @@ void *__wrap_malloc(size_t n)
 
 void *__wrap_calloc(size_t count, size_t n)
 {
+    size_t bytes;
+    if (!__builtin_mul_overflow(count, n, &bytes) && bytes <= SMALL_BYTES) {
+        void *small = __wrap_malloc(bytes);
+        __asm__("" : "+r"(bytes)); /* GCC expands a bounded memset into a slow REP instruction. */
+        return small ? memset(small, 0, bytes) : NULL;
+    }
+
     announce(count * n);
     void *p = __real_calloc(count, n);
     bool fits = !n || count <= RESERVE_BYTES / n;
@@ -66,8 +77,23 @@ static inline enum budget_account remove_tag(void *p)
     return (uintptr_t)p % MEM_TAG_ALIGNMENT ? BUDGET_ACCOUNT_COUNT : mem_tag_remove(p);
 }
 
+/* A small block has no tag that would have to move. */
+static void *grow_small(void *old, size_t old_bytes, size_t bytes)
+{
+    void *grown = __wrap_malloc(bytes);
+    if (grown) {
+        memcpy(grown, old, old_bytes);
+        __wrap_free(old);
+    }
+    return grown;
+}
+
 void *__wrap_realloc(void *p, size_t n)
 {
+    size_t old_bytes = p && n <= SMALL_BYTES ? malloc_usable_size(p) : SIZE_MAX;
+    if (old_bytes < n)
+        return grow_small(p, old_bytes, n);
+
     announce(n);
     enum budget_account tag = remove_tag(p);
     void *q = __real_realloc(p, n);
