@@ -8,6 +8,8 @@
 #include "base/hash.h"
 #include "base/mem.h"
 
+#define ALWAYS_INLINE static inline __attribute__((always_inline))
+
 enum { SLOTS_FIRST = 16 };
 
 /* How many slots for `live` entries: at most half full after a rebuild. */
@@ -20,6 +22,56 @@ static size_t slots_for(size_t live)
 }
 
 /* ---- bytes ---- */
+
+/* Nearly all keys are names or IDs of up to 32 bytes, which are hashed and compared as words. */
+enum { WORD = 8, SHORT_KEY_BYTES = 4 * WORD };
+
+static inline uint64_t load_word(const uint8_t *at)
+{
+    uint64_t word;
+    memcpy(&word, at, sizeof word);
+    return word;
+}
+
+/* Returns a word that determines a key of less than a word, given its length. */
+static inline uint64_t load_partial_word(const uint8_t *at, size_t len)
+{
+    uint32_t first, last;
+    if (len < sizeof first)
+        return len ? (uint64_t)at[0] << 16 | (uint64_t)at[len / 2] << 8 | at[len - 1] : 0;
+
+    memcpy(&first, at, sizeof first);
+    memcpy(&last, at + len - sizeof last, sizeof last);
+    return (uint64_t)first << 32 | last;
+}
+
+/* These hashes never leave the map. The seed enters both factors of each product, so a key cannot
+ * cancel it. */
+ALWAYS_INLINE uint64_t hash_key(const uint8_t *key, size_t len, uint64_t seed)
+{
+    if (len > SHORT_KEY_BYTES)
+        return hash_bytes(key, len, seed);
+
+    uint64_t first = len < WORD ? load_partial_word(key, len) : load_word(key);
+    uint64_t last = len < WORD ? 0 : load_word(key + len - WORD);
+    uint64_t hash = hash_combine(first ^ seed, last + seed);
+    if (len > 2 * WORD)
+        hash = hash_combine(load_word(key + WORD) ^ hash, load_word(key + len - 2 * WORD) + seed);
+    return hash_combine(hash, len);
+}
+
+ALWAYS_INLINE bool is_same_key(const uint8_t *a, const uint8_t *b, size_t len)
+{
+    if (len > SHORT_KEY_BYTES)
+        return memcmp(a, b, len) == 0;
+    if (len < WORD)
+        return load_partial_word(a, len) == load_partial_word(b, len);
+
+    if (load_word(a) != load_word(b) || load_word(a + len - WORD) != load_word(b + len - WORD))
+        return false;
+    return len <= 2 * WORD || (load_word(a + WORD) == load_word(b + WORD) &&
+                               load_word(a + len - 2 * WORD) == load_word(b + len - 2 * WORD));
+}
 
 void hashmap_init_seeded(struct hashmap *map, uint64_t seed)
 {
@@ -72,15 +124,15 @@ static void rebuild_hashmap(struct hashmap *map)
 }
 
 /* The entry, or NULL; holes keep their key's hash so that probing goes on past them. */
-static struct hashmap_entry *find_entry(const struct hashmap *map, const void *key, size_t key_len,
-                                        uint64_t hash)
+ALWAYS_INLINE struct hashmap_entry *find_entry(const struct hashmap *map, const void *key,
+                                               size_t key_len, uint64_t hash)
 {
-    if (!map->slots)
+    if (!map->count)
         return NULL;
     for (size_t at = hash & map->slot_mask; map->slots[at]; at = (at + 1) & map->slot_mask) {
         struct hashmap_entry *e = &map->entries[map->slots[at] - 1];
         if (e->value && e->hash == hash && e->key_len == key_len &&
-            (key_len == 0 || memcmp(e->key, key, key_len) == 0))
+            is_same_key(e->key, key, key_len))
             return e;
     }
     return NULL;
@@ -88,13 +140,15 @@ static struct hashmap_entry *find_entry(const struct hashmap *map, const void *k
 
 void *hashmap_get(const struct hashmap *map, const void *key, size_t key_len)
 {
-    struct hashmap_entry *e = find_entry(map, key, key_len, hash_bytes(key, key_len, map->seed));
+    if (!map->count)
+        return NULL;
+    struct hashmap_entry *e = find_entry(map, key, key_len, hash_key(key, key_len, map->seed));
     return e ? e->value : NULL;
 }
 
 void *hashmap_put(struct hashmap *map, const void *key, size_t key_len, void *value)
 {
-    uint64_t hash = hash_bytes(key, key_len, map->seed);
+    uint64_t hash = hash_key(key, key_len, map->seed);
     struct hashmap_entry *e = find_entry(map, key, key_len, hash);
     if (e) {
         void *old = e->value;
@@ -117,7 +171,7 @@ void *hashmap_put(struct hashmap *map, const void *key, size_t key_len, void *va
 
 void *hashmap_remove(struct hashmap *map, const void *key, size_t key_len)
 {
-    struct hashmap_entry *e = find_entry(map, key, key_len, hash_bytes(key, key_len, map->seed));
+    struct hashmap_entry *e = find_entry(map, key, key_len, hash_key(key, key_len, map->seed));
     if (!e)
         return NULL;
     void *old = e->value;
@@ -135,6 +189,8 @@ void intmap_init(struct intmap *map)
 
 void intmap_done(struct intmap *map)
 {
+    if (!map->slots)
+        return;
     free(map->entries);
     free(map->slots);
     intmap_init(map);
@@ -172,9 +228,9 @@ static void rebuild_intmap(struct intmap *map)
     map->slot_mask = slots - 1;
 }
 
-static struct intmap_entry *find_int(const struct intmap *map, uint64_t key)
+static inline struct intmap_entry *find_int(const struct intmap *map, uint64_t key)
 {
-    if (!map->slots)
+    if (!map->count)
         return NULL;
     size_t at = hash_u64(key, 0) & map->slot_mask;
     for (; map->slots[at]; at = (at + 1) & map->slot_mask) {

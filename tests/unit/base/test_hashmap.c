@@ -84,6 +84,28 @@ static void test_odd_keys(void **state)
     hashmap_done(&map);
 }
 
+/* Keys of every length that differ in one byte get different hashes and spread over the slots. */
+static void test_every_byte_counts(void **state)
+{
+    enum { LEN_MAX = 40 };
+    static uint8_t keys[256][LEN_MAX];
+    for (size_t len = 1; len <= LEN_MAX; len++) {
+        for (size_t at = 0; at < len; at++) {
+            struct hashmap map;
+            uint8_t copy[LEN_MAX] = {0}, slot_uses[256] = {0};
+            hashmap_init(&map);
+            memset(keys, 0, sizeof keys);
+            for (int byte = 0; byte < 256; byte++) {
+                keys[byte][at] = copy[at] = (uint8_t)byte;
+                assert_null(hashmap_put(&map, keys[byte], len, keys[byte]));
+                assert_ptr_equal(hashmap_get(&map, copy, len), keys[byte]);
+                assert_true(++slot_uses[map.entries[byte].hash % 256] < 12);
+            }
+            hashmap_done(&map);
+        }
+    }
+}
+
 /* The values are on disks (Bloom filters): they may not change. */
 static void test_hash_frozen(void **state)
 {
@@ -126,6 +148,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_against_array), cmocka_unit_test(test_odd_keys),
-        cmocka_unit_test(test_hash_frozen), cmocka_unit_test(test_hash_mixes)};
+        cmocka_unit_test(test_every_byte_counts), cmocka_unit_test(test_hash_frozen),
+        cmocka_unit_test(test_hash_mixes)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
