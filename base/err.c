@@ -17,10 +17,26 @@ static const char sqlstates[ERR_COUNT][6] = {
 /* A count for the metrics page only: nothing reads it to decide anything. */
 static _Atomic uint64_t bugs;
 
+/* The last byte of a field says whether it refers to a long text (err_text.h). */
+#define CLEAR_TEXT(field) ((field)[0] = (field)[sizeof(field) - 1] = 0)
+
+/* Successful statements call this too, so it does not write all 2 kB. */
 void err_clear(struct err *err)
 {
-    if (err)
-        memset(err, 0, sizeof *err);
+    if (!err)
+        return;
+
+    err->code = err->position = err->line = 0;
+    CLEAR_TEXT(err->message);
+    CLEAR_TEXT(err->detail);
+    CLEAR_TEXT(err->hint);
+    CLEAR_TEXT(err->where);
+    CLEAR_TEXT(err->schema_name);
+    CLEAR_TEXT(err->table_name);
+    CLEAR_TEXT(err->column_name);
+    CLEAR_TEXT(err->type_name);
+    CLEAR_TEXT(err->constraint_name);
+    CLEAR_TEXT(err->file);
 }
 
 int err_vset_at(struct err *err, const char *file, int line, enum err_code code, const char *fmt,
@@ -28,7 +44,7 @@ int err_vset_at(struct err *err, const char *file, int line, enum err_code code,
 {
     if (!err)
         return (int)code;
-    err_clear(err);
+    memset(err, 0, sizeof *err);
     err->code = (int)code;
     err->line = line;
     const char *slash = strrchr(file, '/');

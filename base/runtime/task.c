@@ -389,7 +389,10 @@ void task_deadline_set(struct task *task, mono_ns deadline, enum err_code code, 
 
 void task_group_init(struct task_group *group, struct core *core)
 {
-    *group = (struct task_group){.core = core};
+    group->core = core;
+    group->waiter = NULL;
+    group->running = group->round_trips = group->recent_ns = 0;
+    err_clear(&group->first);
     list_init(&group->children);
 }
 
