@@ -11,6 +11,7 @@
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"
+#include "server/monitor/transaction_counts.h"
 
 enum { USAGE_MAX = 15, STATEMENT_BYTES_MAX = 16 << 20, MEMORY_SHARE = 32 };
 
@@ -161,8 +162,12 @@ struct stat_record *counters_get_relation(struct session *s, uint32_t table_oid,
 struct stat_record *counters_get_database(struct session *s)
 {
     struct counters *counters = s->sql_core->counters;
+    if (counters->last_database && counters->last_database->key.db_oid == s->db_oid)
+        return counters->last_database;
+
     struct record_key key = {.kind = RECORD_DATABASE, .db_oid = s->db_oid};
-    return get_object(s, &counters->databases, &counters->databases_kept, key);
+    counters->last_database = get_object(s, &counters->databases, &counters->databases_kept, key);
+    return counters->last_database;
 }
 
 void counters_add_searches(void *session, uint32_t table_oid, uint64_t storage, uint32_t searches,
@@ -222,11 +227,7 @@ void counters_end_transaction(struct session *s, bool is_committed)
         counters_get_database(s)->values[is_committed ? DATABASE_COMMITS : DATABASE_ROLLBACKS]++;
     s->monitor.idle_since_ns = 0;
     s->monitor.schema_notes = NULL;
-    if (s->monitor.transaction_counts) {
-        record_set_done(s->monitor.transaction_counts);
-        free(s->monitor.transaction_counts);
-        s->monitor.transaction_counts = NULL;
-    }
+    transaction_counts_clear(s);
 }
 
 void counters_list_backends(const struct sql_core *core, struct record_set *out)

@@ -20,6 +20,8 @@ struct counters {
     uint64_t evictions;
     uint64_t example_bytes; /* The part of statements.size_bytes that the examples take. */
     double at_reset[NODE_VALUE_COUNT]; /* The values of RECORD_NODE at their last reset. */
+    /* The last result of counters_get_database. Code that removes the record must clear this. */
+    struct stat_record *last_database;
 };
 
 struct counters *counters_create(void);

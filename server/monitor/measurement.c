@@ -2,7 +2,6 @@
 #include "server/monitor/measurement.h"
 
 #include "base/config/optimization.h"
-#include "base/mem.h"
 #include "base/password_text.h"
 #include "base/utf8.h"
 #include "parser/normalize.h"
@@ -10,6 +9,7 @@
 #include "server/monitor/latency.h"
 #include "server/monitor/plan_outline.h"
 #include "server/session/session_forward.h"
+#include "server/monitor/transaction_counts.h"
 
 enum { TEXT_BYTES_MAX = 16 * 1024 };
 
@@ -134,14 +134,8 @@ static void count_access(struct session *s, const struct outline_node *node,
     database[DATABASE_UPDATED] += (double)a->updated;
     database[DATABASE_DELETED] += (double)a->deleted;
     database[DATABASE_WORKERS] += a->lanes ? a->lanes - 1 : 0;
-    if (s->txn.block == TXN_NONE)
-        return;
-    if (!s->monitor.transaction_counts) {
-        s->monitor.transaction_counts = mem_alloc(sizeof(struct record_set));
-        record_set_init(s->monitor.transaction_counts, &s->account);
-    }
-    add_to_relation(record_get(s->monitor.transaction_counts, relation->key)->values, node, a,
-                    work);
+    if (s->txn.block != TXN_NONE)
+        add_to_relation(transaction_counts_get(s, node->table_oid, index_oid), node, a, work);
 }
 
 static void add_work(struct work_counts *to, const struct work_counts *work)

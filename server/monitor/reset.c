@@ -111,6 +111,7 @@ static void reset_core(struct task *task, void *arg)
         break;
     case RESET_DATABASE:
         remove_matching(&counters->relations, &database);
+        counters->last_database = NULL;
         remove_matching(&counters->databases, &database);
         record_get(&counters->databases, database)->values[DATABASE_RESET_US] =
             (double)env_wall_us(task->env);

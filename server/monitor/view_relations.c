@@ -1,8 +1,10 @@
 /* view_relations.c: the pg_stat and pg_statio views of tables and indexes. */
 #include "server/monitor/view_rows.h"
+#include "server/monitor/transaction_counts.h"
 
 struct sources {
-    const struct record_set *counts;  /* NULL if nothing has been counted. */
+    const struct session *session;
+    const struct record_set *counts;  /* NULL for the counts of the session's transaction. */
     const struct record_set *tablets; /* NULL if the query reads no sizes. */
     uint32_t node;
 };
@@ -42,10 +44,12 @@ static const struct view_column index_columns[] = {
 static const double *find_counts(const struct sources *from, const struct cat_object *table,
                                  uint32_t index_oid)
 {
-    static const double zeros[RELATION_VALUE_COUNT];
+    if (!from->counts)
+        return transaction_counts_read(from->session, table->oid, index_oid);
+
     struct record_key key = {RECORD_RELATION, .node = (uint16_t)from->node, .db_oid = table->db_oid,
                              .id = table->oid, .sub_id = index_oid};
-    return from->counts ? record_values(from->counts, key) : zeros;
+    return record_values(from->counts, key);
 }
 
 static void begin_row(struct view *v, const struct sources *from, const struct cat_object *table,
@@ -126,7 +130,6 @@ static int gather_sources(struct view *v, struct sources *from, struct err *err)
         return err->code;
     if (!(v->flags & VIEW_TRANSACTION))
         return view_gather(v, GATHER(RECORD_RELATION), &from->counts, err);
-    from->counts = v->session->monitor.transaction_counts;
     return 0;
 }
 
@@ -141,7 +144,7 @@ static void visit(struct view *v, struct sources *from, const struct cat_object 
 static int add_relations(struct view *v, relation_fn *add, struct err *err)
 {
     const struct catalog_view *catalog = &v->session->view;
-    struct sources from = {0};
+    struct sources from = {.session = v->session};
     if (gather_sources(v, &from, err))
         return err->code;
     const struct cat_object *table;

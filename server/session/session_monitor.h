@@ -42,7 +42,7 @@ struct session_monitor {
     uint64_t query_number;  /* The session's statement_count when query_id was set. */
     uint64_t idle_since_ns; /* When the last statement of the open block ended, or 0. */
     /* These two are NULL until they are needed, and are freed when the transaction ends. */
-    struct record_set *transaction_counts;
+    struct transaction_counts *transaction_counts;
     struct stat_snapshot *snapshot;
     struct session_progress progress;
     enum session_ending ending;
