@@ -194,7 +194,8 @@ static int admit_message(struct task *task, struct pg_conn *c, size_t len, struc
 int conn_read_message(struct task *task, struct pg_conn *c, char *type, struct buf_reader *body,
                       bool *got, struct err *err)
 {
-    int rc = conn_need(task, c, 5, got, err);
+    *got = true;
+    int rc = conn_pending(c) < 5 ? conn_need(task, c, 5, got, err) : 0;
     if (rc || !*got)
         return rc;
     *type = (char)c->in[c->in_at];
@@ -205,7 +206,7 @@ int conn_read_message(struct task *task, struct pg_conn *c, char *type, struct b
     if (len < 4 || len - 4 > longest_message(c))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message length");
     rc = admit_message(task, c, len, err);
-    if (!rc)
+    if (!rc && conn_pending(c) <= len)
         rc = conn_need(task, c, (size_t)len + 1, got, err);
     if (rc || !*got)
         return rc;

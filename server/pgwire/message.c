@@ -554,10 +554,13 @@ static void handle_sync(struct task *task, struct pg_conn *c)
 {
     struct err err;
     c->skipping = false;
-    session_message_begin(task, c->session, NULL, 0);
-    if (session_sync(task, c->session, &err)) {
-        message_error(c, &err, "ERROR");
-        session_fail(task, c->session);
+    c->session->task = task;
+    if (session_has_implicit_txn(c->session)) {
+        session_message_begin(task, c->session, NULL, 0);
+        if (session_sync(task, c->session, &err)) {
+            message_error(c, &err, "ERROR");
+            session_fail(task, c->session);
+        }
     }
     session_message_end(c->session, true);
     message_ready(c);

@@ -93,6 +93,8 @@ void session_close_statement(struct session *s, const char *name);
 void session_close_portal(struct task *task, struct session *s, const char *name);
 /* Handles a Sync message, which ends the implicit transaction. */
 int session_sync(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Returns true if session_sync has a transaction to commit. */
+bool session_has_implicit_txn(const struct session *s);
 /* Cleans up after a message has failed. It rolls back the work and puts an open transaction block
  * into the failed state. The caller has already reported the error to the client. */
 void session_fail(struct task *task, struct session *s);

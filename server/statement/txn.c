@@ -246,11 +246,14 @@ void session_fail(struct task *task, struct session *s)
         s->node->replication->release_slots(task, s);
 }
 
+bool session_has_implicit_txn(const struct session *s)
+{
+    return s->txn.settings && !txn_in_block(s);
+}
+
 int session_sync(struct task *task, struct session *s, struct err *err)
 {
-    if (txn_in_block(s) || !s->txn.settings)
-        return 0;
-    return txn_commit(task, s, err);
+    return session_has_implicit_txn(s) ? txn_commit(task, s, err) : 0;
 }
 
 /* ---- statements ---- */
