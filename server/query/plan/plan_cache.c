@@ -160,10 +160,10 @@ static void note_sizes(struct task *task, struct session *s, struct cached_plan 
 
 static bool sizes_hold(struct task *task, struct session *s, struct cached_plan *p)
 {
-    mono_ns now = env_mono_ns(task->env);
+    mono_ns now = s->core->now; /* It lags by at most one slice, and may precede `sized`. */
     p->outgrown |= !cost_models_plan_is_current(s->node, p) || is_outgrown_by_own_rows(s, p) ||
                    !plan_guard_is_current(s->node, p);
-    if (p->outgrown || now - p->sized < SIZE_CHECK_NS)
+    if (p->outgrown || now < p->sized + SIZE_CHECK_NS)
         return !p->outgrown;
     uint32_t n;
     uint64_t rows, bytes;

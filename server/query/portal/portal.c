@@ -68,7 +68,7 @@ int portal_create(struct task *task, struct session *s, const char *name, struct
     struct portal *p = new_portal(s, name);
     if (*name)
         p->account.parent = &s->share->cursors;
-    p->created_us = env_wall_us(s->node->env);
+    p->created_us = !*name ? s->statement_us : env_wall_us(s->node->env);
     hashmap_put(&s->portals, p->name, strlen(p->name), p);
     *out = p;
     return 0;
@@ -175,12 +175,27 @@ static void release_portal(struct task *task, struct session *s, struct portal *
     p->measurement = (struct measurement){0};
 }
 
+static void remove_name(struct session *s, const struct portal *p)
+{
+    enum { KEPT_ENTRIES_MAX = 16 };
+    if (s->portals.count > 1) {
+        hashmap_remove(&s->portals, p->name, strlen(p->name));
+        return;
+    }
+
+    /* The last portal leaves no hole, which every loop over the portals would have to skip. */
+    if (s->portals.entry_cap <= KEPT_ENTRIES_MAX)
+        hashmap_clear(&s->portals);
+    else
+        hashmap_done(&s->portals);
+}
+
 void portal_drop(struct task *task, struct session *s, struct portal *p)
 {
     if (p->name)
         retry_point_note_cursor(s, p);
     if (p->name && hashmap_get(&s->portals, p->name, strlen(p->name)) == p)
-        hashmap_remove(&s->portals, p->name, strlen(p->name));
+        remove_name(s, p);
     release_portal(task, s, p);
     struct arena arena = p->arena;
     arena_done(&arena);
@@ -202,8 +217,6 @@ void portal_drop_since(struct task *task, struct session *s, uint64_t first, boo
     for (size_t i = 0; i < s->portals.entry_count; i++)
         if (ends_since(s, s->portals.entries[i].value, first, keep_held))
             portal_drop(task, s, s->portals.entries[i].value);
-    if (!s->portals.count)
-        hashmap_clear(&s->portals);
 }
 
 void portal_fail_since(struct task *task, struct session *s, uint64_t first)
