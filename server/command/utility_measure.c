@@ -23,7 +23,8 @@ int utility_measure(struct task *task, struct utility_run *u, utility_command *e
     const char *text = is_measured ? u->text + u->node->start : "";
     size_t len = is_measured ? u->node->end - u->node->start : 0;
     if (is_measured)
-        measurement_identify(s, &m, measurement_query_id(s, text, len), 0);
+        measurement_identify(s, &m, u->query_id ? u->query_id : measurement_query_id(s, text, len),
+                             0);
     progress_begin(s, u->node);
     int rc = execute(task, u, err);
     s->monitor.progress = outer;

@@ -189,6 +189,14 @@ int session_unsupported(struct err *err, const char *what)
 
 /* ---- activity ---- */
 
+void session_show_plain_text(struct session *s, const char *text, size_t len)
+{
+    size_t n = utf8_cut(text, len, sizeof s->statement_text - 1);
+    memcpy(s->statement_text, text, n);
+    s->statement_text[n] = 0;
+    s->has_password = s->has_syntax_error = false;
+}
+
 static void show_text(struct session *s, const char *text, size_t len)
 {
     s->has_syntax_error = false;
@@ -196,9 +204,7 @@ static void show_text(struct session *s, const char *text, size_t len)
     if (!s->has_password && len < sizeof s->statement_text && !s->statement_text[len] &&
         memcmp(s->statement_text, text, len) == 0)
         return;
-    size_t n = utf8_cut(text, len, sizeof s->statement_text - 1);
-    memcpy(s->statement_text, text, n);
-    s->statement_text[n] = 0;
+    session_show_plain_text(s, text, len);
     s->has_password = password_text_is_secret(text, len);
     if (s->has_password)
         password_text_hide(s->statement_text);

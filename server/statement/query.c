@@ -24,6 +24,8 @@
 #include "storage/kv_write_many.h"
 #include "types/charset/charset.h"
 #include "types/type/scalar/text.h"
+#include "base/password_text.h"
+#include "base/config/optimization.h"
 
 /* ---- running one portal ---- */
 
@@ -346,9 +348,19 @@ static int analyze(struct task *task, struct session *s, struct prepared *p, str
     return p->plannable ? plan_once(task, s, p, err) : analyze_utility(task, s, p, err);
 }
 
+/* Derives from the text of a named statement what each execution would otherwise derive again. */
+static void examine_text(const struct session *s, struct prepared *p)
+{
+    p->has_no_password = !password_text_is_secret(p->whole, p->whole_len);
+    if (ast_is(transaction_stmt, p->node))
+        p->query_id = measurement_query_id(s, p->text, p->len);
+}
+
 static void put_prepared(struct session *s, struct prepared *take_p)
 {
     if (*take_p->name) {
+        if (OPTIMIZATION(examine_prepared_text))
+            examine_text(s, take_p);
         hashmap_put(&s->prepared, take_p->name, strlen(take_p->name), take_p);
         return;
     }
@@ -523,7 +535,9 @@ int session_bind(struct task *task, struct session *s, const struct session_bind
     struct prepared *pr = prepared_find(s, b->statement, err);
     if (!pr)
         return err->code;
-    session_message_begin(task, s, pr->whole, pr->whole_len);
+    if (pr->has_no_password)
+        session_show_plain_text(s, pr->whole, pr->whole_len);
+    session_message_begin(task, s, pr->has_no_password ? NULL : pr->whole, pr->whole_len);
     int rc = check_counts(pr, b, err);
     if (rc)
         return rc;
@@ -587,7 +601,8 @@ static int run_utility(struct task *task, struct session *s, struct portal *p, b
                             .shape = &p->shape,
                             .keeps = in_parts ? p : NULL,
                             .top_level = true,
-                            .last = last};
+                            .last = last,
+                            .query_id = pr->query_id};
     struct statement_params params = {p->n_params, pr->types, p->params};
     s->params = find_query(pr->node) || ast_is(call_stmt, pr->node) ? &params : NULL;
     int rc = utility_execute(task, &u, err);

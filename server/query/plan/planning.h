@@ -165,6 +165,8 @@ struct prepared {
     struct session_settings *settings; /* those of that time, by which later plans read its
                                           constants, too; NULL: it runs at once */
     uint64_t created_at;               /* The value of session.retry_clock at its creation. */
+    bool has_no_password;              /* `whole` has been searched, and may be shown as it is. */
+    uint64_t query_id; /* The query ID of a transaction command, or 0 if it is not known. */
 };
 
 /* It will be kept: from now on its constants are what they are. */
