@@ -477,7 +477,7 @@ static int read_params(struct session *s, struct portal *p, const struct session
     if (!b->n_values)
         return 0;
     struct session_host host;
-    session_host_init(&host, s, &s->view, (int64_t)(s->statement_us - SQL_EPOCH_US));
+    session_host_init(&host, s, &s->view, session_clock(s));
     for (uint32_t i = 0; i < b->n_values; i++) {
         int16_t format = b->n_formats == 0 ? 0 : b->formats[b->n_formats == 1 ? 0 : i];
         bool computes = compute_open(s->task);

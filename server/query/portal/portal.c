@@ -68,7 +68,7 @@ int portal_create(struct task *task, struct session *s, const char *name, struct
     struct portal *p = new_portal(s, name);
     if (*name)
         p->account.parent = &s->share->cursors;
-    p->created_us = !*name ? s->statement_us : env_wall_us(s->node->env);
+    p->created_us = env_wall_us(s->node->env);
     hashmap_put(&s->portals, p->name, strlen(p->name), p);
     *out = p;
     return 0;
