@@ -541,7 +541,6 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
 static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
 {
     struct kv_core *core = txn->core;
-    struct commit c = {.txn = txn, .epoch = 1, .forces_stale = OPTIMIZATION(commit_staged_again)};
     kv_send_postponed_commit(task, txn);
     if (txn->writes.postponed && txn->writes.postponed->commit)
         return end_commit(task, txn->writes.postponed->commit, commit_ts, err);
@@ -552,6 +551,8 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     }
     if (!has_to_decide(txn)) /* locks alone leave nothing to decide */
         return release_locks(task, txn, NULL, true) ? 0 : fail_locks_lost(err);
+
+    struct commit c = {.txn = txn, .epoch = 1, .forces_stale = OPTIMIZATION(commit_staged_again)};
     list_parts(&c);
     if (!c.n || txn->commit.doomed) {
         release_locks(task, txn, NULL, false);

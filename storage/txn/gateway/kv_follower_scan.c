@@ -217,9 +217,10 @@ static void run_open(struct task *task, void *arg)
 int kv_stream_open_follower(struct task *task, struct kv_stream *s, struct err *err)
 {
     struct kv *kv = s->scan->kv;
-    struct follower_open o = {.stream = s, .g = find_replica(s)};
-    if (!o.g)
+    struct txn_group *replica = find_replica(s);
+    if (!replica)
         return 0;
+    struct follower_open o = {.stream = s, .g = replica};
 
     /* Repeated scans at one snapshot repay the round trip for a read index. */
     struct table_list tables = {.n = 1, .ids = {s->spec.schema->home}};

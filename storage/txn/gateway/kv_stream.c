@@ -29,7 +29,7 @@ struct local_open {
     struct kv_read read;
     struct txn_call writes; /* Its body, if any, has the buffered writes that the scan must see. */
     struct txn_result result;
-    struct err err;
+    struct err *err;
     int code;
 };
 
@@ -39,13 +39,13 @@ static void run_local_open(struct task *task, void *arg)
     struct kv_stream *s = o->stream;
     const struct kv_span *first = s->spec.spans;
     if (o->writes.body_len) {
-        o->code = o->g->kv->serve(task, o->g, &o->writes, &o->result, &o->err);
+        o->code = o->g->kv->serve(task, o->g, &o->writes, &o->result, o->err);
         if (o->code || o->result.status != TXN_OK)
             return;
     }
     if (!s->limit && !first->point && !first->start_len && !first->end)
         txn_wait_for_ingestion(task, o->g, s->spec.schema->id, s->spec.shard, &s->scan->read);
-    o->code = txn_scan_open(task, o->g, &o->read, &s->spec, &s->local, &o->result, &o->err);
+    o->code = txn_scan_open(task, o->g, &o->read, &s->spec, &s->local, &o->result, o->err);
     if (lsm_is_unreadable(o->code) && group_pass_on(task, o->g->group)) {
         o->code = 0;
         o->result.status = TXN_ELSEWHERE;
@@ -63,9 +63,9 @@ static void open_on_any_core(struct task *task, struct local_open *o)
     if (txn_group_is_here(o->g)) {
         run_local_open(task, o);
     } else if (needs_writes ||
-               txn_scan_open(task, o->g, &o->read, &s->spec, &s->local, &o->result, &o->err) ||
+               txn_scan_open(task, o->g, &o->read, &s->spec, &s->local, &o->result, o->err) ||
                o->result.status != TXN_OK) {
-        err_clear(&o->err); /* The group's core meets the error again, and knows the remedy. */
+        err_clear(o->err); /* The group's core meets the error again, and knows the remedy. */
         core_call_cancelable(task, store_group_core(kv->store, s->group), task->cls, run_local_open,
                              o);
     }
@@ -99,7 +99,9 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
         return 0;
     if (counts_as_request(s))
         store_count_request(kv->store, s->group);
+    struct err failure;
     struct local_open o = {.stream = s,
+                           .err = &failure,
                            .g = g,
                            .read = kv_stream_read(s),
                            .writes = {.op = TXN_OP_OPEN,
@@ -107,13 +109,13 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
                                       .group = s->group,
                                       .txn = s->scan->read.txn,
                                       .deadline_ns = s->scan->read.deadline_ns}};
-    err_clear(&o.err);
+    err_clear(&failure);
     open_on_any_core(task, &o);
     buf_done(&o.result.body);
     if (o.code) {
         note_retry(s, o.result.retry);
         if (err)
-            *err = o.err;
+            *err = failure;
         return o.code;
     }
     *opened = o.result.status == TXN_OK;
