@@ -267,6 +267,13 @@ static int64_t running_ns(const struct kv *kv)
     return (int64_t)now - (int64_t)store_paused_us(kv->store) * 1000;
 }
 
+/* Returns true if no leader has answered for too long. `heard_ns` is a value of running_ns. */
+static bool is_leader_overdue(const struct kv *kv, int64_t heard_ns)
+{
+    int64_t gives_up = heard_ns + (int64_t)(TXN_CALL_NS + store_patience_any_us(kv->store) * 1000);
+    return running_ns(kv) >= gives_up;
+}
+
 /* How long one attempt may take. A leader that dies ends the connection in any case. */
 static uint64_t attempt_timeout_ns(const struct kv *kv, const struct txn_call *call, uint64_t now)
 {
@@ -334,8 +341,7 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         store_count_request(kv->store, call->group);
     for (uint32_t attempt = 0;; attempt++) {
         uint64_t now = env_mono_ns(kv->env);
-        int64_t gives_up = heard + (int64_t)(TXN_CALL_NS + store_patience_any_us(kv->store) * 1000);
-        if (now >= until || running_ns(kv) >= gives_up || atomic_load(&kv->stopping))
+        if (now >= until || (attempt && is_leader_overdue(kv, heard)) || atomic_load(&kv->stopping))
             return fail_no_leader(call, now, result->status, err);
         uint64_t left = attempt_timeout_ns(kv, call, now);
         bool maybe = false, may_send = true;
