@@ -92,7 +92,7 @@ struct session {
     char database[64], role[64], session_role[64];
     char client_address[64];
     const struct login_facts *login; /* its client's; NULL: it has none, or --insecure */
-    uint64_t connected_us;           /* wall clock */
+    uint64_t connected_us; /* wall clock */
 
     struct session_settings *settings; /* in force: what statements read */
     struct session_settings
@@ -118,16 +118,16 @@ struct session {
     struct mem_account account;
     struct admit_ticket ticket;
     struct session_share *share; /* session_admission.h */
-    struct spill_space spill;    /* see session_spill */
-    struct arena message_arena;  /* reset at every message */
+    struct spill_space spill; /* see session_spill */
+    struct arena message_arena; /* reset at every message */
     struct prng random;
     bool random_seeded;
 
     uint32_t sealed_extension; /* The extension whose code is running (extension_seal.h), or 0. */
     const struct session_above *above;
-    uint32_t routine_depth, trigger_depth;     /* those that run, one inside the other */
-    struct trigger_host triggers;              /* see session_triggers */
-    struct portal *running;                    /* the innermost that computes; see portal.caller */
+    uint32_t routine_depth, trigger_depth; /* those that run, one inside the other */
+    struct trigger_host triggers;          /* see session_triggers */
+    struct portal *running;                /* the innermost that computes; see portal.caller */
     struct advisory_lock *advisory;            /* advisory.h's: locks the session holds */
     const struct advisory_wish *advisory_wish; /* the lock it waits for */
     struct advisory_lease *advisory_lease;     /* It is NULL until the first advisory lock. */
@@ -141,10 +141,10 @@ struct session {
     uint8_t activity;
     bool begin_again; /* a command's plan was void before it ran: the command runs again */
     char statement_text[1024];
-    const char *query;      /* all of it, as the client sent it, while it runs; else NULL */
-    bool is_background;     /* the node's own (internal_session.c): gives way to clients */
+    const char *query; /* all of it, as the client sent it, while it runs; else NULL */
+    bool is_background; /* the node's own (internal_session.c): gives way to clients */
     bool reported_recovery; /* The value of in_hot_standby that the client has. */
-    bool started;           /* create succeeded: settings are reported */
+    bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
     bool has_password, has_syntax_error; /* These describe the current statement, for the log. */
 
