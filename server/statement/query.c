@@ -509,6 +509,8 @@ static int bind_portal(struct task *task, struct session *s, struct prepared *pr
     struct result_shape now;
     if (!rc && pr->plannable) {
         rc = portal_plan_for_description(task, s, pr, &p->plan, err);
+        if (!rc)
+            portal_note_checked_plan(s, p);
     } else if (!rc && !pr->empty) { /* the cursor of a FETCH may be another one by now */
         shape_prepared(s, pr, &p->arena, &now);
         shape = &now;

@@ -346,14 +346,39 @@ static int check_params(struct task *task, struct session *s, const struct porta
     return 0;
 }
 
+void portal_note_checked_plan(const struct session *s, struct portal *p)
+{
+    p->checked_at_switch = s->core->stats.switches;
+    p->checked_for_statement = s->statement_count + 1;
+}
+
+/* Gives the portal the current plan of its prepared statement. An Execute that directly follows its
+ * Bind has that plan and its locks already, unless the catalog has changed. */
+static int renew_plan(struct task *task, struct session *s, struct portal *p, struct err *err)
+{
+    bool follows_bind = p->checked_for_statement && p->checked_for_statement == s->statement_count;
+    p->checked_for_statement = 0;
+    if (follows_bind && OPTIMIZATION(plan_checked_at_bind)) {
+        if (session_view_refresh(task, s, err))
+            return err->code;
+
+        const struct prepared *pr = p->prepared;
+        bool has_waited = p->checked_at_switch != s->core->stats.switches;
+        if (!has_waited && p->plan == pr->plan && pr->plan_stamp == s->view_state.stamp)
+            return 0;
+    }
+
+    cached_plan_unref(p->plan);
+    p->plan = NULL;
+    return portal_plan(task, s, p->prepared, &p->plan, err);
+}
+
 /* Gives the portal the plan of its prepared statement, or one for its own parameter values, with
  * locks on what that plan uses. */
 static int plan_as_usual(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     for (bool stale = true; stale;) {
-        cached_plan_unref(p->plan);
-        p->plan = NULL;
-        int rc = portal_plan(task, s, p->prepared, &p->plan, err);
+        int rc = renew_plan(task, s, p, err);
         if (!rc && p->prepared->may_share) {
             p->params = p->prepared->literal_values;
             p->n_params = p->plan->n_params;

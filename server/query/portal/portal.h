@@ -92,6 +92,9 @@ struct portal {
     /* What other transactions had done to the key of `current` by `followed_ts`, or NULL. */
     const struct key_change *foreign_change;
     hlc_time followed_ts;
+    /* The core's count of fiber switches when Bind checked the plan, and the statement_count that
+     * the session's next statement gets. Only that statement may rely on the check, once. */
+    uint64_t checked_at_switch, checked_for_statement;
 };
 
 /* A portal named `name`, replacing the unnamed one; 42P03 when it exists. */
@@ -114,6 +117,8 @@ int portal_hold_all(struct task *task, struct session *s, struct err *err) MUST_
  */
 int portal_plan(struct task *task, struct session *s, struct prepared *pr, struct cached_plan **out,
                 struct err *err) MUST_CHECK;
+/* Records that portal_plan has just given the portal its plan. */
+void portal_note_checked_plan(const struct session *s, struct portal *p);
 /* One run of a portal: where its rows go (the client, or a function), and what it came to. */
 struct row_target {
     bool to_client;
