@@ -108,7 +108,8 @@ static const struct mem_account *find_full(const struct mem_account *account, ui
         uint64_t mine = below->used_bytes + bytes;
         if (!p->pool) /* A session does not answer for the other sessions of its role. */
             below = p;
-        if (!p->limit_bytes)
+        bool is_small = mine <= MEM_SMALL_BYTES && mine <= p->limit_bytes / MEM_SMALL_SHARE;
+        if (!p->limit_bytes || is_small)
             continue;
         uint64_t all = mem_used(p) + bytes;
         if (all <= p->limit_bytes)
