@@ -41,10 +41,10 @@ struct kv_stream {
     bool is_combined;
     uint64_t limit; /* rows still wanted at most; 0 = no bound */
     struct txn_scan *local;
-    uint64_t given, skip; /* rows the local scan gave; that many come again from elsewhere */
+    uint64_t given, skip;  /* rows the local scan gave; that many come again from elsewhere */
     struct temp_scan temp; /* instead of `local` and all that is remote */
     /* remote */
-    struct task_group fetcher; /* fills `next` */
+    struct task_group *fetcher; /* It fills `next`, and exists only while `fetching`. */
     bool fetching;
     struct kv_scan_list *list; /* The request that it shares for its first rows, or NULL. */
     struct buf listed_answer;  /* Its part of the answer to that request. */

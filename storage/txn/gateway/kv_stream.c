@@ -1,4 +1,5 @@
 #include <assert.h>
+#include <stdlib.h>
 
 #include "base/config/optimization.h"
 #include "base/mem_tag.h"
@@ -14,6 +15,7 @@
 #include "storage/txn/leader/txn_scan_list.h"
 #include "storage/txn/route/nearest_replica.h"
 #include "storage/txn/route/txn_buffer.h"
+#include "base/mem.h"
 
 static void note_retry(struct kv_stream *s, uint8_t retry)
 {
@@ -400,8 +402,18 @@ static void start_fetch(struct task *task, struct kv_stream *s)
 {
     assert(!s->fetching && !s->local && !s->done);
     s->fetching = true;
-    task_group_init(&s->fetcher, task_core(task));
-    task_group_spawn(&s->fetcher, task->cls, "kv_fetch", run_fetch, s);
+    s->fetcher = mem_alloc(sizeof *s->fetcher);
+    task_group_init(s->fetcher, task_core(task));
+    task_group_spawn(s->fetcher, task->cls, "kv_fetch", run_fetch, s);
+}
+
+static int await_fetcher(struct task *task, struct kv_stream *s, struct err *err)
+{
+    int code = task_group_wait(task, s->fetcher, err);
+    free(s->fetcher);
+    s->fetcher = NULL;
+    s->fetching = false;
+    return code;
 }
 
 /* Returns whether the stream's first answer is probably short. Long answers are better consumed one
@@ -458,8 +470,7 @@ void kv_streams_start(struct task *task, struct kv_scan *scan, uint32_t rows)
 static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
 {
     if (s->fetching) {
-        int code = task_group_wait(task, &s->fetcher, err); /* a cancel reaches the fetcher */
-        s->fetching = false;
+        int code = await_fetcher(task, s, err); /* a cancel reaches the fetcher */
         s->done |= code != 0;
         if (code)
             return code;
@@ -628,9 +639,9 @@ int kv_stream_next(struct task *task, struct kv_stream *s, uint32_t rows_max, st
 void kv_stream_close(struct task *task, struct kv_stream *s)
 {
     if (s->fetching) {
-        task_group_cancel(&s->fetcher, ERR_QUERY_CANCELED,
+        task_group_cancel(s->fetcher, ERR_QUERY_CANCELED,
                           "canceling statement due to user request");
-        (void)!task_group_wait(task, &s->fetcher, NULL);
+        (void)!await_fetcher(task, s, NULL);
     }
     if (s->local)
         close_local(s);
