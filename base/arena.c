@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/chunk_cache.h"
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "base/mem_tag.h"
-#include "base/chunk_cache.h"
 
 enum { MEM_SMALL_BYTES = 1024 * 1024, POOL_LAG_BYTES = 128 * 1024 };
 enum { CHUNK_FIRST = 1024, CHUNK_MAX = 1024 * 1024, KEEP_MAX = 64 * 1024, ALIGN = 16 };

@@ -14,6 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/chunk_cache.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "base/os/cpu_clock.h"
@@ -22,8 +24,6 @@
 #include "base/os/helper_int.h"
 #include "base/os/process_clock.h"
 #include "base/runtime/stack_int.h"
-#include "base/chunk_cache.h"
-#include "base/config/optimization.h"
 
 static struct env_uv *of(struct env *env)
 {

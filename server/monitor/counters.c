@@ -8,10 +8,10 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "server/catalog/node_catalog.h"
+#include "server/monitor/transaction_counts.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"
-#include "server/monitor/transaction_counts.h"
 
 enum { USAGE_MAX = 15, STATEMENT_BYTES_MAX = 16 << 20, MEMORY_SHARE = 32 };
 

@@ -8,8 +8,8 @@
 #include "server/monitor/counters.h"
 #include "server/monitor/latency.h"
 #include "server/monitor/plan_outline.h"
-#include "server/session/session_forward.h"
 #include "server/monitor/transaction_counts.h"
+#include "server/session/session_forward.h"
 
 enum { TEXT_BYTES_MAX = 16 * 1024 };
 

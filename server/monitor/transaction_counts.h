@@ -1,5 +1,5 @@
 /* transaction_counts.h: what a transaction block has done to each table and index, for the
- * pg_stat_xact views. The counts are indexed by enum relation_value. A table has the index OID 0. */
+ * pg_stat_xact views. The counts are indexed by enum relation_value. A table has index OID 0. */
 #ifndef CAIRN_SERVER_MONITOR_TRANSACTION_COUNTS_H
 #define CAIRN_SERVER_MONITOR_TRANSACTION_COUNTS_H
 

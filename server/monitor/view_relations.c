@@ -1,6 +1,6 @@
 /* view_relations.c: the pg_stat and pg_statio views of tables and indexes. */
-#include "server/monitor/view_rows.h"
 #include "server/monitor/transaction_counts.h"
+#include "server/monitor/view_rows.h"
 
 struct sources {
     const struct session *session;

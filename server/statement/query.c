@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/err_text.h"
 #include "base/mem_budget.h"
+#include "base/password_text.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "planner/catalog/foreign.h"
@@ -24,8 +26,6 @@
 #include "storage/kv_write_many.h"
 #include "types/charset/charset.h"
 #include "types/type/scalar/text.h"
-#include "base/password_text.h"
-#include "base/config/optimization.h"
 
 /* ---- running one portal ---- */
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
+#include "base/mem.h"
 #include "base/mem_tag.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_commit_ticket.h"
@@ -15,7 +16,6 @@
 #include "storage/txn/leader/txn_scan_list.h"
 #include "storage/txn/route/nearest_replica.h"
 #include "storage/txn/route/txn_buffer.h"
-#include "base/mem.h"
 
 static void note_retry(struct kv_stream *s, uint8_t retry)
 {
