@@ -158,7 +158,7 @@ static void note_sizes(struct task *task, struct session *s, struct cached_plan 
     }
 }
 
-static bool sizes_hold(struct task *task, struct session *s, struct cached_plan *p)
+static bool sizes_hold(struct session *s, struct cached_plan *p)
 {
     mono_ns now = s->core->now; /* It lags by at most one slice, and may precede `sized`. */
     p->outgrown |= !cost_models_plan_is_current(s->node, p) || is_outgrown_by_own_rows(s, p) ||
@@ -378,7 +378,7 @@ static int find_or_make_variant(struct task *task, struct session *s, struct pre
                                 struct cached_plan **out, struct err *err)
 {
     struct cached_plan *p = key->len ? look_up(s, key) : NULL;
-    if (p && sizes_hold(task, s, p)) {
+    if (p && sizes_hold(s, p)) {
         *out = cached_plan_ref(p);
         return 0;
     }
@@ -517,7 +517,7 @@ static int share_or_make(struct task *task, struct session *s, struct prepared *
      */
     make_key(s, NULL, (const char *)pr->literals->key, pr->literals->key_len, NULL, 0, &key);
     struct cached_plan *p = look_up(s, &key);
-    if (p && !sizes_hold(task, s, p)) {
+    if (p && !sizes_hold(s, p)) {
         forget(cache, p);
         p = NULL;
     }
@@ -644,7 +644,7 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
         put_variables(pr->variables, &key);
     struct cached_plan *p = look_up(s, &key);
     bool is_generic = wants_generic_plan(p);
-    if (p && (is_generic || !sizes_hold(task, s, p))) {
+    if (p && (is_generic || !sizes_hold(s, p))) {
         forget(s->sql_core->plans, p);
         p = NULL;
     }
@@ -677,7 +677,7 @@ int plan_get(struct task *task, struct session *s, struct prepared *pr, struct c
              struct err *err)
 {
     if (pr->plan && pr->plan_stamp == s->view_state.stamp && !wants_generic_plan(pr->plan) &&
-        pr->plan->serializable == is_serializable(s) && sizes_hold(task, s, pr->plan)) {
+        pr->plan->serializable == is_serializable(s) && sizes_hold(s, pr->plan)) {
         *out = cached_plan_ref(pr->plan);
         return 0;
     }
