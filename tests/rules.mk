@@ -90,6 +90,7 @@ tidy: $(B)/tests/tidy/tidy
 tidy-test: $(B)/tests/tidy/tidy
 	@tests/tidy/tidy_test.sh $<
 # These tests intercept the calls of some functions.
+$(B)/tests/unit/server/statement/test_bound_plan: LDFLAGS_ALL += -Wl,--wrap=forward_choose
 $(B)/tests/unit/server/statement/test_lost_commit: LDFLAGS_ALL += -Wl,--wrap=kv_commit
 $(B)/tests/unit/server/query/test_retry_point: LDFLAGS_ALL += \
 	-Wl,--wrap=kv_scan_open,--wrap=kv_lock,--wrap=kv_write,--wrap=kv_write_many,--wrap=kv_commit

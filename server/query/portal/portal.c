@@ -350,10 +350,12 @@ void portal_note_checked_plan(const struct session *s, struct portal *p)
 {
     p->checked_at_switch = s->core->stats.switches;
     p->checked_for_statement = s->statement_count + 1;
+    p->checked_lock_count = object_lock_count(s);
 }
 
 /* Gives the portal the current plan of its prepared statement. An Execute that directly follows its
- * Bind has that plan and its locks already, unless the catalog has changed. */
+ * Bind has that plan and its locks already, unless the catalog has changed or an attempt to forward
+ * the statement has released the locks. */
 static int renew_plan(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     bool follows_bind = p->checked_for_statement && p->checked_for_statement == s->statement_count;
@@ -364,7 +366,9 @@ static int renew_plan(struct task *task, struct session *s, struct portal *p, st
 
         const struct prepared *pr = p->prepared;
         bool has_waited = p->checked_at_switch != s->core->stats.switches;
-        if (!has_waited && p->plan == pr->plan && pr->plan_stamp == s->view_state.stamp)
+        bool has_locks = p->checked_lock_count == object_lock_count(s);
+        bool is_current = p->plan == pr->plan && pr->plan_stamp == s->view_state.stamp;
+        if (!has_waited && has_locks && is_current)
             return 0;
     }
 

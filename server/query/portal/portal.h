@@ -95,6 +95,7 @@ struct portal {
     /* The core's count of fiber switches when Bind checked the plan, and the statement_count that
      * the session's next statement gets. Only that statement may rely on the check, once. */
     uint64_t checked_at_switch, checked_for_statement;
+    uint32_t checked_lock_count; /* The number of object locks that the transaction held then. */
 };
 
 /* A portal named `name`, replacing the unnamed one; 42P03 when it exists. */
