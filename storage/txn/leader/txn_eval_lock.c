@@ -1,0 +1,467 @@
+/* txn_eval_lock.c: serves requests to lock rows, and reports what has become of each row. */
+#include "base/mem_tag.h"
+#include "storage/txn/group/move_history.h"
+#include "storage/txn/leader/serving.h"
+#include "storage/txn/leader/txn_announce.h"
+#include "storage/txn/leader/txn_inherit.h"
+#include "storage/txn/leader/txn_memory.h"
+
+/* The first rows of a table may lie below every reading (B6), yet a snapshot that is older than the
+ * table has none of them (S18). */
+static bool is_table_younger(const struct serving *s)
+{
+    uint8_t made;
+    hlc_time read_ts = s->call->read_ts;
+    if (s->call->isolation == KV_READ_COMMITTED || read_ts >= s->g->young)
+        return false;
+    const struct kv_schema *schema = group_tablet_schema(s->g->group, s->storage, s->lsm_shard);
+    return schema && schema->home == s->storage &&
+           serving_is_unseen(s, txn_state_young(s->g->group, s->storage, &made));
+}
+
+/* L2. Finds out whether the row that the statement read has left its key, whatever has come there
+ * since. If so, sets *ended and *ts, and `moved_to` is the row's new key or empty. At the call, *ts
+ * is the timestamp of the key's newest version, or HLC_MAX to examine that version too. */
+static int find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts, bool *ended,
+                        struct buf *moved_to, struct err *err)
+{
+    hlc_time read_ts = s->call->read_ts;
+    const struct replaced_row *replaced = replaced_log_find(&s->g->replaced, key, read_ts, ts);
+    *ended = replaced != NULL;
+    if (replaced)
+        buf_put(moved_to, replaced->moved_to, replaced->moved_to_len);
+    if (s->g->reinserted_ts <= read_ts)
+        return 0;
+    struct lsm_version_info info = {.ts = *ts};
+    int code = 0;
+    while (!code && s->result->status == TXN_OK && info.ts > read_ts) {
+        struct lsm *lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+        hlc_time below = info.ts - 1;
+        if (!lsm || (code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, NULL, err)) ||
+            !info.found)
+            break;
+        if (info.deleted && info.ts > read_ts &&
+            (lsm = group_tablet(s->g->group, s->storage, s->lsm_shard))) {
+            *ended = true;
+            *ts = info.ts;
+            buf_reset(moved_to);
+            code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, moved_to, err);
+        }
+        task_tick(s->task, 50);
+        serving_recheck(s);
+    }
+    serving_recheck(s);
+    s->lsm_known = false;
+    s->lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+
+    /* The tombstone of a row is kept only if the row is (R29). */
+    if (!code && s->result->status == TXN_OK &&
+        txn_lacks_versions(s->g, s->storage, read_ts, read_ts))
+        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
+    return code;
+}
+
+/* Returns the result for a key of kv_lock_keys that the transaction has written itself. If rows are
+ * requested, the value is copied to `bytes`, unless it was spilled, inherits values or is too long
+ * to copy without yielding. */
+static uint8_t judge_own_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
+                             struct buf *bytes)
+{
+    const struct txn_call *call = s->call;
+    if (own == LOCK_OP_DELETE && !(s->g->kv->faults & TXN_FAULT_OWN_DELETE_UNSEEN))
+        return KV_ROW_GONE;
+    if (!(call->flags & TXN_CALL_WITH_ROWS))
+        return KV_ROW_OK;
+    const struct lock_row *row =
+        lock_table_find(&s->g->locks, s->storage, s->lsm_shard, key, key_len);
+    const struct lock_value *value =
+        row && row->writer == s->txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void)
+                                     : NULL;
+    if (!value || value->len > BUF_LONG || row_inherits(value->data, value->len))
+        return KV_ROW_SKIPPED;
+    buf_put(bytes, value->data, value->len);
+    return KV_ROW_CHANGED;
+}
+
+/* U1, U2. Decides whether the locked key of a kv_lock_keys request has a row. */
+static int judge_key(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
+                     struct buf *bytes, uint8_t *answer, struct err *err)
+{
+    enum { RESPONSE_BYTES_MAX = 4 * 1024 * 1024 };
+    bool with_row = s->call->flags & TXN_CALL_WITH_ROWS;
+    struct lsm_version_info info;
+    *answer = KV_ROW_SKIPPED;
+    if (with_row && s->result->body.len > RESPONSE_BYTES_MAX)
+        return 0;
+    if (own) {
+        *answer = judge_own_key(s, own, key, key_len, bytes);
+        return 0;
+    }
+    int code = serving_find_newest(s, key, key_len, &info, with_row ? bytes : NULL, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+    if (!info.found || info.deleted)
+        *answer = KV_ROW_GONE;
+    else if ((!serving_is_unseen(s, info.ts) && !is_table_younger(s)) ||
+             (s->g->kv->faults & TXN_FAULT_KEY_ABOVE_SNAPSHOT))
+        *answer = with_row ? KV_ROW_CHANGED : KV_ROW_OK;
+    else
+        *answer = KV_ROW_EXISTS; /* The row is locked, but the snapshot may not see it. */
+    return 0;
+}
+
+/* Returns whether the request asks to skip the row at hand, which the transaction has written. */
+static bool skips_own_row(const struct serving *s)
+{
+    const struct txn_call *call = s->call;
+    if (!(call->flags & TXN_CALL_SKIPS_REWRITTEN) || call->body_len < 4)
+        return false;
+    struct buf_reader tail = buf_reader_of((const uint8_t *)call->body + call->body_len - 4, 4);
+    return s->own_seq > buf_take_le32(&tail);
+}
+
+/* L2. Skips the keys that the row had only within the commit at `ts`, which other rows may have had
+ * after it. It updates the results of find_row_end. */
+static void skip_passed_keys(const struct serving *s, struct replaced_key key, hlc_time ts,
+                             bool *ended, struct buf *moved_to)
+{
+    enum key_path_end end = move_history_follow(&s->g->replaced, key, ts, moved_to);
+    *ended |= end == KEY_PATH_LEFT;
+
+    /* KEY SHARE conflicts with a change of the key even if the row has returned. */
+    if (end == KEY_PATH_RETURNED && s->claim.mode != KV_LOCK_KEY_SHARE) {
+        *ended = false;
+        buf_reset(moved_to);
+    }
+}
+
+/* L2. The transaction has written the key. That was another row if the one that the statement read
+ * had left the key before. A foreign key check reads the transaction's latest writes at an earlier
+ * snapshot, so its KEY SHARE lock always means the written row. */
+static int judge_own_row(struct serving *s, uint8_t own, struct replaced_key key, struct buf *bytes,
+                         uint8_t *answer, struct err *err)
+{
+    *answer = own == LOCK_OP_DELETE ? KV_ROW_GONE : skips_own_row(s) ? KV_ROW_SKIPPED : KV_ROW_OK;
+    bool follows_moves = s->call->flags & TXN_CALL_SAME_ROW &&
+                         s->call->isolation == KV_READ_COMMITTED &&
+                         s->claim.mode != KV_LOCK_KEY_SHARE && s->storage >= PLACE_SYSTEM_STORAGES;
+    if (!follows_moves)
+        return 0;
+
+    hlc_time ts = HLC_MAX;
+    bool has_left = false;
+    int code = find_row_end(s, key, &ts, &has_left, bytes, err);
+    if (code || !has_left || s->result->status != TXN_OK)
+        return code;
+
+    skip_passed_keys(s, key, ts, &has_left, bytes);
+    if (has_left)
+        *answer = bytes->len ? KV_ROW_MOVED : KV_ROW_GONE;
+    return 0;
+}
+
+/* What the locked row has become since the statement read it. */
+static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
+                     struct buf *bytes, uint8_t *answer, struct err *err)
+{
+    struct lsm_version_info info;
+    if (s->call->flags & TXN_CALL_KEY_LISTS)
+        return judge_key(s, own, key, key_len, bytes, answer, err);
+    struct replaced_key row_key = {s->storage, key, key_len};
+    if (own)
+        return judge_own_row(s, own, row_key, bytes, answer, err);
+    int code = serving_find_newest(s, key, key_len, &info, NULL, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+    bool unchanged = !info.found || (!serving_is_unseen(s, info.ts) && !is_table_younger(s)) ||
+                     (s->g->kv->faults & TXN_FAULT_NEWER_UNCHECKED);
+    if (unchanged) {
+        *answer = info.found && !info.deleted ? KV_ROW_OK : KV_ROW_GONE;
+        return 0;
+    }
+    if (s->call->isolation != KV_READ_COMMITTED)
+        return serving_fail_concurrent(s, key, key_len, info.deleted, err);
+    bool ended = false;
+    if (s->call->flags & TXN_CALL_SAME_ROW && s->storage >= PLACE_SYSTEM_STORAGES) {
+        code = find_row_end(s, row_key, &info.ts, &ended, bytes, err);
+        if (!code && s->result->status == TXN_OK && (ended || info.deleted))
+            skip_passed_keys(s, row_key, info.ts, &ended, bytes);
+    }
+    if (!code && !ended && s->result->status == TXN_OK)
+        code = serving_find_newest(s, key, key_len, &info, bytes, err);
+    *answer = !ended && !info.deleted ? KV_ROW_CHANGED : bytes->len ? KV_ROW_MOVED : KV_ROW_GONE;
+    return code;
+}
+
+static void put_changed(struct serving *s, const struct buf *bytes)
+{
+    s->result->body.task = s->task;
+    buf_put_sized(&s->result->body, bytes->data, bytes->len);
+    mem_tag_buf(BUDGET_RPC, bytes);
+    mem_tag_buf(BUDGET_RPC, &s->result->body);
+    s->result->body.task = NULL;
+    if (s->result->body.len > BUF_LONG)
+        serving_recheck(s);
+}
+
+/* U6. Answers for each remaining key of the request whether another transaction has written it. */
+static int find_writers(struct serving *s, struct buf_reader *in, struct err *err)
+{
+    for (uint64_t i = 0; buf_reader_left(in) && s->result->status == TXN_OK && serving_pace(s, i);
+         i++) {
+        struct txn_spill_lock spilled;
+        size_t key_len;
+        uint16_t shard = (uint16_t)buf_take_varint(in);
+        const uint8_t *key = buf_take_sized(in, &key_len);
+        if (in->bad)
+            break;
+        int code = serving_meet_spilled(s, shard, key, (uint32_t)key_len, &spilled, err);
+        if (code || s->result->status != TXN_OK)
+            return code;
+        const struct lock_row *row =
+            lock_table_find(&s->g->locks, s->storage, shard, key, (uint32_t)key_len);
+        buf_put_u8(&s->result->body, row && txn_has_other_writer(row, s->txn));
+    }
+    return 0;
+}
+
+/* ---- following a row to its new key (L13) ---- */
+
+/* Waits for a transaction that may have committed a change of the key, and keeps no lock. */
+static int settle_key(struct serving *s, uint16_t shard, struct replaced_key key, struct err *err)
+{
+    struct txn_spill_lock spilled;
+    int code = serving_need_tablet(s, shard, err);
+    if (!code && s->result->status == TXN_OK)
+        code = serving_meet_spilled(s, shard, key.key, key.key_len, &spilled, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+
+    struct lock_row *row = lock_table_find(&s->g->locks, s->storage, shard, key.key, key.key_len);
+    if (!row)
+        return 0;
+    bool is_committing = false, is_fresh = false;
+    list_each(struct lock_holder, holder, &row->holders, row_link)
+    {
+        is_committing |= holder->mode == KV_LOCK_UPDATE && holder->txn->phase != LOCK_ACTIVE;
+    }
+    if (!is_committing)
+        return 0;
+
+    uint8_t own;
+    code = serving_lock_row(s, shard, key.key, key.key_len, KV_LOCK_KEY_SHARE, &row, &is_fresh,
+                            &own, err);
+    if (row && is_fresh)
+        lock_release(&s->g->locks, s->txn, row);
+    return code;
+}
+
+/* Reads the committed version at `ts`. It finds none once the request has lost its leader. */
+static int read_version(struct serving *s, struct replaced_key key, hlc_time ts,
+                        struct lsm_version_info *info, struct buf *bytes, struct err *err)
+{
+    *info = (struct lsm_version_info){0};
+    struct lsm *lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+    if (!lsm || s->result->status != TXN_OK)
+        return 0;
+
+    int code = lsm_get(s->task, lsm, key.key, key.key_len, ts, info, bytes, err);
+    serving_recheck(s);
+    return code;
+}
+
+/* Without a move history, several rows that one commit put at a key cannot be told apart. */
+static int check_single_arrival(struct serving *s, struct replaced_key key, struct err *err)
+{
+    hlc_time arrival_ts = s->call->read_ts, ts = 0;
+    const struct replaced_row *row = replaced_log_find(&s->g->replaced, key, arrival_ts - 1, &ts);
+    if (!row || ts != arrival_ts)
+        return 0;
+
+    struct lsm_version_info before = {0};
+    if (!row->is_repeated && read_version(s, key, arrival_ts - 1, &before, NULL, err))
+        return err->code;
+    if (s->result->status != TXN_OK || (before.found && !before.deleted))
+        return 0;
+    err_set(err, ERR_SERIALIZATION_FAILURE, "could not serialize access due to concurrent update");
+    return err_detail(err, "Another transaction assigned the same primary key repeatedly, so the "
+                           "row cannot be identified.");
+}
+
+/* Returns the sequence number at which the commit at `ts` moved the followed row to `moved_to`, or
+ * 0 if it is unknown. A row that the same commit brought to the key was its last occupant. */
+static uint32_t find_departure(const struct serving *s, struct replaced_key key, hlc_time ts,
+                               const struct buf *moved_to)
+{
+    const struct move_history *history = replaced_log_find_history(&s->g->replaced, key, ts);
+    if (!history || !moved_to->len)
+        return 0;
+
+    const struct key_occupant *row =
+        ts == s->call->read_ts ? history->occupants : move_history_first(history);
+    struct bytes_view target = datum_bytes(moved_to->data, (uint32_t)moved_to->len).u.bytes;
+    return view_equal(&row->moved_to, &target) ? row->departure_seq : 0;
+}
+
+static void put_step(struct serving *s, uint8_t answer, hlc_time ts, uint32_t seq,
+                     const struct buf *bytes)
+{
+    buf_put_u8(&s->result->body, answer);
+    buf_put_le64(&s->result->body, ts);
+    buf_put_le32(&s->result->body, seq);
+    put_changed(s, bytes);
+}
+
+static int follow_key(struct serving *s, struct buf_reader *in, struct buf *bytes, struct err *err)
+{
+    size_t key_len = 0;
+    uint16_t shard = (uint16_t)buf_take_varint(in);
+    struct replaced_key key = {.storage = s->storage, .key = buf_take_sized(in, &key_len)};
+    key.key_len = (uint32_t)key_len;
+    hlc_time since = s->call->read_ts, until = buf_take_le64(in);
+    bool has_arrived = buf_take_u8(in);
+    uint32_t arrival_seq = buf_take_le32(in);
+    if (in->bad || s->result->status != TXN_OK)
+        return 0;
+    int code = settle_key(s, shard, key, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
+
+    /* The commit that brought the row here may also have taken it away. */
+    const struct key_occupant *row =
+        move_history_find(replaced_log_find_history(&s->g->replaced, key, since), arrival_seq);
+    if (row && row->departure_seq) {
+        buf_put(bytes, view_data(&row->moved_to), row->moved_to.len);
+        put_step(s, bytes->len ? KV_ROW_MOVED : KV_ROW_GONE, since, row->departure_seq, bytes);
+        return 0;
+    }
+
+    struct lsm_version_info info = {0};
+    if (has_arrived && !row &&
+        (check_single_arrival(s, key, err) || read_version(s, key, since, &info, NULL, err)))
+        return err->code;
+    until = info.deleted ? since : until;
+    if (read_version(s, key, until, &info, NULL, err))
+        return err->code;
+
+    bool is_newer = info.found && info.ts > since && s->result->status == TXN_OK, has_left = false;
+    hlc_time ts = info.ts;
+    if (is_newer && find_row_end(s, key, &ts, &has_left, bytes, err))
+        return err->code;
+    if (!has_left || ts > until) {
+        has_left = info.deleted && (is_newer || has_arrived);
+        ts = info.ts;
+        buf_reset(bytes);
+        if ((has_left || has_arrived) && read_version(s, key, until, &info, bytes, err))
+            return err->code;
+    }
+    if (s->result->status != TXN_OK)
+        return 0;
+    if (since < group_gc_threshold(s->g->group) ||
+        txn_lacks_versions(s->g, s->storage, since, until))
+        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
+
+    bool is_gone = has_left ? !bytes->len : has_arrived && !info.found;
+    uint8_t answer = is_gone ? KV_ROW_GONE : has_left ? KV_ROW_MOVED : KV_ROW_OK;
+    put_step(s, answer, ts, has_left ? find_departure(s, key, ts, bytes) : 0, bytes);
+    return 0;
+}
+
+/* ---- lock requests ---- */
+
+static uint8_t mark_wait(const struct serving *s, uint8_t mode, uint8_t answer)
+{
+    bool is_marked = s->has_waited && !s->claimed && mode == KV_LOCK_KEY_SHARE &&
+                     answer == KV_ROW_CHANGED && s->call->flags & TXN_CALL_SAME_ROW &&
+                     store_level(s->g->kv->store) >= LOCK_RECHECK_LEVEL;
+    return is_marked ? answer | TXN_ROW_WAITED : answer;
+}
+
+/* In a catalog table, a lock on a key without a row is an advisory lock (L9). */
+static uint8_t grant_key(const struct serving *s)
+{
+    s->txn->is_leased |= s->call->group == PLACE_SYSTEM_GROUP || s->storage < PLACE_SYSTEM_STORAGES;
+    s->txn->heard_ns = 0;
+    return KV_ROW_OK;
+}
+
+/* A lock on a key that the row has left would deadlock with a writer that moves the row back. The
+ * gateways of earlier releases enter that lock into their lock logs, so it must stay for them. */
+static bool is_vacated(const struct serving *s, uint8_t answer)
+{
+    return answer == KV_ROW_GONE ||
+           (answer == KV_ROW_MOVED && store_level(s->g->kv->store) >= FOLLOW_KEY_LEVEL);
+}
+
+int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                  struct txn_result *result, struct err *err)
+{
+    struct serving s = {.task = task, .g = g, .call = call, .result = result};
+    struct buf_reader in = buf_reader_of(call->body, call->body_len);
+    struct buf bytes = {.task = task};
+    int code = serving_begin(&s, &in, err);
+    uint8_t mode = buf_take_u8(&in);
+    bool without_row = mode & TXN_LOCK_WITHOUT_ROW || call->is_replay;
+    s.wait = buf_take_u8(&in);
+    uint64_t n = buf_take_varint(&in);
+    s.claim.mode = without_row ? KV_LOCK_NONE : mode;
+    s.prefetch.rest = &in;
+    if (call->answer_prefix)
+        buf_put(&result->body, call->answer_prefix->data, call->answer_prefix->len);
+    for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
+        if ((code = serving_claim_next(&s, in, n - i, err)) || result->status != TXN_OK)
+            break;
+        size_t key_len;
+        bool fresh = false;
+        uint8_t own = LOCK_OP_NONE, answer = KV_ROW_SKIPPED;
+        struct lock_row *row = NULL;
+        uint16_t shard = (uint16_t)buf_take_varint(&in);
+        const uint8_t *key = buf_take_sized(&in, &key_len);
+        if (in.bad)
+            break;
+        if (call->is_replay && serving_is_foreign(&s, shard, key, key_len))
+            continue;
+        s.prefetch.rows_left = n - i - 1;
+        code = serving_need_tablet(&s, shard, err);
+        if (!code && result->status == TXN_OK && !without_row && mode >= KV_LOCK_SHARE)
+            code = serving_refuse_newer(&s, key, (uint32_t)key_len, err);
+        if (!code && result->status == TXN_OK && s.claimed)
+            code = serving_find_own(&s, &own, err);
+        else if (!code && result->status == TXN_OK)
+            code = serving_lock_row(&s, shard, key, (uint32_t)key_len, mode & ~TXN_LOCK_WITHOUT_ROW,
+                                    &row, &fresh, &own, err);
+        buf_reset(&bytes);
+        if (row && without_row)
+            answer = grant_key(&s);
+        else if (!code && (row || (s.claimed && result->status == TXN_OK)))
+            code = judge_row(&s, own, key, (uint32_t)key_len, &bytes, &answer, err);
+        if (code || result->status != TXN_OK)
+            break;
+        if (row && fresh && is_vacated(&s, answer))
+            lock_release(&g->locks, s.txn, row);
+        else if (row && txn_announces_write(call, answer))
+            txn_announce_write(s.txn, row);
+        if (s.claimed)
+            s.claimed->kept = answer != KV_ROW_GONE;
+        buf_put_u8(&result->body, mark_wait(&s, mode, answer));
+        if (answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED)
+            put_changed(&s, &bytes);
+        if (result->status != TXN_OK)
+            break;
+        code = txn_memory_check(g, &call->txn, err);
+        if (code || !serving_pace(&s, i))
+            break;
+    }
+    code = serving_end_claims(&s, code, err);
+    if (!code && call->flags & TXN_CALL_FINDS_WRITERS)
+        code = find_writers(&s, &in, err);
+    if (!code && mode == TXN_LOCK_FOLLOW)
+        code = follow_key(&s, &in, &bytes, err);
+    if (!code && in.bad)
+        code = err_set(err, ERR_PROTOCOL_VIOLATION, "lock request is malformed");
+    buf_done(&bytes);
+    /* kv_session_lock_persist may want it */
+    if (code || result->status != TXN_OK || s.txn->lock_count == 1)
+        return code;
+    return serving_spill_if_big(&s, err);
+}
