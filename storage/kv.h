@@ -363,7 +363,9 @@ struct kv_lock_request {
     uint8_t wait;
     /* the key alone; every node has to know that (kv_table_locks_check_version) */
     bool without_row;
-    bool same_row;    /* a row that was deleted or moved is GONE or MOVED even if its key is back */
+    /* A row that was deleted or moved is GONE or MOVED even if its key is back. Above KEY SHARE,
+     * each key must have had a row at `read` or later. */
+    bool same_row;
     uint32_t n_rows;
     const struct bytes_view *keys;
     const uint32_t *column_ids; /* columns answered for CHANGED rows */

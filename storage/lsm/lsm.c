@@ -458,30 +458,6 @@ void lsm_background_done(struct lsm *lsm)
     lsm_unref(lsm);
 }
 
-bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const void *last,
-                  uint32_t last_len, hlc_time after)
-{
-    for (size_t i = 0; i <= lsm->n_frozen; i++) {
-        const struct memtable *m = i ? lsm->frozen[i - 1] : lsm->mem;
-        const struct mem_node *n =
-            m->max_ts > after ? memtable_seek(m, first, first_len, HLC_MAX) : NULL;
-        if (n && (!last || key_compare(mem_node_key(n), n->key_len, last, last_len) <= 0))
-            return true;
-    }
-    for (size_t r = 0; r < lsm->version->n_runs; r++) {
-        const struct lsm_run *run = &lsm->version->runs[r];
-        for (size_t i = run->n_files; i-- > 0;) {
-            const struct manifest_file *f = &run->files[i]->meta;
-            if (key_compare(f->max_key, f->max_key_len, first, first_len) < 0)
-                break;
-            if (f->max_ts > after &&
-                (!last || key_compare(f->min_key, f->min_key_len, last, last_len) <= 0))
-                return true;
-        }
-    }
-    return false;
-}
-
 /* ---- snapshots ---- */
 
 struct lsm_snapshot *lsm_snapshot_take(struct lsm *lsm)

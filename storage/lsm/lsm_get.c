@@ -21,7 +21,8 @@ static const struct mem_node *find_in_mem(const struct memtable *m, const void *
 
 /* ---- in files ---- */
 
-struct lsm_file *lsm_run_find_file(const struct lsm_run *run, const void *key, uint32_t key_len)
+/* Returns the position of the first file that does not end below the key. */
+static size_t seek_file(const struct lsm_run *run, const void *key, uint32_t key_len)
 {
     size_t lo = 0, hi = run->n_files;
     while (lo < hi) {
@@ -32,6 +33,12 @@ struct lsm_file *lsm_run_find_file(const struct lsm_run *run, const void *key, u
         else
             hi = mid;
     }
+    return lo;
+}
+
+struct lsm_file *lsm_run_find_file(const struct lsm_run *run, const void *key, uint32_t key_len)
+{
+    size_t lo = seek_file(run, key, key_len);
     if (lo == run->n_files)
         return NULL;
     const struct manifest_file *f = &run->files[lo]->meta;
@@ -242,4 +249,33 @@ bool lsm_newest_now(struct lsm *lsm, const void *key, uint32_t key_len,
     describe(&found, info);
     lsm_found_done(&found);
     return true;
+}
+
+bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const void *last,
+                  uint32_t last_len, hlc_time after)
+{
+    for (size_t i = 0; i <= lsm->n_frozen; i++) {
+        const struct memtable *m = i ? lsm->frozen[i - 1] : lsm->mem;
+        const struct mem_node *n =
+            m->max_ts > after ? memtable_seek(m, first, first_len, HLC_MAX) : NULL;
+        if (!n)
+            continue;
+
+        /* If the range has only its last key here, `n` is the newest version in the range. */
+        int order = last ? key_compare(mem_node_key(n), n->key_len, last, last_len) : -1;
+        if (order < 0 || (order == 0 && n->ts > after))
+            return true;
+    }
+
+    for (size_t r = 0; r < lsm->version->n_runs; r++) {
+        const struct lsm_run *run = &lsm->version->runs[r];
+        for (size_t i = seek_file(run, first, first_len); i < run->n_files; i++) {
+            const struct manifest_file *f = &run->files[i]->meta;
+            if (last && key_compare(f->min_key, f->min_key_len, last, last_len) > 0)
+                break;
+            if (f->max_ts > after)
+                return true;
+        }
+    }
+    return false;
 }

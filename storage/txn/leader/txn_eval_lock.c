@@ -1,4 +1,5 @@
 /* txn_eval_lock.c: serves requests to lock rows, and reports what has become of each row. */
+#include "base/config/optimization.h"
 #include "base/mem_tag.h"
 #include "storage/txn/group/move_history.h"
 #include "storage/txn/leader/serving.h"
@@ -160,6 +161,23 @@ static int judge_own_row(struct serving *s, uint8_t own, struct replaced_key key
     return 0;
 }
 
+/* L2. Returns true if the statement has read the row, and no newer version can exist. This reads no
+ * file. A foreign key check asks for KEY SHARE on keys that may have no row. */
+static bool is_surely_unchanged(const struct serving *s, const uint8_t *key, uint32_t key_len)
+{
+    bool was_scanned = s->call->flags & TXN_CALL_SAME_ROW && s->claim.mode > KV_LOCK_KEY_SHARE &&
+                       s->storage >= PLACE_SYSTEM_STORAGES;
+    if (!was_scanned || !s->lsm || !OPTIMIZATION(unchanged_row_locks))
+        return false;
+
+    /* A tombstone can disappear only together with the version that the snapshot reads (R29). */
+    hlc_time read_ts = s->call->read_ts;
+    bool is_snapshot_kept = read_ts >= group_gc_threshold(s->g->group) &&
+                            !txn_lacks_versions(s->g, s->storage, read_ts, read_ts);
+    return is_snapshot_kept && !is_table_younger(s) &&
+           !lsm_may_hold(s->lsm, key, key_len, key, key_len, read_ts);
+}
+
 /* What the locked row has become since the statement read it. */
 static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                      struct buf *bytes, uint8_t *answer, struct err *err)
@@ -170,6 +188,11 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     struct replaced_key row_key = {s->storage, key, key_len};
     if (own)
         return judge_own_row(s, own, row_key, bytes, answer, err);
+    if (is_surely_unchanged(s, key, key_len)) {
+        *answer = KV_ROW_OK;
+        return 0;
+    }
+
     int code = serving_find_newest(s, key, key_len, &info, NULL, err);
     if (code || s->result->status != TXN_OK)
         return code;
