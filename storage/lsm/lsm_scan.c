@@ -778,21 +778,21 @@ static int step_points(struct task *task, struct lsm_scan *scan, bool *ended, st
     const struct kv_span *span = &scan->spec.spans[scan->span_at];
     hlc_time ts = scan->spec.ts;
     struct lsm_found found;
-    int code = 0;
-    if (scan->spec.uncertain_limit) {
-        code = lsm_find(task, scan->snapshot, span->start, span->start_len,
-                        scan->spec.uncertain_limit, scan->wanted, &scan->reads, &found, err);
-        if (code)
-            return code;
-        if (lsm_found_any(&found))
-            note_version(scan, found.ts);
-        lsm_found_done(&found);
-    }
     struct lsm_found earlier = find_earlier(scan);
-    code = lsm_find_after(task, scan->snapshot, &earlier, span->start, span->start_len, ts,
-                          scan->wanted, &scan->reads, &found, err);
+    hlc_time limit = scan->spec.uncertain_limit > ts ? scan->spec.uncertain_limit : ts;
+    int code = lsm_find_after(task, scan->snapshot, &earlier, span->start, span->start_len, limit,
+                              scan->wanted, &scan->reads, &found, err);
+
+    /* Only an uncertain version hides the one that the scan reads. */
+    if (!code && lsm_found_any(&found) && found.ts > ts) {
+        note_version(scan, found.ts);
+        lsm_found_done(&found);
+        code = lsm_find_after(task, scan->snapshot, &earlier, span->start, span->start_len, ts,
+                              scan->wanted, &scan->reads, &found, err);
+    }
     if (code)
         return code;
+
     scan->stats.versions_seen += lsm_found_any(&found);
     if (lsm_found_any(&found) && (scan->spec.with_row || !lsm_found_deleted(&found))) {
         struct scan_row row = {found.node, found.block, found.row, 0, found.file};

@@ -566,6 +566,11 @@ static void gather_key(struct task *task, struct lsm_scan *scan, struct vec *v, 
             data[k] = keep_bytes(task, scan, b, mem_node_key(r->node), r->node->key_len);
             continue;
         }
+        if (scan->points) {
+            const struct kv_span *span = &scan->spec.spans[r->span];
+            data[k] = view_copy(b->arena, span->start, span->start_len);
+            continue;
+        }
         if (r->block != block)
             sst_keys_forget(&keys);
         block = r->block;
