@@ -196,13 +196,13 @@ static void put_slot(struct applying *a, const struct kv_txn_id *txn, uint64_t s
                      uint8_t outcome, hlc_time ts)
 {
     struct txn_slot old;
-    if (!session || (find_slot(a->group, txn, session, &old) &&
-                     TXN_ORDER_OF(old.session) > TXN_ORDER_OF(session)))
+    bool has_old = find_slot(a->group, txn, session, &old);
+    if (!session || (has_old && TXN_ORDER_OF(old.session) > TXN_ORDER_OF(session)))
         return;
     uint8_t key[TXN_KEY_MAX];
     struct buf value = {0};
-    assert(!find_slot(a->group, txn, session, &old) || old.number != txn->number ||
-           (old.outcome == outcome && old.ts == ts) || !is_judged(a));
+    assert(!has_old || old.number != txn->number || (old.outcome == outcome && old.ts == ts) ||
+           !is_judged(a));
     struct txn_slot slot = {
         .number = txn->number, .outcome = outcome, .ts = ts, .session = session};
     txn_slot_put(&value, &slot);

@@ -132,6 +132,9 @@ static void build_entry(struct committing *c, const struct lock_txn *txn, struct
     uint32_t groups[c->head.n_groups + 1];
     for (uint32_t i = 0; i < c->head.n_groups; i++)
         groups[i] = load_le32(c->groups + i * sizeof *groups);
+
+    enum { SHORT_ENTRY_BYTES = 512 };
+    buf_reserve(out, SHORT_ENTRY_BYTES);
     txn_command_begin(out, &c->head, groups);
     if (c->head.flags & TXN_GATES) {
         uint8_t number[8];
