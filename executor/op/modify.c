@@ -80,12 +80,28 @@ static struct batch *keep_live(struct modify_op *m, struct batch *rows, const bo
     return batch_slice(m->op.x, &view, 0, n);
 }
 
+/* Returns the columns of the dense batch `rows` as a batch that must not outlive it. */
+static struct batch *share_columns(struct exec *x, const struct batch *rows)
+{
+    struct batch *shared = batch_for(x, rows->n_cols);
+    shared->n_rows = rows->n_rows;
+    memcpy(shared->cols, rows->cols, rows->n_cols * sizeof *rows->cols);
+    return shared;
+}
+
+/* Triggers and moves between partitions change the batches of old and new rows in place. */
+static bool may_share_rows(const struct modify_op *m)
+{
+    return !m->target.triggers && !m->plan->role.leaves && OPTIMIZATION(shared_update_columns);
+}
+
 static int make_new_rows(struct modify_op *m, struct batch *rows, struct batch **out,
                          struct err *err)
 {
     struct exec *x = m->op.x;
     struct target *t = &m->target;
-    struct batch *new_rows = batch_slice(x, rows, 0, rows->n_rows);
+    struct batch *new_rows =
+        may_share_rows(m) ? share_columns(x, rows) : batch_slice(x, rows, 0, rows->n_rows);
     uint32_t n_ok;
     int rc =
         programs_eval(x, m->set, m->plan->set.n, m->lock.types, rows, new_rows->cols, &n_ok, err);
@@ -329,11 +345,11 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
         return rc;
     bool may_leave = m->update && m->plan->role.leaves, stays = true;
     claim_rows(m, rows, live, !may_leave);
-    kept = keep_live(m, rows, live);
-    if (kept->n_rows == 0) {
-        batch_destroy(kept);
+    if (!memchr(live, 1, rows->n_rows))
         return 0;
-    }
+
+    bool are_all_as_read = !memchr(live, 0, rows->n_rows) && !memchr(changed, 1, rows->n_rows);
+    kept = are_all_as_read && may_share_rows(m) ? rows : keep_live(m, rows, live);
     if (m->update)
         rc = make_new_rows(m, kept, &new_rows, err);
     if (rc == 0 && m->target.triggers)
@@ -347,7 +363,8 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
     if (rc == 0 && stays && kept->n_rows)
         rc = report_rows(m, kept, new_rows, err);
     batch_destroy(new_rows);
-    batch_destroy(kept);
+    if (kept != rows)
+        batch_destroy(kept);
     return rc;
 }
 
@@ -674,7 +691,8 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     m->returns = plan->role.returns;
     m->may_repeat = !is_one_scan(m->op.child[0]);
     arena_init(&m->arena, x->env.account);
-    row_table_init(&m->touched, 1, &m->arena);
+    if (m->may_repeat)
+        row_table_init(&m->touched, 1, &m->arena);
     intmap_init(&m->rejected);
     rc = target_open(x, plan->target, &m->target, err);
     m->target.check_rows = exclusion_end_statement;

@@ -214,15 +214,51 @@ const bool *index_pick_changed(struct target *t, uint32_t x, const struct batch 
     return pick;
 }
 
+/* Returns whether the old and the new rows have the very same vectors for the index's key. */
+static bool shares_key(const struct target_index *index, const struct index_change *c)
+{
+    for (uint32_t k = 0; k < index->plan->key.n; k++) {
+        uint32_t column = index->parts[k]->column;
+        if (column >= PLAN_EXPR_PART)
+            return false;
+
+        const struct vec *a = &c->old->cols[column], *b = &c->new_rows->cols[column];
+        bool is_same = a->form == VEC_FLAT && b->form == VEC_FLAT && a->data == b->data &&
+                       a->valid == b->valid && a->dec_scale == b->dec_scale;
+        if (!is_same)
+            return false;
+    }
+    return true;
+}
+
+/* Returns whether an entry that keeps its key must be written. The table itself is written even
+ * when nothing changed, because other transactions wait for the row's new version. */
+static bool must_put(const struct target *t, uint32_t x, const struct index_change *c, uint32_t row)
+{
+    struct plan_list values = t->indexes[x].plan->values;
+    bool must = x == 0;
+    for (uint32_t v = 0; !must && v < values.n; v++) {
+        uint32_t at = plan_list_get(&t->x->plan->plan, values, v);
+        must = !same_value(&c->old->cols[at], &c->new_rows->cols[at], row);
+    }
+    return must;
+}
+
 /* Which rows change their key in the index, and which only other columns it stores. */
 int index_compare_ordered(struct target *t, uint32_t x, struct index_change *c, struct arena *arena,
                           struct err *err)
 {
     struct batch *old = c->old, *new_rows = c->new_rows;
-    const struct plan *bytes = &t->x->plan->plan;
     uint32_t n = old->n_rows;
-    struct bytes_view *old_keys = arena_array(arena, struct bytes_view, n + 1);
     const struct plan_target_index *ix = t->indexes[x].plan;
+    bool has_all_rows = !c->pick && !c->old_pick && !ix->predicate && !ix->partial;
+    if (has_all_rows && shares_key(&t->indexes[x], c)) {
+        for (uint32_t i = 0; i < n; i++)
+            c->puts[i] = must_put(t, x, c, i);
+        return 0;
+    }
+
+    struct bytes_view *old_keys = arena_array(arena, struct bytes_view, n + 1);
     int rc = target_keys(t, x, old, c->old_pick, old_keys, arena, err);
     if (rc == 0)
         rc = target_keys(t, x, new_rows, c->pick, c->new_keys, arena, err);
@@ -234,15 +270,7 @@ int index_compare_ordered(struct target *t, uint32_t x, struct index_change *c, 
         c->moves[i] = !view_equal(&old_keys[i], &c->new_keys[i]);
         c->was[i] = c->moves[i] && old_keys[i].len;
         c->is[i] = c->moves[i] && c->new_keys[i].len;
-        c->puts[i] = false;
-        for (uint32_t v = 0; !c->moves[i] && v < ix->values.n && !c->puts[i]; v++) {
-            uint32_t at = plan_list_get(bytes, ix->values, v);
-            c->puts[i] = !same_value(&old->cols[at], &new_rows->cols[at], i);
-        }
-        /* The table itself is written even when nothing changed: the row's new version is what
-         * others wait for. */
-        if (x == 0 && !c->moves[i])
-            c->puts[i] = true;
+        c->puts[i] = !c->moves[i] && must_put(t, x, c, i);
     }
     if (!ix->partial)
         return 0;
@@ -266,10 +294,10 @@ static int compare_all(struct target *t, struct batch *old, struct batch *new_ro
     int rc = 0;
     for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++) {
         struct index_change *c = &changes[x];
-        c->moves = arena_array(arena, bool, n + 1);
-        c->puts = arena_array(arena, bool, n + 1);
-        c->was = arena_array(arena, bool, n + 1);
-        c->is = arena_array(arena, bool, n + 1);
+        c->moves = arena_array(arena, bool, 4 * (size_t)n + 1);
+        c->puts = c->moves + n;
+        c->was = c->puts + n;
+        c->is = c->was + n;
         c->new_keys = arena_array(arena, struct bytes_view, n + 1);
         c->old = old;
         c->new_rows = new_rows;
