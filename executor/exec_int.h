@@ -196,10 +196,12 @@ struct exec *exec_open_context(struct exec_plan *plan, const struct exec *like);
 
 /* ---- programs ---- */
 int program_open(struct exec *x, plan_off at, struct program *out, struct err *err);
-/* For programs_eval alone: a column as it is gets no execution. */
+/* For programs_eval alone: a column or a short parameter as it is gets no execution. */
 int program_open_column(struct exec *x, plan_off at, struct program *out, struct err *err);
 /* For program_scalar alone: a parameter or an outer value gets none. */
 int program_open_value(struct exec *x, plan_off at, struct program *out, struct err *err);
+/* Returns whether the program has no trait that its operator or execution must know in advance. */
+bool program_may_open_late(const struct exec *x, plan_off at);
 static inline bool program_is_absent(const struct program *p)
 {
     return !p->exec && !p->plain.op;

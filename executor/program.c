@@ -2,6 +2,7 @@
  * values. */
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "types/type/collator.h"
@@ -34,6 +35,15 @@ int program_open(struct exec *x, plan_off at, struct program *out, struct err *e
     return 0;
 }
 
+bool program_may_open_late(const struct exec *x, plan_off at)
+{
+    uint32_t len = 0;
+    const void *code = at ? plan_program_code(&x->plan->plan, at, &len) : NULL;
+    struct expr_program_info info;
+    return code && OPTIMIZATION(lazy_programs) && expr_program_info(code, len, &info) &&
+           !(info.traits & ~(uint32_t)(EXPR_HAS_COLUMN | EXPR_HAS_PARAM));
+}
+
 static struct expr_plain read_plain(const struct exec *x, plan_off at)
 {
     uint32_t len = 0;
@@ -41,9 +51,20 @@ static struct expr_plain read_plain(const struct exec *x, plan_off at)
     return code ? expr_program_plain(code, len) : (struct expr_plain){0};
 }
 
+/* Returns whether `plain` is a parameter that the interpreter would neither convert nor copy. */
+static bool is_short_parameter(const struct exec *x, struct expr_plain plain)
+{
+    if (plain.op != EXPR_PARAM || plain.index >= x->env.n_params || plain.type == TYPE_NUMERIC)
+        return false;
+    const struct datum *value = &x->env.params[plain.index];
+    return value->null || value->kind != PHYS_BYTES || value->u.bytes.len <= VIEW_INLINE;
+}
+
 int program_open_column(struct exec *x, plan_off at, struct program *out, struct err *err)
 {
     *out = (struct program){.plain = read_plain(x, at)};
+    if (OPTIMIZATION(lazy_programs) && is_short_parameter(x, out->plain))
+        return 0;
     return out->plain.op == EXPR_COLUMN ? 0 : program_open(x, at, out, err);
 }
 
@@ -170,7 +191,9 @@ int programs_eval(struct exec *x, const struct program *programs, uint32_t n, co
     for (uint32_t c = 0; c < n; c++) {
         struct err first;
         uint32_t before = *n_ok;
-        if (programs[c].plain.op) {
+        if (programs[c].plain.op == EXPR_PARAM) {
+            vec_const(&cols[c], &x->env.params[programs[c].plain.index], b->n_rows, b->arena);
+        } else if (programs[c].plain.op) {
             if (bug_if(programs[c].plain.index >= b->n_cols, err)) {
                 *n_ok = 0;
                 return err->code;

@@ -272,7 +272,8 @@ int relock_open_steps(struct exec *x, plan_off first, struct relock_step **out, 
     for (plan_off at = first; at; at = (*out)->plan->next, out = &(*out)->next) {
         *out = op_alloc(x, sizeof **out);
         (*out)->plan = plan_at(&x->plan->plan, at, struct plan_recheck);
-        if (program_open(x, (*out)->plan->program, &(*out)->program, err))
+        plan_off program = (*out)->plan->program;
+        if (!program_may_open_late(x, program) && program_open(x, program, &(*out)->program, err))
             return err->code;
     }
     return 0;
@@ -325,6 +326,8 @@ int relock_recheck(struct exec *x, struct relock_step *steps, struct batch *rows
                 sel[view.n_sel++] = (uint16_t)i;
         if (!view.n_sel)
             break;
+        if (!step->program.exec && program_open(x, step->plan->program, &step->program, err))
+            return err->code;
         if (step->plan->action == PLAN_RECHECK_ASSIGN ? run_assignment(x, step, &view, err)
                                                       : run_condition(x, step, &view, live, err))
             return err->code;

@@ -32,7 +32,7 @@ struct relock {
 
 struct relock_step {
     const struct plan_recheck *plan;
-    struct program program;
+    struct program program; /* A simple one is absent until a row has changed. */
     struct relock_step *next;
 };
 
