@@ -53,6 +53,7 @@ struct batch *batch_slice(struct exec *x, const struct batch *b, uint32_t from, 
     for (uint32_t i = 0; all && i < n; i++)
         all[i] = (uint16_t)(from + i);
     out->n_rows = n;
+    compute_tick(b->n_cols); /* vec_copy_rows does not count the work for a single row. */
     for (uint32_t c = 0; c < b->n_cols; c++)
         vec_copy_rows(&out->cols[c], &b->cols[c], b->sel ? b->sel + from : all, n, out->arena);
     return out;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "types/type/numeric/numeric_vec.h"
@@ -215,9 +216,25 @@ static void select_rows(struct vec *dst, const struct vec *src, const uint16_t *
     arena_done(&scratch);
 }
 
+/* Copies one value of a FLAT or CONST vector. */
+static void copy_one_row(struct vec *dst, const struct vec *src, uint32_t row, struct arena *arena)
+{
+    size_t width = phys_width[src->kind];
+    void *data = memcpy(arena_alloc(arena, width), (const char *)src->data + row * width, width);
+    *dst = (struct vec){.kind = src->kind, .dec_scale = src->dec_scale, .n = 1, .data = data};
+    if (dst->kind == PHYS_BYTES && ((const struct bytes_view *)data)->len > VIEW_INLINE)
+        copy_strings(data, 1, arena);
+}
+
 void vec_copy_rows(struct vec *dst, const struct vec *src, const uint16_t *rows, uint32_t n,
                    struct arena *arena)
 {
+    bool is_direct = !src->valid && (src->form == VEC_FLAT || src->form == VEC_CONST);
+    if (n == 1 && is_direct && OPTIMIZATION(single_row_copies)) {
+        copy_one_row(dst, src, rows && src->form == VEC_FLAT ? rows[0] : 0, arena);
+        return;
+    }
+
     select_rows(dst, src, rows, n, arena);
     if (dst->kind == PHYS_BYTES)
         copy_strings(dst->data, n, arena);
