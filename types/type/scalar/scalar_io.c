@@ -307,9 +307,15 @@ int scalar_int_in(const char *text, size_t len, int64_t min, int64_t max, const 
     int digit = digits_take(&p, end, base, base != 10);
     if (digit < 0)
         return syntax_error(type, text, len, err);
-    int128 v = 0;
+
+    /* Leading decimal digits need neither 128 bits nor a test for separators. */
+    int64_t head = digit;
+    while (base == 10 && p < end && *p >= '0' && *p <= '9' && head && head < INT64_MAX / 10)
+        head = head * 10 + (*p++ - '0');
+
+    int128 v = head;
     bool over = false;
-    for (; digit >= 0; digit = digits_take(&p, end, base, true)) {
+    while (p < end && (digit = digits_take(&p, end, base, true)) >= 0) {
         v = v * base + digit;
         if (v > (int128)INT64_MAX + 1) {
             over = true;
