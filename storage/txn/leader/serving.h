@@ -36,7 +36,8 @@ struct serving {
     bool has_waited;               /* The lock of the row at hand was not granted at once. */
 };
 
-/* Reads the table from the request, and finds or adds the transaction. Fails with serialization_failure (40001) if its locks were lost. */
+/* Reads the table from the request, and finds or adds the transaction. Fails with
+ * serialization_failure (40001) if its locks were lost. */
 int serving_begin(struct serving *s, struct buf_reader *in, struct err *err) MUST_CHECK;
 /* Sets the status after a wait if the leadership or the transaction has ended. */
 void serving_recheck(struct serving *s);
@@ -45,7 +46,8 @@ bool serving_pace(struct serving *s, uint64_t row);
 /* Checks the table lock and the schema, and sets s->lsm, unless that is still known. */
 int serving_need_tablet(struct serving *s, uint16_t shard, struct err *err) MUST_CHECK;
 
-/* Brings the spilled locks on a key back into the lock table. Sets *spilled to what this transaction did to the row before it spilled it. */
+/* Brings the spilled locks on a key back into the lock table. Sets *spilled to what this
+ * transaction did to the row before it spilled it. */
 int serving_meet_spilled(struct serving *s, uint16_t shard, const uint8_t *key, uint32_t key_len,
                          struct txn_spill_lock *spilled, struct err *err) MUST_CHECK;
 /* Locks a row, and waits as the request says. *row is NULL if the row was not locked. */
@@ -73,7 +75,9 @@ int serving_fail_concurrent(struct serving *s, const uint8_t *key, uint32_t key_
 int serving_refuse_newer(struct serving *s, const uint8_t *key, uint32_t key_len,
                          struct err *err) MUST_CHECK;
 
-/* Returns whether another group owns the key. A lock log still has the rows of a KV_UNDO whose response was lost. Their locks have ended, so their keys may have moved before the replay and the repeated request. */
+/* Returns whether another group owns the key. A lock log still has the rows of a KV_UNDO whose
+ * response was lost. Their locks have ended, so their keys may have moved before the replay and
+ * the repeated request. */
 bool serving_is_foreign(const struct serving *s, uint16_t shard, const uint8_t *key,
                         size_t key_len);
 /* Spills a large transaction at the end of a request, so that its rest fits into one entry. */
