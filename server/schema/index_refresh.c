@@ -1,6 +1,7 @@
 /* index_refresh.c: compares and rebuilds the indexes that use a redefined object. */
 #include "server/schema/index_refresh.h"
 
+#include "base/config/optimization.h"
 #include "server/query/portal/savepoint.h"
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/ddl_rewrite.h"
@@ -68,7 +69,9 @@ static int lock_and_rebuild(const struct refresh *r, struct err *err)
 
     mono_ns until = env_mono_ns(d->task->env) + (r->lock_wait_ms * NS_PER_MS);
     int rc = ddl_reindex_one(d, r->table->oid, r->index->oid, err);
-    while (rc == ERR_DEADLOCK_DETECTED && env_mono_ns(d->task->env) < until) {
+    bool is_forced = !rc && OPTIMIZATION(index_refresh_retry);
+    while (is_forced || (rc == ERR_DEADLOCK_DETECTED && env_mono_ns(d->task->env) < until)) {
+        is_forced = false;
         err_clear(err);
         rc = ddl_rewrite_undo(d, &before, err);
         rc = rc ? rc : task_sleep(d->task, (uint64_t)RETRY_PAUSE_MS * NS_PER_MS, err);
