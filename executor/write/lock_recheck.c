@@ -94,6 +94,14 @@ static int lock_new_key(const struct relock *l, struct batch *rows, uint32_t i,
     return 0;
 }
 
+static int release_since(const struct exec_env *env, uint32_t since, struct err *err)
+{
+    if (kv_rollback_to(env->task, env->txn, since, err))
+        return err->code;
+    kv_unlock_since(env->task, env->txn, since);
+    return 0;
+}
+
 /* Follows a row whose key was changed by a concurrent update, and locks it at its new key. Other
  * rows may have had the keys on its path, so it is traced before and after each lock (L13). Fails
  * with serialization_failure (40001) in a cycle, or if the row has left its partition. */
@@ -104,8 +112,13 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
                                   .until = l->x->read.read_ts,
                                   .key = vec_datum(&rows->cols[l->key], i).u.bytes};
     uint8_t result = KV_ROW_MOVED;
+    uint32_t lock_seq = 0;
     for (int untraced_count = 0; untraced_count <= UNTRACED_MOVES_MAX;) {
         if (kv_follow_key_to_present(l->x->env.task, l->x->env.txn, &row, rows->arena, err))
+            return err->code;
+
+        bool has_locked_other_row = result == KV_ROW_CHANGED && row.result != KV_ROW_OK;
+        if (has_locked_other_row && release_since(&l->x->env, lock_seq, err))
             return err->code;
 
         /* Before FOLLOW_KEY_LEVEL, only the lock reports a move. One to the same key is a move to
@@ -122,6 +135,9 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
         *gone = row.result == KV_ROW_GONE || result == KV_ROW_GONE;
         if (row.result != KV_ROW_MOVED)
             return 0;
+
+        /* Unlike a savepoint, this new sequence number does not end a bulk load. */
+        lock_seq = kv_read_now(l->x->env.txn, &l->x->read).read_seq;
 
         /* The new key counts as unchanged only if this transaction has written the row there. A
          * query skips such a row, and a writer finds out which command has written it. */
