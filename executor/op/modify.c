@@ -59,7 +59,8 @@ struct modify_op {
     bool is_watching; /* target_watch has been called. */
 };
 
-/* Leaves out the rows that another part of the statement has changed. */
+/* Leaves out the rows that another part of the statement has changed. The rows must be locked,
+ * because a key of the snapshot may belong to another row by now. */
 static void claim_rows(struct modify_op *m, struct batch *rows, bool *live, bool note)
 {
     if (m->plan->role.shares && !writers_are_disjoint(m->op.x))
@@ -330,8 +331,6 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
 {
     struct exec *x = m->op.x;
     struct batch *kept, *new_rows = NULL;
-    if (!writers_have_moves(x))
-        claim_rows(m, rows, live, false);
     int rc = m->deleted || may_write_at_once(m, rows) ? write_at_once(m, rows, live, err) : 0;
     if (rc || !memchr(live, 1, rows->n_rows))
         return rc;

@@ -60,8 +60,7 @@ bool writers_are_disjoint(struct exec *x)
 
 void writers_note_move(struct exec *x)
 {
-    if (x->writers)
-        x->writers->has_moves = true;
+    writers_of(x)->has_moves = true;
 }
 
 bool writers_have_moves(struct exec *x)

@@ -27,8 +27,8 @@ bool writers_are_disjoint(struct exec *x);
  * written in this table. If `note` is true, records the remaining live rows as written. */
 void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
                    bool *live, bool note);
-/* Records, and tests, that a lock has followed a row to another key. From then on, a key that was
- * read at the snapshot identifies its row for writers_claim only after the row has been locked. */
+/* Records, and tests, that a lock has followed a row to another key. From then on, a key that the
+ * statement has written may have belonged to another row at the snapshot. */
 void writers_note_move(struct exec *x);
 bool writers_have_moves(struct exec *x);
 /* Called when an operator has written its last row. Queues the operator's AFTER STATEMENT triggers.
