@@ -509,6 +509,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
             .key = r->key,
             .ctid_suffix = r->ctid_suffix,
             .has_locked_input = r->has_locked_input,
+            .is_locking_clause = !r->target_oid,
             .columns = r->columns.n ? plan_at(bytes, r->columns.at, uint32_t) : NULL,
             .ids = r->column_ids.n ? plan_at(bytes, r->column_ids.at, uint32_t) : NULL,
             .keys = r->keys.n ? plan_at(bytes, r->keys.at, uint32_t) : NULL,

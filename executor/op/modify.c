@@ -479,7 +479,7 @@ static int read_input(struct modify_op *m, struct err *err)
     struct exec *x = m->op.x;
     /* A writer that is rewound gets rows which were read before its earlier triggers ran. */
     if (!m->is_watching || (!m->target.triggers && !x->sees_writes))
-        target_watch(&m->target);
+        writers_watch_target(&m->target);
     m->is_watching = m->filled = true;
     int rc = m->target.triggers ? triggers_begin(&m->target, &m->writes_each, err) : 0;
     m->writes_each |= x->sees_writes;

@@ -234,6 +234,7 @@ int op_plan_route(struct exec *x, const struct plan_route *plan, struct op **out
     if (bug_if(!exec_spool(x, plan->slot), err))
         return err->code;
     writers_open(x);
+    writers_watch(x);
     int rc = op_new(x, &plan->op, sizeof(struct route_op), &route_vtable, out, err);
     if (rc)
         return rc;

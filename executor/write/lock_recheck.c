@@ -49,7 +49,7 @@ void relock_restore(const struct relock *l, struct batch *rows, uint32_t i,
 /* As in PostgreSQL, FOR UPDATE does not return a version that its own transaction has replaced. */
 static bool is_query(const struct relock *l)
 {
-    return l->table && l->x->plan->head->command == PLAN_SELECT;
+    return l->is_locking_clause && l->x->plan->head->command == PLAN_SELECT;
 }
 
 static int fail_left_partition(struct err *err)
@@ -142,7 +142,7 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
         /* The new key counts as unchanged only if this transaction has written the row there. A
          * query skips such a row, and a writer finds out which command has written it. */
         int rc = lock_new_key(l, rows, i, row.key, &result, &where, err);
-        *gone = result == KV_ROW_SKIPPED || (result == KV_ROW_OK && is_query(l));
+        *gone = result == KV_ROW_SKIPPED || (result == KV_ROW_OK && l->is_locking_clause);
         if (rc || *gone)
             return rc;
     }

@@ -28,6 +28,7 @@ struct relock {
     uint8_t backoff;      /* An enum lock_backoff_scope. */
     /* The keys are the present ones of locked rows, and must not be followed again. */
     bool has_locked_input;
+    bool is_locking_clause; /* The locks are those of FOR UPDATE or a similar clause. */
 };
 
 struct relock_step {

@@ -22,6 +22,8 @@ struct writers {
     struct capture *waiting;
     bool is_known, are_disjoint;
     bool has_moves;
+    /* What trigger_host.writes would be if only this statement had written, or NULL. */
+    uint32_t *expected_writes;
 };
 
 static struct writers *writers_of(struct exec *x)
@@ -66,6 +68,23 @@ void writers_note_move(struct exec *x)
 bool writers_have_moves(struct exec *x)
 {
     return writers_of(x)->has_moves;
+}
+
+void writers_watch(struct exec *x)
+{
+    const struct trigger_host *host = x->env.triggers;
+    struct writers *all = writers_of(x);
+    if (host && !all->expected_writes)
+        all->expected_writes = arena_memdup(&x->arena, host->writes, sizeof host->writes);
+}
+
+void writers_watch_target(struct target *t)
+{
+    target_watch(t);
+
+    uint32_t *expected = t->x->writers ? t->x->writers->expected_writes : NULL;
+    if (expected)
+        t->writes_seen = ++expected[t->plan->table_oid % TRIGGER_WRITE_COUNTS];
 }
 
 static struct row_table *find_keys(struct exec *x, uint32_t table_oid)

@@ -31,6 +31,11 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
  * statement has written may have belonged to another row at the snapshot. */
 void writers_note_move(struct exec *x);
 bool writers_have_moves(struct exec *x);
+/* Starts to watch for nested statements, on behalf of writers that are created only after their
+ * first rows have been read. */
+void writers_watch(struct exec *x);
+/* Acts as target_watch, but also covers the time since writers_watch, if that was called. */
+void writers_watch_target(struct target *t);
 /* Called when an operator has written its last row. Queues the operator's AFTER STATEMENT triggers.
  * If the statement has other writers, constraint checks are postponed to the end of the execution.
  * Otherwise they run now. */

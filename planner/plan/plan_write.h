@@ -267,6 +267,7 @@ struct plan_lock_rel {
     /* If not 0, a child column that is set to PLAN_CTID_SUFFIX when the row is replaced. */
     uint16_t ctid_suffix;
     bool has_locked_input; /* See plan_modify.has_locked_input. */
+    uint32_t target_oid;   /* The table if it is locked to be written, or 0 for a locking clause. */
 };
 struct plan_lock_rows {
     struct plan_op op;

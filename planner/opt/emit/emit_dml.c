@@ -830,7 +830,7 @@ struct lock_rels {
     struct planner *p;
     const struct pnode *child;
     const struct expr *ctid_suffix; /* That of the current relation, or NULL. */
-    bool has_locked_input;
+    bool has_locked_input, is_target;
     uint32_t *items, n, cap;
     struct err *err;
     int rc;
@@ -872,6 +872,7 @@ static void emit_lock_table(struct lock_rels *l, const struct rel *rel, uint32_t
         return;
     }
     x.has_locked_input = l->has_locked_input;
+    x.target_oid = l->is_target ? rel->object->oid : 0;
     x.ctid_suffix = l->ctid_suffix ? (uint16_t)node_find(l->child, l->ctid_suffix) : 0;
     x.columns = plan_put_list(&p->pb, columns, n);
     x.column_ids = plan_put_list(&p->pb, ids, n);
@@ -906,6 +907,7 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
             l.rc = emit_program(p, n->child[0], NULL, &merge->choice, 1, false, &x.choice, err);
         x.source_start = merge && merge->has_by_source ? target.n_columns : 0;
         l.has_locked_input = n->locks->has_locked_input;
+        l.is_target = true;
         emit_lock_rel(&l, &target);
         split_terms(p->arena, n->locks->recheck, &terms, &n_terms, &cap);
     }
