@@ -11,6 +11,7 @@
 #include "executor/op/sort.h"
 #include "executor/spill.h"
 #include "executor/write/lock_order.h"
+#include "executor/write/writers.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_write_many.h"
 
@@ -332,6 +333,12 @@ static void unmatch(const struct relock *target, struct batch *rows, uint32_t ro
     put_null(&rows->cols[target->key], row, rows->arena);
 }
 
+static int fail_repeated_row(struct err *err)
+{
+    err_set(err, ERR_CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time");
+    return err_hint(err, "Ensure that not more than one source row matches any one target row.");
+}
+
 static int reject_repeated_rows(struct lock_op *l, const struct batch *rows, const bool *live,
                                 struct err *err)
 {
@@ -342,11 +349,40 @@ static int reject_repeated_rows(struct lock_op *l, const struct batch *rows, con
         bool added = true;
         if (live[i] && !vec_is_null(keys, i))
             row_table_find(&l->merged, keys, i, hashes[i], true, &added);
-        if (added)
+        if (!added)
+            return fail_repeated_row(err);
+    }
+    return 0;
+}
+
+/* Fails if a row with an action was changed by a WITH query, or removed by an earlier action. The
+ * rows have been locked, and `exists` tells which of them were found. */
+static int reject_written_rows(struct lock_op *l, const struct batch *rows, const int32_t *chosen,
+                               const bool *exists, struct err *err)
+{
+    struct exec *x = l->op.x;
+    if (!l->n_rels || (writers_are_disjoint(x) && !memchr(exists, false, rows->n_rows)))
+        return 0;
+
+    const struct plan_lock_rel *target = l->plans[0];
+    const struct vec keys[2] = {rows->cols[target->key], rows->cols[target->oid]};
+    uint64_t *hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
+    uint64_t *key_hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
+    keys_hash(keys, l->merged.n_keys, rows->n_rows, hashes);
+    keys_hash(keys, 1, rows->n_rows, key_hashes);
+
+    for (uint32_t i = 0; i < rows->n_rows; i++) {
+        bool may_be_other_row = !exists[i] && writers_have_moves(x);
+        if (!chosen[i] || vec_is_null(keys, i) || may_be_other_row)
             continue;
-        err_set(err, ERR_CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time");
-        return err_hint(err,
-                        "Ensure that not more than one source row matches any one target row.");
+
+        bool added = false;
+        bool is_removed = !exists[i] && row_table_find(&l->merged, keys, i, hashes[i], false,
+                                                       &added) != UINT32_MAX;
+        uint32_t oid =
+            target->partition ? (uint32_t)vec_datum(&keys[1], i).u.i64 : target->target_oid;
+        if (is_removed || writers_have_written(x, oid, keys, i, key_hashes[i]))
+            return fail_repeated_row(err);
     }
     return 0;
 }
@@ -397,6 +433,8 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
     if (rc == 0)
         rc = lock_rels(l, rows, live, changed, err);
     const bool *exists = arena_memdup(rows->arena, live, n);
+    if (rc == 0)
+        rc = reject_written_rows(l, rows, chosen, exists, err);
     if (rc == 0)
         rc = relock_recheck(l->op.x, l->recheck, rows, live, changed, err);
     if (rc == 0)

@@ -115,6 +115,14 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
     }
 }
 
+bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,
+                          uint64_t hash)
+{
+    bool added = false;
+    return !writers_are_disjoint(x) &&
+           row_table_find(find_keys(x, table_oid), keys, row, hash, false, &added) != UINT32_MAX;
+}
+
 int writers_finish_target(struct target *t, struct plan_role role, struct err *err)
 {
     if (after_queue_add_statement(t, err))

@@ -27,6 +27,9 @@ bool writers_are_disjoint(struct exec *x);
  * written in this table. If `note` is true, records the remaining live rows as written. */
 void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
                    bool *live, bool note);
+/* Returns whether writers_claim has recorded one row of `keys`, whose keys_hash is `hash`. */
+bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,
+                          uint64_t hash);
 /* Records, and tests, that a lock has followed a row to another key. From then on, a key that the
  * statement has written may have belonged to another row at the snapshot. */
 void writers_note_move(struct exec *x);
