@@ -93,6 +93,13 @@ uint32_t txn_spill_row_seq(const void *row, size_t len)
     return row_find(row, len, SIDE_WHAT, &what) == 1 ? (uint32_t)((uint64_t)what.u.i64 >> 16) : 0;
 }
 
+void txn_spill_row_data(const void *row, size_t len, struct buf *out)
+{
+    struct datum data;
+    if (row_find(row, len, SIDE_DATA, &data) == 1 && !data.null)
+        buf_put(out, view_data(&data.u.bytes), data.u.bytes.len);
+}
+
 void txn_spill_item_put(struct buf *out, uint64_t storage, uint32_t batches,
                         const struct kv_seq_range *voided, uint16_t n_void)
 {

@@ -55,6 +55,8 @@ void txn_spill_row(struct buf *out, uint32_t seq, uint32_t since, uint8_t mode, 
                    const void *data, uint32_t len);
 uint32_t txn_spill_row_since(const void *row, size_t len);
 uint32_t txn_spill_row_seq(const void *row, size_t len);
+/* Appends the `data` that txn_spill_row has encoded. */
+void txn_spill_row_data(const void *row, size_t len, struct buf *out);
 
 /* The item of a commit or prepare: storage, batches, voided ranges. */
 void txn_spill_item_put(struct buf *out, uint64_t storage, uint32_t batches,

@@ -111,24 +111,36 @@ static bool may_have_changed(const struct serving *s, const uint8_t *key, uint32
 
 /* L2. An INSERT takes a key that another row had. own: what this transaction last did to the key;
  * newest: its newest committed version, which was looked up only if `own` is none. */
-static void note_reinsert(struct serving *s, const struct lock_row *row, struct replaced_key key,
-                          uint8_t own, const struct lsm_version_info *newest)
+static int note_reinsert(struct serving *s, const struct lock_row *row, struct replaced_key key,
+                         uint8_t own, const struct lsm_version_info *newest, struct err *err)
 {
     const struct txn_call *call = s->call;
     if (newest->found && newest->ts > s->g->reinserted_ts)
         s->g->reinserted_ts = newest->ts;
     if (own != LOCK_OP_DELETE || !s->lsm || lsm_schema(s->lsm)->home != s->storage ||
         s->storage < PLACE_SYSTEM_STORAGES)
-        return;
+        return 0;
+
     const struct lock_value *deletion =
         row && row->writer == s->txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void)
                                      : NULL;
-    if (!deletion && s->txn->moved_rows)
-        return; /* The deletion was spilled, and the row may live on under another key. */
-    struct replaced_row replaced = {call->seq, deletion ? deletion->len : 0,
-                                    deletion ? deletion->data : NULL, false};
-    s->txn->lasting_seq = call->seq;
-    replaced_rows_add(&s->txn->replaced, key, replaced, call->voided, call->n_void);
+    struct buf moved_to = {0};
+    int code = 0;
+    if (deletion) {
+        buf_put(&moved_to, deletion->data, deletion->len);
+    } else if (s->txn->moved_rows) {
+        code = txn_spill_find_move(s->task, s->g, call, s->lsm_shard, key, &moved_to, err);
+        s->lsm_known = false;
+        serving_recheck(s);
+    }
+
+    if (!code && s->result->status == TXN_OK) {
+        struct replaced_row replaced = {call->seq, (uint32_t)moved_to.len, moved_to.data, false};
+        s->txn->lasting_seq = call->seq;
+        replaced_rows_add(&s->txn->replaced, key, replaced, call->voided, call->n_void);
+    }
+    buf_done(&moved_to);
+    return code;
 }
 
 static int shorten_row(struct serving *s, const struct txn_item *row, bool is_own, struct err *err)
@@ -143,6 +155,7 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
                      uint32_t key_len, const uint8_t *data, uint32_t data_len, uint8_t *answer,
                      struct err *err)
 {
+    struct replaced_key row_key = {s->storage, key, key_len};
     struct lock_row *row = NULL;
     bool fresh = false;
     struct lsm_version_info info = {0};
@@ -197,11 +210,13 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
         if ((code = shorten_row(s, &item, own, err)) || s->result->status != TXN_OK)
             return code;
     }
+    if (op == KV_INSERT)
+        code = note_reinsert(s, row, row_key, own, &info, err);
+    if (code || s->result->status != TXN_OK)
+        return code;
     code = mark_row(s, key, key_len, 0, err);
     if (code)
         return code;
-    if (op == KV_INSERT)
-        note_reinsert(s, row, (struct replaced_key){s->storage, key, key_len}, own, &info);
     s->txn->moved_rows |= op == KV_DELETE && data_len;
     put_value(s, row, choose_lock_op(op), data, data_len);
     *answer = KV_ROW_OK;

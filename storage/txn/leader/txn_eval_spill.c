@@ -166,6 +166,7 @@ struct finding {
     uint16_t n_void;
     struct txn_spill_lock *out;
     bool ended; /* older versions do not matter */
+    struct buf *moved_to; /* If not NULL, it receives the new key that a deletion names. */
 };
 
 static void take_version(struct finding *f, struct txn_ingest_version version, uint8_t op)
@@ -205,6 +206,8 @@ static int find_beside(struct task *task, struct finding *f, const struct buf *k
                                             .since = txn_spill_row_since(row.data, row.len),
                                             .mode = (uint8_t)(what.u.i64 >> 8)};
         take_version(f, version, (uint8_t)what.u.i64);
+        if (f->moved_to && f->out->op == LOCK_OP_DELETE)
+            txn_spill_row_data(row.data, row.len, f->moved_to);
     }
     buf_done(&row);
     return code;
@@ -217,7 +220,9 @@ static int find_annexed(struct task *task, struct finding *f, uint64_t storage, 
     struct lsm *lsm = txn ? txn_find_ingest_tablet(f->g, txn, storage, shard) : NULL;
     struct lsm_version_info info = {0};
     int code = 0;
-    if (lsm && !lsm_newest_now(lsm, key, key_len, &info)) {
+    if (lsm && f->moved_to) {
+        code = lsm_get(task, lsm, key, key_len, HLC_MAX, &info, f->moved_to, err);
+    } else if (lsm && !lsm_newest_now(lsm, key, key_len, &info)) {
         f->out->waited = true;
         code = lsm_newest(task, lsm, key, key_len, &info, err);
     }
@@ -248,6 +253,21 @@ int txn_spill_find(struct task *task, struct txn_group *g, const struct kv_txn_i
     }
     buf_done(&side_key);
     return code || f.ended ? code : find_annexed(task, &f, storage, shard, key, key_len, err);
+}
+
+int txn_spill_find_move(struct task *task, struct txn_group *g, const struct txn_call *call,
+                        uint16_t shard, struct replaced_key key, struct buf *moved_to,
+                        struct err *err)
+{
+    struct txn_spill_lock lock = {0};
+    struct finding f = {g, &call->txn, call->voided, call->n_void, &lock, false, moved_to};
+    struct buf side_key = {0};
+    txn_spill_key(&side_key, key.storage, shard, key.key, key.key_len);
+    int code = find_beside(task, &f, &side_key, err);
+    buf_done(&side_key);
+    if (code || f.ended)
+        return code;
+    return find_annexed(task, &f, key.storage, shard, key.key, key.key_len, err);
 }
 
 /* One other transaction: if it holds the row, the lock table says so afterwards. */

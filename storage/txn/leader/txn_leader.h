@@ -105,6 +105,11 @@ int txn_spill_find(struct task *task, struct txn_group *g, const struct kv_txn_i
                    const struct kv_seq_range *voided, uint16_t n_void, uint64_t storage,
                    uint16_t shard, const uint8_t *key, uint32_t key_len, struct txn_spill_lock *out,
                    struct err *err) MUST_CHECK;
+/* Reads the new key of a row for which txn_spill_find has reported LOCK_OP_DELETE. `moved_to` stays
+ * empty if the row has not moved. It may wait. */
+int txn_spill_find_move(struct task *task, struct txn_group *g, const struct txn_call *call,
+                        uint16_t shard, struct replaced_key key, struct buf *moved_to,
+                        struct err *err) MUST_CHECK;
 /* Restores to the lock table any locks on the row that other transactions have spilled. */
 int txn_spill_meet(struct task *task, struct txn_group *g, const struct txn_call *call,
                    uint64_t storage, uint16_t shard, const uint8_t *key, uint32_t key_len,
