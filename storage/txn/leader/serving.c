@@ -211,6 +211,45 @@ int serving_find_newest(struct serving *s, const uint8_t *key, uint32_t key_len,
     return code;
 }
 
+int serving_find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts, bool *ended,
+                         struct buf *moved_to, struct err *err)
+{
+    hlc_time read_ts = s->call->read_ts;
+    const struct replaced_row *replaced = replaced_log_find(&s->g->replaced, key, read_ts, ts);
+    *ended = replaced != NULL;
+    if (replaced)
+        buf_put(moved_to, replaced->moved_to, replaced->moved_to_len);
+    if (s->g->reinserted_ts <= read_ts)
+        return 0;
+    struct lsm_version_info info = {.ts = *ts};
+    int code = 0;
+    while (!code && s->result->status == TXN_OK && info.ts > read_ts) {
+        struct lsm *lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+        hlc_time below = info.ts - 1;
+        if (!lsm || (code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, NULL, err)) ||
+            !info.found)
+            break;
+        if (info.deleted && info.ts > read_ts &&
+            (lsm = group_tablet(s->g->group, s->storage, s->lsm_shard))) {
+            *ended = true;
+            *ts = info.ts;
+            buf_reset(moved_to);
+            code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, moved_to, err);
+        }
+        task_tick(s->task, 50);
+        serving_recheck(s);
+    }
+    serving_recheck(s);
+    s->lsm_known = false;
+    s->lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+
+    /* The tombstone of a row is kept only if the row is (R29). */
+    if (!code && s->result->status == TXN_OK &&
+        txn_lacks_versions(s->g, s->storage, read_ts, read_ts))
+        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
+    return code;
+}
+
 int serving_fail_concurrent(struct serving *s, const uint8_t *key, uint32_t key_len, bool deleted,
                             struct err *err)
 {

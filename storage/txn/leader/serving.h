@@ -66,6 +66,11 @@ int serving_find_own(struct serving *s, uint8_t *own_op, struct err *err) MUST_C
 int serving_find_newest(struct serving *s, const uint8_t *key, uint32_t key_len,
                         struct lsm_version_info *info, struct buf *bytes,
                         struct err *err) MUST_CHECK;
+/* L2. Finds out whether the row that the statement read has left its key, whatever has come there
+ * since. If so, sets *ended and *ts, and `moved_to` is the row's new key or empty. At the call, *ts
+ * is the timestamp of the key's newest version, or HLC_MAX to examine that version too. */
+int serving_find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts, bool *ended,
+                         struct buf *moved_to, struct err *err) MUST_CHECK;
 /* Returns whether a version is newer than what the request's snapshot reads of the table. */
 bool serving_is_unseen(const struct serving *s, hlc_time ts);
 /* Fails with serialization_failure (40001) for a concurrent update or deletion of the row. */

@@ -20,48 +20,6 @@ static bool is_table_younger(const struct serving *s)
            serving_is_unseen(s, txn_state_young(s->g->group, s->storage, &made));
 }
 
-/* L2. Finds out whether the row that the statement read has left its key, whatever has come there
- * since. If so, sets *ended and *ts, and `moved_to` is the row's new key or empty. At the call, *ts
- * is the timestamp of the key's newest version, or HLC_MAX to examine that version too. */
-static int find_row_end(struct serving *s, struct replaced_key key, hlc_time *ts, bool *ended,
-                        struct buf *moved_to, struct err *err)
-{
-    hlc_time read_ts = s->call->read_ts;
-    const struct replaced_row *replaced = replaced_log_find(&s->g->replaced, key, read_ts, ts);
-    *ended = replaced != NULL;
-    if (replaced)
-        buf_put(moved_to, replaced->moved_to, replaced->moved_to_len);
-    if (s->g->reinserted_ts <= read_ts)
-        return 0;
-    struct lsm_version_info info = {.ts = *ts};
-    int code = 0;
-    while (!code && s->result->status == TXN_OK && info.ts > read_ts) {
-        struct lsm *lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
-        hlc_time below = info.ts - 1;
-        if (!lsm || (code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, NULL, err)) ||
-            !info.found)
-            break;
-        if (info.deleted && info.ts > read_ts &&
-            (lsm = group_tablet(s->g->group, s->storage, s->lsm_shard))) {
-            *ended = true;
-            *ts = info.ts;
-            buf_reset(moved_to);
-            code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, moved_to, err);
-        }
-        task_tick(s->task, 50);
-        serving_recheck(s);
-    }
-    serving_recheck(s);
-    s->lsm_known = false;
-    s->lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
-
-    /* The tombstone of a row is kept only if the row is (R29). */
-    if (!code && s->result->status == TXN_OK &&
-        txn_lacks_versions(s->g, s->storage, read_ts, read_ts))
-        return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
-    return code;
-}
-
 /* Returns the result for a key of kv_lock_keys that the transaction has written itself. If rows are
  * requested, the value is copied to `bytes`, unless it was spilled, inherits values or is too long
  * to copy without yielding. */
@@ -122,7 +80,7 @@ static bool skips_own_row(const struct serving *s)
 }
 
 /* L2. Skips the keys that the row had only within the commit at `ts`, which other rows may have had
- * after it. It updates the results of find_row_end. */
+ * after it. It updates the results of serving_find_row_end. */
 static void skip_passed_keys(const struct serving *s, struct replaced_key key, hlc_time ts,
                              bool *ended, struct buf *moved_to)
 {
@@ -151,7 +109,7 @@ static int judge_own_row(struct serving *s, uint8_t own, struct replaced_key key
 
     hlc_time ts = HLC_MAX;
     bool has_left = false;
-    int code = find_row_end(s, key, &ts, &has_left, bytes, err);
+    int code = serving_find_row_end(s, key, &ts, &has_left, bytes, err);
     if (code || !has_left || s->result->status != TXN_OK)
         return code;
 
@@ -206,7 +164,7 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
         return serving_fail_concurrent(s, key, key_len, info.deleted, err);
     bool ended = false;
     if (s->call->flags & TXN_CALL_SAME_ROW && s->storage >= PLACE_SYSTEM_STORAGES) {
-        code = find_row_end(s, row_key, &info.ts, &ended, bytes, err);
+        code = serving_find_row_end(s, row_key, &info.ts, &ended, bytes, err);
         if (!code && s->result->status == TXN_OK && (ended || info.deleted))
             skip_passed_keys(s, row_key, info.ts, &ended, bytes);
     }
@@ -369,7 +327,7 @@ static int follow_key(struct serving *s, struct buf_reader *in, struct buf *byte
 
     bool is_newer = info.found && info.ts > since && s->result->status == TXN_OK, has_left = false;
     hlc_time ts = info.ts;
-    if (is_newer && find_row_end(s, key, &ts, &has_left, bytes, err))
+    if (is_newer && serving_find_row_end(s, key, &ts, &has_left, bytes, err))
         return err->code;
     if (!has_left || ts > until) {
         has_left = info.deleted && (is_newer || has_arrived);
@@ -465,7 +423,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
         else if (row && txn_announces_write(call, answer))
             txn_announce_write(s.txn, row);
         if (s.claimed)
-            s.claimed->kept = answer != KV_ROW_GONE;
+            s.claimed->kept = !is_vacated(&s, answer);
         buf_put_u8(&result->body, mark_wait(&s, mode, answer));
         if (answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED)
             put_changed(&s, &bytes);

@@ -90,13 +90,27 @@ static enum lock_op choose_lock_op(uint8_t op)
     return op == KV_INSERT || op == KV_PUT ? LOCK_OP_PUT : LOCK_OP_DELETE;
 }
 
-/* It is not as its writer read it. One that is still there stays locked for him. */
-static void leave_changed(struct serving *s, struct lock_row *row, bool fresh, bool is_gone)
+/* B8. Leaves a changed row unwritten. The key stays locked only if that row still has it. `live_ts`
+ * is the timestamp of the key's newest version, or 0 if the key has no row. */
+static int leave_changed(struct serving *s, struct lock_row *row, bool fresh,
+                         struct replaced_key key, hlc_time live_ts, struct err *err)
 {
+    const struct kv_schema *schema = group_tablet_schema(s->g->group, s->storage, s->lsm_shard);
+    bool is_table = schema && schema->home == s->storage && s->storage >= PLACE_SYSTEM_STORAGES;
+    bool is_gone = !live_ts;
+    if (is_table && !is_gone) {
+        struct buf moved_to = {0};
+        int code = serving_find_row_end(s, key, &live_ts, &is_gone, &moved_to, err);
+        buf_done(&moved_to);
+        if (code || s->result->status != TXN_OK)
+            return code;
+    }
+
     if (s->claimed)
         s->claimed->kept = !is_gone;
     else if (is_gone && fresh)
         lock_release(&s->g->locks, s->txn, row);
+    return 0;
 }
 
 /* Returns whether a newer version may exist and would matter. In an index it does not (S17). */
@@ -199,9 +213,8 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     if (is_newer && s->call->isolation != KV_READ_COMMITTED)
         return serving_fail_concurrent(s, key, key_len, info.deleted, err);
     if (s->only_unchanged && (is_newer || own == LOCK_OP_DELETE)) {
-        leave_changed(s, row, fresh, !is_newer || info.deleted);
         *answer = KV_ROW_CHANGED;
-        return 0;
+        return leave_changed(s, row, fresh, row_key, is_newer && !info.deleted ? info.ts : 0, err);
     }
     if (op == KV_PUT && row &&
         (data_len > OPTIMIZATION(inherited_value_bytes) || row_inherits(data, data_len))) {
