@@ -331,6 +331,12 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
 {
     struct exec *x = m->op.x;
     struct batch *kept, *new_rows = NULL;
+    bool may_raise_locks =
+        (!m->update || m->plan->key_changes) && m->plan->role.shares && !writers_are_disjoint(x);
+    if (may_raise_locks &&
+        relock_skip_written(&m->lock, m->target.plan->table_oid, rows, live, err))
+        return err->code;
+
     int rc = m->deleted || may_write_at_once(m, rows) ? write_at_once(m, rows, live, err) : 0;
     if (rc || !memchr(live, 1, rows->n_rows))
         return rc;

@@ -280,6 +280,36 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
     return rc;
 }
 
+int relock_skip_written(const struct relock *l, uint32_t table_oid, struct batch *rows, bool *live,
+                        struct err *err)
+{
+    bool *is_unwritten = arena_memdup(rows->arena, live, rows->n_rows);
+    writers_claim(l->x, table_oid, &rows->cols[l->key], rows->n_rows, is_unwritten, false);
+    if (memcmp(live, is_unwritten, rows->n_rows) == 0)
+        return 0;
+
+    /* The statement has these locks already. The request only identifies the rows. */
+    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, rows->n_rows);
+    struct kv_lock_request request = {.schema = l->schema,
+                                      .read = &l->x->read,
+                                      .mode = KV_LOCK_NO_KEY_UPDATE,
+                                      .wait = l->wait,
+                                      .same_row = !l->has_locked_input,
+                                      .keys = keys};
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        if (live[i] && !is_unwritten[i])
+            keys[request.n_rows++] = vec_datum(&rows->cols[l->key], i).u.bytes;
+
+    uint8_t *results = arena_array(rows->arena, uint8_t, request.n_rows);
+    struct batch *changed = NULL;
+    int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, results, &changed, err);
+    batch_destroy(changed);
+    for (uint32_t i = 0, k = 0; !rc && i < rows->n_rows; i++)
+        if (live[i] && !is_unwritten[i])
+            live[i] = results[k++] == KV_ROW_MOVED;
+    return rc;
+}
+
 /* ---- the recheck ---- */
 
 int relock_open_steps(struct exec *x, plan_off first, struct relock_step **out, struct err *err)

@@ -42,6 +42,10 @@ struct relock_step {
  * newest version and sets changed[i]. */
 int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed,
                 struct err *err) MUST_CHECK;
+/* Clears `live` for the rows that writers_claim has recorded, without strengthening their locks. A
+ * row stays live if it had moved, so that the statement wrote another row under its key. */
+int relock_skip_written(const struct relock *l, uint32_t table_oid, struct batch *rows, bool *live,
+                        struct err *err) MUST_CHECK;
 /* Reverts the replacement of row `i` of `rows`, which was copied from row `at` of `original`. */
 void relock_restore(const struct relock *l, struct batch *rows, uint32_t i,
                     const struct batch *original, uint32_t at);
