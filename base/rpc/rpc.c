@@ -144,6 +144,7 @@ static void stop_core(struct task *task, void *arg)
         listener_close(rpc->listener);
         rpc->listener = NULL;
     }
+    idle_flush_run(task->core, true); /* The answers of earlier turns must still leave. */
     break_conns(rc, "the node is shutting down");
     list_each(struct rpc_service, service, &rc->detached, link)
     {

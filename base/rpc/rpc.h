@@ -16,7 +16,7 @@
  * id, node id and protocol version, and tell their level and build.
  *
  * Everything written in one turn of the loop leaves in one write: requests, answers, one-way
- * messages.
+ * messages. A busy core collects those of several turns (idle_flush.h).
  *
  * Failure. A call ends when it is answered, its timeout passes, the connection breaks, or the peer
  * is declared down (rpc_peer_down, by the liveness of the floor above): at once, not at TCP's

@@ -200,11 +200,26 @@ static void flush_now(struct rpc_conn *conn)
         rpc_conn_break(conn, err.message);
 }
 
-static void flush_at_end_of_turn(struct core *core, struct core_defer *defer)
+static void flush_deferred(struct core *core, struct core_defer *defer)
 {
     struct rpc_conn *conn = container_of(defer, struct rpc_conn, flush);
     flush_now(conn);
     rpc_conn_unref(conn);
+}
+
+static void schedule_flush(struct rpc_conn *conn)
+{
+    if (conn->state != RPC_UP || conn->flush.queued)
+        return;
+
+    /* Leases must not wait, and bulk data has nothing to gain. */
+    struct core *core = conn->rc->core;
+    bool may_hold = conn->cls == RPC_CONSENSUS || conn->cls == RPC_STATEMENT;
+    rpc_conn_ref(conn);
+    if (may_hold && idle_flush_is_wanted(core))
+        idle_flush_hold(core, IDLE_FLUSH_SEND, &conn->flush, flush_deferred);
+    else
+        core_defer(core, &conn->flush, flush_deferred);
 }
 
 static void send_direct(struct rpc_conn *conn, const uint8_t *head, const struct rpc_header *header,
@@ -247,10 +262,7 @@ void rpc_conn_send(struct rpc_conn *conn, const struct rpc_header *header, const
             memcpy(at + RPC_HEADER_BYTES, msg, header->msg_len);
         if (payload)
             memcpy(at + RPC_HEADER_BYTES + header->msg_len, payload, header->payload_len);
-        if (conn->state == RPC_UP && !conn->flush.queued) {
-            rpc_conn_ref(conn);
-            core_defer(conn->rc->core, &conn->flush, flush_at_end_of_turn);
-        }
+        schedule_flush(conn);
     }
     if (FAULT(faults, rpc_break_connection))
         rpc_conn_break(conn, "fault");

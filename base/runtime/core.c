@@ -239,6 +239,9 @@ static void run_one(struct core *core, struct task *task)
     core->class_vtime[cls] += units * class_price[cls];
     uint64_t held = core->now - start;
     task->ran_ns += held;
+    /* A short fiber can yield once, because it starts with the rest of an earlier slice. */
+    if (task->cls == TASK_ANALYTICS || (task->has_yielded && task->state == TASK_READY))
+        core_load_note_long_work(&core->load, core->now);
     task->has_yielded = task->state == TASK_READY;
     uint64_t ran_ns = held ? held : units * UNIT_NS; /* A simulated clock stands still. */
     if (task->tenant) {
@@ -261,6 +264,8 @@ static void run_ready(struct core *core)
 {
     bool is_short = core->now < core->fair->short_turns_until;
     mono_ns end = core->now + (is_short ? SHORT_TURN_NS : TURN_NS_MAX);
+    if (idle_flush_is_pending(&core->flush))
+        end = idle_flush_deadline(&core->flush, end);
     for (int n = 0; n < TURN_SWITCHES_MAX && core->now < end; n++) {
         struct task *task = take_next(core, n == 0);
         if (!task)
@@ -474,6 +479,13 @@ static void run_defers(struct core *core)
 
 /* ---- turns ---- */
 
+static void flush_held_output(struct core *core, bool has_worked)
+{
+    bool is_idle = !has_worked && !core->ready_count;
+    idle_flush_run(core, is_idle || !idle_flush_is_wanted(core));
+    run_defers(core); /* A failed write breaks its connection, which can defer more work. */
+}
+
 bool core_turn(struct core *core)
 {
     struct stack_thread *t = stack_thread();
@@ -481,13 +493,19 @@ bool core_turn(struct core *core)
     t->core = core;
     core->now = core->turn_start = env_mono_ns(core->env);
     core->stats.turns++;
-    uint64_t switches = core->stats.switches;
+    uint64_t switches = core->stats.switches, messages = core->stats.messages;
     watch(core, core->now);
     take_messages(core);
+    core_load_note_poll(&core->load, core->ready_count, idle_flush_is_pending(&core->flush),
+                        core->now);
     fire_timers(core);
     run_ready(core);
     watch(core, core->now);
     run_defers(core);
+    if (idle_flush_is_pending(&core->flush))
+        flush_held_output(core,
+                          core->stats.switches != switches || core->stats.messages != messages);
+    core->load.leftover_count = core->ready_count;
     watch(core, 0);
     metric_add(core->metrics, METRIC_core_turns, 1);
     metric_add(core->metrics, METRIC_core_switches, (int64_t)(core->stats.switches - switches));
@@ -497,7 +515,7 @@ bool core_turn(struct core *core)
         metric_observe(core->metrics, METRIC_core_turn_us, (core->now - core->turn_start) / 1000);
     }
     t->core = before;
-    return core->ready_count > 0 ||
+    return core->ready_count > 0 || idle_flush_is_pending(&core->flush) ||
            atomic_load_explicit(&core->inbox, memory_order_relaxed) != NULL;
 }
 
@@ -553,7 +571,8 @@ bool core_should_end(struct core *core)
     struct runtime *rt = core->runtime;
     if (!atomic_load_explicit(&rt->stopping, memory_order_acquire))
         return false;
-    bool idle = core->stats.tasks_live == 0 && !atomic_load(&core->inbox);
+    bool idle = core->stats.tasks_live == 0 && !atomic_load(&core->inbox) &&
+                !idle_flush_is_pending(&core->flush);
     if (!idle) {
         if (atomic_load(&core->idle)) {
             atomic_fetch_add(&core->activity, 1);

@@ -12,6 +12,7 @@
  * in order.
  *
  * A loop whose work comes in quick succession polls for a moment before it sleeps (idle_poll.h).
+ * A busy core also polls before it sends and syncs (idle_flush.h).
  *
  * Invariants
  * 1. Everything that hangs on a core (fibers, timers, sockets, listeners) is touched by its thread
@@ -29,7 +30,9 @@
 #include "base/heap.h"
 #include "base/list.h"
 #include "base/prng.h"
+#include "base/runtime/core_load.h"
 #include "base/runtime/env.h"
+#include "base/runtime/idle_flush.h"
 #include "base/runtime/task.h"
 
 struct runtime;
@@ -127,6 +130,8 @@ struct core {
     struct core_stats stats;
     struct metric_slots *metrics; /* this core's slots, metric.h */
     void *local[8];               /* one per floor: see core_local */
+    struct core_load load;
+    struct idle_flush flush;
 
     /* The part other threads touch, on lines of its own. */
     _Alignas(64) _Atomic(struct core_msg *) inbox;
@@ -145,8 +150,8 @@ enum core_local {
     CORE_LOCAL_TEST
 };
 
-/* For the env implementations: one turn. Returns true when fibers are still ready (call again after
- * polling I/O without sleeping). */
+/* For the env implementations: one turn. Returns true when fibers are still ready or output is held
+ * (call again after polling I/O without sleeping). */
 bool core_turn(struct core *core);
 /* When to call core_turn at the latest if nothing happens; TASK_FOREVER if never. */
 mono_ns core_next_deadline(const struct core *core);

@@ -294,6 +294,35 @@ void wal_start_lane_job(struct wal *wal)
         lane_post(wal->lane, drain, wal);
 }
 
+static void start_held(struct core *core, struct core_defer *defer)
+{
+    struct wal *wal = container_of(defer, struct wal, held_start);
+    lock_take(&wal->lock);
+    bool posts = wal->writes_head && take_lane(wal);
+    lock_give(&wal->lock);
+
+    if (posts)
+        lane_post(wal->lane, drain, wal);
+    atomic_store(&wal->holding_core, NULL); /* From here on, wal_close may free the log. */
+}
+
+/* Returns true if the calling core will start the lane later. A write never waits for another core,
+ * which may be stalled. The caller holds the lock. */
+static bool hold_start(struct wal *wal, const struct wal_write *write)
+{
+    struct core *core = core_running();
+    bool is_awaited_here = core && write->core == core && write->done;
+    if (wal->lane_busy || !is_awaited_here || !idle_flush_is_wanted(core))
+        return false;
+
+    struct core *holder = atomic_load(&wal->holding_core);
+    if (holder)
+        return holder == core;
+    atomic_store(&wal->holding_core, core);
+    idle_flush_hold(core, IDLE_FLUSH_SYNC, &wal->held_start, start_held);
+    return true;
+}
+
 enum wal_append_result wal_append(struct wal *wal, struct wal_write *write)
 {
     enum wal_append_result result = WAL_ACCEPTED;
@@ -316,7 +345,7 @@ enum wal_append_result wal_append(struct wal *wal, struct wal_write *write)
             *wal->writes_tail = write;
             wal->writes_tail = &write->next;
         }
-        posts = take_lane(wal);
+        posts = !hold_start(wal, write) && take_lane(wal);
     }
     lock_give(&wal->lock);
     if (posts) /* not under the lock: the first thing the lane does is to take it */
@@ -865,8 +894,17 @@ int wal_open(struct task *task, const char *dir, const struct wal_config *config
     return 0;
 }
 
+static void flush_holder(struct task *task, void *arg)
+{
+    idle_flush_run(task_core(task), true);
+}
+
 void wal_close(struct task *task, struct wal *wal)
 {
+    struct core *holder = atomic_load(&wal->holding_core);
+    if (holder)
+        core_call(task, holder, TASK_CONSENSUS, flush_holder, NULL);
+
     lock_take(&wal->lock);
     if (!wal->stopped && has_room(wal, wal_rec_size(0)) &&
         wal_pos_of(wal->tail_segment, wal->tail_offset) != wal->marked) {

@@ -116,6 +116,10 @@ struct wal {
     uint64_t small_segment; /* the one that wal_shrink began; 0 = none */
     struct wal_stats stats;
     struct wal_recovery recovery;
+    /* The core that will start the lane when it is idle, or NULL. It owns `held_start`, and gives
+     * it up without the lock. */
+    _Atomic(struct core *) holding_core;
+    struct core_defer held_start;
 };
 
 /* ---- wal_group.c: the index (under the lock) ---- */

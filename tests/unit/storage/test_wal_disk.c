@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <semaphore.h>
 
+#include "base/config/optimization.h"
 #include "storage/wal/wal.h"
 #include "tests/support/rt_test.h"
 
@@ -785,6 +786,44 @@ static void test_fill(void **state)
     rt_test_run(body_fill, NULL);
 }
 
+/* ---- a busy core holds the start of a sync ---- */
+
+static void count_done(struct wal_write *write)
+{
+    rt_check(!write->code);
+    ++*(int *)write->arg;
+}
+
+static void body_close_held(struct task *task, void *arg)
+{
+    struct wal *wal;
+    struct err err;
+    open_log(task, "held", &wal);
+    for (struct wal_stats stats = {.has_pending = true}; stats.has_pending;) {
+        rt_ok(task_sleep(task, 1000000, &err), &err);
+        wal_stats_get(wal, &stats);
+    }
+
+    int done_count = 0;
+    struct wal_write write = {.group = 1,
+                              .hard_state = &(struct raft_hard_state){.term = 1},
+                              .done = count_done,
+                              .core = task->core,
+                              .arg = &done_count};
+    rt_check(wal_append(wal, &write) == WAL_ACCEPTED);
+    rt_check(idle_flush_is_pending(&task->core->flush));
+
+    wal_close(task, wal);
+    rt_check(done_count == 1 && !idle_flush_is_pending(&task->core->flush));
+}
+
+static void test_close_held(void **state)
+{
+    assert_int_equal(optimization_configure("idle_flush=eager", NULL), 0);
+    rt_test_run(body_close_held, NULL);
+    assert_int_equal(optimization_configure("normal", NULL), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -793,7 +832,7 @@ int main(void)
         cmocka_unit_test(test_full_cut),  cmocka_unit_test(test_sector),
         cmocka_unit_test(test_shrink),    cmocka_unit_test(test_shrink_full),
         cmocka_unit_test(test_long_full), cmocka_unit_test(test_reserved),
-        cmocka_unit_test(test_fill),
+        cmocka_unit_test(test_fill),      cmocka_unit_test(test_close_held),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
