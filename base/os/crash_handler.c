@@ -103,6 +103,11 @@ static void send_report(struct core *core, struct core_msg *message)
 
 static struct report *post_report(uint32_t index, const struct task *task)
 {
+    /* This core's turn never ends, so it must wake other cores at once. */
+    struct core *core = core_running();
+    if (core)
+        core->wakes.is_collecting = false;
+
     if (!task || !task->root.core || index >= REPORTS_MAX)
         return NULL;
     struct report *report = &crash.reports[index];

@@ -270,23 +270,30 @@ static void run_ready(struct core *core)
         struct task *task = take_next(core, n == 0);
         if (!task)
             return;
+        bool may_run_long = task->has_yielded || task->cls >= TASK_ANALYTICS;
+        if (core->wakes.count && (may_run_long || core->now >= core->wakes.due_at))
+            wake_relay_flush(core);
         run_one(core, task);
     }
 }
 
 /* ---- messages ---- */
 
-void core_post(struct core *core, struct core_msg *msg, core_msg_fn *fn)
+void core_push(struct core *core, struct core_msg *msg, core_msg_fn *fn)
 {
     msg->fn = fn;
     struct core_msg *head = atomic_load_explicit(&core->inbox, memory_order_relaxed);
     do {
         msg->next = head;
     } while (!atomic_compare_exchange_weak(&core->inbox, &head, msg));
-    /* Only the first message of a batch wakes; sequential consistency pairs with
-     * core_prepare_sleep. */
-    if (!head && atomic_load(&core->sleeping))
-        core->env->ops->core_wake(core->env, core);
+}
+
+void core_post(struct core *core, struct core_msg *msg, core_msg_fn *fn)
+{
+    core_push(core, msg, fn);
+    /* Sequential consistency pairs this load with core_prepare_sleep. */
+    if (atomic_load(&core->sleeping))
+        wake_relay_wake(core);
 }
 
 static void take_messages(struct core *core)
@@ -495,6 +502,7 @@ bool core_turn(struct core *core)
     core->stats.turns++;
     uint64_t switches = core->stats.switches, messages = core->stats.messages;
     watch(core, core->now);
+    core->wakes.is_collecting = wake_relay_is_wanted(core);
     take_messages(core);
     core_load_note_poll(&core->load, core->ready_count, idle_flush_is_pending(&core->flush),
                         core->now);
@@ -502,6 +510,9 @@ bool core_turn(struct core *core)
     run_ready(core);
     watch(core, core->now);
     run_defers(core);
+    core->wakes.is_collecting = false;
+    if (core->wakes.count)
+        wake_relay_flush(core);
     if (idle_flush_is_pending(&core->flush))
         flush_held_output(core,
                           core->stats.switches != switches || core->stats.messages != messages);

@@ -34,6 +34,7 @@
 #include "base/runtime/env.h"
 #include "base/runtime/idle_flush.h"
 #include "base/runtime/task.h"
+#include "base/runtime/wake_relay.h"
 
 struct runtime;
 struct metrics;
@@ -132,10 +133,11 @@ struct core {
     void *local[8];               /* one per floor: see core_local */
     struct core_load load;
     struct idle_flush flush;
+    struct wake_relay wakes;
 
     /* The part other threads touch, on lines of its own. */
     _Alignas(64) _Atomic(struct core_msg *) inbox;
-    _Atomic bool sleeping;
+    _Atomic bool sleeping;         /* The thread that clears it must wake the core. */
     _Atomic mono_ns running_since; /* of the fiber that runs now; 0 = none: for the watchdog */
     _Atomic bool idle;             /* no fibers: may end when all cores are idle */
     _Atomic uint64_t activity;     /* counts the ends of idleness */
