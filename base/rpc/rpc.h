@@ -16,7 +16,8 @@
  * id, node id and protocol version, and tell their level and build.
  *
  * Everything written in one turn of the loop leaves in one write: requests, answers, one-way
- * messages. A busy core collects those of several turns (idle_flush.h).
+ * messages. A busy core collects those of several turns (idle_flush.h), and combines the small
+ * writes for one peer (rpc_piggyback.h).
  *
  * Failure. A call ends when it is answered, its timeout passes, the connection breaks, or the peer
  * is declared down (rpc_peer_down, by the liveness of the floor above): at once, not at TCP's
@@ -36,8 +37,8 @@
  * Invariants
  * 1. One-way messages of one core to one peer on one class arrive in order, each at most once.
  * Those on a new connection can overtake those on the connection that it replaces.
- * 2. A handler of a request runs in a fiber of its own; of a one-way message in the connection's
- * fiber, one after the other (it should not wait long); of a stream in a fiber of its own.
+ * 2. A handler of a request runs in a fiber of its own; of a one-way message in a fiber of the
+ * connection, one after the other (it should not wait long); of a stream in a fiber of its own.
  * 3. Request bytes live until the handler returns; response bytes until rpc_reply_done.
  * 4. A node's calls to itself go the same way without a socket.
  *

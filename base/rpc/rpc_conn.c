@@ -65,6 +65,8 @@ static struct rpc_conn *make_conn(struct rpc_core *rc, uint8_t cls, bool dialled
     intmap_init(&conn->parts);
     mutex_init(&conn->writing);
     wait_queue_init(&conn->greeted);
+    list_init(&conn->piggyback.chunks);
+    cond_init(&conn->piggyback.changed);
     list_push_back(&rc->conns, &conn->link);
     rc->fibers++;
     return conn;
@@ -161,6 +163,7 @@ void rpc_conn_break(struct rpc_conn *conn, const char *why)
     }
     rpc_watch_broken(conn);
     rpc_relay_broken(conn);
+    rpc_piggyback_broken(conn);
     if (was_up)
         metric_add(conn->rc->core->metrics, METRIC_rpc_connections, -1);
     buf_reset(&conn->out);
@@ -185,10 +188,17 @@ void rpc_conn_break(struct rpc_conn *conn, const char *why)
 
 /* ---- writing ---- */
 
-static void flush_now(struct rpc_conn *conn)
+void rpc_conn_flush(struct rpc_conn *conn)
 {
-    if (conn->state != RPC_UP || conn->out.len == 0)
+    if (conn->state != RPC_UP)
         return;
+    if (conn->piggyback.carrier_id)
+        rpc_piggyback_put_barrier(conn);
+    conn->piggyback.needs_own_write = false;
+    conn->piggyback.written_bytes += conn->out.len;
+    if (conn->out.len == 0)
+        return;
+
     struct err err;
     struct file_iov iov = {conn->out.data, conn->out.len};
     int rc = wire_queue(conn, &iov, 1, &err);
@@ -203,14 +213,19 @@ static void flush_now(struct rpc_conn *conn)
 static void flush_deferred(struct core *core, struct core_defer *defer)
 {
     struct rpc_conn *conn = container_of(defer, struct rpc_conn, flush);
-    flush_now(conn);
+    rpc_piggyback_gather(conn);
+    list_remove(&conn->piggyback.link);
+    if (conn->out.len || conn->piggyback.needs_own_write)
+        rpc_conn_flush(conn);
     rpc_conn_unref(conn);
 }
 
-static void schedule_flush(struct rpc_conn *conn)
+void rpc_conn_schedule_flush(struct rpc_conn *conn)
 {
     if (conn->state != RPC_UP || conn->flush.queued)
         return;
+    if (conn->cls == RPC_STATEMENT && !list_node_is_in(&conn->piggyback.link))
+        list_push_back(&conn->rc->passengers, &conn->piggyback.link);
 
     /* Leases must not wait, and bulk data has nothing to gain. */
     struct core *core = conn->rc->core;
@@ -226,11 +241,12 @@ static void send_direct(struct rpc_conn *conn, const uint8_t *head, const struct
                         const void *msg, const void *payload)
 {
     struct err err;
-    flush_now(conn);
+    rpc_conn_flush(conn);
     if (conn->state != RPC_UP)
         return;
     struct file_iov iov[3] = {
         {head, RPC_HEADER_BYTES}, {msg, header->msg_len}, {payload, header->payload_len}};
+    conn->piggyback.written_bytes += RPC_HEADER_BYTES + header->msg_len + header->payload_len;
     if (wire_queue(conn, iov, 3, &err))
         rpc_conn_break(conn, err.message);
 }
@@ -262,7 +278,7 @@ void rpc_conn_send(struct rpc_conn *conn, const struct rpc_header *header, const
             memcpy(at + RPC_HEADER_BYTES, msg, header->msg_len);
         if (payload)
             memcpy(at + RPC_HEADER_BYTES + header->msg_len, payload, header->payload_len);
-        schedule_flush(conn);
+        rpc_conn_schedule_flush(conn);
     }
     if (FAULT(faults, rpc_break_connection))
         rpc_conn_break(conn, "fault");
@@ -287,12 +303,15 @@ static int send_part(struct task *task, struct rpc_conn *conn, const struct rpc_
     if (rc)
         return rc;
     rpc_tenant_announce(task, conn, whole);
-    flush_now(conn);
+    rpc_conn_flush(conn);
     if (conn->state == RPC_UP) {
         struct file_iov iov[3] = {{head, sizeof head}, {msg, h.msg_len}, {bytes, len}};
         metric_add(task->core->metrics, METRIC_rpc_bytes_sent,
                    (int64_t)sizeof head + h.msg_len + len);
         rc = sock_writev(task, conn->sock, iov, 3, err);
+        conn->piggyback.written_bytes += sizeof head + h.msg_len + len;
+        if (rc) /* A canceled write leaves that count uncertain. */
+            conn->piggyback.is_possible = false;
     }
     mutex_unlock(task, &conn->writing);
     struct err own;
@@ -437,7 +456,7 @@ static void run_oneway(struct task *task, struct rpc_conn *conn, const struct rp
     if (h->method >= RPC_METHOD_MAX)
         return; /* a newer peer's message: nobody waits for an answer */
     rpc_in_fill(&in, h, body, conn->remote, task->core);
-    conn->in_handler = true;
+    conn->in_handler = task == conn->fiber;
     rpc_run_oneway(task, &conn->rc->rpc->methods[h->method], &in);
     conn->in_handler = false;
 }
@@ -506,6 +525,10 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
     case RPC_TENANT:
         rpc_tenant_receive(conn, h);
         break;
+    case RPC_CHUNK:
+    case RPC_BARRIER:
+        rpc_piggyback_receive(task, conn, h, body);
+        break;
     case RPC_CRASH:
         rpc_crash_receive(conn, h->corr, rpc_method_name(conn->rc->rpc, h->method));
         rpc_conn_break(conn, "the node has crashed");
@@ -536,6 +559,20 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
 
 /* ---- reading ---- */
 
+int rpc_conn_serve_frame(struct task *task, struct rpc_conn *conn, const struct rpc_header *header,
+                         const uint8_t *body, struct rpc_frame *take_frame, struct err *err)
+{
+    if (rpc_check_generation(conn->rc->rpc, conn->remote, conn->generation, err) ||
+        (conn->bearer && rpc_guard_frame(conn, header, err))) {
+        free(take_frame);
+        return err->code;
+    }
+
+    dispatch(task, conn, header, body, take_frame);
+    task_tick(task, 10);
+    return 0;
+}
+
 static int serve_frames(struct task *task, struct rpc_conn *conn, struct err *err)
 {
     while (conn->state == RPC_UP) {
@@ -552,13 +589,9 @@ static int serve_frames(struct task *task, struct rpc_conn *conn, struct err *er
             free(owned);
             break;
         }
-        if (rpc_check_generation(conn->rc->rpc, conn->remote, conn->generation, err) ||
-            (conn->bearer && rpc_guard_frame(conn, &h, err))) {
-            free(owned);
+        if (rpc_conn_serve_frame(task, conn, &h, body, owned, err))
             return err->code;
-        }
-        dispatch(task, conn, &h, body, owned);
-        task_tick(task, 10);
+        rpc_piggyback_advance(conn);
     }
     return err_set(err, ERR_CONNECTION_FAILURE, "closed");
 }
@@ -701,6 +734,7 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
         conn->remote = theirs.self;
         conn->generation = theirs.generation;
         conn->takes_parts = theirs.is.level >= RPC_PART_LEVEL;
+        rpc_piggyback_greeted(conn, &theirs);
         rpc_version_note(conn->rc->rpc, &theirs);
     }
     return rc;
@@ -742,6 +776,7 @@ static void mark_up(struct rpc_conn *conn)
     conn->state = RPC_UP;
     conn->watch.is_on = conn->watch.id != 0;
     conn->watch.unreported_bytes = 0;
+    rpc_piggyback_up(conn);
     wait_queue_wake_all(&conn->greeted);
     metric_add(conn->rc->core->metrics, METRIC_rpc_connects, 1);
     metric_add(conn->rc->core->metrics, METRIC_rpc_connections, 1);
@@ -799,7 +834,7 @@ static void run_dialled(struct task *task, void *arg)
         mark_up(conn);
     rpc_watch_dialed(conn);
     if (conn->state == RPC_UP) {
-        flush_now(conn);
+        rpc_conn_flush(conn);
         rc = serve_frames(task, conn, &err);
     }
     if (rc == ERR_PROTOCOL_VIOLATION && !conn->is_probe)
@@ -897,6 +932,7 @@ static void adopt_conn(struct task *task, void *arg)
     conn->in = mem_alloc(RPC_READ_BYTES);
     conn->route = a->route;
     conn->watch.id = a->watch_id;
+    rpc_piggyback_greeted(conn, &a->hello);
     sock_keepalive(conn->sock, &keepalive);
     conn->fiber = task_spawn(rc->core, rpc_task_class(conn->cls), "rpc_accepted",
                              conn->route.target ? run_tunnel : run_accepted, conn);

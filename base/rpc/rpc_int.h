@@ -26,6 +26,7 @@
 #include "base/rpc/rpc.h"
 #include "base/rpc/rpc_generation.h"
 #include "base/rpc/rpc_link_int.h"
+#include "base/rpc/rpc_piggyback.h"
 #include "base/runtime/log.h"
 #include "base/runtime/sync.h"
 
@@ -62,6 +63,8 @@ enum rpc_kind {
     RPC_ABANDON,
     RPC_PATH_ASK, /* See rpc_link.c. */
     RPC_PATH_OFFER,
+    RPC_CHUNK, /* See rpc_piggyback.h. */
+    RPC_BARRIER,
     RPC_TENANT = 40, /* rpc_tenant.h */
     RPC_CRASH,       /* rpc_crash.h */
 };
@@ -69,7 +72,7 @@ enum rpc_kind {
 /* Returns whether a frame is about the connection itself, and belongs to no method. */
 static inline bool rpc_kind_is_control(uint8_t kind)
 {
-    return kind >= RPC_PING && kind <= RPC_PATH_OFFER;
+    return kind >= RPC_PING && kind <= RPC_BARRIER;
 }
 
 struct rpc_header {
@@ -149,6 +152,7 @@ struct rpc_conn {
     bool is_tunnel;           /* It was dialed as the far side of a tunnel. */
     bool is_copying;          /* At a relay, this side is connected. */
     bool takes_crash_reports; /* The node that has dialed knows RPC_CRASH. */
+    struct rpc_piggyback piggyback;
 };
 
 struct rpc_peer {
@@ -209,6 +213,9 @@ struct rpc_core {
     mono_ns asked_at, newest_search_at;
     bool stopping;
     struct list detached; /* The services that have outlived their connections. */
+
+    struct list passengers;    /* The statement connections that wait for their flush. */
+    struct intmap conns_by_id; /* The established connections, by rpc_watch.id. */
 };
 
 struct rpc {
@@ -285,6 +292,15 @@ void rpc_conn_send(struct rpc_conn *conn, const struct rpc_header *header, const
 MUST_CHECK int rpc_conn_send_long(struct task *task, struct rpc_conn *conn,
                                   const struct rpc_header *header, const void *msg,
                                   const void *payload, struct err *err);
+/* Writes the out buffer to the connection's own socket now. A failure breaks the connection. */
+void rpc_conn_flush(struct rpc_conn *conn);
+/* Flushes at the end of the turn, or later if the core is busy. */
+void rpc_conn_schedule_flush(struct rpc_conn *conn);
+/* Acts on a received frame. `take_frame` is NULL unless the frame has memory of its own. Fails if
+ * the sender has left the cluster. */
+MUST_CHECK int rpc_conn_serve_frame(struct task *task, struct rpc_conn *conn,
+                                    const struct rpc_header *header, const uint8_t *body,
+                                    struct rpc_frame *take_frame, struct err *err);
 void rpc_run_oneway(struct task *task, const struct rpc_method *m, const struct rpc_in *in);
 void rpc_accept_loop(struct task *task, void *arg);
 enum task_class rpc_task_class(uint8_t cls);
@@ -309,6 +325,8 @@ MUST_CHECK int rpc_guard_frame(const struct rpc_conn *conn, const struct rpc_hea
 MUST_CHECK int rpc_read_frame(struct task *task, struct rpc_conn *conn, struct rpc_header *header,
                               const uint8_t **body, struct rpc_frame **owned, bool *ended,
                               struct err *err);
+/* Counts and logs an invalid frame, and returns protocol_violation (08P01). */
+MUST_CHECK int rpc_refuse_frame(struct rpc_conn *conn, const char *what, struct err *err);
 /* Nobody waits for the rest. */
 void rpc_parts_drop(struct rpc_conn *conn, uint64_t corr);
 

@@ -68,6 +68,8 @@ struct rpc_route {
 void rpc_watch_init(struct rpc_core *rc);
 /* Checks the connection periodically until it is idle again. */
 void rpc_watch_start(struct rpc_conn *conn);
+/* Records that the connection is not silent. */
+void rpc_watch_note_progress(struct rpc_conn *conn);
 /* Sends a ping, unless the last one is unanswered. */
 void rpc_watch_ping(struct rpc_conn *conn, bool is_padded);
 /* Handles a frame of a kind from RPC_PING to RPC_PATH_OFFER. */

@@ -20,9 +20,9 @@ static int wire_read(struct task *task, struct rpc_conn *conn, void *out, size_t
     if (rc)
         return rc;
     metric_add(task->core->metrics, METRIC_rpc_bytes_received, (int64_t)*got);
-    watch->silent_ticks = watch->last_tick = 0;
+    conn->piggyback.read_bytes += *got;
     watch->unreported_bytes += *got;
-    rpc_watch_start(conn);
+    rpc_watch_note_progress(conn);
     return 0;
 }
 
@@ -51,7 +51,7 @@ static int fill(struct task *task, struct rpc_conn *conn, size_t want, bool *end
     return 0;
 }
 
-static int refuse_frame(struct rpc_conn *conn, const char *what, struct err *err)
+int rpc_refuse_frame(struct rpc_conn *conn, const char *what, struct err *err)
 {
     metric_add(conn->rc->core->metrics, METRIC_rpc_frames_bad, 1);
     log_event(conn->rc->rpc->env->log, LOG_WARN, "rpc_bad_frame", LOG_TEXT("what", what),
@@ -92,7 +92,7 @@ static int read_large(struct task *task, struct rpc_conn *conn, const struct rpc
     struct rpc_frame *f = rpc_frame_make(h, NULL, NULL);
     int rc = take_body(task, conn, f->bytes, total, &crc, ended, err);
     if (!rc && !*ended && crc != h->crc)
-        rc = refuse_frame(conn, "checksum", err);
+        rc = rpc_refuse_frame(conn, "checksum", err);
     if (rc || *ended) {
         free(f);
         return rc;
@@ -129,7 +129,7 @@ static int read_part(struct task *task, struct rpc_conn *conn, const struct rpc_
                      struct rpc_frame **whole, bool *ended, struct err *err)
 {
     if (conn->state != RPC_UP || h->msg_len > 4 + RPC_HEADER_BYTES)
-        return refuse_frame(conn, "part", err);
+        return rpc_refuse_frame(conn, "part", err);
     int rc = fill(task, conn, RPC_HEADER_BYTES + h->msg_len, ended, err);
     if (rc || *ended)
         return rc;
@@ -137,13 +137,13 @@ static int read_part(struct task *task, struct rpc_conn *conn, const struct rpc_
     uint32_t crc = rpc_frame_crc(head, head + RPC_HEADER_BYTES, h->msg_len);
     struct rpc_parts *p = find_parts(conn, h, head + RPC_HEADER_BYTES);
     if (!p)
-        return refuse_frame(conn, "part", err);
+        return rpc_refuse_frame(conn, "part", err);
     conn->in_start += RPC_HEADER_BYTES + h->msg_len;
     rc = take_body(task, conn, p->frame->bytes + p->have, h->payload_len, &crc, ended, err);
     if (rc || *ended)
         return rc;
     if (crc != h->crc)
-        return refuse_frame(conn, "checksum", err);
+        return rpc_refuse_frame(conn, "checksum", err);
     p->have += h->payload_len;
     if (p->have < (size_t)p->frame->header.msg_len + p->frame->header.payload_len)
         return 0;
@@ -170,12 +170,13 @@ int rpc_read_frame(struct task *task, struct rpc_conn *conn, struct rpc_header *
     if (rc || *ended)
         return rc;
     if (!rpc_header_load(conn->in + conn->in_start, h))
-        return refuse_frame(conn, "header", err);
+        return rpc_refuse_frame(conn, "header", err);
     size_t total = (size_t)h->msg_len + h->payload_len;
     bool large = RPC_HEADER_BYTES + total > RPC_READ_BYTES;
     /* Do not allocate memory for a peer that has not completed the hello exchange. */
     if (large && conn->state != RPC_UP)
-        return refuse_frame(conn, "frame is too large for a connection without a handshake", err);
+        return rpc_refuse_frame(conn, "frame is too large for a connection without a handshake",
+                                err);
     if (large || h->kind == RPC_PART) {
         rc = h->kind == RPC_PART ? read_part(task, conn, h, owned, ended, err)
                                  : read_large(task, conn, h, owned, ended, err);
@@ -190,7 +191,7 @@ int rpc_read_frame(struct task *task, struct rpc_conn *conn, struct rpc_header *
         return rc;
     const uint8_t *at = conn->in + conn->in_start;
     if (rpc_frame_crc(at, at + RPC_HEADER_BYTES, total) != h->crc)
-        return refuse_frame(conn, "checksum", err);
+        return rpc_refuse_frame(conn, "checksum", err);
     *body = at + RPC_HEADER_BYTES;
     conn->in_start += RPC_HEADER_BYTES + total;
     return 0;
