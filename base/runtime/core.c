@@ -504,8 +504,7 @@ bool core_turn(struct core *core)
     watch(core, core->now);
     core->wakes.is_collecting = wake_relay_is_wanted(core);
     take_messages(core);
-    core_load_note_poll(&core->load, core->ready_count, idle_flush_is_pending(&core->flush),
-                        core->now);
+    core_load_begin_turn(&core->load, core->stats.spawned, core->now);
     fire_timers(core);
     run_ready(core);
     watch(core, core->now);
@@ -516,7 +515,7 @@ bool core_turn(struct core *core)
     if (idle_flush_is_pending(&core->flush))
         flush_held_output(core,
                           core->stats.switches != switches || core->stats.messages != messages);
-    core->load.leftover_count = core->ready_count;
+    core_load_end_turn(&core->load, core->stats.spawned, idle_flush_is_pending(&core->flush));
     watch(core, 0);
     metric_add(core->metrics, METRIC_core_turns, 1);
     metric_add(core->metrics, METRIC_core_switches, (int64_t)(core->stats.switches - switches));

@@ -2,24 +2,38 @@
 #include "base/runtime/core_load.h"
 
 enum {
-    CREDIT_GAIN = 2,
+    CREDIT_GAIN = 3, /* The credit grows if more than a quarter of the requests are concurrent. */
     CREDIT_NEEDED = 32,
     CREDIT_MAX = 64,
+    QUIET_NS = 100 * 1000 * 1000,   /* After this time without a request, the credit expires. */
     LONG_WORK_NS = 2 * 1000 * 1000, /* A long statement gets its next slice within this time. */
 };
 
-void core_load_note_poll(struct core_load *load, uint32_t ready_count, bool holds_output,
-                         mono_ns now)
+void core_load_note_request(struct core_load *load, mono_ns now)
 {
-    if (ready_count <= load->leftover_count)
-        return;
-
-    bool is_concurrent = ready_count - load->leftover_count > 1 || holds_output;
-    if (is_concurrent && load->credit < CREDIT_MAX)
+    if (load->has_request && load->credit < CREDIT_MAX)
         load->credit += CREDIT_GAIN;
-    else if (!is_concurrent && load->credit)
+    else if (!load->has_request && load->credit)
         load->credit--;
+
+    load->has_request = true;
+    load->requested_at = now;
+}
+
+void core_load_begin_turn(struct core_load *load, uint64_t spawned_count, mono_ns now)
+{
+    if (now > load->requested_at + QUIET_NS)
+        load->credit = 0;
+    for (uint64_t i = load->spawned_count; i < spawned_count; i++)
+        core_load_note_request(load, now);
+
     load->is_busy = load->credit >= CREDIT_NEEDED && now >= load->long_work_until;
+}
+
+void core_load_end_turn(struct core_load *load, uint64_t spawned_count, bool holds_output)
+{
+    load->spawned_count = spawned_count;
+    load->has_request = load->has_request && holds_output;
 }
 
 void core_load_note_long_work(struct core_load *load, mono_ns now)

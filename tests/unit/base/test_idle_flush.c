@@ -74,6 +74,28 @@ static void lone_client_causes_no_poll(void **state)
     }
 }
 
+static void read_messages(struct task *task, void *arg)
+{
+    for (int i = 0; i < REQUESTS; i++) {
+        task_park_always(task);
+        serve_request(task, NULL);
+    }
+}
+
+/* Both followers answer each commit of a lone client. */
+static void simultaneous_answers_cause_no_poll(void **state)
+{
+    struct task *first = task_spawn(world.core, TASK_CONSENSUS, "reader", read_messages, NULL);
+    struct task *second = task_spawn(world.core, TASK_CONSENSUS, "reader", read_messages, NULL);
+    core_turn(world.core);
+
+    for (int i = 0; i < REQUESTS; i++) {
+        task_wake(first);
+        task_wake(second);
+        assert_false(core_turn(world.core));
+    }
+}
+
 static void empty_poll_flushes(void **state)
 {
     make_busy();
@@ -100,7 +122,7 @@ static void polls_end_with_the_load(void **state)
     make_busy();
     for (int polls = 0; receive(1, serve_request); polls++) {
         assert_false(receive(0, NULL));
-        assert_true(polls < 33);
+        assert_true(polls < 35);
     }
 }
 
@@ -143,9 +165,9 @@ static int close_world(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(lone_client_causes_no_poll),         TEST(empty_poll_flushes),
-        TEST(steady_input_flushes_at_the_bounds), TEST(polls_end_with_the_load),
-        TEST(long_statement_holds_nothing_up),
+        TEST(lone_client_causes_no_poll), TEST(simultaneous_answers_cause_no_poll),
+        TEST(empty_poll_flushes),         TEST(steady_input_flushes_at_the_bounds),
+        TEST(polls_end_with_the_load),    TEST(long_statement_holds_nothing_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
