@@ -1,8 +1,10 @@
 /* core_load.h: decides whether a core is busy enough to batch its output.
  *
  * Batching saves system calls only if more input is about to arrive. Asking the kernel would cost a
- * lone client a system call, so the core predicts it. A core is busy while it often starts several requests between two flushes. Answers and Raft messages do not count, because even a lone client causes several at once. A core is never busy while it runs a long statement, because batched output
- * would wait for that statement's slices.
+ * lone client a system call, so the core predicts it. A core is busy while it often starts several
+ * requests between two flushes. Answers and Raft messages do not count, because even a lone client
+ * causes several at once. A core is never busy while it runs a long statement, because batched
+ * output would wait for that statement's slices.
  *
  * The caller supplies all times. A zeroed struct describes an idle core.
  */
