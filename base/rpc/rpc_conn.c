@@ -284,6 +284,14 @@ void rpc_conn_send(struct rpc_conn *conn, const struct rpc_header *header, const
         rpc_conn_break(conn, "fault");
 }
 
+void rpc_conn_announce_tenant(const struct task *task, struct rpc_conn *conn,
+                              const struct rpc_header *next)
+{
+    struct rpc_header header;
+    if (rpc_tenant_update(task, conn, next, &header))
+        rpc_conn_send(conn, &header, NULL, NULL);
+}
+
 /* One part, when the socket has taken those before. */
 static int send_part(struct task *task, struct rpc_conn *conn, const struct rpc_header *whole,
                      uint32_t at, const void *bytes, uint32_t len, struct err *err)
@@ -302,7 +310,7 @@ static int send_part(struct task *task, struct rpc_conn *conn, const struct rpc_
     int rc = mutex_lock(task, &conn->writing, err);
     if (rc)
         return rc;
-    rpc_tenant_announce(task, conn, whole);
+    rpc_conn_announce_tenant(task, conn, whole);
     rpc_conn_flush(conn);
     if (conn->state == RPC_UP) {
         struct file_iov iov[3] = {{head, sizeof head}, {msg, h.msg_len}, {bytes, len}};
@@ -331,7 +339,7 @@ int rpc_conn_send_long(struct task *task, struct rpc_conn *conn, const struct rp
         if (wait_queue_wait(task, &conn->greeted, TASK_FOREVER) == PARK_CANCELED)
             return task_cancel_error(task, err);
     if (total <= RPC_PART_BYTES || !conn->takes_parts) {
-        rpc_tenant_announce(task, conn, h);
+        rpc_conn_announce_tenant(task, conn, h);
         rpc_conn_send(conn, h, msg, payload);
         return 0;
     }

@@ -292,6 +292,10 @@ void rpc_conn_send(struct rpc_conn *conn, const struct rpc_header *header, const
 MUST_CHECK int rpc_conn_send_long(struct task *task, struct rpc_conn *conn,
                                   const struct rpc_header *header, const void *msg,
                                   const void *payload, struct err *err);
+/* Sends the task's tag if the frame `next` needs it. The caller must not wait before it sends that
+ * frame or a part of it. */
+void rpc_conn_announce_tenant(const struct task *task, struct rpc_conn *conn,
+                              const struct rpc_header *next);
 /* Writes the out buffer to the connection's own socket now. A failure breaks the connection. */
 void rpc_conn_flush(struct rpc_conn *conn);
 /* Flushes at the end of the turn, or later if the core is busy. */

@@ -5,7 +5,6 @@
 #include "base/mem.h"
 #include "base/rpc/rpc_crash.h"
 #include "base/rpc/rpc_int.h"
-#include "base/rpc/rpc_tenant.h"
 #include "base/runtime/wait_event.h"
 
 /* Both ends are a struct rpc_stream. Between nodes they talk in frames over the opener's
@@ -308,7 +307,7 @@ int rpc_stream_open(struct task *task, struct rpc *rpc, const struct rpc_call *c
     s->corr = ++conn->next_corr;
     intmap_put(&conn->streams, s->corr, s);
     struct rpc_header h = rpc_call_header(call, RPC_STREAM_OPEN, s->corr, call->timeout_ns);
-    rpc_tenant_announce(task, conn, &h);
+    rpc_conn_announce_tenant(task, conn, &h);
     rpc_conn_send(conn, &h, call->msg, call->payload);
     task->round_trips++;
     *out = s;

@@ -1,25 +1,25 @@
-/* rpc_tenant.c: sends and receives RPC_TENANT frames. */
+/* rpc_tenant.c: builds and reads RPC_TENANT frames. */
 #include "base/rpc/rpc_tenant.h"
 
 #include "base/runtime/fair_queue.h"
 
-void rpc_tenant_announce(const struct task *task, struct rpc_conn *conn,
-                         const struct rpc_header *next)
+bool rpc_tenant_update(const struct task *task, struct rpc_conn *conn,
+                       const struct rpc_header *next, struct rpc_header *out)
 {
     if ((conn->cls != RPC_STATEMENT && conn->cls != RPC_BULK) ||
         (next->kind != RPC_REQUEST && next->kind != RPC_STREAM_OPEN))
-        return;
+        return false;
     struct task_tag tag = fair_queue_round(task->tag);
     if (tag.tenant_id == conn->tag.tenant_id && tag.recent_ns == conn->tag.recent_ns &&
         tag.holds_locks == conn->tag.holds_locks)
-        return;
-    struct rpc_header header = {.kind = RPC_TENANT,
-                                .cls = conn->cls,
-                                .method = next->method,
-                                .corr = tag.tenant_id,
-                                .timeout_ms = (tag.recent_ns & ~1U) | tag.holds_locks};
+        return false;
+    *out = (struct rpc_header){.kind = RPC_TENANT,
+                               .cls = conn->cls,
+                               .method = next->method,
+                               .corr = tag.tenant_id,
+                               .timeout_ms = (tag.recent_ns & ~1U) | tag.holds_locks};
     conn->tag = tag;
-    rpc_conn_send(conn, &header, NULL, NULL);
+    return true;
 }
 
 void rpc_tenant_receive(struct rpc_conn *conn, const struct rpc_header *header)

@@ -12,10 +12,10 @@
 
 #include "base/rpc/rpc_int.h"
 
-/* Sends the task's tag if the frame `next` needs it. The caller must not wait before it sends that
- * frame or a part of it. */
-void rpc_tenant_announce(const struct task *task, struct rpc_conn *conn,
-                         const struct rpc_header *next);
+/* Gives the connection the task's tag if the frame `next` needs it. Returns true if the tag has
+ * changed, and the caller must then send the frame `out`. */
+bool rpc_tenant_update(const struct task *task, struct rpc_conn *conn,
+                       const struct rpc_header *next, struct rpc_header *out);
 void rpc_tenant_receive(struct rpc_conn *conn, const struct rpc_header *header);
 
 #endif
