@@ -134,6 +134,12 @@ $(B)/tests/unit/sim/%: $(B)/obj/tests/unit/sim/%.o $(B)/lib/libsim.a $(B)/lib/li
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(B)/lib/libsim.a $(B)/lib/libbase.a -Wl,--end-group \
 		-lcmocka $(LIBS_SYS)
+$(B)/tests/unit/base/test_rpc_piggyback: $(B)/obj/tests/unit/base/test_rpc_piggyback.o \
+		$(B)/lib/libsim.a $(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(B)/lib/libsim.a $(B)/lib/libbase.a -Wl,--end-group \
+		-lcmocka $(LIBS_SYS)
 
 # Simulates stores with the real WAL, LSM tree, Raft and RPC code:
 #   build/tests/sim/store_sim --seeds 1..100, or --hunt 100
