@@ -178,7 +178,7 @@ struct kv_read {
     bool has_writes; /* the transaction may have provisional rows: leaders merge them */
     hlc_time read_ts;
     hlc_time uncertain_limit; /* versions in (read_ts, uncertain_limit] of groups not opened restart
-                                 the statement */
+                                 the statement. HLC_MAX asks for validation (R34). */
     uint32_t read_seq;
     uint16_t n_void;
     uint16_t n_opened;
@@ -264,6 +264,7 @@ struct kv_scan_spec {
     uint8_t lock; /* enum kv_lock_mode: only with point spans at the gateway: lock each row found,
                    * then answer its latest committed version (READ COMMITTED) */
     uint8_t wait; /* enum kv_wait */
+    bool is_short;          /* The spans probably have few rows, and the consumer wants all. */
     uint64_t limit_hint;    /* 0 = none: rows the consumer can use at most */
     const uint16_t *shards; /* only these (a fragment's share); NULL = all */
     uint16_t n_shards;

@@ -445,6 +445,8 @@ static int open_scan(struct scan_op *s, struct err *err)
     s->spec.ordered = s->plan->ordered || scan_merges_small_table(x, s->plan);
     s->page_rows = s->op.rows_expected;
     s->spec.limit_hint = s->op.rows_suffice && !s->filter.exec ? s->op.rows_expected : 0;
+    s->spec.is_short =
+        !s->op.rows_expected && s->plan->op.work.scanned < (float)OPTIMIZATION(short_range_rows);
     rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &s->scan, err);
     if (!rc && s->lock_mode && (s->locks_many || (s->spec.n_spans == 1 && s->spec.spans->point)))
         kv_scan_lock_ahead(s->scan, (enum kv_lock_mode)s->lock_mode, (enum kv_wait)s->lock_wait);

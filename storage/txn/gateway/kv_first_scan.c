@@ -68,7 +68,7 @@ int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *e
         return 0;
     }
 
-    /* Otherwise the groups of the scan must agree on it beforehand. */
+    /* Otherwise the groups of the scan must agree on it. */
     int code = kv_snapshot_acquire_for(task, scan, err);
     if (!code)
         take_snapshot(scan);

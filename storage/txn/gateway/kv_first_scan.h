@@ -22,7 +22,8 @@ int kv_first_scan_send(struct task *task, struct kv_stream *stream, uint32_t row
 bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *request,
                           const uint32_t *rows, uint32_t n, struct buf *answer);
 
-/* Acquires the deferred snapshot from the scan's leaves, and fails as kv_stmt_begin does. */
+/* Acquires the deferred snapshot from the scan's leaves. A short scan may read its rows with the
+ * same requests (kv_short_scan.h). Fails as kv_stmt_begin or kv_scan_next does. */
 int kv_snapshot_acquire_for(struct task *task, struct kv_scan *scan, struct err *err) MUST_CHECK;
 /* Returns whether the groups of the scan's leaves own all that its statement reads. */
 bool kv_scan_covers_statement(const struct kv_scan *scan);

@@ -152,9 +152,8 @@ bool kv_follower_expects_more_scans(const struct kv_scan *scan, struct table_lis
     return g && kv_statement_has_moved(txn) && list_tables(txn, tables) && !is_paused(g, tables);
 }
 
-/* Returns whether the request should also ask for read indexes, and then fills `tables`. */
-static bool may_close(const struct kv_txn *txn, const struct kv_open_request *request,
-                      struct table_list *tables)
+bool kv_follower_may_close(const struct kv_txn *txn, const struct kv_open_request *request,
+                           struct table_list *tables)
 {
     struct kv *kv = txn->kv;
     bool is_enabled = OPTIMIZATION(closed_snapshots) && OPTIMIZATION(follower_reads);
@@ -184,7 +183,7 @@ int kv_follower_open_closed(struct task *task, struct kv_txn *txn, struct kv_ope
 {
     struct table_list tables;
     txn->follower.is_below_lock_checks = false;
-    if (may_close(txn, &request, &tables)) {
+    if (kv_follower_may_close(txn, &request, &tables)) {
         /* An earlier snapshot may have come from a clock that was too far ahead to be merged. */
         hlc_time now = hlc_now(txn->kv->hlc);
         request.wanted_ts = now > txn->snapshot.read_ts ? now : txn->snapshot.read_ts;

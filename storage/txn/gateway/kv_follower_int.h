@@ -31,6 +31,9 @@ bool kv_follower_expects_more_scans(const struct kv_scan *scan, struct table_lis
 /* Acquires the snapshot of a statement in one group together with a read index. */
 int kv_follower_open_read_index(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 
+/* Returns whether the request should also ask for read indexes, and then fills `tables`. */
+bool kv_follower_may_close(const struct kv_txn *txn, const struct kv_open_request *request,
+                           struct table_list *tables);
 /* Acts as kv_txn_open_groups for the statement that began last. If possible, the same requests make
  * the snapshot closed at this node's replicas of all the groups (F10). */
 int kv_follower_open_closed(struct task *task, struct kv_txn *txn, struct kv_open_request request,

@@ -327,8 +327,7 @@ static bool may_gather(const struct kv_scan *scan)
            (spec->spans->point || !spec->n_tests) && OPTIMIZATION(gathered_shard_rows);
 }
 
-/* Flattens the batch, and returns the size of its values of variable length. */
-static uint64_t flatten_batch(struct batch *batch)
+uint64_t kv_scan_flatten_batch(struct batch *batch)
 {
     uint64_t bytes = 0;
     for (struct vec *v = batch->cols; v < batch->cols + batch->n_cols; v++) {
@@ -364,7 +363,7 @@ static int next_gathered(struct task *task, struct kv_scan *scan, uint32_t rows_
     while (count < BATCHES_MAX && rows < room &&
            !(code = next_in_turn(task, scan, rows_max - rows, &next, err)) && next) {
         if (batch_count(next) > SHORT_ROWS || rows + batch_count(next) > room ||
-            (bytes += flatten_batch(next)) > BYTES_MAX)
+            (bytes += kv_scan_flatten_batch(next)) > BYTES_MAX)
             break;
         rows += batch_count(next);
         batches[count++] = next;
@@ -636,9 +635,23 @@ static void expect_few_rows(struct kv_scan *scan, uint32_t rows)
     }
 }
 
+static struct batch *take_ready(struct kv_scan *scan)
+{
+    const struct kv_ready_batch *first = scan->ready;
+    if (!first)
+        return NULL;
+    scan->ready = first->next;
+    return first->batch;
+}
+
 int kv_scan_next(struct task *task, struct kv_scan *scan, uint32_t rows_max, struct batch **out,
                  struct err *err)
 {
+    if (scan->is_read_ahead) {
+        *out = take_ready(scan);
+        return 0;
+    }
+
     struct batch *batch;
     uint32_t rows = rows_max && rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS;
     if (!scan->begun && rows < OPTIMIZATION(short_scan_rows))
@@ -678,10 +691,31 @@ void kv_scan_stats_get(const struct kv_scan *scan, struct kv_scan_stats *out)
     out->tablets = scan->n_streams + scan->further_tablets;
 }
 
-void kv_scan_close(struct task *task, struct kv_scan *scan)
+static void close_streams(struct task *task, struct kv_scan *scan)
 {
+    while (scan->ready)
+        batch_destroy(take_ready(scan));
     for (uint32_t i = 0; i < scan->n_streams; i++)
         kv_stream_close(task, &scan->streams[i]);
+}
+
+void kv_scan_rewind(struct task *task, struct kv_scan *scan)
+{
+    close_streams(task, scan);
+    scan->begun = false;
+    scan->n_streams = scan->at_stream = scan->prefetched_streams = scan->further_tablets = 0;
+    scan->heap = NULL;
+    scan->heap_count = 0;
+
+    /* The planner learns from the counts of rows, so only the traffic still counts. */
+    scan->stats = (struct kv_scan_stats){.remote_requests = scan->stats.remote_requests,
+                                         .remote_bytes = scan->stats.remote_bytes};
+    add_streams(scan, scan->spec->shards ? scan->spec->n_shards : scan->spec->schema->n_shards);
+}
+
+void kv_scan_close(struct task *task, struct kv_scan *scan)
+{
+    close_streams(task, scan);
     arena_done(&scan->arena);
     free(scan);
 }

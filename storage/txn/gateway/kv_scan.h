@@ -62,6 +62,11 @@ struct kv_stream {
     hlc_time lease_ts; /* The timestamp at which a lease lets the local replica serve it, or 0. */
 };
 
+struct kv_ready_batch {
+    struct batch *batch;
+    struct kv_ready_batch *next;
+};
+
 struct kv_scan {
     struct arena arena;
     struct kv *kv;
@@ -83,10 +88,16 @@ struct kv_scan {
     struct kv_scan_stats stats;
     uint32_t piece_count;     /* The pieces that are not closed. */
     uint32_t further_tablets; /* All pieces so far, apart from the first of each stream. */
+    bool is_read_ahead;       /* Whether `ready` has all the remaining rows (kv_short_scan.h). */
+    struct kv_ready_batch *ready;
 };
 
 /* Gets the snapshot, the enrollments and the read indexes that newly routed leaves need. */
 int kv_scan_prepare_leaves(struct task *task, struct kv_scan *scan, struct err *err) MUST_CHECK;
+/* Discards all that the scan has read, and routes its streams again without opening them. */
+void kv_scan_rewind(struct task *task, struct kv_scan *scan);
+/* Flattens the batch, and returns the size of its values of variable length. */
+uint64_t kv_scan_flatten_batch(struct batch *batch);
 /* Returns an empty batch with the columns of a stream and room for `rows` rows. */
 struct batch *kv_scan_create_batch(const struct kv_scan *scan, bool with_span, uint32_t rows);
 /* Makes `at_row` a row of the stream's flat `batch`, which is NULL at the end. */

@@ -92,6 +92,8 @@ int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
     *n_parts = 0;
     if (scan->merges || spec->lock || spec->reverse || spec->with_span || !scan->n_streams)
         return 0;
+    if (scan->is_read_ahead)
+        return 0;
     for (struct kv_stream *s = kv_scan_first_leaf(scan); s; s = kv_scan_next_leaf(s)) {
         int code = kv_stream_open(task, s, err);
         lsm_scan_pause(get_tablet_scan(s));

@@ -22,17 +22,34 @@
 
 /* ---- opening -------------------------------------------------------------------------------- */
 
+/* Returns whether the read asks for the validation of its snapshot (R34), and the writer can only
+ * commit above it. The read does not wait for such writers, because new ones may keep coming. */
+static bool is_above_validated(const struct kv_read *read, const struct lock_txn *writer)
+{
+    return read->uncertain_limit == HLC_MAX && writer->prep_ts > read->read_ts;
+}
+
+static bool is_open_writer(const struct kv_read *read, hlc_time limit, const struct lock_txn *txn)
+{
+    if (txn->phase == LOCK_ACTIVE || txn->settling || kv_txn_id_equal(&txn->id, &read->txn))
+        return false;
+
+    /* No client can know of a commit that is still being replicated. */
+    if (is_above_validated(read, txn))
+        return !lock_txn_is_replicating(txn);
+    return txn->prep_ts <= limit;
+}
+
 /* The first writer whose open outcome the reading has to know, NULL when none. */
 static struct lock_txn *find_open_writer(struct txn_group *g, const struct txn_scan_spec *spec,
-                                         const struct kv_txn_id *reader, hlc_time limit)
+                                         const struct kv_read *read, hlc_time limit)
 {
     for (uint32_t i = 0; i < spec->n_spans; i++) {
         const struct kv_span *span = &spec->spans[i];
         struct lock_row *row =
             lock_table_seek(&g->locks, spec->schema->id, spec->shard, span->start, span->start_len);
         for (; row && is_row_in_span(row, span); row = lock_row_next(row))
-            if (row->writer && row->writer->phase != LOCK_ACTIVE && !row->writer->settling &&
-                row->writer->prep_ts <= limit && !kv_txn_id_equal(&row->writer->id, reader))
+            if (row->writer && is_open_writer(read, limit, row->writer))
                 return row->writer;
     }
     return NULL;
@@ -237,7 +254,7 @@ static int wait_out_writers(struct task *task, struct txn_group *g, const struct
     struct cleared cleared = {0};
     while (g->locks.prepared_count) {
         struct lock_txn *builder = find_index_builder(g, spec->schema);
-        struct lock_txn *writer = builder ? builder : find_open_writer(g, spec, &read->txn, limit);
+        struct lock_txn *writer = builder ? builder : find_open_writer(g, spec, read, limit);
         bool ended;
         hlc_time outcome_ts;
         if (!writer) {
@@ -250,6 +267,9 @@ static int wait_out_writers(struct task *task, struct txn_group *g, const struct
             if (writer->settling)
                 return txn_fail_restart(result, err);
         }
+        if (is_above_validated(read, writer))
+            return txn_fail_restart(result, err);
+
         bool may_miss =
             !builder && writer->prep_ts <= read->read_ts && may_miss_acknowledged(g, read, writer);
         int code = txn_wait_end(task, g, writer, read->deadline_ns, &ended, &outcome_ts, err);
