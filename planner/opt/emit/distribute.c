@@ -24,13 +24,28 @@ static bool reads_few_rows(const struct pnode *scan)
 
 /* ---- the rule for single scans ---- */
 
+/* Returns whether the scan is a key range that one request to each group reads faster than
+ * fragments do (transactions.md, R34). Many tablets would need too many requests. */
+static bool is_short_range(const struct pnode *scan)
+{
+    enum { SHARDS_MAX = 16 };
+    bool has_few_shards = scan->schema->n_shards > 1 && scan->schema->n_shards <= SHARDS_MAX;
+    return scan->n_spans && has_few_shards && !scan->with_key &&
+           scan->scanned < (double)OPTIMIZATION(short_range_rows);
+}
+
 /* Returns the scan below a chain of filters and projections that a fragment can run, or NULL. */
 static const struct pnode *find_chain_scan(const struct planner *p, const struct pnode *top)
 {
     const struct pnode *scan = top;
     while (scan->kind == PLAN_OP_FILTER || scan->kind == PLAN_OP_PROJECT)
         scan = scan->child[0];
-    if (scan->kind != PLAN_OP_SCAN || scan->reads_all_shards || reads_few_rows(scan))
+    if (scan->kind != PLAN_OP_SCAN || scan->reads_all_shards)
+        return NULL;
+
+    /* Expensive expressions gain from the processors of other nodes even for a short range. */
+    bool is_cheap = top->cost < (double)OPTIMIZATION(local_plan_cost_us);
+    if (reads_few_rows(scan) || (is_cheap && is_short_range(scan)))
         return NULL;
     for (const struct pnode *n = top; n; n = n->child[0])
         if (!portable_node(p, n, scan->cost >= (double)OPTIMIZATION(distributed_plan_cost)))

@@ -4,13 +4,19 @@
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/param_probe.h"
 
-/* A range can change the plan only of a join, or of a scan with a secondary index on its column. */
+/* A range can change the plan of a join, or of a scan with a secondary index on its column. On a
+ * hashed column of the primary key, its width decides whether fragments read the shards. */
 static bool may_change_plan(const struct planner *p, const struct rel *rel, int32_t attnum)
 {
     const struct cat_relation *r = rel->object->relation;
+    bool is_spread = p->opt->remote && r->schema && r->schema->n_shards > 1;
+    uint32_t hashed_count =
+        is_spread && OPTIMIZATION(short_range_rows) ? r->schema->n_hash_parts : 0;
+
     for (uint32_t i = 0; i < r->n_indexes; i++)
         for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
-            if (!r->indexes[i].primary && r->indexes[i].keys[k].attnum == attnum)
+            if ((!r->indexes[i].primary || k < hashed_count) &&
+                r->indexes[i].keys[k].attnum == attnum)
                 return true;
     return p->b->n_rels > 1;
 }
