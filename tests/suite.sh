@@ -277,6 +277,7 @@ list_simulations() {
         --optimizations sparse_heartbeat_nodes=eager
     simulation cluster_policies cluster --seeds 1..2 --policies --ms 8000
     simulation cluster_queries cluster --seeds 1..2 --queries --lanes --optimizations eager
+    simulation cluster_short_scans cluster --seeds 1..3 --short-scans
     simulation cluster_commit_costs cluster --seeds 1..1 --commit-costs
     simulation cluster_load cluster --seeds 1..1 --load
     simulation cluster_forwarding cluster --seeds 1..3 --forwarding

@@ -660,6 +660,10 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
         (config->queries ? queries_scene_run : recovery_scene_run)(w);
         return;
     }
+    if (config->short_scans) {
+        short_scans_run(w);
+        return;
+    }
     if (config->round_trips || config->forwarding) {
         (config->forwarding ? forward_scene_run
          : config->load     ? load_scene_run

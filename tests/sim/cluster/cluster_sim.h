@@ -65,6 +65,7 @@ struct cluster_config {
     bool syncs;       /* With `round_trips`, syncs are counted instead: cluster_commit_costs.c. */
     bool load;        /* With `round_trips`, many clients compete instead: cluster_load.c. */
     bool targets;     /* With `round_trips`, nodes are far apart instead: cluster_targets.c. */
+    bool short_scans; /* With `round_trips`, ranges are read instead: cluster_short_scans.c. */
     bool gaps;        /* With `forwarding`, snapshots stay open instead: cluster_gaps.c. */
     bool ranges;      /* Tablets keep splitting, merging and moving. */
     bool costs;       /* With `round_trips`, messages are counted instead: cluster_costs.c. */

@@ -22,6 +22,7 @@
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
  *       --round-trips              measures typical transactions, and fails above their limits
+ *       --short-scans              checks the round trips and answers of short ranges
  *       --targets                  checks the round trips between regions
  *       --commit-costs             checks that concurrent commits share their WAL syncs
  *       --costs                    prints the messages and syncs of sharded transactions
@@ -119,6 +120,7 @@ static int usage(void)
                     "[--sequence] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
+                    "[--short-scans] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
                     "[--slow-links] [--distant] [--fence] [--gaps] [--targets] [--ranges] "
                     "[--regions] [--links] [--commit-costs] [--costs] [--load] [--verbose]\n");
@@ -252,6 +254,8 @@ static bool take_flag(struct orders *o, const char *name)
         return c->fence = c->forwarding = c->calm = true;
     if (!strcmp(name, "--freeze"))
         return c->freeze = c->forwarding = c->calm = true;
+    if (!strcmp(name, "--short-scans"))
+        return c->calm = c->round_trips = c->short_scans = true;
     if (!strcmp(name, "--commit-costs"))
         return c->calm = c->round_trips = c->syncs = true;
     if (!strcmp(name, "--load"))

@@ -74,6 +74,8 @@ void load_scene_run(struct world *w);
 void failover_scene_run(struct world *w);
 /* Checks the service during partial network faults, instead of running the workload. */
 void links_scene_run(struct world *w);
+/* Checks short ranges over a hashed table, instead of running the workload. */
+void short_scans_run(struct world *w);
 /* Loses and recovers a Raft group, instead of running the workload. */
 void recovery_scene_run(struct world *w);
 /* Runs distributed queries while nodes fail, instead of running the workload. */
