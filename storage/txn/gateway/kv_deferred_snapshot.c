@@ -8,7 +8,6 @@
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/gateway/kv_pieces.h"
-#include "storage/txn/gateway/kv_short_scan.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_first_scan.h"
 
@@ -55,7 +54,7 @@ void kv_snapshot_publish(struct kv_txn *txn, const struct kv_scan *scan)
     txn->reads.deferred = NULL;
 }
 
-static struct kv_open_request request_for_leaves(struct kv_scan *scan)
+struct kv_open_request kv_snapshot_request_for(struct kv_scan *scan)
 {
     uint32_t *groups = arena_array(&scan->arena, uint32_t, kv_scan_count_leaves(scan));
     struct kv_open_request request = {groups, 0, .begins_statement = true};
@@ -69,17 +68,7 @@ int kv_snapshot_acquire_for(struct task *task, struct kv_scan *scan, struct err 
     if (!scan->n_streams || kv_is_temp(scan->spec->schema->id))
         return kv_snapshot_acquire(task, scan->txn, err);
 
-    struct kv_open_request request = request_for_leaves(scan);
-    if (kv_short_scan_applies(scan, &request)) {
-        if (kv_short_scan_read(task, scan, err))
-            return err->code;
-        if (scan->is_read_ahead) {
-            kv_snapshot_publish(scan->txn, scan);
-            return 0;
-        }
-        request = request_for_leaves(scan); /* The attempt may have learned of a move. */
-    }
-
+    struct kv_open_request request = kv_snapshot_request_for(scan);
     int code = kv_follower_open_closed(task, scan->txn, request, err);
     if (!code)
         kv_snapshot_publish(scan->txn, scan);

@@ -8,10 +8,11 @@
 #define CAIRN_STORAGE_TXN_KV_FIRST_SCAN_H
 
 #include "storage/txn/gateway/kv_scan.h"
+#include "storage/txn/gateway/kv_snapshot.h"
 
 /* Handles a scan that was opened with the transaction's deferred snapshot. Either leaves the
  * snapshot to the scan's first request, or acquires it now from the groups that the scan reads.
- * Fails as kv_stmt_begin does. */
+ * A short scan may also read its rows. Fails as kv_stmt_begin or kv_scan_next does. */
 int kv_first_scan_prepare(struct task *task, struct kv_scan *scan, struct err *err) MUST_CHECK;
 /* Sends the first request of a stream whose `is_combined` is set, and clears that flag. On success,
  * result->body holds an ordinary scan response, unless the status is TXN_MOVED. */
@@ -22,8 +23,9 @@ int kv_first_scan_send(struct task *task, struct kv_stream *stream, uint32_t row
 bool kv_lock_ahead_answer(struct kv_txn *txn, const struct kv_lock_request *request,
                           const uint32_t *rows, uint32_t n, struct buf *answer);
 
-/* Acquires the deferred snapshot from the scan's leaves. A short scan may read its rows with the
- * same requests (kv_short_scan.h). Fails as kv_stmt_begin or kv_scan_next does. */
+/* Returns the request for a snapshot from the scan's leaves, with memory from the scan's arena. */
+struct kv_open_request kv_snapshot_request_for(struct kv_scan *scan);
+/* Acquires the deferred snapshot from the scan's leaves, and fails as kv_stmt_begin does. */
 int kv_snapshot_acquire_for(struct task *task, struct kv_scan *scan, struct err *err) MUST_CHECK;
 /* Returns whether the groups of the scan's leaves own all that its statement reads. */
 bool kv_scan_covers_statement(const struct kv_scan *scan);

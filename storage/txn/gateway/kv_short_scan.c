@@ -18,7 +18,7 @@ static bool checks_all_table_locks(const struct kv_scan *scan)
     return table == scan->spec->schema->home && mode == KV_ACCESS_SHARE && !buf_reader_left(&in);
 }
 
-bool kv_short_scan_applies(const struct kv_scan *scan, const struct kv_open_request *request)
+bool kv_short_scan_applies(struct kv_scan *scan)
 {
     const struct kv_scan_spec *spec = scan->spec;
     bool is_plain_read = !spec->with_key && !spec->lock && !spec->limit_hint;
@@ -32,13 +32,14 @@ bool kv_short_scan_applies(const struct kv_scan *scan, const struct kv_open_requ
     if (kv_statement_has_moved(txn) || store_level(scan->kv->store) < VALIDATED_SCAN_LEVEL)
         return false;
 
+    struct kv_open_request request = kv_snapshot_request_for(scan);
     bool is_remote = false;
-    for (uint32_t i = 0; i < request->n_groups; i++)
-        is_remote |= kv_group_is_remote(scan->kv, request->groups[i]);
+    for (uint32_t i = 0; i < request.n_groups; i++)
+        is_remote |= kv_group_is_remote(scan->kv, request.groups[i]);
 
     /* A closed snapshot also takes one round trip, and no rows have to be sent (F10). */
     struct table_list tables;
-    bool saves_trip = spec->is_short && is_remote && !kv_follower_may_close(txn, request, &tables);
+    bool saves_trip = spec->is_short && is_remote && !kv_follower_may_close(txn, &request, &tables);
     return OPTIMIZATION_CHOOSES(validated_scans, saves_trip);
 }
 

@@ -8,11 +8,9 @@
 #define CAIRN_STORAGE_TXN_GATEWAY_KV_SHORT_SCAN_H
 
 #include "storage/txn/gateway/kv_scan.h"
-#include "storage/txn/gateway/kv_snapshot.h"
 
-/* Returns whether a scan with a deferred snapshot should try kv_short_scan_read. `request` is the
- * request for the snapshot that this would save. */
-bool kv_short_scan_applies(const struct kv_scan *scan, const struct kv_open_request *request);
+/* Returns whether a scan with a deferred snapshot should try kv_short_scan_read. */
+bool kv_short_scan_applies(struct kv_scan *scan);
 /* Reads all rows into scan->ready, makes the transaction's snapshot final, and sets
  * scan->is_read_ahead. If a leader refuses the snapshot or the rows are too many, succeeds with the
  * scan rewound instead. Fails as kv_scan_next does. */
