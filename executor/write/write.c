@@ -3,11 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/encoding/key_bucket.h"
 #include "base/encoding/row_inherit.h"
 #include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "executor/write/index_ops.h"
+#include "storage/kv_row_placement.h"
+#include "storage/kv_schema.h"
 #include "types/type/type.h"
 
 /* ---- errors ---- */
@@ -262,11 +265,50 @@ int target_complete_upsert(struct target *t, struct batch *rows, struct err *err
 
 /* ---- keys and values ---- */
 
+/* Returns a new row ID, and stores its key in `key`. */
+static uint64_t draw_row_id(const struct target *t, struct buf *key)
+{
+    const struct exec_env *env = &t->x->env;
+    uint64_t id = env->row_id(env->row_id_ctx);
+    struct datum value = datum_i64((int64_t)id);
+    struct err unused; /* Every integer has a key. */
+    buf_reset(key);
+    (void)!key_put(key, t->indexes[0].parts[0], &value, &unused);
+    return id;
+}
+
+/* Draws row IDs until one hashes to the shard that storage prefers (transactions.md, W12). */
+static uint64_t place_row(const struct target *t, struct buf *key)
+{
+    enum { DRAWS_MAX = 16 * KV_PLACED_SHARDS_MAX };
+    const struct kv_schema *table = t->indexes[0].schema;
+    uint64_t id = draw_row_id(t, key);
+    int shard = kv_row_placement_choose(t->x->env.txn, table, key->data, (uint32_t)key->len);
+    for (uint32_t i = 0; shard >= 0 && i < DRAWS_MAX; i++) {
+        id = draw_row_id(t, key);
+        if ((int)kv_schema_shard_of(table, key->data, (uint32_t)key->len) == shard)
+            break;
+    }
+    return id;
+}
+
+/* Longer batches are spread by their hashes alone. */
+static bool may_place_rows(const struct target *t, const struct batch *rows)
+{
+    enum { ROWS_MAX = 4 };
+    const struct kv_schema *table = t->indexes[0].schema;
+    bool is_hashed_by_id = table && table->id == table->home && table->n_shards > 1 &&
+                           t->plan->hidden_rowid && !t->plan->distribution;
+    return is_hashed_by_id && rows->n_rows <= ROWS_MAX && OPTIMIZATION(row_placement);
+}
+
 /* Returns the hidden ID for a new row. `key` is scratch space. */
 static uint64_t new_row_id(struct target *t, const struct batch *rows, uint32_t row,
                            struct buf *key)
 {
     const struct exec_env *env = &t->x->env;
+    if (env->txn && t->n_indexes && may_place_rows(t, rows))
+        return place_row(t, key);
     if (!t->plan->distribution || !env->row_id_in_bucket)
         return env->row_id(env->row_id_ctx);
     const struct plan_key_part *part =

@@ -204,6 +204,7 @@ static struct kv_core *create_core(struct kv *kv, struct core *core)
     c->oldest_read = UINT64_MAX;
     intmap_init(&c->txns);
     intmap_init(&c->resolving);
+    intmap_init(&c->row_surplus);
     list_init(&c->active);
     list_init(&c->lock_logs);
     mutex_init(&c->id_mutex);
@@ -306,6 +307,8 @@ void kv_node_destroy(struct kv *kv)
     for (uint32_t i = 0; i < kv->n_cores; i++) {
         intmap_done(&kv->cores[i]->txns);
         intmap_done(&kv->cores[i]->resolving);
+        kv_core_clear_row_surplus(kv->cores[i]);
+        intmap_done(&kv->cores[i]->row_surplus);
         free(kv->cores[i]->free_slots);
         buf_done(&kv->cores[i]->sampler.ended);
         free(kv->cores[i]);

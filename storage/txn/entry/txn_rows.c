@@ -7,7 +7,7 @@ struct txn_rows txn_rows_open(const struct txn_operation *operation)
                             .header = operation->body,
                             .in = buf_reader_of(operation->body, operation->body_len)};
     rows.storage = buf_take_varint(&rows.in);
-    (void)buf_take_varint(&rows.in);
+    rows.version = (uint32_t)buf_take_varint(&rows.in);
     rows.action = buf_take_u8(&rows.in);
     (void)buf_take_u8(&rows.in);
     rows.header_len = (size_t)(rows.in.at - rows.header);
@@ -17,11 +17,10 @@ struct txn_rows txn_rows_open(const struct txn_operation *operation)
 
 const uint8_t *txn_rows_take(struct txn_rows *rows, size_t *key_len)
 {
-    size_t data_len;
     rows->shard = (uint16_t)buf_take_varint(&rows->in);
     const uint8_t *key = buf_take_sized(&rows->in, key_len);
     if (rows->has_data)
-        (void)buf_take_sized(&rows->in, &data_len);
+        rows->data = buf_take_sized(&rows->in, &rows->data_len);
     return key;
 }
 

@@ -8,12 +8,16 @@
 /* It points into the operation's body. */
 struct txn_rows {
     uint64_t storage, count;
+    uint32_t version; /* The schema version. */
     bool has_data;  /* Whether the operation is a WRITE. */
     uint8_t action; /* Its enum kv_write_op, or the mode of a LOCK. */
     const uint8_t *header;
     size_t header_len; /* The length of the body before the count. */
     struct buf_reader in;
-    uint16_t shard; /* That of the row that was taken last. */
+    /* The rest describes the row that was taken last. */
+    uint16_t shard;
+    const uint8_t *data;
+    size_t data_len;
 };
 
 struct txn_rows txn_rows_open(const struct txn_operation *operation);

@@ -11,6 +11,7 @@
 #include "storage/kv_range.h"
 #include "storage/kv_scan_fill.h"
 #include "storage/lsm/lsm_prefetch.h"
+#include "storage/txn/gateway/kv_buffer_scan.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
@@ -218,7 +219,7 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     if (txn && txn->reads.deferred == read)
         scan->deferred_read = read;
     add_streams(scan, n);
-    int code = kv_scan_prepare_leaves(task, scan, err);
+    int code = kv_buffer_scan_answer(scan) ? 0 : kv_scan_prepare_leaves(task, scan, err);
     if (code) {
         kv_scan_close(task, scan);
         return code;

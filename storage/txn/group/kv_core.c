@@ -3,6 +3,7 @@
 #include "storage/txn/group/kv_core.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "storage/kv_cluster_version.h"
 
@@ -81,4 +82,11 @@ bool kv_level_take_finalization(const struct task *task, struct kv *kv)
 int kv_table_locks_check_version(struct kv *kv, struct err *err)
 {
     return check_node_versions(kv, KV_LEVEL_TABLE_LOCKS, "lock or change a table", err);
+}
+
+void kv_core_clear_row_surplus(struct kv_core *core)
+{
+    for (size_t i = 0; i < core->row_surplus.entry_count; i++)
+        free(core->row_surplus.entries[i].value);
+    intmap_clear(&core->row_surplus);
 }

@@ -183,6 +183,7 @@ struct kv_core {
     /* For each Raft group, the highest term whose leader has asked for these logs. */
     uint64_t reported_terms[TXN_GROUP_ID_MAX + 1];
     struct needed_reads needed_reads; /* The timestamps at which the core may still read. */
+    struct intmap row_surplus;        /* The counts of kv_row_placement.c for each table. */
 };
 
 static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)
@@ -191,6 +192,7 @@ static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)
 }
 
 struct kv_core *kv_core_of(struct kv *kv, struct task *task);
+void kv_core_clear_row_surplus(struct kv_core *core);
 /* Returns this node's replica of the group, or NULL if it has none or is not ready yet. */
 struct txn_group *txn_local_group(struct kv *kv, uint32_t id);
 /* Returns the root group of the shard. Its keys may be elsewhere (storage/kv_range.h). */
