@@ -1,5 +1,5 @@
 /* buffer_explorer.c: the model checker for buffered writes and for a COMMIT that is sent with its
- * writes (transactions.md, W3 to W6).
+ * writes (transactions.md, W3 to W6 and W11).
  *
  * In the scenario "buffered", a transaction has locked a row. It writes the values 1 and 2 in one
  * statement, writes 3 after a savepoint, rolls that back, and commits. It may scan the row at any
@@ -11,7 +11,20 @@
 
 #include "tests/model/explorer.h"
 
-enum rule { CARRIED, KEPT, NUMBERED, FENCED, ANNOUNCED, STOPS, DURABLE, ASKS, RULES };
+enum rule {
+    CARRIED,
+    KEPT,
+    NUMBERED,
+    FENCED,
+    ANNOUNCED,
+    STOPS,
+    DURABLE,
+    ASKS,
+    NEWEST,
+    VISIBLE,
+    DISCARDED,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
     {"carried", "W3", "every request carries the buffered writes"},
     {"kept", "W3", "a write stays in the buffer until a request that carried it has succeeded"},
@@ -21,6 +34,9 @@ static const struct rule_words rules[RULES] = {
     {"stops", "W1", "a combined request stops at an existing key"},
     {"durable", "W6", "a failed write is reported only after the log has recorded the abort"},
     {"asks", "W6", "after a lost response, the anchor group's log decides the outcome"},
+    {"newest", "W11", "the gateway reads the last buffered write of the key"},
+    {"visible", "W11", "the gateway ignores the writes of statements after the reader's"},
+    {"discarded", "W11", "a rollback removes its writes from the buffer at once"},
 };
 
 enum violation { NONE, WRONG_READ, WRONG_COMMIT, INDEX_INCOMPLETE, WRONG_OUTCOME, STUCK };
@@ -113,6 +129,22 @@ static void send(const bool *on, const struct state *s, enum request request, st
     taker->take(taker, &next, names[request]);
 }
 
+/* Reads the row at the gateway, even if the locks are lost. The reader is a statement or cursor
+ * that began after the first `visible` writes. Without a buffered write, it asks the leader. */
+static void read_buffer(const bool *on, const struct state *s, int visible, struct taker *taker)
+{
+    int seen = 0;
+    for (int n = 1; n <= (on[VISIBLE] ? visible : WRITES); n++)
+        if (s->buffered >> (n - 1) & 1 && (!seen || on[NEWEST]))
+            seen = n;
+
+    bool is_rolled_back = visible == ROLLED_BACK_WRITE && s->step > ROLLS_BACK;
+    struct state next = *s;
+    next.violation = seen == visible - is_rolled_back ? NONE : WRONG_READ;
+    if (seen)
+        taker->take(taker, &next, "the gateway reads its buffer");
+}
+
 static void move_gateway(const bool *on, const struct state *s, struct taker *taker)
 {
     struct state next = *s;
@@ -121,7 +153,7 @@ static void move_gateway(const bool *on, const struct state *s, struct taker *ta
         next.buffered |= (uint8_t)(1 << s->step);
         taker->take(taker, &next, "a write is buffered");
     } else if (s->step == ROLLS_BACK) {
-        next.buffered &= (uint8_t) ~(1 << (ROLLED_BACK_WRITE - 1));
+        next.buffered &= (uint8_t) ~(on[DISCARDED] << (ROLLED_BACK_WRITE - 1));
         taker->take(taker, &next, "ROLLBACK TO discards the last write");
     } else {
         send(on, s, s->step == UNLOCKS ? UNLOCK : COMMIT, taker);
@@ -138,6 +170,8 @@ static void move_buffered(const bool *on, const struct state *s, struct taker *t
     if (s->step == ENDED)
         return;
     move_gateway(on, s, taker);
+    for (int visible = 0; visible <= s->step && visible <= WRITES; visible++)
+        read_buffer(on, s, visible, taker);
     for (int writes = 1; writes < 1 << WRITES; writes++) {
         struct state next = *s;
         if (s->sent >> writes & 1 && apply(on, &next, (uint8_t)writes))
@@ -236,6 +270,8 @@ static const struct planted planted[] = {
     {"buffered", {"numbered"}, WRONG_READ},        {"buffered", {"fenced"}, WRONG_COMMIT},
     {"buffered", {"announced"}, INDEX_INCOMPLETE}, {"postponed", {"stops"}, WRONG_COMMIT},
     {"postponed", {"durable"}, WRONG_OUTCOME},     {"postponed", {"asks"}, WRONG_OUTCOME},
+    {"buffered", {"newest"}, WRONG_READ},          {"buffered", {"visible"}, WRONG_READ},
+    {"buffered", {"discarded"}, WRONG_READ},
 };
 
 const struct protocol protocol = PROTOCOL("buffer_explorer", COUNT(worlds), NULL, make_model);
