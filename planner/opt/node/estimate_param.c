@@ -4,21 +4,30 @@
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/param_probe.h"
 
-/* A range can change the plan of a join, or of a scan with a secondary index on its column. On a
- * hashed column of the primary key, its width decides whether fragments read the shards. */
+/* A range can change the plan only of a join, or of a scan with a secondary index on its column. */
 static bool may_change_plan(const struct planner *p, const struct rel *rel, int32_t attnum)
 {
     const struct cat_relation *r = rel->object->relation;
-    bool is_spread = p->opt->remote && r->schema && r->schema->n_shards > 1;
-    uint32_t hashed_count =
-        is_spread && OPTIMIZATION(short_range_rows) ? r->schema->n_hash_parts : 0;
-
     for (uint32_t i = 0; i < r->n_indexes; i++)
         for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
-            if ((!r->indexes[i].primary || k < hashed_count) &&
-                r->indexes[i].keys[k].attnum == attnum)
+            if (!r->indexes[i].primary && r->indexes[i].keys[k].attnum == attnum)
                 return true;
     return p->b->n_rels > 1;
+}
+
+/* The width of a range on a hashed key column decides whether fragments read the shards. */
+static bool is_hashed_key(const struct planner *p, const struct rel *rel, int32_t attnum)
+{
+    const struct cat_relation *r = rel->object->relation;
+    bool is_spread = p->opt->remote && r->schema && r->schema->n_shards > 1;
+    if (!is_spread || !OPTIMIZATION(short_range_rows))
+        return false;
+
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        for (uint32_t k = 0; k < r->indexes[i].n_keys && k < r->schema->n_hash_parts; k++)
+            if (r->indexes[i].primary && r->indexes[i].keys[k].attnum == attnum)
+                return true;
+    return false;
 }
 
 /* Fills in the statistics of `probe`, and returns whether the column is worth one. The partitions
@@ -27,8 +36,9 @@ static bool describe_column(struct planner *p, const struct rel *rel, int32_t at
                             struct param_probe *probe)
 {
     const struct known *known = rel_known(p, rel);
+    bool matters = probe->kind == PROBE_KEY_RANGE || may_change_plan(p, rel, attnum);
     if (!p->opt->probes || known->rows < (double)OPTIMIZATION(range_variant_rows) ||
-        rel->object->relation->partition_bound.n || !may_change_plan(p, rel, attnum))
+        rel->object->relation->partition_bound.n || !matters)
         return false;
     probe->table_rows = known->rows;
     probe->column = stat_column_of(known->stats, attnum);
@@ -50,7 +60,11 @@ double param_range_share(struct planner *p, const struct comparison *c,
 {
     bool is_upper = c->op < STRATEGY_EQ;
     struct param_probe probe = {is_upper && !other ? PROBE_BELOW : PROBE_ABOVE};
-    if (!describe_column(p, c->rel, c->column->attnum, c->column->type, &probe))
+    int32_t attnum = c->column->attnum;
+    if (other && !may_change_plan(p, c->rel, attnum) && is_hashed_key(p, c->rel, attnum))
+        probe.kind = PROBE_KEY_RANGE;
+
+    if (!describe_column(p, c->rel, attnum, c->column->type, &probe))
         return 0;
     probe.expr = convert_bound(p, is_upper && other ? other : c);
     probe.high = other ? convert_bound(p, is_upper ? c : other) : NULL;

@@ -14,6 +14,7 @@ enum {
     FREQUENCY_STEP = 8,
     FREQUENCY_CLASS_MAX = 8,
     RANGE_STEP = 8,
+    RANGE_CLASS_GENERIC = 3, /* The class nearest to the generic estimate for two bounds. */
     RANGE_CLASS_MAX = 5,
 };
 
@@ -201,6 +202,14 @@ static int nearest_power(double value, double base, int least, int most)
     return value > 0 ? (int)fmin(fmax(round(log(value) / log(base)), least), most) : least;
 }
 
+static bool is_above_histogram(const struct stat_column *column, const struct datum *value)
+{
+    if (!column->n_bounds)
+        return true;
+    return !value->null &&
+           type_compare(column->type, value, &column->bounds[column->n_bounds - 1]) > 0;
+}
+
 static int classify_range(struct evaluation *v, const struct param_probe *probe,
                           const struct datum *value)
 {
@@ -222,6 +231,12 @@ static int classify_range(struct evaluation *v, const struct param_probe *probe,
         fmax(share, 1 / stat_distinct(column, probe->table_rows, probe->table_rows) / RANGE_STEP);
     int magnitude =
         1 + nearest_power(STAT_DEFAULT_RANGE / share, RANGE_STEP, 0, RANGE_CLASS_MAX - 1);
+
+    /* Any number of keys may have been added since ANALYZE, so such a range need not be narrow. */
+    bool has_new_keys = probe->kind == PROBE_KEY_RANGE && high && is_above_histogram(column, high);
+    if (has_new_keys && magnitude >= RANGE_CLASS_GENERIC)
+        return 0;
+
     /* The generic plan already assumes a wide range for a single bound. */
     return magnitude == 1 && !(low && high) ? 0 : magnitude;
 }

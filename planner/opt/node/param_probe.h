@@ -26,6 +26,7 @@ enum param_probe_kind {
     PROBE_ABOVE,     /* The same for those above it, and below `high` if there is one. */
     PROBE_PREFIX,    /* The same for those that start with a text. */
     PROBE_LIKE,      /* The same for those that start with the fixed prefix of a pattern. */
+    PROBE_KEY_RANGE, /* PROBE_ABOVE with `high`, for a key that may have outgrown its histogram. */
 };
 
 enum probe_truth { PROBE_UNKNOWN, PROBE_TRUE, PROBE_FALSE, PROBE_NULL };

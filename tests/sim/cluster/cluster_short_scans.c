@@ -7,6 +7,7 @@
  * with changing leaders as well. No query may fail.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/config/optimization.h"
 #include "base/metric.h"
@@ -105,6 +106,17 @@ static void check_counts(struct task *task, struct scene *s, struct sql_client *
     expect_done(s, client, sql_run(task, client, "ROLLBACK"));
 }
 
+/* A range of keys that the statistics lack must not be planned as if it were empty. */
+static void check_new_keys(struct task *task, struct scene *s, struct sql_client *client,
+                           const char *query, const char *estimate)
+{
+    expect_done(s, client, sql_run(task, client, "PREPARE q (int, int) AS %s", query));
+    expect_done(s, client, sql_run(task, client, "EXPLAIN EXECUTE q (7000, 1000000)"));
+    if (!strstr(sql_cell(client, 0), estimate))
+        cluster_work_fail(s->w->work, "the plan lacks %s: %s", estimate, sql_cell(client, 0));
+    expect_done(s, client, sql_run(task, client, "DEALLOCATE q"));
+}
+
 /* ---- answers under writes ---- */
 
 static void check_sums(struct task *task, struct scene *s, struct sql_client *client)
@@ -116,6 +128,32 @@ static void check_sums(struct task *task, struct scene *s, struct sql_client *cl
         cluster_work_fail(s->w->work, "a query has seen part of a commit");
     if (sql_number(client, 2) < changes_min)
         cluster_work_fail(s->w->work, "a query has missed an acknowledged commit");
+}
+
+/* A leader must also notice a newer version that is a deletion, or that fails the scan's filter. */
+static void check_hidden_rows(struct task *task, struct scene *s, uint32_t first_id,
+                              struct sql_client *writer, struct sql_client *reader)
+{
+    static const struct {
+        const char *start;
+        int64_t row_count;
+    } changes[] = {
+        {"UPDATE t SET balance = 1", 0},
+        {"UPDATE t SET balance = 0", WRITER_ROWS},
+        {"DELETE FROM t", 0},
+        {"INSERT INTO t SELECT id, 0, 0 FROM generate_series(1, 1000) id", WRITER_ROWS},
+    };
+    char range[64];
+    snprintf(range, sizeof range, "id BETWEEN %u AND %u", first_id, first_id + WRITER_ROWS - 1);
+
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        expect_done(s, writer, sql_run(task, writer, "%s WHERE %s", changes[i].start, range));
+        expect_done(
+            s, reader,
+            sql_run(task, reader, "SELECT count(*) FROM t WHERE balance = 0 AND %s", range));
+        if (sql_number(reader, 0) != changes[i].row_count)
+            cluster_work_fail(s->w->work, "a query has missed a commit: %s", changes[i].start);
+    }
 }
 
 /* Reads through another node right after each commit, before that node has heard of it. */
@@ -137,6 +175,7 @@ static void run_writer(struct task *task, struct scene *s, uint32_t index,
         s->acknowledged_count++;
         check_sums(task, s, reader);
     }
+    check_hidden_rows(task, s, 101 + index * WRITER_ROWS, &client, reader);
     s->writer_count--;
     sql_done(&client);
 }
@@ -184,6 +223,8 @@ static void run_checks(struct task *task, void *arg)
     optimization_values[OPTIMIZATION_ID_follower_reads] = 0;
     check_counts(task, s, &client);
     optimization_values[OPTIMIZATION_ID_follower_reads] = follower_reads;
+    check_new_keys(task, s, &client, "SELECT id" RANGE, "rows=30 ");
+    check_new_keys(task, s, &client, "SELECT id FROM t WHERE id > $1", "rows=2000 ");
     sql_done(&client);
 
     sim_net_delay(w->sim, 20 * SIM_US, SIM_MS);
