@@ -175,10 +175,12 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     struct lsm_version_info info = {0};
     uint8_t own = LOCK_OP_NONE; /* what this transaction made of it */
     bool exists = false;
+    /* A buffered insert that was interrupted comes again, and then finds its own rows (W5). */
+    bool may_repeat = s->call->flags & TXN_CALL_FOR_WRITE;
     if (op == KV_UNDO && undo_row(s, shard, key, key_len))
         return 0;
     int code = serving_need_tablet(s, shard, err);
-    if (!code && s->result->status == TXN_OK && op == KV_INSERT && !s->claimed)
+    if (!code && s->result->status == TXN_OK && op == KV_INSERT && !s->claimed && !may_repeat)
         code = meet_locked_row(s, shard, key, key_len, &exists, err);
     else if (!code && s->result->status == TXN_OK && s->only_unchanged)
         code = serving_refuse_newer(s, key, key_len, err);
@@ -203,7 +205,7 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
             return code;
     }
     if (op == KV_INSERT && (own ? own == LOCK_OP_PUT : info.found && !info.deleted)) {
-        *answer = KV_ROW_EXISTS;
+        *answer = own && may_repeat ? KV_ROW_OK : KV_ROW_EXISTS;
         if (fresh && !row->writer)
             lock_release(&s->g->locks, s->txn, row);
         return own ? 0 : mark_row(s, key, key_len, info.ts, err);
