@@ -18,6 +18,8 @@ enum kv_write_kind {
     KV_WRITE_LOCKED,
     /* The keys are locked rows or their entries in a non-unique index. */
     KV_WRITE_BUFFERABLE,
+    /* The keys are newly drawn row IDs, and the table has no index (W13). */
+    KV_WRITE_NEW_ROWS,
 };
 
 struct kv_listed_write {

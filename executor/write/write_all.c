@@ -45,9 +45,12 @@ static bool is_empty(const struct index_write *write)
 
 /* ---- writing together ---- */
 
-static uint8_t classify(const struct target *t, const struct index_write *write)
+static uint8_t classify(const struct writing *w, const struct index_write *write)
 {
+    const struct target *t = w->t;
     const struct plan_target_index *index = t->indexes[write->index].plan;
+    if (write->op == KV_INSERT && w->insert && t->plan->hidden_rowid && t->n_indexes == 1)
+        return KV_WRITE_NEW_ROWS;
     if (!write->is_locked)
         return KV_WRITE_CONTENDED;
     bool is_watched = (write->index && index->unique) || index->partial || target_has_exclusion(t);
@@ -116,7 +119,7 @@ static int encode_writes(struct writing *w, struct err *err)
         w->results[w->encoded_count] = arena_array(w->arena, uint8_t, write->rows->n_rows);
         if (!listed->write.n_rows)
             continue;
-        listed->kind = classify(w->t, write);
+        listed->kind = classify(w, write);
         listed->results = arena_array(w->arena, uint8_t, listed->write.n_rows);
         w->sources[w->listed_count++] = w->encoded_count;
     }

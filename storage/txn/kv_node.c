@@ -24,6 +24,7 @@
 #include "storage/txn/recovery/commit_notice.h"
 #include "storage/txn/recovery/read_report.h"
 #include "storage/txn/recovery/txn_recovery.h"
+#include "storage/txn/route/insert_permit.h"
 #include "storage/txn/route/kv_clock.h"
 
 /* ---- the machine of every group ------------------------------------------------------------- */
@@ -248,6 +249,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv_clock_register(kv);
     kv_sizes_register(kv);
     read_leases_register(kv);
+    insert_permit_register(kv);
     journal_news_register(kv);
     range_gossip_register(kv);
     *out = kv;
@@ -309,6 +311,7 @@ void kv_node_destroy(struct kv *kv)
         intmap_done(&kv->cores[i]->resolving);
         kv_core_clear_row_surplus(kv->cores[i]);
         intmap_done(&kv->cores[i]->row_surplus);
+        free(kv->cores[i]->permits);
         free(kv->cores[i]->free_slots);
         buf_done(&kv->cores[i]->sampler.ended);
         free(kv->cores[i]);

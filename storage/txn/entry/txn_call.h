@@ -131,6 +131,9 @@ enum { TXN_ROW_WAITED = 0x80 };
 /* As the hint of a successful LOCK with TXN_CALL_FOR_WRITE, this says that the table's indexes may
  * leave the group, so that their entries must not be buffered. */
 enum { TXN_HINT_INDEXES_MOVE = 1 };
+/* As a flag of the only WRITE in a combined request, the first asks for an insert permit (W13). The
+ * second is the hint that grants it. Both need INSERT_PERMIT_LEVEL. */
+enum { TXN_WRITE_WANTS_PERMIT = 1, TXN_HINT_PERMIT = 2 };
 
 /* With the mode of a TXN_OP_LOCK. */
 enum { TXN_LOCK_WITHOUT_ROW = 0x80 };

@@ -15,6 +15,12 @@ struct txn_rows txn_rows_open(const struct txn_operation *operation)
     return rows;
 }
 
+bool txn_rows_are_new(const struct txn_operation *buffered)
+{
+    return buffered->op == TXN_OP_WRITE && buffered->flags & TXN_CALL_FOR_WRITE &&
+           txn_rows_open(buffered).action == KV_INSERT;
+}
+
 const uint8_t *txn_rows_take(struct txn_rows *rows, size_t *key_len)
 {
     rows->shard = (uint16_t)buf_take_varint(&rows->in);

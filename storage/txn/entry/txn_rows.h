@@ -21,6 +21,8 @@ struct txn_rows {
 };
 
 struct txn_rows txn_rows_open(const struct txn_operation *operation);
+/* Returns whether a buffered operation inserts rows under a permit (transactions.md, W13). */
+bool txn_rows_are_new(const struct txn_operation *buffered);
 /* Advances past one row, and returns its key. A malformed row sets rows->in.bad. */
 const uint8_t *txn_rows_take(struct txn_rows *rows, size_t *key_len);
 /* Takes the results of all rows, and returns how many of them were written or locked. */

@@ -21,10 +21,10 @@ struct group_request {
     uint32_t count;
 };
 
-static int take_responses(const struct group_request *request, const struct buf *body,
+static int take_responses(const struct group_request *request, const struct txn_result *result,
                           struct err *err)
 {
-    struct buf_reader in = buf_reader_of(body->data, body->len);
+    struct buf_reader in = buf_reader_of(result->body.data, result->body.len);
     for (uint32_t i = 0; i < request->count && buf_reader_left(&in); i++) {
         struct kv_operation *operation = &request->operations[i];
         size_t len;
@@ -36,6 +36,7 @@ static int take_responses(const struct group_request *request, const struct buf 
                            "response to a combined request is malformed");
         buf_put(&operation->answer, response, len);
         operation->done = true;
+        operation->permit_term = result->hint == TXN_HINT_PERMIT ? result->lock_epoch : 0;
     }
     return 0;
 }
@@ -60,7 +61,7 @@ static int send_request(struct task *task, void *requests, uint32_t index, struc
     struct kv_part *part = kv_txn_part(request->txn, request->group);
     int code = kv_txn_request(task, request->txn, part, TXN_OP_BATCH, 0, &body, NULL, &result, err);
     if (!code && result.status == TXN_OK)
-        code = take_responses(request, &result.body, err);
+        code = take_responses(request, &result, err);
     for (uint32_t i = 0; result.status == TXN_MOVED && i < request->count; i++)
         request->operations[i].is_refused |= request->operations[i].group == request->group;
     buf_done(&body);

@@ -19,6 +19,7 @@ struct kv_operation {
     bool done; /* Whether the leader has executed the operation and `answer` is set. */
     struct buf answer;
     bool is_refused; /* Whether the group has answered TXN_MOVED, and executed nothing. */
+    uint64_t permit_term; /* The term of the leader if it has granted an insert permit, or 0. */
 };
 
 /* Sends one request to each group that has operations, in parallel. A leader executes its

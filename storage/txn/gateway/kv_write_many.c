@@ -1,5 +1,5 @@
 /* kv_write_many.c: buffers the writes to a table and its indexes, or sends them with one request
- * for each Raft group (transactions.md, W1 to W3). */
+ * for each Raft group (transactions.md, W1 to W3 and W13). */
 #include <assert.h>
 
 #include "base/config/optimization.h"
@@ -8,6 +8,7 @@
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_groups.h"
+#include "storage/txn/route/insert_permit.h"
 #include "storage/txn/route/txn_buffer.h"
 
 /* Returns how many bytes of rows are combined at most. Larger writes gain little from it. */
@@ -38,6 +39,7 @@ struct write_list {
     uint32_t count;
     struct arena arena;
     uint64_t move_count; /* The kv_range_move_count from before the writes were routed. */
+    bool wants_permits;  /* Whether insert permits would allow buffering the list. */
 };
 
 /* Writes that must be slowed down go through kv_write, which waits. */
@@ -131,7 +133,8 @@ static void note_announced_writes(const struct write_list *list, uint32_t statem
 {
     for (uint32_t i = 0; i < list->count; i++) {
         const struct kv_schema *schema = list->writes[i].write.schema;
-        if (schema->id != schema->home || list->writes[i].kind == KV_WRITE_CONTENDED)
+        uint8_t kind = list->writes[i].kind;
+        if (schema->id != schema->home || kind == KV_WRITE_CONTENDED || kind == KV_WRITE_NEW_ROWS)
             continue;
         for (uint32_t s = 0; s < list->encoded[i].share_count; s++) {
             const struct kv_write_share *share = &list->encoded[i].shares[s];
@@ -160,7 +163,7 @@ static bool may_buffer(const struct write_list *list, uint32_t statement_seq)
     struct kv_txn *txn = list->txn;
     const struct kv_schema *table = find_table(list);
     size_t bytes = txn_buffer_bytes(txn);
-    if (!statement_seq || !table || txn_find_on_core(txn->kv, &txn->id) != txn)
+    if (!table || txn_find_on_core(txn->kv, &txn->id) != txn)
         return false;
 
     const struct kv_part *part = kv_txn_find_part(txn, list->encoded[0].shares[0].group);
@@ -179,12 +182,46 @@ static bool may_buffer(const struct write_list *list, uint32_t statement_seq)
     return bytes <= buffered_bytes_max();
 }
 
+/* Returns whether the list inserts a few rows without a key, and only into groups on other cores in
+ * which the transaction holds locks. */
+static bool is_bufferable_insert(const struct write_list *list)
+{
+    struct kv_txn *txn = list->txn;
+    if (list->count != 1 || list->writes->kind != KV_WRITE_NEW_ROWS)
+        return false;
+
+    bool is_enabled = OPTIMIZATION(buffered_inserts) && OPTIMIZATION(buffered_writes) &&
+                      store_level(txn->kv->store) >= INSERT_PERMIT_LEVEL;
+    if (!is_enabled || txn->ssi.is_requested || txn_find_on_core(txn->kv, &txn->id) != txn)
+        return false;
+
+    size_t bytes = txn_buffer_bytes(txn);
+    for (uint32_t s = 0; s < list->encoded->share_count; s++) {
+        const struct kv_write_share *share = &list->encoded->shares[s];
+        const struct kv_part *part = kv_txn_find_part(txn, share->group);
+        if (!part || !part->incarnation || !kv_group_needs_message(txn->kv, share->group))
+            return false;
+        bytes += share->body.len;
+    }
+    return bytes <= buffered_bytes_max();
+}
+
+static bool has_permits(const struct write_list *list)
+{
+    for (uint32_t s = 0; s < list->encoded->share_count; s++) {
+        const struct kv_part *part = kv_txn_part(list->txn, list->encoded->shares[s].group);
+        if (!insert_permit_is_held(list->txn->core, part, list->writes->write.schema))
+            return false;
+    }
+    return true;
+}
+
 static void buffer_writes(struct write_list *list)
 {
     for (uint32_t i = 0; i < list->count; i++) {
         const struct kv_listed_write *listed = &list->writes[i];
         const struct encoded_write *encoded = &list->encoded[i];
-        assert(listed->write.op == KV_PUT || listed->write.op == KV_DELETE);
+        assert(listed->write.op == KV_PUT || listed->write.op == KV_DELETE || list->wants_permits);
         kv_write_note_start(list->txn, &listed->write);
         for (uint32_t s = 0; s < encoded->share_count; s++)
             txn_buffer_add(list->txn, kv_txn_part(list->txn, encoded->shares[s].group),
@@ -297,6 +334,25 @@ static int undo_tentative_writes(struct task *task, struct write_list *list, str
     return code;
 }
 
+/* Acts as kv_send_operations, and asks each leader for an insert permit. */
+static int send_for_permits(struct task *task, const struct write_list *list,
+                            struct kv_operation *operations, uint32_t count, struct err *err)
+{
+    struct kv_core *core = list->txn->core;
+    struct insert_permit permit = insert_permit_prepare(core, list->writes->write.schema);
+    for (uint32_t i = 0; i < count; i++)
+        operations[i].flags |= TXN_WRITE_WANTS_PERMIT;
+
+    int code = kv_send_operations(task, list->txn, operations, count, err);
+    for (uint32_t i = 0; i < count; i++) {
+        permit.group = operations[i].group;
+        permit.term = operations[i].permit_term;
+        if (permit.term)
+            insert_permit_keep(core, &permit);
+    }
+    return code;
+}
+
 static int send_writes(struct task *task, struct write_list *list, struct err *err)
 {
     uint32_t count = avoid_deadlocks(list), operation_count;
@@ -311,7 +367,9 @@ static int send_writes(struct task *task, struct write_list *list, struct err *e
 
     struct kv_operation *operations =
         make_operations(list->encoded, count, &list->arena, &operation_count);
-    int code = kv_send_operations(task, list->txn, operations, operation_count, err);
+    int code = list->wants_permits
+                   ? send_for_permits(task, list, operations, operation_count, err)
+                   : kv_send_operations(task, list->txn, operations, operation_count, err);
     if (!code)
         code = take_results(list, count, operations, &skipped, err);
     kv_operations_done(operations, operation_count);
@@ -336,7 +394,9 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
     arena_init(&list.arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     encode_writes(&list, count);
     note_announced_writes(&list, statement_seq);
-    if (list.count == count && may_buffer(&list, statement_seq))
+    bool is_whole = list.count == count && statement_seq;
+    list.wants_permits = is_whole && is_bufferable_insert(&list);
+    if (list.wants_permits ? has_permits(&list) : is_whole && may_buffer(&list, statement_seq))
         buffer_writes(&list);
     else if (OPTIMIZATION(combined_requests))
         code = send_writes(task, &list, err);

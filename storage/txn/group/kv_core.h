@@ -49,6 +49,7 @@ enum txn_method {
     TXN_METHOD_SIZES,  /* One-way. Reports table sizes (kv_size.h). */
     /* Requests an exported snapshot from the node that runs the exporting transaction. */
     TXN_METHOD_EXPORT,
+    TXN_METHOD_RECALL = 206,  /* Recalls the insert permits of a group (insert_permit.h). */
     TXN_METHOD_CLOCK = 210,   /* Requests a node's clock (kv_clock.h). */
     TXN_METHOD_JOURNAL_NEWS,  /* One-way. Wakes readers of the change journal (journal_news.h). */
     TXN_METHOD_COMMIT_NOTICE, /* One-way. Tells a leader of a commit (commit_notice.h). */
@@ -184,6 +185,8 @@ struct kv_core {
     uint64_t reported_terms[TXN_GROUP_ID_MAX + 1];
     struct needed_reads needed_reads; /* The timestamps at which the core may still read. */
     struct intmap row_surplus;        /* The counts of kv_row_placement.c for each table. */
+    struct insert_permit *permits;    /* The cache of insert_permit.c, or NULL. */
+    uint64_t recall_count;            /* The recalls of permits that the core has served. */
 };
 
 static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)

@@ -75,6 +75,7 @@ void txn_group_destroy(struct txn_group *g)
     owned_ranges_done(&g->ranges);
     key_load_done(&g->load);
     buf_done(&g->unweighed);
+    buf_done(&g->permit_holders);
     free(g);
 }
 

@@ -111,6 +111,8 @@ struct txn_group {
     mono_ns unpinned_until_ns; /* Until then, gateways must not buffer index entries (W3). */
     uint64_t sizes_changed_round; /* `sizes_rounds` when the sizes or their audience changed. */
     bool has_loaded_state; /* The replica has not itself applied all entries since the first. */
+    struct buf permit_holders; /* The nodes that may buffer inserts (leader/txn_permit.c). */
+    uint32_t permit_bar_count; /* The running requests that prevent new insert permits. */
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

@@ -1,8 +1,10 @@
 /* txn_combined.c: serves combined requests, and applies the buffered writes of other requests. */
 #include "storage/txn/leader/txn_combined.h"
 
-#include "storage/txn/entry/txn_operation.h"
+#include "storage/txn/entry/txn_rows.h"
 #include "storage/txn/leader/txn_duplicate.h"
+#include "storage/txn/leader/txn_key_check.h"
+#include "storage/txn/leader/txn_permit.h"
 #include "storage/txn/route/txn_buffer.h"
 
 /* The request number under which buffered writes are applied. It is above all others, so every
@@ -50,6 +52,10 @@ static int eval_operation(struct task *task, struct txn_group *g, const struct t
         call->op == TXN_OP_BATCH ? fail_malformed(err) : txn_eval(task, g, call, result, err);
     if (code || result->status != TXN_OK)
         return code;
+
+    bool wants_permit = call->op == TXN_OP_WRITE && call->flags & TXN_WRITE_WANTS_PERMIT;
+    if (wants_permit && txn_permit_grant(g, call))
+        result->hint = TXN_HINT_PERMIT;
 
     bool may_retry = call->op == TXN_OP_WRITE && call->flags & TXN_CALL_FINDS_WRITERS;
     bool has_duplicate = may_retry && txn_first_unwritten_row(&result->body) < result->body.len;
@@ -102,7 +108,7 @@ int txn_eval_combined(struct task *task, struct txn_group *g, const struct txn_c
 /* ---- buffered writes ---- */
 
 /* The statement that made a buffered write has ended and cannot be repeated. A write that was
- * interrupted is sent again, which is harmless for a PUT or DELETE. If it needs a new plan, only
+ * interrupted is sent again, which only writes the same rows. If it needs a new plan, only
  * the whole transaction can be retried. */
 static int translate_failure(struct txn_result *result, int code, struct err *err)
 {
@@ -123,6 +129,28 @@ static struct lock_txn *find_locks(const struct txn_group *g, const struct txn_c
 {
     bool has_locks = txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation);
     return has_locks ? lock_table_txn(&g->locks, &call->txn) : NULL;
+}
+
+/* No lock keeps the keys of a buffered insert in the group. They may have left if the gateway has
+ * missed a recall (W14). */
+static int eval_insert(struct task *task, struct txn_group *g, const struct txn_call *call,
+                       struct txn_result *result, struct err *err)
+{
+    struct txn_call keys = *call;
+    keys.request = 0; /* A refused write is never sent to another group. */
+    struct txn_admission admission = {.call = &keys};
+    if (!txn_key_check_admit(g, &admission)) {
+        result->status = TXN_BUSY;
+        return g->ranges.fence == RANGE_FENCE_OPEN ? txn_fail_locks_lost(result, err) : 0;
+    }
+
+    int code = txn_eval(task, g, call, result, err);
+    txn_key_check_finish(g, &admission, result);
+
+    bool is_answered = !code && result->status == TXN_OK;
+    if (is_answered && txn_first_unwritten_row(&result->body) < result->body.len)
+        return err_set(err, ERR_INTERNAL_ERROR, "a hidden row ID was assigned twice");
+    return code;
 }
 
 /* `carrier` is the request that carries the write, with the identity of the transaction's locks. */
@@ -146,7 +174,8 @@ static int apply_write(struct task *task, struct txn_group *g, const struct txn_
     struct txn_call call = make_call(carrier, write);
     call.seq = write->seq;
     call.request = BUFFERED_REQUEST;
-    int code = txn_eval(task, g, &call, result, err);
+    int code = txn_rows_are_new(write) ? eval_insert(task, g, &call, result, err)
+                                       : txn_eval(task, g, &call, result, err);
     txn = find_locks(g, carrier);
     if (txn && txn->running == BUFFERED_REQUEST)
         txn->running = 0;

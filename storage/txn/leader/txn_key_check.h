@@ -5,7 +5,8 @@
  * 1. The keys of an admitted request stay in the group, even before they are locked.
  * 2. No copy of a request that was answered with TXN_MOVED writes a row. The keys can return only
  *    with an ADOPT, and the leader turns away every request that was sent before its last one.
- * 3. Buffered writes need no check. Their rows are locked, and their indexes are pinned (W3).
+ * 3. Of the buffered writes, only inserts need a check (W14). The rows of the others are locked,
+ *    and their indexes are pinned (W3).
  */
 #ifndef CAIRN_STORAGE_TXN_LEADER_TXN_KEY_CHECK_H
 #define CAIRN_STORAGE_TXN_LEADER_TXN_KEY_CHECK_H

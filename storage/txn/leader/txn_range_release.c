@@ -1,6 +1,7 @@
 /* txn_range_release.c: chooses the ranges that can change now, and defines or releases them. */
 #include "storage/txn/entry/txn_range_history.h"
 #include "storage/txn/entry/txn_stage.h"
+#include "storage/txn/leader/txn_permit.h"
 #include "storage/txn/leader/txn_range_move.h"
 #include "storage/txn/route/range_request.h"
 
@@ -159,6 +160,9 @@ static int fence_and_release(struct task *task, struct assignment *a, uint64_t *
                              struct err *err)
 {
     struct owned_ranges *owned = &a->g->ranges;
+    for (uint32_t t = 0; t < a->move.files.tree_count; t++)
+        if (txn_permit_recall(task, a->g, a->move.files.trees[t].schema->home, err))
+            return err->code;
     if (txn_range_revoke_leases(task, a->g, &a->move, err))
         return err->code;
 

@@ -5,6 +5,7 @@
 #include "storage/txn/group/txn_prepared_set.h"
 #include "storage/txn/leader/txn_announce.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_permit.h"
 #include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -167,6 +168,7 @@ enum txn_restored txn_restore(struct task *task, struct txn_group *g,
         txn->first_incarnation = report->name.incarnation;
         if (report->flags & TXN_REPORT_HAS_MARKS || report->buffered_seq != UINT32_MAX)
             txn->pinned_table = LOCK_ANY_TABLE;
+        txn_permit_inherit(g, report->txn.gateway);
         return TXN_IS_RESTORED;
     }
 

@@ -9,6 +9,7 @@
 #include "storage/txn/leader/txn_first_scan.h"
 #include "storage/txn/leader/txn_key_check.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_permit.h"
 #include "storage/txn/leader/txn_replica_serve.h"
 #include "storage/txn/leader/txn_scan.h"
 #include "storage/txn/leader/txn_scan_list.h"
@@ -196,6 +197,42 @@ static int eval_if_admitted(struct task *task, struct txn_group *g, const struct
     return code;
 }
 
+/* Executes the request, unless it is a duplicate. */
+static int serve_once(struct task *task, struct txn_group *g, const struct txn_call *call,
+                      struct txn_result *result, struct err *err)
+{
+    int code = 0;
+    txn_key_check_await(task, g, call);
+    if (!await_original(task, g, call)) {
+        result->status = TXN_BUSY;
+        return 0;
+    }
+    if (answer_duplicate(g, call, result, &code, err))
+        return code;
+
+    /* This request calls txn_serve again for its lock step, which saves the response. */
+    if (call->op == TXN_OP_FIRST_SCAN)
+        return redirect_if_unreadable(task, g, result,
+                                      txn_first_scan_serve(task, g, call, result, err));
+
+    code = redirect_if_unreadable(task, g, result, eval_if_admitted(task, g, call, result, err));
+    save_response(task, g, call, result, err);
+    return code;
+}
+
+/* W14. Buffered inserts must arrive before the lock is requested, or they would queue behind it. */
+static int serve_table_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
+                            struct txn_result *result, struct err *err)
+{
+    int code = txn_permit_suspend(task, g, call, err);
+    if (code)
+        *result = (struct txn_result){.status = TXN_FAILED, .body = result->body};
+    else
+        code = serve_once(task, g, call, result, err);
+    txn_permit_resume(g);
+    return code;
+}
+
 int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
               struct txn_result *result, struct err *err)
 {
@@ -219,22 +256,8 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
         return code;
     }
 
-    txn_key_check_await(task, g, call);
-    if (!await_original(task, g, call)) {
-        result->status = TXN_BUSY;
-        return 0;
-    }
-    if (answer_duplicate(g, call, result, &code, err))
-        return code;
-
-    /* This request calls txn_serve again for its lock step, which saves the response. */
-    if (call->op == TXN_OP_FIRST_SCAN)
-        return redirect_if_unreadable(task, g, result,
-                                      txn_first_scan_serve(task, g, call, result, err));
-
-    code = redirect_if_unreadable(task, g, result, eval_if_admitted(task, g, call, result, err));
-    save_response(task, g, call, result, err);
-    return code;
+    return call->op == TXN_OP_GATE ? serve_table_lock(task, g, call, result, err)
+                                   : serve_once(task, g, call, result, err);
 }
 
 /* Returns whether the response can depend on the newest committed rows. Scans wait by themselves

@@ -21,7 +21,7 @@ struct kv_txn *txn_find_on_core(struct kv *kv, const struct kv_txn_id *id);
 /* Buffers an operation under the transaction's current sequence number. */
 void txn_buffer_add_operation(struct kv_txn *txn, struct kv_part *part, uint8_t op, uint16_t flags,
                               hlc_time read_ts, const struct buf *body);
-/* Buffers the body of a TXN_OP_WRITE that a lock request has announced. */
+/* Buffers the body of a TXN_OP_WRITE that a lock request has announced, or a permit allows. */
 void txn_buffer_add(struct kv_txn *txn, struct kv_part *part, const struct buf *body);
 /* Returns the size of the transaction's buffered writes in all groups. */
 size_t txn_buffer_bytes(const struct kv_txn *txn);

@@ -1,0 +1,171 @@
+/* txn_permit.c: remembers which nodes may have buffered inserts, and asks them for these. */
+#include "storage/txn/leader/txn_permit.h"
+
+#include <assert.h>
+
+#include "storage/tablet/node_fan_out.h"
+#include "storage/txn/entry/txn_rows.h"
+#include "storage/txn/route/insert_permit.h"
+
+enum {
+    HONORED_US = INSERT_PERMIT_US + INSERT_PERMIT_US / 50, /* Clocks run at different rates. */
+    RETRY_MS = 10,
+};
+
+/* An element of txn_group.permit_holders. Rows can stay buffered after their permit has ended, so
+ * only a recall clears it. */
+struct holder {
+    node_id node;
+    uint64_t table_bits;
+    uint64_t until_us;
+};
+
+static uint64_t table_bit(storage_id table)
+{
+    return UINT64_C(1) << table % 64;
+}
+
+static uint64_t clock_us(const struct txn_group *g)
+{
+    return env_boot_ns(g->kv->env) / 1000;
+}
+
+/* Adds the node if necessary. The result is valid until the next wait. */
+static struct holder *find_holder(struct txn_group *g, node_id node)
+{
+    struct buf *holders = &g->permit_holders;
+    for (size_t at = 0;; at += sizeof(struct holder)) {
+        if (at == holders->len)
+            buf_put(holders, &(struct holder){.node = node}, sizeof(struct holder));
+        struct holder *holder = (struct holder *)(holders->data + at);
+        if (holder->node == node)
+            return holder;
+    }
+}
+
+static void note_permits(struct txn_group *g, node_id node, uint64_t table_bits)
+{
+    struct holder *holder = find_holder(g, node);
+    holder->table_bits |= table_bits;
+    holder->until_us = clock_us(g) + HONORED_US;
+}
+
+bool txn_permit_grant(struct txn_group *g, const struct txn_call *write)
+{
+    struct txn_rows rows = txn_rows_open(
+        &(struct txn_operation){.op = write->op, .body = write->body, .body_len = write->body_len});
+    size_t key_len;
+    (void)txn_rows_take(&rows, &key_len);
+    if (rows.in.bad || !g->leading || g->permit_bar_count)
+        return false;
+
+    /* The write may have waited since it checked the version. */
+    const struct kv_schema *schema = group_tablet_schema(g->group, rows.storage, rows.shard);
+    bool is_current = schema && schema->version == rows.version;
+    bool is_locked = lock_table_find(&g->locks, rows.storage, LOCK_SHARD_CHANGES, "", 0);
+    if (!is_current || is_locked || owned_ranges_are_moving(g, rows.storage))
+        return false;
+
+    note_permits(g, write->txn.gateway, table_bit(rows.storage));
+    return true;
+}
+
+void txn_permit_inherit(struct txn_group *g, node_id gateway)
+{
+    if (store_level(g->kv->store) >= INSERT_PERMIT_LEVEL)
+        note_permits(g, gateway, UINT64_MAX);
+}
+
+/* ---- recalling ---- */
+
+/* Returns whether the node has given up its permits and has sent its buffered inserts. */
+static bool send_recall(struct task *task, struct txn_group *g, node_id node, uint64_t timeout_us)
+{
+    uint8_t request[sizeof(uint32_t)];
+    store_le32(request, group_id(g->group));
+    struct rpc_call call = {.to = node,
+                            .method = TXN_METHOD_RECALL,
+                            .cls = RPC_STATEMENT,
+                            .msg = request,
+                            .msg_len = sizeof request,
+                            .timeout_ns = timeout_us * 1000};
+    struct rpc_reply reply;
+    struct err lost;
+    if (rpc_call(task, g->kv->rpc, &call, &reply, &lost))
+        return false;
+
+    bool is_complete = reply.msg_len == 1 && reply.msg[0];
+    rpc_reply_done(&reply);
+    return is_complete;
+}
+
+/* A node that does not answer is given up, but never before its permits have ended. */
+static int recall_at_node(struct task *task, void *arg, uint32_t node, struct err *err)
+{
+    struct txn_group *g = arg;
+    struct store *store = g->kv->store;
+    raft_term term = g->term;
+    uint64_t ends_us = find_holder(g, node)->until_us;
+    uint64_t patient_us = clock_us(g) + HONORED_US + store_patience_any_us(store);
+    while (txn_group_is_leading(g, term)) {
+        bool is_alive = node == g->kv->self || store_node_alive(store, node);
+        uint64_t now_us = clock_us(g), limit_us = is_alive ? patient_us : ends_us;
+        if (now_us >= limit_us || send_recall(task, g, node, limit_us - now_us))
+            break;
+
+        int code = task_sleep(task, RETRY_MS * TXN_MS, err);
+        if (code)
+            return code;
+    }
+
+    if (txn_group_is_leading(g, term))
+        find_holder(g, node)->table_bits = 0;
+    return 0;
+}
+
+static struct node_set list_holders(const struct txn_group *g, storage_id table)
+{
+    const struct holder *holders = (const struct holder *)g->permit_holders.data;
+    struct node_set nodes = NODE_SET_EMPTY;
+    for (size_t i = 0; i < g->permit_holders.len / sizeof *holders; i++)
+        if (holders[i].table_bits & table_bit(table))
+            node_set_add(&nodes, holders[i].node);
+    return nodes;
+}
+
+int txn_permit_recall(struct task *task, struct txn_group *g, storage_id table, struct err *err)
+{
+    /* A node gives up its permits for all tables, so it must get none meanwhile. */
+    g->permit_bar_count++;
+    int code = 0;
+    while (!code && g->leading && g->grace == GRACE_OVER) {
+        struct node_set nodes = list_holders(g, table);
+        if (node_set_is_empty(nodes))
+            break;
+        code = node_fan_out(task, "recall_permits", nodes, recall_at_node, g, err);
+    }
+    txn_permit_resume(g);
+    return code;
+}
+
+int txn_permit_suspend(struct task *task, struct txn_group *g, const struct txn_call *lock,
+                       struct err *err)
+{
+    g->permit_bar_count++;
+
+    /* The mode, the wait policy and the number of the known locks follow the first table. */
+    struct buf_reader in = buf_reader_of(lock->body, lock->body_len);
+    int code = txn_permit_recall(task, g, buf_take_varint(&in), err);
+    (void)buf_take_u8(&in);
+    (void)buf_take_u8(&in);
+    (void)buf_take_le64(&in);
+    while (!code && !in.bad && buf_reader_left(&in))
+        code = txn_permit_recall(task, g, buf_take_varint(&in), err);
+    return code;
+}
+
+void txn_permit_resume(struct txn_group *g)
+{
+    assert(g->permit_bar_count);
+    g->permit_bar_count--;
+}
