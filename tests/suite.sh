@@ -270,6 +270,7 @@ list_simulations() {
     simulation cluster_gaps cluster --seeds 1..3 --gaps
     simulation cluster_fence cluster --seeds 1..3 --fence --optimizations lock_log_bytes=65536
     simulation cluster_slow_links cluster --seeds 1..1 --slow-links --optimizations follower_backlog_bytes=65536
+    simulation cluster_buffers cluster --seeds 1..1 --buffers
     simulation cluster_round_trips cluster --round-trips
     simulation cluster_regions cluster --seeds 1..1 --regions
     simulation cluster_scale cluster --scale 12,24,15:150

@@ -19,6 +19,7 @@ static const char *const tables[] = {
      " WITH (tablets = 3)"),
     "INSERT INTO entry VALUES (0, NULL, 'taken')",
     "CREATE TABLE bulk (client int, i int, n int, pad text, PRIMARY KEY (client, i))",
+    "CREATE TABLE history (client int) WITH (tablets = 3)",
     "CREATE TABLE isolated (id int PRIMARY KEY, n int) WITH (tablets = 3)",
     "INSERT INTO isolated SELECT generate_series(0, 99), 0",
 };
@@ -44,6 +45,12 @@ static const struct workload {
       "UPDATE counter SET n = n + 1 WHERE id = 91", "UPDATE counter SET n = n + 1 WHERE id = 92",
       "COMMIT"},
      "SELECT sum(n) / 3 FROM counter WHERE id IN (90, 91, 92)"},
+    /* These inserts are buffered, and the table lock recalls those of both clients. */
+    {{"BEGIN", "UPDATE counter SET note = '@' WHERE id = #",
+      "SELECT 1 / (note = '@')::int FROM counter WHERE id = #", "INSERT INTO history VALUES (#)",
+      "INSERT INTO history VALUES (#)", "COMMIT",
+      "BEGIN; LOCK history IN SHARE UPDATE EXCLUSIVE MODE; COMMIT"},
+     "SELECT count(*) / 2 FROM history WHERE client = #"},
     /* Only a lock without a write protects the next two from lost updates. */
     {{"BEGIN", "SELECT FROM counter WHERE id = 93 FOR UPDATE",
       "SELECT n FROM counter WHERE id = 94", "UPDATE counter SET n = ? + 1 WHERE id = 94",

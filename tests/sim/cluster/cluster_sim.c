@@ -666,6 +666,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     }
     if (config->round_trips || config->forwarding) {
         (config->forwarding ? forward_scene_run
+         : config->buffers  ? buffers_scene_run
          : config->load     ? load_scene_run
          : config->targets  ? targets_run
          : config->costs    ? costs_run

@@ -69,6 +69,7 @@ struct cluster_config {
     bool gaps;        /* With `forwarding`, snapshots stay open instead: cluster_gaps.c. */
     bool ranges;      /* Tablets keep splitting, merging and moving. */
     bool costs;       /* With `round_trips`, messages are counted instead: cluster_costs.c. */
+    bool buffers;     /* With `round_trips`, buffering is checked instead: cluster_buffers.c. */
 };
 
 struct cluster_result {

@@ -21,6 +21,7 @@
  *       --policies                 the same in four regions, under changing placement policies
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
+ *       --buffers                  checks buffered reads and inserts against DDL, moves and crashes
  *       --round-trips              measures typical transactions, and fails above their limits
  *       --short-scans              checks the round trips and answers of short ranges
  *       --targets                  checks the round trips between regions
@@ -121,7 +122,7 @@ static int usage(void)
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--short-scans] "
-                    "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
+                    "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] [--buffers] "
                     "[--slow-links] [--distant] [--fence] [--gaps] [--targets] [--ranges] "
                     "[--regions] [--links] [--commit-costs] [--costs] [--load] [--verbose]\n");
     return 2;
@@ -256,6 +257,8 @@ static bool take_flag(struct orders *o, const char *name)
         return c->freeze = c->forwarding = c->calm = true;
     if (!strcmp(name, "--short-scans"))
         return c->calm = c->round_trips = c->short_scans = true;
+    if (!strcmp(name, "--buffers"))
+        return c->calm = c->round_trips = c->buffers = true;
     if (!strcmp(name, "--commit-costs"))
         return c->calm = c->round_trips = c->syncs = true;
     if (!strcmp(name, "--load"))

@@ -76,6 +76,8 @@ void failover_scene_run(struct world *w);
 void links_scene_run(struct world *w);
 /* Checks short ranges over a hashed table, instead of running the workload. */
 void short_scans_run(struct world *w);
+/* Checks buffered reads and inserts, instead of running the workload. */
+void buffers_scene_run(struct world *w);
 /* Loses and recovers a Raft group, instead of running the workload. */
 void recovery_scene_run(struct world *w);
 /* Runs distributed queries while nodes fail, instead of running the workload. */

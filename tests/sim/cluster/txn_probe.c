@@ -1,0 +1,21 @@
+/* txn_probe.c: reads and changes the transaction state of a simulated node. */
+#include "tests/sim/cluster/txn_probe.h"
+
+#include "storage/txn/group/txn_group.h"
+
+uint32_t txn_probe_count_participants(const struct kv *kv)
+{
+    uint32_t most = 0;
+    for (uint32_t i = 0; i < kv->n_cores; i++) {
+        list_each(struct kv_txn, txn, &kv->cores[i]->active, link)
+        {
+            most = txn->n_parts > most ? txn->n_parts : most;
+        }
+    }
+    return most;
+}
+
+void txn_probe_forget_permits(struct kv *kv, uint32_t group)
+{
+    buf_reset(&txn_local_group(kv, group)->permit_holders);
+}

@@ -1,0 +1,12 @@
+/* txn_probe.h: reaches into a node's transaction layer, whose headers conflict with the server's. */
+#ifndef CAIRN_TESTS_SIM_CLUSTER_TXN_PROBE_H
+#define CAIRN_TESTS_SIM_CLUSTER_TXN_PROBE_H
+
+#include "storage/kv.h"
+
+/* Returns the largest number of groups that one of the node's open transactions has used. */
+uint32_t txn_probe_count_participants(const struct kv *kv);
+/* Makes the node's replica of the group forget the insert permits that it has granted. */
+void txn_probe_forget_permits(struct kv *kv, uint32_t group);
+
+#endif
