@@ -9,8 +9,8 @@
 struct txn_rows {
     uint64_t storage, count;
     uint32_t version; /* The schema version. */
-    bool has_data;  /* Whether the operation is a WRITE. */
-    uint8_t action; /* Its enum kv_write_op, or the mode of a LOCK. */
+    bool has_data;    /* Whether the operation is a WRITE. */
+    uint8_t action;   /* Its enum kv_write_op, or the mode of a LOCK. */
     const uint8_t *header;
     size_t header_len; /* The length of the body before the count. */
     struct buf_reader in;

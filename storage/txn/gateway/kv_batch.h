@@ -18,7 +18,7 @@ struct kv_operation {
     struct buf body;
     bool done; /* Whether the leader has executed the operation and `answer` is set. */
     struct buf answer;
-    bool is_refused; /* Whether the group has answered TXN_MOVED, and executed nothing. */
+    bool is_refused;      /* Whether the group has answered TXN_MOVED, and executed nothing. */
     uint64_t permit_term; /* The term of the leader if it has granted an insert permit, or 0. */
 };
 

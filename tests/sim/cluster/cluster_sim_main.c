@@ -118,11 +118,11 @@ static int usage(void)
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
                     "[--lanes] [--starved] [--duplicates] "
-                    "[--sequence] "
+                    "[--sequence] [--buffers] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
                     "[--short-scans] "
-                    "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] [--buffers] "
+                    "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
                     "[--slow-links] [--distant] [--fence] [--gaps] [--targets] [--ranges] "
                     "[--regions] [--links] [--commit-costs] [--costs] [--load] [--verbose]\n");
     return 2;
