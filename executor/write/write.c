@@ -10,7 +10,6 @@
 #include "base/utf8.h"
 #include "executor/write/index_ops.h"
 #include "storage/kv_row_placement.h"
-#include "storage/kv_schema.h"
 #include "types/type/type.h"
 
 /* ---- errors ---- */
@@ -286,7 +285,7 @@ static uint64_t place_row(const struct target *t, struct buf *key)
     int shard = kv_row_placement_choose(t->x->env.txn, table, key->data, (uint32_t)key->len);
     for (uint32_t i = 0; shard >= 0 && i < DRAWS_MAX; i++) {
         id = draw_row_id(t, key);
-        if ((int)kv_schema_shard_of(table, key->data, (uint32_t)key->len) == shard)
+        if (kv_row_placement_find(table, key->data, (uint32_t)key->len) == shard)
             break;
     }
     return id;

@@ -1,4 +1,4 @@
-/* kv_row_placement.c: diverts rows to the groups of their transaction, and keeps the shards even. */
+/* kv_row_placement.c: diverts rows to the groups of their transaction, and keeps shards even. */
 #include "storage/kv_row_placement.h"
 
 #include "base/config/optimization.h"
@@ -6,7 +6,7 @@
 #include "storage/kv_range.h"
 #include "storage/txn/group/kv_core.h"
 
-/* Returns, for each shard, the rows that the core has diverted to it less those diverted from it. */
+/* Returns for each shard the rows that the core has diverted to it less those diverted from it. */
 static int32_t *find_surplus(struct kv_core *core, const struct kv_schema *table)
 {
     enum { TABLES_MAX = 1024 };
@@ -31,6 +31,11 @@ static bool is_in_commit(const struct kv_txn *txn, const struct kv_schema *table
     return part && part->incarnation;
 }
 
+int kv_row_placement_find(const struct kv_schema *table, const uint8_t *key, uint32_t key_len)
+{
+    return (int)kv_schema_shard_of(table, key, key_len);
+}
+
 int kv_row_placement_choose(struct kv_txn *txn, const struct kv_schema *table, const uint8_t *key,
                             uint32_t key_len)
 {
@@ -39,7 +44,7 @@ int kv_row_placement_choose(struct kv_txn *txn, const struct kv_schema *table, c
     if (is_parallel_worker || !is_suitable || !txn->n_parts)
         return -1;
 
-    int drawn = (int)kv_schema_shard_of(table, key, key_len);
+    int drawn = kv_row_placement_find(table, key, key_len);
     if (is_in_commit(txn, table, drawn, key, key_len))
         return -1;
 

@@ -2,7 +2,7 @@
  * and W14). leader/txn_permit.h grants and recalls them.
  *
  *     TXN_METHOD_RECALL  request   group (u32)
- *                        response  1 if no insert is buffered for the group any more, or else 0 (u8)
+ *                        response  1 if no insert is buffered for the group any more, or 0 (u8)
  */
 #ifndef CAIRN_STORAGE_TXN_ROUTE_INSERT_PERMIT_H
 #define CAIRN_STORAGE_TXN_ROUTE_INSERT_PERMIT_H

@@ -1,4 +1,4 @@
-/* txn_probe.h: reaches into a node's transaction layer, whose headers conflict with the server's. */
+/* txn_probe.h: reaches into a node's transaction layer, whose headers clash with the server's. */
 #ifndef CAIRN_TESTS_SIM_CLUSTER_TXN_PROBE_H
 #define CAIRN_TESTS_SIM_CLUSTER_TXN_PROBE_H
 
