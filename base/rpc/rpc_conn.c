@@ -439,7 +439,7 @@ static void start_service(struct rpc_conn *conn, struct rpc_frame *take_frame)
     *s = (struct rpc_service){.conn = conn, .frame = take_frame};
     rpc_conn_ref(conn);
     rc->fibers++;
-    core_load_note_request(&rc->core->load, rc->core->now);
+    core_load_note_request(&rc->core->load, (uint16_t)conn->remote, rc->core->now);
     intmap_put(&conn->services, take_frame->header.corr, s);
     s->task = task_spawn_tagged(rc->core, rpc_task_class(conn->cls),
                                 rpc_method_name(rc->rpc, take_frame->header.method), run_service, s,

@@ -15,15 +15,16 @@
 
 struct core_load {
     bool is_busy;
-    bool has_request;       /* A request has started since the core last flushed all output. */
+    uint8_t request_count;  /* Those since the core last flushed all output, up to 2. */
+    uint16_t last_node;     /* The sender of the last request. */
     uint32_t credit;        /* It rises with concurrent requests, and falls with other requests. */
     uint64_t spawned_count; /* The value of core_stats.spawned after the last iteration. */
     mono_ns requested_at;
     mono_ns long_work_until;
 };
 
-/* Records that a request from a client, another core or another node has started. */
-void core_load_note_request(struct core_load *load, mono_ns now);
+/* Records that a request from `node` has started. A client or another core has the number 0. */
+void core_load_note_request(struct core_load *load, uint16_t node, mono_ns now);
 /* Counts each fiber that a poll or a message has spawned as a request, and updates `is_busy`. */
 void core_load_begin_turn(struct core_load *load, uint64_t spawned_count, mono_ns now);
 void core_load_end_turn(struct core_load *load, uint64_t spawned_count, bool holds_output);

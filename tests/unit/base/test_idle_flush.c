@@ -96,6 +96,12 @@ static void simultaneous_answers_cause_no_poll(void **state)
     }
 }
 
+static void one_burst_causes_no_poll(void **state)
+{
+    receive(REQUESTS, do_nothing);
+    assert_false(receive(1, serve_request));
+}
+
 static void empty_poll_flushes(void **state)
 {
     make_busy();
@@ -122,7 +128,7 @@ static void polls_end_with_the_load(void **state)
     make_busy();
     for (int polls = 0; receive(1, serve_request); polls++) {
         assert_false(receive(0, NULL));
-        assert_true(polls < 35);
+        assert_true(polls < 36);
     }
 }
 
@@ -165,9 +171,10 @@ static int close_world(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(lone_client_causes_no_poll), TEST(simultaneous_answers_cause_no_poll),
-        TEST(empty_poll_flushes),         TEST(steady_input_flushes_at_the_bounds),
-        TEST(polls_end_with_the_load),    TEST(long_statement_holds_nothing_up),
+        TEST(lone_client_causes_no_poll),         TEST(simultaneous_answers_cause_no_poll),
+        TEST(one_burst_causes_no_poll),           TEST(empty_poll_flushes),
+        TEST(steady_input_flushes_at_the_bounds), TEST(polls_end_with_the_load),
+        TEST(long_statement_holds_nothing_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
