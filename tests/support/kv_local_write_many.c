@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "storage/kv_lock_order.h"
+#include "storage/kv_row_placement.h"
 #include "storage/kv_schema.h"
 #include "storage/kv_write_many.h"
 
@@ -14,6 +15,18 @@ int kv_write_many(struct task *task, struct kv_txn *txn, const struct kv_listed_
                   uint32_t count, uint32_t statement_seq, struct err *err)
 {
     return err_set(err, ERR_INTERNAL_ERROR, "kv_may_write_many was not asked");
+}
+
+int kv_row_placement_find(const struct kv_schema *table, const uint8_t *key, uint32_t key_len)
+{
+    return (int)kv_schema_shard_of(table, key, key_len);
+}
+
+/* All shards are in one store, so a row keeps its ID. */
+int kv_row_placement_choose(struct kv_txn *txn, const struct kv_schema *table, const uint8_t *key,
+                            uint32_t key_len)
+{
+    return -1;
 }
 
 bool kv_is_divided(struct kv *kv, const struct kv_schema *schema)
