@@ -251,6 +251,23 @@ static void check_table_locks(struct scene *s)
     expect(s, &s->other, "ROLLBACK", "");
 }
 
+/* The session that has waited longer is the victim. */
+static void check_deadlock(struct scene *s)
+{
+    const char *lock = "LOCK history IN SHARE MODE";
+    buffer_insert(s);
+    expect(s, &s->other, "SELECT mode FROM pg_locks WHERE relation = 'history'::regclass",
+           "RowExclusiveLock");
+
+    expect(s, &s->other, "BEGIN; " ADD, "");
+    bool is_sent = sql_send(s->task, &s->other, 'Q', lock, strlen(lock) + 1);
+    pause_for(s, 100 * SIM_MS);
+    run(s, ADD "; COMMIT");
+    check_answer(s, &s->other, is_sent ? sql_await(s->task, &s->other, 0, NULL) : SQL_LOST, lock,
+                 "40P01");
+    expect(s, &s->other, "ROLLBACK; " COUNT, "1");
+}
+
 static void check_index_builds(struct scene *s)
 {
     const char *build = "CREATE INDEX CONCURRENTLY ON history (n)";
@@ -272,6 +289,7 @@ static void check_index_builds(struct scene *s)
 static void check_moves(struct scene *s)
 {
     buffer_insert(s);
+    pause_for(s, 40 * SIM_SECOND); /* The leader must remember the permit long after its end. */
     expect_move(s, false);
     act(s, crash_leader);
     run(s, "COMMIT");
@@ -309,6 +327,7 @@ static void run_sessions(struct task *task, void *arg)
     check_placement(s);
     check_own_statements(s);
     check_table_locks(s);
+    check_deadlock(s);
     check_index_builds(s);
     check_moves(s);
 
