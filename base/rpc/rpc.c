@@ -246,8 +246,10 @@ static void probe_streams(struct rpc_core *rc, node_id id)
     list_each_safe(struct rpc_conn, conn, &rc->conns, link)
     {
         struct rpc_header h = {.kind = RPC_STREAM_CREDIT, .cls = conn->cls, .msg_len = 1};
-        if (conn->remote == id && conn->state == RPC_UP && conn->streams.count)
+        if (conn->remote == id && conn->state == RPC_UP && conn->streams.count) {
+            conn->piggyback.needs_own_write = true; /* A restarted peer resets this socket. */
             rpc_conn_send(conn, &h, "", NULL);
+        }
     }
 }
 

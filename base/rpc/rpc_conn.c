@@ -213,7 +213,8 @@ void rpc_conn_flush(struct rpc_conn *conn)
 static void flush_deferred(struct core *core, struct core_defer *defer)
 {
     struct rpc_conn *conn = container_of(defer, struct rpc_conn, flush);
-    rpc_piggyback_gather(conn);
+    if (conn->state == RPC_UP) /* A broken connection can outlive its rpc_core. */
+        rpc_piggyback_gather(conn);
     list_remove(&conn->piggyback.link);
     if (conn->out.len || conn->piggyback.needs_own_write)
         rpc_conn_flush(conn);
@@ -743,7 +744,8 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
         conn->remote = theirs.self;
         conn->generation = theirs.generation;
         conn->takes_parts = theirs.is.level >= RPC_PART_LEVEL;
-        rpc_piggyback_greeted(conn, &theirs);
+        if (mine.self) /* Otherwise, the peer cannot match it with this node's other connections. */
+            rpc_piggyback_greeted(conn, &theirs);
         rpc_version_note(conn->rc->rpc, &theirs);
     }
     return rc;

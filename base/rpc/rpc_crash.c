@@ -38,6 +38,7 @@ static const struct sock *report_crash(const struct task_caller *base)
     uint8_t frame[RPC_HEADER_BYTES];
     struct err ignored;
     rpc_header_store(frame, &header, NULL, NULL);
+    conn->piggyback.written_bytes += sizeof frame;
     if (sock_queue(conn->sock, &(struct file_iov){frame, sizeof frame}, 1, &ignored))
         return NULL;
     return tls_underlying_sock(conn->sock);
@@ -58,6 +59,7 @@ void rpc_crash_broadcast(struct core *core, struct rpc *rpc, uint16_t method, co
 
         struct file_iov parts[] = {{frame, sizeof frame}, {message, len}};
         struct err ignored;
+        conn->piggyback.written_bytes += sizeof frame + len;
         (void)!sock_queue(conn->sock, parts, 2, &ignored);
     }
 }

@@ -133,6 +133,7 @@ static struct rpc_conn *find_carrier(const struct rpc_conn *conn)
 
 void rpc_piggyback_gather(struct rpc_conn *conn)
 {
+    assert(conn->state == RPC_UP);
     struct rpc_core *rc = conn->rc;
     bool is_wanted = OPTIMIZATION_CHOOSES(piggybacked_frames, rc->core->load.is_busy);
     if (!is_wanted || !conn->piggyback.is_possible || !conn->out.len)
@@ -196,7 +197,7 @@ static struct rpc_frame *find_due_chunk(const struct rpc_piggyback *state)
     if (list_is_empty(&state->chunks))
         return NULL;
     struct rpc_frame *chunk = container_of(list_first(&state->chunks), struct rpc_frame, link);
-    bool is_due = get_number(chunk) == state->served_count &&
+    bool is_due = get_number(chunk) <= state->served_count &&
                   load_le64(chunk->bytes + 8) <= state->served_bytes;
     return is_due ? chunk : NULL;
 }
@@ -215,11 +216,15 @@ static const uint8_t *take_frame(struct buf_reader *frames, struct rpc_header *h
 
 static void serve_chunk(struct task *task, struct rpc_conn *conn, const struct rpc_frame *chunk)
 {
+    struct err err;
+    bool is_repeated = get_number(chunk) < conn->piggyback.served_count;
+    if (is_repeated && rpc_refuse_frame(conn, "number of a chunk", &err))
+        rpc_conn_break(conn, err.message);
+
     struct buf_reader frames =
         buf_reader_of(chunk->bytes + CHUNK_MESSAGE_BYTES, chunk->header.payload_len);
     while (conn->state == RPC_UP && buf_reader_left(&frames)) {
         struct rpc_header header;
-        struct err err;
         const uint8_t *body = take_frame(&frames, &header);
         int code = body ? rpc_conn_serve_frame(task, conn, &header, body, NULL, &err)
                         : rpc_refuse_frame(conn, "frame in a chunk", &err);

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/config/optimization.h"
+#include "base/rpc/rpc_crash.h"
 #include "base/rpc/rpc_int.h"
 #include "tests/sim/env_sim.h"
 
@@ -273,6 +274,68 @@ static void invalid_frame_ends_only_the_passenger(void **state)
     assert_non_null(find_outgoing(LEFT, RPC_CONSENSUS));
 }
 
+static void repeated_chunk_number_is_refused(void **state)
+{
+    start_cluster(RPC_LEVEL);
+    run(LEFT, call_with_raft, 5);
+    find_outgoing(LEFT, RPC_STATEMENT)->piggyback.sent_count--;
+    run(LEFT, call_with_raft, 10);
+    assert_int_equal(c.failure_count, 1);
+}
+
+static void reconnect_without_number(struct task *task, void *arg)
+{
+    rpc_conn_break(find_outgoing(LEFT, RPC_STATEMENT), "the test has closed it");
+    rpc_set_self(c.rpc[LEFT], 0);
+    call(task, ECHO, 0);
+    rpc_set_self(c.rpc[LEFT], LEFT + 1);
+}
+
+static void connection_from_before_the_join_travels_alone(void **state)
+{
+    start_cluster(RPC_LEVEL);
+    run(LEFT, reconnect_without_number, 100);
+    run(LEFT, call_with_raft, 10);
+    assert_int_equal(c.answer_count, 2);
+}
+
+static void announce_crash(struct task *task, void *arg)
+{
+    rpc_crash_broadcast(task->core, c.rpc[LEFT], COUNT, "", 0);
+}
+
+/* The node keeps sending for a moment. If the counts differed, a chunk could overtake a frame. */
+static void crash_announcement_is_counted(void **state)
+{
+    start_cluster(RPC_LEVEL);
+    run(LEFT, announce_crash, 5);
+    const struct rpc_conn *sender = find_outgoing(LEFT, RPC_STATEMENT);
+    const struct rpc_conn *receiver =
+        intmap_get(&c.rpc[RIGHT]->cores[0]->conns_by_id, sender->watch.id);
+    assert_int_equal(sender->piggyback.written_bytes, receiver->piggyback.served_bytes);
+}
+
+static void send_and_destroy(struct task *task, void *arg)
+{
+    send_one_way(task, RPC_STATEMENT, COUNT, 0);
+    struct rpc_conn *conn = find_outgoing(LEFT, RPC_STATEMENT);
+    rpc_conn_ref(conn);
+    rpc_stop(task, c.rpc[LEFT]);
+    rpc_destroy(c.rpc[LEFT]);
+
+    assert_true(conn->flush.queued);
+    conn->rc = NULL; /* A use of the freed memory now fails without a sanitizer too. */
+    rpc_conn_unref(conn);
+}
+
+static void flush_can_outlive_the_rpc_layer(void **state)
+{
+    start_cluster(RPC_LEVEL);
+    assert_int_equal(optimization_configure("normal", NULL), 0);
+    run(LEFT, send_and_destroy, 10);
+    assert_null(find_outgoing(RIGHT, RPC_STATEMENT));
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, stop_cluster)
 
 int main(void)
@@ -287,6 +350,10 @@ int main(void)
         TEST(lost_request_and_answer_fail_their_calls),
         TEST(passenger_outlives_its_carrier),
         TEST(invalid_frame_ends_only_the_passenger),
+        TEST(repeated_chunk_number_is_refused),
+        TEST(connection_from_before_the_join_travels_alone),
+        TEST(crash_announcement_is_counted),
+        TEST(flush_can_outlive_the_rpc_layer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
