@@ -266,7 +266,7 @@ static void run_ready(struct core *core)
     mono_ns end = core->now + (is_short ? SHORT_TURN_NS : TURN_NS_MAX);
     if (idle_flush_is_pending(&core->flush))
         end = idle_flush_deadline(&core->flush, end);
-    for (int n = 0; n < TURN_SWITCHES_MAX && core->now < end; n++) {
+    for (int n = 0; n < TURN_SWITCHES_MAX && (n == 0 || core->now < end); n++) {
         struct task *task = take_next(core, n == 0);
         if (!task)
             return;

@@ -132,6 +132,18 @@ static void polls_end_with_the_load(void **state)
     }
 }
 
+/* Otherwise, sends and syncs that become due in alternation could starve all fibers. */
+static void overdue_output_lets_one_fiber_run(void **state)
+{
+    make_busy();
+    receive(1, serve_request);
+    world.now = idle_flush_deadline(&world.core->flush, TASK_FOREVER);
+
+    receive(2, serve_request);
+    assert_int_equal(world.core->ready_count, 1);
+    assert_int_equal(world.flush_counts[IDLE_FLUSH_SEND], 1);
+}
+
 static void compute(struct task *task, void *arg)
 {
     while (!world.is_over) {
@@ -174,7 +186,7 @@ int main(void)
         TEST(lone_client_causes_no_poll),         TEST(simultaneous_answers_cause_no_poll),
         TEST(one_burst_causes_no_poll),           TEST(empty_poll_flushes),
         TEST(steady_input_flushes_at_the_bounds), TEST(polls_end_with_the_load),
-        TEST(long_statement_holds_nothing_up),
+        TEST(long_statement_holds_nothing_up),    TEST(overdue_output_lets_one_fiber_run),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
