@@ -816,7 +816,8 @@ void wal_idle_tick(struct wal *wal)
 {
     lock_take(&wal->lock);
     wal_pos end = wal_pos_of(wal->tail_segment, wal->tail_offset);
-    if (!wal->stopped && !wal->lane_busy && end != wal->marked && end == wal->idle_seen &&
+    bool is_synced = !wal->lane_busy && !wal->writes_head;
+    if (!wal->stopped && is_synced && end != wal->marked && end == wal->idle_seen &&
         has_room(wal, wal_rec_size(0)))
         append_marker(wal);
     else if (wal->disk_full)
