@@ -94,6 +94,8 @@ set_standbys ''
 # ---- the source restarts while the import waits for a lock in Cairn ----
 start_import --database second
 await_step ready
+check 'the import resumes' ready "$(grep -o '^ready' "$DIR/said" || cat "$DIR/said")"
+mv "$DIR/said" "$DIR/nodes/import.log" # A failure shows this file.
 mkfifo "$DIR/unlock"
 sql "$(node_url 1)" -c '\c second' -c 'BEGIN; LOCK notes' -c "\\! touch '$DIR/locked'; cat '$DIR/unlock'" &
 eventually test -e "$DIR/locked"
