@@ -149,6 +149,7 @@ struct group_tablet *group_tablet_add(struct group *group, struct lsm *lsm, stru
 void group_tablet_remove(struct group *group, struct tablet_id id)
 {
     size_t at = place_of(group, id);
+    assert(at < group->tablets.count);
     struct group_tablet *tablet = group->tablets.items[at];
     memmove(group->tablets.items + at, group->tablets.items + at + 1,
             (group->tablets.count - at - 1) * sizeof *group->tablets.items);
