@@ -180,6 +180,10 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     part->write_lock.unmarked_seq = txn->seq;
     part->write_lock.has_marks = false;
 
+    /* The record ends with its last lock, so a repeated request could not verify it (S16). */
+    if (!kv_table_locks_include_group(txn, part->group))
+        part->gate = 0;
+
     kv_txn_call_init(txn, part, TXN_OP_UNLOCK, part->group, &call);
     /* Ignore the statement's deadline. The statement may have failed because it expired. */
     call.deadline_ns = 0;
@@ -192,7 +196,7 @@ static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *p
     call.body_len = part->gate ? 12 : 4;
 
     /* A leader that does not receive this request keeps the locks until the transaction ends. */
-    int code = txn_send(task, txn->kv, &call, true, &result, &err);
+    int code = kv_send_until_known(task, txn->kv, &call, &result, &err);
     if (code)
         log_event(txn->kv->env->log, LOG_DEBUG, "locks_kept", LOG_ERR(&err));
     else if (part->gated && result.body.len >= 8)

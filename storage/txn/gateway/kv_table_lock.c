@@ -11,6 +11,19 @@
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_members.h"
 
+/* An element of txn->locks.tables. */
+struct granted_lock {
+    struct kv_held_table_lock held;
+    /* A bit for each group that has this lock or an earlier one. */
+    const uint8_t *groups;
+};
+
+bool kv_table_locks_include_group(const struct kv_txn *txn, uint32_t group)
+{
+    const struct granted_lock *newest = (const struct granted_lock *)txn->locks.tables;
+    return newest && newest->groups[group / 8] & 1U << group % 8;
+}
+
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
 {
     const struct kv_held_table_lock *gate = intmap_get(&txn->locks.by_table, storage);
@@ -19,9 +32,28 @@ bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
     return gate != NULL;
 }
 
+/* Consecutive locks usually have the same bitmap, which they then share. */
+static const uint8_t *collect_locked_groups(struct kv_txn *txn)
+{
+    uint8_t groups[TXN_GROUP_ID_MAX / 8 + 1] = {0};
+    for (uint32_t i = 0; i < txn->n_parts; i++) {
+        uint32_t group = txn->parts[i].group;
+        if (txn->parts[i].gate)
+            groups[group / 8] |= (uint8_t)(1U << group % 8);
+    }
+
+    const struct granted_lock *newest = (const struct granted_lock *)txn->locks.tables;
+    if (newest && memcmp(newest->groups, groups, sizeof groups) == 0)
+        return newest->groups;
+    return memcpy(arena_array(&txn->arena, uint8_t, sizeof groups), groups, sizeof groups);
+}
+
 static void remember_table_lock(struct kv_txn *txn, storage_id table, uint8_t mode)
 {
-    struct kv_held_table_lock *gate = arena_new(&txn->arena, struct kv_held_table_lock);
+    struct granted_lock *granted = arena_new(&txn->arena, struct granted_lock);
+    granted->groups = collect_locked_groups(txn);
+
+    struct kv_held_table_lock *gate = &granted->held;
     *gate = (struct kv_held_table_lock){txn->locks.tables, intmap_get(&txn->locks.by_table, table),
                                         table, txn->seq, mode};
     txn->locks.tables = gate;

@@ -59,6 +59,8 @@ int kv_history_request(struct task *task, struct kv_txn *txn, uint8_t op,
 /* Table locks closed with a sequence number >= since are no longer counted on. */
 void kv_gates_forget(struct kv_txn *txn, uint32_t since);
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode); /* or more */
+/* Returns whether the transaction relies on a strong table lock in the group. */
+bool kv_table_locks_include_group(const struct kv_txn *txn, uint32_t group);
 /* Bulk rows on their way to one group. */
 struct kv_bulk {
     uint32_t group;

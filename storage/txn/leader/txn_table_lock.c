@@ -69,6 +69,32 @@ static bool is_recorded(const struct txn_group *g, const struct kv_txn_id *id, u
     return false;
 }
 
+/* Returns whether a request with a sequence number of at least `since` wrote the record. That
+ * request has verified the earlier locks, but its response with the new number may be lost. */
+static bool is_recorded_since(const struct txn_group *g, const struct kv_txn_id *id, uint32_t since)
+{
+    struct txn_command kept;
+    struct txn_item item;
+    if (!txn_state_gates(g->group, id, &kept))
+        return false;
+
+    for (uint32_t i = 0; i < kept.n_items && txn_item_take(&kept.items, &item); i++)
+        if (item.data_len == sizeof since && load_le32(item.data) >= since)
+            return true;
+    return false;
+}
+
+static void put_lock(struct buf *items, const struct lock_holder *h, uint32_t seq)
+{
+    uint8_t data[sizeof seq];
+    store_le32(data, seq);
+    txn_item_put(items, &(struct txn_item){.storage = h->row->space->storage,
+                                           .shard = LOCK_SHARD_CHANGES,
+                                           .mode = h->mode,
+                                           .data = data,
+                                           .data_len = sizeof data});
+}
+
 /* Encodes the entry that replaces the transaction's record by the `count` locks in `items`. New
  * locks come last, so an entry that only adds locks can omit the record's own. Otherwise n single
  * requests would write n * n / 2 items. */
@@ -107,18 +133,21 @@ static int record_table_locks(struct task *task, struct txn_group *g, struct loc
     struct buf entry = {0}, items = {0};
     struct txn_answer answer;
     struct kv_txn_id id = txn->id;
+    const struct lock_holder *last = NULL;
     uint32_t n = 0;
     list_each(struct lock_holder, h, &txn->holders, txn_link)
     {
-        uint8_t seq[4];
         if (!is_table_lock(h) || is_in_rolled_back_range(h, since, to))
             continue;
-        store_le32(seq, h->seq);
-        txn_item_put(&items, &(struct txn_item){.storage = h->row->space->storage,
-                                                .shard = LOCK_SHARD_CHANGES,
-                                                .mode = h->mode,
-                                                .data = seq,
-                                                .data_len = sizeof seq});
+        put_lock(&items, h, h->seq);
+        last = h;
+        n++;
+    }
+
+    /* A request that adds no lock repeats one under its own sequence number, for is_recorded_since.
+     * A new leader keeps the first of the two. */
+    if (last && last->seq < txn->seq) {
+        put_lock(&items, last, txn->seq);
         n++;
     }
     encode_record(g, txn, &items, n, &entry);
@@ -299,7 +328,9 @@ int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn
 
     if (several || !is_recorded(g, &txn->id, storage, mode)) {
         /* A new record must not hide that the transaction's earlier table locks were lost (S16). */
-        if (known && known != txn_state_gates(g->group, &txn->id, NULL))
+        bool has_table_locks = !known || known == txn_state_gates(g->group, &txn->id, NULL) ||
+                               (several && is_recorded_since(g, &txn->id, call->seq));
+        if (!has_table_locks)
             return txn_fail_locks_lost(result, err);
         code = record_table_locks(task, g, txn, 1, 0, result, err);
     }
@@ -409,7 +440,8 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
 
     bool has_row_locks =
         !call->incarnation || txn_is_named(g, txn, call->lock_epoch, call->incarnation);
-    bool has_table_locks = !known || known == txn_state_gates(g->group, &call->txn, NULL);
+    bool has_table_locks = !known || known == txn_state_gates(g->group, &call->txn, NULL) ||
+                           is_recorded_since(g, &call->txn, since);
     if (!has_row_locks || !has_table_locks)
         return 0; /* COMMIT will detect the loss. */
 

@@ -243,6 +243,48 @@ static void check_lost(struct fixture *f)
     kv_abort(f->task, owner);
 }
 
+static void roll_back(struct fixture *f, struct kv_txn *txn, uint32_t savepoint)
+{
+    rt_ok(kv_rollback_to(f->task, txn, savepoint, &err), &err);
+    kv_unlock_since(f->task, txn, savepoint);
+}
+
+/* A rollback succeeds although the gateway has missed the responses to a lock and to its release. */
+static void check_lost_responses(struct fixture *f)
+{
+    struct kv_txn *owner = begin(f, 0), *other = begin(f, 1);
+    rt_ok(lock_now(f, owner, KV_SHARE), &err);
+    uint64_t known = owner->parts[0].gate;
+    uint32_t savepoint = kv_savepoint(owner);
+    rt_ok(lock_now(f, owner, KV_ACCESS_EXCLUSIVE), &err);
+
+    for (int i = 0; i < 2; i++) {
+        owner->parts[0].gate = known;
+        roll_back(f, owner, savepoint);
+        rt_check(!open_in(f, other, KV_ACCESS_SHARE));
+        rt_check(open_in(f, other, KV_ROW_EXCLUSIVE) == KV_RETRY_GATE);
+    }
+    rt_ok(kv_commit(f->task, owner, NULL, &err), &err);
+    kv_abort(f->task, other);
+}
+
+/* A late duplicate of the first request takes a lost lock again, which must not hide the loss. */
+static void check_lost_and_retaken(struct fixture *f)
+{
+    struct kv_txn *owner = lose_lock(f);
+    uint64_t known = owner->parts[0].gate;
+    kv_gates_forget(owner, 1);
+    for (uint32_t i = 0; i < owner->n_parts; i++)
+        owner->parts[i].gate = 0;
+    rt_ok(lock_now(f, owner, KV_SHARE), &err);
+    owner->parts[0].gate = known;
+
+    uint32_t savepoint = kv_savepoint(owner);
+    rt_check(lock_now(f, owner, KV_ACCESS_EXCLUSIVE) == ERR_SERIALIZATION_FAILURE);
+    roll_back(f, owner, savepoint);
+    rt_check(kv_commit(f->task, owner, NULL, &err) == ERR_SERIALIZATION_FAILURE);
+}
+
 /* Lost row locks require a retry of the whole transaction, not only of the statement. */
 static void check_lost_rows(struct fixture *f)
 {
@@ -423,6 +465,8 @@ static void run_all(struct task *task, void *arg)
     check_savepoint(&f);
     check_deadlock(&f);
     check_lost(&f);
+    check_lost_responses(&f);
+    check_lost_and_retaken(&f);
     check_lost_rows(&f);
     check_forgotten(&f);
     check_change(&f);
