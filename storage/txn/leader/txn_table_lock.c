@@ -326,14 +326,17 @@ int txn_eval_table_lock(struct task *task, struct txn_group *g, const struct txn
         return txn_fail_locks_lost(result, err);
     assert_granted(g, txn, storage, mode);
 
-    if (several || !is_recorded(g, &txn->id, storage, mode)) {
-        /* A new record must not hide that the transaction's earlier table locks were lost (S16). */
-        bool has_table_locks = !known || known == txn_state_gates(g->group, &txn->id, NULL) ||
-                               (several && is_recorded_since(g, &txn->id, call->seq));
-        if (!has_table_locks)
-            return txn_fail_locks_lost(result, err);
+    /* The response's number must not hide that earlier table locks were lost (S16). Even a record
+     * that has this lock may come from a late duplicate of a request that was rolled back. */
+    bool has_lock = !several && is_recorded(g, &txn->id, storage, mode);
+    bool may_be_repeated = several || has_lock;
+    bool has_table_locks = !known || known == txn_state_gates(g->group, &txn->id, NULL) ||
+                           (may_be_repeated && is_recorded_since(g, &txn->id, call->seq));
+    if (!has_table_locks)
+        return txn_fail_locks_lost(result, err);
+
+    if (!has_lock)
         code = record_table_locks(task, g, txn, 1, 0, result, err);
-    }
     if (code || result->status != TXN_OK)
         return code;
 

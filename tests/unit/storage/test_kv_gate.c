@@ -268,15 +268,16 @@ static void check_lost_responses(struct fixture *f)
     kv_abort(f->task, other);
 }
 
-/* A late duplicate of the first request takes a lost lock again, which must not hide the loss. */
-static void check_lost_and_retaken(struct fixture *f)
+/* A late duplicate of an earlier request locks the table in `mode`, which must not hide a loss. */
+static void check_lost_and_retaken(struct fixture *f, uint8_t mode)
 {
     struct kv_txn *owner = lose_lock(f);
     uint64_t known = owner->parts[0].gate;
     kv_gates_forget(owner, 1);
     for (uint32_t i = 0; i < owner->n_parts; i++)
         owner->parts[i].gate = 0;
-    rt_ok(lock_now(f, owner, KV_SHARE), &err);
+    rt_ok(lock_now(f, owner, mode), &err);
+    owner->locks.tables->mode = KV_SHARE;
     owner->parts[0].gate = known;
 
     uint32_t savepoint = kv_savepoint(owner);
@@ -466,7 +467,8 @@ static void run_all(struct task *task, void *arg)
     check_deadlock(&f);
     check_lost(&f);
     check_lost_responses(&f);
-    check_lost_and_retaken(&f);
+    check_lost_and_retaken(&f, KV_SHARE);
+    check_lost_and_retaken(&f, KV_ACCESS_EXCLUSIVE);
     check_lost_rows(&f);
     check_forgotten(&f);
     check_change(&f);
