@@ -249,7 +249,7 @@ static void roll_back(struct fixture *f, struct kv_txn *txn, uint32_t savepoint)
     kv_unlock_since(f->task, txn, savepoint);
 }
 
-/* A rollback succeeds although the gateway has missed the responses to a lock and to its release. */
+/* A rollback succeeds although the responses to a lock and to its release were lost. */
 static void check_lost_responses(struct fixture *f)
 {
     struct kv_txn *owner = begin(f, 0), *other = begin(f, 1);
