@@ -55,6 +55,8 @@ static uint64_t select_rows(struct txn_rows rows, struct buf_reader *results, st
                             bool is_wanted, struct buf *body)
 {
     struct buf kept = {0};
+    buf_grow(&kept, buf_reader_left(&rows.in) + 1);
+
     uint64_t kept_count = 0;
     for (uint64_t i = 0; i < rows.count; i++) {
         size_t key_len;
