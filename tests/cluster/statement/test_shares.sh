@@ -2,7 +2,7 @@
 # Only an administrator sets the weights and memory limits of roles and databases. They follow a
 # statement to other nodes, and cairn_stat_usage shows what each role uses there.
 . "$(dirname "$0")/../support/common.sh"
-export FIXED_LEADERS=1
+export FIXED_LEADERS=1 SETTINGS='rebalance_delay = -1' # The table's leader must stay off the gateway.
 use_ram_disk
 start_cluster "$1"
 sql_across_elections "$(node_url 1)" -c "CREATE ROLE free; CREATE ROLE ann LOGIN IN ROLE free;
