@@ -14,6 +14,7 @@ enum rule {
     BARRED,
     REMEMBERED,
     OUTWAITED,
+    KEPT,
     INHERITED,
     TERM,
     LOGGED,
@@ -27,6 +28,7 @@ static const struct rule_words rules[RULES] = {
     {"barred", "W13", "the leader grants no permit once a recall has begun"},
     {"remembered", "W14", "the leader also asks a node whose permit has ended"},
     {"outwaited", "W14", "the leader waits for the end of a silent node's permit"},
+    {"kept", "W14", "a node remains a holder after a recall that timed out"},
     {"inherited", "W14", "the gateway of a restored transaction counts as a holder"},
     {"term", "W13", "a permit does not serve a transaction of a later term"},
     {"logged", "W14", "a new leader restores an insert that was sent for a recall"},
@@ -121,6 +123,12 @@ static void move_change(const bool *on, const struct state *s, struct taker *tak
     bool is_waiting = s->change > UNWANTED && s->change < QUEUED;
     if (is_waiting && (!(s->permit || s->grant) || !on[OUTWAITED]))
         taker->take(taker, &next, "the leader gives up on the node");
+
+    next = *s;
+    next.change = UNWANTED;
+    next.is_holder &= on[KEPT];
+    if (is_waiting)
+        taker->take(taker, &next, "the request times out");
 }
 
 static void replace_leader(const bool *on, const struct state *s, struct taker *taker)
@@ -156,7 +164,7 @@ static bool is_at_rest(const void *model, const void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"change", "a buffered insert meets a lock or a move", true, true, 331};
+    return (struct world){"change", "a buffered insert meets a lock or a move", true, true, 366};
 }
 
 static const struct planted planted[] = {
@@ -165,6 +173,7 @@ static const struct planted planted[] = {
     {"change", {"remembered"}, REFUSED}, {"change", {"outwaited"}, PASSED},
     {"change", {"inherited"}, PASSED},   {"change", {"term"}, PASSED},
     {"change", {"logged"}, REFUSED},     {"change", {"checked"}, LOST},
+    {"change", {"kept"}, PASSED},
 };
 
 const struct protocol protocol = PROTOCOL("permit_explorer", 1, start, NULL);

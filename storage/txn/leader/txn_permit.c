@@ -9,6 +9,8 @@
 
 enum {
     HONORED_US = INSERT_PERMIT_US + INSERT_PERMIT_US / 50, /* Clocks run at different rates. */
+    ANSWER_US = 500000,  /* Even NOWAIT gives a live node this long to answer a recall. */
+    ROUND_US = 10000000, /* The sender of a request that waits this long may have canceled it. */
     RETRY_MS = 10,
 };
 
@@ -99,19 +101,41 @@ static bool send_recall(struct task *task, struct txn_group *g, node_id node, ui
     return is_complete;
 }
 
-/* A node that does not answer is given up, but never before its permits have ended. */
+/* The recalls for one table lock request or move. */
+struct recall {
+    struct txn_group *g;
+    uint64_t start_us;   /* The time at which the current holders were first asked. */
+    uint64_t limit_us;   /* The caller waits for a holder until this time. */
+    const char *failure; /* The message of the error afterwards. */
+};
+
+/* Returns the time at which a silent node fails the recall, as the holder of a lock would. */
+static uint64_t find_limit_us(const struct recall *recall, bool is_alive)
+{
+    uint64_t answer_us = recall->start_us + ANSWER_US + store_patience_any_us(recall->g->kv->store);
+    return is_alive && answer_us > recall->limit_us ? answer_us : recall->limit_us;
+}
+
+/* The leader gives up only on a dead node, and never before its permits have ended. */
 static int recall_at_node(struct task *task, void *arg, uint32_t node, struct err *err)
 {
-    struct txn_group *g = arg;
-    struct store *store = g->kv->store;
+    const struct recall *recall = arg;
+    struct txn_group *g = recall->g;
     raft_term term = g->term;
     uint64_t ends_us = find_holder(g, node)->until_us;
-    uint64_t patient_us = clock_us(g) + HONORED_US + store_patience_any_us(store);
-    while (txn_group_is_leading(g, term)) {
-        bool is_alive = node == g->kv->self || store_node_alive(store, node);
-        uint64_t now_us = clock_us(g), limit_us = is_alive ? patient_us : ends_us;
-        if (now_us >= limit_us || send_recall(task, g, node, limit_us - now_us))
+    for (uint64_t attempt_us = HONORED_US; txn_group_is_leading(g, term);) {
+        bool is_alive = node == g->kv->self || store_node_alive(g->kv->store, node);
+        uint64_t now_us = clock_us(g), limit_us = find_limit_us(recall, is_alive);
+        if (!is_alive && now_us >= ends_us)
             break;
+        if (now_us >= limit_us)
+            return err_set(err, ERR_LOCK_NOT_AVAILABLE, "%s", recall->failure);
+
+        uint64_t until_us = is_alive ? now_us + attempt_us : ends_us;
+        if (send_recall(task, g, node, (until_us < limit_us ? until_us : limit_us) - now_us))
+            break;
+        if (clock_us(g) >= until_us) /* A slow node must be able to finish. */
+            attempt_us += HONORED_US;
 
         int code = task_sleep(task, RETRY_MS * TXN_MS, err);
         if (code)
@@ -133,35 +157,80 @@ static struct node_set list_holders(const struct txn_group *g, storage_id table)
     return nodes;
 }
 
-int txn_permit_recall(struct task *task, struct txn_group *g, storage_id table, struct err *err)
+/* A node gives up its permits for all tables, so it must get none meanwhile. */
+static int recall_table(struct task *task, struct recall *recall, storage_id table, struct err *err)
 {
-    /* A node gives up its permits for all tables, so it must get none meanwhile. */
-    g->permit_bar_count++;
+    struct txn_group *g = recall->g;
+    assert(g->permit_bar_count);
+
     int code = 0;
     while (!code && g->leading && g->grace == GRACE_OVER) {
         struct node_set nodes = list_holders(g, table);
         if (node_set_is_empty(nodes))
             break;
-        code = node_fan_out(task, "recall_permits", nodes, recall_at_node, g, err);
+        recall->start_us = clock_us(g);
+        code = node_fan_out(task, "recall_permits", nodes, recall_at_node, recall, err);
     }
+    return code;
+}
+
+int txn_permit_recall(struct task *task, struct txn_group *g, storage_id table, struct err *err)
+{
+    struct recall recall = {.g = g,
+                            .limit_us = clock_us(g) + HONORED_US,
+                            .failure = "a node has not returned its insert permits"};
+    g->permit_bar_count++;
+    int code = recall_table(task, &recall, table, err);
     txn_permit_resume(g);
     return code;
 }
 
-int txn_permit_suspend(struct task *task, struct txn_group *g, const struct txn_call *lock,
-                       struct err *err)
+/* Recalls the permits for `table`, and for the tables whose IDs are left in `others`. */
+static int recall_tables(struct task *task, struct recall *recall, const struct kv_txn_id *txn,
+                         storage_id table, struct buf_reader others, struct err *err)
+{
+    struct txn_group *g = recall->g;
+    for (; !others.bad; table = buf_take_varint(&others)) {
+        /* A locked table has no permits, and the repetition of a granted request must not fail. */
+        bool is_locked = txn_find_strong_lock(g, lock_table_txn(&g->locks, txn), table);
+        int code = is_locked ? 0 : recall_table(task, recall, table, err);
+        if (code || !buf_reader_left(&others))
+            return code;
+    }
+    return 0;
+}
+
+int txn_permit_suspend(struct task *task, struct txn_group *g, struct txn_call *lock,
+                       bool *is_complete, struct err *err)
 {
     g->permit_bar_count++;
 
     /* The mode, the wait policy and the number of the known locks follow the first table. */
     struct buf_reader in = buf_reader_of(lock->body, lock->body_len);
-    int code = txn_permit_recall(task, g, buf_take_varint(&in), err);
+    storage_id table = buf_take_varint(&in);
     (void)buf_take_u8(&in);
-    (void)buf_take_u8(&in);
+    bool may_wait = buf_take_u8(&in) == KV_WAIT;
     (void)buf_take_le64(&in);
-    while (!code && !in.bad && buf_reader_left(&in))
-        code = txn_permit_recall(task, g, buf_take_varint(&in), err);
-    return code;
+
+    uint64_t start_us = clock_us(g), timeout_ns = lock->lock_timeout_ns;
+    struct recall recall = {.g = g, .failure = "could not obtain lock on relation"};
+    if (may_wait) {
+        recall.limit_us = start_us + (timeout_ns ? timeout_ns / 1000 : ROUND_US);
+        recall.failure = "canceling statement due to lock timeout";
+    }
+    int code = recall_tables(task, &recall, &lock->txn, table, in, err);
+    *is_complete = !code;
+
+    uint64_t waited_ns = (clock_us(g) - start_us) * 1000;
+    if (timeout_ns)
+        lock->lock_timeout_ns = waited_ns < timeout_ns ? timeout_ns - waited_ns : 1;
+
+    bool has_round_ended = code == ERR_LOCK_NOT_AVAILABLE && may_wait && !timeout_ns;
+    if (!has_round_ended)
+        return code;
+    if (err)
+        err_clear(err);
+    return 0;
 }
 
 void txn_permit_resume(struct txn_group *g)

@@ -160,9 +160,15 @@ static int fence_and_release(struct task *task, struct assignment *a, uint64_t *
                              struct err *err)
 {
     struct owned_ranges *owned = &a->g->ranges;
-    for (uint32_t t = 0; t < a->move.files.tree_count; t++)
-        if (txn_permit_recall(task, a->g, a->move.files.trees[t].schema->home, err))
-            return err->code;
+    for (uint32_t t = 0; t < a->move.files.tree_count; t++) {
+        int code = txn_permit_recall(task, a->g, a->move.files.trees[t].schema->home, err);
+        if (code == ERR_LOCK_NOT_AVAILABLE) { /* The keys may be in use, so they stay. */
+            err_clear(err);
+            return 0;
+        }
+        if (code)
+            return code;
+    }
     if (txn_range_revoke_leases(task, a->g, &a->move, err))
         return err->code;
 

@@ -224,11 +224,13 @@ static int serve_once(struct task *task, struct txn_group *g, const struct txn_c
 static int serve_table_lock(struct task *task, struct txn_group *g, const struct txn_call *call,
                             struct txn_result *result, struct err *err)
 {
-    int code = txn_permit_suspend(task, g, call, err);
-    if (code)
-        *result = (struct txn_result){.status = TXN_FAILED, .body = result->body};
+    struct txn_call lock = *call;
+    bool is_recalled;
+    int code = txn_permit_suspend(task, g, &lock, &is_recalled, err);
+    if (is_recalled)
+        code = serve_once(task, g, &lock, result, err);
     else
-        code = serve_once(task, g, call, result, err);
+        *result = (struct txn_result){.status = code ? TXN_FAILED : TXN_BUSY, .body = result->body};
     txn_permit_resume(g);
     return code;
 }

@@ -22,7 +22,7 @@ struct scene {
     struct sql_client writer, other;
     void (*action)(struct scene *s); /* What the driver must do before the sessions continue. */
     struct core_msg move;
-    bool has_moved, is_done;
+    bool is_moving, has_moved, is_done;
 };
 
 /* ---- statements ---- */
@@ -109,6 +109,7 @@ static void run_move(struct task *task, void *arg)
         s->has_moved = count > 0;
     }
     catalog_unref(catalog);
+    s->is_moving = false;
 }
 
 static void start_move(struct core *core, struct core_msg *msg)
@@ -116,10 +117,17 @@ static void start_move(struct core *core, struct core_msg *msg)
     task_spawn(core, TASK_TXN, "move", run_move, container_of(msg, struct scene, move));
 }
 
+static bool has_move_ended(struct sim *sim, void *arg)
+{
+    return !((const struct scene *)arg)->is_moving;
+}
+
 static void move_history(struct scene *s)
 {
+    s->is_moving = true;
     core_post(s->w->machines[OTHER].node->runtime->cores[0], &s->move, start_move);
     sim_run_for(s->w->sim, SIM_SECOND);
+    sim_run_until(s->w->sim, has_move_ended, s, 10 * SIM_SECOND);
 }
 
 static void expect_move(struct scene *s, bool is_possible)
@@ -251,6 +259,26 @@ static void check_table_locks(struct scene *s)
     expect(s, &s->other, "ROLLBACK", "");
 }
 
+/* A live node that does not answer a recall keeps its insert, and the others keep their limits. */
+static void check_silent_holder(struct scene *s)
+{
+    struct kv *gateway = s->w->machines[GATEWAY].node->sql.kv;
+    buffer_insert(s);
+    txn_probe_refuse_recalls(gateway, true);
+
+    expect(s, &s->other, "BEGIN; SET LOCAL statement_timeout = 1500", "");
+    expect(s, &s->other, "SAVEPOINT a; LOCK history IN SHARE MODE NOWAIT", "55P03");
+    expect(s, &s->other, "ROLLBACK TO a; SET LOCAL lock_timeout = 100", "");
+    expect(s, &s->other, "LOCK history IN SHARE MODE", "55P03");
+    expect(s, &s->other, "ROLLBACK TO a; SET LOCAL statement_timeout = 45000", "");
+    expect(s, &s->other, "LOCK history IN SHARE MODE", "57014");
+    expect(s, &s->other, "ROLLBACK", "");
+    expect_move(s, false);
+
+    txn_probe_refuse_recalls(gateway, false);
+    check_waiter(s, "CREATE INDEX ON history (n)", "1");
+}
+
 /* The session that has waited longer is the victim. */
 static void check_deadlock(struct scene *s)
 {
@@ -327,6 +355,7 @@ static void run_sessions(struct task *task, void *arg)
     check_placement(s);
     check_own_statements(s);
     check_table_locks(s);
+    check_silent_holder(s);
     check_deadlock(s);
     check_index_builds(s);
     check_moves(s);

@@ -1,7 +1,9 @@
 /* txn_probe.c: reads and changes the transaction state of a simulated node. */
 #include "tests/sim/cluster/txn_probe.h"
 
+#include "base/rpc/rpc_int.h"
 #include "storage/txn/group/txn_group.h"
+#include "storage/txn/route/insert_permit.h"
 
 uint32_t txn_probe_count_participants(const struct kv *kv)
 {
@@ -18,4 +20,12 @@ uint32_t txn_probe_count_participants(const struct kv *kv)
 void txn_probe_forget_permits(struct kv *kv, uint32_t group)
 {
     buf_reset(&txn_local_group(kv, group)->permit_holders);
+}
+
+void txn_probe_refuse_recalls(struct kv *kv, bool refuses)
+{
+    if (refuses)
+        kv->rpc->methods[TXN_METHOD_RECALL] = (struct rpc_method){0};
+    else
+        insert_permit_register(kv);
 }

@@ -8,5 +8,7 @@
 uint32_t txn_probe_count_participants(const struct kv *kv);
 /* Makes the node's replica of the group forget the insert permits that it has granted. */
 void txn_probe_forget_permits(struct kv *kv, uint32_t group);
+/* Removes or restores the handler with which the node answers a recall of its insert permits. */
+void txn_probe_refuse_recalls(struct kv *kv, bool refuses);
 
 #endif
