@@ -7,6 +7,7 @@
  * with changing leaders as well. No query may fail.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/config/optimization.h"
@@ -106,14 +107,25 @@ static void check_counts(struct task *task, struct scene *s, struct sql_client *
     expect_done(s, client, sql_run(task, client, "ROLLBACK"));
 }
 
-/* A range of keys that the statistics lack must not be planned as if it were empty. */
+static long estimate_rows(struct task *task, struct scene *s, struct sql_client *client,
+                          const char *statement)
+{
+    expect_done(s, client, sql_run(task, client, "EXPLAIN %s", statement));
+    const char *rows = strstr(sql_cell(client, 0), "rows=");
+    return rows ? strtol(rows + strlen("rows="), NULL, 10) : 0;
+}
+
+/* A range of keys that the statistics lack must not be planned as if it were empty. It gets a fixed
+ * part of the table, whose own estimate varies with the seed. */
 static void check_new_keys(struct task *task, struct scene *s, struct sql_client *client,
-                           const char *query, const char *estimate)
+                           const char *query, long divisor)
 {
     expect_done(s, client, sql_run(task, client, "PREPARE q (int, int) AS %s", query));
-    expect_done(s, client, sql_run(task, client, "EXPLAIN EXECUTE q (7000, 1000000)"));
-    if (!strstr(sql_cell(client, 0), estimate))
-        cluster_work_fail(s->w->work, "the plan lacks %s: %s", estimate, sql_cell(client, 0));
+    long table_rows = estimate_rows(task, s, client, "SELECT id FROM t");
+    long range_rows = estimate_rows(task, s, client, "EXECUTE q (7000, 1000000)");
+    if (range_rows <= 1 || range_rows != (table_rows + divisor / 2) / divisor)
+        cluster_work_fail(s->w->work, "the plan expects %ld of %ld rows: %s", range_rows,
+                          table_rows, query);
     expect_done(s, client, sql_run(task, client, "DEALLOCATE q"));
 }
 
@@ -223,8 +235,8 @@ static void run_checks(struct task *task, void *arg)
     optimization_values[OPTIMIZATION_ID_follower_reads] = 0;
     check_counts(task, s, &client);
     optimization_values[OPTIMIZATION_ID_follower_reads] = follower_reads;
-    check_new_keys(task, s, &client, "SELECT id" RANGE, "rows=30 ");
-    check_new_keys(task, s, &client, "SELECT id FROM t WHERE id > $1", "rows=2000 ");
+    check_new_keys(task, s, &client, "SELECT id" RANGE, 200);
+    check_new_keys(task, s, &client, "SELECT id FROM t WHERE id > $1", 3);
     sql_done(&client);
 
     sim_net_delay(w->sim, 20 * SIM_US, SIM_MS);
