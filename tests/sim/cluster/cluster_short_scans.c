@@ -7,7 +7,6 @@
  * with changing leaders as well. No query may fail.
  */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/config/optimization.h"
@@ -107,25 +106,14 @@ static void check_counts(struct task *task, struct scene *s, struct sql_client *
     expect_done(s, client, sql_run(task, client, "ROLLBACK"));
 }
 
-static long estimate_rows(struct task *task, struct scene *s, struct sql_client *client,
-                          const char *statement)
-{
-    expect_done(s, client, sql_run(task, client, "EXPLAIN %s", statement));
-    const char *rows = strstr(sql_cell(client, 0), "rows=");
-    return rows ? strtol(rows + strlen("rows="), NULL, 10) : 0;
-}
-
-/* A range of keys that the statistics lack must not be planned as if it were empty. It gets a fixed
- * part of the table, whose own estimate varies with the seed. */
+/* A range of keys that the statistics lack must not be planned as if it were empty. */
 static void check_new_keys(struct task *task, struct scene *s, struct sql_client *client,
-                           const char *query, long divisor)
+                           const char *query, const char *estimate)
 {
     expect_done(s, client, sql_run(task, client, "PREPARE q (int, int) AS %s", query));
-    long table_rows = estimate_rows(task, s, client, "SELECT id FROM t");
-    long range_rows = estimate_rows(task, s, client, "EXECUTE q (7000, 1000000)");
-    if (range_rows <= 1 || range_rows != (table_rows + divisor / 2) / divisor)
-        cluster_work_fail(s->w->work, "the plan expects %ld of %ld rows: %s", range_rows,
-                          table_rows, query);
+    expect_done(s, client, sql_run(task, client, "EXPLAIN EXECUTE q (7000, 1000000)"));
+    if (!strstr(sql_cell(client, 0), estimate))
+        cluster_work_fail(s->w->work, "the plan lacks %s: %s", estimate, sql_cell(client, 0));
     expect_done(s, client, sql_run(task, client, "DEALLOCATE q"));
 }
 
@@ -227,16 +215,22 @@ static void run_checks(struct task *task, void *arg)
     struct sql_client client = {.answer_ns = 60 * SIM_SECOND};
     work_ask(task, w->work, &client, 0,
              "CREATE TABLE t (id int PRIMARY KEY, balance int, changes int) WITH (tablets = 6)");
+
+    /* An early release writes each version twice. If a flush falls between the two writes, the
+     * leader's estimate counts both until the next compaction. */
+    int64_t early_release = optimization_values[OPTIMIZATION_ID_early_release];
+    optimization_values[OPTIMIZATION_ID_early_release] = 0;
     work_ask(task, w->work, &client, 0, "INSERT INTO t SELECT generate_series(1, 6000), 0, 0");
     work_ask(task, w->work, &client, 0, "ANALYZE t");
+    optimization_values[OPTIMIZATION_ID_early_release] = early_release;
 
     /* The replicas would serve this table, because it is not being written yet (F10). */
     int64_t follower_reads = optimization_values[OPTIMIZATION_ID_follower_reads];
     optimization_values[OPTIMIZATION_ID_follower_reads] = 0;
     check_counts(task, s, &client);
     optimization_values[OPTIMIZATION_ID_follower_reads] = follower_reads;
-    check_new_keys(task, s, &client, "SELECT id" RANGE, 200);
-    check_new_keys(task, s, &client, "SELECT id FROM t WHERE id > $1", 3);
+    check_new_keys(task, s, &client, "SELECT id" RANGE, "rows=30 ");
+    check_new_keys(task, s, &client, "SELECT id FROM t WHERE id > $1", "rows=2000 ");
     sql_done(&client);
 
     sim_net_delay(w->sim, 20 * SIM_US, SIM_MS);
