@@ -2,6 +2,7 @@
 #include "storage/txn/leader/txn_permit.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "storage/tablet/node_fan_out.h"
 #include "storage/txn/entry/txn_rows.h"
@@ -14,42 +15,76 @@ enum {
     RETRY_MS = 10,
 };
 
-/* An element of txn_group.permit_holders. Rows can stay buffered after their permit has ended, so
- * only a recall clears it. */
+/* An element of txn_group.permit_holders, which is ordered by table. Rows can stay buffered after
+ * their permit has ended, so only a recall removes it. */
 struct holder {
+    storage_id table; /* It is LOCK_ANY_TABLE for the permits of earlier leaders. */
     node_id node;
-    uint64_t table_bits;
     uint64_t until_us;
 };
-
-static uint64_t table_bit(storage_id table)
-{
-    return UINT64_C(1) << table % 64;
-}
 
 static uint64_t clock_us(const struct txn_group *g)
 {
     return env_boot_ns(g->kv->env) / 1000;
 }
 
-/* Adds the node if necessary. The result is valid until the next wait. */
-static struct holder *find_holder(struct txn_group *g, node_id node)
+static size_t count_holders(const struct txn_group *g)
 {
-    struct buf *holders = &g->permit_holders;
-    for (size_t at = 0;; at += sizeof(struct holder)) {
-        if (at == holders->len)
-            buf_put(holders, &(struct holder){.node = node}, sizeof(struct holder));
-        struct holder *holder = (struct holder *)(holders->data + at);
-        if (holder->node == node)
-            return holder;
-    }
+    return g->permit_holders.len / sizeof(struct holder);
 }
 
-static void note_permits(struct txn_group *g, node_id node, uint64_t table_bits)
+/* The result is valid until the next wait. */
+static struct holder *holder_at(const struct txn_group *g, size_t index)
 {
-    struct holder *holder = find_holder(g, node);
-    holder->table_bits |= table_bits;
-    holder->until_us = clock_us(g) + HONORED_US;
+    return (struct holder *)g->permit_holders.data + index;
+}
+
+/* Returns the index at which the holders of `table` begin, or would begin. */
+static size_t search_holders(const struct txn_group *g, storage_id table)
+{
+    size_t low = 0;
+    for (size_t high = count_holders(g); low < high;) {
+        size_t middle = (low + high) / 2;
+        if (holder_at(g, middle)->table < table)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static void note_permit(struct txn_group *g, node_id node, storage_id table)
+{
+    struct holder holder = {table, node, clock_us(g) + HONORED_US};
+    size_t count = count_holders(g), at = search_holders(g, table);
+    while (at < count && holder_at(g, at)->table == table && holder_at(g, at)->node != node)
+        at++;
+
+    bool is_new = at == count || holder_at(g, at)->table != table;
+    if (is_new) {
+        buf_put(&g->permit_holders, &holder, sizeof holder);
+        memmove(holder_at(g, at + 1), holder_at(g, at), (count - at) * sizeof holder);
+    }
+    *holder_at(g, at) = holder;
+}
+
+/* Returns the time at which the last permit of `node` ends. */
+static uint64_t find_end_us(const struct txn_group *g, node_id node)
+{
+    uint64_t end_us = 0;
+    for (size_t i = 0; i < count_holders(g); i++)
+        if (holder_at(g, i)->node == node && holder_at(g, i)->until_us > end_us)
+            end_us = holder_at(g, i)->until_us;
+    return end_us;
+}
+
+static void forget_permits(struct txn_group *g, node_id node)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count_holders(g); i++)
+        if (holder_at(g, i)->node != node)
+            *holder_at(g, kept++) = *holder_at(g, i);
+    g->permit_holders.len = kept * sizeof(struct holder);
 }
 
 bool txn_permit_grant(struct txn_group *g, const struct txn_call *write)
@@ -68,14 +103,14 @@ bool txn_permit_grant(struct txn_group *g, const struct txn_call *write)
     if (!is_current || is_locked || owned_ranges_are_moving(g, rows.storage))
         return false;
 
-    note_permits(g, write->txn.gateway, table_bit(rows.storage));
+    note_permit(g, write->txn.gateway, rows.storage);
     return true;
 }
 
 void txn_permit_inherit(struct txn_group *g, node_id gateway)
 {
     if (store_level(g->kv->store) >= INSERT_PERMIT_LEVEL)
-        note_permits(g, gateway, UINT64_MAX);
+        note_permit(g, gateway, LOCK_ANY_TABLE);
 }
 
 /* ---- recalling ---- */
@@ -122,7 +157,7 @@ static int recall_at_node(struct task *task, void *arg, uint32_t node, struct er
     const struct recall *recall = arg;
     struct txn_group *g = recall->g;
     raft_term term = g->term;
-    uint64_t ends_us = find_holder(g, node)->until_us;
+    uint64_t ends_us = find_end_us(g, node);
     for (uint64_t attempt_us = HONORED_US; txn_group_is_leading(g, term);) {
         bool is_alive = node == g->kv->self || store_node_alive(g->kv->store, node);
         uint64_t now_us = clock_us(g), limit_us = find_limit_us(recall, is_alive);
@@ -143,18 +178,15 @@ static int recall_at_node(struct task *task, void *arg, uint32_t node, struct er
     }
 
     if (txn_group_is_leading(g, term))
-        find_holder(g, node)->table_bits = 0;
+        forget_permits(g, node);
     return 0;
 }
 
-static struct node_set list_holders(const struct txn_group *g, storage_id table)
+static void add_holders(const struct txn_group *g, storage_id table, struct node_set *nodes)
 {
-    const struct holder *holders = (const struct holder *)g->permit_holders.data;
-    struct node_set nodes = NODE_SET_EMPTY;
-    for (size_t i = 0; i < g->permit_holders.len / sizeof *holders; i++)
-        if (holders[i].table_bits & table_bit(table))
-            node_set_add(&nodes, holders[i].node);
-    return nodes;
+    size_t count = count_holders(g);
+    for (size_t i = search_holders(g, table); i < count && holder_at(g, i)->table == table; i++)
+        node_set_add(nodes, holder_at(g, i)->node);
 }
 
 /* A node gives up its permits for all tables, so it must get none meanwhile. */
@@ -165,7 +197,9 @@ static int recall_table(struct task *task, struct recall *recall, storage_id tab
 
     int code = 0;
     while (!code && g->leading && g->grace == GRACE_OVER) {
-        struct node_set nodes = list_holders(g, table);
+        struct node_set nodes = NODE_SET_EMPTY;
+        add_holders(g, table, &nodes);
+        add_holders(g, LOCK_ANY_TABLE, &nodes);
         if (node_set_is_empty(nodes))
             break;
         recall->start_us = clock_us(g);

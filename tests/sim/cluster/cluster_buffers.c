@@ -275,6 +275,12 @@ static void check_silent_holder(struct scene *s)
     expect(s, &s->other, "ROLLBACK", "");
     expect_move(s, false);
 
+    /* Other tables are not affected, whatever their IDs are. */
+    for (int i = 0; i < 64; i++) {
+        expect(s, &s->other, "CREATE TABLE unrelated (n int)", "");
+        expect(s, &s->other, "BEGIN; LOCK unrelated NOWAIT; DROP TABLE unrelated; COMMIT", "");
+    }
+
     txn_probe_refuse_recalls(gateway, false);
     check_waiter(s, "CREATE INDEX ON history (n)", "1");
 }
