@@ -1,0 +1,189 @@
+/* promotion_explorer.c: the model checker for promotions through the archive (recovery/standby.md,
+ * SB11 to SB13).
+ *
+ * A primary commits, archives, stops, is killed and starts again. Two standbys are promoted at any
+ * time. Time can pass between any two actions, which covers a pause and the loss of a majority. The
+ * archive is always reachable.
+ */
+#include <string.h>
+
+#include "tests/model/explorer.h"
+
+enum { STANDBYS = 2, WRITES = 2, LEASE_TICKS = 2 };
+
+enum rule { COLD, START, CONFIRM, EXCLUSIVE, WAIT, DRAIN, RECEIPT, SUSPEND, ROUND, RULES };
+static const struct rule_words rules[RULES] = {
+    {"cold", "SB11", "a node starts without a lease"},
+    {"start", "SB11", "a lease counts from the start of the look for the marker"},
+    {"confirm", "SB11", "a commit also needs the lease when it is acknowledged"},
+    {"exclusive", "SB12", "only one standby gets the marker"},
+    {"wait", "SB12", "without a final file, a promotion waits until the leases have expired"},
+    {"drain", "SB12", "the final file follows the commits under way, or the end of the lease"},
+    {"receipt", "SB12", "after a receipt, a promotion waits for the final file"},
+    {"suspend", "SB13", "a stopping cluster suspends commits before its last round"},
+    {"round", "SB13", "a stopping cluster waits for its last round"},
+};
+
+enum violation { NONE, TWO_WRITERS, LOST_WRITE, STUCK };
+static const char *const violations[] = {"none", "two clusters acknowledge writes",
+                                         "an acknowledged write is lost without a failure",
+                                         "stuck"};
+
+enum life { RUNNING, STOPPING, ARCHIVING, STOPPED, KILLED };
+enum role { PRIMARY, DEMOTED, DRAINED };
+enum commit { IDLE, ADMITTED, DURABLE };
+enum phase { FOLLOWING, MARKED, PROMOTED };
+
+struct state {
+    uint8_t life, role, commit;
+    uint8_t written, acknowledged, due, archived; /* These count writes. */
+    uint8_t lease_ticks, is_looking, look_ticks;
+    uint8_t has_marker, has_receipt, has_final_file;
+    uint8_t phases[STANDBYS], wait_ticks[STANDBYS];
+    uint8_t violation;
+};
+
+static bool is_at_rest(const void *model, const void *state)
+{
+    const struct state *s = state;
+    return s->phases[0] == PROMOTED || s->phases[1] == PROMOTED;
+}
+
+static void pass_time(struct state s, struct taker *taker)
+{
+    s.lease_ticks -= s.lease_ticks > 0;
+    s.look_ticks -= s.look_ticks > 0;
+    for (int i = 0; i < STANDBYS; i++)
+        s.wait_ticks[i] -= s.wait_ticks[i] > 0;
+    taker->take(taker, &s, "time passes");
+}
+
+static void move_commit(const bool *on, struct state s, struct taker *taker)
+{
+    bool is_open = s.role == PRIMARY && s.lease_ticks && (s.life == RUNNING || !on[SUSPEND]);
+    if (s.commit == IDLE && is_open && s.written < WRITES) {
+        s.commit = ADMITTED;
+        taker->take(taker, &s, "a commit passes the fence");
+    } else if (s.commit == ADMITTED) {
+        s.commit = DURABLE;
+        s.written++;
+        taker->take(taker, &s, "the commit becomes durable");
+    } else if (s.commit == DURABLE && (s.lease_ticks || !on[CONFIRM])) {
+        s.commit = IDLE;
+        s.acknowledged = s.written;
+        bool is_missing = s.archived < s.written;
+        s.violation = is_at_rest(NULL, &s) && is_missing ? TWO_WRITERS : NONE;
+        taker->take(taker, &s, "the commit is acknowledged");
+    }
+}
+
+static void move_watcher(const bool *on, struct state s, struct taker *taker)
+{
+    if (s.is_looking) {
+        s.lease_ticks = on[START] ? s.look_ticks : LEASE_TICKS;
+        s.is_looking = s.look_ticks = 0;
+        taker->take(taker, &s, "the node renews its lease");
+    } else if (!s.has_marker) {
+        s.is_looking = true;
+        s.look_ticks = LEASE_TICKS;
+        taker->take(taker, &s, "the watcher finds no marker");
+    } else if (s.role == PRIMARY) {
+        s.role = DEMOTED;
+        taker->take(taker, &s, "the watcher demotes the primary");
+    } else if (!s.has_receipt) {
+        s.has_receipt = true;
+        taker->take(taker, &s, "the watcher writes the receipt");
+    } else if (s.commit == IDLE || !s.lease_ticks || !on[DRAIN]) {
+        s.role = DRAINED;
+        taker->take(taker, &s, "the primary stores its final timestamp");
+    }
+}
+
+static void archive(struct state s, struct taker *taker)
+{
+    s.archived = s.written;
+    s.has_final_file = s.role == DRAINED;
+    taker->take(taker, &s, "the primary archives a file");
+}
+
+static void end_process(struct state s, enum life how, struct taker *taker)
+{
+    s.life = (uint8_t)how;
+    s.commit = s.lease_ticks = s.is_looking = s.look_ticks = s.due = 0;
+    taker->take(taker, &s, how == KILLED ? "the primary is killed" : "the primary has stopped");
+}
+
+static void move_life(const bool *on, struct state s, struct taker *taker)
+{
+    if (s.life == RUNNING) {
+        s.life = STOPPING;
+        taker->take(taker, &s, "the primary is told to stop");
+    } else if (s.life == STOPPING && s.commit == IDLE) {
+        s.life = ARCHIVING;
+        s.due = s.written;
+        taker->take(taker, &s, "the primary asks for a last round");
+    } else if (s.life == ARCHIVING && (s.archived >= s.due || !on[ROUND])) {
+        end_process(s, STOPPED, taker);
+    } else if (s.life >= STOPPED) {
+        s.life = RUNNING;
+        s.lease_ticks = on[COLD] ? 0 : LEASE_TICKS;
+        taker->take(taker, &s, "the primary starts");
+    }
+}
+
+static void move_standby(const bool *on, struct state s, int i, struct taker *taker)
+{
+    bool is_handing_over = s.has_receipt && s.life < STOPPED;
+    bool has_waited = (!s.wait_ticks[i] || !on[WAIT]) && (!is_handing_over || !on[RECEIPT]);
+    if (s.phases[i] == FOLLOWING && (!s.has_marker || !on[EXCLUSIVE])) {
+        s.has_marker = true;
+        s.phases[i] = MARKED;
+        s.wait_ticks[i] = LEASE_TICKS;
+        taker->take(taker, &s, "a standby writes the marker");
+    } else if (s.phases[i] == MARKED && (s.has_final_file || has_waited)) {
+        bool must_have_all = is_handing_over || s.life == STOPPED;
+        if (must_have_all && s.archived < s.acknowledged)
+            s.violation = LOST_WRITE;
+        if (is_at_rest(NULL, &s))
+            s.violation = TWO_WRITERS;
+        s.phases[i] = PROMOTED;
+        taker->take(taker, &s, "the standby applies the archive and is promoted");
+    }
+}
+
+static void make_moves(const void *model, const void *from, struct taker *taker)
+{
+    const struct state *s = from;
+    pass_time(*s, taker);
+    move_life(model, *s, taker);
+    for (int i = 0; i < STANDBYS; i++)
+        move_standby(model, *s, i, taker);
+    if (s->life >= STOPPED)
+        return;
+
+    move_commit(model, *s, taker);
+    move_watcher(model, *s, taker);
+    end_process(*s, KILLED, taker);
+    if (!is_at_rest(model, s)) /* The new primary reads no later file. */
+        archive(*s, taker);
+}
+
+static void start(const void *model, void *state)
+{
+    memset(state, 0, sizeof(struct state));
+}
+
+static struct world world_at(int i)
+{
+    return (struct world){"promotion", "two writes, a primary and two standbys", true, true, 7356};
+}
+
+static const struct planted planted[] = {
+    {"promotion", {"cold"}, TWO_WRITERS},    {"promotion", {"start"}, TWO_WRITERS},
+    {"promotion", {"confirm"}, TWO_WRITERS}, {"promotion", {"exclusive"}, TWO_WRITERS},
+    {"promotion", {"wait"}, TWO_WRITERS},    {"promotion", {"drain"}, TWO_WRITERS},
+    {"promotion", {"receipt"}, LOST_WRITE},  {"promotion", {"suspend"}, LOST_WRITE},
+    {"promotion", {"round"}, LOST_WRITE},
+};
+
+const struct protocol protocol = PROTOCOL("promotion_explorer", 1, start, NULL);
