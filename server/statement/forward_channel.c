@@ -15,6 +15,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/sequence/sequence.h"
 #include "server/statement/forward_int.h"
+#include "storage/kv_fence.h"
 #include "storage/tablet/store.h"
 
 /* After a cancel, the origin waits this long for the proxy before it looks up the outcome. */
@@ -313,8 +314,10 @@ static uint8_t recover_status(struct exchange *x, const struct kv_commit_ticket 
 
     if (outcome == KV_TICKET_COMMITTED && !x->has_result)
         fetch_result(x, &ticket->txn, leader);
-    if (outcome == KV_TICKET_COMMITTED && x->has_result)
-        return FORWARD_COMMITTED;
+    if (outcome == KV_TICKET_COMMITTED && x->has_result) {
+        x->has_result = !kv_fence_confirm(x->task, x->s->node->kv, x->err);
+        return x->has_result ? FORWARD_COMMITTED : FORWARD_FAILED;
+    }
 
     /* A result that was sent ahead is void. After an abort, the origin runs the statement. */
     x->has_result = false;

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/kv_commit_ticket.h"
+#include "storage/kv_fence.h"
 #include "storage/kv_load.h"
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_batch.h"
@@ -493,7 +494,7 @@ static void discount_wait(struct commit *c, uint64_t earlier_paused_us)
 void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
 {
     if (!txn->writes.postponed || txn->writes.postponed->commit || txn->n_parts != 1 ||
-        txn->parts[0].request || kv_journal_watch_check(txn, NULL) || kv_txn_is_fenced(txn))
+        txn->parts[0].request || kv_journal_watch_check(txn, NULL) || !kv_fence_is_open(txn))
         return;
     struct commit *c = txn->writes.postponed->commit = arena_new(&txn->arena, struct commit);
     struct txn_result result = {0};
@@ -562,7 +563,7 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
            is_listed(&c, c.anchor)); /* C3: the record is one of its parts */
     struct kv_commit_ticket ticket = {.txn = txn->id, .anchor_group = c.anchor};
     if ((txn->commit.guard && txn->commit.guard->confirm(task, txn->commit.guard, &ticket, err)) ||
-        (kv_txn_is_fenced(txn) && kv_fence_refuse(err))) {
+        kv_fence_admit(task, txn, err)) {
         release_locks(task, txn, NULL, false);
         return err->code;
     }
@@ -600,6 +601,8 @@ int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct
             kv_clock_cover_commit(task, txn->core, ts);
         if (txn->writes.temps)
             kv_temp_end(txn, !code);
+        if (!code && ts && !txn->commit.passes_fence)
+            code = kv_fence_confirm(task, txn->kv, err);
         kv_txn_free(txn);
     }
     if (commit_ts)

@@ -124,8 +124,10 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
                            struct bytes_view name, struct bytes_view note, struct err *err)
 {
     bool unsure = false;
+    int code = kv_fence_admit(task, txn, err);
     txn->commit.is_preparing = true;
-    int code = kv_txn_is_fenced(txn) ? kv_fence_refuse(err) : check_can_prepare(txn, err);
+    if (!code)
+        code = check_can_prepare(txn, err);
     if (!code)
         code = kv_journal_watch_check(txn, err);
     if (!code)

@@ -35,14 +35,10 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
 /* kv_read_latest at a timestamp that holds for all groups. */
 int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read,
                        struct err *err) MUST_CHECK;
-/* Returns whether the transaction must not commit writes (storage/kv_fence.h). */
-static inline bool kv_txn_is_fenced(const struct kv_txn *txn)
-{
-    return atomic_load_explicit(&txn->kv->is_fenced, memory_order_relaxed) &&
-           !txn->commit.passes_fence;
-}
-/* Fails with the error for such a transaction. */
-int kv_fence_refuse(struct err *err) MUST_CHECK;
+/* Returns whether kv_fence_admit would succeed without a wait. */
+bool kv_fence_is_open(const struct kv_txn *txn);
+/* Waits until the transaction may commit writes, or fails if it must not. */
+int kv_fence_admit(struct task *task, const struct kv_txn *txn, struct err *err) MUST_CHECK;
 void kv_export_register(struct kv *kv);
 /* The storage, if this transaction made it. */
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);

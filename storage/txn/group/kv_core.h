@@ -140,6 +140,10 @@ struct kv {
     uint32_t directory_process; /* It tells this directory from the node's earlier ones. */
     _Atomic uint64_t directory_positions[TXN_NODES_MAX + 1]; /* See range_gossip.h. */
     struct kv_database_lookup database_lookup;
+
+    /* The write lease of storage/kv_fence.h. */
+    _Atomic uint64_t write_lease_ns, suspended_until_ns;
+    _Atomic bool is_replaced, has_ended_lease_waits;
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */
