@@ -12,8 +12,9 @@ static const char spaces[] = " \t\r\n";
 const char *backup_schedule_field_name(enum backup_schedule_field field)
 {
     static const char *const names[SCHEDULE_FIELD_COUNT] = {
-        "to",  "every",      "at",           "keep",     "full-every", "verify-every", "pace",
-        "key", "continuous", "with-indexes", "endpoint", "region",     "addressing",   "part-size"};
+        "to",     "every",      "at",         "keep",         "full-every",     "verify-every",
+        "pace",   "key",        "continuous", "with-indexes", "marker-timeout", "endpoint",
+        "region", "addressing", "part-size"};
     return names[field];
 }
 
@@ -117,7 +118,8 @@ static int read_times(struct backup_schedule *s, struct err *err)
         read_duration(s, SCHEDULE_KEEP, 14 * DAY_US, &s->keep_us, err) ||
         read_duration(s, SCHEDULE_FULL_EVERY, s->keep_us < 7 * DAY_US ? s->keep_us : 7 * DAY_US,
                       &s->full_every_us, err) ||
-        read_duration(s, SCHEDULE_VERIFY_EVERY, DAY_US, &s->verify_every_us, err))
+        read_duration(s, SCHEDULE_VERIFY_EVERY, DAY_US, &s->verify_every_us, err) ||
+        read_duration(s, SCHEDULE_MARKER_TIMEOUT, 30 * SECOND_US, &s->marker_timeout_us, err))
         return err->code;
     /* Someone who means six months must not lose the backups after six minutes. */
     if (strchr(s->values[SCHEDULE_KEEP], 'm') && !strstr(s->values[SCHEDULE_KEEP], "min"))
@@ -169,6 +171,8 @@ int backup_schedule_parse(const char *text, struct backup_schedule *out, struct 
         return err->code;
     if (out->has_indexes && !out->is_continuous)
         return refuse(SCHEDULE_WITH_INDEXES, "applies only to a continuous schedule", err);
+    if (*out->values[SCHEDULE_MARKER_TIMEOUT] && !out->has_indexes)
+        return refuse(SCHEDULE_MARKER_TIMEOUT, "applies only to a schedule with indexes", err);
     return check_destination(out, err) ? err->code : read_times(out, err);
 }
 

@@ -21,6 +21,7 @@ enum backup_schedule_field {
     SCHEDULE_KEY,
     SCHEDULE_CONTINUOUS,
     SCHEDULE_WITH_INDEXES,
+    SCHEDULE_MARKER_TIMEOUT,
     SCHEDULE_ENDPOINT,
     SCHEDULE_REGION,
     SCHEDULE_ADDRESSING,
@@ -32,7 +33,7 @@ enum { SCHEDULE_VALUE_BYTES = 512 };
 struct backup_schedule {
     char values[SCHEDULE_FIELD_COUNT][SCHEDULE_VALUE_BYTES]; /* Empty if the field is absent. */
     /* The numeric fields, with their defaults. */
-    uint64_t every_us, at_us, keep_us, full_every_us, verify_every_us;
+    uint64_t every_us, at_us, keep_us, full_every_us, verify_every_us, marker_timeout_us;
     uint32_t pace_percent, part_size_mb;
     bool is_continuous, has_indexes;
 };

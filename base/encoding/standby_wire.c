@@ -14,6 +14,23 @@ void standby_state_put(struct buf *out, const struct standby_state *state)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         buf_put_sized(out, texts[i], strlen(texts[i]));
     buf_put_sized(out, state->prepared.at, buf_reader_left(&state->prepared));
+
+    buf_put_le64(out, state->is_detached);
+    buf_put_le64(out, state->is_source_standby);
+    buf_put_le64(out, state->is_source_final);
+    buf_put_le64(out, state->primary_ts);
+    buf_put_le64(out, state->lease_ms);
+    buf_put_sized(out, state->successor, strlen(state->successor));
+}
+
+uint8_t standby_take_option(struct buf_reader *in)
+{
+    return buf_reader_left(in) ? buf_take_u8(in) : 0;
+}
+
+bool standby_error_is_other_history(const char *error)
+{
+    return strncmp(error, STANDBY_OTHER_HISTORY, strlen(STANDBY_OTHER_HISTORY)) == 0;
 }
 
 struct buf_reader standby_take_list(struct buf_reader *in)
@@ -35,6 +52,7 @@ void standby_take_text(struct buf_reader *in, char *out, size_t size)
 
 bool standby_state_take(struct buf_reader in, struct standby_state *out)
 {
+    *out = (struct standby_state){0};
     out->is_standby = buf_take_le64(&in);
     out->is_demoted = buf_take_le64(&in);
     out->generation = buf_take_le64(&in);
@@ -51,5 +69,14 @@ bool standby_state_take(struct buf_reader in, struct standby_state *out)
     standby_take_text(&in, out->error, sizeof out->error);
     standby_take_text(&in, out->answer, sizeof out->answer);
     out->prepared = standby_take_list(&in);
+    if (in.bad || !buf_reader_left(&in))
+        return !in.bad;
+
+    out->is_detached = buf_take_le64(&in);
+    out->is_source_standby = buf_take_le64(&in);
+    out->is_source_final = buf_take_le64(&in);
+    out->primary_ts = buf_take_le64(&in);
+    out->lease_ms = buf_take_le64(&in);
+    standby_take_text(&in, out->successor, sizeof out->successor);
     return !in.bad;
 }

@@ -8,6 +8,10 @@
  *     HURRY    u64 number, u64 until                           -> state
  *     PROMOTE  u64 the latest applied timestamp to accept      -> state
  *
+ * From ONE_WRITER_LEVEL on, the last three can end with a u8. For FOLLOW, it says whether another
+ * history may replace the data. For HURRY and the response to POLL, it is an enum standby_aim. For
+ * PROMOTE, it says whether to detach.
+ *
  * A source has the syntax of backup_schedule.h. HURRY asks the follower to ignore its delay, to
  * apply the files up to `until` and no others, and then to answer. It lapses unless it is repeated
  * every few seconds. These requests come from the follower:
@@ -15,6 +19,7 @@
  *     CLAIM    nothing                                         -> state
  *     POLL     nothing                                         -> u64 number, u64 until, u64 since
  *     REPORT   u64 number (0: answers no HURRY), progress (sized), error (sized) -> nothing
+ *     SUCCESSOR  the ID in the next marker (sized)             -> nothing (ONE_WRITER_LEVEL)
  *     MARKED   nothing                                         -> nothing
  *
  *     BEGIN    u64 ts, u8 is reload, u32 level, cluster (sized), origin (backup_origin.h)
@@ -55,6 +60,15 @@ enum standby_ask {
     STANDBY_ASK_APPLY,
     STANDBY_ASK_CHANGE,
     STANDBY_ASK_COMMIT,
+    STANDBY_ASK_SUCCESSOR,
+};
+
+/* What the follower does before it answers a HURRY. Each aim includes the earlier ones. */
+enum standby_aim {
+    STANDBY_AIM_FILES,      /* It applies the files. */
+    STANDBY_AIM_MARKER,     /* It writes the marker, unless another cluster has done so. */
+    STANDBY_AIM_EXPIRY,     /* It waits until the old primary acknowledges no more writes. */
+    STANDBY_AIM_FINAL_FILE, /* It waits for the final file, if the old primary is running. */
 };
 
 enum standby_work {
@@ -68,6 +82,8 @@ enum { STANDBY_SOURCE_BYTES = 4096, STANDBY_TEXT_BYTES = 1000 };
 
 /* This is the progress from FOLLOW until the new follower's first REPORT or COMMIT. */
 #define STANDBY_STARTING "starting"
+/* The error begins with this text if FOLLOW lacks the confirmation to replace the data. */
+#define STANDBY_OTHER_HISTORY "the archive belongs to the unrelated cluster"
 
 /* It is encoded in this order, with a u64 for each number and flag, and with sized texts. */
 struct standby_state {
@@ -85,11 +101,19 @@ struct standby_state {
     char answer[STANDBY_TEXT_BYTES]; /* The error with which that HURRY has ended, or "". */
     /* The names of the primary's prepared transactions at applied_ts, each sized. */
     struct buf_reader prepared;
+    /* Nodes of earlier releases do not send the remaining fields, which cluster_role.h explains. */
+    bool is_detached, is_source_standby, is_source_final;
+    hlc_time primary_ts;
+    uint64_t lease_ms; /* The duration of a primary's write lease. */
+    char successor[33];
 };
 
 void standby_state_put(struct buf *out, const struct standby_state *state);
 /* Returns false if the input is malformed. out->prepared points into it. */
 bool standby_state_take(struct buf_reader in, struct standby_state *out);
+/* Returns the u8 with which a message may end, or 0. */
+uint8_t standby_take_option(struct buf_reader *in);
+bool standby_error_is_other_history(const char *error);
 /* Copies a sized text. Sets in->bad unless it fits and has no NUL. */
 void standby_take_text(struct buf_reader *in, char *out, size_t size);
 /* Returns a reader of a sized list, which is empty if in->bad is set. */

@@ -10,16 +10,24 @@
 /* Long enough for the lease of a killed promotion to expire. */
 #define LOCK_WAIT_US ((S3_LEASE_S + 10) * UINT64_C(1000000))
 
-int backup_markers_open(struct backup_markers *m, const char *place,
-                        const struct backup_access *access, struct err *err)
+int backup_markers_open(struct backup_markers *m, const struct backup_schedule *archive,
+                        enum backup_marker_folder folder, struct err *err)
 {
-    static const char folder[] = "/promoted";
-    struct backup_access plain = {.s3 = access->s3};
+    const char *place = archive->values[SCHEDULE_TO];
+    const char *name = folder == BACKUP_PROMOTIONS ? "/promoted" : "/demoted";
     size_t len = strlen(place);
     while (len && place[len - 1] == '/')
         len--;
-    *m = (struct backup_markers){.place = mem_alloc(len + sizeof folder)};
-    snprintf(m->place, len + sizeof folder, "%.*s%s", (int)len, place, folder);
+    size_t size = len + strlen(name) + 1;
+    *m = (struct backup_markers){.place = mem_alloc(size)};
+    snprintf(m->place, size, "%.*s%s", (int)len, place, name);
+
+    const char *endpoint = archive->values[SCHEDULE_ENDPOINT];
+    const char *region = archive->values[SCHEDULE_REGION];
+    struct backup_access plain = {
+        .s3 = {.endpoint = *endpoint ? endpoint : NULL,
+               .region = *region ? region : NULL,
+               .is_virtual_host = strcmp(archive->values[SCHEDULE_ADDRESSING], "virtual") == 0}};
     return backup_place_open(m->place, &plain, &m->store, err);
 }
 
@@ -31,21 +39,33 @@ void backup_markers_close(struct backup_markers *m)
     *m = (struct backup_markers){0};
 }
 
-int backup_markers_find(struct backup_markers *m, uint64_t generation, bool *is_found,
-                        struct err *err)
+int backup_markers_read(struct backup_markers *m, uint64_t generation,
+                        char writer[BACKUP_MARKER_ID_BYTES], struct err *err)
 {
+    enum { TEXT_BYTES_MAX = 100 };
     uint64_t bytes;
     if (m->store->ops->size(m->store, generation, true, &bytes, err))
         return err->code;
-    *is_found = bytes != BACKUP_MISSING;
-    return 0;
+    if (bytes == BACKUP_MISSING) {
+        *writer = 0;
+        return 0;
+    }
+
+    struct buf text = {0};
+    size_t len = bytes < TEXT_BYTES_MAX ? bytes : TEXT_BYTES_MAX;
+    int rc = len ? m->store->ops->read(m->store, generation, 0, len, &text, err) : 0;
+    if (!rc && sscanf(buf_text(&text), "Cluster %32[0-9a-f]", writer) != 1)
+        snprintf(writer, BACKUP_MARKER_ID_BYTES, "unknown");
+    buf_done(&text);
+    return rc;
 }
 
-static int write_file(struct backup_store *store, uint64_t generation, const char *cluster,
-                      struct err *err)
+static int write_file(struct backup_store *store, enum backup_marker_folder folder,
+                      uint64_t generation, const char *cluster, struct err *err)
 {
     struct buf text = {0};
-    buf_printf(&text, "Cluster %s was promoted to generation %llu.\n", cluster,
+    buf_printf(&text, "Cluster %s was %s generation %llu.\n", cluster,
+               folder == BACKUP_PROMOTIONS ? "promoted to" : "demoted by",
                (unsigned long long)generation);
     bool has_failed = store->ops->begin(store, generation, err) ||
                       store->ops->append(store, text.data, text.len, err) ||
@@ -55,15 +75,19 @@ static int write_file(struct backup_store *store, uint64_t generation, const cha
     return has_failed ? err->code : 0;
 }
 
-int backup_marker_write(const char *place, const struct backup_access *access, uint64_t generation,
-                        const char *cluster, struct err *err)
+int backup_marker_claim(const struct backup_schedule *archive, enum backup_marker_folder folder,
+                        uint64_t generation, const char *cluster,
+                        char writer[BACKUP_MARKER_ID_BYTES], struct err *err)
 {
     struct backup_markers m;
-    bool exists = false;
-    bool has_failed = backup_markers_open(&m, place, access, err) ||
-                      backup_place_lock(m.store, LOCK_WAIT_US, err) ||
-                      backup_markers_find(&m, generation, &exists, err) ||
-                      (!exists && write_file(m.store, generation, cluster, err));
+    bool has_failed = backup_markers_open(&m, archive, folder, err) ||
+                      backup_markers_read(&m, generation, writer, err);
+    if (!has_failed && !*writer)
+        has_failed = backup_place_lock(m.store, LOCK_WAIT_US, err) ||
+                     backup_markers_read(&m, generation, writer, err);
+    if (!has_failed && !*writer)
+        has_failed = write_file(m.store, folder, generation, cluster, err) ||
+                     backup_markers_read(&m, generation, writer, err);
     backup_markers_close(&m);
     return has_failed ? err->code : 0;
 }

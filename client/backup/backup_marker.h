@@ -1,30 +1,39 @@
-/* backup_marker.h: the marker that a promoted standby leaves in the archive that it has followed.
+/* backup_marker.h: the markers with which an archive says which cluster is the primary.
  *
- * The marker of generation g is the file number g in the folder "promoted" of the destination. It
- * has one line of text, with the ID of the promoted cluster, and is never encrypted. A cluster of
- * generation g - 1 that finds it demotes itself.
+ * The marker of generation g is the file number g in the folder "promoted" of the destination. A
+ * standby writes it before its promotion. A cluster of generation g - 1 that finds it demotes
+ * itself, and then writes a receipt with the same number into the folder "demoted".
+ *
+ * Both have one line of text, which begins with "Cluster" and the ID of the writer. They are never
+ * encrypted, and never change.
  */
 #ifndef CAIRN_CLIENT_BACKUP_BACKUP_MARKER_H
 #define CAIRN_CLIENT_BACKUP_BACKUP_MARKER_H
 
+#include "base/config/backup_schedule.h"
 #include "client/backup/backup_series.h"
 
-/* Writes the marker unless it exists. `generation` is that of the promoted cluster. */
-int backup_marker_write(const char *place, const struct backup_access *access, uint64_t generation,
-                        const char *cluster, struct err *err) MUST_CHECK;
+enum { BACKUP_MARKER_ID_BYTES = BACKUP_CLUSTER_BYTES + 1 };
+enum backup_marker_folder { BACKUP_PROMOTIONS, BACKUP_RECEIPTS };
 
-/* The folder of a destination's markers. */
+/* Writes the file of `cluster` unless one exists, and sets `writer` to the ID in the file. */
+int backup_marker_claim(const struct backup_schedule *archive, enum backup_marker_folder folder,
+                        uint64_t generation, const char *cluster,
+                        char writer[BACKUP_MARKER_ID_BYTES], struct err *err) MUST_CHECK;
+
+/* One folder of a destination. */
 struct backup_markers {
     char *place;
     struct backup_store *store;
 };
 
-/* The caller closes the folder even if this function fails. */
-int backup_markers_open(struct backup_markers *m, const char *place,
-                        const struct backup_access *access, struct err *err) MUST_CHECK;
+/* `archive` must outlive the folder. The caller closes the folder even if this function fails. */
+int backup_markers_open(struct backup_markers *m, const struct backup_schedule *archive,
+                        enum backup_marker_folder folder, struct err *err) MUST_CHECK;
 void backup_markers_close(struct backup_markers *m);
-/* Looks for the marker of a generation, with one request. */
-int backup_markers_find(struct backup_markers *m, uint64_t generation, bool *is_found,
-                        struct err *err) MUST_CHECK;
+/* Sets `writer` to the ID in the file of a generation, or to "unknown" if the file is malformed. If
+ * there is no file, it makes one request, and sets `writer` to "". */
+int backup_markers_read(struct backup_markers *m, uint64_t generation,
+                        char writer[BACKUP_MARKER_ID_BYTES], struct err *err) MUST_CHECK;
 
 #endif

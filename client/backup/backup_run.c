@@ -10,7 +10,6 @@
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup.h"
 #include "client/backup/backup_env.h"
-#include "client/backup/backup_marker.h"
 #include "client/backup/backup_series.h"
 #include "client/backup/backup_tracker.h"
 #include "client/s3/s3_lease.h"
@@ -23,7 +22,7 @@
 enum { CHAIN_FILES_MAX = 2000 };
 /* An archive writes a file this often even without changes. That renews its hold. */
 #define QUIET_US_MAX (300 * SECOND_US)
-/* An archive with indexes asks this often whether a switchover is waiting for it. */
+/* An archive with indexes asks this often whether a switchover or a stop is waiting for it. */
 #define POLL_US (SECOND_US / 5)
 
 struct run {
@@ -38,7 +37,6 @@ struct run {
     struct err archive_failure;
     uint64_t round_due_us;
     const struct backup_job *successor; /* The job of a new chain's full backup, or NULL. */
-    struct backup_markers markers;
     uint64_t poll_due_us;
 };
 
@@ -200,17 +198,6 @@ static bool is_round_due(struct run *r)
     return backup_is_due(r->archive);
 }
 
-/* Demotes the cluster if a standby has been promoted in its place. */
-static int obey_marker(struct run *r, struct err *err)
-{
-    const struct backup_origin *origin = &backup_chain_last(&r->archive->chain)->origin;
-    bool is_found = false;
-    if (origin->is_primary &&
-        backup_markers_find(&r->markers, origin->generation + 1, &is_found, err))
-        return err->code;
-    return is_found ? backup_tracker_demote(r->archive, origin->generation, err) : 0;
-}
-
 /* The interval counts from the end of a round, so that slow rounds leave time for other work. */
 static void archive_if_due(void *run)
 {
@@ -218,7 +205,7 @@ static void archive_if_due(void *run)
     struct err err;
     if (!r->archive || r->archive_failure.code || !is_round_due(r))
         return;
-    if (backup_archive_once(r->archive, 0, &err) || obey_marker(r, &err))
+    if (backup_archive_once(r->archive, 0, &err))
         r->archive_failure = err;
     r->point_us = hlc_micros(backup_chain_last(&r->archive->chain)->ts);
     r->round_due_us = backup_clock_us() + r->archive->suggested_every_us;
@@ -411,9 +398,6 @@ static int run_continuously(struct run *r, bool verifies, struct err *err)
     r->series.yield_context = r;
     if (resume_archive(r, &is_unfinished, err))
         return err->code;
-    /* The first round after an outage can be long, or fail. It ends with the same check. */
-    if (r->archive && obey_marker(r, err))
-        err_clear(err);
     for (;; is_unfinished = false) {
         if (r->archive)
             r->archive->supersedes = !is_unfinished;
@@ -470,12 +454,10 @@ static int run_steps(struct run *r, bool verifies, struct err *err)
         return err->code;
     bool has_failed =
         backup_series_open(&r->series, r->schedule.values[SCHEDULE_TO], &access, err) ||
-        backup_markers_open(&r->markers, r->series.place, &access, err) ||
         backup_place_lock(r->series.root, LOCK_WAIT_US, err) || check_destination(r, err) ||
         (r->schedule.is_continuous ? run_continuously(r, verifies, err)
                                    : back_up(r, err) || verify_and_prune(r, verifies, err));
     close_job(r->archive);
-    backup_markers_close(&r->markers);
     backup_series_close(&r->series);
     aead_wipe(&keys, sizeof keys);
     return has_failed ? err->code : 0;

@@ -15,8 +15,7 @@
  * The run of a continuous schedule ends only by a failure, and reports "succeeded" repeatedly. It
  * archives into the newest complete chain, also between the steps of all its other work. A new
  * chain begins at a time that the old one has reached, and replaces it when its full backup is
- * complete. By then the old chain has passed that backup's timestamp. An archive with indexes also
- * looks for the marker of a promotion after each round (backup_marker.h).
+ * complete. By then the old chain has passed that backup's timestamp.
  */
 #ifndef CAIRN_CLIENT_BACKUP_BACKUP_RUN_H
 #define CAIRN_CLIENT_BACKUP_BACKUP_RUN_H

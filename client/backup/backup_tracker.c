@@ -152,24 +152,6 @@ void backup_tracker_close(struct backup_tracker *t, const struct err *failure)
     *t = (struct backup_tracker){0};
 }
 
-int backup_tracker_demote(const struct backup_job *job, uint64_t generation, struct err *err)
-{
-    char sql[80];
-    snprintf(sql, sizeof sql, "CALL cairn_set_role('replaced', '%llu')",
-             (unsigned long long)generation);
-    PGconn *conn = job->link.connect(job->link.ctx, 0);
-    PGresult *result = PQexec(conn, sql);
-    const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
-    int rc = 0;
-    if (PQresultStatus(result) != PGRES_COMMAND_OK && PQresultStatus(result) != PGRES_TUPLES_OK)
-        rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                     "a standby has been promoted, but this cluster could not demote itself: %s",
-                     message ? message : "no node answered");
-    PQclear(result);
-    PQfinish(conn);
-    return rc;
-}
-
 static int run_tracked(struct backup_job *job, bool is_archive, struct err *err)
 {
     struct backup_tracker tracker = {

@@ -31,10 +31,6 @@ int backup_tracker_watch(void *tracker, const struct backup_bar *progress, bool 
 /* Ends the job. `failure` is NULL after a success. */
 void backup_tracker_close(struct backup_tracker *t, const struct err *failure);
 
-/* Tells the cluster that a standby has replaced it in `generation`, so that it refuses writes. */
-int backup_tracker_demote(const struct backup_job *job, uint64_t generation,
-                          struct err *err) MUST_CHECK;
-
 /* These functions run backup_archive or backup_create as a job. With job->detaches, they call
  * backup_detach_finish first. */
 int backup_archive_tracked(struct backup_job *job, struct err *err) MUST_CHECK;

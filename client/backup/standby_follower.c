@@ -13,8 +13,8 @@
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup_env.h"
 #include "client/backup/backup_feed.h"
-#include "client/backup/backup_marker.h"
 #include "client/backup/backup_text.h"
+#include "client/backup/standby_takeover.h"
 
 #define SECOND_US UINT64_C(1000000)
 
@@ -38,6 +38,8 @@ struct follower {
     uint64_t epoch; /* The epoch of the FOLLOW that this process serves, or 0 before its CLAIM. */
     uint64_t hurry; /* The number of the current HURRY, or 0. */
     hlc_time hurry_until, hurry_since;
+    enum standby_aim hurry_aim;
+    struct standby_takeover takeover;
     char failure[STANDBY_TEXT_BYTES]; /* An error that the cluster has not been told yet, or "". */
     bool is_failure_final;            /* That error also ends the HURRY. */
     uint32_t failure_count;           /* The number of failures since the last success. */
@@ -80,6 +82,7 @@ static int poll_hurry(struct follower *f, struct err *err)
     f->hurry = buf_take_le64(&in);
     f->hurry_until = buf_take_le64(&in);
     f->hurry_since = buf_take_le64(&in);
+    f->hurry_aim = standby_take_option(&in);
     return in.bad ? backup_link_fail_answer(err) : 0;
 }
 
@@ -360,11 +363,13 @@ static int follow(struct follower *f, struct err *err)
                       backup_feed_open(get_value(f, SCHEDULE_TO), &f->access, &f->feed, err))))
         return err->code;
     for (;;) {
-        if (find_step(f, err) || (f->step && take_step(f, err)))
+        bool has_reached_aim;
+        if (standby_takeover_advance(&f->takeover, f->hurry, f->hurry_aim, &has_reached_aim, err) ||
+            find_step(f, err) || (f->step && take_step(f, err)))
             return err->code;
         f->failure_count = 0;
         /* A primary that is still writing would otherwise keep the HURRY waiting forever. */
-        bool has_caught_up = !f->step || f->state.position >= f->hurry_since;
+        bool has_caught_up = has_reached_aim && (!f->step || f->state.position >= f->hurry_since);
         if (report(f, has_caught_up ? f->hurry : 0, describe_wait(&f->state), "", err))
             return err->code;
         if (!f->step)
@@ -376,9 +381,7 @@ static int follow(struct follower *f, struct err *err)
 
 static int write_marker(struct follower *f, struct err *err)
 {
-    if (read_access(f, false, err) ||
-        backup_marker_write(get_value(f, SCHEDULE_TO), &f->access, f->state.generation,
-                            f->link.cluster, err))
+    if (read_access(f, false, err) || standby_takeover_finish(&f->takeover, &f->state, err))
         return err->code;
     backup_link_request(&f->link, STANDBY_ASK_MARKED);
     return backup_link_ask(&f->link, err);
@@ -448,6 +451,8 @@ bool standby_follow(const char *source, const struct backup_link *link)
     bool is_done = false;
     f->link = *link;
     f->source = source;
+    f->takeover.link = &f->link;
+    f->takeover.archive = &f->schedule;
     while (!is_done && !claim(f, &err) && is_current(f)) {
         is_done =
             !rest(f, &err) && !(f->state.is_standby ? follow(f, &err) : write_marker(f, &err));
@@ -458,6 +463,7 @@ bool standby_follow(const char *source, const struct backup_link *link)
     if (err.code)
         print_line("failed", err.message);
     backup_feed_close(f->feed);
+    standby_takeover_done(&f->takeover);
     backup_link_done(&f->link);
     aead_wipe(&f->keys, sizeof f->keys);
     free(f);

@@ -13,6 +13,7 @@
 #include "base/config/tool_session.h"
 #include "client/backup/backup_file.h"
 #include "client/backup/backup_run.h"
+#include "client/backup/marker_watch.h"
 #include "client/backup/standby_follower.h"
 #include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_node_name.h"
@@ -85,6 +86,10 @@ int ctl_backup_run_main(int argc, char **argv)
     pthread_detach(watcher);
     if (is_follower(&a))
         return standby_follow(a.operands[0], &link) ? CTL_DONE : CTL_REFUSED;
+    if (ctl_argument(&a, "--markers")) {
+        marker_watch_run(a.operands[0], &link);
+        return CTL_REFUSED;
+    }
     if (ctl_argument(&a, "--worker"))
         return backup_run_worker(a.operands[0], &link) ? CTL_DONE : CTL_REFUSED;
     return backup_run_schedule(a.operands[0], &link, ctl_argument(&a, "--verify")) ? CTL_DONE

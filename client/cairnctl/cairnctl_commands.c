@@ -212,7 +212,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_cluster_main},
     {"backup schedule", "DIR", "Make the cluster back itself up regularly.",
      "--url --json --wait --timeout --every --at --keep --full-every --verify-every --pace "
-     "--continuous --with-indexes --part-size " STORE_OPTIONS,
+     "--continuous --with-indexes --marker-timeout --part-size " STORE_OPTIONS,
      "DIR is s3://BUCKET/PREFIX, or an absolute directory that all nodes share. The nodes\n"
      "take the backups, so $AWS_* must be set for cairnd, and --key must be a file on\n"
      "every node. The command replaces the whole schedule. The first backup starts at\n"
@@ -247,7 +247,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "--json " STORE_OPTIONS, STORE_HELP "The exit status is 5 if the backup is corrupt.\n",
      ctl_backup_main},
     {"backup run", "ARGUMENT...", "Run a schedule once. Only cairnd uses this.",
-     "--user --database --verify --worker",
+     "--user --database --verify --worker --markers",
      "The arguments are the value of backup_schedule, the node's Unix socket or SQL\n"
      "address, and the cluster ID.\n",
      ctl_backup_run_main},
@@ -278,7 +278,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --database app --as before\n",
      ctl_backup_main},
     {"standby follow", "SOURCE", "Make this cluster a standby of an archive.",
-     "--url --json --delay --wait --timeout " STORE_OPTIONS,
+     "--url --json --delay --replace --wait --timeout " STORE_OPTIONS,
      "SOURCE is the destination of the primary's \"backup schedule --continuous\n"
      "--with-indexes\". The nodes read it, so they all need the directory, or $AWS_* and\n"
      "the file of --key. The cluster must have no tables, or be a demoted primary. Its\n"
@@ -290,10 +290,11 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "  cairnctl standby follow s3://dr/east --delay 1h\n",
      ctl_standby_follow_main},
     {"standby promote", "", "Make a standby accept writes.",
-     "--url --json --now --as-of --from --timeout",
+     "--url --json --now --as-of --detach --from --timeout",
      "The standby first applies the rest of the archive, or its files up to --as-of TIME.\n"
-     "A delayed standby needs --now, --as-of TIME or --as-of latest. Stop the clients of\n"
-     "the old primary first. It demotes itself only if it can still reach its archive.\n"
+     "A delayed standby needs --now, --as-of TIME or --as-of latest. A primary that can\n"
+     "reach its archive demotes itself and hands over its last commits. The command waits\n"
+     "10 seconds for one that does not answer. Use --detach for a rehearsal.\n"
      "\n"
      "If the primary is running, --from ADDRESS switches over without losing a write, and\n"
      "the old primary becomes the standby. Repeat the command if it is interrupted. It\n"
@@ -452,7 +453,13 @@ const struct ctl_option ctl_options[] = {
     {"--keep", "INTERVAL", "How long backups remain restorable. Default: 14d"},
     {"--continuous", NULL, "Also archive all changes, so that any point in time can be restored."},
     {"--with-indexes", NULL, "Also archive index entries, so that a standby can follow."},
-    {"--detach", NULL, "Print the ID of the job and return, while the job continues."},
+    {"--marker-timeout", "INTERVAL",
+     "How long commits wait after a start if a standby's archive is unreachable. Default: 30s"},
+    {"--markers", NULL, "Only watch for the marker of a promotion."},
+    {"--replace", NULL, "Load the archive again, even if it belongs to an unrelated cluster."},
+    {"--detach", NULL,
+     "Print the ID of the job and return, while the job continues. With standby promote, make an "
+     "independent copy and leave the primary alone."},
     {"--full-every", "INTERVAL",
      "The time between full backups. Default: 7d, or --keep if that is shorter"},
     {"--verify-every", "INTERVAL", "The time between checks of every byte. Default: 1d"},
@@ -463,7 +470,8 @@ const struct ctl_option ctl_options[] = {
      "Leave out the tables of unavailable Raft groups, or restore them empty."},
     {"--as-of", "TIME", "Use this point in time instead of the latest."},
     {"--delay", "INTERVAL", "Apply each change only after this time. Default: 0"},
-    {"--now", NULL, "Promote with the data that has been applied, without reading the archive."},
+    {"--now", NULL,
+     "Promote with the data that has been applied, without waiting for the old primary."},
     {"--table", "[SCHEMA.]NAME",
      "Restore only this table, into a running cluster. Spell the name as \\dt shows it."},
     {"--tables", "NAME,...", "Restore these tables together, so that they refer to each other."},

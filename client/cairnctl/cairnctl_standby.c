@@ -17,6 +17,8 @@
 #include "client/cairnctl/cairnctl_switchover.h"
 
 enum { POLL_MS = 200, PATIENCE_MS = 60000, FIRST_REPORT_MS = 20000, MARKER_MS = 10000 };
+/* An immediate promotion waits only briefly for the archive. A switchover is an outage meanwhile. */
+enum { IMMEDIATE_MS = 5000, IMMEDIATE_POLL_MS = 50 };
 
 struct contact {
     const struct ctl_cluster *cluster;
@@ -110,11 +112,13 @@ static int ask_state(struct contact *c)
 
 /* ---- following ---- */
 
-static int ask_follow(struct contact *c, const char *source, uint64_t delay_s)
+static int ask_follow(struct contact *c, const char *source, uint64_t delay_s, bool may_replace)
 {
     struct buf arguments = {0};
     buf_put_sized(&arguments, source, strlen(source));
     buf_put_le64(&arguments, delay_s);
+    if (may_replace)
+        buf_put_u8(&arguments, true);
     int rc = ask(c, STANDBY_ASK_FOLLOW, &arguments);
     buf_done(&arguments);
     return rc;
@@ -148,12 +152,35 @@ enum ctl_exit ctl_standby_follow(const struct ctl_cluster *cluster, const char *
                                  uint64_t delay_s, bool json)
 {
     struct contact *c = open_contact(cluster);
-    int rc = ask_follow(c, source, delay_s);
+    int rc = ask_follow(c, source, delay_s, false);
     if (!rc && await_follower(c, false, ctl_clock_ms() + FIRST_REPORT_MS)) {
         backup_progress_clear();
         fprintf(stderr, "warning: the standby cannot follow its archive yet: %s\n", c->err.message);
     }
     return close_contact(c, rc, json);
+}
+
+/* A standby that refuses the new archive as unrelated returns to its earlier one. */
+static int follow(struct contact *c, const char *source, uint64_t delay_s,
+                  const struct ctl_arguments *a, uint64_t until_ms)
+{
+    /* A cluster of an old version has no state, and FOLLOW says what to do about that. */
+    int rc = ask_state(c);
+    if (rc && rc != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
+        return rc;
+
+    const struct standby_state earlier = c->state;
+    if (ask_follow(c, source, delay_s, ctl_argument(a, "--replace")))
+        return c->err.code;
+    rc = await_follower(c, ctl_argument(a, "--wait"), until_ms);
+    if (!rc || !earlier.is_standby || !standby_error_is_other_history(c->state.error))
+        return rc;
+
+    struct err refusal = c->err;
+    if (ask_follow(c, earlier.source, earlier.delay_s, false))
+        return c->err.code;
+    c->err = refusal;
+    return err_hint(&c->err, "The standby keeps its data and its earlier source.");
 }
 
 static void print_note(const struct standby_state *state)
@@ -231,8 +258,8 @@ int ctl_standby_follow_main(int argc, char **argv)
     if (!status) {
         struct contact *c = open_contact(&cluster);
         uint64_t until_ms = ctl_clock_ms() + (waits ? (uint64_t)(seconds * 1000) : FIRST_REPORT_MS);
-        int rc = ask_follow(c, buf_text(&source), delay_s);
-        if (!rc && !(rc = await_follower(c, waits, until_ms)))
+        int rc = follow(c, buf_text(&source), delay_s, &a, until_ms);
+        if (!rc)
             print_following(&c->state, a.operands[0], json);
         status = close_contact(c, rc, json);
     }
@@ -243,8 +270,9 @@ int ctl_standby_follow_main(int argc, char **argv)
 
 /* ---- promoting ---- */
 
-/* Has the follower apply what the archive has up to `until`. */
-static int catch_up(struct contact *c, hlc_time until)
+/* Has the follower apply what the archive has up to `until`, and reach the aim. For the marker
+ * alone, a failure of the archive is no error. */
+static int catch_up(struct contact *c, hlc_time until, enum standby_aim aim)
 {
     const struct standby_state *state = &c->state;
     uint64_t seed[] = {backup_clock_us(), (uint64_t)getpid()};
@@ -252,18 +280,26 @@ static int catch_up(struct contact *c, hlc_time until)
     struct buf arguments = {0};
     buf_put_le64(&arguments, number);
     buf_put_le64(&arguments, until);
+    if (aim)
+        buf_put_u8(&arguments, aim);
+
+    bool is_immediate = aim == STANDBY_AIM_MARKER;
+    uint64_t until_ms = is_immediate ? ctl_clock_ms() + IMMEDIATE_MS : UINT64_MAX;
     int rc;
     while (!(rc = ask(c, STANDBY_ASK_HURRY, &arguments)) && state->is_standby &&
-           state->answered != number) {
+           state->answered != number && ctl_clock_ms() < until_ms) {
         if (*state->progress)
             backup_progress(&c->shown_us, "%s", state->progress);
+        else if (aim)
+            backup_progress(&c->shown_us, "waiting for the old primary to stop writing");
         else
             backup_progress(&c->shown_us, "applying the rest of the archive, now at %s",
                             backup_text_timestamp(state->applied_ts).s);
-        ctl_sleep_ms(POLL_MS);
+        ctl_sleep_ms(is_immediate ? IMMEDIATE_POLL_MS : POLL_MS);
     }
     buf_done(&arguments);
-    if (rc || !state->is_standby || !*state->answer)
+
+    if (rc || is_immediate || !state->is_standby || !*state->answer)
         return rc;
     err_set(&c->err, ERR_IO_ERROR, "the standby was not promoted: %s", state->answer);
     if (!state->applied_ts)
@@ -272,12 +308,41 @@ static int catch_up(struct contact *c, hlc_time until)
                     backup_text_timestamp(state->applied_ts).s);
 }
 
+/* The marker demotes the primary, so it is written only for a promotion that can succeed. */
+static int take_over(struct contact *c, const struct ctl_promotion *how, hlc_time until)
+{
+    const struct standby_state *state = &c->state;
+    if (!how->is_immediate && catch_up(c, until, STANDBY_AIM_FILES))
+        return c->err.code;
+    bool is_promotable = state->applied_ts && state->applied_ts <= until &&
+                         !standby_error_is_other_history(state->error);
+    if (how->detaches || !is_promotable || c->link.level < ONE_WRITER_LEVEL)
+        return 0;
+
+    if (how->is_immediate) /* No file is that old, so none is applied. */
+        return catch_up(c, hlc_make(1, 0), STANDBY_AIM_MARKER);
+    return catch_up(c, until, until == HLC_MAX ? STANDBY_AIM_FINAL_FILE : STANDBY_AIM_EXPIRY);
+}
+
+static void warn_of_old_primary(const struct standby_state *standby)
+{
+    if (standby->is_source_standby)
+        fputs("warning: the source was another standby, whose primary does not see the marker. "
+              "Run \"cairnctl standby demote\" on that primary if it returns.\n",
+              stderr);
+    else if (!standby->is_source_final)
+        fputs("warning: the old primary has not handed over. Any later commits there are lost.\n",
+              stderr);
+}
+
 /* A repeated request is refused if the first one has committed. */
-static int ask_promote(struct contact *c, hlc_time until)
+static int ask_promote(struct contact *c, hlc_time until, bool detaches)
 {
     struct buf arguments = {0};
     uint64_t generation = c->state.generation;
     buf_put_le64(&arguments, until);
+    if (detaches)
+        buf_put_u8(&arguments, true);
     int rc = ask(c, STANDBY_ASK_PROMOTE, &arguments);
     struct err failure = c->err;
     buf_done(&arguments);
@@ -349,9 +414,21 @@ static int promote(struct contact *c, const struct ctl_promotion *how, bool acce
         return err_hint(&c->err, "Choose what to apply first: --now for nothing, --as-of TIME, "
                                  "or --as-of latest for everything.");
     }
-    if (is_new && ((!how->is_immediate && catch_up(c, until)) || ask_promote(c, until)))
+    if (how->detaches && c->link.level < ONE_WRITER_LEVEL)
+        return err_set(&c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "cannot detach the standby until its upgrade is finalized");
+
+    if (is_new && take_over(c, how, until))
+        return c->err.code;
+    const struct standby_state standby = c->state;
+    if (is_new && ask_promote(c, until, how->detaches))
         return c->err.code;
     print_promotion(&c->state, how, is_new);
+    if (c->state.is_detached)
+        return 0;
+
+    if (is_new && !how->is_quiet && !how->json)
+        warn_of_old_primary(&standby);
     await_marker(c);
     return 0;
 }
@@ -376,7 +453,8 @@ int ctl_standby_promote_main(int argc, char **argv)
         return ctl_arguments_refuse(&a, "--timeout requires --from");
     const char *as_of = ctl_argument(&a, "--as-of");
     struct ctl_promotion how = {.is_immediate = ctl_argument(&a, "--now"),
-                                .json = ctl_argument(&a, "--json")};
+                                .json = ctl_argument(&a, "--json"),
+                                .detaches = ctl_argument(&a, "--detach")};
     if (as_of && how.is_immediate)
         return ctl_arguments_refuse(&a, "--now cannot be combined with --as-of");
     if (as_of && strcmp(as_of, "latest") != 0 && !(how.as_of = backup_text_parse_timestamp(as_of)))

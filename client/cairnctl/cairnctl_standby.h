@@ -15,6 +15,7 @@ struct ctl_promotion {
     hlc_time as_of;    /* The files up to this time are applied first. 0 stands for all of them. */
     bool json;
     bool is_quiet; /* Only errors and warnings are printed. */
+    bool detaches; /* The cluster begins a history of its own, and writes no marker. */
 };
 
 /* Makes the cluster follow `source`, which has the syntax of backup_schedule.h, or changes its

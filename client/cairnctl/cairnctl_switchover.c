@@ -153,8 +153,10 @@ static enum ctl_exit promote(struct switchover *s)
     enum ctl_exit status = delay_s ? set_delay(s, 0) : CTL_DONE;
     if (status)
         return status;
-    /* The primary keeps serving during the first wait, which keeps the outage short. */
-    if (((status = await_standby(s, 0)) || (status = hand_over(s))) && delay_s)
+    /* The primary keeps serving during the first wait, which keeps the outage short. The lag
+     * behind a demoted one may only grow, so any applied file ends that wait. */
+    uint64_t first_ts = ctl_role_is(&s->old, "demoted") ? 1 : 0;
+    if (((status = await_standby(s, first_ts)) || (status = hand_over(s))) && delay_s)
         restore_delay(s, delay_s);
     if (!status && (status = ctl_standby_promote(&s->new.cluster, &how)))
         fputs("The old primary stays demoted. Repeat the command.\n", stderr);
@@ -229,6 +231,8 @@ enum ctl_exit ctl_switchover(const struct ctl_arguments *a)
         return ctl_arguments_refuse(a, "--timeout must be a number of seconds");
     if (ctl_argument(a, "--now") || ctl_argument(a, "--as-of"))
         return ctl_arguments_refuse(a, "--from cannot be combined with --now or --as-of");
+    if (ctl_argument(a, "--detach"))
+        return ctl_arguments_refuse(a, "--from cannot be combined with --detach");
     struct switchover *s = mem_zalloc(1, sizeof *s);
     s->json = s->old.json = s->new.json = ctl_argument(a, "--json");
     s->old.url = ctl_argument(a, "--from");

@@ -22,6 +22,15 @@ static const struct field numbers[] = {
     {"delay", offsetof(struct cluster_role, delay_s)},
     {"epoch", offsetof(struct cluster_role, epoch)},
     {"final", offsetof(struct cluster_role, final_ts)},
+    {"primary", offsetof(struct cluster_role, primary_ts)},
+};
+
+static const struct field flags[] = {
+    {"replaced", offsetof(struct cluster_role, is_replaced)},
+    {"detached", offsetof(struct cluster_role, is_detached)},
+    {"source_standby", offsetof(struct cluster_role, is_source_standby)},
+    {"source_final", offsetof(struct cluster_role, is_source_final)},
+    {"may_replace", offsetof(struct cluster_role, may_replace)},
 };
 
 static const struct field texts[] = {
@@ -32,12 +41,15 @@ static const struct field texts[] = {
     {"progress", offsetof(struct cluster_role, progress)},
     {"note", offsetof(struct cluster_role, note)},
     {"successor", offsetof(struct cluster_role, successor)},
+    {"history", offsetof(struct cluster_role, history)},
+    {"applied_source", offsetof(struct cluster_role, applied_source)},
 };
 
 enum {
     NUMBER_COUNT = sizeof numbers / sizeof *numbers,
     TEXT_COUNT = sizeof texts / sizeof *texts,
-    FIELD_COUNT = NUMBER_COUNT + TEXT_COUNT + 2, /* The others are `kind` and `is_replaced`. */
+    FLAG_COUNT = sizeof flags / sizeof *flags,
+    FIELD_COUNT = NUMBER_COUNT + TEXT_COUNT + FLAG_COUNT + 1, /* The last one is `kind`. */
 };
 
 bool cluster_role_owns_setting(const char *name)
@@ -71,8 +83,9 @@ void cluster_role_of(const struct cat_object *cluster, struct cluster_role *out)
 {
     uint64_t kind = find_number(cluster, "kind");
     /* An unknown kind must not accept writes. */
-    *out = (struct cluster_role){.kind = kind < CLUSTER_DEMOTED ? kind : CLUSTER_DEMOTED,
-                                 .is_replaced = find_number(cluster, "replaced") != 0};
+    *out = (struct cluster_role){.kind = kind < CLUSTER_DEMOTED ? kind : CLUSTER_DEMOTED};
+    for (size_t i = 0; i < FLAG_COUNT; i++)
+        *(bool *)((char *)out + flags[i].offset) = find_number(cluster, flags[i].name) != 0;
     for (size_t i = 0; i < NUMBER_COUNT; i++)
         *(uint64_t *)((char *)out + numbers[i].offset) = find_number(cluster, numbers[i].name);
     for (size_t i = 0; i < TEXT_COUNT; i++)
@@ -111,11 +124,24 @@ void cluster_role_store(struct cat_object *cluster, const struct cluster_role *r
             cluster->settings[cluster->n_settings++] = old[i];
     const char *base = (const char *)role;
     add_number(cluster, "kind", role->kind);
-    add_number(cluster, "replaced", role->is_replaced);
+    for (size_t i = 0; i < FLAG_COUNT; i++)
+        add_number(cluster, flags[i].name, *(const bool *)(base + flags[i].offset));
     for (size_t i = 0; i < NUMBER_COUNT; i++)
         add_number(cluster, numbers[i].name, *(const uint64_t *)(base + numbers[i].offset));
     for (size_t i = 0; i < TEXT_COUNT; i++)
         add_text(cluster, texts[i].name, *(const char *const *)(base + texts[i].offset));
+}
+
+const char *cluster_role_history(const struct cluster_role *role, const char *cluster)
+{
+    if (*role->history)
+        return role->history;
+    return role->kind == CLUSTER_STANDBY ? role->origin : cluster;
+}
+
+hlc_time cluster_role_primary_ts(const struct cluster_role *role)
+{
+    return role->primary_ts ? role->primary_ts : role->applied_ts;
 }
 
 const char *cluster_role_name(enum cluster_role_kind kind)

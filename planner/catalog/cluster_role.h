@@ -20,6 +20,8 @@ enum cluster_role_kind { CLUSTER_PRIMARY, CLUSTER_STANDBY, CLUSTER_DEMOTED };
 struct cluster_role {
     enum cluster_role_kind kind;
     uint64_t generation; /* It rises with every promotion. A standby has that of its primary. */
+    const char *history; /* Use cluster_role_history to read it. */
+    bool is_detached;    /* The last promotion has begun a new history, and writes no marker. */
 
     /* These describe a standby. */
     hlc_time applied_ts; /* The primary's time that the data shows, or 0 before the first load. */
@@ -31,11 +33,16 @@ struct cluster_role {
     const char *error;    /* Why the follower cannot continue. */
     const char *progress; /* What a long step is doing. */
     const char *note;     /* A warning that does not stop the follower. */
+    const char *applied_source; /* The source of the last step. */
+    hlc_time primary_ts;        /* Use cluster_role_primary_ts to read it. */
+    bool is_source_standby;     /* The archive is written by another standby. */
+    bool is_source_final;       /* The source has been replaced, and all its writes are applied. */
+    bool may_replace;           /* The next load may belong to another history. */
 
     /* These describe a demoted cluster. */
     hlc_time final_ts; /* No acknowledged write is later, or 0 while commits may be under way. */
     bool is_replaced;  /* A standby may have been promoted, so the demotion cannot be undone. */
-    /* The ID of the one standby that a switchover may promote. It has every write. */
+    /* The ID of the one standby that a switchover may promote. It has every write. In a standby, it is the cluster whose marker the source has not followed. */
     const char *successor;
 };
 
@@ -49,6 +56,11 @@ void cluster_role_store(struct cat_object *cluster, const struct cluster_role *r
 bool cluster_role_owns_setting(const char *name);
 /* Returns whether a standby has its own value of a cluster setting, and ignores the primary's. */
 bool cluster_role_keeps_setting(const char *name);
+/* Returns the name of the history that the data belong to, which promotions keep. It is "" for a
+ * standby without data. `cluster` is the ID of the cluster that has the role. */
+const char *cluster_role_history(const struct cluster_role *role, const char *cluster);
+/* Returns the time up to which a standby has the commits of a primary. */
+hlc_time cluster_role_primary_ts(const struct cluster_role *role);
 /* Returns "primary", "standby" or "demoted". */
 const char *cluster_role_name(enum cluster_role_kind kind);
 

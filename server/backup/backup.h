@@ -48,6 +48,11 @@ struct backup_scheduler *backup_scheduler_create(struct sql_node *node, const ch
 /* Called every second while the node serves. It starts the scheduler's fiber once there is a
  * schedule or an event. This function and the following ones accept NULL. */
 void backup_scheduler_tick(struct task *task, struct backup_scheduler *b);
+/* Must be called before the node accepts clients, whose commits may need a write lease. */
+void backup_scheduler_start(struct task *task, struct backup_scheduler *b);
+/* Called before the node stops accepting clients. If the cluster stops with this node, it suspends
+ * all commits, and waits until a standby's archive has the earlier ones. */
+void backup_scheduler_finish(struct task *task, struct backup_scheduler *b);
 /* Ends a running backup, and saves the events. */
 void backup_scheduler_stop(struct task *task, struct backup_scheduler *b);
 /* Must follow rpc_stop. */

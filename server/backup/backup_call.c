@@ -557,7 +557,10 @@ static int serve_indexed(struct call *c, uint8_t request, struct buf_reader *in,
         return serve_read_held(c, in, buf_take_le64(in), false, err);
     if (request == BACKUP_ASK_COPIED)
         return job_archive_report(c->task, c->s->node, *in, err);
-    buf_put_u8(&c->answer, needs_final_round(c));
+
+    const struct backup_status *status = c->s->node->backups;
+    bool is_awaited = status && hlc_micros(c->ts) <= hlc_micros(atomic_load(&status->due_ts));
+    buf_put_u8(&c->answer, is_awaited || needs_final_round(c));
     return 0;
 }
 

@@ -8,7 +8,9 @@
 #include "server/backup/backup.h"
 #include "server/backup/backup_child.h"
 #include "server/backup/backup_worker.h"
+#include "server/backup/last_round.h"
 #include "server/backup/standby_runner.h"
+#include "server/backup/write_lease.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_hold.h"
 #include "storage/tablet/store.h"
@@ -25,6 +27,8 @@ struct backup_scheduler {
     struct task *fiber;
     struct standby_runner follower;
     struct backup_worker_host workers;
+    struct write_lease lease;
+    struct last_round last_round;
     bool is_loaded, had_schedule;
     uint32_t gossip_node; /* The node that was last sent the unchanged events. */
     mono_ns gossip_ns;
@@ -277,9 +281,11 @@ static bool is_own_turn(struct backup_scheduler *b)
     const struct backup_status *s = node->backups;
     const struct backup_event *last_run = backup_status_last_run(s);
     uint64_t now_us = env_wall_us(node->env), order = last_run ? last_run->order : 0;
-    if (!s->schedule_hash || now_us < backup_status_due_us(s, now_us) ||
-        (runner && runner != store_node_id(node->store)) || !store_has_quorum(node->store) ||
-        atomic_load(&node->is_about_to_stop)) {
+    bool is_due = s->schedule_hash && now_us >= backup_status_due_us(s, now_us) &&
+                  !atomic_load(&node->is_about_to_stop);
+    bool is_awaited = s->schedule_hash && last_round_is_awaited(&b->last_round);
+    if ((!is_due && !is_awaited) || (runner && runner != store_node_id(node->store)) ||
+        !store_has_quorum(node->store)) {
         b->due_since_ns = 0;
         return false;
     }
@@ -323,6 +329,9 @@ struct backup_scheduler *backup_scheduler_create(struct sql_node *node, const ch
     b->follower = (struct standby_runner){node, buf_text(&b->address)};
     b->workers = (struct backup_worker_host){node, buf_text(&b->address)};
     backup_worker_serve(&b->workers);
+    b->lease = (struct write_lease){node, buf_text(&b->address)};
+    b->last_round = (struct last_round){node};
+    last_round_serve(&b->last_round);
     buf_printf(&b->path, "%s/backup-events", node->store_path);
     rpc_handle(node->rpc, METHOD_BACKUP_EVENTS, "backup_events", receive_events, node);
     return b;
@@ -330,8 +339,10 @@ struct backup_scheduler *backup_scheduler_create(struct sql_node *node, const ch
 
 void backup_scheduler_tick(struct task *task, struct backup_scheduler *b)
 {
-    if (b)
+    if (b) {
         standby_runner_tick(task, &b->follower);
+        write_lease_tick(task, &b->lease);
+    }
     if (!b || b->fiber)
         return;
     const struct backup_status *s = backup_status_get(b->node);
@@ -344,9 +355,22 @@ void backup_scheduler_tick(struct task *task, struct backup_scheduler *b)
         b->fiber = task_spawn_joinable(task->core, TASK_TXN, "backups", run_scheduler, b);
 }
 
+void backup_scheduler_start(struct task *task, struct backup_scheduler *b)
+{
+    if (b)
+        write_lease_start(task, &b->lease);
+}
+
+void backup_scheduler_finish(struct task *task, struct backup_scheduler *b)
+{
+    if (b)
+        last_round_run(task, &b->last_round);
+}
+
 void backup_scheduler_stop(struct task *task, struct backup_scheduler *b)
 {
     if (b) {
+        write_lease_stop(task, &b->lease);
         standby_runner_stop(task, &b->follower);
         task_shut_down(task, b->fiber);
     }

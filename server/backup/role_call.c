@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "planner/catalog/role.h"
 #include "server/catalog/node_catalog.h"
 #include "server/routine/routine.h"
@@ -144,7 +145,7 @@ static int begin_demotion(struct call *c, struct cluster_role *role, struct err 
         return 0;
     if (check_nodes(c->task, c->s->node->store, err) || check_prepared(c, err))
         return err->code;
-    *role = (struct cluster_role){CLUSTER_DEMOTED, role->generation};
+    *role = (struct cluster_role){CLUSTER_DEMOTED, role->generation, role->history};
     return 0;
 }
 
@@ -184,8 +185,28 @@ static int replace(struct call *c, struct cluster_role *role, struct err *err)
     if (c->number && role->generation > c->number)
         return 0;
     if (role->kind == CLUSTER_PRIMARY)
-        *role = (struct cluster_role){CLUSTER_DEMOTED, role->generation};
+        *role = (struct cluster_role){CLUSTER_DEMOTED, role->generation, role->history};
     role->is_replaced = role->kind == CLUSTER_DEMOTED;
+    return 0;
+}
+
+/* The archive has a marker, so a node that does not answer cannot renew its write lease (SB12). */
+static int drain_replaced(struct call *c, struct cluster_role *role, struct err *err)
+{
+    struct store *store = c->s->node->store;
+    if (!role->is_replaced || role->generation != c->number || role->final_ts)
+        return 0;
+
+    bool are_alive = true;
+    for (uint32_t id = 0; (id = node_set_next(store_nodes(store), id));)
+        are_alive &= store_node_alive(store, id);
+    struct err unanswered;
+    bool is_drained = are_alive && !node_fan_out(c->task, "role_drain", store_nodes(store),
+                                                 drain_one, c, &unanswered);
+    if (!is_drained && task_sleep(c->task, (uint64_t)OPTIMIZATION(write_lease_ms) * 1000000, err))
+        return err->code;
+
+    role->final_ts = is_drained ? c->last_ts : hlc_now(store_hlc(store));
     return 0;
 }
 
@@ -200,7 +221,7 @@ static int undo_demotion(struct call *c, struct cluster_role *role, struct err *
                              "good, run cairnctl standby cancel --force.");
     }
     if (role->kind == CLUSTER_DEMOTED)
-        *role = (struct cluster_role){CLUSTER_PRIMARY, role->generation};
+        *role = (struct cluster_role){CLUSTER_PRIMARY, role->generation, role->history};
     return 0;
 }
 
@@ -210,7 +231,7 @@ static int reinstate(struct call *c, struct cluster_role *role, struct err *err)
     if (role->kind == CLUSTER_STANDBY)
         return refuse_standby(err);
     if (role->kind == CLUSTER_DEMOTED)
-        *role = (struct cluster_role){CLUSTER_PRIMARY, role->generation + 2};
+        *role = (struct cluster_role){CLUSTER_PRIMARY, role->generation + 2, role->history};
     return 0;
 }
 
@@ -252,6 +273,8 @@ static transition_fn *find_transition(const char *name, const struct call *c, ui
         return c->number && strlen(c->successor) == CLUSTER_ID_CHARS ? hand_over : NULL;
     if (strcmp(name, "replaced") == 0)
         return arg_count == (c->number ? 2 : 1) ? replace : NULL;
+    if (strcmp(name, "drained") == 0)
+        return arg_count == 2 && c->number ? drain_replaced : NULL;
     return arg_count != 1                    ? NULL
            : strcmp(name, "demoted") == 0    ? begin_demotion
            : strcmp(name, "primary") == 0    ? undo_demotion

@@ -7,6 +7,8 @@
  *     'replaced' [, generation]
  *                   Records that a standby has been promoted, and demotes a primary at once. It has
  *                   no effect on a cluster that has passed that generation.
+ *     'drained', generation
+ *                   Stores the final_ts of a cluster that a marker has replaced in that generation.
  *     'primary'     Undoes a demotion, unless the cluster has been handed over or replaced.
  *     'reinstated'  Makes a demoted cluster a primary in any case, because its standby is lost.
  *

@@ -6,6 +6,7 @@
 #include "planner/catalog/cluster_setting.h"
 #include "server/backup/restore/origin_rows.h"
 #include "server/backup/standby_rows.h"
+#include "server/backup/standby_source.h"
 #include "server/backup/standby_step.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_cluster_role.h"
@@ -293,6 +294,7 @@ static int put_role(struct standby_step *step, struct err *err)
     if ((settings && put_settings(d, settings->object, err)) ||
         ddl_take_cluster_role(d, &role, err))
         return err->code;
+    standby_source_record(step, &role);
     role.applied_ts = step->ts;
     role.generation = step->origin.generation;
     role.origin = step->cluster;

@@ -16,6 +16,7 @@
 #include "server/session/prepared_txn.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_dir.h"
 
 enum { HURRY_US = 10 * 1000000, DELAY_S_MAX = INT32_MAX };
 
@@ -25,6 +26,7 @@ enum phase { UNCLAIMED = 1, CLAIMED = 2, COLLECTING = 4, LOADING = 8, APPLYING =
 struct hurry {
     uint64_t number, expiry_us;
     hlc_time until, since;
+    uint8_t aim; /* An enum standby_aim. */
 };
 
 struct standby_call {
@@ -39,6 +41,13 @@ struct standby_call {
 static void copy_text(char *out, size_t size, const char *text)
 {
     (void)snprintf(out, size, "%.*s", (int)utf8_cut(text, strlen(text), size - 1), text);
+}
+
+static const char *get_cluster_id(struct standby *sb)
+{
+    char id[33];
+    store_cluster_text(store_cluster_id(sb->s->node->store), id);
+    return arena_strdup(&sb->arena, id);
 }
 
 static void audit(const struct standby_call *c, const char *command)
@@ -81,6 +90,12 @@ static int serve_state(struct standby_call *c, struct buf_reader *in, struct err
     copy_text(state->progress, sizeof state->progress, role.progress);
     copy_text(state->note, sizeof state->note, role.note);
     copy_text(state->error, sizeof state->error, role.error);
+    state->is_detached = role.is_detached;
+    state->is_source_standby = head.position && role.is_source_standby;
+    state->is_source_final = head.position && role.is_source_final;
+    state->primary_ts = cluster_role_primary_ts(&role);
+    state->lease_ms = (uint64_t)OPTIMIZATION(write_lease_ms);
+    copy_text(state->successor, sizeof state->successor, role.successor);
     standby_state_put(c->answer, state);
     buf_done(&head.prepared);
     buf_done(&value);
@@ -129,15 +144,38 @@ static int forget_source(struct standby *sb, struct cluster_role *role, struct e
     sb->head.position = 0;
     sb->head.goal = HLC_MAX;
     *sb->head.origin = 0;
+    bool has_successor = *role->successor;
+    role->successor = "";
     if (role->kind == CLUSTER_STANDBY)
         return 0;
-    bool has_successor = *role->successor;
+
+    bool has_data = role->kind == CLUSTER_DEMOTED;
+    const char *history = has_data ? cluster_role_history(role, get_cluster_id(sb)) : "";
     *role = (struct cluster_role){.kind = CLUSTER_STANDBY,
                                   .generation = role->generation + has_successor,
+                                  .history = history,
                                   .applied_ts = has_successor ? role->final_ts : 0};
     buf_reset(&sb->head.prepared);
     int rc = standby_clear_section(sb, JOB_SECTION_STANDBY, 1, err);
     return rc ? rc : standby_clear_section(sb, JOB_SECTION_SUBSCRIPTION, 0, err);
+}
+
+/* A standby that returns to the source of its data needs no reload. */
+static int change_source(struct standby *sb, struct cluster_role *role, const char *place,
+                         bool may_replace, struct err *err)
+{
+    bool is_standby = role->kind == CLUSTER_STANDBY;
+    bool is_return = is_standby && !may_replace && strcmp(role->applied_source, place) == 0;
+    if (is_standby && !may_replace && strcmp(role->source, place) == 0)
+        return 0;
+    if ((!is_standby && check_replaceable(sb, role, err)) || forget_source(sb, role, err))
+        return err->code;
+
+    if (is_return) {
+        sb->head.position = role->applied_ts;
+        copy_text(sb->head.origin, sizeof sb->head.origin, role->origin);
+    }
+    return 0;
 }
 
 static int serve_follow(struct standby_call *c, struct buf_reader *in, struct err *err)
@@ -147,6 +185,7 @@ static int serve_follow(struct standby_call *c, struct buf_reader *in, struct er
     struct cluster_role role;
     standby_take_text(in, c->state.source, sizeof c->state.source);
     uint64_t delay_s = buf_take_le64(in);
+    bool may_replace = standby_take_option(in);
     if (in->bad || delay_s > DELAY_S_MAX ||
         utf8_valid_prefix(c->state.source, strlen(c->state.source)) != strlen(c->state.source))
         return standby_refuse_request(err);
@@ -155,11 +194,12 @@ static int serve_follow(struct standby_call *c, struct buf_reader *in, struct er
         job_store_prepare(sb->task, sb->s->node, err) || standby_begin(sb, err) ||
         standby_take_over(sb, err) || ddl_take_cluster_role(&sb->d, &role, err))
         return err->code;
-    bool is_new = role.kind != CLUSTER_STANDBY;
-    if ((is_new && check_replaceable(sb, &role, err)) ||
-        ((is_new || strcmp(role.source, source->values[SCHEDULE_TO]) != 0) &&
-         forget_source(sb, &role, err)))
+
+    /* The HURRY of an earlier promotion must not put a marker into the new source. */
+    if (change_source(sb, &role, source->values[SCHEDULE_TO], may_replace, err) ||
+        standby_put(sb, standby_key(STANDBY_SLOT_HURRY), NULL, err))
         return err->code;
+    role.may_replace = may_replace;
     role.source = source->values[SCHEDULE_TO];
     role.access = c->state.source;
     role.delay_s = delay_s;
@@ -219,6 +259,22 @@ static int serve_report(struct standby_call *c, struct buf_reader *in, struct er
     return ddl_set_cluster_role(&sb->d, &role, err) ? (int)err->code : standby_commit(sb, err);
 }
 
+static int serve_successor(struct standby_call *c, struct buf_reader *in, struct err *err)
+{
+    struct standby *sb = &c->sb;
+    char *id = c->state.successor;
+    standby_take_text(in, id, sizeof c->state.successor);
+    if (in->bad || !c->state.is_standby || utf8_valid_prefix(id, strlen(id)) != strlen(id))
+        return standby_refuse_request(err);
+
+    struct cluster_role role;
+    if (standby_begin(sb, err) || standby_fence(sb, err) ||
+        ddl_take_cluster_role(&sb->d, &role, err))
+        return err->code;
+    role.successor = id;
+    return ddl_set_cluster_role(&sb->d, &role, err) ? (int)err->code : standby_commit(sb, err);
+}
+
 /* ---- promotion ---- */
 
 static int read_hurry(struct job_txn *t, void *hurry, struct err *err)
@@ -231,6 +287,7 @@ static int read_hurry(struct job_txn *t, void *hurry, struct err *err)
     out->until = buf_take_varint(&in);
     out->since = buf_take_varint(&in);
     out->expiry_us = buf_take_varint(&in);
+    out->aim = standby_take_option(&in);
     if (in.bad || out->expiry_us < env_wall_us(t->task->env))
         *out = (struct hurry){0};
     buf_done(&value);
@@ -245,6 +302,8 @@ static int write_hurry(struct job_txn *t, void *hurry, struct err *err)
     buf_put_varint(&value, h->until);
     buf_put_varint(&value, h->since);
     buf_put_varint(&value, h->expiry_us);
+    if (h->aim)
+        buf_put_u8(&value, h->aim);
     int rc = job_store_put(t, standby_key(STANDBY_SLOT_HURRY), &value, err);
     buf_done(&value);
     return rc;
@@ -257,7 +316,8 @@ static int serve_hurry(struct standby_call *c, struct buf_reader *in, struct err
         c->hurry = (struct hurry){.number = number, .since = hlc_make(now_us, 0)};
     c->hurry.until = buf_take_le64(in);
     c->hurry.expiry_us = now_us + HURRY_US;
-    if (in->bad)
+    c->hurry.aim = standby_take_option(in);
+    if (in->bad || c->hurry.aim > STANDBY_AIM_FINAL_FILE)
         return standby_refuse_request(err);
     int rc = job_store_run(c->sb.task, c->sb.s->node, write_hurry, &c->hurry, err);
     return rc ? rc : serve_state(c, in, err);
@@ -269,6 +329,7 @@ static int serve_poll(struct standby_call *c, struct buf_reader *in, struct err 
     buf_put_le64(c->answer, c->hurry.number);
     buf_put_le64(c->answer, c->hurry.until);
     buf_put_le64(c->answer, c->hurry.since);
+    buf_put_u8(c->answer, c->hurry.aim);
     return rc;
 }
 
@@ -290,6 +351,22 @@ static int check_promotable(const struct cluster_role *role, hlc_time latest_ts,
     return err_hint(err, "Use \"cairnctl restore --as-of\" to get earlier data.");
 }
 
+/* Fails if the marker of this promotion belongs to another cluster, or would demote the wrong one. */
+static int check_marker(struct standby *sb, const struct cluster_role *role, struct err *err)
+{
+    if (standby_error_is_other_history(role->error))
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot promote the standby, because its source is an unrelated cluster's archive");
+    else if (*role->successor && strcmp(role->successor, get_cluster_id(sb)) != 0)
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot promote the standby, because cluster %.8s has already been promoted",
+                role->successor);
+    else
+        return 0;
+    return err_hint(err, "Let it follow the archive of the current primary. If that is lost too, "
+                         "promote it with --detach.");
+}
+
 /* The new epoch rolls back a step that is under way, so no table is read or written (SB6). The
  * nodes raise their clocks and their row IDs in sql_node_follow_role. */
 static int serve_promote(struct standby_call *c, struct buf_reader *in, struct err *err)
@@ -297,19 +374,27 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
     struct standby *sb = &c->sb;
     struct cluster_role role;
     hlc_time latest_ts = buf_take_le64(in);
+    bool detaches = standby_take_option(in);
     if (in->bad)
         return standby_refuse_request(err);
     if (job_store_prepare(sb->task, sb->s->node, err) || standby_begin(sb, err) ||
         standby_take_over(sb, err) || ddl_take_cluster_role(&sb->d, &role, err) ||
-        check_promotable(&role, latest_ts, err))
+        check_promotable(&role, latest_ts, err) || (!detaches && check_marker(sb, &role, err)))
         return err->code;
     hlc_merge_trusted(store_hlc(sb->s->node->store), role.applied_ts);
     struct cluster_role promoted = {.kind = CLUSTER_PRIMARY,
                                     .generation = role.generation + 1,
+                                    .history = cluster_role_history(&role, ""),
+                                    .is_detached = detaches,
                                     .applied_ts = role.applied_ts,
                                     .access = role.access,
                                     .origin = role.origin,
                                     .note = role.note};
+    if (detaches) { /* The ID alone may name the old history, if this cluster has begun it. */
+        promoted.history = arena_printf(&sb->arena, "%s-%llu", get_cluster_id(sb),
+                                        (unsigned long long)promoted.generation);
+        promoted.origin = "";
+    }
     if (ddl_set_cluster_role(&sb->d, &promoted, err) || standby_commit(sb, err))
         return err->code;
     audit(c, "PROMOTE");
@@ -388,13 +473,14 @@ static const struct {
     uint8_t next_phase; /* It is 0 if the phase stays. */
     int (*serve)(struct standby_call *c, struct buf_reader *in, struct err *err);
 } handlers[] = {
-    {STANDBY_ASK_STATE, UNCLAIMED, 0, serve_state},
+    {STANDBY_ASK_STATE, UNCLAIMED | CLAIMED, 0, serve_state},
     {STANDBY_ASK_FOLLOW, UNCLAIMED, 0, serve_follow},
     {STANDBY_ASK_HURRY, UNCLAIMED, 0, serve_hurry},
     {STANDBY_ASK_PROMOTE, UNCLAIMED, 0, serve_promote},
     {STANDBY_ASK_CLAIM, UNCLAIMED, CLAIMED, serve_first_claim},
     {STANDBY_ASK_POLL, CLAIMED, 0, serve_poll},
     {STANDBY_ASK_REPORT, CLAIMED | LOADING, 0, serve_report},
+    {STANDBY_ASK_SUCCESSOR, CLAIMED, 0, serve_successor},
     {STANDBY_ASK_MARKED, CLAIMED, 0, serve_marked},
     {STANDBY_ASK_BEGIN, CLAIMED, COLLECTING, serve_begin},
     {STANDBY_ASK_OBJECTS, COLLECTING, 0, serve_objects},
@@ -407,7 +493,7 @@ static const struct {
 
 bool standby_call_serves(uint8_t request)
 {
-    return request >= STANDBY_ASK_STATE && request <= STANDBY_ASK_COMMIT;
+    return request >= STANDBY_ASK_STATE && request <= STANDBY_ASK_SUCCESSOR;
 }
 
 struct standby_call *standby_call_create(struct task *task, struct session *s, struct buf *answer)

@@ -9,6 +9,7 @@
 #include "server/backup/backup_view.h"
 #include "server/backup/restore/origin_rows.h"
 #include "server/backup/standby_rows.h"
+#include "server/backup/standby_source.h"
 #include "server/backup/standby_step.h"
 #include "server/schema/rows/tablespace_sync.h"
 #include "storage/kv_schema.h"
@@ -459,6 +460,8 @@ int standby_step_plan(struct standby_step *step, struct buf_reader *in, struct b
     struct standby_table *table;
     if (in->bad || buf_reader_left(in) % sizeof(storage_id))
         return standby_refuse_request(err);
+    if (standby_source_check(step, err))
+        return err->code;
     if (step->is_reload)
         drop_missing_objects(step);
     /* Most steps change only rows, and need no further transaction. */

@@ -6,7 +6,7 @@
  *     ID        slot
  *     0         0             head    := format (1), epoch, stage, closing, steps, position, goal,
  *                                        origin (sized), prepared (sized)
- *     0         1             hurry   := number, until, since, expiry in microseconds
+ *     0         1             hurry   := number, until, since, expiry in microseconds [, aim]
  *     0         2             answer  := number, error (sized)
  *     1         tablespace << 32 | the primary's group        the group of this cluster
  *     storage   0, 1 if staged        table   := state, tablespace, loaded shards, schema (sized)

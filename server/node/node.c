@@ -896,6 +896,7 @@ static int serve_clients(struct task *task, struct node *node, struct err *err)
 {
     monitor_history_open(task, &node->sql);
     learning_open(task, &node->sql);
+    backup_scheduler_start(task, node->backups);
     atomic_store(&node->sql.accepting, true);
     watch_stalls(node);
     temp_sweep_start(&node->sql);
@@ -907,6 +908,9 @@ static int serve_clients(struct task *task, struct node *node, struct err *err)
     node->config.ready(node->config.arg);
     serve(task, node);
     delay_shutdown(task, node);
+    task_cancel_clear(task);
+    if (!has_left(node))
+        backup_scheduler_finish(task, node->backups);
     return 0;
 }
 

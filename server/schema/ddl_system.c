@@ -48,6 +48,9 @@ static int check_backup_schedule(struct ddl *d, const char *value, struct err *e
     struct backup_schedule *schedule = arena_new(d->arena, struct backup_schedule);
     if (backup_schedule_parse(value, schedule, err))
         return err->code;
+    if (*schedule->values[SCHEDULE_MARKER_TIMEOUT])
+        return kv_level_known(d->task, d->s->node->kv, ONE_WRITER_LEVEL, "set a marker timeout",
+                              err);
     if (*schedule->values[SCHEDULE_WITH_INDEXES])
         return kv_level_known(d->task, d->s->node->kv, BACKUP_INDEX_LEVEL,
                               "schedule backups with indexes", err);

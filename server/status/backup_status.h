@@ -21,6 +21,8 @@ struct backup_status {
     uint64_t schedule_hash; /* It is 0 if there is no schedule. */
     uint64_t declared_us;   /* When this node first saw the schedule. */
     struct backup_schedule schedule;
+    char marker_problem[400]; /* Why the archive does not confirm the write lease, or "". */
+    _Atomic hlc_time due_ts;  /* A stopping node waits for a later round. Any core may read it. */
 };
 
 /* Returns the node's record, with the schedule of the current catalog. */

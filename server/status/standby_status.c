@@ -9,6 +9,9 @@
 #include "server/catalog/node_catalog.h"
 #include "server/monitor/view.h"
 #include "server/session/session_role.h"
+#include "server/status/backup_status.h"
+#include "storage/tablet/store.h"
+#include "storage/tablet/store_dir.h"
 
 enum { LAG_SECONDS_MAX = 60 };
 
@@ -24,7 +27,9 @@ static struct report report_open(struct sql_node *node)
     cluster_role_read(r.catalog, &r.role);
     if (r.role.kind != CLUSTER_STANDBY || !r.role.applied_ts)
         return r;
-    double age_s = ((double)env_wall_us(node->env) - (double)hlc_micros(r.role.applied_ts)) / 1e6;
+    double age_s =
+        ((double)env_wall_us(node->env) - (double)hlc_micros(cluster_role_primary_ts(&r.role))) /
+        1e6;
     r.lag_s = age_s > (double)r.role.delay_s ? age_s - (double)r.role.delay_s : 0;
     return r;
 }
@@ -34,15 +39,30 @@ static const char *text_or_null(const char *text)
     return *text ? text : NULL;
 }
 
-static bool describe_problem(const struct report *r, char *text, size_t size)
+static bool describe_problem(struct sql_node *node, const struct report *r, char *text, size_t size)
 {
     const struct cluster_role *role = &r->role;
+    const char *marker_problem = backup_status_get(node)->marker_problem;
+    char own[33];
+    store_cluster_text(store_cluster_id(node->store), own);
+
     if (role->kind == CLUSTER_DEMOTED)
         snprintf(text, size, "the cluster is demoted and accepts no writes: %s",
                  role->is_replaced ? "make it a standby with cairnctl standby follow"
                                    : "finish the switchover, or run cairnctl standby cancel");
     else if (role->kind == CLUSTER_STANDBY && *role->error)
         snprintf(text, size, "the standby cannot follow its archive: %s", role->error);
+    else if (strcmp(role->successor, own) == 0)
+        snprintf(text, size,
+                 "the promotion of this standby was interrupted, and its primary "
+                 "accepts no writes: run cairnctl standby promote again");
+    else if (*role->successor)
+        snprintf(text, size,
+                 "cluster %.8s has replaced the standby's primary: run cairnctl "
+                 "standby follow with its archive",
+                 role->successor);
+    else if (*marker_problem)
+        snprintf(text, size, "%s", marker_problem);
     else if (r->lag_s > LAG_SECONDS_MAX)
         snprintf(text, size, "the standby is %.0f seconds behind: %s", r->lag_s,
                  *role->progress ? role->progress : "check the primary and its archive");
@@ -54,7 +74,7 @@ static bool describe_problem(const struct report *r, char *text, size_t size)
 bool standby_status_has_problem(struct sql_node *node, char *text, size_t size)
 {
     struct report r = report_open(node);
-    bool has_problem = describe_problem(&r, text, size);
+    bool has_problem = describe_problem(node, &r, text, size);
     catalog_unref(r.catalog);
     return has_problem;
 }
@@ -84,7 +104,7 @@ void standby_status_put_json(struct sql_node *node, struct buf *out)
                role->is_replaced ? "true" : "false");
     json_printf(out, ",\"successor\":\"%s\"", text_or_null(role->successor));
     json_printf(out, ",\"problem\":\"%s\"}",
-                describe_problem(&r, problem, sizeof problem) ? problem : NULL);
+                describe_problem(node, &r, problem, sizeof problem) ? problem : NULL);
     catalog_unref(r.catalog);
 }
 
@@ -99,7 +119,8 @@ void standby_status_put_metrics(struct sql_node *node, struct buf *out)
                  "Age of a standby's data beyond its configured delay, or -1", METRIC_GAUGE,
                  r.lag_s);
     metric_print(out, "standby_failing", "Whether an error keeps a standby from following",
-                 METRIC_GAUGE, r.role.kind == CLUSTER_STANDBY && *r.role.error);
+                 METRIC_GAUGE,
+                 r.role.kind == CLUSTER_STANDBY && (*r.role.error || *r.role.successor));
     catalog_unref(r.catalog);
 }
 

@@ -14,7 +14,8 @@ ranges() { q "SELECT $1 FROM json_to_recordset('$(status backup ls "$(newest_cha
 has_passed() { [ "$(ranges "max(\"to\") > '$1'")" = t ]; }
 catch_up() { eventually has_passed "$(q 'SELECT clock_timestamp()')"; }
 has_two_chains() { [ "$(ls -d "$DEST"/2* | wc -l)" = 2 ]; }
-archiver() { cat "/proc/$(node_pid "$(q "SELECT cairn_status() #>> '{backup,running_on}'")")"/task/*/children | tr -d ' '; }
+children() { cat "/proc/$(node_pid "$(q "SELECT cairn_status() #>> '{backup,running_on}'")")"/task/*/children; }
+archiver() { for child in $(children); do grep -qa -e --markers "/proc/$child/cmdline" || echo "$child"; done; }
 is_waiting() { [ "$(q "SELECT count(*) FROM cairn_jobs WHERE finished IS NULL AND phase LIKE 'waiting for the archive%'")" = 1 ]; }
 has_no_copy() { [ "$(q "SELECT count(*) FROM cairn_jobs WHERE finished IS NULL AND kind <> 'backup'")" = 0 ]; }
 

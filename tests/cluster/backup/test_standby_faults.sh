@@ -3,7 +3,7 @@
 # left with a part of a step. The first archive is encrypted. Site 4 is the primary.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/standby.sh"
-: "${OPTIMIZATIONS:=backup_round_ms=200,standby_checkpoint_ms=0}"
+: "${OPTIMIZATIONS:=backup_round_ms=200,standby_checkpoint_ms=0,write_lease_ms=4000}"
 use_ram_disk
 export NODES=1
 start_cluster "$1"
@@ -113,6 +113,7 @@ start_node 1
 eventually has_error 1 'cluster version 99'
 
 # ---- promotions: to a point in time, and without the archive ----
+stop_node 1 # A standby that has seen another one's marker refuses its own promotion.
 rm -r "$DEST"
 mv "$DIR/copy" "$DEST"
 at 5 0 'following' standby follow "$DEST" --key "$KEY" --delay 3h
@@ -120,6 +121,8 @@ at 5 0 'promoted to generation 2' standby promote --as-of "$BETWEEN"
 check 'the point in time' '2|2|500' "$(state_of 5)"
 eventually test -s "$DEST/promoted/0000000002.backup"
 rm -r "$DEST"
+start_node 1
+eventually holds 1 'SELECT true'
 at 1 5 'With --now' standby promote
 touch "$DEST"
 at 1 0 '"generation":2' standby promote --now --json

@@ -297,13 +297,20 @@ static void test_marker(void **state)
 {
     struct fixture *f = *state;
     struct backup_markers markers;
-    bool is_found = false;
-    for (int i = 0; i < 2; i++)
-        assert_int_equal(backup_marker_write(f->dir, &plain, 2, "0123abcd", &f->err), 0);
-    assert_int_equal(backup_markers_open(&markers, f->dir, &plain, &f->err), 0);
+    struct backup_schedule archive = {0};
+    char writer[BACKUP_MARKER_ID_BYTES];
+    memcpy(archive.values[SCHEDULE_TO], f->dir, sizeof f->dir);
+    for (int i = 0; i < 3; i++) {
+        const char *id = i == 1 ? "4567" : "0123abcd";
+        int rc = backup_marker_claim(&archive, BACKUP_PROMOTIONS, 2, id, writer, &f->err);
+        assert_int_equal(rc, 0);
+        assert_string_equal(writer, "0123abcd");
+    }
+
+    assert_int_equal(backup_markers_open(&markers, &archive, BACKUP_PROMOTIONS, &f->err), 0);
     for (uint64_t generation = 1; generation <= 3; generation++) {
-        assert_int_equal(backup_markers_find(&markers, generation, &is_found, &f->err), 0);
-        assert_int_equal(is_found, generation == 2);
+        assert_int_equal(backup_markers_read(&markers, generation, writer, &f->err), 0);
+        assert_string_equal(writer, generation == 2 ? "0123abcd" : "");
     }
     assert_int_equal(restart_and_follow(f), 0);
     assert_int_equal(f->applied, 50);

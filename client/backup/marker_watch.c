@@ -1,0 +1,106 @@
+/* marker_watch.c: looks for the marker of a promotion, and demotes the cluster. */
+#include "client/backup/marker_watch.h"
+
+#include <libpq-fe.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/backup/backup_env.h"
+#include "client/backup/backup_marker.h"
+
+struct watch {
+    const struct backup_link *link;
+    struct backup_schedule schedule;
+    struct backup_markers markers;
+    uint64_t generation, interval_us;
+    char successor[BACKUP_MARKER_ID_BYTES];
+};
+
+static void print_line(const char *word, const char *text)
+{
+    printf("%s\t%.*s\n", word, (int)strcspn(text, "\n"), text);
+    fflush(stdout);
+}
+
+static int look(struct watch *w, struct err *err)
+{
+    struct timespec now;
+    char began_ns[24];
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    snprintf(began_ns, sizeof began_ns, "%lld", now.tv_sec * 1000000000LL + now.tv_nsec);
+
+    /* A file system that is not mounted yet must not pass for an archive without a marker. */
+    const char *place = w->schedule.values[SCHEDULE_TO];
+    if (!backup_place_is_bucket(place) && access(place, F_OK))
+        return backup_fail_system("open", place, err);
+    if (backup_markers_read(&w->markers, w->generation + 1, w->successor, err))
+        return err->code;
+
+    print_line(*w->successor ? "found" : "absent", *w->successor ? w->successor : began_ns);
+    return 0;
+}
+
+static int set_role(const struct watch *w, const char *name, struct err *err)
+{
+    char sql[80];
+    snprintf(sql, sizeof sql, "CALL cairn_set_role('%s', '%llu')", name,
+             (unsigned long long)w->generation);
+    PGconn *conn = w->link->connect(w->link->ctx, 0);
+    PGresult *result = PQexec(conn, sql);
+
+    const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+    int rc = 0;
+    if (PQresultStatus(result) != PGRES_COMMAND_OK)
+        rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s",
+                     message ? message : "the node did not answer");
+    PQclear(result);
+    PQfinish(conn);
+    return rc;
+}
+
+/* The receipt follows the demotion, so a node without a majority keeps no standby waiting. */
+static int hand_over(const struct watch *w, struct err *err)
+{
+    if (set_role(w, "replaced", err))
+        return err->code;
+
+    char writer[BACKUP_MARKER_ID_BYTES];
+    int rc = backup_marker_claim(&w->schedule, BACKUP_RECEIPTS, w->generation + 1, w->link->cluster,
+                                 writer, err);
+    return set_role(w, "drained", err) ? (int)err->code : rc;
+}
+
+static int open_watch(struct watch *w, const char *text, struct err *err)
+{
+    uint8_t input[16];
+    if (fread(input, 1, sizeof input, stdin) != sizeof input)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "the watcher's input is malformed");
+    w->generation = load_le64(input);
+    w->interval_us = load_le64(input + 8);
+
+    int rc = backup_schedule_parse(text, &w->schedule, err);
+    return rc ? rc : backup_markers_open(&w->markers, &w->schedule, BACKUP_PROMOTIONS, err);
+}
+
+void marker_watch_run(const char *text, const struct backup_link *link)
+{
+    struct watch w = {.link = link};
+    struct err err = {0};
+    if (open_watch(&w, text, &err)) {
+        print_line("failed", err.message);
+        backup_markers_close(&w.markers);
+        return;
+    }
+
+    for (bool has_handed_over = false;; backup_sleep_us(w.interval_us)) {
+        int rc = *w.successor ? 0 : look(&w, &err);
+        if (!rc && *w.successor && !has_handed_over) {
+            rc = hand_over(&w, &err);
+            has_handed_over = !rc;
+        }
+        if (rc)
+            print_line("failed", err.message);
+        err_clear(&err);
+    }
+}

@@ -1,0 +1,230 @@
+/* write_lease.c: runs the watcher of the archive's markers, and renews the node's write lease. */
+#include "server/backup/write_lease.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/utf8.h"
+#include "planner/catalog/cluster_role.h"
+#include "server/backup/backup_child.h"
+#include "server/catalog/node_catalog.h"
+#include "server/status/backup_status.h"
+#include "storage/kv_fence.h"
+
+#define POLL_NS UINT64_C(100000000)
+
+enum { LOOKS_PER_LEASE = 10, RESTART_POLLS = 10 };
+
+struct duty {
+    enum cluster_role_kind role;
+    uint64_t schedule_hash; /* It is 0 unless the schedule archives for a standby. */
+    uint64_t generation;    /* It is 0 if no watcher is needed. */
+};
+
+struct watcher {
+    struct duty duty;
+    struct child_process child;
+    struct buf output;
+    bool is_running, has_found_marker;
+    uint32_t rest_polls;
+    char failure[300];
+};
+
+static uint64_t get_lease_ns(void)
+{
+    return (uint64_t)OPTIMIZATION(write_lease_ms) * 1000000;
+}
+
+/* A demoted cluster keeps watching, because its demotion may be undone. */
+static struct duty find_duty(struct sql_node *node)
+{
+    struct cluster_role role;
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
+    cluster_role_read(catalog, &role);
+    catalog_unref(catalog);
+
+    const struct backup_status *s = backup_status_get(node);
+    uint64_t hash = s->schedule.has_indexes ? s->schedule_hash : 0;
+    bool needs_watcher = hash && role.kind != CLUSTER_STANDBY;
+    return (struct duty){role.kind, hash, needs_watcher ? role.generation : 0};
+}
+
+/* ---- the lease ---- */
+
+static void extend(struct write_lease *lease, uint64_t until_ns)
+{
+    if (until_ns > lease->until_ns)
+        lease->until_ns = until_ns;
+    kv_fence_set_lease(lease->node->kv, lease->until_ns);
+}
+
+static void end_silence(struct write_lease *lease)
+{
+    lease->silent_ns = 0;
+    lease->is_unconfirmed = false;
+    *lease->node->backups->marker_problem = 0;
+}
+
+static void follow_duty(struct write_lease *lease, struct duty duty)
+{
+    if (duty.generation != lease->generation) {
+        lease->generation = duty.generation;
+        kv_fence_set_replaced(lease->node->kv, false);
+        end_silence(lease);
+        /* At the last poll, no standby could have had a file of this generation and schedule. */
+        if (duty.generation)
+            extend(lease, lease->polled_ns + get_lease_ns());
+    }
+
+    if (duty.schedule_hash) {
+        extend(lease, KV_LEASE_EXPIRED);
+    } else if (duty.role == CLUSTER_PRIMARY) {
+        lease->until_ns = KV_LEASE_NOT_NEEDED;
+        kv_fence_set_lease(lease->node->kv, KV_LEASE_NOT_NEEDED);
+    }
+}
+
+/* The silence is counted in polls, so that a pause of the node does not add to it. */
+static void count_silence(struct write_lease *lease, const char *reason)
+{
+    struct backup_status *s = lease->node->backups;
+    uint64_t now_ns = env_boot_ns(lease->node->env), margin_ns = get_lease_ns() / 4;
+    bool has_expired = now_ns >= lease->until_ns;
+    if (has_expired && lease->is_unconfirmed)
+        end_silence(lease);
+    lease->silent_ns += POLL_NS;
+
+    bool is_overdue = lease->silent_ns >= margin_ns && now_ns + margin_ns >= lease->until_ns;
+    bool gives_up =
+        has_expired ? lease->silent_ns / 1000 >= s->schedule.marker_timeout_us : is_overdue;
+    if (gives_up && !lease->is_unconfirmed) {
+        log_event(lease->node->log, LOG_WARN, "standby_marker_unreadable",
+                  LOG_TEXT("reason", reason));
+        lease->is_unconfirmed = true;
+    }
+    if (lease->is_unconfirmed)
+        extend(lease, now_ns + get_lease_ns());
+
+    if (lease->is_unconfirmed || is_overdue)
+        snprintf(s->marker_problem, sizeof s->marker_problem,
+                 "the node %s it cannot check whether a standby was promoted: %.*s",
+                 lease->is_unconfirmed ? "accepts writes although" : "delays commits, because",
+                 (int)utf8_valid_prefix(reason, strlen(reason)), reason);
+}
+
+/* ---- the watcher ---- */
+
+static void take_line(struct write_lease *lease, struct watcher *w, const char *word,
+                      const char *text)
+{
+    if (strcmp(word, "absent") == 0) {
+        uint64_t looked_ns = strtoull(text, NULL, 10);
+        extend(lease, looked_ns + get_lease_ns());
+        *w->failure = 0;
+        bool is_recent = env_boot_ns(lease->node->env) < looked_ns + get_lease_ns() / 2;
+        if (is_recent)
+            end_silence(lease);
+    } else if (strcmp(word, "found") == 0) {
+        w->has_found_marker = true;
+        kv_fence_set_replaced(lease->node->kv, true);
+        end_silence(lease);
+        log_event(lease->node->log, LOG_WARN, "standby_marker_found", LOG_TEXT("cluster", text));
+    } else {
+        snprintf(w->failure, sizeof w->failure, "%s", text);
+    }
+
+    struct backup_status *s = lease->node->backups;
+    if (w->has_found_marker && *w->failure)
+        snprintf(s->marker_problem, sizeof s->marker_problem,
+                 "a standby was promoted, but this cluster has not demoted itself: %.*s",
+                 (int)utf8_valid_prefix(w->failure, strlen(w->failure)), w->failure);
+}
+
+static void poll_watcher(struct write_lease *lease, struct watcher *w)
+{
+    int status;
+    w->is_running = !child_process_poll(&w->child, &w->output, &status);
+    for (char *end; (end = strchr(buf_text(&w->output), '\n'));) {
+        char *text = (char *)w->output.data;
+        *end = 0;
+        const char *word = strsep(&text, "\t");
+        if (text)
+            take_line(lease, w, word, text);
+        buf_consume(&w->output, (size_t)(end + 1 - word));
+    }
+}
+
+static void start_watcher(struct task *task, const struct write_lease *lease, struct watcher *w)
+{
+    uint8_t input[16];
+    store_le64(input, w->duty.generation);
+    store_le64(input + 8, get_lease_ns() / 1000 / LOOKS_PER_LEASE);
+    struct backup_command command = {"backup", buf_text(&lease->node->backups->declaration),
+                                     lease->address, "--markers",
+                                     buf_reader_of(input, sizeof input)};
+
+    struct err err;
+    buf_reset(&w->output);
+    w->rest_polls = RESTART_POLLS;
+    w->is_running = !backup_child_start(task, lease->node, command, &w->child, &err);
+    if (!w->is_running)
+        snprintf(w->failure, sizeof w->failure, "%.299s", err.message);
+}
+
+static void end_watcher(struct task *task, struct watcher *w)
+{
+    if (w->is_running)
+        backup_child_kill(task, &w->child);
+    buf_done(&w->output);
+}
+
+static void keep_lease(struct task *task, void *arg)
+{
+    struct write_lease *lease = arg;
+    struct watcher w = {.duty = find_duty(lease->node)};
+    struct err err;
+    do {
+        uint64_t now_ns = env_boot_ns(task->env);
+        struct duty duty = find_duty(lease->node);
+        follow_duty(lease, duty);
+        lease->polled_ns = now_ns;
+
+        if (duty.generation != w.duty.generation || duty.schedule_hash != w.duty.schedule_hash) {
+            end_watcher(task, &w);
+            w = (struct watcher){.duty = duty};
+        } else if (w.is_running) {
+            poll_watcher(lease, &w);
+        } else if (w.rest_polls) {
+            w.rest_polls--;
+        } else if (duty.generation) {
+            start_watcher(task, lease, &w);
+        }
+
+        if (duty.generation && !w.has_found_marker)
+            count_silence(lease, *w.failure ? w.failure : "the archive does not answer");
+    } while (!task_sleep(task, POLL_NS, &err));
+    end_watcher(task, &w);
+}
+
+void write_lease_start(struct task *task, struct write_lease *lease)
+{
+    struct duty duty = find_duty(lease->node);
+    lease->generation = duty.generation;
+    follow_duty(lease, duty);
+    write_lease_tick(task, lease);
+}
+
+void write_lease_tick(struct task *task, struct write_lease *lease)
+{
+    if (lease->fiber || !find_duty(lease->node).schedule_hash)
+        return;
+    lease->polled_ns = env_boot_ns(task->env);
+    lease->fiber = task_spawn_joinable(task->core, TASK_TXN, "write_lease", keep_lease, lease);
+}
+
+void write_lease_stop(struct task *task, struct write_lease *lease)
+{
+    kv_fence_end_waits(lease->node->kv);
+    task_shut_down(task, lease->fiber);
+}
