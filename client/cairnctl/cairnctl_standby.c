@@ -17,7 +17,7 @@
 #include "client/cairnctl/cairnctl_switchover.h"
 
 enum { POLL_MS = 200, PATIENCE_MS = 60000, FIRST_REPORT_MS = 20000, MARKER_MS = 10000 };
-/* An immediate promotion waits only briefly for the archive. A switchover is an outage meanwhile. */
+/* An immediate promotion waits briefly for the archive. A switchover is an outage meanwhile. */
 enum { IMMEDIATE_MS = 5000, IMMEDIATE_POLL_MS = 50 };
 
 struct contact {

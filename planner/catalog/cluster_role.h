@@ -42,7 +42,8 @@ struct cluster_role {
     /* These describe a demoted cluster. */
     hlc_time final_ts; /* No acknowledged write is later, or 0 while commits may be under way. */
     bool is_replaced;  /* A standby may have been promoted, so the demotion cannot be undone. */
-    /* The ID of the one standby that a switchover may promote. It has every write. In a standby, it is the cluster whose marker the source has not followed. */
+    /* The ID of the one standby that a switchover may promote. It has every write. In a standby,
+     * it is the cluster whose marker the source has not followed. */
     const char *successor;
 };
 

@@ -351,7 +351,7 @@ static int check_promotable(const struct cluster_role *role, hlc_time latest_ts,
     return err_hint(err, "Use \"cairnctl restore --as-of\" to get earlier data.");
 }
 
-/* Fails if the marker of this promotion belongs to another cluster, or would demote the wrong one. */
+/* Fails if the marker belongs to another cluster, or would demote the wrong one. */
 static int check_marker(struct standby *sb, const struct cluster_role *role, struct err *err)
 {
     if (standby_error_is_other_history(role->error))
