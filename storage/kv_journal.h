@@ -68,6 +68,10 @@ int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, b
 int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *kept_bytes,
                     struct err *err) MUST_CHECK;
 
+/* Ensures that readers need a group that is added from now on only once a transaction has chosen it
+ * for a change set (J13). It does nothing below JOURNAL_GROUPS_LEVEL. */
+int kv_journal_exempt_new_groups(struct task *task, struct kv *kv, struct err *err) MUST_CHECK;
+
 /* Returns whether a physical table is a segment of a journal. */
 bool kv_journal_is_segment(storage_id storage);
 

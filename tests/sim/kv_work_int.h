@@ -62,6 +62,7 @@ enum { JOURNAL_READERS = 3 }; /* The first nodes each have one. */
 
 struct journal_history {
     uint32_t count;
+    bool has_list;
     struct change_set {
         uint8_t state; /* An enum op_state. */
         uint64_t lsn;  /* It is 0 until a reader has found the change set. */

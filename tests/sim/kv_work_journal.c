@@ -1,5 +1,6 @@
 /* kv_work_journal.c: writes change sets, follows the change journal on every node, and trims it.
  * All readers must find exactly the committed records, at the same LSNs. */
+#include "storage/txn/route/txn_route.h"
 #include "tests/sim/kv_work_int.h"
 
 enum { SCOPE = 7, RECORD_BYTES_MAX = 900, RECORDS = 2, READS_PER_TURN = 40, END_TRIES = 40 };
@@ -28,8 +29,29 @@ static int append(struct client *c, struct kv_txn *txn, uint32_t id, uint32_t nu
     return kv_journal_append(c->task, txn, scope_of(id), record, len, &c->err);
 }
 
+/* Starts the list without the data groups, so that writers enlist them beside readers (J13). */
+static int start_list(struct client *c)
+{
+    if (c->w->changes.has_list)
+        return 0;
+
+    struct txn_command head = {
+        .kind = TXN_ENLIST, .session = PLACE_SYSTEM_GROUP, .epoch = PLACE_SYSTEM_GROUP};
+    struct buf command = {0};
+    struct txn_answer answer;
+    uint8_t status;
+    txn_command_begin(&command, &head, NULL);
+    int code = txn_send_command(c->task, c->kv, PLACE_SYSTEM_GROUP, &command, 0, &answer, &status,
+                                &c->err);
+    buf_done(&command);
+    c->w->changes.has_list |= !code;
+    return code;
+}
+
 int kv_work_journal_write(struct client *c, struct kv_txn *txn, uint32_t id)
 {
+    if (start_list(c))
+        return c->err.code;
     for (uint32_t number = 0; number < RECORDS; number++) {
         if (append(c, txn, id, number))
             return c->err.code;
@@ -91,7 +113,7 @@ int kv_work_journal_read(struct client *c)
     struct kv_journal_position *slots = c->w->changes.slots;
     hlc_time floor = HLC_MAX;
     uint64_t kept_bytes;
-    if (follow(c, &slots[kv_self(c->kv) - 1]))
+    if (start_list(c) || follow(c, &slots[kv_self(c->kv) - 1]))
         return c->err.code;
     for (int i = 0; i < JOURNAL_READERS; i++)
         if (kv_journal_position_ts(&slots[i]) < floor)

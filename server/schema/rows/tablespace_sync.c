@@ -9,6 +9,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/sequence/sequence.h"
 #include "server/sequence/sequence_sweep.h"
+#include "storage/kv_journal.h"
 #include "storage/placement/survival.h"
 #include "storage/placement/tablespace_admin.h"
 #include "storage/tablet/store.h"
@@ -65,7 +66,8 @@ int tablespace_sync_define(struct task *task, struct sql_node *node,
                            const struct cat_object *tablespace, struct err *err)
 {
     bool is_new = !store_tablespace_groups(node->store, tablespace->oid, NULL);
-    if (set_policy(task, node, tablespace, err))
+    if ((is_new && kv_journal_exempt_new_groups(task, node->kv, err)) ||
+        set_policy(task, node, tablespace, err))
         return err->code;
     if (!is_new || !tablespace_await_groups(task, node->placement_controller, tablespace->oid, err))
         return 0;

@@ -928,9 +928,8 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
     struct applying a = {apply, group_apply_group(apply), faults, command, answer};
     answer->verdict = TXN_NONE;
     answer->epoch = command->epoch;
-    answer->ts = 0;
+    answer->ts = answer->young = 0;
     answer->first = 0;
-    answer->young = 0;
     answer->n_groups = 0;
     answer->generation = command->generation;
     switch ((enum txn_kind)command->kind) {
@@ -985,6 +984,7 @@ uint64_t txn_apply(struct group_apply *apply, uint64_t faults, const struct txn_
         break;
     case TXN_CHUNK:
     case TXN_TRIM:
+    case TXN_ENLIST:
         txn_journal_apply(apply, command, answer);
         break;
     case TXN_ALLOC:

@@ -84,7 +84,8 @@ enum txn_kind {
     TXN_TRIM,       /* Drops old segments of the change journal. Level 13. */
     TXN_FENCE,      /* Sets the fences of gateways (txn_fence.h). Level 14. */
     TXN_RANGE,      /* Splits, merges or moves key ranges (txn_range.h). Level 15. */
-    TXN_KIND_LAST = TXN_RANGE,
+    TXN_ENLIST,     /* Adds a group to the change journal (txn_journal.h). Level 15. */
+    TXN_KIND_LAST = TXN_ENLIST,
 };
 
 enum { LOCK_SHARD_CHANGES = 0xffff };

@@ -67,6 +67,22 @@ struct txn_journal txn_journal_get(const struct group *group)
     return journal;
 }
 
+struct buf_reader txn_journal_get_list(const struct group *group)
+{
+    const uint8_t *value;
+    size_t len;
+    return group_state_get(group, "ZG", 2, &value, &len) ? buf_reader_of(value, len)
+                                                         : buf_reader_of("", 0);
+}
+
+bool txn_journal_is_enlisted(struct buf_reader list, uint32_t id)
+{
+    bool is_found = buf_reader_left(&list) && id <= buf_take_le32(&list);
+    while (!is_found && buf_reader_left(&list) >= sizeof id)
+        is_found = buf_take_le32(&list) == id;
+    return is_found;
+}
+
 static void put_numbers(struct group_apply *apply, const void *key, size_t key_len,
                         uint64_t *numbers, size_t bytes)
 {
@@ -275,12 +291,29 @@ static void trim(struct group_apply *apply, const struct txn_command *command)
     }
 }
 
+static void enlist(struct group_apply *apply, const struct txn_command *command)
+{
+    struct buf_reader old = txn_journal_get_list(group_apply_group(apply));
+    struct buf list = {0};
+    if (buf_reader_left(&old))
+        buf_put(&list, old.at, buf_reader_left(&old));
+    else
+        buf_put_le32(&list, (uint32_t)command->session);
+
+    if (!txn_journal_is_enlisted(buf_reader_of(list.data, list.len), command->epoch))
+        buf_put_le32(&list, command->epoch);
+    group_state_put(apply, "ZG", 2, list.data, list.len);
+    buf_done(&list);
+}
+
 void txn_journal_apply(struct group_apply *apply, const struct txn_command *command,
                        struct txn_answer *answer)
 {
     answer->verdict = TXN_DONE;
     if (command->kind == TXN_CHUNK)
         answer->first = store_chunk(apply, command);
+    else if (command->kind == TXN_ENLIST)
+        enlist(apply, command);
     else
         trim(apply, command);
 }

@@ -9,10 +9,15 @@
  *
  * TXN_CHUNK stores the bytes after the header as chunk number `epoch`, and answers with the segment
  * in `first`. TXN_TRIM has the floor in `ts`, and the pins to remove as the keys of its items.
+ * TXN_ENLIST adds the group `epoch` to the system group's list (J13). The first such entry also
+ * fixes the base, which it has in `session`. Until then, there is no list, and all groups count.
+ *
+ *     list := base, up to which all groups are enlisted, and then further group x n (u32 each)
  *
  * State store:
  *
  *     'Z'                          struct txn_journal (u64 each)
+ *     'ZG'                         the list, from JOURNAL_GROUPS_LEVEL on
  *     'X' + segment                struct txn_segment without its number (u64 each)
  *     'W' + transaction + segment  a pin, without a value
  *
@@ -44,6 +49,15 @@ enum txn_journal_request {
     JOURNAL_TRIM, /* floor (u64). Response: the bytes in all segments (u64). */
     /* An unused timestamp (u64). Response: a timestamp at or above all commits (u64). */
     JOURNAL_LAST_COMMIT,
+
+    /* The remaining requests need JOURNAL_GROUPS_LEVEL. */
+
+    /* group (u64). Response: a timestamp above all that were closed without that group (u64). */
+    JOURNAL_ENLIST,
+    /* timestamp (u64). Response: the same, if all commits that begin later will be above it. */
+    JOURNAL_PASS,
+    /* With this flag on a request, the list follows the head (sized; empty if there is none). */
+    JOURNAL_WITH_LIST = 0x80,
 };
 
 struct txn_journal {
@@ -71,6 +85,10 @@ bool txn_change_set_decode(const uint8_t *bytes, size_t len, struct txn_change_s
 void txn_journal_key_after(uint8_t *key, hlc_time ts);
 
 struct txn_journal txn_journal_get(const struct group *group);
+/* Returns the system group's list, which is empty if there is none. */
+struct buf_reader txn_journal_get_list(const struct group *group);
+/* Returns whether there is a list, and it covers the group. */
+bool txn_journal_is_enlisted(struct buf_reader list, uint32_t id);
 /* Finds the segment with the lowest number above segment->number. */
 bool txn_segment_next(const struct group *group, struct txn_segment *segment);
 /* Finds the segment for change sets at `ts`. Its number is 0 if all segments start later. */
@@ -85,7 +103,7 @@ void txn_segment_key(struct buf *out, const void *name, size_t len);
  * size is command->session. */
 void txn_journal_file(struct group_apply *apply, const struct kv_txn_id *txn,
                       const struct txn_item *item, hlc_time ts);
-/* Applies TXN_CHUNK or TXN_TRIM. */
+/* Applies TXN_CHUNK, TXN_TRIM or TXN_ENLIST. */
 void txn_journal_apply(struct group_apply *apply, const struct txn_command *command,
                        struct txn_answer *answer);
 

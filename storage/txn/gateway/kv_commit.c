@@ -11,6 +11,7 @@
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_change_set.h"
+#include "storage/txn/gateway/kv_journal_groups.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/route/kv_clock.h"
 
@@ -493,8 +494,12 @@ static void discount_wait(struct commit *c, uint64_t earlier_paused_us)
 
 void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
 {
+    struct err ignored; /* kv_commit tries again, and reports the failure. */
     if (!txn->writes.postponed || txn->writes.postponed->commit || txn->n_parts != 1 ||
-        txn->parts[0].request || kv_journal_watch_check(txn, NULL) || !kv_fence_is_open(txn))
+        txn->parts[0].request || kv_journal_watch_check(txn, NULL) ||
+        (txn->writes.change_set &&
+         kv_journal_enlist(task, txn->kv, kv_change_set_group(txn), &ignored)) ||
+        !kv_fence_is_open(txn))
         return;
     struct commit *c = txn->writes.postponed->commit = arena_new(&txn->arena, struct commit);
     struct txn_result result = {0};

@@ -6,10 +6,10 @@
 #include "base/mem.h"
 #include "base/mem_tag.h"
 #include "base/runtime/fan_out.h"
-#include "storage/kv_commit_ticket.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_full_disk.h"
 #include "storage/txn/entry/txn_journal.h"
-#include "storage/txn/route/txn_route.h"
+#include "storage/txn/gateway/kv_journal_groups.h"
 
 enum {
     LEADER_WAIT_MS = 5000,
@@ -24,41 +24,17 @@ enum {
     SKIP_WORK_UNITS = 4,
 };
 
-/* ---- requests ---- */
-
-struct response {
-    struct txn_result result;
-    hlc_time closed_ts, newest_ts;
-    uint32_t group_count;
-    struct buf_reader rest;
+struct group_set {
+    uint8_t bits[(TXN_GROUP_ID_MAX / 8) + 1];
 };
 
-static int fail_malformed(struct err *err)
+/* Returns false if the set already has the group. */
+static bool add_member(struct group_set *set, uint32_t group)
 {
-    return err_set(err, ERR_DATA_CORRUPTED, "change journal is malformed");
-}
-
-/* Sends the request and frees it. The caller frees out->result.body. */
-static int ask(struct task *task, struct kv *kv, uint32_t group, struct buf *take_request,
-               uint64_t deadline_ns, struct response *out, struct err *err)
-{
-    /* These requests must not attract leaders to this node. */
-    struct txn_call call = {.op = TXN_OP_JOURNAL,
-                            .group = group,
-                            .txn = {kv->self, kv->boot_epoch, KV_TXN_FOR_OTHER_NODE},
-                            .deadline_ns = deadline_ns,
-                            .body = take_request->data,
-                            .body_len = take_request->len};
-    out->rest = buf_reader_of("", 0);
-    int code = txn_send(task, kv, &call, true, &out->result, err);
-    buf_done(take_request);
-    if (code)
-        return code;
-    out->rest = buf_reader_of(out->result.body.data, out->result.body.len);
-    out->closed_ts = buf_take_le64(&out->rest);
-    out->newest_ts = buf_take_le64(&out->rest);
-    out->group_count = buf_take_le32(&out->rest);
-    return out->rest.bad || out->group_count > TXN_GROUP_ID_MAX ? fail_malformed(err) : 0;
+    uint8_t bit = (uint8_t)(1U << (group % 8));
+    bool is_new = !(set->bits[group / 8] & bit);
+    set->bits[group / 8] |= bit;
+    return is_new;
 }
 
 /* ---- sums over all groups ---- */
@@ -67,13 +43,15 @@ struct sum {
     struct kv *kv;
     uint8_t request;
     hlc_time ts;
-    uint32_t asked_count, group_count;
+    uint32_t group_count;
+    struct group_set asked;
+    struct buf batch; /* The groups that are being asked, as a u32 each. */
     uint64_t bytes, count;
     hlc_time filed_ts, written_ts; /* The last change set, and the last commit of a data group. */
     struct err failure;
 };
 
-static void add_response(struct sum *sum, uint32_t group, struct response *response)
+static void add_response(struct sum *sum, uint32_t group, struct kv_journal_response *response)
 {
     uint64_t value = buf_take_le64(&response->rest);
     if (sum->request != JOURNAL_LAST_COMMIT)
@@ -88,35 +66,52 @@ static void add_response(struct sum *sum, uint32_t group, struct response *respo
         sum->group_count = response->group_count;
 }
 
+/* A group that is not listed has no change sets, so only its other commits can matter. */
+static bool is_needed(const struct sum *sum, uint32_t group)
+{
+    return kv_journal_is_listed(sum->kv, group) ||
+           (sum->request == JOURNAL_LAST_COMMIT && kv_group_has_quorum(sum->kv, group));
+}
+
 static int add_group(struct task *task, void *arg, uint32_t index, struct err *err)
 {
     struct sum *sum = arg;
-    struct response response = {0};
-    uint32_t group = PLACE_SYSTEM_GROUP + sum->asked_count + index;
-    int code = 0;
-    for (uint64_t tries = 1; !code; tries += tries < PAUSE_ROUNDS_MAX) {
-        struct buf request = {0};
-        buf_put_u8(&request, sum->request);
-        buf_put_le64(&request, sum->ts);
-        code = ask(task, sum->kv, group, &request, 0, &response, err);
-        if (code || buf_reader_left(&response.rest))
-            break;
-        code = task_sleep(task, tries * TXN_MS, err);
-    }
-    if (code) /* The other groups continue. */
-        sum->failure = *err;
-    else
+    struct kv_journal_response response = {0};
+    uint32_t group = load_le32(sum->batch.data + (index * sizeof group));
+    int code = kv_journal_await(task, sum->kv, group, sum->request, sum->ts, &response, err);
+
+    /* A recovered system group may have lost a part of its list. */
+    if (!code && response.newest_ts && !kv_journal_is_listed(sum->kv, group))
+        code = kv_journal_enlist(task, sum->kv, group, err);
+
+    if (!code)
         add_response(sum, group, &response);
+    else if (is_needed(sum, group)) /* The other groups continue. */
+        sum->failure = *err;
     buf_done(&response.result.body);
     return 0;
 }
 
+/* Collects the needed groups that have not been asked, and returns their number. */
+static uint32_t choose_batch(struct sum *sum)
+{
+    buf_reset(&sum->batch);
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= sum->group_count; group++)
+        if (is_needed(sum, group) && add_member(&sum->asked, group))
+            buf_put_le32(&sum->batch, group);
+    return (uint32_t)(sum->batch.len / sizeof(uint32_t));
+}
+
 static int add_all_groups(struct task *task, struct sum *sum, struct err *err)
 {
+    int code = 0;
     sum->group_count = store_group_count(sum->kv->store);
-    for (uint32_t more; (more = sum->group_count - sum->asked_count); sum->asked_count += more)
-        if (fan_out(task, "journal_sum", more, add_group, sum, err))
-            return err->code;
+    for (uint32_t count; !code && (count = choose_batch(sum));)
+        code = fan_out(task, "journal_sum", count, add_group, sum, err);
+    buf_done(&sum->batch);
+    if (code)
+        return code;
+
     if (sum->failure.code)
         *err = sum->failure;
     return sum->failure.code;
@@ -168,7 +163,8 @@ int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *
 
 /* The journal of one group. `page.rest` has its next change sets. */
 struct source {
-    struct response page;
+    uint32_t group;
+    struct kv_journal_response page;
     uint8_t passed[KV_JOURNAL_KEY_BYTES]; /* No change set up to this key is left in the group. */
     bool is_cut;                          /* Whether the page ends before its closed timestamp. */
 };
@@ -176,7 +172,9 @@ struct source {
 struct kv_journal_reader {
     struct kv_core *core;
     uint32_t scope, source_count, stuck_rounds;
-    struct source *sources;
+    struct source *sources; /* The first is the system group. */
+    struct group_set groups;
+    bool may_lack_sources;
     struct kv_journal_position position;
     hlc_time newest_ts;
     uint64_t round_ns; /* When the last round began. */
@@ -185,19 +183,27 @@ struct kv_journal_reader {
     struct txn_change_set set;
     struct buf_reader piece;
     uint64_t record_lsn;
-    struct response chunk;
+    struct kv_journal_response chunk;
     struct buf joined; /* The bytes of a record that spans several pieces. */
 };
 
-static void add_sources(struct kv_journal_reader *r, uint32_t count)
+/* Adds the listed groups up to `last`. Those that the system group's earlier answers have left out
+ * have no change set up to the position (J13). */
+static void add_sources(struct kv_journal_reader *r, uint32_t last)
 {
-    if (count > r->source_count)
-        r->sources = mem_resize(r->sources, count * sizeof *r->sources);
-    for (; r->source_count < count; r->source_count++) {
-        struct source *source = &r->sources[r->source_count];
-        *source = (struct source){.page.rest = buf_reader_of("", 0)};
+    hlc_time reached_ts = kv_journal_position_ts(&r->position);
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= last; group++) {
+        if (!kv_journal_is_listed(r->core->kv, group) || !add_member(&r->groups, group))
+            continue;
+
+        r->sources = mem_resize(r->sources, (r->source_count + 1) * sizeof *r->sources);
+        struct source *source = &r->sources[r->source_count++];
+        *source = (struct source){.group = group, .page.rest = buf_reader_of("", 0)};
         memcpy(source->passed, r->position.key, KV_JOURNAL_KEY_BYTES);
+        if (r->newest_ts <= reached_ts)
+            r->newest_ts = reached_ts + 1; /* The next round is due at once. */
     }
+    r->may_lack_sources = false;
 }
 
 struct kv_journal_reader *kv_journal_open(struct task *task, struct kv *kv, uint32_t scope,
@@ -207,7 +213,6 @@ struct kv_journal_reader *kv_journal_open(struct task *task, struct kv *kv, uint
     r->core = kv_core_of(kv, task);
     r->scope = scope;
     r->position = *from;
-    r->newest_ts = kv_journal_position_ts(from) + 1; /* The first round is due at once. */
     add_sources(r, store_group_count(kv->store));
     atomic_fetch_add(&r->core->journal_reader_count, 1);
     return r;
@@ -255,14 +260,15 @@ static int refill(struct task *task, void *arg, uint32_t index, struct err *err)
     buf_put_le32(&request, (uint32_t)OPTIMIZATION(journal_page_bytes) /
                                (1 + r->source_count / FULL_PAGES_MAX));
     source->is_cut = false;
-    int code = ask(task, r->core->kv, PLACE_SYSTEM_GROUP + index, &request,
-                   env_mono_ns(task->env) + LEADER_WAIT_MS * TXN_MS, &source->page, err);
+    int code = kv_journal_ask(task, r->core->kv, source->group, &request,
+                              env_mono_ns(task->env) + LEADER_WAIT_MS * TXN_MS, &source->page, err);
     if (code == ERR_QUERY_CANCELED || code == ERR_SYSTEM_ERROR) {
         err_clear(err);
         return task_check(task, err);
     }
     if (code)
         return code;
+    r->may_lack_sources |= source->group == PLACE_SYSTEM_GROUP;
     source->is_cut = buf_take_u8(&source->page.rest);
     pass_closed(source);
     if (source->page.newest_ts > r->newest_ts)
@@ -282,7 +288,8 @@ static struct source *find_lowest(const struct kv_journal_reader *r)
 /* Moves the position up to the next change set of the scope, or to the lowest bound (J5). */
 static int advance(struct task *task, struct kv_journal_reader *r, bool *found, struct err *err)
 {
-    add_sources(r, r->sources[0].page.group_count);
+    if (r->may_lack_sources)
+        add_sources(r, r->sources[0].page.group_count);
     for (*found = false; !*found; task_tick(task, SKIP_WORK_UNITS)) {
         struct source *source = find_lowest(r);
         size_t len = 0;
@@ -296,9 +303,9 @@ static int advance(struct task *task, struct kv_journal_reader *r, bool *found, 
         buf_take(&source->page.rest, KV_JOURNAL_KEY_BYTES);
         const uint8_t *bytes = buf_take_sized(&source->page.rest, &len);
         if (!bytes || !txn_change_set_decode(bytes, len, &r->set))
-            return fail_malformed(err);
+            return kv_journal_fail_malformed(err);
         pass_closed(source);
-        r->group = PLACE_SYSTEM_GROUP + (uint32_t)(source - r->sources);
+        r->group = source->group;
         r->piece = buf_reader_of("", 0);
         r->record_lsn = r->position.lsn + KV_JOURNAL_MARGIN;
         r->position.lsn += r->set.size;
@@ -374,17 +381,17 @@ static int load_piece(struct task *task, struct kv_journal_reader *r, struct err
     if (!buf_reader_left(&r->set.chunks)) {
         r->piece = r->set.tail;
         r->set.tail = buf_reader_of("", 0);
-        return buf_reader_left(&r->piece) ? 0 : fail_malformed(err);
+        return buf_reader_left(&r->piece) ? 0 : kv_journal_fail_malformed(err);
     }
     buf_put_u8(&request, JOURNAL_CHUNK);
     buf_put_le32(&request, buf_take_le32(&r->set.chunks));
     buf_put(&request, r->set.writer, TXN_KEY_MAX);
     buf_put_be32(&request, buf_take_le32(&r->set.chunks));
     uint32_t used = buf_take_le32(&r->set.chunks);
-    if (ask(task, r->core->kv, r->group, &request, 0, &r->chunk, err))
+    if (kv_journal_ask(task, r->core->kv, r->group, &request, 0, &r->chunk, err))
         return err->code;
     if (used > buf_reader_left(&r->chunk.rest))
-        return fail_malformed(err);
+        return kv_journal_fail_malformed(err);
     r->piece = buf_reader_of(r->chunk.rest.at, used);
     task_tick(task, TASK_BYTES(used));
     return 0;
@@ -426,7 +433,7 @@ int kv_journal_take(struct task *task, struct kv_journal_reader *reader,
         return err->code;
     out->len = load_le32(len);
     if (!out->len || out->len > reader->set.size)
-        return fail_malformed(err);
+        return kv_journal_fail_malformed(err);
     out->data = take_bytes(task, reader, out->len, err);
     return out->data ? 0 : (int)err->code;
 }

@@ -6,6 +6,7 @@
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_change_set.h"
+#include "storage/txn/gateway/kv_journal_groups.h"
 
 /* Chooses a data group in which the transaction holds locks, because they protect its chunks. */
 static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
@@ -17,7 +18,7 @@ static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
         if (txn->parts[i].incarnation && txn->parts[i].group != PLACE_SYSTEM_GROUP)
             set->group = txn->parts[i].group;
     if (set->group)
-        return 0;
+        return kv_journal_enlist(task, txn->kv, set->group, err);
     uint8_t no_rows[] = {0, 0, KV_LOCK_NONE, KV_WAIT, 0};
     struct buf body = {.data = no_rows, .len = sizeof no_rows};
     struct txn_result result = {0};
@@ -25,7 +26,7 @@ static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
                               &body, NULL, &result, err);
     buf_done(&result.body);
     set->group = code ? 0 : PLACE_DATA_GROUP_FIRST;
-    return code;
+    return code ? code : kv_journal_enlist(task, txn->kv, set->group, err);
 }
 
 static int store_tail(struct task *task, struct kv_txn *txn, struct err *err)

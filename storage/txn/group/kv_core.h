@@ -144,6 +144,8 @@ struct kv {
     /* The write lease of storage/kv_fence.h. */
     _Atomic uint64_t write_lease_ns, suspended_until_ns;
     _Atomic bool is_replaced, has_ended_lease_waits;
+    /* What this node knows about each group's change journal (kv_journal_groups.h). */
+    _Atomic uint8_t journal_groups[TXN_GROUP_ID_MAX + 1];
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */

@@ -154,6 +154,7 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     case TXN_HOLD:
     case TXN_CHUNK:
     case TXN_TRIM:
+    case TXN_ENLIST:
     case TXN_SPILL:
     case TXN_SPILL_DROP:
     case TXN_BULK:

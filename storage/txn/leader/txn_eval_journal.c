@@ -19,11 +19,17 @@ struct walk {
 };
 
 /* J4. Later commits of this leader are above its clock, and those of its successors above the read
- * limit. A transaction that is moving its spilled rows has filed its change set already. */
-static hlc_time close_journal(const struct txn_group *g)
+ * limit. */
+static hlc_time find_passed_ts(const struct txn_group *g)
 {
     hlc_time now = hlc_now(g->kv->hlc), limit = group_read_limit(g->group);
-    hlc_time ts = now < limit ? now : limit;
+    return now < limit ? now : limit;
+}
+
+/* A transaction that is moving its spilled rows has filed its change set already. */
+static hlc_time close_journal(const struct txn_group *g)
+{
+    hlc_time ts = find_passed_ts(g);
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (txn && txn->has_change_set && txn->phase != LOCK_ACTIVE && !txn->settling &&
@@ -217,6 +223,33 @@ static int trim(struct task *task, struct txn_group *g, hlc_time floor, struct t
     return code;
 }
 
+/* J13. The timestamp is chosen like that of a commit, so it also covers earlier leaders. */
+static int enlist(struct task *task, struct txn_group *g, uint64_t id, struct txn_result *result,
+                  struct err *err)
+{
+    if (group_id(g->group) != PLACE_SYSTEM_GROUP || !id || id > TXN_GROUP_ID_MAX)
+        return fail_malformed(err);
+
+    int code = 0;
+    if (!txn_journal_is_enlisted(txn_journal_get_list(g->group), (uint32_t)id)) {
+        struct txn_command head = {.kind = TXN_ENLIST,
+                                   .flags = TXN_FREES,
+                                   .session = store_group_count(g->kv->store),
+                                   .epoch = (uint32_t)id};
+        struct buf command = {0};
+        struct txn_answer answer;
+        txn_command_begin(&command, &head, NULL);
+        code = txn_group_propose(task, g, &command, &result->status, &answer, err);
+        buf_done(&command);
+    }
+
+    if (result->status == TXN_UNSURE)
+        result->status = TXN_BUSY; /* The request can be repeated. */
+    if (!code && result->status == TXN_OK && g->leading)
+        buf_put_le64(&result->body, txn_group_choose_ts(g));
+    return code;
+}
+
 int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err)
 {
@@ -230,6 +263,12 @@ int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_ca
     buf_put_le64(&result->body, w.closed_ts);
     buf_put_le64(&result->body, w.journal.newest_ts);
     buf_put_le32(&result->body, store_group_count(g->kv->store));
+    if (request & JOURNAL_WITH_LIST) {
+        struct buf_reader list = txn_journal_get_list(g->group);
+        buf_put_sized(&result->body, list.at, buf_reader_left(&list));
+        request ^= JOURNAL_WITH_LIST;
+    }
+
     if (request == JOURNAL_READ && node_id_is_valid(call->txn.gateway)) {
         node_set_add(&g->journal_readers, call->txn.gateway);
         code = read_page(task, &w, in, &result->body, err);
@@ -241,6 +280,12 @@ int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_ca
         code = trim(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_LAST_COMMIT) {
         buf_put_le64(&result->body, g->newest_ts > g->start_clock ? g->newest_ts : g->start_clock);
+    } else if (request == JOURNAL_ENLIST) {
+        code = enlist(task, g, buf_take_le64(&in), result, err);
+    } else if (request == JOURNAL_PASS) {
+        hlc_time ts = buf_take_le64(&in);
+        if (find_passed_ts(g) >= ts)
+            buf_put_le64(&result->body, ts);
     } else {
         code = fail_malformed(err);
     }

@@ -1,0 +1,36 @@
+/* kv_journal_groups.h: the groups of the change journal, and requests to them (journal.md, J13).
+ *
+ * A node remembers each group that the system group has listed, and those in which it may file
+ * change sets. Both sets only grow.
+ */
+#ifndef CAIRN_STORAGE_TXN_GATEWAY_KV_JOURNAL_GROUPS_H
+#define CAIRN_STORAGE_TXN_GATEWAY_KV_JOURNAL_GROUPS_H
+
+#include "storage/txn/route/txn_route.h"
+
+/* The caller zeroes it before its first request, and frees result.body after its last one. */
+struct kv_journal_response {
+    struct txn_result result;
+    hlc_time closed_ts, newest_ts;
+    uint32_t group_count;
+    struct buf_reader rest;
+};
+
+/* Sends a request of txn_journal.h, and frees it. After a response of the system group, every group
+ * with a change set up to its closed timestamp is listed, and is at most its group_count. */
+int kv_journal_ask(struct task *task, struct kv *kv, uint32_t group, struct buf *take_request,
+                   uint64_t deadline_ns, struct kv_journal_response *out,
+                   struct err *err) MUST_CHECK;
+/* Repeats a request with one argument until the response has more than its head. */
+int kv_journal_await(struct task *task, struct kv *kv, uint32_t group, uint8_t request,
+                     uint64_t argument, struct kv_journal_response *out,
+                     struct err *err) MUST_CHECK;
+/* Sets and returns data_corrupted (XX001). */
+int kv_journal_fail_malformed(struct err *err);
+
+bool kv_journal_is_listed(const struct kv *kv, uint32_t group);
+/* Must succeed before this node files a change set in the group. Only the first call for a group
+ * sends requests. It does nothing if `group` is 0. */
+int kv_journal_enlist(struct task *task, struct kv *kv, uint32_t group, struct err *err) MUST_CHECK;
+
+#endif
