@@ -21,6 +21,12 @@
  * 6. The target of a move copies those of the source, except for marks below its own threshold. It
  *    loses the marks that the source lacks, if they are below the source's threshold.
  *
+ * The last rule covers the loss of a region.
+ *
+ * 7. The holder skips an unavailable group if its round has no table in that group's tablespace.
+ *    Tablets never leave their tablespace, so any later table there is new to the holder. It is
+ *    read in full, which needs no mark.
+ *
  * A hold expires when its step has not changed for backup_hold_s. Its marks remain, and keep no
  * data. Holds need BACKUP_HOLD_LEVEL.
  */

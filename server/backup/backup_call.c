@@ -23,13 +23,16 @@
 #include "server/query/portal/portal.h"
 #include "server/session/audit.h"
 #include "server/session/prepared_txn.h"
+#include "server/status/backup_groups.h"
 #include "server/status/backup_status.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_hold.h"
 #include "storage/kv_range.h"
 #include "storage/kv_recovery.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
+#include "storage/tablet/store_regions.h"
 
 _Static_assert((int)BACKUP_OBJECTS == CATALOG_OBJECT, "cairnctl sends this storage first");
 
@@ -478,6 +481,45 @@ static int serve_delegate(struct call *c, struct buf_reader *in, struct err *err
     return task_check(c->task, err);
 }
 
+static bool is_in_tablespace(const struct call *c, const struct kv_schema *schema,
+                             uint32_t tablespace)
+{
+    task_tick(c->task, 1);
+    return schema->groups &&
+           store_group_tablespace(c->s->node->store, schema->groups[0]) == tablespace;
+}
+
+/* A round also reads tables that the catalog no longer has, or does not have yet. */
+static bool needs_tablespace(const struct call *c, uint32_t tablespace)
+{
+    if (!c->keeper)
+        return backup_groups_needs_tablespace(c->s->node, tablespace);
+
+    for (size_t i = 0; i < c->sources.tables.entry_count; i++) {
+        const struct backup_source *table = c->sources.tables.entries[i].value;
+        if (is_in_tablespace(c, table->schema, tablespace))
+            return true;
+    }
+    for (size_t i = 0; i < c->staged.entry_count; i++)
+        if (is_in_tablespace(c, c->staged.entries[i].value, tablespace))
+            return true;
+    return false;
+}
+
+/* Appends the groups that a hold leaves out (kv_hold.h, rule 7). */
+static void list_skipped_groups(const struct call *c, struct buf *out)
+{
+    const struct sql_node *node = c->s->node;
+    buf_put(out, c->unavailable.data, c->unavailable.len);
+    for (uint32_t group = 1; group <= store_group_count(node->store); group++) {
+        uint32_t tablespace = store_group_tablespace(node->store, group);
+        if (tablespace == TABLESPACE_DEFAULT || kv_group_has_leader(node->kv, group))
+            continue;
+        if (!needs_tablespace(c, tablespace) && !kv_group_is_available(c->task, node->kv, group))
+            buf_put_le32(out, group);
+    }
+}
+
 static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
 {
     struct history_hold hold;
@@ -485,10 +527,13 @@ static int serve_hold(struct call *c, struct buf_reader *in, struct err *err)
     if (!history_hold_take(in, &hold) || c->restore || !allows_holds(c) ||
         (hold.keeps_indexes && !allows_indexes(c)) || (hold.is_bounded && !allows_bounds(c)))
         return refuse_request(err);
-    if (kv_hold_set(c->task, c->s->node->kv, &hold, &c->unavailable, &is_intact, err))
-        return err->code;
+
+    struct buf skipped = {0};
+    list_skipped_groups(c, &skipped);
+    int rc = kv_hold_set(c->task, c->s->node->kv, &hold, &skipped, &is_intact, err);
+    buf_done(&skipped);
     buf_put_u8(&c->answer, is_intact);
-    return 0;
+    return rc;
 }
 
 static int serve_bound(struct call *c, struct err *err)
