@@ -11,6 +11,7 @@
 #include "base/utf8.h"
 #include "planner/catalog/cluster_setting.h"
 #include "server/catalog/node_catalog.h"
+#include "server/status/backup_groups.h"
 #include "storage/tablet/store.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -21,6 +22,8 @@ enum {
     RUNNING_SILENCE_S = 30,
     OVERDUE_S_MIN = 600,
     CLOCK_SLACK_S = 60,
+    BLOCKED_S = 15, /* An archive that lacks a group is reported after this time without a file. */
+    STALLED_S = 60, /* The same for any archive with indexes, which writes a file in each round. */
 };
 
 struct backup_status *backup_status_get(struct sql_node *node)
@@ -146,6 +149,34 @@ uint32_t backup_status_runner(struct sql_node *node)
 
 /* ---- reports ---- */
 
+/* Returns true, with a description, if a continuous schedule has stopped adding files. */
+static bool describe_stall(struct sql_node *node, char *text, size_t size)
+{
+    const struct backup_status *s = node->backups;
+    uint64_t now_us = env_wall_us(node->env), taken_us = s->events.last[BACKUP_EVENT_TAKEN].time_us;
+    /* A new full backup is recorded long after its timestamp, although nothing has stalled. */
+    uint64_t noted_us = s->events.last[BACKUP_EVENT_TAKEN].order;
+    uint64_t since_us = noted_us > s->declared_us ? noted_us : s->declared_us;
+    if (!s->schedule.is_continuous || now_us < since_us + BLOCKED_S * SECOND_US)
+        return false;
+
+    uint32_t group = backup_groups_find_lost(node);
+    if (group) {
+        snprintf(text, size, "the continuous backup is stalled, because group %u has no majority",
+                 group);
+        return true;
+    }
+
+    bool is_late = now_us > taken_us + OVERDUE_S_MIN * SECOND_US ||
+                   (s->schedule.has_indexes && now_us > since_us + STALLED_S * SECOND_US);
+    if (!is_late || !backup_status_last_run(s))
+        return false;
+    unsigned long long minutes = (now_us - taken_us) / SECOND_US / 60;
+    snprintf(text, size, "the continuous backup has archived nothing for %llu minute%s", minutes,
+             minutes == 1 ? "" : "s");
+    return true;
+}
+
 bool backup_status_has_problem(struct sql_node *node, char *text, size_t size)
 {
     const struct backup_status *s = backup_status_get(node);
@@ -154,15 +185,13 @@ bool backup_status_has_problem(struct sql_node *node, char *text, size_t size)
     const struct backup_event *run = backup_status_last_run(s);
     const struct backup_event *damage = &s->events.last[BACKUP_EVENT_DAMAGED];
     uint64_t now_us = env_wall_us(node->env), due_us = backup_status_due_us(s, now_us);
-    uint64_t taken_us = s->events.last[BACKUP_EVENT_TAKEN].time_us;
     if (run && run->attempts)
         snprintf(text, size, "the scheduled backup failed on node %u: %s", run->node, run->text);
     else if (now_us > due_us + OVERDUE_S_MIN * SECOND_US + s->schedule.every_us)
         snprintf(text, size, "a scheduled backup was due %llu minutes ago, and has not finished",
                  (unsigned long long)((now_us - due_us) / SECOND_US / 60));
-    else if (run && s->schedule.is_continuous && now_us > taken_us + OVERDUE_S_MIN * SECOND_US)
-        snprintf(text, size, "the continuous backup has archived nothing for %llu minutes",
-                 (unsigned long long)((now_us - taken_us) / SECOND_US / 60));
+    else if (describe_stall(node, text, size))
+        return true;
     else if (later_of(s, BACKUP_EVENT_VERIFIED, BACKUP_EVENT_DAMAGED) == damage)
         snprintf(text, size, "a backup failed its verification: %s", damage->text);
     else
