@@ -74,6 +74,11 @@
  * LEADERS names the node that probably leads each key, or 0. DELEGATE needs no OPEN. It runs a
  * worker on the node, and waits for its end. client/backup/backup_assignment.h defines its input.
  *
+ * These requests of a switchover need STREAM_HANDOVER_LEVEL. Only nodes interpret the streams.
+ *
+ *     LIST_STREAMS    nothing                      -> streams (sized; empty: none)
+ *     STAGE_STREAMS   streams                      -> nothing
+ *
  * NOTE (BACKUP_NOTE_LEVEL) says that the last OPEN has become a complete backup, whose age the
  * cluster then reports.
  */
@@ -109,6 +114,8 @@ enum backup_request {
     BACKUP_ASK_LEADERS,
     BACKUP_ASK_DELEGATE,
 };
+
+enum { BACKUP_ASK_LIST_STREAMS = 48, BACKUP_ASK_STAGE_STREAMS };
 
 enum backup_drop {
     BACKUP_DROP_TABLE = 1,

@@ -23,6 +23,7 @@
 #include "server/query/portal/portal.h"
 #include "server/session/audit.h"
 #include "server/session/prepared_txn.h"
+#include "server/session/replication_hooks.h"
 #include "server/status/backup_groups.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_availability.h"
@@ -611,6 +612,20 @@ static int serve_indexed(struct call *c, uint8_t request, struct buf_reader *in,
 
 /* ---- the request loop ---- */
 
+static int serve_streams(struct call *c, uint8_t request, struct buf_reader in, struct err *err)
+{
+    struct sql_node *node = c->s->node;
+    if (c->keeper || c->restore || store_level(node->store) < STREAM_HANDOVER_LEVEL)
+        return refuse_request(err);
+    if (request == BACKUP_ASK_STAGE_STREAMS)
+        return node->replication->stage_streams(c->task, node, in, err);
+
+    size_t begun = buf_begin_sized(&c->answer);
+    int rc = node->replication->list_streams(c->task, node, &c->answer, err);
+    buf_end_sized(&c->answer, begun);
+    return rc;
+}
+
 static int serve(struct call *c, struct err *err)
 {
     struct buf_reader in = buf_reader_of(c->request.data, c->request.len);
@@ -654,6 +669,9 @@ static int serve(struct call *c, struct err *err)
         return serve_pace(c, &in, err);
     case BACKUP_ASK_NOTE:
         return serve_note(c, &in, err);
+    case BACKUP_ASK_LIST_STREAMS:
+    case BACKUP_ASK_STAGE_STREAMS:
+        return serve_streams(c, request, in, err);
     case BACKUP_ASK_END:
         c->has_ended = true;
         return c->restore ? refuse_request(err) : 0;

@@ -20,6 +20,7 @@ enum job_section {
     JOB_SECTION_SUBSCRIPTION, /* See subscription_store.c. */
     JOB_SECTION_STANDBY,      /* See standby_store.h. */
     JOB_SECTION_ARCHIVE,      /* See job_archive.c. */
+    JOB_SECTION_HANDOVER,     /* See stream_handover.c. */
 };
 
 /* The IDs of the rows of replication origins in JOB_SECTION_REPLICATION. Backups copy them. */

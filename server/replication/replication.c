@@ -9,6 +9,7 @@
 #include "server/replication/slot_create.h"
 #include "server/replication/slot_function.h"
 #include "server/replication/slot_view.h"
+#include "server/replication/stream_handover.h"
 #include "server/session/audit.h"
 #include "server/session/session_role.h"
 #include "server/session/session_snapshot.h"
@@ -38,7 +39,10 @@ const struct replication_hooks replication_hooks = {.call = call_function,
                                                     .add_rows = add_rows,
                                                     .before_commit = commit_header_add,
                                                     .current_lsn = slot_function_current_lsn,
-                                                    .release_slots = slot_give_up_all};
+                                                    .release_slots = slot_give_up_all,
+                                                    .list_streams = stream_handover_list,
+                                                    .stage_streams = stream_handover_stage,
+                                                    .adopt_streams = stream_handover_adopt};
 
 int replication_admit(struct session *s, struct err *err)
 {

@@ -27,6 +27,22 @@ enum capture_level slot_capture_needed(const struct slot_list *slots, uint32_t d
     return level == CAPTURE_NONE || has_old_slot ? level : level | CAPTURE_FORMAT_2;
 }
 
+int slot_capture_store(struct ddl *d, const struct slot_list *slots, uint32_t db_oid,
+                       struct err *err)
+{
+    if (ddl_own(d, db_oid, err))
+        return err->code;
+    const struct cat_object *old = catalog_view_object(d->view, db_oid);
+    if (!old)
+        return 0;
+
+    struct cat_object *copy = cat_object_copy(old);
+    struct database_attributes attributes = database_attributes_get(old);
+    attributes.capture = slot_capture_needed(slots, db_oid);
+    database_attributes_set(copy, attributes);
+    return ddl_put(d, old, copy, err);
+}
+
 /* The slots are read under the lock of the database's row, so the last update has seen them all. An
  * unchanged level is stored too, because its first commit may not have reached every node yet. */
 static int store_level_of_slots(struct ddl *d, struct err *err)
@@ -36,14 +52,8 @@ static int store_level_of_slots(struct ddl *d, struct err *err)
     if (ddl_begin(d, err) || ddl_own(d, db_oid, err))
         return err->code;
     int rc = slot_store_list(d->task, d->s->node, &slots, err);
-    const struct cat_object *old = catalog_view_object(d->view, db_oid);
-    if (!rc && old) {
-        struct cat_object *copy = cat_object_copy(old);
-        struct database_attributes attributes = database_attributes_get(old);
-        attributes.capture = slot_capture_needed(&slots, db_oid);
-        database_attributes_set(copy, attributes);
-        rc = ddl_put(d, old, copy, err);
-    }
+    if (!rc)
+        rc = slot_capture_store(d, &slots, db_oid, err);
     free(slots.items);
     return rc;
 }

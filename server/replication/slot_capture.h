@@ -6,6 +6,9 @@
 #include "server/replication/slot_owner.h"
 
 enum capture_level slot_capture_needed(const struct slot_list *slots, uint32_t db_oid);
+/* Stores the level that these slots need in the transaction of `d`. */
+int slot_capture_store(struct ddl *d, const struct slot_list *slots, uint32_t db_oid,
+                       struct err *err) MUST_CHECK;
 /* Stores the needed level in a transaction of its own, and returns when all nodes follow it. */
 int slot_capture_update(struct task *task, struct sql_node *node, uint32_t db_oid,
                         struct err *err) MUST_CHECK;

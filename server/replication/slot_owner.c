@@ -44,9 +44,14 @@ int slot_current_position(struct task *task, struct sql_node *node, struct kv_jo
     return rc ? rc : kv_journal_position_at(task, node->kv, read.read_ts, out, err);
 }
 
+uint64_t slot_history_id_at(const struct sql_node *node, uint64_t generation)
+{
+    return load_le64(store_cluster_id(node->store)) + generation - 1;
+}
+
 uint64_t slot_history_id(const struct sql_node *node)
 {
-    return load_le64(store_cluster_id(node->store)) + node_catalog_generation(node->catalog) - 1;
+    return slot_history_id_at(node, node_catalog_generation(node->catalog));
 }
 
 bool slot_is_lost(const struct sql_node *node, const struct slot *slot)

@@ -28,6 +28,7 @@ int slot_find(struct task *task, struct sql_node *node, const char *name, struct
 bool slot_is_lost(const struct sql_node *node, const struct slot *slot);
 /* Identifies the cluster and its generation. The slots of other generations are lost. */
 uint64_t slot_history_id(const struct sql_node *node);
+uint64_t slot_history_id_at(const struct sql_node *node, uint64_t generation);
 /* Fails with object_not_in_prerequisite_state (55000) if the slot is lost or of another
  * database. */
 int slot_check_readable(const struct session *s, const struct slot *slot,

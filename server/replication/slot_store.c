@@ -45,7 +45,7 @@ static const size_t numbers[] = {AT(id),
                                  AT(progress.sender.lags_us[1]),
                                  AT(progress.sender.lags_us[2])};
 
-static void encode(const struct slot *slot, struct buf *out)
+void slot_store_encode(const struct slot *slot, struct buf *out)
 {
     buf_put_u8(out, FORMAT_VERSION);
     buf_put(out, slot->name, SLOT_NAME_BYTES);
@@ -93,10 +93,10 @@ static int get_slot(struct job_txn *t, const char *name, bool locks, struct slot
     return rc;
 }
 
-static int put_slot(struct job_txn *t, const struct slot *slot, struct err *err)
+int slot_store_put(struct job_txn *t, const struct slot *slot, struct err *err)
 {
     struct buf value = {0};
-    encode(slot, &value);
+    slot_store_encode(slot, &value);
     int rc = job_store_put(t, key_of(slot->name), slot->id ? &value : NULL, err);
     buf_done(&value);
     return rc;
@@ -178,19 +178,24 @@ static int copy_position(struct job_txn *t, const char *name, struct slot *slot,
     return 0;
 }
 
+int slot_store_begin_creation(struct job_txn *t, struct err *err)
+{
+    uint8_t version = FORMAT_VERSION;
+    return job_store_put(t, (struct job_key){JOB_SECTION_REPLICATION}, &(struct buf){&version, 1},
+                         err);
+}
+
 static int insert_slot(struct job_txn *t, void *arg, struct err *err)
 {
     const struct request *r = arg;
     struct slot_list list = {0};
-    uint8_t version = FORMAT_VERSION;
-    int rc = job_store_put(t, (struct job_key){JOB_SECTION_REPLICATION}, &(struct buf){&version, 1},
-                           err);
+    int rc = slot_store_begin_creation(t, err);
     rc = rc ? rc : read_list(t, &list, err);
     rc = rc ? rc : check_room(t, &list, r->slot, err);
     if (!rc)
         rc = r->name ? copy_position(t, r->name, r->slot, err) : r->place(t, &list, r->slot, err);
     free(list.items);
-    return rc ? rc : put_slot(t, r->slot, err);
+    return rc ? rc : slot_store_put(t, r->slot, err);
 }
 
 int slot_store_insert(struct task *task, struct sql_node *node, struct slot *slot,
@@ -209,7 +214,7 @@ static int update_slot(struct job_txn *t, void *arg, struct err *err)
         return rc;
     t->changes_job = true;
     rc = r->update(r->slot, r->arg, err);
-    return rc ? rc : put_slot(t, r->slot, err);
+    return rc ? rc : slot_store_put(t, r->slot, err);
 }
 
 int slot_store_update(struct task *task, struct sql_node *node, const char *name,

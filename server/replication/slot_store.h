@@ -64,8 +64,13 @@ static inline uint32_t slot_xid(const struct kv_journal_position *position)
     return (uint32_t)(FIRST_XID + position->count % (UINT32_MAX - FIRST_XID + 1));
 }
 
+void slot_store_encode(const struct slot *slot, struct buf *out);
 /* Decodes a stored slot, or fails with data_corrupted (XX001). */
 int slot_store_decode(struct buf_reader in, struct slot *slot, struct err *err) MUST_CHECK;
+/* Takes the lock that orders new slots, and records that the cluster has used slots. */
+int slot_store_begin_creation(struct job_txn *t, struct err *err) MUST_CHECK;
+/* Replaces the slot of that name, or deletes it if the ID is 0. */
+int slot_store_put(struct job_txn *t, const struct slot *slot, struct err *err) MUST_CHECK;
 /* Reads all slots at one timestamp. */
 int slot_store_list(struct task *task, struct sql_node *node, struct slot_list *out,
                     struct err *err) MUST_CHECK;

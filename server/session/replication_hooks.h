@@ -8,6 +8,8 @@
  * pg_current_wal_lsn() returns until the first slot is created. */
 #define SLOT_LSN_BASE (UINT64_C(1) << 48)
 
+struct ddl;
+
 struct replication_hooks {
     /* Answers the SQL functions about slots, origins and checkpoints. */
     int (*call)(struct host_answer *a, enum host_func func, struct err *err);
@@ -20,6 +22,11 @@ struct replication_hooks {
     int (*before_commit)(struct task *task, struct session *s, bool prepares, struct err *err);
     /* Drops the temporary slots of a session that ends or, as in PostgreSQL, has had an error. */
     void (*release_slots)(struct task *task, struct session *s);
+    /* These carry slots and subscriptions over a switchover (stream_handover.h). */
+    int (*list_streams)(struct task *task, struct sql_node *node, struct buf *out, struct err *err);
+    int (*stage_streams)(struct task *task, struct sql_node *node, struct buf_reader streams,
+                         struct err *err);
+    int (*adopt_streams)(struct session *s, struct ddl *d, uint64_t generation, struct err *err);
 };
 
 #endif

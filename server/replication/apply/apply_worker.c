@@ -7,6 +7,7 @@
 #include "server/catalog/leader_worker.h"
 #include "server/replication/apply/apply_int.h"
 #include "server/replication/replication.h"
+#include "server/session/session_standby.h"
 
 enum { TICK_MS = 500, STOP_MS = 20, RETRY_MS = 250, PING_MS = 10000, SILENCE_MS_MAX = 60000 };
 /* A publisher can accept a stream and fail only when it decodes a change. */
@@ -20,8 +21,10 @@ static void note_failure(struct apply_worker *w, enum subscription_counter count
     struct subscription_error *last = &w->status.error;
     struct subscription_health *health = &w->status.health;
     w->status.counts[counter]++;
-    w->is_disable_due |=
-        cat_attribute(w->subscription, "disable_on_error") && !apply_is_transient(err->code);
+    /* A demotion is no error of the subscription, which may continue on the new primary. */
+    w->is_disable_due |= !sql_node_is_in_recovery(w->node) &&
+                         cat_attribute(w->subscription, "disable_on_error") &&
+                         !apply_is_transient(err->code);
     last->time_us = env_wall_us(w->node->env);
     health->is_apply_failing |= counter == SUBSCRIPTION_APPLY_ERRORS;
     health->is_copy_failing |= counter == SUBSCRIPTION_SYNC_ERRORS;

@@ -1,0 +1,138 @@
+/* cairnctl_streams.c: carries streams to the new primary, and compares those of both clusters. */
+#include "client/cairnctl/cairnctl_streams.h"
+
+#include <libpq-fe.h>
+#include <stdio.h>
+
+#include "client/backup/backup_link.h"
+#include "client/cairnctl/admin_command.h"
+#include "client/cairnctl/cairnctl_cost.h"
+#include "client/cairnctl/cairnctl_sql.h"
+
+enum { POLL_MS = 200, PATIENCE_MS = 30000 };
+
+/* ---- carrying ---- */
+
+struct contact {
+    const struct ctl_cluster *cluster;
+    const struct ctl_node *nodes[CTL_NODES_MAX]; /* The nodes whose SQL address is known. */
+};
+
+static struct pg_conn *connect_node(const void *ctx, size_t at)
+{
+    const struct contact *c = ctx;
+    return ctl_sql_connect(c->cluster, c->nodes[at], NULL);
+}
+
+/* Appends the response to `answer`, unless the cluster is too old for the request. */
+static int ask_once(const struct ctl_cluster *cluster, uint8_t request, struct buf_reader arguments,
+                    struct buf *answer, struct err *err)
+{
+    struct contact c = {.cluster = cluster};
+    struct backup_link link = {
+        .cluster = cluster->id, .connect = connect_node, .ctx = &c, .probes = true};
+    for (int i = 0; i < cluster->n_nodes; i++) {
+        if (cluster->nodes[i].id == cluster->first)
+            link.turn = link.n_nodes;
+        if (*cluster->nodes[i].sql)
+            c.nodes[link.n_nodes++] = &cluster->nodes[i];
+    }
+
+    int rc = backup_link_connect(&link, err);
+    if (!rc && link.level >= STREAM_HANDOVER_LEVEL) {
+        buf_put(backup_link_request(&link, request), arguments.at, buf_reader_left(&arguments));
+        rc = backup_link_ask(&link, err);
+        if (!rc && answer)
+            buf_put(answer, link.answer.data, link.answer.len);
+    }
+
+    if (!rc)
+        backup_link_end(&link);
+    backup_link_done(&link);
+    return rc;
+}
+
+static int carry_once(const struct ctl_role *old, const struct ctl_role *new, struct err *err)
+{
+    struct buf answer = {0};
+    int rc = ask_once(&old->cluster, BACKUP_ASK_LIST_STREAMS, buf_reader_of("", 0), &answer, err);
+    struct buf_reader in = buf_reader_of(buf_text(&answer), answer.len);
+    struct buf_reader streams = backup_list_take(&in);
+    if (!rc && buf_reader_left(&streams))
+        rc = ask_once(&new->cluster, BACKUP_ASK_STAGE_STREAMS, streams, NULL, err);
+    buf_done(&answer);
+    return rc;
+}
+
+enum ctl_exit ctl_streams_carry(const struct ctl_role *old, const struct ctl_role *new)
+{
+    struct err err = {0};
+    uint64_t until_ms = ctl_clock_ms() + PATIENCE_MS;
+    int rc;
+    while (backup_link_may_retry(rc = carry_once(old, new, &err)) && ctl_clock_ms() < until_ms)
+        ctl_sleep_ms(POLL_MS);
+    if (!rc)
+        return CTL_DONE;
+
+    ctl_print_error(err.message,
+                    "The old primary stays demoted. Repeat the command. Without --from, it "
+                    "promotes the standby without replication slots and subscriptions.",
+                    err_sqlstate(err.code), new->json);
+    return backup_link_may_retry(rc) ? CTL_NOT_YET : CTL_REFUSED;
+}
+
+/* ---- reporting ---- */
+
+enum { COLUMN_NAME, COLUMN_REMEDY };
+
+/* The caller clears *rows, also after a failure. */
+static enum ctl_exit list_streams(struct ctl_role *r, PGresult **rows)
+{
+    static const char sql[] =
+        "SELECT format('replication slot \"%s\"', slot_name), "
+        "'Create it again, and let its consumer copy the tables again.' "
+        "FROM pg_catalog.pg_replication_slots WHERE wal_status <> 'lost' UNION ALL "
+        "SELECT format('subscription \"%s\" of database \"%s\"', subname, datname), "
+        "format('Set its slot_name to %L, enable it, and refresh it with "
+        "copy_data = false.', subslotname) "
+        "FROM pg_catalog.pg_subscription JOIN pg_catalog.pg_database d ON d.oid = subdbid "
+        "WHERE subslotname IS NOT NULL ORDER BY 1";
+    PGconn *conn = NULL;
+    enum ctl_exit status = ctl_connect_node(&r->cluster, r->cluster.first,
+                                            TOOL_SESSION_ADMINISTRATIVE, r->json, &conn);
+    if (!status) {
+        *rows = PQexec(conn, sql);
+        if (PQresultStatus(*rows) != PGRES_TUPLES_OK)
+            status = ctl_report_failure(conn, *rows, r->json);
+    }
+    PQfinish(conn);
+    return status;
+}
+
+static bool has_stream(const PGresult *rows, const char *name)
+{
+    for (int i = 0; i < PQntuples(rows); i++)
+        if (strcmp(PQgetvalue(rows, i, COLUMN_NAME), name) == 0)
+            return true;
+    return false;
+}
+
+enum ctl_exit ctl_streams_report(struct ctl_role *old, struct ctl_role *new)
+{
+    PGresult *before = NULL, *after = NULL;
+    enum ctl_exit status = list_streams(old, &before);
+    if (!status && PQntuples(before))
+        status = list_streams(new, &after);
+
+    for (int i = 0; !status && i < PQntuples(before); i++) {
+        const char *name = PQgetvalue(before, i, COLUMN_NAME);
+        if (!has_stream(after, name))
+            fprintf(stderr, "warning: %s was not carried over. %s\n", name,
+                    PQgetvalue(before, i, COLUMN_REMEDY));
+        else if (!new->json)
+            printf("carried over %s\n", name);
+    }
+    PQclear(before);
+    PQclear(after);
+    return status;
+}
