@@ -11,6 +11,7 @@
 #include "client/cairnctl/cairnctl_json.h"
 #include "client/cairnctl/cairnctl_role.h"
 #include "client/cairnctl/cairnctl_standby.h"
+#include "client/cairnctl/cairnctl_streams.h"
 
 enum { POLL_MS = 100, STALL_SECONDS = 60, LAG_SECONDS_MAX = 15, TEXT_BYTES = 8200 };
 
@@ -158,6 +159,8 @@ static enum ctl_exit promote(struct switchover *s)
     uint64_t first_ts = ctl_role_is(&s->old, "demoted") ? 1 : 0;
     if (((status = await_standby(s, first_ts)) || (status = hand_over(s))) && delay_s)
         restore_delay(s, delay_s);
+    if (!status)
+        status = ctl_streams_carry(&s->old, &s->new);
     if (!status && (status = ctl_standby_promote(&s->new.cluster, &how)))
         fputs("The old primary stays demoted. Repeat the command.\n", stderr);
     if (!status && !(status = ctl_role_refresh(&s->new)))
@@ -219,7 +222,8 @@ static enum ctl_exit run(struct switchover *s)
         return refuse(
             s, "this cluster was promoted without a switchover",
             "Run cairnctl standby demote and cairnctl standby follow on the old primary.");
-    return follow_in_turn(s);
+    status = ctl_streams_report(&s->old, &s->new);
+    return status ? status : follow_in_turn(s);
 }
 
 enum ctl_exit ctl_switchover(const struct ctl_arguments *a)

@@ -14,6 +14,7 @@
 #include "server/schema/common/ddl_cluster_role.h"
 #include "server/session/audit.h"
 #include "server/session/prepared_txn.h"
+#include "server/session/replication_hooks.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
@@ -395,7 +396,9 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
                                         (unsigned long long)promoted.generation);
         promoted.origin = "";
     }
-    if (ddl_set_cluster_role(&sb->d, &promoted, err) || standby_commit(sb, err))
+    if (ddl_set_cluster_role(&sb->d, &promoted, err) ||
+        sb->s->node->replication->adopt_streams(sb->s, &sb->d, promoted.generation, err) ||
+        standby_commit(sb, err))
         return err->code;
     audit(c, "PROMOTE");
     return serve_state(c, in, err);

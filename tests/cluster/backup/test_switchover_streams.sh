@@ -1,0 +1,58 @@
+#!/bin/sh
+# Subscriptions and slots continue over a switchover and back, and get each change once. The command
+# names a slot whose consumer is behind. Node 1 is a third cluster, which publishes to the primary
+# and subscribes to it. Sites 4 and 5 exchange roles.
+. "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/standby.sh"
+: "${OPTIMIZATIONS:=backup_round_ms=200}"
+use_ram_disk
+NODES=1 start_cluster "$1"
+start_site 4
+start_site 5
+address_of() { echo "host=127.0.0.1 port=$1 user=cairn dbname=cairn"; }
+take() { on "$1" "SELECT string_agg(substring(data FROM '\d+$'), ' ') FROM pg_logical_slot_get_changes('polled', NULL, NULL) WHERE data ~ 'INSERT'" shop; }
+
+on 1 'CREATE TABLE sent (id serial); CREATE TABLE echoed (id int); CREATE PUBLICATION p FOR TABLE sent'
+on 4 'CREATE TABLE sent (id int); CREATE TABLE echoed (id int); CREATE PUBLICATION p FOR TABLE echoed;
+    CREATE FUNCTION echo() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN INSERT INTO public.echoed VALUES (new.id); RETURN new; END$$;
+    CREATE TRIGGER echo BEFORE INSERT ON sent FOR EACH ROW EXECUTE FUNCTION echo(); ALTER TABLE sent ENABLE ALWAYS TRIGGER echo'
+on 4 "CREATE SUBSCRIPTION inward CONNECTION '$(address_of "$PORT")' PUBLICATION p WITH (copy_data = false)"
+on 4 "CREATE SUBSCRIPTION resting CONNECTION '$(address_of "$PORT")' PUBLICATION p WITH (enabled = false)"
+on 1 "CREATE SUBSCRIPTION outward CONNECTION '$(address_of "$(free_port 4)")' PUBLICATION p WITH (copy_data = false)"
+on 4 'CREATE DATABASE shop'
+on 4 'CREATE TABLE item (id int)' shop
+on 4 "SELECT pg_create_logical_replication_slot(name, 'test_decoding') FROM unnest('{polled,behind}'::text[]) name" shop
+on 4 'INSERT INTO item VALUES (1)' shop
+check 'the slot before the switchover' 1 "$(take 4)"
+
+at 4 0 'with-indexes=on' backup schedule "$DIR/east" --continuous --with-indexes --pace 100 --wait
+at 5 0 'applied up to' standby follow "$DIR/east" --wait
+at 5 0 'with-indexes=on' backup schedule "$DIR/west" --continuous --with-indexes --pace 100
+
+while [ ! -e "$DIR/stop" ] && [ -d "$DIR" ] && sleep 0.2; do
+    on 1 'INSERT INTO sent DEFAULT VALUES'
+done &
+writer=$!
+await_echo() { eventually holds 1 "SELECT max(id) >= $(on 1 'SELECT coalesce(max(id), 1) FROM sent') FROM echoed"; }
+
+# switch NEW OLD TEXT
+switch() {
+    await_echo
+    confirmed=$(on "$2" "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'polled'")
+    at "$1" 0 "$3" standby promote --from "$(node_http "$2")"
+    check 'the carried streams' 'outward polled inward resting' "$(grep '^carried over' "$DIR/said" | cut -d '"' -f 2 | xargs)"
+    check 'the position stays' "$confirmed|t" \
+        "$(on "$1" "SELECT confirmed_flush_lsn, restart_lsn <= '$confirmed' FROM pg_replication_slots WHERE slot_name = 'polled'")"
+    check 'a disabled subscription stays so' inward "$(on "$1" 'SELECT subname FROM pg_subscription WHERE subenabled')"
+    on "$1" "INSERT INTO item VALUES ($1)" shop
+    check 'the slot has only the new change' "$1" "$(take "$1")"
+    on 1 "ALTER SUBSCRIPTION outward CONNECTION '$(address_of "$(free_port "$1")")'"
+}
+switch 5 4 'replication slot "behind" was not carried over'
+switch 4 5 'the old primary now follows the new one'
+
+touch "$DIR/stop"
+wait "$writer"
+await_echo
+check 'each row has come back once' "$(on 1 'TABLE sent ORDER BY 1' | xargs)" "$(on 1 'TABLE echoed ORDER BY 1' | xargs)"
+end_rounds
