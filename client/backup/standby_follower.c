@@ -387,10 +387,17 @@ static int write_marker(struct follower *f, struct err *err)
     return backup_link_ask(&f->link, err);
 }
 
-/* An error that a change of leader explains is reported only if it keeps coming back. */
+/* An error that a change of leader or of key explains is reported only if it keeps coming back. */
 static void note_failure(struct follower *f, const struct err *err)
 {
-    bool is_transient = backup_link_may_retry(err->code) || err->code == ERR_DEADLOCK_DETECTED ||
+    bool may_lack_key = err->code == ERR_CONFIG_FILE_ERROR;
+    if (may_lack_key) { /* The keys are read again for the next feed. */
+        backup_feed_close(f->feed);
+        f->feed = NULL;
+    }
+
+    bool is_transient = may_lack_key || backup_link_may_retry(err->code) ||
+                        err->code == ERR_DEADLOCK_DETECTED ||
                         err->code == ERR_STATEMENT_COMPLETION_UNKNOWN;
     if (++f->failure_count <= SILENT_FAILURES_MAX && is_transient)
         return;
