@@ -33,7 +33,7 @@ BACKUP_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/backup/*.c cl
 $(BACKUP_OBJ): CFLAGS_ALL += -I/usr/include/postgresql
 $(BACKUP_OBJ): | $(GEN_HDR_base)
 $(B)/obj/tests/fuzz/fuzz_backup.o: CFLAGS_ALL += -DFUZZ_STANDALONE
-$(B)/tests/fuzz/fuzz_backup $(addprefix $(B)/tests/unit/client/test_backup_,chain feed keys): $(B)/%: $(B)/obj/%.o $(BACKUP_OBJ) $(B)/lib/libbase.a
+$(B)/tests/fuzz/fuzz_backup $(addprefix $(B)/tests/unit/client/test_backup_,cache chain feed keys): $(B)/%: $(B)/obj/%.o $(BACKUP_OBJ) $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lcmocka -lpq -lcurl $(LIBS_SYS)

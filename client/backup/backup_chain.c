@@ -229,7 +229,7 @@ const struct backup_run *backup_chain_run(const struct backup_chain *c,
     return run && run->kind != BACKUP_CUT ? run : NULL;
 }
 
-/* A restore needs one request for each run, which takes about as long as restoring RUN_COST_BYTES
+/* A restore may need a request for each run, which takes about as long as restoring RUN_COST_BYTES
  * of a full backup. RUNS_MAX bounds the memory for the indexes to a few hundred megabytes. */
 bool backup_chain_is_fragmented(const struct backup_chain *c)
 {

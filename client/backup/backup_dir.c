@@ -8,10 +8,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -247,14 +249,29 @@ static int read_scratch(struct backup_store *s, uint64_t number, uint64_t at, si
     return read_open(dir_of(s)->fd, s->place, at, len, out, err);
 }
 
+static const char *find_scratch_dir(void)
+{
+    const char *tmp = getenv("TMPDIR");
+    return tmp && *tmp ? tmp : P_tmpdir;
+}
+
+uint64_t backup_scratch_find_room(void)
+{
+    const char *path = find_scratch_dir();
+    struct statfs space;
+    bool is_usable = access(path, W_OK | X_OK) == 0 && statfs(path, &space) == 0;
+    if (!is_usable || space.f_type == TMPFS_MAGIC)
+        return 0;
+    return (uint64_t)space.f_bavail * (uint64_t)space.f_frsize / 4;
+}
+
 int backup_scratch_open(struct backup_store **out, struct err *err)
 {
     static const struct backup_store_ops ops = {
         .read = read_scratch, .append = append_bytes, .close = close_dir};
-    const char *tmp = getenv("TMPDIR");
     struct dir *d = mem_alloc(sizeof *d);
     *d = (struct dir){.store = {.ops = &ops, .place = d->partial}, .lock_fd = -1};
-    snprintf(d->partial, sizeof d->partial, "%s/cairnctl-XXXXXX", tmp && *tmp ? tmp : P_tmpdir);
+    snprintf(d->partial, sizeof d->partial, "%s/cairnctl-XXXXXX", find_scratch_dir());
     d->fd = mkstemp(d->partial);
     if (d->fd < 0) {
         int rc = backup_fail_system("create", d->partial, err);

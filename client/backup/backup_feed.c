@@ -67,7 +67,7 @@ static struct source *open_source(const struct backup_feed *f, const char *place
     }
     struct source *s = mem_alloc(sizeof *s);
     *s = (struct source){.place = own, .corrupt_ts = HLC_MAX};
-    if (!backup_chain_open(&s->chain, backup_cache_open(store), err))
+    if (!backup_chain_open(&s->chain, backup_cache_open(store, BACKUP_CACHE_MEMORY_BYTES), err))
         return s;
     close_source(s);
     return NULL;
@@ -428,6 +428,8 @@ int backup_feed_next(struct backup_feed *feed, hlc_time applied, hlc_time until,
     err_clear(&feed->failure);
     int rc = find_step(feed, err);
     if (!rc) {
+        if (feed->step.file)
+            backup_cache_fill_on_demand(feed->source->chain.store, backup_scratch_find_room());
         *step = feed->step.file ? &feed->step : NULL;
         return 0;
     }

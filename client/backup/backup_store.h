@@ -83,6 +83,9 @@ int backup_bucket_open(const char *place, const struct s3_config *config, struct
 /* Opens a store that consists of one unnamed file in $TMPDIR. It supports `append` and `read`, and
  * ignores file numbers. */
 int backup_scratch_open(struct backup_store **out, struct err *err) MUST_CHECK;
+/* Returns how many bytes an optional scratch file may take. That is a quarter of the free space in
+ * $TMPDIR, or 0 if the directory is unusable or keeps its files in memory. */
+uint64_t backup_scratch_find_room(void);
 
 struct backup_store_name {
     char s[32];

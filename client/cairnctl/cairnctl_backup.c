@@ -10,6 +10,7 @@
 #include "base/err_text.h"
 #include "base/os/env_uv_key.h"
 #include "client/backup/backup.h"
+#include "client/backup/backup_cache.h"
 #include "client/backup/backup_drops.h"
 #include "client/backup/backup_env.h"
 #include "client/backup/backup_series.h"
@@ -276,6 +277,19 @@ static void advise_restore(const struct request *q, struct err *err)
         backup_drops_hint(q->job, database, err);
 }
 
+/* A restore reads each file once for every shard, and therefore gets a cache. */
+static int open_chain(const struct request *q, struct backup_store *take_store, struct err *err)
+{
+    if (q->verb->kind != RESTORE)
+        return backup_chain_open(&q->job->chain, take_store, err);
+
+    struct backup_store *cache = backup_cache_open(take_store, BACKUP_CACHE_MEMORY_BYTES);
+    if (backup_chain_open(&q->job->chain, cache, err))
+        return err->code;
+    backup_cache_fill_on_demand(cache, backup_scratch_find_room());
+    return 0;
+}
+
 static int run_on_chain(const struct request *q, const char *dir, struct err *err)
 {
     struct backup_job *job = q->job;
@@ -288,7 +302,7 @@ static int run_on_chain(const struct request *q, const char *dir, struct err *er
         store->ops->close(store);
         return err->code;
     }
-    int rc = backup_chain_open(chain, store, err);
+    int rc = open_chain(q, store, err);
     if (!rc && !backup_chain_last(chain) && !writes) {
         *err = chain->broken;
         rc = err->code ? err->code : err_set(err, ERR_IO_ERROR, "there is no backup in %s", dir);
