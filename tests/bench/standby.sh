@@ -1,6 +1,6 @@
 #!/bin/sh
 # standby.sh BUILD_DIR [PART...] tests a standby cluster over a MinIO server on loopback. It runs all
-# parts by default:
+# parts but `sustained` by default:
 #
 #   disasters     RUNS times (default: 100), runs transfers beside new chains and CHANGES (18)
 #                 statements of DDL, resharding and role changes. It kills a node of each cluster, and then
@@ -8,6 +8,10 @@
 #                 FIRST_RUN numbers the first run, which is the seed of its choices.
 #   lag           reports the standby's largest lag while a growing table is split automatically,
 #                 which happens at TABLET_MEGABYTES (512)
+#   sustained     measures the primary's top rate of transfers for SECONDS_OF_LOAD, and runs them at half
+#                 that rate for SUSTAINED_SECONDS (1200). Meanwhile it loads BULK_ROWS (2000000) rows with
+#                 COPY_ROWS (all) in each COPY, and builds an index with and without CONCURRENTLY. It
+#                 reports the largest lag of each phase, and fails if one reaches LAG_SECONDS_MAX (15).
 #   promotion     reports the time of a promotion for each size in MEGABYTES ("100 1000")
 #   cpu           compares the CPU time of both clusters during SECONDS_OF_LOAD (30) seconds of transfers
 #   switchovers   switches there and back SWITCHES times (10) while a client writes
@@ -22,6 +26,7 @@
 . "$(dirname "$0")/../cluster/support/sites.sh"
 shift
 : "${RUNS:=100}" "${FIRST_RUN:=1}" "${CHANGES:=18}" "${MEGABYTES:=100 1000}" "${SECONDS_OF_LOAD:=30}" "${SWITCHES:=10}"
+: "${SUSTAINED_SECONDS:=1200}" "${BULK_ROWS:=2000000}" "${COPY_ROWS:=$BULK_ROWS}" "${LAG_SECONDS_MAX:=15}"
 ACCOUNTS=1000
 CLIENTS=
 
@@ -238,6 +243,66 @@ cpu() {
     remove_pair
 }
 
+# ---- the lag under a sustained load ----
+
+measure_transfers() { # FILE PGBENCH_OPTION...
+    file=$1 && shift
+    pgbench -n -c 8 -M prepared --max-tries 10 -f "$ROOT/transfer.sql" "$@" "$(node_url 1)" >"$file" 2>&1
+}
+rate_of() { sed -n 's/^tps = \([0-9]*\).*/\1/p' "$1"; }
+
+# Each row has about a hundred bytes.
+copy_rows() {
+    for first in $(seq 1 "$COPY_ROWS" "$BULK_ROWS"); do
+        awk -v first="$first" -v count="$COPY_ROWS" -v last="$BULK_ROWS" 'BEGIN { srand(first)
+            for (i = first; i < first + count && i <= last; i++)
+                printf "%d\t%d\t%.20f%.20f%.20f%.20f\n", i, rand() * 1e9, rand(), rand(), rand(), rand() }' |
+            sql "$(node_url 1)" -c 'COPY loaded FROM STDIN' || return
+    done
+}
+
+# A phase lasts a quarter of the time, so it includes the lag that follows its command.
+run_phase() { # NAME COMMAND...
+    phase=$1 && shift
+    began=$(date +%s)
+    : >"$ROOT/lags"
+    must "$@"
+    took=$(($(date +%s) - began))
+    [ "$took" -ge $((SUSTAINED_SECONDS / 4)) ] || sleep $((SUSTAINED_SECONDS / 4 - took))
+
+    largest=$(sort -n "$ROOT/lags" | tail -n 1)
+    echo "sustained: $phase ($took s): a lag of at most $largest s in $(wc -l <"$ROOT/lags") samples"
+    check "$phase ends within its phase" yes "$([ "$took" -le $((SUSTAINED_SECONDS / 4)) ] && echo yes)"
+    check "the lag with $phase" low "$([ "${largest%.*}" -lt "$LAG_SECONDS_MAX" ] && echo low)"
+}
+
+sustained() {
+    start_pair sustained "${SITE_NODES:-3}"
+    site east
+    must query 'CREATE TABLE loaded (id bigint PRIMARY KEY, n int, note text)'
+    must measure_transfers "$ROOT/top" -T "$SECONDS_OF_LOAD"
+    rate=$(($(rate_of "$ROOT/top") / 2))
+    catch_up east west
+
+    start_client watch_lag
+    site east
+    start_client measure_transfers "$ROOT/half" -T "$SUSTAINED_SECONDS" -R "$rate"
+    run_phase 'only transfers' true
+    run_phase 'the bulk load' copy_rows
+    run_phase 'CREATE INDEX' query 'CREATE INDEX ON loaded (n)'
+    run_phase 'CREATE INDEX CONCURRENTLY' query 'CREATE INDEX CONCURRENTLY ON loaded (n, id)'
+    stop_clients
+
+    echo "sustained: $(rate_of "$ROOT/half") transfers a second, of a top rate of $(rate_of "$ROOT/top")"
+    check 'the transfers kept their rate' yes "$([ "$(rate_of "$ROOT/half")" -ge $((rate * 9 / 10)) ] && echo yes)"
+    check 'no client has ended early' '' "$(grep aborted "$ROOT/half")"
+    counts='SELECT (SELECT count(*) FROM transfer), count(*) FROM loaded'
+    wanted=$(query "$counts")
+    catch_up east west
+    check 'the standby has all rows' "$wanted" "$(query "$counts")"
+    remove_pair
+}
+
 # ---- switchovers ----
 
 # Writes to whichever cluster accepts it, and records each acknowledged sequence value.
@@ -284,6 +349,7 @@ for part in "$@"; do
     case $part in
     disasters) disasters ;;
     lag) lag ;;
+    sustained) sustained ;;
     promotion) promotion ;;
     cpu) cpu ;;
     switchovers) switchovers ;;
