@@ -103,6 +103,22 @@ static void end_blocking_sessions(const struct follower *f)
     PQfinish(conn);
 }
 
+/* Asks over a second link how long a step waits for queries. A HURRY or a new setting can shorten
+ * that time during the wait. After a failure, the next call connects again. */
+static bool has_waited_enough(struct backup_link *watch, uint64_t waited_ms)
+{
+    struct standby_state state;
+    struct err ignored;
+    bool is_connected = watch->conn || !backup_link_connect(watch, &ignored);
+    backup_link_request(watch, STANDBY_ASK_STATE);
+    if (is_connected && !backup_link_ask(watch, &ignored) &&
+        standby_state_take(buf_reader_of(watch->answer.data, watch->answer.len), &state))
+        return waited_ms >= state.query_wait_ms;
+
+    backup_env_disconnect(watch);
+    return false;
+}
+
 /* Begins the step's transaction, whose table locks may have to wait for queries. */
 static int ask_apply(struct follower *f, struct err *err)
 {
@@ -110,10 +126,18 @@ static int ask_apply(struct follower *f, struct err *err)
     backup_link_request(link, STANDBY_ASK_APPLY);
     if (backup_link_send(link, err))
         return err->code;
-    uint64_t patient_until_us = backup_clock_us() + f->state.query_wait_ms * 1000;
+
+    struct backup_link watch = {.cluster = link->cluster,
+                                .connect = link->connect,
+                                .ctx = link->ctx,
+                                .n_nodes = link->n_nodes};
+    uint64_t began_us = backup_clock_us();
     while (!backup_env_await_any(&link, 1, WATCH_MS))
-        if (f->hurry || backup_clock_us() >= patient_until_us)
+        if (has_waited_enough(&watch, (backup_clock_us() - began_us) / 1000))
             end_blocking_sessions(f);
+    backup_link_end(&watch);
+    backup_link_done(&watch);
+
     return backup_link_receive(link, err);
 }
 

@@ -13,6 +13,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/schema/common/ddl_cluster_role.h"
 #include "server/session/audit.h"
+#include "server/session/pg_setting.h"
 #include "server/session/prepared_txn.h"
 #include "server/session/replication_hooks.h"
 #include "storage/kv_cluster_version.h"
@@ -60,12 +61,28 @@ static void audit(const struct standby_call *c, const char *command)
 
 /* ---- the state ---- */
 
+static int read_hurry(struct job_txn *t, void *hurry, struct err *err);
+
+/* The node's value counts, because the follower's session stays in one statement. */
+static uint64_t find_query_wait_ms(const struct sql_node *node)
+{
+    const struct pg_setting *delay = pg_setting_find("max_standby_archive_delay");
+    char value[SETTING_TEXT_MAX];
+    session_settings_plain(node->defaults, delay->info.name, value, sizeof value);
+    if (strcmp(value, delay->boot) == 0)
+        return (uint64_t)OPTIMIZATION(standby_query_wait_ms);
+
+    long long delay_ms = strtoll(value, NULL, 10);
+    return delay_ms < 0 ? UINT64_MAX : (uint64_t)delay_ms;
+}
+
 /* Only the head of the current follower is exact, but its position never passes the stored one. */
 static int serve_state(struct standby_call *c, struct buf_reader *in, struct err *err)
 {
     struct standby *sb = &c->sb;
     struct standby_state *state = &c->state;
     struct standby_head head = {0};
+    struct hurry hurry = {0};
     struct cluster_role role;
     struct buf value = {0};
     int rc = job_store_read(sb->task, sb->s->node, standby_key(STANDBY_SLOT_ANSWER), &value, err);
@@ -75,6 +92,7 @@ static int serve_state(struct standby_call *c, struct buf_reader *in, struct err
     bool has_failed =
         rc || job_store_read(sb->task, sb->s->node, standby_key(STANDBY_SLOT_HEAD), &value, err) ||
         standby_head_decode(buf_reader_of(value.data, value.len), &head, err) ||
+        job_store_run(sb->task, sb->s->node, read_hurry, &hurry, err) ||
         session_view_refresh(sb->task, sb->s, err);
     cluster_role_read(sb->s->view.catalog, &role);
     state->is_standby = role.kind == CLUSTER_STANDBY;
@@ -85,7 +103,7 @@ static int serve_state(struct standby_call *c, struct buf_reader *in, struct err
     state->applied_ts = role.applied_ts;
     state->position = head.position;
     state->goal = head.goal;
-    state->query_wait_ms = (uint64_t)OPTIMIZATION(standby_query_wait_ms);
+    state->query_wait_ms = hurry.number ? 0 : find_query_wait_ms(sb->s->node);
     state->prepared = buf_reader_of(head.prepared.data, head.prepared.len);
     copy_text(state->source, sizeof state->source, role.access);
     copy_text(state->progress, sizeof state->progress, role.progress);

@@ -57,7 +57,7 @@ static const struct pg_group primary_server = {
 static const struct pg_group sending_servers = {
     "Replication / Sending Servers", "Raft replicates every write; each node takes writes"};
 static const struct pg_group standby_servers = {
-    "Replication / Standby Servers", "Raft replicates every write; each node takes writes"};
+    "Replication / Standby Servers", "a standby cluster follows an archive instead of a WAL stream"};
 static const struct pg_group subscribers = {"Replication / Subscribers",
                                             "Raft replicates every write; each node takes writes"};
 static const struct pg_group process_title = {"Reporting and Logging / Process Title",
@@ -276,6 +276,8 @@ const char *pg_setting_effect(const struct pg_setting *p)
         return "The text search configuration that functions use when none is given.";
     if (strcmp(p->info.name, "log_min_messages") == 0)
         return "Least severe level of messages, such as those of RAISE, that are logged.";
+    if (strcmp(p->info.name, "max_standby_archive_delay") == 0)
+        return "How long a standby waits for queries that block a schema change; -1 = forever.";
     if (strcmp(p->info.name, "session_replication_role") == 0)
         return "The value replica disables foreign keys and ordinary triggers.";
     if (strcmp(p->info.name, "row_security") == 0)
