@@ -28,7 +28,7 @@ OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/exp
 PROTOCOLS := reclaim cutover subscription txid journal enlist position release shared archive feed retention clock follower shard_lease sync floor restore parts txn snapshot stream schema roster recovery reuse lock_order deadlock removal overlap copy serial park permit keys lease sequence buffer forward fragment value job backfill rewrite stage hold fence validation vector
 PROTOCOLS += relay closed_port piggyback reference leased_scan short_scan
 PROTOCOLS += switchover promotion refill
-PROTOCOLS += tablespace foreign lock_record
+PROTOCOLS += tablespace foreign lock_record replay_lsn
 PROTOCOLS += standby cron gap range trim spread remnant
 PROTOCOLS += delegate advisory_home advisory_family yield
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)

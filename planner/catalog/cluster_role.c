@@ -19,6 +19,7 @@ struct field {
 static const struct field numbers[] = {
     {"generation", offsetof(struct cluster_role, generation)},
     {"applied", offsetof(struct cluster_role, applied_ts)},
+    {"lsn", offsetof(struct cluster_role, applied_lsn)},
     {"delay", offsetof(struct cluster_role, delay_s)},
     {"epoch", offsetof(struct cluster_role, epoch)},
     {"final", offsetof(struct cluster_role, final_ts)},

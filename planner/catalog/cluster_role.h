@@ -26,6 +26,8 @@ struct cluster_role {
     /* These describe a standby. */
     hlc_time applied_ts; /* The primary's time that the data shows, or 0 before the first load. */
     uint64_t delay_s;
+    /* The primary's LSN that the data includes, or 0 if the archive has none. */
+    uint64_t applied_lsn;
     uint64_t epoch;       /* It rises with each follower process, and fences the earlier ones. */
     const char *source;   /* The place of the archive. */
     const char *access;   /* The full declaration of the source, with its key and endpoint. */

@@ -25,6 +25,7 @@
 #include "server/session/prepared_txn.h"
 #include "server/session/replication_hooks.h"
 #include "server/status/backup_groups.h"
+#include "server/session/replication_hooks.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_counter.h"
@@ -266,6 +267,8 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
     /* The backup then holds the exact value of a sequence that is not in use, not its ceiling. */
     if (!ts)
         kv_counters_write_back(c->task, c->s->node->kv);
+    if (!ts && has_indexes)
+        c->s->node->replication->archive_lsn(c->task, c->s->node);
     /* The offers come before the timestamp, so the catalog has a table whose offer has ended. */
     if (has_indexes && job_archive_list(c->task, c->s->node, &c->offers, err))
         return err->code;

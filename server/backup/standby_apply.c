@@ -8,6 +8,7 @@
 #include "server/backup/standby_rows.h"
 #include "server/backup/standby_source.h"
 #include "server/backup/standby_step.h"
+#include "server/job/job_archive.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_cluster_role.h"
 #include "storage/kv_schema.h"
@@ -306,6 +307,11 @@ static int put_role(struct standby_step *step, struct err *err)
                                  buf_text(&step->unplaced));
     else if (step->is_reload)
         role.note = "";
+
+    /* The step has written the primary's row. Nodes get the role after the rows (SP2). */
+    struct job_txn txn = {d->task, d->s->node, d->txn};
+    if (job_archive_get_lsn(&txn, KV_LOCK_NONE, &role.applied_lsn, err))
+        return err->code;
     return ddl_set_cluster_role(d, &role, err);
 }
 

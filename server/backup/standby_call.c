@@ -406,6 +406,7 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
                                     .history = cluster_role_history(&role, ""),
                                     .is_detached = detaches,
                                     .applied_ts = role.applied_ts,
+                                    .applied_lsn = role.applied_lsn,
                                     .access = role.access,
                                     .origin = role.origin,
                                     .note = role.note};

@@ -220,6 +220,20 @@ static void answer_replay_time(struct host_answer *a)
         answer_null(a);
 }
 
+/* The node's newest catalog is used, so that a loop within one statement can wait for an LSN. */
+static void answer_replay_lsn(struct host_answer *a)
+{
+    struct catalog *catalog = node_catalog_get(a->host->session->node->catalog, NULL);
+    struct cluster_role role;
+    cluster_role_read(catalog, &role);
+    catalog_unref(catalog);
+
+    if (role.applied_lsn)
+        answer_int(a, (int64_t)role.applied_lsn);
+    else
+        answer_null(a);
+}
+
 int host_server_call(struct host_answer *a, enum host_func func, struct err *err)
 {
     const struct sql_node *node = a->host->session->node;
@@ -233,6 +247,9 @@ int host_server_call(struct host_answer *a, enum host_func func, struct err *err
     case HOST_PG_IS_WAL_REPLAY_PAUSED:
     case HOST_PG_GET_WAL_REPLAY_PAUSE_STATE:
         return answer_replay_pause(a, func, err);
+    case HOST_PG_LAST_WAL_REPLAY_LSN:
+        answer_replay_lsn(a);
+        return 0;
     case HOST_PG_LAST_XACT_REPLAY_TIMESTAMP:
         answer_replay_time(a);
         return 0;

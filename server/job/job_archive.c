@@ -102,3 +102,28 @@ int job_archive_read(struct task *task, struct sql_node *node, struct kv_tables 
     buf_done(&value);
     return rc;
 }
+
+/* ---- the LSN for standbys ---- */
+
+enum { LSN_FORMAT_VERSION = 1, LSN_VALUE_BYTES = 1 + sizeof(uint64_t) };
+
+int job_archive_get_lsn(struct job_txn *t, enum kv_lock_mode lock, uint64_t *lsn, struct err *err)
+{
+    struct buf value = {0};
+    int rc = job_store_fetch(t, JOB_ARCHIVE_LSN_KEY, lock, &value, err);
+    bool is_valid = value.len == LSN_VALUE_BYTES && value.data[0] == LSN_FORMAT_VERSION;
+    if (!rc && value.len && !is_valid)
+        rc = err_set(err, ERR_DATA_CORRUPTED, "the archived LSN is malformed");
+
+    if (!rc)
+        *lsn = is_valid ? load_le64(value.data + 1) : 0;
+    buf_done(&value);
+    return rc;
+}
+
+int job_archive_put_lsn(struct job_txn *t, uint64_t lsn, struct err *err)
+{
+    uint8_t bytes[LSN_VALUE_BYTES] = {LSN_FORMAT_VERSION};
+    store_le64(bytes + 1, lsn);
+    return job_store_put(t, JOB_ARCHIVE_LSN_KEY, &(struct buf){bytes, sizeof bytes}, err);
+}

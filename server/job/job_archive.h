@@ -10,6 +10,7 @@
 #define CAIRN_SERVER_JOB_JOB_ARCHIVE_H
 
 #include "server/job/job.h"
+#include "server/job/job_store.h"
 #include "storage/kv_stage.h"
 
 /* Publishes the job's tables until it ends or offers others. They must receive no more versions at
@@ -32,5 +33,15 @@ struct job_archive_state {
 
 int job_archive_read(struct task *task, struct sql_node *node, struct kv_tables tables,
                      struct job_archive_state *out, struct err *err) MUST_CHECK;
+
+/* ---- the LSN for standbys (recovery/standby.md, SP1) ---- */
+
+/* Backups copy this row with the replication origins. Its value is the u8 version 1 and a u64. */
+#define JOB_ARCHIVE_LSN_KEY ((struct job_key){JOB_SECTION_REPLICATION, ORIGIN_STATE + 2})
+
+/* Sets *lsn to 0 if the row does not exist. Fails with data_corrupted (XX001) if it is malformed. */
+int job_archive_get_lsn(struct job_txn *t, enum kv_lock_mode lock, uint64_t *lsn,
+                        struct err *err) MUST_CHECK;
+int job_archive_put_lsn(struct job_txn *t, uint64_t lsn, struct err *err) MUST_CHECK;
 
 #endif

@@ -4,6 +4,7 @@
 #include "server/builtin/host_answer.h"
 #include "server/command/command.h"
 #include "server/replication/commit_header.h"
+#include "server/replication/current_lsn.h"
 #include "server/replication/origin.h"
 #include "server/replication/sender.h"
 #include "server/replication/slot_create.h"
@@ -38,7 +39,8 @@ static int add_rows(struct session *s, uint32_t table_oid, struct system_rows *r
 const struct replication_hooks replication_hooks = {.call = call_function,
                                                     .add_rows = add_rows,
                                                     .before_commit = commit_header_add,
-                                                    .current_lsn = slot_function_current_lsn,
+                                                    .current_lsn = current_lsn_get,
+                                                    .archive_lsn = current_lsn_archive,
                                                     .release_slots = slot_give_up_all,
                                                     .list_streams = stream_handover_list,
                                                     .stage_streams = stream_handover_stage,
@@ -73,7 +75,7 @@ static int identify_system(struct task *task, struct session *s, struct err *err
     static const char *const names[] = {"systemid", "timeline", "xlogpos", "dbname"};
     unsigned long long identifier = load_le64(store_cluster_id(s->node->store)) >> 1;
     uint64_t lsn;
-    if (slot_function_current_lsn(task, s->node, &lsn, err))
+    if (current_lsn_get(task, s->node, &lsn, err))
         return err->code;
     const char *cells[] = {
         arena_printf(&s->message_arena, "%llu", identifier), "1",

@@ -85,6 +85,21 @@ static int await_prepared(struct task *task, struct session *s, struct err *err)
     return rc;
 }
 
+bool slot_create_has_valid_slot(struct sql_node *node, const struct slot_list *slots)
+{
+    for (size_t i = 0; i < slots->count; i++)
+        if (!slot_watch_is_lost(node, &slots->items[i]))
+            return true;
+    return false;
+}
+
+uint64_t slot_create_gap_to_clock(const struct kv_journal_position *end)
+{
+    uint64_t now_us = hlc_micros(kv_journal_position_ts(end));
+    uint64_t target = now_us > LSN_EPOCH_US ? (now_us - LSN_EPOCH_US) * LSNS_PER_US : 0;
+    return target > end->lsn ? target - end->lsn : 0;
+}
+
 /* Holds the floor at the end of the journal. The only valid slot also moves that end (J10). */
 static int reserve(struct job_txn *t, const struct slot_list *slots, struct slot *slot,
                    struct err *err)
@@ -94,12 +109,9 @@ static int reserve(struct job_txn *t, const struct slot_list *slots, struct slot
     if (rc || store_level(t->node->store) < STREAM_LEVEL)
         return rc;
     slot->flags |= SLOT_FORMAT_2;
-    for (size_t i = 0; i < slots->count; i++)
-        if (!slot_watch_is_lost(t->node, &slots->items[i]))
-            return 0;
-    uint64_t now_us = hlc_micros(kv_journal_position_ts(end));
-    uint64_t target = now_us > LSN_EPOCH_US ? (now_us - LSN_EPOCH_US) * LSNS_PER_US : 0;
-    uint64_t gap = target > end->lsn ? target - end->lsn : 0;
+    if (slot_create_has_valid_slot(t->node, slots))
+        return 0;
+    uint64_t gap = slot_create_gap_to_clock(end);
     end->lsn += gap;
     return kv_journal_skip(t->task, t->kv, gap, err);
 }

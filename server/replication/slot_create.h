@@ -18,4 +18,9 @@ struct slot_request {
 int slot_create(struct task *task, struct session *s, const struct slot_request *request,
                 uint64_t *lsn, struct err *err) MUST_CHECK;
 
+/* Returns whether one of the slots would count a gap as its lag. */
+bool slot_create_has_valid_slot(struct sql_node *node, const struct slot_list *slots);
+/* Returns the size of the gap that raises the end of the journal to the clock (J10). */
+uint64_t slot_create_gap_to_clock(const struct kv_journal_position *end);
+
 #endif

@@ -6,35 +6,13 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
-#include "server/catalog/node_catalog.h"
 #include "server/replication/decoder.h"
-#include "server/replication/slot_capture.h"
 #include "server/replication/slot_create.h"
-#include "server/replication/slot_watch.h"
 #include "server/session/audit.h"
 #include "server/session/session_role.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 #include "types/type/scalar/text.h"
-
-int slot_function_current_lsn(struct task *task, struct sql_node *node, uint64_t *lsn,
-                              struct err *err)
-{
-    struct slot_list slots;
-    struct kv_journal_position end = {0};
-    int rc = slot_store_list(task, node, &slots, err);
-    free(slots.items);
-    if (!rc && slots.was_used) {
-        struct catalog *catalog = node_catalog_get(node->catalog, NULL);
-        hlc_time ddl_ts = catalog_version(catalog);
-        catalog_unref(catalog);
-        rc = slot_capture_advance(task, node, ddl_ts, err);
-        slot_watch_wake(node); /* Without slots, nothing else would trim the journal. */
-        rc = rc ? rc : slot_current_position(task, node, &end, err);
-    }
-    *lsn = slots.was_used ? slot_lsn(&end) : 0;
-    return rc;
-}
 
 static void add_field(struct buf *row, uint32_t type, const char *name, struct datum value)
 {

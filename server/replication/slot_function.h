@@ -6,8 +6,5 @@
 
 /* Answers the functions whose names in host.def begin with SLOT. */
 int slot_function_call(struct host_answer *a, enum host_func func, struct err *err) MUST_CHECK;
-/* Returns the end of the change journal, or 0 if the cluster has never had a slot. */
-int slot_function_current_lsn(struct task *task, struct sql_node *node, uint64_t *lsn,
-                              struct err *err) MUST_CHECK;
 
 #endif

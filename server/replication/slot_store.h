@@ -49,7 +49,7 @@ struct slot {
 struct slot_list {
     struct slot *items; /* The caller frees them, also after an error. */
     size_t count;
-    bool was_used; /* Whether the cluster has ever had a slot. */
+    bool was_used; /* Whether the cluster has ever had a slot, or an archived LSN. */
 };
 
 static inline uint64_t slot_lsn(const struct kv_journal_position *position)
@@ -89,5 +89,7 @@ typedef int slot_update_fn(struct slot *slot, const void *arg, struct err *err);
 int slot_store_update(struct task *task, struct sql_node *node, const char *name,
                       slot_update_fn *update, const void *arg, struct slot *out,
                       struct err *err) MUST_CHECK;
+/* Reads all slots under the lock that orders new ones. The commit sets `was_used`. */
+int slot_store_lock_list(struct job_txn *t, struct slot_list *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/encoding/backup_wire.h"
 #include "base/encoding/key.h"
+#include "server/job/job_archive.h"
 #include "server/subscription/subscription_store.h"
 
 _Static_assert((int)BACKUP_ORIGINS == JOB_STORAGE, "cairnctl looks for this storage");
@@ -42,6 +43,8 @@ static bool is_copied(const struct history_version *v)
     int order = compare_from(v, mark_key, KEY_SECTION);
     if (order <= 0)
         return order < 0;
+    if (compare_from(v, JOB_ARCHIVE_LSN_KEY, KEY_SECTION) == 0)
+        return true;
     return compare_from(v, (struct job_key){.slot = SUBSCRIPTION_CONTROL}, KEY_SLOT) != 0 &&
            compare_from(v, (struct job_key){.slot = SUBSCRIPTION_STATUS}, KEY_SLOT) != 0;
 }
