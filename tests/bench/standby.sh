@@ -77,7 +77,7 @@ cat >"$ROOT/transfer.sql" <<SQL
 \\set target random($ACCOUNTS / 2 + 1, $ACCOUNTS)
 \\set amount random(1, 100)
 BEGIN;
-UPDATE account SET balance = balance - :amount, tags = ARRAY[:amount] WHERE id = :source;
+UPDATE account SET balance = balance - :amount, tags = ARRAY[CAST(:amount AS int)] WHERE id = :source;
 UPDATE account SET balance = balance + :amount WHERE id = :target;
 INSERT INTO transfer (source, target, amount) VALUES (:source, :target, :amount);
 COMMIT;
@@ -247,7 +247,7 @@ cpu() {
 
 measure_transfers() { # FILE PGBENCH_OPTION...
     file=$1 && shift
-    pgbench -n -c 8 -M prepared --max-tries 10 -f "$ROOT/transfer.sql" "$@" "$(node_url 1)" >"$file" 2>&1
+    pgbench -n -c 8 -M prepared --max-tries 10 -f "$ROOT/transfer.sql" "$@" "$(node_url 1)" >"$file"
 }
 rate_of() { sed -n 's/^tps = \([0-9]*\).*/\1/p' "$1"; }
 
@@ -282,6 +282,7 @@ sustained() {
     must query 'CREATE TABLE loaded (id bigint PRIMARY KEY, n int, note text)'
     must measure_transfers "$ROOT/top" -T "$SECONDS_OF_LOAD"
     rate=$(($(rate_of "$ROOT/top") / 2))
+    : >"$ROOT/clients.log"
     catch_up east west
 
     start_client watch_lag
@@ -295,7 +296,7 @@ sustained() {
 
     echo "sustained: $(rate_of "$ROOT/half") transfers a second, of a top rate of $(rate_of "$ROOT/top")"
     check 'the transfers kept their rate' yes "$([ "$(rate_of "$ROOT/half")" -ge $((rate * 9 / 10)) ] && echo yes)"
-    check 'no client has ended early' '' "$(grep aborted "$ROOT/half")"
+    check 'no client has ended early' '' "$(grep aborted "$ROOT/clients.log")"
     counts='SELECT (SELECT count(*) FROM transfer), count(*) FROM loaded'
     wanted=$(query "$counts")
     catch_up east west
