@@ -92,7 +92,7 @@ struct standby_state {
     hlc_time applied_ts;
     hlc_time position; /* It is applied_ts, or 0 if the next step must be a reload. */
     hlc_time goal;     /* The end of an interrupted step that has loaded rows, or 0. */
-    /* How long a step waits for the queries that block it. It is 0 during a HURRY. */
+    /* How long a step waits for the queries that block it, or 0 if a HURRY wants more files. */
     uint64_t query_wait_ms;
     uint64_t answered; /* The number of the last HURRY that the follower has answered. */
     uint64_t epoch;    /* It changes with each FOLLOW. */

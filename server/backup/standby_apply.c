@@ -13,7 +13,7 @@
 #include "server/schema/common/ddl_cluster_role.h"
 #include "storage/kv_schema.h"
 
-enum { TICK_OBJECT = 200 };
+enum { TICK_OBJECT = 200, ROLE_POLL_NS = 100000000 };
 
 static const struct cat_object *find_old(const struct standby_step *step, uint32_t oid)
 {
@@ -96,6 +96,28 @@ static int lock_tables(struct standby_step *step, struct err *err)
             return err->code;
     }
     return 0;
+}
+
+static void cancel_at_promotion(struct task *task, void *standby)
+{
+    const struct standby *sb = standby;
+    struct err stopped;
+    while (atomic_load(&sb->s->node->role) == CLUSTER_STANDBY)
+        if (task_sleep(task, ROLE_POLL_NS, &stopped))
+            return;
+    task_cancel(sb->task, ERR_SERIALIZATION_FAILURE, "the standby was promoted");
+}
+
+/* A promotion ends the follower's process, but its session does not notice that while it waits for
+ * a lock. The statements of the new primary would then queue behind that request. */
+static int lock_unless_promoted(struct standby_step *step, struct err *err)
+{
+    struct task *task = step->sb->task;
+    struct task *watcher =
+        task_spawn_joinable(task->core, TASK_TXN, "standby_role", cancel_at_promotion, step->sb);
+    int rc = lock_tables(step, err);
+    task_shut_down(task, watcher);
+    return rc;
 }
 
 /* ---- tablets ---- */
@@ -219,7 +241,7 @@ int standby_step_apply(struct standby_step *step, struct err *err)
     for (size_t at = 0; (table = standby_next_table(&sb->staged, &at));)
         if (table->loaded_shard_count != table->schema->n_shards)
             return standby_refuse_request(err);
-    if (standby_begin(sb, err) || lock_tables(step, err))
+    if (standby_begin(sb, err) || lock_unless_promoted(step, err))
         return err->code;
     struct job_txn txn = {sb->task, sb->s->node, sb->d.txn};
     if (step->replaces_origins && origin_rows_clear(&txn, step->has_origins, err))

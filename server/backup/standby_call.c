@@ -103,7 +103,8 @@ static int serve_state(struct standby_call *c, struct buf_reader *in, struct err
     state->applied_ts = role.applied_ts;
     state->position = head.position;
     state->goal = head.goal;
-    state->query_wait_ms = hurry.number ? 0 : find_query_wait_ms(sb->s->node);
+    bool is_step_awaited = hurry.until > role.applied_ts;
+    state->query_wait_ms = is_step_awaited ? 0 : find_query_wait_ms(sb->s->node);
     state->prepared = buf_reader_of(head.prepared.data, head.prepared.len);
     copy_text(state->source, sizeof state->source, role.access);
     copy_text(state->progress, sizeof state->progress, role.progress);

@@ -57,20 +57,33 @@ at 1 0 'continuous=on' backup schedule "$DIR/relay" --continuous --with-indexes 
 at 6 0 'applied up to' standby follow "$DIR/relay" --wait
 change 'INSERT INTO events_2 VALUES (2)'
 check 'a standby of the standby' 2 "$(read_at 6 "$(current 4)" 'TABLE events_2')"
+
+# ---- a promotion with --now gives up the step that waits for a report ----
+is_reporting() { holds "$1" "SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"; }
+start_report() {
+    on "$1" 'BEGIN; SELECT count(*) FROM events; SELECT pg_sleep(600)' >"$DIR/report$1" &
+    report=$!
+    eventually is_reporting "$1"
+}
+change 'ALTER SYSTEM SET max_standby_archive_delay = -1'
+eventually holds 6 "SELECT current_setting('max_standby_archive_delay') = '-1'"
+start_report 6
+change 'TRUNCATE events'
+eventually holds 6 'SELECT count(*) > 0 FROM pg_locks WHERE NOT granted'
+check 'the end of the second archive' '' "$(on 1 'ALTER SYSTEM RESET backup_schedule')"
+at 6 0 'promoted to generation 2' standby promote --now
+check 'the table of that step' 9 "$(on 6 "SET statement_timeout = '90s'; SELECT count(*) FROM events")"
+on 6 "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'" >/dev/null
+wait "$report"
 stop_node 6
 
 # ---- a report ----
-change 'ALTER SYSTEM SET max_standby_archive_delay = -1'
-eventually holds 1 "SELECT current_setting('max_standby_archive_delay') = '-1'"
-on 2 'BEGIN; SELECT count(*) FROM events; SELECT pg_sleep(600)' >"$DIR/report" &
-report=$!
-is_reporting() { holds 2 "SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"; }
-eventually is_reporting
+start_report 2
 change 'ALTER TABLE events ATTACH PARTITION events_2 FOR VALUES IN (2)'
 attached=$(current 4)
 eventually holds 1 'SELECT count(*) > 0 FROM pg_locks WHERE NOT granted'
 sleep 3 # This is longer than standby_query_wait_ms.
-check 'the report goes on' yes "$(is_reporting && echo yes)"
+check 'the report goes on' yes "$(is_reporting 2 && echo yes)"
 check 'the LSN waits for it' f "$(on 3 "SELECT pg_last_wal_replay_lsn() >= '$attached'")"
 
 # ---- a promotion ----
@@ -79,6 +92,6 @@ last=$(current 4)
 check 'the LSN of a demoted cluster' t "$(on 4 "SELECT '$last'::pg_lsn > '$attached'")"
 at 1 0 'promoted to generation 2' standby promote
 wait "$report"
-check 'the promotion ends the report' 1 "$(grep -c 'conflict with recovery' "$DIR/report")"
+check 'the promotion ends the report' 1 "$(grep -c 'conflict with recovery' "$DIR/report2")"
 check 'LSNs continue' 't|t' "$(on 2 "SELECT pg_current_wal_lsn() > '$last', pg_last_wal_replay_lsn() >= '$attached'")"
 end_rounds
