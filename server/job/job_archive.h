@@ -39,7 +39,7 @@ int job_archive_read(struct task *task, struct sql_node *node, struct kv_tables 
 /* Backups copy this row with the replication origins. Its value is the u8 version 1 and a u64. */
 #define JOB_ARCHIVE_LSN_KEY ((struct job_key){JOB_SECTION_REPLICATION, ORIGIN_STATE + 2})
 
-/* Sets *lsn to 0 if the row does not exist. Fails with data_corrupted (XX001) if it is malformed. */
+/* Sets *lsn to 0 if there is no row. Fails with data_corrupted (XX001) if it is malformed. */
 int job_archive_get_lsn(struct job_txn *t, enum kv_lock_mode lock, uint64_t *lsn,
                         struct err *err) MUST_CHECK;
 int job_archive_put_lsn(struct job_txn *t, uint64_t lsn, struct err *err) MUST_CHECK;

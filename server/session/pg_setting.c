@@ -57,7 +57,7 @@ static const struct pg_group primary_server = {
 static const struct pg_group sending_servers = {
     "Replication / Sending Servers", "Raft replicates every write; each node takes writes"};
 static const struct pg_group standby_servers = {
-    "Replication / Standby Servers", "a standby cluster follows an archive instead of a WAL stream"};
+    "Replication / Standby Servers", "a standby follows an archive instead of a WAL stream"};
 static const struct pg_group subscribers = {"Replication / Subscribers",
                                             "Raft replicates every write; each node takes writes"};
 static const struct pg_group process_title = {"Reporting and Logging / Process Title",

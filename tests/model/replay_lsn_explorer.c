@@ -1,4 +1,4 @@
-/* replay_lsn_explorer.c: the model checker for the LSN of a standby (recovery/standby.md, SP1 to SP3).
+/* replay_lsn_explorer.c: the model checker for the LSN of a standby (recovery/standby.md).
  *
  * A client writes and asks for the current LSN, while the archive runs and the primary is replaced.
  * A standby whose LSN has reached the client's must have the client's writes.
