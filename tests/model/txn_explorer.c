@@ -56,6 +56,10 @@ static const struct planted planted[] = {
     {"spill", {"spill-dropped"}, STUCK},
     {"spill-calm", {"home-locks"}, LOST_UPDATE},
     {"spill-one", {"home-read"}, SNAPSHOT_CHANGED},
+    {"early", {"early-first"}, HALF_COMMIT},
+    {"early", {"early-clock"}, TIMES_DIFFER},
+    {"early", {"early-unasked"}, STUCK},
+    {"early", {"early-listed"}, ACKED_ABORTED},
     /* each of these alone is masked by the other: README.md, "Masked rules" */
     {"commit-gc", {"abort-kept", "abort-kept-locks"}, VERDICTS_DIFFER},
     {"one-entry", {"own-outcome", "refusal-unknown"}, APPLIED_TWICE},

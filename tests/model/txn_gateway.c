@@ -246,12 +246,32 @@ static void move_stage(struct moves *mv, int t)
                a->one_group ? "a one-group COMMIT" : "Prepares and STAGING", x->epoch);
 }
 
+static bool is_early(const struct model *m, const struct attempt *a, int group)
+{
+    return a->keys[group] & m->scenario->early;
+}
+
+/* Returns 0 while an early group has not answered. */
+static uint8_t find_early_ts(const struct model *m, const struct txn *x)
+{
+    uint8_t ts = 0;
+    for (int group = 0; group < GROUPS; group++) {
+        if (!is_early(m, &x->attempt[x->epoch - 1], group))
+            continue;
+        if (!x->ack[group])
+            return 0;
+        ts = max_u8(ts, x->ack[group]);
+    }
+    return ts;
+}
+
 static void move_acknowledged(struct moves *mv, int t, int group)
 {
     struct state n = *mv->from;
     struct txn *x = &n.txn[t];
     uint8_t sent = x->attempt[x->epoch - 1].sent;
     x->ack[group] = x->reply[group].ts;
+    x->attempt[x->epoch - 1].early_ts = find_early_ts(mv->model, x);
     memset(&x->reply[group], 0, sizeof x->reply[group]);
     uint8_t ts = 0;
     bool all = mv->model->on[RULE_VALIDATE_FIRST] || !keys_to_validate(mv->model, &n, t);
@@ -362,7 +382,12 @@ static void moves_messages(struct moves *mv, int t)
             if (!has(a->sent, group) || a->delivered[group] > mv->model->scenario->repeats ||
                 !mv->from->group[group].ready)
                 continue;
+            bool is_second = mv->model->scenario->early && !is_early(mv->model, a, group);
+            if (is_second && !a->early_ts && mv->model->on[RULE_EARLY_FIRST])
+                continue;
             struct state n = *mv->from;
+            if (is_second && mv->model->on[RULE_EARLY_CLOCK])
+                n.group[group].hlc = max_u8(n.group[group].hlc, a->early_ts);
             n.txn[t].attempt[epoch - 1].delivered[group]++;
             if (!leader_evaluate(mv->model, &n, t, epoch, group))
                 continue;

@@ -58,7 +58,7 @@ bool model_is_at_rest(const void *model, const void *state)
     const struct state *s = state;
     (void)model;
     for (int k = 0; k < KEYS; k++)
-        if (s->key[k].prepared)
+        if (s->key[k].prepared && !has(s->lost, s->key[k].group))
             return false;
     for (int group = 0; group < GROUPS; group++)
         for (int t = 0; t < TXNS; t++)
@@ -112,6 +112,10 @@ static void normalize(const struct model *m, struct state *s)
 
 void moves_take(struct moves *moves, struct state *next, const char *fmt, ...)
 {
+    for (int group = 0; next->lost && group < GROUPS; group++)
+        if (has(next->lost, group) && next->group[group].ready)
+            return; /* A lost group elects no leader. */
+
     char text[TEXT_MAX] = "";
     if (moves->taker->describe) {
         va_list args;
@@ -123,6 +127,19 @@ void moves_take(struct moves *moves, struct state *next, const char *fmt, ...)
     moves->taker->take(moves->taker, next, text);
 }
 
+static void move_loss(struct moves *moves)
+{
+    if (moves->from->lost == moves->model->scenario->losing)
+        return;
+
+    struct state next = *moves->from;
+    next.lost = moves->model->scenario->losing;
+    for (int group = 0; group < GROUPS; group++)
+        if (has(next.lost, group))
+            next.group[group].ready = 0;
+    moves_take(moves, &next, "a region is lost");
+}
+
 void model_moves(const void *model, const void *from, struct taker *taker)
 {
     struct moves moves = {model, from, taker};
@@ -130,4 +147,5 @@ void model_moves(const void *model, const void *from, struct taker *taker)
     moves_gateways(&moves);
     moves_recoverers(&moves);
     moves_reader(&moves);
+    move_loss(&moves);
 }

@@ -147,6 +147,7 @@ struct key {
 /* One staging: the messages to each group. */
 struct attempt {
     uint8_t sent, one_group, cand;
+    uint8_t early_ts; /* The largest timestamp of the early groups, once all have answered. */
     uint8_t keys[GROUPS], gen[GROUPS], delivered[GROUPS];
 };
 
@@ -192,7 +193,7 @@ struct state {
     struct txn txn[TXNS];
     struct recoverer recoverer[RECOVERERS];
     struct reader reader;
-    uint8_t crashes, timeouts, split, violation;
+    uint8_t crashes, timeouts, split, lost, violation;
 };
 
 struct plan {
@@ -210,6 +211,8 @@ struct scenario {
     uint8_t repeats; /* times a message may arrive again */
     uint8_t recoverers;
     uint8_t changing; /* set of groups whose leader may change once */
+    uint8_t early;    /* The keys whose groups prepare first (C11). They exclude the anchor. */
+    uint8_t losing;   /* The groups that may be lost for good, all at once. */
     bool split, gc, foreign_key;
     bool spills;       /* leaders may flush what the first transaction wrote */
     bool retry;        /* the second transaction is the first's retry inside the server */

@@ -67,12 +67,18 @@ static void move_read_record(struct moves *mv, int i)
     }
 }
 
+static uint8_t find_deciding_keys(const struct model *m, int t)
+{
+    uint8_t unasked = m->on[RULE_EARLY_UNASKED] ? m->scenario->early : 0;
+    return (uint8_t)(txn_participant_keys(m, t) & ~unasked);
+}
+
 /* The participant keys `group` answers for. Without span-list an id stands for its group for ever.
  */
 static uint8_t find_asked(const struct model *m, const struct state *s, const struct recoverer *r,
                           int group)
 {
-    uint8_t all = txn_participant_keys(m, r->txn), keys = 0;
+    uint8_t all = find_deciding_keys(m, r->txn), keys = 0;
     for (int k = 0; k < KEYS; k++) {
         int at = s->key[k].group;
         if (!m->on[RULE_SPAN_LIST] && at == GROUP_CHILD && !has(r->parts, at))
@@ -129,7 +135,7 @@ static void moves_ask(struct moves *mv, int i)
 {
     const struct model *m = mv->model;
     const struct recoverer *r = &mv->from->recoverer[i];
-    uint8_t all = txn_participant_keys(m, r->txn);
+    uint8_t all = find_deciding_keys(m, r->txn);
     if ((r->yes & all) == all) {
         struct state n = *mv->from;
         struct recoverer *q = &n.recoverer[i];
@@ -200,11 +206,16 @@ static void moves_collect(struct moves *mv, int t)
     int anchor = s->key[m->anchor[t]].group;
     const struct group_txn *record = &s->group[anchor].txn[t];
     uint8_t must = m->on[RULE_GC_SPAN] ? 0xff : record->record_parts;
+    for (int k = 0; k < KEYS && !m->on[RULE_EARLY_LISTED]; k++)
+        if (has(m->scenario->early, k))
+            must &= (uint8_t) ~(1 << s->key[k].group);
     if (record->record > STAGING && !any_prepared(s, t, must) &&
         (record->record == COMMITTED || !abort_needed(m, s, t))) {
         struct state n = *s;
         struct group_txn *gt = &n.group[anchor].txn[t];
         gt->record = gt->record_epoch = gt->record_parts = gt->record_ts = 0;
+        if (m->scenario->early && any_prepared(s, t, 0xff))
+            gt->slot_ts = 0; /* The slot expires before that group returns (O11). */
         for (int group = 0; group < GROUPS; group++)
             n.group[group].txn[t].marker_ts = 0;
         moves_take(mv, &n, "record of T%d removed at %c", t + 1, group_letter(anchor));
