@@ -419,6 +419,8 @@ void kv_sim_run(const struct kv_sim_config *config, struct kv_sim_result *result
     optimization_values[OPTIMIZATION_ID_lock_reclaim] = config->seed % 5 != 0;
     if (config->seed % 5 == 1)
         optimization_values[OPTIMIZATION_ID_lock_log_bytes] = 64;
+    if (!config->faults && config->seed % 4 == 3)
+        optimization_values[OPTIMIZATION_ID_early_prepares] = OPTIMIZATION_FORCED;
     sim->result = result;
     sim->n_nodes = config->n_nodes ? config->n_nodes : 3;
     sim->now_ns = 1000 * SIM_MS;

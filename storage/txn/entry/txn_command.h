@@ -189,6 +189,11 @@ struct txn_command {
 
 enum { TXN_COMMAND_HEADER = 64, TXN_GROUPS_MAX = 1 + PLACE_DATA_GROUPS_MAX };
 
+/* From EARLY_PREPARE_LEVEL on, this bit marks a group in the list of a PREPARE, a record or an
+ * answer. The group had prepared before the record was written (transactions.md, C11). */
+enum { TXN_GROUP_EARLY = 0x8000 };
+_Static_assert((int)TXN_GROUPS_MAX < (int)TXN_GROUP_EARLY, "the bit is not part of a group ID");
+
 /* Writes header and groups; items follow by txn_item_put / txn_finish_put. */
 void txn_command_begin(struct buf *out, const struct txn_command *command, const uint32_t *groups);
 /* What is known later than the rest of the header, into bytes already encoded. */

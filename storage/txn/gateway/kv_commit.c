@@ -7,11 +7,13 @@
 #include "storage/kv_commit_ticket.h"
 #include "storage/kv_fence.h"
 #include "storage/kv_load.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/txn/entry/txn_operation.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_journal_groups.h"
+#include "storage/txn/gateway/kv_deciders.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/route/kv_clock.h"
 
@@ -50,6 +52,7 @@ struct commit {
     uint32_t epoch;
     uint32_t anchor;
     uint32_t n;
+    uint32_t early_count; /* This many leading groups prepare first, and do not decide (C11). */
     struct kv_part **parts;
     uint32_t *groups;
     struct prepare *prepares;
@@ -83,7 +86,7 @@ static void encode_body(const struct commit *c, const struct kv_part *part, stru
     buf_put_le32(body, c->epoch);
     buf_put_le16(body, (uint16_t)(at_anchor ? c->n : 0));
     for (uint32_t i = 0; at_anchor && i < c->n; i++)
-        buf_put_le32(body, c->groups[i]);
+        buf_put_le32(body, c->groups[i] | (i < c->early_count ? TXN_GROUP_EARLY : 0));
     if (part->gated)
         buf_put_le64(body, part->gate);
     if (files)
@@ -201,35 +204,40 @@ static void commit_one(struct task *task, struct commit *c)
 
 /* ---- several groups ------------------------------------------------------------------------- */
 
-static void run_prepare(struct task *task, void *arg)
+static void run_cancelable_prepare(struct task *task, void *arg)
 {
     struct prepare *p = arg;
     err_clear(&p->err);
-    task_mask(task);
     if (send_commit(task, p->c, p->part, TXN_OP_PREPARE, &p->status, &p->answer, &p->err))
         p->status = TXN_FAILED;
+}
+
+static void run_prepare(struct task *task, void *arg)
+{
+    task_mask(task);
+    run_cancelable_prepare(task, arg);
     task_unmask(task);
 }
 
-static void prepare_all(struct task *task, struct commit *c)
+static void prepare_deciders(struct task *task, struct commit *c)
 {
     struct task_group children;
     struct err err;
     task_group_init(&children, task_core(task));
-    for (uint32_t i = 1; i < c->n; i++)
+    for (uint32_t i = c->early_count + 1; i < c->n; i++)
         task_group_spawn(&children, TASK_TXN, "kv_prepare", run_prepare, &c->prepares[i]);
-    run_prepare(task, &c->prepares[0]);
+    run_prepare(task, &c->prepares[c->early_count]);
     (void)!task_group_wait(task, &children, &err); /* each says in its own struct how it went */
 }
 
 enum prepared { ALL_PREPARED, SOME_STALE, DECIDED, SOME_REFUSED };
 
-/* What the answers say together; the timestamp when all are prepared under this epoch. */
-static enum prepared judge_prepares(struct commit *c, hlc_time *ts)
+/* What the first `count` answers say together; the timestamp when all are prepared under this epoch. */
+static enum prepared judge_prepares(struct commit *c, uint32_t count, hlc_time *ts)
 {
     enum prepared all = ALL_PREPARED;
     *ts = 0;
-    for (uint32_t i = 0; i < c->n; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         struct prepare *p = &c->prepares[i];
         uint8_t verdict = p->status == TXN_OK ? p->answer.verdict : TXN_NONE;
         if (verdict == TXN_COMMITTED) {
@@ -250,16 +258,43 @@ static enum prepared judge_prepares(struct commit *c, hlc_time *ts)
     return all;
 }
 
+/* C11. It gives up on a lost group at once, because the rows in the other groups are blocked. */
+static enum prepared prepare_early(struct task *task, struct commit *c)
+{
+    enum { LOSS_CHECK_MS = 100 };
+    struct kv *kv = c->txn->kv;
+    struct task_group children;
+    task_group_init(&children, task_core(task));
+    for (uint32_t i = 0; i < c->early_count; i++)
+        task_group_spawn(&children, TASK_TXN, "kv_prepare", run_cancelable_prepare,
+                         &c->prepares[i]);
+
+    children.waiter = task;
+    while (children.running && !kv_deciders_check_early(kv, c->groups, c->early_count, &c->reason))
+        task_park(task, env_mono_ns(kv->env) + LOSS_CHECK_MS * TXN_MS);
+    task_group_cancel(&children, ERR_QUERY_CANCELED, "a group of the commit is lost");
+    (void)!task_group_wait(task, &children, NULL);
+
+    /* The next requests carry this clock, so recovery finds the largest timestamp without the
+     * early groups. */
+    hlc_time ts;
+    enum prepared got = judge_prepares(c, c->early_count, &ts);
+    hlc_merge_trusted(kv->hlc, ts);
+    return got;
+}
+
 static void commit_many(struct task *task, struct commit *c)
 {
-    hlc_time ts;
+    hlc_time ts = 0;
     enum prepared got;
     for (uint32_t i = 0; i < c->n; i++)
         c->prepares[i] = (struct prepare){.c = c, .part = c->parts[i]};
     do {
-        prepare_all(task, c);
+        if (c->early_count && (got = prepare_early(task, c)) != ALL_PREPARED)
+            continue;
+        prepare_deciders(task, c);
         c->forces_stale = false;
-        got = judge_prepares(c, &ts);
+        got = judge_prepares(c, c->n, &ts);
     } while (got == SOME_STALE && c->epoch++ < 5);
     if (got == ALL_PREPARED)
         decide(c, TXN_COMMITTED, ts);
@@ -309,6 +344,35 @@ static bool is_listed(const struct commit *c, uint32_t group)
         if (c->groups[i] == group)
             return true;
     return false;
+}
+
+/* Puts the early groups first, and chooses the anchor among the others (C11, C12). */
+static int order_parts(struct task *task, struct commit *c, struct err *err)
+{
+    struct kv_txn *txn = c->txn;
+    uint32_t early_count = kv_deciders_sort(txn, c->groups, c->n);
+    if (!early_count)
+        return 0;
+    if (kv_deciders_check_early(txn->kv, c->groups, early_count, err))
+        return err->code;
+
+    if (early_count == c->n) {
+        uint32_t anchor;
+        int code = kv_deciders_add_anchor(task, txn, &anchor, err);
+        if (code || !anchor)
+            return code;
+        c->n = 0;
+        list_parts(c);
+        assert(c->n == early_count + 1 && c->groups[early_count] == anchor);
+    }
+
+    c->early_count = early_count;
+    for (uint32_t i = 0; i < c->n; i++) {
+        c->parts[i] = kv_txn_find_part(txn, c->groups[i]);
+        if (i < early_count && c->groups[i] == c->anchor)
+            c->anchor = c->groups[early_count];
+    }
+    return 0;
 }
 
 /* Whether the table locks of one that only read stood all the time is for the logs to say too. */
@@ -563,6 +627,11 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     if (!c.n || txn->commit.doomed) {
         release_locks(task, txn, NULL, false);
         return fail_locks_lost(err);
+    }
+    if (c.n > 1 && OPTIMIZATION_CHOOSES(early_prepares, store_has_regions(txn->kv->store)) &&
+        order_parts(task, &c, err)) {
+        release_locks(task, txn, NULL, false);
+        return err->code;
     }
     assert(!txn->commit.has_begun &&
            is_listed(&c, c.anchor)); /* C3: the record is one of its parts */

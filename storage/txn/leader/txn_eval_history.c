@@ -51,7 +51,7 @@ static bool is_in_doubt(struct task *task, struct txn_group *g, const struct dou
                       record.verdict == TXN_STAGING;
     buf_done(&result.body);
     for (uint32_t i = 0; is_staging && i < record.n_groups; i++)
-        if (is_unavailable(doubts, record.groups[i]))
+        if (!(record.groups[i] & TXN_GROUP_EARLY) && is_unavailable(doubts, record.groups[i]))
             return true;
     return false;
 }

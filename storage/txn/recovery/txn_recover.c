@@ -60,6 +60,8 @@ static int ask_participants(struct task *task, struct kv *kv, const struct txn_a
     *again = false;
     assert(staging->verdict == TXN_STAGING && staging->n_groups);
     for (uint32_t i = 0; i < staging->n_groups && !code && commit; i++) {
+        if (staging->groups[i] & TXN_GROUP_EARLY) /* It has prepared below the others (C11). */
+            continue;
         struct txn_command forbid = *about;
         forbid.kind = TXN_FORBID;
         forbid.epoch = staging->epoch;
@@ -188,7 +190,7 @@ static void finish_recovery(struct task *task, struct recovery *r)
                                   .ts = a->ts};
     uint32_t groups[a->n_groups + 1];
     for (uint32_t i = 0; i < a->n_groups; i++) {
-        groups[i] = a->groups[i];
+        groups[i] = a->groups[i] & ~TXN_GROUP_EARLY;
         decided.all |= groups[i] == r->group;
     }
     if (!decided.all)
@@ -202,7 +204,8 @@ static uint32_t find_lost_group(const struct recovery *r)
     if (!kv_group_has_quorum(r->g->kv, r->anchor_group))
         return r->anchor_group;
     for (uint32_t i = 0; i < r->answer.n_groups; i++)
-        if (!kv_group_has_quorum(r->g->kv, r->answer.groups[i]))
+        if (!(r->answer.groups[i] & TXN_GROUP_EARLY) &&
+            !kv_group_has_quorum(r->g->kv, r->answer.groups[i]))
             return r->answer.groups[i];
     return 0;
 }

@@ -274,7 +274,7 @@ static void tend_records(struct task *task, struct txn_group *g)
         uint32_t groups[record.n_groups];
         bool is_reachable = true;
         for (uint32_t i = 0; i < record.n_groups; i++) {
-            groups[i] = load_le32(record.groups + 4 * i);
+            groups[i] = load_le32(record.groups + 4 * i) & ~(uint32_t)TXN_GROUP_EARLY;
             is_reachable &= kv_group_has_quorum(g->kv, groups[i]);
         }
         if (!is_reachable) /* The requests for a lost group would queue up without limit. */

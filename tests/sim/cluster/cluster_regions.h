@@ -4,6 +4,7 @@
  *     cluster_regions.c         forms the cluster, and creates its tablespaces and tables
  *     cluster_regions_local.c   the waits of transfers and of local reads
  *     cluster_regions_cut.c     transfers and reference tables while each region is cut off in turn
+ *     cluster_regions_commit.c  commits across tablespaces while one of their regions is lost
  *
  * tests/bench/regions.py takes the same measurements on real nodes.
  */
@@ -63,7 +64,11 @@ double regions_must(struct region_client *client, const char *fmt, ...)
 bool regions_transfer(struct region_client *client, const char *kind, uint32_t region,
                       uint32_t number);
 
+/* Blocks the links between the region and the others. */
+void regions_cut(struct region_world *w, uint32_t region);
+
 void regions_check_local(struct region_client *client);
 void regions_check_cuts(struct region_client *client);
+void regions_check_commits(struct region_client *client);
 
 #endif

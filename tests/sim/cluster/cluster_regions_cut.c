@@ -103,14 +103,19 @@ static void run_joins(struct task *task, void *arg)
     }
 }
 
-static void cut_region(struct region_client *client, struct cut_run *run, uint32_t region)
+void regions_cut(struct region_world *w, uint32_t region)
 {
-    for (uint32_t a = 0; a < REGION_MACHINES; a++) {
-        run->gap_ns[a] = 0;
+    for (uint32_t a = 0; a < REGION_MACHINES; a++)
         for (uint32_t b = 0; b < REGION_MACHINES; b++)
             if ((a / REGION_NODES == region) != (b / REGION_NODES == region))
-                sim_net_block(run->w->sim, a, b, true);
-    }
+                sim_net_block(w->sim, a, b, true);
+}
+
+static void cut_region(struct region_client *client, struct cut_run *run, uint32_t region)
+{
+    for (uint32_t machine = 0; machine < REGION_MACHINES; machine++)
+        run->gap_ns[machine] = 0;
+    regions_cut(run->w, region);
     run->cut_at = sim_now(run->w->sim);
     regions_pause(client, CUT_MS);
     uint64_t longest_ns = 0;
