@@ -36,6 +36,14 @@ int kv_lock_keys(struct task *task, struct kv_txn *txn, const struct kv_read *re
                  const struct kv_key_list *lists, uint32_t n_lists, struct arena *arena,
                  struct err *err) MUST_CHECK;
 
+/* Returns whether the transaction may use kv_check_leased_keys. It must consist of one READ
+ * COMMITTED statement, in a cluster with regions and reference tables. */
+bool kv_may_check_leased_keys(const struct kv_txn *txn);
+/* Returns true, and sets all results to KV_ROW_OK, if a replica in this region confirms all keys of
+ * a reference table (U8). The rows are not locked, so the caller must be about to commit. A late
+ * commit fails with serialization_failure (40001) unless the keys can be confirmed again. */
+bool kv_check_leased_keys(struct task *task, struct kv_txn *txn, const struct kv_key_list *list);
+
 /* Returns whether the gateway remembers that the key exists and is locked (U3). */
 bool kv_key_is_held(const struct kv_txn *txn, const struct kv_schema *schema,
                     const struct bytes_view *key);

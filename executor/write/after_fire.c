@@ -20,6 +20,7 @@
 #include "executor/trigger_host.h"
 #include "executor/write/after_queue_int.h"
 #include "executor/write/trigger.h"
+#include "storage/kv_key_lock.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 
@@ -39,6 +40,7 @@ struct firing {
      */
     struct arena arena;
     bool may_batch_actions, is_order_known;
+    bool may_use_leases; /* The commit directly follows the checks (transactions.md, U8). */
     /* The number of leading entries in queue->sources that are tables written by the statement
      * itself, and not by its referential actions. */
     uint32_t root_count;
@@ -373,7 +375,8 @@ static void add_parent_checks(struct firing *firing, struct event *events, uint3
         struct foreign_batch batch = {
             .key = prepare_key(firing->queue, source, step),
             .values = collect_keys(events, k, AFTER_STEP_PENDING, n, states, &firing->arena),
-            .count = n};
+            .count = n,
+            .may_use_leases = firing->may_use_leases};
         buf_put(&checks->batches, &batch, sizeof batch);
     }
 }
@@ -523,6 +526,25 @@ static int fire_window(struct firing *firing, struct event *events, uint32_t cou
     return rc;
 }
 
+/* Returns whether the events are the whole queue, and only check new references. `end` is the
+ * offset after the last of them. */
+static bool are_final_checks(const struct after_queue *queue, const struct event *events,
+                             uint32_t count, uint64_t end)
+{
+    if (events[0].offset || end != record_log_size(&queue->log))
+        return false;
+
+    for (const struct event *event = events; event < events + count; event++) {
+        for (uint32_t i = 0; i < event->source->step_count; i++) {
+            const struct plan_foreign_key *key = event->source->steps[i].key.plan;
+            bool is_plain_check = key && !key->reverse && !key->deferrable && !key->has_period;
+            if (event->states[i] != AFTER_STEP_DONE && !is_plain_check)
+                return false;
+        }
+    }
+    return true;
+}
+
 static int fire_chunk(struct firing *firing, const struct buf *chunk, struct err *err)
 {
     enum { EVENT_BYTES_MIN = RECORD_LOG_HEADER_BYTES + 3 };
@@ -535,6 +557,8 @@ static int fire_chunk(struct firing *firing, const struct buf *chunk, struct err
         struct event *events = arena_alloc(&firing->arena, capacity * sizeof *events);
         while (at < chunk->len && count < capacity)
             events[count++] = parse_event(queue, chunk, queue->fired_to, &at);
+        firing->may_use_leases = kv_may_check_leased_keys(queue->owner->env.txn) &&
+                                 are_final_checks(queue, events, count, queue->fired_to + at);
         if (fire_window(firing, events, count, err))
             return err->code;
     }

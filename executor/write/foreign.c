@@ -827,6 +827,8 @@ static void list_parents(struct foreign_batch *batch, struct buf *lists, struct 
             batch->results[probes[i].index] = &list.results[list.n_keys - 1];
         }
         count_searches(x, probes[first].f, end - first, end - first);
+        if (batch->may_use_leases && kv_check_leased_keys(x->env.task, x->env.txn, &list))
+            continue;
         struct foreign_key_list listed = {x, probes[first].f, list};
         buf_put(lists, &listed, sizeof listed);
     }

@@ -65,6 +65,7 @@ struct foreign_batch {
     /* Set by foreign_lock_parents. Key i satisfies the foreign key if results[i] is not NULL and
      * points to KV_ROW_OK. Nothing is known about the other keys. */
     const uint8_t **results;
+    bool may_use_leases; /* Whether kv_check_leased_keys may replace the locks. */
 };
 
 /* Returns whether foreign_lock_parents should check `count` keys of `f`, which is in `plan`. */

@@ -15,6 +15,16 @@ int kv_lock_keys(struct task *task, struct kv_txn *txn, const struct kv_read *re
     return err_set(err, ERR_INTERNAL_ERROR, "kv_may_lock_keys was not asked");
 }
 
+bool kv_may_check_leased_keys(const struct kv_txn *txn)
+{
+    return false;
+}
+
+bool kv_check_leased_keys(struct task *task, struct kv_txn *txn, const struct kv_key_list *list)
+{
+    return false;
+}
+
 bool kv_key_is_held(const struct kv_txn *txn, const struct kv_schema *schema,
                     const struct bytes_view *key)
 {

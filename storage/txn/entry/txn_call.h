@@ -135,6 +135,10 @@ enum { TXN_HINT_INDEXES_MOVE = 1 };
  * second is the hint that grants it. Both need INSERT_PERMIT_LEVEL. */
 enum { TXN_WRITE_WANTS_PERMIT = 1, TXN_HINT_PERMIT = 2 };
 
+/* With this flag in the body of a COMMIT or PREPARE, a timestamp (u64) precedes the change set. The
+ * leader answers TXN_REFUSED instead of choosing a larger one (U8). It needs LEASED_KEY_LEVEL. */
+enum { TXN_COMMIT_HAS_DEADLINE = 0x10000 };
+
 /* With the mode of a TXN_OP_LOCK. */
 enum { TXN_LOCK_WITHOUT_ROW = 0x80 };
 /* This mode of a TXN_OP_LOCK is one step of kv_follow_key, and needs FOLLOW_KEY_LEVEL. n_rows is 0.

@@ -15,6 +15,7 @@
 #include "storage/txn/gateway/kv_journal_groups.h"
 #include "storage/txn/gateway/kv_deciders.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
+#include "storage/txn/gateway/kv_leased_keys.h"
 #include "storage/txn/route/kv_clock.h"
 
 /* ---- outcome slots --------------------------------------------------------------------------
@@ -78,7 +79,8 @@ static void encode_body(const struct commit *c, const struct kv_part *part, stru
     bool files = part->group == kv_change_set_group(c->txn);
     assert(c->epoch && c->n && c->session);
     buf_put_le32(body, (at_anchor ? TXN_AT_ANCHOR : 0) | (c->txn->commit.drops ? TXN_FREES : 0) |
-                           (part->gated ? TXN_GATES : 0) | (files ? TXN_CHANGE_SET : 0));
+                           (part->gated ? TXN_GATES : 0) | (files ? TXN_CHANGE_SET : 0) |
+                           (c->txn->leased_keys ? TXN_COMMIT_HAS_DEADLINE : 0));
     uint32_t heard = atomic_load(&c->txn->kv->generations[part->group]);
     if (c->forces_stale && part == c->parts[c->n - 1])
         heard = UINT32_MAX;
@@ -89,14 +91,16 @@ static void encode_body(const struct commit *c, const struct kv_part *part, stru
         buf_put_le32(body, c->groups[i] | (i < c->early_count ? TXN_GROUP_EARLY : 0));
     if (part->gated)
         buf_put_le64(body, part->gate);
+    if (c->txn->leased_keys)
+        buf_put_le64(body, kv_leased_keys_deadline(c->txn));
     if (files)
         kv_change_set_encode(c->txn, body);
 }
 
 /* Sends COMMIT or PREPARE to a group until an answer is there. Returns 0 or the error of a refusal.
  */
-static int send_commit(struct task *task, struct commit *c, struct kv_part *part, uint8_t op,
-                       uint8_t *status, struct txn_answer *answer, struct err *err)
+static int send_request(struct task *task, struct commit *c, struct kv_part *part, uint8_t op,
+                        uint8_t *status, struct txn_answer *answer, struct err *err)
 {
     struct txn_call call;
     struct txn_result result = {0};
@@ -125,6 +129,19 @@ static int send_commit(struct task *task, struct commit *c, struct kv_part *part
     buf_done(&body);
     buf_done(&result.body);
     return code;
+}
+
+/* A refusal may be due to the deadline of key checks, which new checks extend (U8). */
+static int send_commit(struct task *task, struct commit *c, struct kv_part *part, uint8_t op,
+                       uint8_t *status, struct txn_answer *answer, struct err *err)
+{
+    enum { RENEWALS_MAX = 3 };
+    for (int renewals = 0;; renewals++) {
+        int code = send_request(task, c, part, op, status, answer, err);
+        bool may_be_late = *status == TXN_REFUSED && c->txn->leased_keys;
+        if (!may_be_late || renewals == RENEWALS_MAX || !kv_leased_keys_renew(task, c->txn))
+            return code;
+    }
 }
 
 static int fail_locks_lost(struct err *err)
@@ -232,7 +249,7 @@ static void prepare_deciders(struct task *task, struct commit *c)
 
 enum prepared { ALL_PREPARED, SOME_STALE, DECIDED, SOME_REFUSED };
 
-/* What the first `count` answers say together; the timestamp when all are prepared under this epoch. */
+/* Judges the first `count` answers. *ts is the largest timestamp of this epoch's Prepares. */
 static enum prepared judge_prepares(struct commit *c, uint32_t count, hlc_time *ts)
 {
     enum prepared all = ALL_PREPARED;

@@ -6,16 +6,18 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "storage/tablet/node_fan_out.h"
+#include "storage/tablet/store_regions.h"
 
 enum {
     METHOD_REVOKE = 205,
-    REVOCATION_BYTES = 12, /* Both the request and the response have this size. */
+    REVOCATION_BYTES = 12, /* The size of the request, and of a response without a deadline. */
     /* How long the leader honors a lease. The excess allows for clocks that run at different rates.
      */
     HONORED_US = READ_LEASE_US + READ_LEASE_US / 50,
     REFERENCE_HONORED_US = REFERENCE_LEASE_US + REFERENCE_LEASE_US / 50,
     UNWRITTEN_US = 1000000, /* A table gets leases if it has not been written for this long. */
     UNUSED_US = 5000000,
+    KEYS_KEPT_US = 500000,
     RETRY_US = 10000,
     TABLES_MAX = 256,
 };
@@ -32,6 +34,7 @@ struct leased_table {
     /* Until then, a lease of an earlier leader, or of a holder's earlier process, may be in use. */
     uint64_t inherited_until_us;
     hlc_time inherited_limit_ts;
+    hlc_time key_deadline; /* The latest from this leader or from the holder of a revoked lease. */
     bool is_logging; /* An entry that writes or removes the 'L' key is in flight. */
     bool has_limits; /* The table may have been leased as a reference table. */
     struct lease leases[TXN_NODES_MAX + 1];
@@ -127,8 +130,24 @@ static void log_key(struct task *task, struct txn_group *g, struct leased_table 
         table->is_logging = false;
 }
 
+static bool may_hold_update_lock(const struct lock_txn *txn, uint64_t table)
+{
+    bool uses_table = false;
+    for (uint32_t i = 0; i < txn->n_uses; i++)
+        uses_table |= txn->uses[i].storage == table;
+    if (!uses_table || txn->spill || txn->claim)
+        return uses_table;
+
+    list_each(struct lock_holder, holder, &txn->holders, txn_link)
+    {
+        if (holder->mode == KV_LOCK_UPDATE && holder->row->space->storage == table)
+            return true;
+    }
+    return false;
+}
+
 /* Returns whether the table has neither a recent write, nor an uncommitted one, nor a strong lock.
- * A recent write does not count for a reference table. */
+ * A recent write does not count for a reference table, but a lock that blocks key checks does. */
 static bool is_quiet(const struct txn_group *g, const struct leased_table *table, bool is_reference)
 {
     if (!is_reference && clock_us(g) < table->written_us + UNWRITTEN_US &&
@@ -137,9 +156,13 @@ static bool is_quiet(const struct txn_group *g, const struct leased_table *table
     if (lock_table_find(&g->locks, table->id, LOCK_SHARD_CHANGES, "", 0) ||
         owned_ranges_are_moving(g, table->id))
         return false;
+
+    bool has_key_checks = is_reference && store_has_regions(g->kv->store);
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (txn && lock_txn_may_write(txn, table->id))
+            return false;
+        if (txn && has_key_checks && may_hold_update_lock(txn, table->id))
             return false;
     }
     return true;
@@ -190,6 +213,64 @@ bool read_leases_grant(struct txn_group *g, uint64_t id, const struct kv_txn_id 
     return true;
 }
 
+/* ---- key checks (U8, U9) ---- */
+
+/* The 'L' key makes a successor wait for longer than this deadline. */
+static hlc_time keep_keys_as_leader(struct txn_group *g, uint64_t id, hlc_time ts)
+{
+    struct leased_table *table = intmap_get(&g->leased_tables, id);
+    bool is_known_to_successors =
+        table && !table->is_logging && is_logged(g, id, true) && ts <= group_read_limit(g->group);
+    if (!is_known_to_successors || g->grace != GRACE_OVER || !is_quiet(g, table, true))
+        return 0;
+
+    txn_group_note_read(g, ts);
+    table->granted_us = clock_us(g);
+    table->key_deadline = larger(table->key_deadline, ts + hlc_make(KEYS_KEPT_US, 0));
+    return table->key_deadline;
+}
+
+hlc_time read_leases_keep_keys(struct txn_group *g, uint64_t id, hlc_time *ts)
+{
+    if (g->leading)
+        return keep_keys_as_leader(g, id, *ts);
+
+    uint64_t revocations = closed_count_revocations(&g->closed);
+    hlc_time granted_ts = closed_find_reference(&g->closed, id, clock_us(g));
+    *ts = larger(*ts, granted_ts);
+    hlc_time deadline = *ts + hlc_make(KEYS_KEPT_US, 0);
+    if (!granted_ts || deadline > reference_limit(granted_ts))
+        return 0;
+
+    /* A revocation on another core either is counted here, or reports this deadline. */
+    g->key_deadline = larger(g->key_deadline, deadline);
+    return closed_count_revocations(&g->closed) == revocations ? deadline : 0;
+}
+
+/* A writer revokes the leases in any case, even if this node knows of no regions yet. */
+bool read_leases_may_keep_keys(const struct txn_group *g, const struct lock_txn *txn, uint64_t id)
+{
+    const struct leased_table *table = intmap_get(&g->leased_tables, id);
+    return table && table->has_limits &&
+           (store_has_regions(g->kv->store) || lock_txn_may_write(txn, id));
+}
+
+/* Only the clock matters for safety. The wait lets the checked rows commit, and avoids a jump. */
+static int pass_key_deadline(struct task *task, struct txn_group *g, uint64_t id, struct err *err)
+{
+    const struct leased_table *table = intmap_get(&g->leased_tables, id);
+    hlc_time deadline = table ? table->key_deadline : 0;
+    if (!deadline)
+        return 0;
+
+    uint64_t now_us = hlc_micros(hlc_now(g->kv->hlc));
+    if (hlc_micros(deadline) > now_us &&
+        task_sleep(task, (hlc_micros(deadline) - now_us) * 1000, err))
+        return err->code;
+    hlc_merge_trusted(g->kv->hlc, deadline);
+    return 0;
+}
+
 /* ---- revoking ---- */
 
 static node_id find_holder(const struct leased_table *table, uint64_t now_us)
@@ -236,9 +317,14 @@ static bool send_revocation(struct task *task, struct txn_group *g, uint64_t tab
 
     /* A holder that has restarted has forgotten the snapshots that it has served. */
     bool is_known =
-        reply.msg_len == REVOCATION_BYTES && load_le32(reply.msg + 8) == lease->boot_epoch;
+        reply.msg_len >= REVOCATION_BYTES && load_le32(reply.msg + 8) == lease->boot_epoch;
     if (is_known && lease->limit_ts)
         hlc_merge_trusted(g->kv->hlc, load_le64(reply.msg));
+
+    struct leased_table *leased = intmap_get(&g->leased_tables, table);
+    if (leased && lease->limit_ts && reply.msg_len >= REVOCATION_BYTES + sizeof(hlc_time))
+        leased->key_deadline =
+            larger(leased->key_deadline, load_le64(reply.msg + REVOCATION_BYTES));
     rpc_reply_done(&reply);
     return is_known || !lease->limit_ts;
 }
@@ -270,7 +356,7 @@ static int revoke_at_node(struct task *task, void *arg, uint32_t node, struct er
     return 0;
 }
 
-int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id, struct err *err)
+static int revoke_leases(struct task *task, struct txn_group *g, uint64_t id, struct err *err)
 {
     raft_term term = g->term;
     int code = 0;
@@ -295,6 +381,12 @@ int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id, stru
             code = task_sleep(task, (uint64_t)RETRY_US * 1000, err);
     }
     return code;
+}
+
+int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id, struct err *err)
+{
+    int code = revoke_leases(task, g, id, err);
+    return code ? code : pass_key_deadline(task, g, id, err);
 }
 
 /* Records a write of the table, and returns whether it may be leased. */
@@ -332,7 +424,7 @@ int read_leases_revoke_written(struct task *task, struct txn_group *g, const str
     if (g->kv->faults & TXN_FAULT_READ_LEASE_UNREVOKED)
         return 0;
     while (!code && g->leased_tables.count && (table = note_writes(g, id)))
-        code = read_leases_revoke(task, g, table, err);
+        code = revoke_leases(task, g, table, err);
     return code;
 }
 
@@ -346,6 +438,8 @@ static int serve_revocation(struct task *task, void *ctx, const struct rpc_in *i
     if (g && out) {
         buf_put_le64(&out->msg, promised_ts);
         buf_put_le32(&out->msg, g->kv->boot_epoch);
+        if (g->key_deadline)
+            buf_put_le64(&out->msg, g->key_deadline);
     }
     return 0;
 }
@@ -360,7 +454,7 @@ void read_leases_register(struct kv *kv)
 /* Returns whether this leader and all later ones commit above the limits of the table's leases. */
 static bool are_limits_closed(const struct txn_group *g, const struct leased_table *table)
 {
-    hlc_time limit_ts = find_limit(table);
+    hlc_time limit_ts = larger(find_limit(table), table->key_deadline);
     if (!limit_ts)
         return true;
     hlc_merge_trusted(g->kv->hlc, limit_ts);

@@ -11,7 +11,8 @@
  * as its value. tests/model/reference_explorer.c checks these rules.
  *
  *     revocation  request   group (u32), table (u64)
- *                 response  the largest snapshot served (u64), the holder's boot epoch (u32)
+ *                 response  the largest snapshot served (u64), the holder's boot epoch (u32), and
+ *                           the latest deadline of its key checks (u64) if it has made any (U9)
  *
  * All functions except read_leases_register must be called on the group's core. A function that
  * takes a task may wait, and the leadership may have ended when it returns.
@@ -33,11 +34,18 @@ void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id, bo
  * lease of a reference table. The caller must be serving as the leader. */
 bool read_leases_grant(struct txn_group *g, uint64_t id, const struct kv_txn_id *holder,
                        hlc_time limit_ts);
-/* Waits until no node holds a lease on the table. The caller must prevent new ones. Fails only if
- * the task is canceled. */
+/* Promises that the present keys of a reference table stay until the returned deadline (U8), or
+ * returns 0. A follower needs a lease for that, and a leader must be serving. *ts is the caller's
+ * clock, and is raised to a snapshot that has these keys. */
+hlc_time read_leases_keep_keys(struct txn_group *g, uint64_t id, hlc_time *ts);
+/* Returns whether the transaction must call read_leases_revoke after it has locked rows of the
+ * table FOR UPDATE (U9). */
+bool read_leases_may_keep_keys(const struct txn_group *g, const struct lock_txn *txn, uint64_t id);
+/* Waits until no node holds a lease on the table, and the clock has passed the deadlines of its key
+ * checks. The caller must prevent new ones. Fails only if the task is canceled. */
 int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id,
                        struct err *err) MUST_CHECK;
-/* Does the same for all tables that the transaction has written. */
+/* Ends the leases of all tables that the transaction has written, but waits for no deadline. */
 int read_leases_revoke_written(struct task *task, struct txn_group *g, const struct kv_txn_id *id,
                                struct err *err) MUST_CHECK;
 /* Forgets the tables whose leases are no longer used. */

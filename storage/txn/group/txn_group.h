@@ -113,6 +113,7 @@ struct txn_group {
     bool has_loaded_state; /* The replica has not itself applied all entries since the first. */
     struct buf permit_holders; /* The nodes that may buffer inserts (leader/txn_permit.c). */
     uint32_t permit_bar_count; /* The running requests that prevent new insert permits. */
+    _Atomic hlc_time key_deadline; /* The latest that this replica has given under a lease (U8). */
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

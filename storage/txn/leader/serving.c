@@ -5,6 +5,7 @@
 
 #include "base/config/optimization.h"
 #include "storage/lsm/lsm_unread.h"
+#include "storage/txn/group/read_leases.h"
 #include "storage/txn/leader/txn_announce.h"
 #include "storage/txn/leader/txn_backfill.h"
 #include "storage/txn/leader/txn_inherit.h"
@@ -285,6 +286,22 @@ int serving_refuse_newer(struct serving *s, const uint8_t *key, uint32_t key_len
     if (is_serving && info.found && serving_is_unseen(s, info.ts))
         return serving_fail_concurrent(s, key, key_len, info.deleted, err);
     return is_serving ? serving_need_tablet(s, s->lsm_shard, err) : code;
+}
+
+int serving_await_key_checks(struct serving *s, struct err *err)
+{
+    /* The request that first took these locks has waited. */
+    bool is_buffered = s->call->op == TXN_OP_WRITE && s->call->flags & TXN_CALL_FOR_WRITE;
+    if (is_buffered || s->call->is_replay || s->result->status != TXN_OK)
+        return 0;
+
+    serving_recheck(s);
+    if (s->result->status != TXN_OK || !read_leases_may_keep_keys(s->g, s->txn, s->storage))
+        return 0;
+
+    int code = read_leases_revoke(s->task, s->g, s->storage, err);
+    serving_recheck(s);
+    return code;
 }
 
 int serving_spill_if_big(struct serving *s, struct err *err)

@@ -85,6 +85,8 @@ int serving_refuse_newer(struct serving *s, const uint8_t *key, uint32_t key_len
  * the repeated request. */
 bool serving_is_foreign(const struct serving *s, uint16_t shard, const uint8_t *key,
                         size_t key_len);
+/* U9. Waits for the key checks without locks, after the request has locked rows FOR UPDATE. */
+int serving_await_key_checks(struct serving *s, struct err *err) MUST_CHECK;
 /* Spills a large transaction at the end of a request, so that its rest fits into one entry. */
 int serving_spill_if_big(struct serving *s, struct err *err) MUST_CHECK;
 

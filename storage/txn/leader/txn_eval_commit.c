@@ -15,6 +15,7 @@ struct committing {
     bool prepare;
     struct txn_command head;
     uint64_t gates; /* the number the transaction's table locks here should have */
+    hlc_time deadline;
     struct buf_reader change_set;
     const uint8_t *groups; /* The participants in the request, as 32-bit numbers. */
 };
@@ -22,7 +23,8 @@ struct committing {
 static int decode_body(struct committing *c, struct err *err)
 {
     struct buf_reader in = buf_reader_of(c->call->body, c->call->body_len);
-    c->head.flags = (uint16_t)buf_take_le32(&in);
+    uint32_t flags = buf_take_le32(&in);
+    c->head.flags = (uint16_t)flags;
     c->head.generation = buf_take_le32(&in);
     c->head.epoch = buf_take_le32(&in);
     c->head.n_groups = buf_take_le16(&in);
@@ -31,6 +33,7 @@ static int decode_body(struct committing *c, struct err *err)
     c->groups = buf_take(&in, c->head.n_groups * sizeof(uint32_t));
     if (c->head.flags & TXN_GATES)
         c->gates = buf_take_le64(&in);
+    c->deadline = flags & TXN_COMMIT_HAS_DEADLINE ? buf_take_le64(&in) : HLC_MAX;
     c->change_set = in;
     if (c->head.flags & TXN_CHANGE_SET)
         in.bad |= !txn_change_set_decode(in.at, buf_reader_left(&in), &(struct txn_change_set){0});
@@ -214,9 +217,9 @@ static int propose_entry(struct task *task, struct committing *c, struct lock_tx
     move_history_record(txn, c->prepare && !txn->adopted.gateway, c->call->voided, c->call->n_void);
     build_entry(c, txn, &entry);
     hlc_time ts = txn_group_choose_ts(g);
-    if (ts > txn_call_expiry(c->call)) {
+    if (ts > txn_call_expiry(c->call) || ts > c->deadline) {
         buf_done(&entry);
-        result->status = TXN_BUSY;
+        result->status = ts > c->deadline ? TXN_REFUSED : TXN_BUSY;
         return 0;
     }
     assert(!was_prepared || c->prepare); /* several groups are never one again */

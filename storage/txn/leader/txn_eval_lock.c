@@ -434,6 +434,8 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
             break;
     }
     code = serving_end_claims(&s, code, err);
+    if (!code && mode == KV_LOCK_UPDATE && g->leased_tables.count)
+        code = serving_await_key_checks(&s, err);
     if (!code && call->flags & TXN_CALL_FINDS_WRITERS)
         code = find_writers(&s, &in, err);
     if (!code && mode == TXN_LOCK_FOLLOW)

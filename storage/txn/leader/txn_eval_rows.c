@@ -288,6 +288,8 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
     }
     arena_block_free(s.block);
     code = serving_end_claims(&s, code, err);
+    if (!code && op == KV_DELETE && g->leased_tables.count)
+        code = serving_await_key_checks(&s, err);
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "write request is malformed");
     assert(code || result->status != TXN_OK || result->body.len == n); /* an answer a row */

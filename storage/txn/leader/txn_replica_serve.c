@@ -1,5 +1,6 @@
 #include "storage/txn/leader/txn_replica_serve.h"
 
+#include "storage/txn/group/read_leases.h"
 #include "storage/txn/leader/txn_follower_check.h"
 #include "storage/txn/leader/txn_scan.h"
 #include "storage/txn/route/nearest_replica.h"
@@ -40,6 +41,44 @@ static hlc_time find_stale(struct task *task, struct txn_group *g, uint64_t stal
     return ts;
 }
 
+/* Returns the tablet if it has the table's rows at `ts`, or NULL. */
+static struct lsm *find_tablet(struct txn_group *g, const struct kv_schema *schema, uint16_t shard,
+                               hlc_time ts)
+{
+    const struct kv_schema *stored = group_tablet_schema(g->group, schema->id, shard);
+    if (!stored || stored->version != schema->version || owned_ranges_are_partial(g, schema->id))
+        return NULL;
+
+    struct lsm *lsm = group_tablet(g->group, schema->id, shard);
+    bool is_current =
+        g->leading ? group_lease_ok(g->group) : txn_follower_has_rows(g, schema, shard, ts);
+    return is_current && lsm_flushed(lsm) <= group_applied(g->group) ? lsm : NULL;
+}
+
+/* U8. Returns a deadline if all keys, which are of one table, exist at *ts, and otherwise 0. The
+ * gateway then locks them at the leader, which also deals with an unreadable file. */
+static hlc_time find_keys(struct task *task, struct txn_group *g, struct buf_reader *in,
+                          hlc_time *ts)
+{
+    struct kv_schema schema = {0};
+    hlc_time deadline = 0;
+    *ts = hlc_now(g->kv->hlc);
+    for (uint16_t shard; nearest_replica_take(in, &schema, &shard); task_tick(task, 1)) {
+        size_t key_len = 0;
+        const uint8_t *key = buf_take_sized(in, &key_len);
+        deadline = deadline ? deadline : read_leases_keep_keys(g, schema.home, ts);
+        struct lsm *lsm = deadline && !in->bad ? find_tablet(g, &schema, shard, *ts) : NULL;
+
+        struct lsm_version_info newest;
+        struct err ignored;
+        if (!lsm || lsm_get(task, lsm, key, (uint32_t)key_len, HLC_MAX, &newest, NULL, &ignored))
+            return 0;
+        if (!newest.found || newest.deleted || newest.ts > *ts)
+            return 0;
+    }
+    return deadline;
+}
+
 int txn_replica_serve(struct task *task, struct txn_group *g, const struct txn_call *call,
                       struct txn_result *result, struct err *err)
 {
@@ -53,7 +92,7 @@ int txn_replica_serve(struct task *task, struct txn_group *g, const struct txn_c
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint8_t question = buf_take_u8(&in);
     uint64_t staleness_us = buf_take_le64(&in);
-    in.bad |= call->op != TXN_OP_READ_INDEX || question > REPLICA_STALE;
+    in.bad |= call->op != TXN_OP_READ_INDEX || question > REPLICA_KEYS;
 
     hlc_time ts;
     if (in.bad || !read_index_replica(g->kv, call->group))
@@ -62,6 +101,8 @@ int txn_replica_serve(struct task *task, struct txn_group *g, const struct txn_c
         ts = find_lease(g, &in);
     else if (question == REPLICA_REFERENCE)
         ts = find_references(g, &in);
+    else if (question == REPLICA_KEYS)
+        ts = find_keys(task, g, &in, &result->clock);
     else
         ts = find_stale(task, g, staleness_us, &in);
     if (in.bad)

@@ -19,6 +19,7 @@ enum replica_question {
     REPLICA_LEASE,     /* It asks for the snapshot of the tables' read leases (F5). */
     REPLICA_REFERENCE, /* It asks for the lowest current snapshot of reference tables (F11). */
     REPLICA_STALE,     /* It asks for a stale snapshot at which the tablets can be read (F8). */
+    REPLICA_KEYS,      /* It asks until when keys exist (U8). A sized key follows each tablet. */
 };
 
 /* Returns whether both this node and `node` have a region, and these differ. */
