@@ -17,8 +17,15 @@ bool txn_node_is_far(const struct kv *kv, node_id node)
 bool txn_group_is_far(const struct kv *kv, uint32_t group)
 {
     struct store_route route;
-    return store_has_regions(kv->store) && store_route(kv->store, group, &route) &&
-           txn_node_is_far(kv, route.leader_node);
+    if (!store_has_regions(kv->store) || !store_route(kv->store, group, &route))
+        return false;
+    if (route.leader_node)
+        return txn_node_is_far(kv, route.leader_node);
+
+    for (uint32_t i = 0; i < route.n_replicas; i++)
+        if (!txn_node_is_far(kv, route.nodes[i]))
+            return false;
+    return route.n_replicas > 0;
 }
 
 node_id nearest_replica_find(struct kv *kv, uint32_t group)
