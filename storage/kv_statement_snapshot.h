@@ -48,6 +48,16 @@ enum read_strategy {
  * READ COMMITTED snapshot then does not ask its leaders in other regions, as under R11. */
 enum { KV_ONLY_CHECKED = 0x80 };
 
+/* How a statement uses a partition, from the weakest need for a snapshot to the strongest (R35). */
+enum kv_partition_use {
+    KV_PARTITION_WRITTEN,   /* It is not scanned, but rows may be routed to it. */
+    KV_PARTITION_CHOSEN,    /* A condition decides at run time whether it is scanned. */
+    KV_PARTITION_LOOKED_UP, /* A query reads a few keys in it, as it does in other partitions. */
+    KV_PARTITION_JOINED,    /* It may be chosen or looked up for each row of another table. */
+    KV_PARTITION_SCANNED,
+    KV_NO_PARTITION,
+};
+
 struct kv_stale_snapshot {
     bool is_found;
     hlc_time ts; /* It is 0 if the transaction already has the snapshot, or no group is read. */
@@ -74,6 +84,8 @@ struct kv_statement {
     bool is_short;          /* It is too short to gain from the processors of other nodes. */
     /* It is a query whose rows are never locked or followed to later versions (R27). */
     bool reads_only_snapshot;
+    /* An enum kv_partition_use for each schema, or NULL if all count as KV_NO_PARTITION. */
+    const uint8_t *partition_uses;
 };
 
 /* What follows from the snapshot for the execution. */

@@ -7,6 +7,8 @@
 #include "planner/catalog/system_layout.h"
 #include "planner/plan/plan_unread.h"
 #include "server/query/plan/planning.h"
+#include "server/query/plan/plan_partitions.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/kv_statement_snapshot.h"
 
 uint64_t core_cache_limit(const struct sql_node *node, uint64_t most)
@@ -123,6 +125,8 @@ int plan_load(struct session *s, const struct plan *plan, struct cached_plan **o
     p->publication_stamp = p->flags & PLAN_READ_ONLY ? 0 : publication_stamp(&s->view);
     fill_shape(plan, p);
     fill_locks(s, plan, p);
+    if (store_has_regions(s->node->store))
+        p->partition_uses = plan_partitions_classify(&s->view, exec, &p->arena);
     *out = p;
     return 0;
 }

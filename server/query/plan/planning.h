@@ -65,6 +65,7 @@ struct cached_plan {
     const struct catalog_reads *reads;
     uint64_t cluster_stamp;
     uint64_t fingerprint, verified_number;
+    const uint8_t *partition_uses; /* See plan_partitions.h. It is NULL without regions. */
 };
 
 /* Returns the size of a cache of one core: `most`, or less on a node with little memory. */

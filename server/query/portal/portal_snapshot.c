@@ -106,6 +106,7 @@ struct kv_statement portal_describe_statement(const struct session *s, const str
         .schemas = schemas,
         .n_schemas = n_schemas,
         .modes = plan->snapshot_modes,
+        .partition_uses = plan->partition_uses,
         .shared = find_shared(s, p),
         .stale = p->stale,
         .use = exec_plan_snapshot_use(plan->exec),

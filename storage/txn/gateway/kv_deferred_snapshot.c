@@ -9,6 +9,7 @@
 #include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/group/txn_group.h"
+#include "storage/txn/gateway/kv_late_groups.h"
 #include "storage/txn/leader/txn_first_scan.h"
 
 void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
@@ -80,12 +81,16 @@ int kv_snapshot_acquire(struct task *task, struct kv_txn *txn, struct err *err)
     if (!txn->reads.deferred)
         return 0;
 
-    struct kv_open_request request = {txn->statement.groups, txn->statement.n_groups,
+    struct kv_open_request request = {txn->statement.groups, kv_late_groups_start(txn),
                                       .begins_statement = true};
     int code = kv_follower_open_closed(task, txn, request, err);
-    if (!code)
-        kv_snapshot_publish(txn, NULL);
-    return code;
+    if (code)
+        return code;
+
+    if (txn->late.may_be_scanned)
+        kv_txn_mark_partial(txn);
+    kv_snapshot_publish(txn, NULL);
+    return 0;
 }
 
 /* ---- plan fragments on other nodes ----

@@ -6,6 +6,7 @@
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_members.h"
+#include "storage/txn/gateway/kv_late_groups.h"
 #include "storage/txn/leader/txn_serial.h"
 
 struct kv_named_table {
@@ -92,6 +93,8 @@ static int enroll_statement(struct task *task, struct kv_txn *txn, struct err *e
         enrollment->is_named |= groups[i] != PLACE_SYSTEM_GROUP;
         enrollment->used |= enrollment->is_named && enrollment->ticket;
     }
+
+    n = kv_late_groups_start(txn);
     return n > OPTIMIZATION(statement_groups_asked) ? 0
                                                     : kv_serial_enroll(task, txn, groups, n, err);
 }

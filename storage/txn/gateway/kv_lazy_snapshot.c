@@ -9,6 +9,7 @@
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/route/kv_clock.h"
+#include "storage/txn/gateway/kv_late_groups.h"
 #include "storage/txn/route/nearest_replica.h"
 
 static bool has_many_groups(const struct kv_snapshot_request *request)
@@ -50,7 +51,7 @@ static void add_one_group_of(const struct kv_txn *txn, struct kv_snapshot_reques
     for (uint32_t i = 0; i < schema->n_shards; i++) {
         uint32_t shard = (uint32_t)((txn->id.number + i) % schema->n_shards);
         uint32_t group = kv_group_of(txn->kv, schema, shard);
-        if (kv_group_has_quorum(txn->kv, group)) {
+        if (kv_group_has_quorum(txn->kv, group) && !kv_late_groups_include(txn, group)) {
             kv_groups_add(request->groups, &request->n_groups, group);
             return;
         }

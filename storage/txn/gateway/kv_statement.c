@@ -9,7 +9,8 @@
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
 #include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/route/kv_clock.h"
-#include "storage/txn/route/nearest_replica.h"
+#include "storage/txn/gateway/kv_late_groups.h"
+#include "storage/tablet/store_regions.h"
 
 /* ---- the statement's tables ---- */
 
@@ -27,21 +28,16 @@ static uint32_t count_groups(const struct kv_txn *txn, const struct kv_statement
     return n;
 }
 
-/* Stores at most `max` distinct groups of the tables, and returns their number. With `modes`, it
- * omits the distant groups that only foreign key checks use. */
-static uint32_t list_groups(struct kv *kv, const struct kv_statement *statement,
-                            const uint8_t *modes, uint32_t *groups, uint32_t max)
+/* Stores at most `max` distinct groups of the tables, and returns their number. */
+static uint32_t list_groups(struct kv *kv, const struct kv_statement *statement, uint32_t *groups,
+                            uint32_t max)
 {
     uint32_t n = 0;
     for (uint32_t i = 0; i < statement->n_schemas; i++) {
         const struct kv_schema *schema = statement->schemas[i];
         uint32_t n_shards = kv_is_temp(schema->id) ? 0 : schema->n_shards;
-        bool is_only_checked = modes && modes[i] & KV_ONLY_CHECKED;
-        for (uint32_t shard = 0; shard < n_shards && n < max; shard++) {
-            uint32_t group = kv_group_of(kv, schema, shard);
-            if (!is_only_checked || !txn_group_is_far(kv, group))
-                kv_groups_add(groups, &n, group);
-        }
+        for (uint32_t shard = 0; shard < n_shards && n < max; shard++)
+            kv_groups_add(groups, &n, kv_group_of(kv, schema, shard));
     }
     return n;
 }
@@ -98,7 +94,11 @@ static void enter_statement(struct kv_txn *txn, const struct kv_statement *state
     for (uint32_t i = 0; i < statement->n_schemas; i++)
         shard_count += statement->schemas[i]->n_shards;
     kv_statement_reserve_groups(txn, shard_count < max ? shard_count : max);
-    current->n_groups = list_groups(txn->kv, statement, NULL, current->groups, max);
+    current->n_groups = list_groups(txn->kv, statement, current->groups, max);
+    txn->late = (struct kv_txn_late){0};
+    if (statement->modes && store_has_regions(txn->kv->store))
+        kv_late_groups_choose(txn, statement);
+
     encode_tables(statement, &current->tables);
     kv_reference_list(txn, statement);
 }
@@ -196,6 +196,16 @@ struct kv_read kv_read_now(struct kv_txn *txn, const struct kv_read *read)
 
 /* ---- acquiring the snapshot ---- */
 
+static bool asks_root(struct kv *kv, const struct kv_snapshot_request *request,
+                      const struct kv_schema *schema)
+{
+    for (uint32_t shard = 0; shard < schema->n_shards; shard++)
+        for (uint32_t i = 0; i < request->n_groups; i++)
+            if (request->groups[i] == kv_group_of(kv, schema, shard))
+                return true;
+    return false;
+}
+
 /* Adds the members of the tables that have moved, unless the cluster's clock is cheaper to ask. */
 static void add_members(struct kv_txn *txn, struct kv_snapshot_request *request, bool is_for_all)
 {
@@ -206,10 +216,17 @@ static void add_members(struct kv_txn *txn, struct kv_snapshot_request *request,
     if (!count || request->omits_members)
         return;
 
-    for (uint32_t i = 0; i < statement->n_schemas; i++)
-        if (kv_range_member_count(txn->kv, statement->schemas[i]->home))
-            request->n_groups = kv_range_add_members(txn->kv, statement->schemas[i],
-                                                     request->groups, request->n_groups);
+    /* A snapshot that asks a root must ask all members (R16), and these may include late roots. */
+    for (bool may_grow = true; may_grow;) {
+        uint32_t earlier_count = request->n_groups;
+        for (uint32_t i = 0; i < statement->n_schemas; i++) {
+            const struct kv_schema *schema = statement->schemas[i];
+            if (kv_range_member_count(txn->kv, schema->home) && asks_root(txn->kv, request, schema))
+                request->n_groups =
+                    kv_range_add_members(txn->kv, schema, request->groups, request->n_groups);
+        }
+        may_grow = txn->late.count && request->n_groups > earlier_count;
+    }
     for (uint32_t i = 0; i < request->n_groups; i++)
         if (request->groups[i] > request->group_count)
             request->group_count = request->groups[i];
@@ -233,7 +250,10 @@ static int ask_known_groups(struct task *task, struct kv_txn *txn,
                       (statement->reads_other_tables && !statement->shared);
     bool knows_moves = kv_range_move_count(txn->kv) != 0;
     uint32_t groups[knows_moves ? TXN_GROUP_ID_MAX : max];
-    uint32_t n = list_groups(txn->kv, statement, is_for_all ? NULL : statement->modes, groups, max);
+    bool has_late = begins_statement && txn->late.count;
+    uint32_t n = has_late ? txn->late.first : list_groups(txn->kv, statement, groups, max);
+    if (has_late)
+        memcpy(groups, txn->statement.groups, n * sizeof *groups);
     struct kv_snapshot_request wanted = {statement, begins_statement, max, groups, n};
     if (knows_moves)
         add_members(txn, &wanted, is_for_all);
@@ -248,8 +268,22 @@ static int ask_known_groups(struct task *task, struct kv_txn *txn,
             groups[n] = PLACE_SYSTEM_GROUP + n;
     *covers_all = n == wanted.group_count;
     struct kv_open_request request = {groups, n, begins_statement, *covers_all};
-    return begins_statement ? kv_follower_open_closed(task, txn, request, err)
-                            : kv_txn_open_groups(task, txn, &request, err);
+    int code = begins_statement ? kv_follower_open_closed(task, txn, request, err)
+                                : kv_txn_open_groups(task, txn, &request, err);
+    if (!code && has_late && txn->late.may_be_scanned && !*covers_all)
+        kv_txn_mark_partial(txn);
+    return code;
+}
+
+/* Chooses the late groups again after a leader has not answered, because this node may not have
+ * known of the loss yet. Returns whether fewer groups remain to be asked. */
+static bool omit_lost_groups(struct kv_txn *txn, const struct kv_statement *statement)
+{
+    struct kv_txn_statement *current = &txn->statement;
+    uint32_t earlier_count = txn->late.count;
+    current->n_groups = list_groups(txn->kv, statement, current->groups, current->n_groups);
+    kv_late_groups_choose(txn, statement);
+    return txn->late.count > earlier_count;
 }
 
 /* Acquires a snapshot for the statement's tables, or for every table if others will use it too. */
@@ -260,6 +294,12 @@ static int ask_leaders(struct task *task, struct kv_txn *txn, const struct kv_st
         uint64_t move_count = kv_range_move_count(txn->kv);
         bool covers_all = false;
         int code = ask_known_groups(task, txn, statement, begins_statement, &covers_all, err);
+        bool may_omit_more = code == ERR_SYSTEM_ERROR && statement->partition_uses;
+        if (may_omit_more && omit_lost_groups(txn, statement)) {
+            txn->retry = KV_RETRY_NONE;
+            err_clear(err);
+            continue;
+        }
 
         /* A response may have named a new owner, which was not asked (ranges.md, N10). */
         bool is_outdated =
@@ -358,6 +398,8 @@ static bool reads_locally(const struct kv_txn *txn, const struct kv_statement *s
                           enum read_strategy strategy, const struct kv_read *read)
 {
     if (statement->stale.is_found || strategy == READ_LEASE)
+        return true;
+    if (txn->late.count && txn->ssi.serial) /* A fragment would enroll in the lost groups. */
         return true;
     if (strategy == READ_INDEX)
         return kv_follower_is_closed(txn, read);

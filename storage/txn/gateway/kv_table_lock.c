@@ -9,6 +9,8 @@
 #include "storage/kv_range.h"
 #include "storage/kv_table_lock.h"
 #include "storage/txn/gateway/kv_groups.h"
+#include "storage/txn/gateway/kv_late_groups.h"
+#include "storage/kv_availability.h"
 #include "storage/txn/gateway/kv_members.h"
 
 /* An element of txn->locks.tables. */
@@ -326,9 +328,12 @@ int kv_table_lock_wait(struct task *task, struct kv_txn *txn, struct err *err)
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
     kv_statement_add_members(txn);
-    for (uint32_t i = 0; !code && i < txn->statement.n_groups; i++)
-        code = check_weak_lock(task, txn, txn->statement.groups[i], &txn->statement.tables, KV_WAIT,
-                               err);
+    for (uint32_t i = 0; !code && i < txn->statement.n_groups; i++) {
+        /* The statement may not need a lost partition (R35). */
+        uint32_t group = txn->statement.groups[i];
+        if (i < kv_late_groups_start(txn) || kv_group_has_quorum(txn->kv, group))
+            code = check_weak_lock(task, txn, group, &txn->statement.tables, KV_WAIT, err);
+    }
     return code;
 }
 

@@ -221,6 +221,12 @@ struct kv_txn_leases {
     } groups[KV_LEASED_GROUPS_MAX];
 };
 
+/* The groups that the snapshot of the last statement does not ask (kv_late_groups.h). */
+struct kv_txn_late {
+    uint32_t first, count; /* Their positions in kv_txn_statement.groups. */
+    bool may_be_scanned;
+};
+
 struct kv_txn {
     struct kv *kv;
     struct kv_core *core;
@@ -257,6 +263,7 @@ struct kv_txn {
     struct kv_txn_leases leases;
     uint32_t read_database; /* See kv_txn_set_database. */
     struct kv_leased_keys *leased_keys; /* The newest check without a lock, or NULL (U8). */
+    struct kv_txn_late late;
 };
 
 /* Returns the transaction's state in the group, or NULL if it has none or `txn` is NULL. */
