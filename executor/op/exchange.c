@@ -428,6 +428,21 @@ static int open_sources(struct exchange_op *e, struct err *err)
                                   : start_instances(e, layout, err);
 }
 
+int exchange_prefetch(struct op *op, struct err *err)
+{
+    struct exchange_op *e = (struct exchange_op *)op;
+    if (e->opened)
+        return 0;
+
+    /* A scan needs one request for a few rows. A fragment needs two if its node lacks the plan. */
+    const struct exec_plan *plan = op->x->plan;
+    const struct plan_op *root =
+        plan_at(&plan->plan, fragment_of(plan, e->plan)->root, struct plan_op);
+    bool is_short_scan = root->kind == PLAN_OP_SCAN && !((const struct plan_scan *)root)->filter &&
+                         root->work.scanned < (float)OPTIMIZATION(short_range_rows);
+    return is_short_scan ? open_in_place(e, err) : open_sources(e, err);
+}
+
 /* ---- merging sorted sources ---- */
 
 static void make_key(struct exchange_op *e, struct source *s)

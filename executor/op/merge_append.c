@@ -4,6 +4,7 @@
  * rows only after the parent has seen all earlier rows and still wants more. */
 #include "base/encoding/key.h"
 #include "executor/exec_int.h"
+#include "executor/op/append_prefetch.h"
 #include "executor/rows/row_key.h"
 
 struct input {
@@ -58,6 +59,10 @@ static int next_merge_append(struct op *op, uint32_t rows_max, struct batch **ou
     const struct plan_col *cols = plan_at(&op->x->plan->plan, op->plan->cols, struct plan_col);
     uint32_t room = 0;
     rows_max = rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS;
+    bool has_begun = m->inputs[0].batch || m->inputs[0].has_ended;
+    if (!has_begun)
+        append_prefetch(op);
+
     for (int side = 0; side < 2; side++) {
         const struct input *in = &m->inputs[side];
         if (refill(m, side, op_want(op->child[side], rows_max), err))

@@ -12,6 +12,7 @@
 #include "executor/op/group_limit.h"
 #include "executor/op/topn_collated.h"
 #include "executor/rows/row_key.h"
+#include "executor/op/append_prefetch.h"
 #include "types/expr/collated.h"
 
 /* ---- FILTER ---- */
@@ -33,6 +34,16 @@ static int ask_once(struct filter_op *f, struct err *err)
     f->op.ended = !f->passed;
     batch_destroy(row);
     return rc;
+}
+
+int filter_decide_early(struct op *op, bool *reads_child, struct err *err)
+{
+    struct filter_op *f = (struct filter_op *)op;
+    bool is_undecided = f->once && !f->passed;
+    if (is_undecided && append_prefetch_may_run(op->x, &f->program) && ask_once(f, err))
+        return err->code;
+    *reads_child = !f->once || f->passed;
+    return 0;
 }
 
 static int next_filter(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
@@ -320,6 +331,22 @@ static int learn_limit(struct limit_op *l, struct err *err)
     return rc;
 }
 
+int op_limit_decide_early(struct op *op, bool *reads_child, struct err *err)
+{
+    if (((const struct plan_limit *)op->plan)->per_group) {
+        *reads_child = false;
+        return 0;
+    }
+
+    struct limit_op *l = (struct limit_op *)op;
+    bool may_run =
+        append_prefetch_may_run(op->x, &l->limit) && append_prefetch_may_run(op->x, &l->offset);
+    if (!l->known && may_run && learn_limit(l, err))
+        return err->code;
+    *reads_child = l->known && (l->endless || l->left);
+    return 0;
+}
+
 static void put_tie_key(struct limit_op *l, struct batch *b, uint32_t live_row, struct buf *out)
 {
     row_key_make(&l->op.x->plan->plan, l->plan->ties, b, batch_row(b, live_row), out);
@@ -444,13 +471,17 @@ int op_plan_limit(struct exec *x, const struct plan_limit *plan, struct op **out
 
 struct append_op {
     struct op op;
-    bool second;
+    bool has_begun, second;
 };
 
 static int next_append(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct append_op *a = (struct append_op *)op;
     if (!a->second) {
+        if (!a->has_begun)
+            append_prefetch(op);
+        a->has_begun = true;
+
         int rc = op_next(op->child[0], op_want(op->child[0], rows_max), out, err);
         if (rc || *out)
             return rc;
@@ -461,7 +492,8 @@ static int next_append(struct op *op, uint32_t rows_max, struct batch **out, str
 
 static void rewind_append(struct op *op)
 {
-    ((struct append_op *)op)->second = false;
+    struct append_op *a = (struct append_op *)op;
+    a->has_begun = a->second = false;
 }
 
 static const struct op_vtable append_vtable = {next_append, rewind_append, NULL};

@@ -18,6 +18,7 @@
 #include "storage/kv_unflushed.h"
 #include "types/type/array.h"
 #include "types/type/like_prefix.h"
+#include "executor/op/append_prefetch.h"
 #include "types/type/type.h"
 
 struct span_programs {
@@ -450,6 +451,34 @@ static int open_scan(struct scan_op *s, struct err *err)
     rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &s->scan, err);
     if (!rc && s->lock_mode && (s->locks_many || (s->spec.n_spans == 1 && s->spec.spans->point)))
         kv_scan_lock_ahead(s->scan, (enum kv_lock_mode)s->lock_mode, (enum kv_wait)s->lock_wait);
+    return rc;
+}
+
+static bool may_open_early(const struct scan_op *s)
+{
+    const struct exec *x = s->op.x;
+    bool may_open = !s->spec.lock && !s->lock_mode;
+    for (const struct span_programs *p = s->spans; p < s->spans + s->plan->spans.n; p++) {
+        may_open &= append_prefetch_may_run(x, &p->low) && append_prefetch_may_run(x, &p->high);
+        for (uint32_t k = 0; k < p->n_eq; k++)
+            may_open &= append_prefetch_may_run(x, &p->eq[k]);
+    }
+
+    for (const struct test_programs *t = s->tests; t < s->tests + s->plan->tests.n; t++)
+        may_open &= t->plan->mode != PLAN_TEST_LAZY && append_prefetch_may_run(x, &t->value) &&
+                    append_prefetch_may_run(x, &t->guard);
+    return may_open;
+}
+
+int scan_prefetch(struct op *op, struct err *err)
+{
+    struct scan_op *s = (struct scan_op *)op;
+    if (s->scan || !may_open_early(s))
+        return 0;
+
+    int rc = open_scan(s, err);
+    if (!rc && !s->empty)
+        kv_scan_prefetch(op->x->env.task, s->scan, s->page_rows);
     return rc;
 }
 

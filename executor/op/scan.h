@@ -35,6 +35,10 @@ void scan_expect_top_rows(struct op *op, const struct topn_threshold *threshold)
 void scan_expect_locks(struct op *op, const struct kv_schema *schema, uint8_t mode, uint8_t wait,
                        bool takes_all);
 
+/* Opens the SCAN and sends its first requests, unless it is open, locks rows, or has an expression
+ * that must wait for its turn (append_prefetch.h). */
+int scan_prefetch(struct op *op, struct err *err) MUST_CHECK;
+
 /* Builds the scan's storage request without its spans, for an operator that reads the table itself
  * with its own spans. *out is valid until the next call. Sets *is_empty if no row can pass the
  * scan's conditions. */

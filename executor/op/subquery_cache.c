@@ -15,6 +15,7 @@
 #include "executor/fragment.h"
 #include "executor/op/join_table.h"
 #include "executor/op/subquery_group.h"
+#include "storage/kv_regions.h"
 #include "planner/cost/cost.h"
 
 enum { ALL = 0, ONE = 1 };
@@ -69,10 +70,19 @@ static bool is_too_much(const struct kept_op *k)
            (a && a->limit_bytes && a->used_bytes + more > a->limit_bytes / 4);
 }
 
+static bool has_lost_table(const struct exec *x)
+{
+    for (uint32_t i = 0; i < x->plan->n_schemas; i++)
+        if (kv_table_distance(x->env.kv, x->plan->schemas[i]) == KV_LOST)
+            return true;
+    return false;
+}
+
 static int keep_all(struct kept_op *k, struct err *err)
 {
     struct op *all = k->op.child[ALL];
-    bool fits = true;
+    /* The keys that the query asks for may never lead to a partition in a lost region. */
+    bool fits = !has_lost_table(k->op.x);
     k->is_tried = true;
     while (fits) {
         struct batch *b;

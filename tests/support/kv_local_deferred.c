@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "storage/kv_deferred_snapshot.h"
+#include "storage/kv_regions.h"
 #include "storage/kv_lock_ahead.h"
 
 void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
@@ -42,5 +43,19 @@ int kv_snapshot_adopt(struct kv_txn *txn, struct buf_reader answer, struct err *
 }
 
 void kv_scan_lock_ahead(struct kv_scan *scan, enum kv_lock_mode mode, enum kv_wait wait)
+{
+}
+
+enum kv_distance kv_table_distance(struct kv *kv, const struct kv_schema *schema)
+{
+    return KV_NEAR;
+}
+
+bool kv_may_prefetch(const struct kv_txn *txn)
+{
+    return false;
+}
+
+void kv_scan_prefetch(struct task *task, struct kv_scan *scan, uint32_t rows)
 {
 }

@@ -16,6 +16,7 @@
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_pieces.h"
+#include "storage/kv_regions.h"
 #include "storage/txn/gateway/kv_sampler.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */
@@ -235,8 +236,7 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
 /* Local streams are read one after another, and each may have only a key or two. If the one before
  * `next` has waited for the disk, this opens the following ones and prefetches for them
  * together. */
-static int prefetch_streams(struct task *task, struct kv_scan *scan, uint32_t next,
-                            struct err *err)
+static int prefetch_streams(struct task *task, struct kv_scan *scan, uint32_t next, struct err *err)
 {
     if (next + 1 >= scan->n_streams || next < scan->prefetched_streams || !scan->spec->n_spans ||
         !lsm_scan_has_waited(txn_scan_tablet(scan->streams[next - 1].local)))
@@ -634,6 +634,17 @@ static void expect_few_rows(struct kv_scan *scan, uint32_t rows)
         if ((!s->opened || s->pieces) && !s->limit && !s->spans[0].point)
             s->spec.rows_wanted = rows + SPARE_ROWS;
     }
+}
+
+void kv_scan_prefetch(struct task *task, struct kv_scan *scan, uint32_t rows)
+{
+    assert(!scan->begun && !scan->deferred_read && !scan->lock_ahead_mode);
+    if (scan->is_read_ahead)
+        return;
+
+    if (rows && rows < OPTIMIZATION(short_scan_rows))
+        expect_few_rows(scan, rows);
+    kv_streams_start(task, scan, 0);
 }
 
 static struct batch *take_ready(struct kv_scan *scan)
