@@ -15,7 +15,9 @@
 #include "planner/opt/access/access_int.h"
 #include "types/expr/imply.h"
 #include "types/func/partition_hash.h"
+#include "types/type/array.h"
 #include "types/type/collator.h"
+#include "types/type/user_type.h"
 
 /* A condition on the partition key: key column number `part` compares by `op` with at least one of
  * `values`. */
@@ -37,6 +39,8 @@ struct level {
     /* Whether the key is restricted by a parameter whose value is not known yet. */
     bool waits_for_values;
     bool waits_for_execution; /* The same for a stable expression, such as now(). */
+    /* Whether every usable condition is examined, because a partition may be in another region. */
+    bool is_thorough;
     /* The partitions that may survive the tests, in OID order. */
     const struct cat_object **candidates;
     uint32_t n_candidates, cap_candidates;
@@ -133,11 +137,17 @@ static struct expr *apply_parameters(struct level *l, uint32_t part, struct expr
                : known;
 }
 
+/* Returns whether `e` can be computed once before a partition is read. */
+static bool is_known_early(const struct level *l, const struct expr *e)
+{
+    return is_for_all(e) || (l->is_thorough && is_row_independent(e) && may_copy_expr(e));
+}
+
 static void add_test(struct level *l, const struct expr *side, enum opclass_strategy op,
                      struct expr *const *values, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
-        if (!is_for_all(values[i]))
+        if (!is_known_early(l, values[i]))
             return;
     const struct expr *subject = collate_peel_locale(side);
     struct expr *original = NULL;
@@ -158,8 +168,40 @@ static void add_test(struct level *l, const struct expr *side, enum opclass_stra
     }
 }
 
+static bool is_first_key(const struct level *l, const struct expr *e)
+{
+    return expr_equal(expr_bare(e), expr_bare(l->key[0])) &&
+           !collation_is_icu(l->key[0]->collation);
+}
+
+/* Reads `key = ANY (array)` as an IN list, if the elements are known. */
+static void read_array(struct level *l, const struct expr *e)
+{
+    if (e->sub || oper_strategy(e->oper) != STRATEGY_EQ || !is_first_key(l, e->args[0]))
+        return;
+
+    const struct expr *array = apply_parameters(l, 0, e->args[1]);
+    uint32_t type = array_element_type(array->type);
+    if (!type_is_equal_alike(l->key[0]->type, type))
+        return;
+    if (array->op == EXPR_ARRAY && array->n_args && array->args[0]->type == type)
+        add_test(l, e->args[0], STRATEGY_EQ, array->args, array->n_args);
+
+    struct array items;
+    if (array->op != EXPR_CONST || array->value.null || !array_open(&array->value.u.bytes, &items))
+        return;
+    struct expr **values = arena_array(l->p->arena, struct expr *, items.n + 1);
+    uint32_t count = 0;
+    for (struct datum item; array_next(&items, &item); compute_tick(1))
+        if (!item.null)
+            values[count++] = expr_const(l->p->arena, type, -1, &item);
+    add_test(l, e->args[0], STRATEGY_EQ, values, count);
+}
+
 static void read_term(struct level *l, const struct expr *e)
 {
+    if (e->op == EXPR_ANY_ARRAY && l->is_thorough)
+        read_array(l, e);
     if (e->op == EXPR_IN && !e->sub)
         add_test(l, e->args[0], STRATEGY_EQ, e->args + 1, e->n_args - 1);
     if (e->op != EXPR_FUNC || !e->oper || e->n_args != 2)
@@ -355,6 +397,101 @@ static int hash_bound_may_match(const struct level *l, const struct cat_object *
         return err->code;
     memcpy(call->args + call->n_args - l->n_parts, values, l->n_parts * sizeof(struct expr *));
     return expr_fold(l->p->arena, call, l->p->opt->env, false, out, err);
+}
+
+/* ---- conditions that are not key tests ---- */
+
+/* Returns whether `e` is a comparison of the key that gives the same result for equal keys. */
+static bool compares_key(const struct level *l, const struct expr *e)
+{
+    const struct oper_info *oper =
+        e->op == EXPR_FUNC || e->op == EXPR_ANY_ARRAY ? oper_info(e->oper) : NULL;
+    bool compares = e->op == EXPR_IN || (oper && (oper_strategy(oper->oid) == STRATEGY_EQ ||
+                                                  oper_strategy(oper->negator) == STRATEGY_EQ));
+    for (uint32_t i = 1; compares && i < e->n_args; i++)
+        compares = is_known_early(l, e->args[i]);
+    return compares && is_first_key(l, e->args[0]);
+}
+
+/* Returns a condition that is true if one of the listed keys satisfies the comparison `e`. */
+static struct expr *list_may_match(const struct level *l, const struct cat_texts *bound,
+                                   const struct expr *e)
+{
+    struct planner *p = l->p;
+    struct choices any = {0};
+    for (uint32_t i = 0; i < partition_count(bound) && !any.certain && !compute_over(10); i++) {
+        const char *stored = partition_item(bound, i);
+        struct datum key;
+        struct err ignored;
+        if (*stored == PARTITION_NULL) {
+            any.certain = e->op == EXPR_ANY_ARRAY && e->sub; /* ALL accepts an empty array. */
+            continue;
+        }
+        if (type_in_stored(p->opt->env, l->key[0]->type, -1, stored + 1, strlen(stored + 1),
+                           p->arena, &key, &ignored))
+            return always(l, true);
+
+        struct expr *test = arena_memdup(p->arena, e, sizeof *e);
+        test->args = arena_memdup(p->arena, e->args, e->n_args * sizeof(struct expr *));
+        test->args[0] = expr_const(p->arena, e->args[0]->type, -1, &key);
+        if (expr_fold(p->arena, test, p->opt->env, false, &test, &ignored))
+            return always(l, true);
+        add_choice(l, &any, test);
+    }
+    return any_choice(l, &any);
+}
+
+static bool may_hold_null(const struct cat_texts *bound)
+{
+    for (uint32_t i = 0; i < partition_count(bound); i++)
+        if (*partition_item(bound, i) == PARTITION_NULL)
+            return true;
+    return partition_kind(bound) == PARTITION_DEFAULT;
+}
+
+/* Returns a condition that is true if a key within `bound` can satisfy `e`. The key tests of `l`
+ * already cover a simple comparison at `depth` 0. */
+static struct expr *term_may_match(const struct level *l, const struct cat_texts *bound,
+                                   const struct expr *e, uint32_t depth)
+{
+    enum { DEPTH_MAX = 4 };
+    if ((e->op == EXPR_AND || e->op == EXPR_OR) && depth < DEPTH_MAX) {
+        struct expr *all = always(l, true);
+        struct choices any = {0};
+        for (uint32_t i = 0; i < e->n_args && !any.certain && !compute_over(10); i++) {
+            struct expr *arm = term_may_match(l, bound, e->args[i], depth + 1);
+            if (e->op == EXPR_AND)
+                all = both(l, all, arm);
+            else
+                add_choice(l, &any, arm);
+        }
+        return e->op == EXPR_AND ? all : any_choice(l, &any);
+    }
+
+    /* A record of nulls is null too, but is stored like any other value. */
+    if (e->op == EXPR_IS_NULL && !e->sub && is_first_key(l, e->args[0]))
+        return always(l, may_hold_null(bound) || type_is_record(l->key[0]->type));
+
+    struct key_test test;
+    struct level alone = *l;
+    alone.tests = &test;
+    alone.n_tests = 0;
+    read_term(&alone, e);
+    if (alone.n_tests)
+        return depth ? bound_may_match(&alone, bound) : always(l, true);
+
+    bool is_list = partition_kind(bound) == PARTITION_LIST;
+    return is_list && compares_key(l, e) ? list_may_match(l, bound, e) : always(l, true);
+}
+
+/* Returns the condition for reading a partition that is not chosen by a hash. */
+static struct expr *input_may_match(const struct level *l, const struct prune_input *input,
+                                    const struct cat_texts *bound)
+{
+    struct expr *when = bound_may_match(l, bound);
+    for (uint32_t i = 0; l->is_thorough && i < input->n_terms && !is_truth(when, false); i++)
+        when = both(l, when, term_may_match(l, bound, input->terms[i], 0));
+    return when;
 }
 
 /* ---- finding the candidate partitions ---- */
@@ -587,11 +724,12 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
     l.n_parts = partition_count(&l.table->relation->partition_key);
     l.tests = arena_array(p->arena, struct key_test, input->n_terms + l.n_parts);
     int rc = bind_partition_key(p->b, rel, l.table, l.key, err);
+    const struct partition_index *index = rc ? NULL : find_index(&l);
+    l.is_thorough = OPTIMIZATION_CHOOSES(thorough_pruning, index && index->spans_tablespaces);
     for (uint32_t i = 0; !rc && i < input->n_terms; i++)
         read_term(&l, input->terms[i]);
     if (!rc && input->row)
         rc = read_row(&l, input, NULL, err);
-    const struct partition_index *index = rc ? NULL : find_index(&l);
     if (!rc)
         rc = find_candidates(&l, input, index, err);
     for (uint32_t i = 0; !rc && i < l.n_candidates; i++) {
@@ -601,7 +739,7 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
         if (partition_kind(bound) == PARTITION_HASH)
             rc = hash_bound_may_match(&l, partition, &when, err);
         else
-            when = bound_may_match(&l, bound);
+            when = input_may_match(&l, input, bound);
         if (rc || (rc = compute_check(20, err)) || is_truth(when, false))
             continue;
         when = above->when ? both(&l, above->when, when) : when;
