@@ -141,6 +141,7 @@ static void run_client(struct task *task, void *arg)
                           "INSERT INTO mirror VALUES (1, 0)");
     regions_check_local(&client);
     regions_check_keys(&client);
+    regions_check_late(&client);
     regions_check_cuts(&client);
     regions_check_commits(&client);
     client.w->is_done = true;

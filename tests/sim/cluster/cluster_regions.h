@@ -4,6 +4,7 @@
  *     cluster_regions.c         forms the cluster, and creates its tablespaces and tables
  *     cluster_regions_local.c   the waits of transfers and of local reads
  *     cluster_regions_keys.c    foreign keys to a reference table, and races with deletions
+ *     cluster_regions_late.c    statements whose plans have partitions in other regions
  *     cluster_regions_cut.c     transfers and reference tables while each region is cut off in turn
  *     cluster_regions_commit.c  commits across tablespaces while one of their regions is lost
  *
@@ -70,6 +71,7 @@ void regions_cut(struct region_world *w, uint32_t region);
 
 void regions_check_local(struct region_client *client);
 void regions_check_keys(struct region_client *client);
+void regions_check_late(struct region_client *client);
 void regions_check_cuts(struct region_client *client);
 void regions_check_commits(struct region_client *client);
 
