@@ -174,10 +174,12 @@ static bool is_first_key(const struct level *l, const struct expr *e)
            !collation_is_icu(l->key[0]->collation);
 }
 
-/* Reads `key = ANY (array)` as an IN list, if the elements are known. */
+/* Reads `key op ANY (array)` as a key test, if the elements are known. */
 static void read_array(struct level *l, const struct expr *e)
 {
-    if (e->sub || oper_strategy(e->oper) != STRATEGY_EQ || !is_first_key(l, e->args[0]))
+    enum opclass_strategy op = oper_strategy(e->oper);
+    bool needs_collation = op != STRATEGY_EQ && collator_takes(l->key[0]->type);
+    if (e->sub || op == STRATEGY_NONE || needs_collation || !is_first_key(l, e->args[0]))
         return;
 
     const struct expr *array = apply_parameters(l, 0, e->args[1]);
@@ -185,7 +187,7 @@ static void read_array(struct level *l, const struct expr *e)
     if (!type_is_equal_alike(l->key[0]->type, type))
         return;
     if (array->op == EXPR_ARRAY && array->n_args && array->args[0]->type == type)
-        add_test(l, e->args[0], STRATEGY_EQ, array->args, array->n_args);
+        add_test(l, e->args[0], op, array->args, array->n_args);
 
     struct array items;
     if (array->op != EXPR_CONST || array->value.null || !array_open(&array->value.u.bytes, &items))
@@ -195,7 +197,7 @@ static void read_array(struct level *l, const struct expr *e)
     for (struct datum item; array_next(&items, &item); compute_tick(1))
         if (!item.null)
             values[count++] = expr_const(l->p->arena, type, -1, &item);
-    add_test(l, e->args[0], STRATEGY_EQ, values, count);
+    add_test(l, e->args[0], op, values, count);
 }
 
 static void read_term(struct level *l, const struct expr *e)
