@@ -163,7 +163,7 @@ list_cluster_scripts() {
         # These are listed above.
         postgres | walls | drivers | index_plans | isolation | isolation_remote | large_value | generated) ;;
         # These are in list_slow.
-        changing_tables | cores | flips | late_start | no_room | rebalance) ;;
+        changing_tables | cores | flips | late_start | lost_partition | no_room | rebalance) ;;
         # This one may link the programs again.
         install) script alone "$name" ;;
         # These depend on how fast a statement runs.
@@ -335,6 +335,7 @@ list_slow() {
     suite 'cluster scripts'
     script shared generated:more_seeds SEEDS=2..6 FIXED_LEADERS=1
     script shared late_start
+    script sensitive lost_partition
     for name in changing_tables flips no_room rebalance; do
         script alone "$name"
     done
