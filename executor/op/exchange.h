@@ -14,7 +14,8 @@ void exchange_restrict_scan(struct exec *x, const struct plan_scan *plan,
                             struct kv_scan_spec *spec);
 /* Returns the unfinished instance of the EXCHANGE's fragment on this node, or NULL. */
 struct exec *exchange_running_instance(const struct op *op);
-/* Starts the instances of a gathering EXCHANGE on other nodes, unless they are running. The fragment may run in place instead, which starts nothing. */
+/* Starts the instances of a gathering EXCHANGE on other nodes, unless they are running. The
+ * fragment may run in place instead, which starts nothing. */
 int exchange_prefetch(struct op *op, struct err *err) MUST_CHECK;
 
 #endif

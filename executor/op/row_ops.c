@@ -9,10 +9,10 @@
 
 #include "executor/exec_int.h"
 #include "executor/expected_rows.h"
+#include "executor/op/append_prefetch.h"
 #include "executor/op/group_limit.h"
 #include "executor/op/topn_collated.h"
 #include "executor/rows/row_key.h"
-#include "executor/op/append_prefetch.h"
 #include "types/expr/collated.h"
 
 /* ---- FILTER ---- */

@@ -11,6 +11,7 @@
 #include "base/sort.h"
 #include "executor/exec_int.h"
 #include "executor/fragment.h"
+#include "executor/op/append_prefetch.h"
 #include "executor/op/exchange.h"
 #include "executor/op/topn_threshold.h"
 #include "storage/kv_lock_ahead.h"
@@ -18,7 +19,6 @@
 #include "storage/kv_unflushed.h"
 #include "types/type/array.h"
 #include "types/type/like_prefix.h"
-#include "executor/op/append_prefetch.h"
 #include "types/type/type.h"
 
 struct span_programs {

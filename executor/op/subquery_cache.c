@@ -15,8 +15,8 @@
 #include "executor/fragment.h"
 #include "executor/op/join_table.h"
 #include "executor/op/subquery_group.h"
-#include "storage/kv_regions.h"
 #include "planner/cost/cost.h"
+#include "storage/kv_regions.h"
 
 enum { ALL = 0, ONE = 1 };
 

@@ -3,8 +3,8 @@
 #include <assert.h>
 
 #include "storage/kv_deferred_snapshot.h"
-#include "storage/kv_regions.h"
 #include "storage/kv_lock_ahead.h"
+#include "storage/kv_regions.h"
 
 void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)
 {

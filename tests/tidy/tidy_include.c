@@ -34,7 +34,7 @@ static const struct floor floors[] = {
       "storage/kv.h", "storage/kv_bulk.h", "storage/kv_key_lock.h", "storage/kv_scan_narrow.h",
       "storage/kv_unflushed.h", "storage/kv_readers.h",
       "storage/kv_deferred_snapshot.h", "storage/kv_lock_ahead.h", "storage/kv_lock_order.h",
-      "storage/kv_row_placement.h",
+      "storage/kv_row_placement.h", "storage/kv_regions.h",
       "storage/kv_write_many.h", "storage/kv_retry.h", "storage/kv_journal.h"}},
     {"server",
      {"base/", "types/", "parser/", "raft/", "storage/", "planner/", "executor/", "server/"}},

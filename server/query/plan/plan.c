@@ -6,10 +6,10 @@
 #include "planner/catalog/publication/publication.h"
 #include "planner/catalog/system_layout.h"
 #include "planner/plan/plan_unread.h"
-#include "server/query/plan/planning.h"
 #include "server/query/plan/plan_partitions.h"
-#include "storage/tablet/store_regions.h"
+#include "server/query/plan/planning.h"
 #include "storage/kv_statement_snapshot.h"
+#include "storage/tablet/store_regions.h"
 
 uint64_t core_cache_limit(const struct sql_node *node, uint64_t most)
 {

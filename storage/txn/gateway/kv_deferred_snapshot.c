@@ -6,10 +6,10 @@
 #include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_late_groups.h"
 #include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/gateway/kv_pieces.h"
 #include "storage/txn/group/txn_group.h"
-#include "storage/txn/gateway/kv_late_groups.h"
 #include "storage/txn/leader/txn_first_scan.h"
 
 void kv_snapshot_defer(struct kv_txn *txn, struct kv_read *read)

@@ -5,8 +5,8 @@
 #include "storage/kv_range.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_groups.h"
-#include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/gateway/kv_late_groups.h"
+#include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/leader/txn_serial.h"
 
 struct kv_named_table {

@@ -8,8 +8,8 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_groups.h"
-#include "storage/txn/route/kv_clock.h"
 #include "storage/txn/gateway/kv_late_groups.h"
+#include "storage/txn/route/kv_clock.h"
 #include "storage/txn/route/nearest_replica.h"
 
 static bool has_many_groups(const struct kv_snapshot_request *request)

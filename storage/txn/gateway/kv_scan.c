@@ -9,6 +9,7 @@
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_range.h"
+#include "storage/kv_regions.h"
 #include "storage/kv_scan_fill.h"
 #include "storage/lsm/lsm_prefetch.h"
 #include "storage/txn/gateway/kv_buffer_scan.h"
@@ -16,7 +17,6 @@
 #include "storage/txn/gateway/kv_first_scan.h"
 #include "storage/txn/gateway/kv_follower_int.h"
 #include "storage/txn/gateway/kv_pieces.h"
-#include "storage/kv_regions.h"
 #include "storage/txn/gateway/kv_sampler.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */

@@ -4,13 +4,13 @@
 
 #include "base/config/optimization.h"
 #include "storage/kv_range.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_follower_int.h"
+#include "storage/txn/gateway/kv_late_groups.h"
 #include "storage/txn/gateway/kv_lazy_snapshot.h"
 #include "storage/txn/gateway/kv_members.h"
 #include "storage/txn/route/kv_clock.h"
-#include "storage/txn/gateway/kv_late_groups.h"
-#include "storage/tablet/store_regions.h"
 
 /* ---- the statement's tables ---- */
 

@@ -6,11 +6,11 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/fan_out.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_range.h"
 #include "storage/kv_table_lock.h"
 #include "storage/txn/gateway/kv_groups.h"
 #include "storage/txn/gateway/kv_late_groups.h"
-#include "storage/kv_availability.h"
 #include "storage/txn/gateway/kv_members.h"
 
 /* An element of txn->locks.tables. */

@@ -24,7 +24,8 @@ enum replica_question {
 
 /* Returns whether both this node and `node` have a region, and these differ. */
 bool txn_node_is_far(const struct kv *kv, node_id node);
-/* Returns whether the group's leader is in another region. While no leader is known, it returns whether all replicas are. */
+/* Returns whether the group's leader is in another region. While no leader is known, it returns
+ * whether all replicas are. */
 bool txn_group_is_far(const struct kv *kv, uint32_t group);
 /* Returns a live node in this node's region that has a replica of the group, or 0. It also returns
  * 0 if this node has one itself. */

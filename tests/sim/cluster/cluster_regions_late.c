@@ -91,7 +91,8 @@ static void check_freshness(struct region_client *client, struct region_client *
     }
 }
 
-/* A replicated table lock must stop the first request to a late partition. The client's node does not hear from the holder, so its pending lock expires (S3). */
+/* A replicated table lock must stop the first request to a late partition. The client's node does
+ * not hear from the holder, so its pending lock expires (S3). */
 static void check_table_locks(struct region_client *client, struct region_client *other)
 {
     static const char *const statements[] = {
