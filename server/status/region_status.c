@@ -14,10 +14,11 @@ struct report {
     const char *names[1 + TABLESPACES_MAX]; /* In the order of survival->tablespaces. */
 };
 
-static void report_init(struct report *r, struct task *task, struct sql_node *node)
+/* The levels of survival need `rpc`, which may otherwise be NULL. */
+static void report_init(struct report *r, struct task *task, struct sql_node *node, struct rpc *rpc)
 {
     arena_init(&r->arena, NULL);
-    r->survival = survival_of_store(task, node->store, &r->arena);
+    r->survival = survival_of_store(task, node->store, rpc, &r->arena);
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     for (uint32_t i = 0; i < r->survival->tablespace_count; i++) {
         uint32_t oid = r->survival->tablespaces[i].tablespace;
@@ -57,7 +58,7 @@ void region_status_list_problems(struct task *task, struct sql_node *node,
     if (!store_has_regions(node->store))
         return;
     struct report r;
-    report_init(&r, task, node);
+    report_init(&r, task, node, NULL);
     for (uint32_t i = 0; i < r.survival->tablespace_count; i++)
         if (*r.survival->tablespaces[i].unmet)
             report(arg, arena_printf(&r.arena, "the policy of tablespace \"%s\" is not met: %s",
@@ -116,7 +117,7 @@ void region_status_put_json(struct task *task, struct sql_node *node, struct buf
     if (!store_has_regions(node->store))
         return;
     struct report r;
-    report_init(&r, task, node);
+    report_init(&r, task, node, node->rpc);
     buf_put_text(out, ",\"tablespaces\":[");
     for (uint32_t i = 0; i < r.survival->tablespace_count; i++) {
         buf_put_text(out, i ? "," : "");
@@ -146,7 +147,7 @@ void region_status_put_metrics(struct task *task, struct sql_node *node, struct 
     metric_print(out, "regions_live", "Regions in which this node reaches at least one node",
                  METRIC_GAUGE, counts.live);
     struct report r;
-    report_init(&r, task, node);
+    report_init(&r, task, node, node->rpc);
     const struct tablespace_survival *all = r.survival->tablespaces;
     for (uint32_t i = 0; i < r.survival->tablespace_count; i++)
         metric_print_labelled(out, "tablespace_survival", i ? NULL : survival_help, METRIC_GAUGE,

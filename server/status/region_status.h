@@ -1,5 +1,5 @@
 /* region_status.h: reports the regions, the policies of tablespaces, and what each tablespace would
- * survive. It uses this node's membership record and heartbeats, so it needs no quorum. */
+ * survive. It needs no quorum. While replicas move, the JSON and the metrics ask their nodes. */
 #ifndef CAIRN_SERVER_STATUS_REGION_STATUS_H
 #define CAIRN_SERVER_STATUS_REGION_STATUS_H
 

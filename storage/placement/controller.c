@@ -319,7 +319,7 @@ static int on_replica_survey(struct task *task, void *ctx, const struct rpc_in *
     struct store *store = atomic_load(&s->store);
     if (!store || !in->from || !out)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
-    replica_survey_serve(task, store, &out->msg);
+    replica_survey_serve(task, store, buf_reader_of(in->msg, in->msg_len), &out->msg);
     return 0;
 }
 

@@ -11,7 +11,7 @@
 
 enum action { HAS_QUORUM, USE_REPLICA, CREATE_EMPTY, NO_REPLICA, IN_PROGRESS, ACTIONS };
 
-static bool is_more_advanced(const struct replica_state *a, const struct replica_state *b)
+bool replica_is_more_advanced(const struct replica_state *a, const struct replica_state *b)
 {
     if (a->last_term != b->last_term)
         return a->last_term > b->last_term;
@@ -29,8 +29,8 @@ void replica_survey_add(struct replica_survey *survey, uint32_t group, uint32_t 
     if (!state->last_index)
         return;
     /* Ties go to the lowest node, so that the plan does not depend on the order of the answers. */
-    if (!g->best_node || is_more_advanced(state, &g->best) ||
-        (!is_more_advanced(&g->best, state) && node < g->best_node)) {
+    if (!g->best_node || replica_is_more_advanced(state, &g->best) ||
+        (!replica_is_more_advanced(&g->best, state) && node < g->best_node)) {
         g->best_node = node;
         g->best = *state;
     }

@@ -21,6 +21,8 @@ struct replica_survey {
     struct group_survey groups[2 + PLACE_DATA_GROUPS_MAX]; /* Indexed by group ID. */
 };
 
+/* Compares the logs as an election does. Of two equal ones, that without a quarantine wins. */
+bool replica_is_more_advanced(const struct replica_state *a, const struct replica_state *b);
 void replica_survey_add(struct replica_survey *survey, uint32_t group, uint32_t node,
                         const struct replica_state *state);
 

@@ -5,14 +5,18 @@
 #include <stdlib.h>
 
 #include "base/arena.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
+#include "base/runtime/core.h"
 #include "storage/placement/membership_plan.h"
+#include "storage/placement/replica_survey.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_regions.h"
 
 struct judge {
     const struct store_identity *id;
     struct node_set alive;
+    const struct group_inquiry *inquiries;
     struct zone_map zones, regions;
 };
 
@@ -67,6 +71,81 @@ static void judge_members(const struct judge *j, struct node_set members, uint32
     }
 }
 
+/* Returns the most advanced replica on `nodes`, or NULL if none has reported a log. */
+static const struct replica_state *find_best(const struct group_inquiry *inquiry,
+                                             struct node_set nodes)
+{
+    const struct replica_state *best = NULL;
+    for (const struct surveyed_replica *r = inquiry->replicas; r; r = r->next) {
+        bool has_log = node_set_has(nodes, r->node) && r->state.last_index;
+        if (has_log && (!best || replica_is_more_advanced(&r->state, best)))
+            best = &r->state;
+    }
+    return best;
+}
+
+/* Returns whether `nodes` are a quorum in the configuration of `replica`, which may be NULL. */
+static bool is_quorum(struct node_set nodes, const struct replica_state *replica)
+{
+    if (!replica)
+        return false;
+
+    nodes = node_set_intersect(nodes, replica->members);
+    return node_set_is_majority(nodes, replica->voters) &&
+           (node_set_is_empty(replica->outgoing_voters) ||
+            node_set_is_majority(nodes, replica->outgoing_voters));
+}
+
+/* Lowers *out to what the present voters of a group survive. `best` is its most advanced replica. */
+static void judge_voters(const struct judge *j, uint32_t group, const struct replica_state *best,
+                         struct survival *out)
+{
+    const struct group_inquiry *inquiry = &j->inquiries[group - 1];
+    struct node_set able = j->alive;
+    for (const struct surveyed_replica *r = inquiry->replicas; r; r = r->next)
+        if (r->state.is_quarantined)
+            node_set_remove(&able, r->node);
+
+    /* A replica may know of nodes that this node's record does not have yet. */
+    struct node_set involved = node_set_intersect(node_set_union(best->members, inquiry->asked),
+                                                  store_identity_known(j->id));
+    for (enum survival_level level = SURVIVAL_NOTHING; level <= out->level; level++) {
+        for (uint32_t node = 0; (node = node_set_next(involved, node));) {
+            struct node_set left = node_set_minus(able, find_lost(j, level, node));
+            if (is_quorum(left, best) && is_quorum(left, find_best(inquiry, left)))
+                continue;
+            describe_limit(j->id, &j->id->nodes[node - 1], level, group, out);
+            return;
+        }
+    }
+}
+
+static void judge_group(const struct judge *j, uint32_t group, struct survival *out)
+{
+    struct node_set holders = j->id->roster.holders[group - 1];
+    judge_members(j, holders, group, out);
+
+    const struct group_inquiry *inquiry = j->inquiries ? &j->inquiries[group - 1] : NULL;
+    if (!inquiry || node_set_is_empty(inquiry->asked))
+        return;
+
+    const struct replica_state *best = find_best(inquiry, j->alive);
+    if (!best) {
+        if (out->level > SURVIVAL_NOTHING) {
+            out->level = SURVIVAL_NOTHING;
+            (void)snprintf(out->limit, sizeof out->limit,
+                           "no node has reported the voters of group %u", group);
+        }
+        return;
+    }
+    judge_voters(j, group, best, out);
+
+    /* A leader whose replica moves away votes beside its successor until it has handed over. */
+    struct node_set leaving = node_set_minus(node_set_intersect(best->voters, j->alive), holders);
+    if (node_set_has(leaving, inquiry->leader))
+        judge_members(j, node_set_with(holders, inquiry->leader), group, out);
+}
+
 static enum survival_level find_highest_level(const struct store_identity *id)
 {
     if (!node_set_is_empty(region_find_labeled(id)))
@@ -87,22 +166,23 @@ static void judge_slot(const struct judge *j, uint32_t slot, struct cluster_surv
                                       .survival = out->cluster};
     for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + j->id->n_data_groups; group++)
         if (record->slot_of[group] == slot)
-            judge_members(j, j->id->roster.holders[group - 1], group, &t->survival);
+            judge_group(j, group, &t->survival);
     (void)region_is_policy_met(j->id, j->alive, slot, t->unmet, sizeof t->unmet);
     if (t->survival.level < out->all_data.level)
         out->all_data = t->survival;
 }
 
 void survival_compute(const struct store_identity *id, struct node_set alive,
-                      struct cluster_survival *out)
+                      const struct group_inquiry *inquiries, struct cluster_survival *out)
 {
     struct judge *j = mem_alloc(sizeof *j);
     j->id = id;
     j->alive = alive;
+    j->inquiries = inquiries;
     zone_map_init(&j->zones, id);
     region_map_init(&j->regions, id);
     out->cluster = (struct survival){.level = find_highest_level(id)};
-    judge_members(j, id->roster.holders[0], PLACE_SYSTEM_GROUP, &out->cluster);
+    judge_group(j, PLACE_SYSTEM_GROUP, &out->cluster);
     judge_members(j, store_identity_counted(id), 0, &out->cluster);
     out->all_data = out->cluster;
     out->tablespace_count = 0;
@@ -112,18 +192,55 @@ void survival_compute(const struct store_identity *id, struct node_set alive,
     free(j);
 }
 
-struct cluster_survival *survival_of_store(struct task *task, struct store *store,
+/* What core 0 knows about the nodes. */
+struct node_view {
+    struct store *store;
+    struct store_identity id;
+    struct node_set alive;
+    struct node_set in_place; /* Their heartbeats say that their groups are as `id` assigns them. */
+};
+
+static void observe_nodes(struct task *task, void *arg)
+{
+    struct node_view *view = arg;
+    store_copy_identity(task, view->store, &view->id);
+    for (uint32_t node = 0; (node = node_set_next(store_identity_known(&view->id), node));) {
+        struct store_report report = store_report_of(view->store, node);
+        if (store_node_alive(view->store, node))
+            node_set_add(&view->alive, node);
+        if (report.in_place && report.roster_version == view->id.roster.version)
+            node_set_add(&view->in_place, node);
+    }
+    membership_init_record(&view->id);
+}
+
+/* Asks the live holders of each group, unless all of them are in place. */
+static const struct group_inquiry *inquire(struct task *task, const struct node_view *view,
+                                           struct rpc *rpc, struct arena *arena)
+{
+    uint32_t count = 1 + view->id.n_data_groups;
+    struct group_inquiry *inquiries = arena_array(arena, struct group_inquiry, count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct node_set live = node_set_intersect(view->id.roster.holders[i], view->alive);
+        bool is_settled =
+            node_set_is_subset(live, view->in_place) && OPTIMIZATION(survival_from_heartbeats);
+        inquiries[i] = (struct group_inquiry){.asked = is_settled ? NODE_SET_EMPTY : live};
+    }
+
+    replica_survey_inquire(task, view->store, rpc, arena, inquiries, count);
+    return inquiries;
+}
+
+struct cluster_survival *survival_of_store(struct task *task, struct store *store, struct rpc *rpc,
                                            struct arena *arena)
 {
+    struct node_view *view = mem_alloc(sizeof *view);
+    view->store = store;
+    view->alive = view->in_place = NODE_SET_EMPTY;
+    core_call(task, task_core(task)->runtime->cores[0], TASK_TXN, observe_nodes, view);
+
     struct cluster_survival *out = arena_new(arena, struct cluster_survival);
-    struct store_identity *id = mem_alloc(sizeof *id);
-    struct node_set alive = NODE_SET_EMPTY;
-    store_copy_identity(task, store, id);
-    membership_init_record(id);
-    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
-        if (store_node_alive(store, node))
-            node_set_add(&alive, node);
-    survival_compute(id, alive, out);
-    free(id);
+    survival_compute(&view->id, view->alive, rpc ? inquire(task, view, rpc, arena) : NULL, out);
+    free(view);
     return out;
 }

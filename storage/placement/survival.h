@@ -1,8 +1,11 @@
 /* survival.h: says which further failure each tablespace and the whole cluster would survive now.
  *
  * A tablespace survives a failure if a majority of each of its groups, of the system group and of
- * the voting nodes stays up. The answer assumes that the replicas are where the membership record
- * assigns them. A node without a zone or a region counts as one of its own.
+ * the voting nodes stays up. A node without a zone or a region counts as one of its own.
+ *
+ * The membership record says only where a group belongs. A group that is still moving there must
+ * survive with its present voters too. After a failure, these are the voters in the most advanced
+ * log that remains, which may lack the last change of the configuration.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_SURVIVAL_H
 #define CAIRN_STORAGE_PLACEMENT_SURVIVAL_H
@@ -11,6 +14,8 @@
 #include "storage/tablet/store_dir.h"
 
 struct arena;
+struct group_inquiry;
+struct rpc;
 struct store;
 
 /* Each level includes those before it. */
@@ -51,12 +56,14 @@ struct cluster_survival {
 /* Returns "unavailable", "nothing", "node", "zone" or "region". */
 const char *survival_level_name(enum survival_level level);
 /* Computes the answer for a record, whose version must not be 0 (membership_init_record). It does
- * no I/O. */
+ * no I/O. `inquiries` has an item for each group, or is NULL. A group about which no node was asked
+ * is taken to be where it belongs. */
 void survival_compute(const struct store_identity *id, struct node_set alive,
-                      struct cluster_survival *out);
+                      const struct group_inquiry *inquiries, struct cluster_survival *out);
 /* Returns the answer for this node's record and the nodes that it believes to be up. It may be
- * called on any core, and asks no other node. */
-struct cluster_survival *survival_of_store(struct task *task, struct store *store,
+ * called on any core. It asks the nodes whose groups may be moving, for at most half a second. If
+ * `rpc` is NULL, it asks none, and the levels are those that hold once all moves have ended. */
+struct cluster_survival *survival_of_store(struct task *task, struct store *store, struct rpc *rpc,
                                            struct arena *arena);
 
 #endif

@@ -213,7 +213,8 @@ void tablespace_sync_run(struct task *task, void *arg)
             continue;
         struct arena arena;
         arena_init(&arena, NULL);
-        const struct cluster_survival *record = survival_of_store(task, w.node->store, &arena);
+        const struct cluster_survival *record =
+            survival_of_store(task, w.node->store, NULL, &arena);
         struct catalog *catalog = node_catalog_get(w.node->catalog, NULL);
         compare(task, &w, catalog, record);
         cluster_role_read(catalog, &role);

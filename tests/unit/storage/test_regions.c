@@ -12,6 +12,7 @@
 
 #include "base/prng.h"
 #include "storage/placement/admin_msg.h"
+#include "storage/placement/replica_survey.h"
 #include "storage/placement/survival.h"
 
 enum { FIRST_OID = 100, TABLESPACES = 3, REFUSED = ERR_OBJECT_NOT_IN_PREREQUISITE_STATE };
@@ -169,7 +170,7 @@ static void settle(void)
         }
     }
     expect_round_trip();
-    survival_compute(&id, sight.alive, &survival);
+    survival_compute(&id, sight.alive, NULL, &survival);
 }
 
 static uint32_t count_in_region(struct node_set nodes, const char *region)
@@ -467,12 +468,61 @@ static void test_lost_region_delays_no_other(void **state)
     expect_policies_met();
 }
 
+static struct node_set parse_nodes(const char *digits)
+{
+    struct node_set nodes = NODE_SET_EMPTY;
+    for (; *digits; digits++)
+        node_set_add(&nodes, (uint32_t)(*digits - '0'));
+    return nodes;
+}
+
+static struct replica_state make_log(raft_index last, const char *voters, const char *outgoing)
+{
+    return (struct replica_state){.last_index = last,
+                                  .voters = parse_nodes(voters),
+                                  .outgoing_voters = parse_nodes(outgoing),
+                                  .members =
+                                      node_set_union(parse_nodes(voters), parse_nodes(outgoing))};
+}
+
+/* Returns what all data survives while group 2 moves to the nodes 1, 4 and 5. */
+static enum survival_level judge_move(struct replica_state on_1, struct replica_state on_4,
+                                      uint32_t leader)
+{
+    static struct group_inquiry inquiries[1 + PLACE_DATA_GROUPS_MAX];
+    static struct surveyed_replica replicas[2];
+    replicas[0] = (struct surveyed_replica){&replicas[1], 1, on_1};
+    replicas[1] = (struct surveyed_replica){NULL, 4, on_4};
+    id.roster.holders[1] = parse_nodes("145");
+    inquiries[1] = (struct group_inquiry){id.roster.holders[1], replicas, leader};
+    survival_compute(&id, sight.alive, inquiries, &survival);
+    return survival.all_data.level;
+}
+
+static void test_survival_during_a_move(void **state)
+{
+    form("a1a2a3b1c1");
+    settle();
+    struct replica_state before = make_log(1, "124", ""), joint = make_log(2, "145", "124");
+    struct replica_state after = make_log(3, "145", ""), none = {0};
+    assert_int_equal(judge_move(before, before, 1), SURVIVAL_ZONE);
+    assert_int_equal(judge_move(joint, joint, 1), SURVIVAL_ZONE);
+    assert_int_equal(judge_move(after, joint, 1), SURVIVAL_ZONE);
+    assert_int_equal(judge_move(after, after, 1), SURVIVAL_REGION);
+    assert_int_equal(judge_move(none, none, 1), SURVIVAL_NOTHING);
+
+    struct replica_state nearby = make_log(1, "245", "");
+    assert_int_equal(judge_move(nearby, nearby, 4), SURVIVAL_REGION);
+    assert_int_equal(judge_move(nearby, nearby, 2), SURVIVAL_ZONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_drawn_histories),
         cmocka_unit_test(test_every_set_of_replicas),
         cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_survival_during_a_move),
         cmocka_unit_test(test_group_stays_in_its_region),
         cmocka_unit_test(test_leaders_follow_live_regions),
         cmocka_unit_test(test_one_region_leaves_zones_to_the_balancer),
