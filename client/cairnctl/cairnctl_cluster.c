@@ -353,6 +353,39 @@ static bool is_idle(const struct ctl_node *node)
     return false;
 }
 
+struct votes {
+    int all, alive, idle;
+};
+
+static struct votes count_votes(const struct ctl_cluster *c)
+{
+    /* Earlier releases do not report which nodes vote. */
+    bool is_reported = false;
+    for (int i = 0; i < c->n_nodes; i++)
+        is_reported |= c->nodes[i].votes;
+
+    struct votes votes = {0};
+    for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++) {
+        if (is_reported && !node->votes)
+            continue;
+        votes.all++;
+        votes.alive += node->alive;
+        votes.idle += node->ready && is_idle(node);
+    }
+    return votes;
+}
+
+bool cluster_lacks_majority(const struct ctl_cluster *c)
+{
+    /* The first answer may come from a node that is cut off, and that has an old list of votes. */
+    for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++)
+        if (node->id != c->first && node->ready && !node->is_cut_off)
+            return false;
+
+    struct votes votes = count_votes(c);
+    return votes.all && 2 * votes.alive <= votes.all;
+}
+
 void cluster_judge(struct ctl_cluster *c)
 {
     struct tally t = {.broken_links = cluster_count_broken_links(c)};
@@ -368,7 +401,8 @@ void cluster_judge(struct ctl_cluster *c)
     }
     c->state =
         t.down || t.starting || t.silent || t.troubled || t.broken_links ? CTL_DEGRADED : CTL_OK;
-    if (t.idle > (c->n_nodes - 1) / 2) /* too few are left to do the others' work */
+    struct votes votes = count_votes(c);
+    if (votes.idle > (votes.all - 1) / 2) /* too few are left to do the others' work */
         c->state = CTL_DOWN;
     if (t.idle && t.idle + t.down + t.starting == c->n_nodes)
         c->state = CTL_DOWN;

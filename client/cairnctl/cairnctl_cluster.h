@@ -106,6 +106,8 @@ bool cluster_is_same_zone(const struct ctl_node *a, const struct ctl_node *b);
  * the links works. */
 uint64_t cluster_round_trip_us(const struct ctl_cluster *c, const char *from, const char *to);
 int cluster_count_broken_links(const struct ctl_cluster *c);
+/* Returns whether half of the voting nodes are down, and no node says that it has a majority. */
+bool cluster_lacks_majority(const struct ctl_cluster *c);
 void cluster_judge(struct ctl_cluster *c);
 void cluster_done(struct ctl_cluster *c);
 

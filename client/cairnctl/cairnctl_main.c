@@ -284,11 +284,8 @@ static int run_node_list(struct ctl_cluster *c, const struct options *o)
 static void print_troubles(const struct ctl_cluster *c)
 {
     char text[500];
-    int n_alive = 0;
-    for (int i = 0; i < c->n_nodes; i++)
-        n_alive += c->nodes[i].alive;
     /* `node replace` is a membership change, which needs a quorum. */
-    bool lacks_majority = n_alive < c->n_nodes && 2 * n_alive <= c->n_nodes;
+    bool lacks_majority = cluster_lacks_majority(c);
     bool can_replace = !lacks_majority;
     /* A group without a quorum must be recovered first, as ctl_print_lost_groups advises. */
     for (const struct ctl_group *g = c->groups; g < c->groups + c->n_groups; g++)
@@ -296,7 +293,8 @@ static void print_troubles(const struct ctl_cluster *c)
     bool any = lacks_majority;
     if (lacks_majority)
         printf("no majority of the nodes is up: start the others; if they are permanently lost, "
-               "see --recover in cairnd --help\n");
+               "see --recover in cairnd --help\n"
+               "nodes that are only cut off from here may still be serving: check them first\n");
     for (int i = 0; i < c->n_nodes; i++) {
         const struct ctl_node *n = &c->nodes[i];
         if (!n->alive && n->why[0] && printf("node %u is unreachable: %s\n", n->id, n->why) > 0)

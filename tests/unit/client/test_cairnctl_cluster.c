@@ -187,6 +187,28 @@ static void test_survival(void **state)
     free(c);
 }
 
+/* Nodes 3 to 5 are the largest region, and have one of three votes. */
+static void test_majority_of_votes(void **state)
+{
+    static struct ctl_cluster c = {.n_nodes = 5, .first = 1};
+    for (uint32_t i = 0; i < 5; i++)
+        c.nodes[i] = (struct ctl_node){.id = i + 1, .alive = i < 2, .votes = i < 3};
+    assert_false(cluster_lacks_majority(&c));
+
+    for (int i = 0; i < 5; i++)
+        c.nodes[i].alive = i >= 2;
+    assert_true(cluster_lacks_majority(&c));
+    c.nodes[4].ready = true;
+    assert_false(cluster_lacks_majority(&c));
+
+    for (int i = 0; i < 5; i++) {
+        c.nodes[i].alive = c.nodes[i].answered = c.nodes[i].ready = true;
+        c.nodes[i].troubles = i < 2 ? "[]" : "[{\"kind\":\"majority\"}]";
+    }
+    cluster_judge(&c);
+    assert_int_equal(c.state, CTL_DEGRADED);
+}
+
 static void test_broken_link(void **state)
 {
     struct scene s = {0};
@@ -249,6 +271,7 @@ int main(void)
         cmocka_unit_test(test_in_trouble),      cmocka_unit_test(test_sql_addresses),
         cmocka_unit_test(test_survival),        cmocka_unit_test(test_node_names),
         cmocka_unit_test(test_largest_cluster), cmocka_unit_test(test_broken_link),
+        cmocka_unit_test(test_majority_of_votes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
