@@ -106,6 +106,26 @@ static void print_replica(const char *group)
         printf("  Its log is corrupt, and the entries after that one are lost.\n");
 }
 
+static void print_no_replica(const char *group)
+{
+    char obstacle[20], tablespace[NAME_BYTES];
+    json_text(group, "obstacle", obstacle, sizeof obstacle);
+    json_text(group, "tablespace", tablespace, sizeof tablespace);
+
+    printf("  No replica survives, so it is left as it is.");
+    if (!*obstacle)
+        printf(" With --empty, it would be created empty.\n");
+    else if (strcmp(obstacle, "regions") == 0)
+        printf("\n  No node is up in the regions of tablespace \"%s\". To create the group empty,\n"
+               "  SET other regions or RESET the policy with ALTER TABLESPACE, and then use "
+               "--empty.\n",
+               tablespace);
+    else
+        printf("\n  Every node that may hold it is full, joining or leaving. To create the group "
+               "empty,\n"
+               "  make room on one of them, and then use --empty.\n");
+}
+
 static void print_group(const char *group)
 {
     char action[20];
@@ -124,8 +144,7 @@ static void print_group(const char *group)
     else if (strcmp(action, "create_empty") == 0)
         printf("  No replica survives. It is created empty, and ALL ITS ROWS ARE LOST.\n");
     else if (!is_running)
-        printf("  No replica survives, so it is left as it is. With --empty, it would be created "
-               "empty.\n");
+        print_no_replica(group);
 }
 
 static void print_plan(const struct ctl_command *order, const char *answer)

@@ -15,6 +15,7 @@
 #include "server/status/status.h"
 #include "storage/placement/controller.h"
 #include "storage/tablet/store.h"
+#include "storage/tablet/store_regions.h"
 
 enum { SPREAD_TRIES = 100, SPREAD_TRY_NS = 50000000 };
 
@@ -127,7 +128,8 @@ static int explain_balance(struct task *task, struct host_answer *a, bool plans,
 /* ---- lost groups ---- */
 
 /* Appends the report of recovery_plan_apply as JSON members, with the tables of each group. */
-static void put_recovery_plan(struct task *task, struct sql_node *node, const struct buf *report,
+static void put_recovery_plan(struct task *task, struct sql_node *node,
+                              const struct catalog_view *view, const struct buf *report,
                               struct buf *json)
 {
     struct buf_reader in = buf_reader_of(report->data, report->len);
@@ -143,6 +145,9 @@ static void put_recovery_plan(struct task *task, struct sql_node *node, const st
             break;
         json_printf(json, "%s{\"id\":%u,%.*s,\"tables\":", i ? "," : "", group, (int)len, members);
         group_tables_put(task, node, group, json);
+        const char *tablespace = tablespace_name(view, store_group_tablespace(node->store, group));
+        if (tablespace)
+            json_put_member(json, "tablespace", tablespace);
         buf_put_u8(json, '}');
     }
     buf_put_text(json, "],");
@@ -169,7 +174,7 @@ static int recover_groups(struct task *task, struct host_answer *a, struct err *
         controller_recover(task, s->node->placement_controller, &order, &outcome, &report, err);
     if (!rc) {
         buf_put_text(&json, "{");
-        put_recovery_plan(task, s->node, &report, &json);
+        put_recovery_plan(task, s->node, a->view, &report, &json);
         answer_outcome(a, &outcome, &json);
     }
     buf_done(&report);

@@ -113,6 +113,11 @@ static void describe_group(struct planner *p, uint32_t group, enum action action
                     (unsigned long long)best->last_index, best->is_quarantined ? "true" : "false");
     if (action == USE_REPLICA && best->contact_age_ms != UINT64_MAX)
         json_printf(&json, ",\"last_contact_ms\":%llu", (unsigned long long)best->contact_age_ms);
+    if (action == NO_REPLICA && !choose_empty_holder(p, group)) {
+        bool has_live_node =
+            !node_set_is_subset(p->survey->answered, region_find_banned(p->id, group));
+        json_put_member(&json, "obstacle", has_live_node ? "room" : "regions");
+    }
     buf_put_le32(&p->groups, group);
     buf_put_sized(&p->groups, json.data, json.len);
     buf_done(&json);

@@ -442,6 +442,39 @@ static void test_nodes_get_regions_in_turn(void **state)
     expect_labels_move_nothing("-1-2-3-4-5", "aaaaa");
 }
 
+static bool recovery_plan_has(const char *text)
+{
+    static struct store_identity next;
+    static struct replica_survey survey;
+    struct admin_command order = {ADMIN_RECOVER_EMPTY, .dry_run = true,
+                                  .node.id = 1 + id.n_data_groups};
+    struct buf report = {0};
+    next = id;
+    survey.answered = sight.alive;
+    assert_int_equal(recovery_plan_apply(&next, &sight, &survey, &order, &outcome, &report, &err),
+                     0);
+
+    bool is_found = memmem(report.data, report.len, text, strlen(text)) != NULL;
+    buf_done(&report);
+    return is_found;
+}
+
+static void test_empty_group_needs_a_region(void **state)
+{
+    form("a1a2a3b1c1");
+    settle();
+    assert_int_equal(set_policy(FIRST_OID, "a", NULL, NULL, NULL), 0);
+    settle();
+    dead = region_members(&id, "a");
+    observe();
+    assert_true(recovery_plan_has("\"obstacle\":\"regions\""));
+
+    assert_int_equal(set_policy(FIRST_OID, NULL, NULL, NULL, NULL), 0);
+    assert_true(recovery_plan_has("create_empty"));
+    sight.full = sight.alive;
+    assert_true(recovery_plan_has("\"obstacle\":\"room\""));
+}
+
 static void test_lost_region_delays_no_other(void **state)
 {
     form("a1a2a3b1b2b3c1c2c3");
@@ -528,6 +561,7 @@ int main(void)
         cmocka_unit_test(test_one_region_leaves_zones_to_the_balancer),
         cmocka_unit_test(test_nodes_get_regions_in_turn),
         cmocka_unit_test(test_lost_region_delays_no_other),
+        cmocka_unit_test(test_empty_group_needs_a_region),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
