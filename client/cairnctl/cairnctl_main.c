@@ -617,6 +617,8 @@ static int run_status(const struct ctl_cluster *c, const char *first, const stru
         ctl_print_backup_age(first);
         ctl_role_print_line(first);
         char region_loss[1000];
+        if (*json_text(first, "region_loss_streams", region_loss, sizeof region_loss))
+            printf("%s\n", region_loss);
         if (*json_text(first, "region_loss", region_loss, sizeof region_loss))
             printf("%s\n", region_loss);
         printf("the cluster %s\n", survival.text);

@@ -88,6 +88,13 @@ static void describe_region_loss(const struct report *r, struct buf *out)
     }
 }
 
+static const char *describe_streams(const struct cluster_survival *s)
+{
+    if (s->all_data.level == SURVIVAL_REGION && s->dropped.level == SURVIVAL_REGION)
+        return "backups, the archive, standbys and replication slots would outlast a lost region";
+    return "a lost region could stop backups, the archive, standbys and replication slots";
+}
+
 static void put_regions(struct buf *out, const char *member, const struct region_list *list)
 {
     struct buf text = {0};
@@ -129,6 +136,7 @@ void region_status_put_json(struct task *task, struct sql_node *node, struct buf
         describe_region_loss(&r, &text);
         json_put_member(out, "region_loss", buf_text(&text));
         buf_done(&text);
+        json_put_member(out, "region_loss_streams", describe_streams(r.survival));
     }
     arena_done(&r.arena);
 }

@@ -189,6 +189,12 @@ void survival_compute(const struct store_identity *id, struct node_set alive,
     for (uint32_t slot = 0; slot <= id->roster.tablespaces.last_slot; slot++)
         if (id->roster.tablespaces.slots[slot].tablespace != TABLESPACE_DROPPED)
             judge_slot(j, slot, out);
+
+    const struct tablespace_record *record = &id->roster.tablespaces;
+    out->dropped = out->cluster;
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + id->n_data_groups; group++)
+        if (record->slots[record->slot_of[group]].tablespace == TABLESPACE_DROPPED)
+            judge_group(j, group, &out->dropped);
     free(j);
 }
 

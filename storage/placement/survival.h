@@ -49,6 +49,7 @@ struct tablespace_survival {
 struct cluster_survival {
     struct survival cluster;  /* Whether any statement can run: the system group and the votes. */
     struct survival all_data; /* The lowest level among the tablespaces. */
+    struct survival dropped;  /* The groups of dropped tablespaces, which slots may still need. */
     uint32_t tablespace_count;
     struct tablespace_survival tablespaces[1 + TABLESPACES_MAX]; /* The default one is the first. */
 };

@@ -21,6 +21,7 @@ check 'the link is delayed' t \
 check 'the round trips' yes "$(holds shows '^ fra | 1 | 1 | [0-9]* | ams [0-9]* ms, iad [0-9]* ms')"
 check 'the tablespace' yes "$(holds shows '^ eu | fra,ams,iad | fra,ams,iad | | region | region')"
 check 'what survives' yes "$(holds shows '^all data survives the loss of any one region')"
+check 'the streams survive' yes "$(holds shows '^backups, .* slots would outlast a lost region')"
 check 'the metric of what survives' 4 "$(metric 'tablespace_survival{tablespace="eu"}')"
 
 touch "$DIR/nodes/cut-iad"
@@ -29,6 +30,7 @@ check 'its links are down' yes "$(holds shows '^ fra | .* iad DOWN')"
 check 'the policy is not met' yes "$(holds metric_is 'tablespace_policy_unmet{tablespace="eu"}' 1)"
 check 'the warning' yes "$(holds shows '^warning: node 1: the policy of tablespace "eu" is not met')"
 check 'nothing more may fail' yes "$(holds shows '^the loss of a region could stop the whole cluster')"
+check 'the streams are at risk' yes "$(holds shows '^a lost region could stop backups')"
 rm "$DIR/nodes/cut-iad"
 check 'the region returns' yes "$(holds metric_is 'tablespace_survival{tablespace="eu"}' 4)"
 
