@@ -244,6 +244,15 @@ $(B)/tests/sim/disturb_sim: $(OBJ_disturb_sim) $(filter-out %_main.o,$(OBJ_clust
 		-Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(LIBS_SYS)
 test-programs: $(B)/tests/sim/disturb_sim
 
+# The draws of cluster_sim --survival also run against real nodes.
+$(B)/obj/tests/cluster/programs/survival.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/survival: $(B)/obj/tests/cluster/programs/survival.o \
+		$(addprefix $(B)/obj/tests/sim/cluster/,survival_work.o sql_client.o) $(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
+test-programs: $(B)/tests/cluster/survival
+
 # The list-append workload of cluster_sim also runs against real nodes, and its checker has a unit test.
 OBJ_list_history := $(addprefix $(B)/obj/tests/sim/cluster/,list_history.o list_check.o)
 $(B)/obj/tests/cluster/programs/lists.o: | $(GEN_HDR_base)

@@ -163,7 +163,7 @@ list_cluster_scripts() {
         # These are listed above.
         postgres | walls | drivers | index_plans | isolation | isolation_remote | large_value | generated) ;;
         # These are in list_slow.
-        changing_tables | cores | flips | late_start | lost_partition | no_room | rebalance) ;;
+        changing_tables | cores | flips | late_start | lost_partition | no_room | rebalance | survival) ;;
         # This one may link the programs again.
         install) script alone "$name" ;;
         # These depend on how fast a statement runs.
@@ -278,6 +278,7 @@ list_simulations() {
     simulation cluster_sparse cluster --seeds 9..11 --members --ms 4000 \
         --optimizations sparse_heartbeat_nodes=eager
     simulation cluster_policies cluster --seeds 1..2 --policies --ms 8000
+    simulation cluster_survival cluster --seeds 1..4 --survival
     simulation cluster_queries cluster --seeds 1..2 --queries --lanes --optimizations eager
     simulation cluster_short_scans cluster --seeds 1..3 --short-scans
     simulation cluster_commit_costs cluster --seeds 1..1 --commit-costs
@@ -314,6 +315,7 @@ list_slow() {
     simulation store:more_seeds store --seeds 7..20
     simulation engine:more_seeds engine --seeds 16..40
     simulation cluster:more_seeds cluster --seeds 9..20
+    simulation cluster_survival:more_seeds cluster --seeds 5..20 --survival
 
     suite "$REPEATED_SUITE"
     for part in 1 2 3; do
@@ -336,6 +338,7 @@ list_slow() {
     script shared generated:more_seeds SEEDS=2..6 FIXED_LEADERS=1
     script shared late_start
     script sensitive lost_partition
+    script sensitive survival
     for name in changing_tables flips no_room rebalance; do
         script alone "$name"
     done

@@ -176,8 +176,8 @@ static void start_machine(struct region_world *w, uint32_t i, const char *join)
                                            .sql = m->sql,
                                            .rpc = m->rpc,
                                            .join = join,
-                                           .region = region_names[i / REGION_NODES],
-                                           .zone = zones[i % REGION_NODES],
+                                           .region = region_names[m->region],
+                                           .zone = zones[m->zone],
                                            .log_segment_bytes = 1 << 20,
                                            .build = RPC_LEVEL,
                                            .ready = note_ready,
@@ -185,8 +185,8 @@ static void start_machine(struct region_world *w, uint32_t i, const char *join)
                                            .fatal = note_failure,
                                            .ended = note_ended,
                                            .arg = m};
-    for (uint32_t to = 0; to < REGION_MACHINES; to++) {
-        uint64_t ns = regions_round_trip_ms(i / REGION_NODES, to / REGION_NODES) * SIM_MS / 2;
+    for (uint32_t to = 0; to < w->machine_count; to++) {
+        uint64_t ns = regions_round_trip_ms(m->region, w->machines[to].region) * SIM_MS / 2;
         if (ns)
             sim_net_link_delay(w->sim, i, to, ns, ns + 100 * SIM_US);
     }
@@ -197,7 +197,7 @@ static void start_machine(struct region_world *w, uint32_t i, const char *join)
 static bool is_formed(struct sim *sim, void *arg)
 {
     const struct region_world *w = arg;
-    for (uint32_t i = 0; i < REGION_MACHINES; i++)
+    for (uint32_t i = 0; i < w->machine_count; i++)
         if (!w->machines[i].is_ready)
             return false;
     return true;
@@ -208,35 +208,44 @@ static bool is_done(struct sim *sim, void *arg)
     return ((const struct region_world *)arg)->is_done;
 }
 
-_Noreturn static void run_cluster(const struct cluster_config *config)
+void regions_run_world(struct region_world *w, task_fn *client)
 {
-    struct region_world w = {.config = config};
+    const struct cluster_config *config = w->config;
     struct buf join = {0};
-    w.sim = sim_create(&(struct sim_config){.seed = config->seed,
-                                            .node_count = REGION_MACHINES + 1,
-                                            .sends_whole_writes = true,
-                                            .log = config->verbose ? stderr : NULL});
-    sim_net_delay(w.sim, 40 * SIM_US, 60 * SIM_US);
-    for (uint32_t i = 0; i < REGION_MACHINES; i++) {
-        struct region_machine *m = &w.machines[i];
-        m->w = &w;
+    w->sim = sim_create(&(struct sim_config){.seed = config->seed,
+                                             .node_count = w->machine_count + 1,
+                                             .sends_whole_writes = true,
+                                             .log = config->verbose ? stderr : NULL});
+    sim_net_delay(w->sim, 40 * SIM_US, 60 * SIM_US);
+    for (uint32_t i = 0; i < w->machine_count; i++) {
+        struct region_machine *m = &w->machines[i];
+        m->w = w;
         snprintf(m->host, sizeof m->host, "node%u", i + 1);
         snprintf(m->sql, sizeof m->sql, "node%u:%d", i + 1, CLUSTER_SQL_PORT);
         snprintf(m->rpc, sizeof m->rpc, "node%u:7500", i + 1);
         buf_printf(&join, "%s%s", i ? "," : "", m->rpc);
     }
-    for (uint32_t i = 0; i < REGION_MACHINES; i++)
-        start_machine(&w, i, buf_text(&join));
-    if (!sim_run_until(w.sim, is_formed, &w, 60 * SIM_SECOND))
-        regions_fail(&w, "the cluster does not form");
-    sim_node_start(w.sim, REGION_MACHINES, run_client, &w);
-    if (!sim_run_until(w.sim, is_done, &w, 900 * SIM_SECOND))
-        regions_fail(&w, "the clients do not end");
+    for (uint32_t i = 0; i < w->machine_count; i++)
+        start_machine(w, i, buf_text(&join));
+    if (!sim_run_until(w->sim, is_formed, w, 60 * SIM_SECOND))
+        regions_fail(w, "the cluster does not form");
+    sim_node_start(w->sim, w->machine_count, client, w);
+    if (!sim_run_until(w->sim, is_done, w, 900 * SIM_SECOND))
+        regions_fail(w, "the clients do not end");
     fflush(stdout);
     _exit(0);
 }
 
-int regions_main(struct cluster_config *config, uint64_t last_seed)
+void regions_scene_run(const struct cluster_config *config)
+{
+    struct region_world w = {.config = config, .machine_count = REGION_MACHINES};
+    for (uint32_t i = 0; i < REGION_MACHINES; i++)
+        w.machines[i] =
+            (struct region_machine){.region = i / REGION_NODES, .zone = i % REGION_NODES};
+    regions_run_world(&w, run_client);
+}
+
+int regions_main(struct cluster_config *config, uint64_t last_seed, region_scene_fn *scene)
 {
     uint32_t passed = 0, failed = 0;
     for (; config->seed <= last_seed; config->seed++) {
@@ -244,7 +253,7 @@ int regions_main(struct cluster_config *config, uint64_t last_seed)
         fflush(stdout);
         pid_t pid = fork();
         if (pid == 0)
-            run_cluster(config);
+            scene(config);
         if (pid > 0 && waitpid(pid, &status, 0) == pid && WIFSIGNALED(status))
             printf("seed %llu: the process died of signal %d\n", (unsigned long long)config->seed,
                    WTERMSIG(status));

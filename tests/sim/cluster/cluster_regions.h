@@ -26,11 +26,12 @@ enum {
 
 extern const char *const region_names[REGION_COUNT];
 
-/* Machine i is node i + 1, and is in region i / REGION_NODES. */
+/* Machine i is node i + 1. With --regions, it is in region i / REGION_NODES. */
 struct region_machine {
     struct region_world *w;
     struct node *node;
     char host[16], sql[24], rpc[24];
+    uint32_t region, zone;
     bool is_ready;
 };
 
@@ -38,6 +39,7 @@ struct region_world {
     const struct cluster_config *config;
     struct sim *sim; /* The clients run on one more machine, which is close to every node. */
     struct region_machine machines[REGION_MACHINES];
+    uint32_t machine_count;
     uint32_t transfer_count; /* It numbers the transfers. */
     bool is_done;
 };
@@ -49,8 +51,15 @@ struct region_client {
     struct sql_client c;
 };
 
-/* Runs one cluster for each seed, and returns the exit status. */
-int regions_main(struct cluster_config *config, uint64_t last_seed);
+typedef void region_scene_fn(const struct cluster_config *config);
+
+/* Runs the scene in one process for each seed, and returns the exit status. */
+int regions_main(struct cluster_config *config, uint64_t last_seed, region_scene_fn *scene);
+_Noreturn void regions_scene_run(const struct cluster_config *config);
+_Noreturn void survival_scene_run(const struct cluster_config *config);
+/* Forms a cluster of the machines, whose regions and zones are set. Passes `w` to `client`, and ends
+ * the process once that has set `is_done`. */
+_Noreturn void regions_run_world(struct region_world *w, task_fn *client);
 /* Prints the reason and ends the process of this cluster. */
 _Noreturn void regions_fail(const struct region_world *w, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));

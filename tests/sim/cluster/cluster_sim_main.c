@@ -30,6 +30,7 @@
  *       --load                     checks that many clients do not make each call more expensive
  *       --scale N,...              measures clusters of these sizes (cluster_scale.h)
  *       --regions                  nine nodes run in three regions (cluster_regions.h)
+ *       --survival                 drawn failures test the promises of the status
  *       --high-numbers N           forms a cluster of N nodes, and uses the last one
  *       --forwarding               statements run at the leader; with --calm, like local ones
  *       --freeze                   a node is frozen until its commits are forgotten
@@ -121,7 +122,7 @@ static int usage(void)
                     "[--sequence] [--buffers] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--lists] [--failovers] [--round-trips] [--forwarding] [--optimizations TEXT] "
-                    "[--short-scans] "
+                    "[--short-scans] [--survival] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
                     "[--slow-links] [--distant] [--fence] [--gaps] [--targets] [--ranges] "
                     "[--regions] [--links] [--commit-costs] [--costs] [--load] [--verbose]\n");
@@ -184,7 +185,7 @@ static void print_totals(const struct cluster_config *config, const struct clust
 struct orders {
     unsigned long long from, to;
     double patience;
-    bool twice, regions, draws_optimizations;
+    bool twice, regions, survival, draws_optimizations;
     const char *scale, *high_numbers;
     struct cluster_config config;
 };
@@ -249,6 +250,8 @@ static bool take_flag(struct orders *o, const char *name)
         return c->failovers = c->calm = true;
     if (!strcmp(name, "--slow-links"))
         return c->slow_links = c->forwarding = c->calm = true;
+    if (!strcmp(name, "--survival"))
+        return o->regions = o->survival = true;
     if (!strcmp(name, "--gaps"))
         return c->gaps = c->forwarding = c->calm = true;
     if (!strcmp(name, "--fence"))
@@ -301,7 +304,7 @@ int main(int argc, char **argv)
     }
     config->seed = o.from;
     if (o.regions)
-        return regions_main(config, o.to);
+        return regions_main(config, o.to, o.survival ? survival_scene_run : regions_scene_run);
     if (o.scale || o.high_numbers)
         return scale_main(config, o.scale ? o.scale : o.high_numbers, !o.scale);
     double start = seconds();
