@@ -11,7 +11,8 @@ typedef void region_problem_fn(void *arg, const char *text);
 void region_status_list_problems(struct task *task, struct sql_node *node,
                                  region_problem_fn *report, void *arg);
 /* If any node has a region, appends the member "tablespaces" to an open JSON object. With several
- * regions, the member "region_loss" says in a sentence what the loss of one would stop, and "region_loss_streams" says whether that includes backups and replication slots. */
+ * regions, the member "region_loss" says in a sentence what the loss of one would stop, and
+ * "region_loss_streams" says whether that includes backups and replication slots. */
 void region_status_put_json(struct task *task, struct sql_node *node, struct buf *out);
 void region_status_put_metrics(struct task *task, struct sql_node *node, struct buf *out);
 

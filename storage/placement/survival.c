@@ -96,7 +96,7 @@ static bool is_quorum(struct node_set nodes, const struct replica_state *replica
             node_set_is_majority(nodes, replica->outgoing_voters));
 }
 
-/* Lowers *out to what the present voters of a group survive. `best` is its most advanced replica. */
+/* Lowers *out to what a group's present voters survive. `best` is its most advanced replica. */
 static void judge_voters(const struct judge *j, uint32_t group, const struct replica_state *best,
                          struct survival *out)
 {

@@ -57,8 +57,8 @@ typedef void region_scene_fn(const struct cluster_config *config);
 int regions_main(struct cluster_config *config, uint64_t last_seed, region_scene_fn *scene);
 _Noreturn void regions_scene_run(const struct cluster_config *config);
 _Noreturn void survival_scene_run(const struct cluster_config *config);
-/* Forms a cluster of the machines, whose regions and zones are set. Passes `w` to `client`, and ends
- * the process once that has set `is_done`. */
+/* Forms a cluster of the machines, whose regions and zones are set. Passes `w` to `client`, and
+ * ends the process once that has set `is_done`. */
 _Noreturn void regions_run_world(struct region_world *w, task_fn *client);
 /* Prints the reason and ends the process of this cluster. */
 _Noreturn void regions_fail(const struct region_world *w, const char *fmt, ...)
