@@ -9,6 +9,7 @@
 #define MS UINT64_C(1000000)
 
 enum { PATIENCE_MS = 90000, ANSWER_MS = 30000, POLL_MS = 100, WATCH_MS = 6000, TEXT_BYTES = 700 };
+enum { CAIRN_TABLES = SURVIVAL_TABLES - 1 }; /* The last table is in another database. */
 
 const char *const survival_region_names[SURVIVAL_REGIONS] = {"fra", "ams", "iad"};
 static const char *const space_names[SURVIVAL_SPACES] = {"pg_default", "s1", "s2"};
@@ -154,7 +155,30 @@ static void draw_policy(struct survival_work *w, uint32_t space, char out[TEXT_B
 
 static const char *database_of(const struct survival_table *table)
 {
-    return table->number == SURVIVAL_TABLES - 1 ? "shop" : "cairn";
+    return table->number < CAIRN_TABLES ? "cairn" : "shop";
+}
+
+/* Draws the next tablespace of a table. The slot captures only the database "cairn". */
+static const char *draw_space(const struct survival_table *table)
+{
+    struct survival_work *w = table->w;
+    uint32_t space = draw(w, SURVIVAL_SPACES);
+    w->was_used[space] = true;
+    w->was_captured[space] |= table->number < CAIRN_TABLES;
+    return space_names[space];
+}
+
+static void create_partitions(struct visitor *v)
+{
+    insist(v, "CREATE TABLE IF NOT EXISTS parts (space int, id int, PRIMARY KEY (space, id)) "
+              "PARTITION BY LIST (space)");
+    for (uint32_t i = 0; i < SURVIVAL_SPACES; i++) {
+        insist(
+            v,
+            "CREATE TABLE IF NOT EXISTS part%u PARTITION OF parts FOR VALUES IN (%u) TABLESPACE %s",
+            i, i, space_names[i]);
+        v->w->was_used[i] = v->w->was_captured[i] = true;
+    }
 }
 
 static void create_table(struct task *task, struct survival_table *table)
@@ -165,8 +189,24 @@ static void create_table(struct task *task, struct survival_table *table)
     struct visitor v = visit(task, w, 0, database_of(table));
     const char *shape = shapes[draw(w, sizeof shapes / sizeof *shapes)];
     insist(&v, "CREATE TABLE IF NOT EXISTS t%u (id int PRIMARY KEY%s TABLESPACE %s", table->number,
-           shape, space_names[draw(w, SURVIVAL_SPACES)]);
+           shape, draw_space(table));
     sql_done(&v.c);
+}
+
+static void compose_write(const struct survival_table *table, uint32_t id, char out[TEXT_BYTES])
+{
+    enum { GUEST_IDS = 1000000 };
+    int len = snprintf(out, TEXT_BYTES, "INSERT INTO t%u VALUES (%u)", table->number, id);
+    uint32_t other = table->number + 1;
+    if (!table->w->spans_tables || other >= CAIRN_TABLES)
+        return;
+
+    if (id % 2)
+        snprintf(out + len, TEXT_BYTES - len, "; INSERT INTO t%u VALUES (%u)", other,
+                 GUEST_IDS + id);
+    else
+        snprintf(out + len, TEXT_BYTES - len, "; SELECT FROM t%u WHERE id = 1 FOR KEY SHARE",
+                 other);
 }
 
 static void run_writer(struct task *task, void *arg)
@@ -178,7 +218,7 @@ static void run_writer(struct task *task, void *arg)
     for (;; pause_for(task, 2 * POLL_MS)) {
         char text[TEXT_BYTES];
         uint32_t id = ++table->last_id;
-        snprintf(text, sizeof text, "INSERT INTO t%u VALUES (%u)", table->number, id);
+        compose_write(table, id, text);
         if (attempt(&v, text))
             buf_put_le32(&table->acknowledged, id);
         else if (!v.c.sock)
@@ -201,6 +241,11 @@ void survival_work_start(struct task *task, struct survival_work *w)
         w->tables[i] = (struct survival_table){.w = w, .number = i};
         create_table(task, &w->tables[i]);
     }
+    w->spans_tables = draw(w, 2);
+    w->has_partitions = draw(w, 3) == 0;
+    if (w->has_partitions)
+        create_partitions(&v);
+
     w->has_slot = draw(w, 2);
     if (w->has_slot)
         insist(&v, "SELECT pg_create_logical_replication_slot('feed', 'test_decoding')");
@@ -220,6 +265,19 @@ static enum loss_kind parse_loss(const char *name)
     while (kind > LOSS_NONE && strcmp(name, loss_names[kind]) != 0)
         kind--;
     return kind;
+}
+
+/* Returns whether the sentence promises that a stream survives the loss of a region. */
+static bool promises_stream(const struct survival_work *w, const char *sentence,
+                            const bool needs[SURVIVAL_SPACES])
+{
+    if (!strstr(sentence, "if it stops a tablespace in use"))
+        return strstr(sentence, "outlast") != NULL;
+
+    for (uint32_t i = 0; i < SURVIVAL_SPACES; i++)
+        if (needs[i] && w->spaces[i] < LOSS_REGION)
+            return false;
+    return true;
 }
 
 /* Returns whether some tablespace is promised more than at the last reading. */
@@ -247,7 +305,9 @@ static bool read_promises(struct visitor *v)
         lowest = level < lowest ? level : lowest;
     }
 
-    w->backups = w->slots = strstr(sql_cell(&v->c, STREAMS), "outlast") ? LOSS_REGION : lowest;
+    const char *streams = sql_cell(&v->c, STREAMS);
+    w->backups = promises_stream(w, streams, w->was_used) ? LOSS_REGION : lowest;
+    w->slots = promises_stream(w, streams, w->was_captured) ? LOSS_REGION : lowest;
     return has_risen;
 }
 
@@ -277,7 +337,7 @@ static void run_table_move(struct task *task, void *arg)
     struct visitor v = visit(task, w, draw(w, w->node_count), database_of(table));
     char text[TEXT_BYTES];
     snprintf(text, sizeof text, "ALTER TABLE t%u SET TABLESPACE %s", table->number,
-             space_names[draw(w, SURVIVAL_SPACES)]);
+             draw_space(table));
     attempt(&v, text);
     sql_done(&v.c);
     w->is_moving_table = false;
@@ -389,6 +449,24 @@ static void check_slot(struct visitor *v)
     }
 }
 
+/* The planner can prune the partitions of neither statement. */
+static void check_partitions(struct visitor *v)
+{
+    for (uint32_t i = 0; i < SURVIVAL_SPACES; i++) {
+        if (v->w->spaces[i] < v->w->loss)
+            continue;
+
+        insist(v, "INSERT INTO parts SELECT generate_series(%u, %u), %u ON CONFLICT DO NOTHING", i,
+               i, v->node);
+        insist(v,
+               "SELECT id FROM parts WHERE space = (SELECT max(g) FROM generate_series(0, %u) g) "
+               "AND id = %u",
+               i, v->node);
+        if (v->c.n_rows != 1)
+            survival_work_fail(v->w, "part%u has lost row %u", i, v->node);
+    }
+}
+
 struct node_check {
     struct survival_work *w;
     uint32_t node, table_count;
@@ -407,6 +485,8 @@ static void check_node(struct task *task, void *arg)
     }
 
     struct visitor v = visit(task, w, check->node, NULL);
+    if (w->has_partitions)
+        check_partitions(&v);
     if (check->reads_slot)
         check_slot(&v);
     sql_done(&v.c);

@@ -42,6 +42,9 @@ struct survival_work {
     struct survival_node nodes[SURVIVAL_NODES_MAX];
     struct survival_table tables[SURVIVAL_TABLES];
     bool has_slot, is_moving_table;
+    bool has_partitions; /* A partitioned table has one partition in each tablespace. */
+    bool spans_tables;   /* The writers also write and lock rows of each other's tables. */
+    bool was_used[SURVIVAL_SPACES], was_captured[SURVIVAL_SPACES];
     enum loss_kind demanded[SURVIVAL_SPACES]; /* What the policy of each tablespace asks for. */
 
     /* The largest losses that the status has promised to survive. */
