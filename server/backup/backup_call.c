@@ -25,7 +25,6 @@
 #include "server/session/prepared_txn.h"
 #include "server/session/replication_hooks.h"
 #include "server/status/backup_groups.h"
-#include "server/session/replication_hooks.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_counter.h"

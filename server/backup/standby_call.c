@@ -417,7 +417,8 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
         promoted.origin = "";
     }
     if (ddl_set_cluster_role(&sb->d, &promoted, err) ||
-        sb->s->node->replication->adopt_streams(sb->s, &sb->d, promoted.generation, err) ||
+        (!detaches &&
+         sb->s->node->replication->adopt_streams(sb->s, &sb->d, promoted.generation, err)) ||
         standby_commit(sb, err))
         return err->code;
     audit(c, "PROMOTE");

@@ -226,9 +226,7 @@ int slot_store_update(struct task *task, struct sql_node *node, const char *name
 
 int slot_store_lock_list(struct job_txn *t, struct slot_list *out, struct err *err)
 {
-    uint8_t version = FORMAT_VERSION;
-    struct job_key key = {JOB_SECTION_REPLICATION};
     *out = (struct slot_list){0};
-    int rc = job_store_put(t, key, &(struct buf){&version, 1}, err);
+    int rc = slot_store_begin_creation(t, err);
     return rc ? rc : read_list(t, out, err);
 }
