@@ -10,6 +10,16 @@
 /* Long enough for the lease of a killed promotion to expire. */
 #define LOCK_WAIT_US ((S3_LEASE_S + 10) * UINT64_C(1000000))
 
+static struct backup_access get_plain_access(const struct backup_schedule *archive)
+{
+    const char *endpoint = archive->values[SCHEDULE_ENDPOINT];
+    const char *region = archive->values[SCHEDULE_REGION];
+    return (struct backup_access){
+        .s3 = {.endpoint = *endpoint ? endpoint : NULL,
+               .region = *region ? region : NULL,
+               .is_virtual_host = strcmp(archive->values[SCHEDULE_ADDRESSING], "virtual") == 0}};
+}
+
 int backup_markers_open(struct backup_markers *m, const struct backup_schedule *archive,
                         enum backup_marker_folder folder, struct err *err)
 {
@@ -22,12 +32,7 @@ int backup_markers_open(struct backup_markers *m, const struct backup_schedule *
     *m = (struct backup_markers){.place = mem_alloc(size)};
     snprintf(m->place, size, "%.*s%s", (int)len, place, name);
 
-    const char *endpoint = archive->values[SCHEDULE_ENDPOINT];
-    const char *region = archive->values[SCHEDULE_REGION];
-    struct backup_access plain = {
-        .s3 = {.endpoint = *endpoint ? endpoint : NULL,
-               .region = *region ? region : NULL,
-               .is_virtual_host = strcmp(archive->values[SCHEDULE_ADDRESSING], "virtual") == 0}};
+    struct backup_access plain = get_plain_access(archive);
     return backup_place_open(m->place, &plain, &m->store, err);
 }
 
@@ -58,6 +63,23 @@ int backup_markers_read(struct backup_markers *m, uint64_t generation,
         snprintf(writer, BACKUP_MARKER_ID_BYTES, "unknown");
     buf_done(&text);
     return rc;
+}
+
+int backup_markers_check_owner(const struct backup_schedule *archive, const char *cluster,
+                               bool *is_foreign, struct err *err)
+{
+    struct backup_access plain = get_plain_access(archive);
+    struct backup_series series;
+    bool has_failed = backup_series_open(&series, archive->values[SCHEDULE_TO], &plain, err) ||
+                      backup_series_list(&series, err);
+
+    *is_foreign = series.count > 0;
+    for (size_t i = 0; i < series.count; i++) {
+        const char *owner = series.folders[i].cluster;
+        *is_foreign &= strncmp(owner, cluster, strlen(owner)) != 0;
+    }
+    backup_series_close(&series);
+    return has_failed ? err->code : 0;
 }
 
 static int write_file(struct backup_store *store, enum backup_marker_folder folder,

@@ -35,5 +35,9 @@ void backup_markers_close(struct backup_markers *m);
  * there is no file, it makes one request, and sets `writer` to "". */
 int backup_markers_read(struct backup_markers *m, uint64_t generation,
                         char writer[BACKUP_MARKER_ID_BYTES], struct err *err) MUST_CHECK;
+/* Sets *is_foreign if the destination has chains, but none of `cluster`. Its markers are then meant
+ * for another cluster. */
+int backup_markers_check_owner(const struct backup_schedule *archive, const char *cluster,
+                               bool *is_foreign, struct err *err) MUST_CHECK;
 
 #endif

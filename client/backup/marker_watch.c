@@ -34,8 +34,14 @@ static int look(struct watch *w, struct err *err)
     const char *place = w->schedule.values[SCHEDULE_TO];
     if (!backup_place_is_bucket(place) && access(place, F_OK))
         return backup_fail_system("open", place, err);
-    if (backup_markers_read(&w->markers, w->generation + 1, w->successor, err))
+
+    char writer[BACKUP_MARKER_ID_BYTES] = "";
+    bool is_foreign = false;
+    if (backup_markers_read(&w->markers, w->generation + 1, writer, err) ||
+        (*writer && backup_markers_check_owner(&w->schedule, w->link->cluster, &is_foreign, err)))
         return err->code;
+    if (!is_foreign)
+        memcpy(w->successor, writer, sizeof writer);
 
     print_line(*w->successor ? "found" : "absent", *w->successor ? w->successor : began_ns);
     return 0;
