@@ -79,6 +79,8 @@ int ctl_backup_run_main(int argc, char **argv)
         return ctl_arguments_refuse(&a, "a cluster ID has 32 hexadecimal digits");
     clear_libpq_variables();
     signal(SIGXFSZ, SIG_IGN);
+    /* systemd signals all processes of a service, but a stopping node needs a last round. */
+    signal(SIGTERM, SIG_IGN);
     if (pthread_create(&watcher, NULL, exit_with_node, NULL) != 0) {
         printf("failed\tcould not start a thread\n");
         return CTL_REFUSED;
