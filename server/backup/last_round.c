@@ -11,6 +11,7 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/cluster_role.h"
 #include "server/status/backup_status.h"
+#include "storage/kv_counter.h"
 #include "storage/kv_fence.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/place.h"
@@ -205,6 +206,7 @@ void last_round_run(struct task *task, struct last_round *round)
         leaves_majority(task, round))
         return;
 
+    kv_counters_write_back(task, node->kv); /* It needs a commit (sequences.md, S27). */
     suspend(round, UINT64_MAX);
     const char *reason = await_round(task, round);
 
