@@ -20,7 +20,7 @@ services:
     ports: ["127.0.0.1:7432:7432", "127.0.0.1:7480:7480"]
     volumes: ["n1:/var/lib/cairn"]
     restart: unless-stopped
-    stop_grace_period: 30s
+    stop_grace_period: 60s
     read_only: true
     tmpfs: [/tmp]
     cap_drop: [ALL]
