@@ -189,6 +189,9 @@ void store_give_lead(struct task *task, struct store *store, uint32_t group_id, 
 uint32_t store_roster_version(const struct store *store);
 /* The cluster's (kv_cluster_version.h): no program below it is in, or ever will be again. */
 uint32_t store_level(const struct store *store);
+/* Returns true if store_level is now at least the version at which the group was added. A new
+ * group can get requests before that. */
+bool store_level_covers(const struct store *store, uint32_t group_id);
 /* Raises it to this program's, durably, if this node is the only one. */
 int store_level_raise_alone(struct task *task, struct store *store, struct err *err) MUST_CHECK;
 /* All that are not gone; those of them that may serve; those of these that make majorities. */

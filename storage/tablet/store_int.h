@@ -263,6 +263,7 @@ struct store {
     struct store_scrubber scrub;
     struct store_stall stall;
     struct route_summary_cache route_summary;
+    _Atomic uint32_t published_group_count; /* It is stored after `level`. */
 };
 
 static inline uint64_t store_now_us(const struct store *store)

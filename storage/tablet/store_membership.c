@@ -46,6 +46,7 @@ void store_roster_publish(struct store *store)
     store_sparse_publish(store);
     store_recovery_publish(store);
     atomic_store(&store->level, store_identity_level(id));
+    atomic_store(&store->published_group_count, store->n_routes);
     atomic_store(&store->membership.version, roster->version);
     buf_reset(&store->membership.record);
     store_identity_encode(id, &store->membership.record);

@@ -776,6 +776,11 @@ bool store_is_disk_full(const struct store *store)
     return false;
 }
 
+bool store_level_covers(const struct store *store, uint32_t group_id)
+{
+    return group_id <= store_group_count(store);
+}
+
 uint32_t store_level(const struct store *store)
 {
     return RPC_LEVEL;

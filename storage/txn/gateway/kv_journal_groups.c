@@ -6,7 +6,7 @@
 #include "storage/txn/entry/txn_journal.h"
 
 enum { GROUP_LISTED = 1, GROUP_WRITABLE = 2 };
-enum { PAUSE_MS_MAX = 32 };
+enum { PAUSE_MS_MAX = 32, LEVEL_POLLS_MAX = 300 };
 
 /* ---- what the node knows ---- */
 
@@ -134,8 +134,23 @@ static int enlist(struct task *task, struct kv *kv, uint32_t group, struct err *
     return code;
 }
 
+/* A node that has missed an upgrade must not take a later group for one of the base. */
+static int await_level(struct task *task, const struct kv *kv, uint32_t group, struct err *err)
+{
+    for (uint32_t polls = 0; !allows_list(kv) && !store_level_covers(kv->store, group); polls++) {
+        if (polls == LEVEL_POLLS_MAX)
+            return err_set(err, ERR_SERIALIZATION_FAILURE, "this node does not know group %u yet",
+                           group);
+        if (task_sleep(task, PAUSE_MS_MAX * TXN_MS, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int kv_journal_enlist(struct task *task, struct kv *kv, uint32_t group, struct err *err)
 {
+    if (await_level(task, kv, group, err))
+        return err->code;
     return may_file(kv, group) ? 0 : enlist(task, kv, group, err);
 }
 

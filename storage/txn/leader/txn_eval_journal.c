@@ -1,4 +1,5 @@
 /* txn_eval_journal.c: serves the readers of a group's change journal (journal.md, J4 to J7). */
+#include "base/cluster_version.h"
 #include "base/encoding/row.h"
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/group/txn_prepared_set.h"
@@ -229,6 +230,10 @@ static int enlist(struct task *task, struct txn_group *g, uint64_t id, struct tx
 {
     if (group_id(g->group) != PLACE_SYSTEM_GROUP || !id || id > TXN_GROUP_ID_MAX)
         return fail_malformed(err);
+
+    /* The base must have all groups of earlier versions. The gateway asks again. */
+    if (store_level(g->kv->store) < JOURNAL_GROUPS_LEVEL)
+        return 0;
 
     int code = 0;
     if (!txn_journal_is_enlisted(txn_journal_get_list(g->group), (uint32_t)id)) {
