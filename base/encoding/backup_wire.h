@@ -76,7 +76,8 @@
  *
  * These requests of a switchover need STREAM_HANDOVER_LEVEL. Only nodes interpret the streams.
  *
- *     LIST_STREAMS    nothing                      -> streams (sized; empty: none)
+ *     LIST_STREAMS    nothing                      -> streams (sized; empty: none), and the names
+ *                                                     of their slots (sized each)
  *     STAGE_STREAMS   streams                      -> nothing
  *
  * NOTE (BACKUP_NOTE_LEVEL) says that the last OPEN has become a complete backup, whose age the

@@ -52,7 +52,8 @@ static int ask_once(const struct ctl_cluster *cluster, uint8_t request, struct b
     return rc;
 }
 
-static int carry_once(const struct ctl_role *old, const struct ctl_role *new, struct err *err)
+static int carry_once(const struct ctl_role *old, const struct ctl_role *new, struct buf *names,
+                      struct err *err)
 {
     struct buf answer = {0};
     int rc = ask_once(&old->cluster, BACKUP_ASK_LIST_STREAMS, buf_reader_of("", 0), &answer, err);
@@ -60,17 +61,22 @@ static int carry_once(const struct ctl_role *old, const struct ctl_role *new, st
     struct buf_reader streams = backup_list_take(&in);
     if (!rc && buf_reader_left(&streams))
         rc = ask_once(&new->cluster, BACKUP_ASK_STAGE_STREAMS, streams, NULL, err);
+    if (!rc && !in.bad)
+        buf_put(names, in.at, buf_reader_left(&in));
     buf_done(&answer);
     return rc;
 }
 
-enum ctl_exit ctl_streams_carry(const struct ctl_role *old, const struct ctl_role *new)
+enum ctl_exit ctl_streams_carry(const struct ctl_role *old, const struct ctl_role *new,
+                                struct ctl_carried_slots *carried)
 {
     struct err err = {0};
     uint64_t until_ms = ctl_clock_ms() + PATIENCE_MS;
     int rc;
-    while (backup_link_may_retry(rc = carry_once(old, new, &err)) && ctl_clock_ms() < until_ms)
+    while (backup_link_may_retry(rc = carry_once(old, new, &carried->names, &err)) &&
+           ctl_clock_ms() < until_ms)
         ctl_sleep_ms(POLL_MS);
+    carried->is_known = !rc;
     if (!rc)
         return CTL_DONE;
 
@@ -83,18 +89,18 @@ enum ctl_exit ctl_streams_carry(const struct ctl_role *old, const struct ctl_rol
 
 /* ---- reporting ---- */
 
-enum { COLUMN_NAME, COLUMN_REMEDY };
+enum { COLUMN_NAME, COLUMN_REMEDY, COLUMN_SLOT };
 
 /* The caller clears *rows, also after a failure. */
 static enum ctl_exit list_streams(struct ctl_role *r, PGresult **rows)
 {
     static const char sql[] =
         "SELECT format('replication slot \"%s\"', slot_name), "
-        "'Create it again, and let its consumer copy the tables again.' "
+        "'Create it again, and let its consumer copy the tables again.', slot_name "
         "FROM pg_catalog.pg_replication_slots WHERE wal_status <> 'lost' UNION ALL "
         "SELECT format('subscription \"%s\" of database \"%s\"', subname, datname), "
         "format('Set its slot_name to %L, enable it, and refresh it with "
-        "copy_data = false.', subslotname) "
+        "copy_data = false.', subslotname), NULL "
         "FROM pg_catalog.pg_subscription JOIN pg_catalog.pg_database d ON d.oid = subdbid "
         "WHERE subslotname IS NOT NULL ORDER BY 1";
     PGconn *conn = NULL;
@@ -117,7 +123,21 @@ static bool has_stream(const PGresult *rows, const char *name)
     return false;
 }
 
-enum ctl_exit ctl_streams_report(struct ctl_role *old, struct ctl_role *new)
+static bool has_slot(const struct ctl_carried_slots *carried, const char *slot)
+{
+    struct buf_reader in = buf_reader_of(carried->names.data, carried->names.len);
+    while (buf_reader_left(&in) && !in.bad) {
+        size_t len = 0;
+        const uint8_t *name = buf_take_sized(&in, &len);
+        if (name && len == strlen(slot) && memcmp(name, slot, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A slot's name on the new primary proves nothing, because its consumer may have created it. */
+enum ctl_exit ctl_streams_report(struct ctl_role *old, struct ctl_role *new,
+                                 const struct ctl_carried_slots *carried)
 {
     PGresult *before = NULL, *after = NULL;
     enum ctl_exit status = list_streams(old, &before);
@@ -126,10 +146,12 @@ enum ctl_exit ctl_streams_report(struct ctl_role *old, struct ctl_role *new)
 
     for (int i = 0; !status && i < PQntuples(before); i++) {
         const char *name = PQgetvalue(before, i, COLUMN_NAME);
-        if (!has_stream(after, name))
+        const char *slot = PQgetvalue(before, i, COLUMN_SLOT);
+        bool is_left_behind = *slot && carried->is_known && !has_slot(carried, slot);
+        if (is_left_behind || !has_stream(after, name))
             fprintf(stderr, "warning: %s was not carried over. %s\n", name,
                     PQgetvalue(before, i, COLUMN_REMEDY));
-        else if (!new->json)
+        else if (carried->is_known && !new->json)
             printf("carried over %s\n", name);
     }
     PQclear(before);

@@ -17,6 +17,7 @@ enum { POLL_MS = 100, STALL_SECONDS = 60, LAG_SECONDS_MAX = 15, TEXT_BYTES = 820
 
 struct switchover {
     struct ctl_role old, new;
+    struct ctl_carried_slots carried;
     uint64_t stall_ms; /* A wait fails if the standby makes no progress for this long. */
     bool json;
 };
@@ -160,7 +161,7 @@ static enum ctl_exit promote(struct switchover *s)
     if (((status = await_standby(s, first_ts)) || (status = hand_over(s))) && delay_s)
         restore_delay(s, delay_s);
     if (!status)
-        status = ctl_streams_carry(&s->old, &s->new);
+        status = ctl_streams_carry(&s->old, &s->new, &s->carried);
     if (!status && (status = ctl_standby_promote(&s->new.cluster, &how)))
         fputs("The old primary stays demoted. Repeat the command.\n", stderr);
     if (!status && !(status = ctl_role_refresh(&s->new)))
@@ -222,7 +223,7 @@ static enum ctl_exit run(struct switchover *s)
         return refuse(
             s, "this cluster was promoted without a switchover",
             "Run cairnctl standby demote and cairnctl standby follow on the old primary.");
-    status = ctl_streams_report(&s->old, &s->new);
+    status = ctl_streams_report(&s->old, &s->new, &s->carried);
     return status ? status : follow_in_turn(s);
 }
 
@@ -247,6 +248,7 @@ enum ctl_exit ctl_switchover(const struct ctl_arguments *a)
         ctl_role_print(&s->new);
     ctl_role_done(&s->old);
     ctl_role_done(&s->new);
+    buf_done(&s->carried.names);
     free(s);
     return status;
 }

@@ -621,11 +621,7 @@ static int serve_streams(struct call *c, uint8_t request, struct buf_reader in, 
         return refuse_request(err);
     if (request == BACKUP_ASK_STAGE_STREAMS)
         return node->replication->stage_streams(c->task, node, in, err);
-
-    size_t begun = buf_begin_sized(&c->answer);
-    int rc = node->replication->list_streams(c->task, node, &c->answer, err);
-    buf_end_sized(&c->answer, begun);
-    return rc;
+    return node->replication->list_streams(c->task, node, &c->answer, err);
 }
 
 static int serve(struct call *c, struct err *err)

@@ -173,6 +173,25 @@ static int list_subscriptions(struct task *task, struct sql_node *node, struct c
     return rc;
 }
 
+static int put_response(const struct streams *streams, struct buf *out, struct err *err)
+{
+    struct buf_reader in = streams->entries, value;
+    size_t begun = buf_begin_sized(out);
+    if (buf_reader_left(&in))
+        encode(streams, out);
+    buf_end_sized(out, begun);
+
+    for (uint32_t oid; take_entry(&in, &oid, &value);) {
+        struct slot slot;
+        if (oid)
+            continue;
+        if (slot_store_decode(value, &slot, err))
+            return err->code;
+        buf_put_sized(out, slot.name, strlen(slot.name));
+    }
+    return 0;
+}
+
 int stream_handover_list(struct task *task, struct sql_node *node, struct buf *out, struct err *err)
 {
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
@@ -189,10 +208,8 @@ int stream_handover_list(struct task *task, struct sql_node *node, struct buf *o
     rc = rc ? rc : list_subscriptions(task, node, catalog, &entries, err);
     catalog_unref(catalog);
 
-    if (!rc && entries.len) {
-        streams.entries = buf_reader_of(entries.data, entries.len);
-        encode(&streams, out);
-    }
+    streams.entries = buf_reader_of(buf_text(&entries), entries.len);
+    rc = rc ? rc : put_response(&streams, out, err);
     buf_done(&entries);
     return rc;
 }

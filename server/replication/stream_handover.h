@@ -10,8 +10,9 @@
 
 #include "server/session/replication_hooks.h"
 
-/* Appends the streams that can continue, or nothing if there are none. It waits a limited time for
- * connected consumers. Fails with object_not_in_prerequisite_state (55000) before the handover. */
+/* Appends the streams that can continue, as the response to LIST_STREAMS. It waits a limited time
+ * for connected consumers. Fails with object_not_in_prerequisite_state (55000) before the
+ * handover. */
 int stream_handover_list(struct task *task, struct sql_node *node, struct buf *out,
                          struct err *err) MUST_CHECK;
 /* Stores the streams for a promotion in the next minutes, and raises the LSN to the old primary's.

@@ -27,7 +27,6 @@ check 'the slot before the switchover' 1 "$(take 4)"
 
 at 4 0 'with-indexes=on' backup schedule "$DIR/east" --continuous --with-indexes --pace 100 --wait
 at 5 0 'applied up to' standby follow "$DIR/east" --wait
-at 5 0 'with-indexes=on' backup schedule "$DIR/west" --continuous --with-indexes --pace 100
 
 while [ ! -e "$DIR/stop" ] && [ -d "$DIR" ] && sleep 0.2; do
     on 1 'INSERT INTO sent DEFAULT VALUES'
@@ -48,7 +47,18 @@ switch() {
     check 'the slot has only the new change' "$1" "$(take "$1")"
     on 1 "ALTER SUBSCRIPTION outward CONNECTION '$(address_of "$(free_port "$1")")'"
 }
+
+# Some consumers create a missing slot as soon as they can. It must not pass for the old one.
+while [ -d "$DIR" ] && ! holds 5 "SELECT lsn IS NOT NULL FROM pg_create_logical_replication_slot('behind', 'test_decoding')"; do
+    sleep 0.2
+done &
 switch 5 4 'replication slot "behind" was not carried over'
+eventually holds 5 "SELECT NOT active FROM pg_replication_slots WHERE slot_name = 'behind'"
+at 5 0 'with-indexes=on' backup schedule "$DIR/west" --continuous --with-indexes --pace 100 --wait
+at 5 0 'the old primary now follows the new one' standby promote --from "$(node_http 4)"
+check 'a repeated command does not claim the new slot' '' "$(grep '^carried over.*behind' "$DIR/said")"
+on 5 "SELECT pg_drop_replication_slot('behind')"
+
 switch 4 5 'the old primary now follows the new one'
 
 touch "$DIR/stop"
