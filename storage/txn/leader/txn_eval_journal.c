@@ -166,6 +166,17 @@ static int read_total(struct task *task, struct walk *w, hlc_time ts, struct buf
     return code;
 }
 
+/* J6. A commit in several groups is acknowledged before this leader learns its timestamp. */
+static hlc_time find_last_commit(const struct txn_group *g)
+{
+    for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
+        const struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (txn && txn->phase != LOCK_ACTIVE && !txn->one_group && !txn->is_released)
+            return HLC_MAX;
+    }
+    return g->newest_ts > g->start_clock ? g->newest_ts : g->start_clock;
+}
+
 static int read_chunk(struct task *task, const struct group *group, struct buf_reader in,
                       struct buf *out, struct err *err)
 {
@@ -284,7 +295,7 @@ int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_ca
     } else if (request == JOURNAL_TRIM) {
         code = trim(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_LAST_COMMIT) {
-        buf_put_le64(&result->body, g->newest_ts > g->start_clock ? g->newest_ts : g->start_clock);
+        buf_put_le64(&result->body, find_last_commit(g));
     } else if (request == JOURNAL_ENLIST) {
         code = enlist(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_PASS) {
