@@ -198,17 +198,28 @@ static bool is_round_due(struct run *r)
     return backup_is_due(r->archive);
 }
 
-/* The interval counts from the end of a round, so that slow rounds leave time for other work. */
+/* The interval counts from the start of a round. To leave time for other work, a slow round is
+ * followed by a rest of its own length, up to one interval. */
+static uint64_t find_rest_us(uint64_t round_us, uint64_t every_us)
+{
+    if (round_us < every_us / 2)
+        return every_us - round_us;
+    return round_us < every_us ? round_us : every_us;
+}
+
 static void archive_if_due(void *run)
 {
     struct run *r = run;
+    uint64_t began_us = backup_clock_us();
     struct err err;
     if (!r->archive || r->archive_failure.code || !is_round_due(r))
         return;
     if (backup_archive_once(r->archive, 0, &err))
         r->archive_failure = err;
     r->point_us = hlc_micros(backup_chain_last(&r->archive->chain)->ts);
-    r->round_due_us = backup_clock_us() + r->archive->suggested_every_us;
+
+    uint64_t now_us = backup_clock_us();
+    r->round_due_us = now_us + find_rest_us(now_us - began_us, r->archive->suggested_every_us);
 }
 
 static int watch_backup(void *run, const struct backup_bar *progress, bool *is_paused,
