@@ -309,7 +309,22 @@ static int put_settings(struct ddl *d, const struct cat_object *primary, struct 
     return ddl_put(d, old, new, err);
 }
 
-static int put_role(struct standby_step *step, struct err *err)
+/* Copies the LSN from the primary's row, which the step has written. A restore into the primary can
+ * lower or delete that row for a round, so only a reload may lower the standby's LSN. */
+static int update_lsn(struct standby_step *step, struct cluster_role *role, struct err *err)
+{
+    struct ddl *d = &step->sb->d;
+    struct job_txn txn = {d->task, d->s->node, d->txn};
+    uint64_t lsn = 0;
+    if (job_archive_get_lsn(&txn, KV_LOCK_NONE, &lsn, err))
+        return err->code;
+
+    if (step->is_reload || lsn > role->applied_lsn)
+        role->applied_lsn = lsn;
+    return 0;
+}
+
+static int put_role(struct standby_step *step, bool *defers_lsn, struct err *err)
 {
     struct ddl *d = &step->sb->d;
     const struct standby_change *settings = intmap_get(&step->changes, OID_CLUSTER);
@@ -330,10 +345,14 @@ static int put_role(struct standby_step *step, struct err *err)
     else if (step->is_reload)
         role.note = "";
 
-    /* The step has written the primary's row. Nodes get the role after the rows (SP2). */
-    struct job_txn txn = {d->task, d->s->node, d->txn};
-    if (job_archive_get_lsn(&txn, KV_LOCK_NONE, &role.applied_lsn, err))
+    uint64_t old_lsn = role.applied_lsn;
+    if (update_lsn(step, &role, err))
         return err->code;
+
+    /* One node must not show the LSN while another still lacks the step's objects (SP2). */
+    *defers_lsn = role.applied_lsn > old_lsn && standby_step_changes_objects(step);
+    if (*defers_lsn)
+        role.applied_lsn = old_lsn;
     return ddl_set_cluster_role(d, &role, err);
 }
 
@@ -373,11 +392,24 @@ static void hold_back_readers(struct standby_step *step)
             object_announce(sb->task, sb->s, obj->oid, KV_ACCESS_EXCLUSIVE);
 }
 
+/* If this transaction fails, the next step stores the LSN. */
+static int commit_lsn(struct standby_step *step, struct err *err)
+{
+    struct standby *sb = step->sb;
+    struct cluster_role role;
+    if (standby_begin(sb, err) || standby_fence(sb, err) ||
+        ddl_take_cluster_role(&sb->d, &role, err) || update_lsn(step, &role, err) ||
+        ddl_set_cluster_role(&sb->d, &role, err))
+        return err->code;
+    return standby_commit(sb, err);
+}
+
 int standby_step_commit(struct standby_step *step, struct err *err)
 {
     struct standby *sb = step->sb;
     struct standby_head *head = &sb->head;
-    if (standby_fence(sb, err) || put_role(step, err) || put_objects(step, err))
+    bool defers_lsn = false;
+    if (standby_fence(sb, err) || put_role(step, &defers_lsn, err) || put_objects(step, err))
         return err->code;
     head->position = step->ts;
     head->goal = 0;
@@ -386,5 +418,7 @@ int standby_step_commit(struct standby_step *step, struct err *err)
     buf_reset(&head->prepared);
     buf_put(&head->prepared, step->origin.prepared.at, buf_reader_left(&step->origin.prepared));
     hold_back_readers(step);
-    return standby_commit(sb, err);
+    if (standby_commit(sb, err))
+        return err->code;
+    return defers_lsn ? commit_lsn(step, err) : 0;
 }
