@@ -24,6 +24,8 @@ start_sites() {
     machine $STANDBY
     start_node $STANDBY
     standby_url=$(node_url $STANDBY) standby_http=$(node_http $STANDBY)
+    # start_node reads demo.log in the background, so the file must stay until the node is up.
+    eventually sql "$standby_url" -c 'SELECT 1'
 
     : >"$DIR/demo.log"
     "$BUILD/tests/cluster/survival" "$seed" >"$DIR/layout"
