@@ -181,6 +181,6 @@ void replica_survey_inquire(struct task *task, struct store *store, struct rpc *
 
     struct inquiry_call call = {rpc, arena, groups, count};
     struct err canceled;
-    if (!node_set_is_empty(asked) && store_level(store) >= RECOVERY_LEVEL)
+    if (!node_set_is_empty(asked))
         (void)!node_fan_out(task, "replica_inquiry", asked, inquire_at_node, &call, &canceled);
 }

@@ -246,7 +246,8 @@ struct cluster_survival *survival_of_store(struct task *task, struct store *stor
     core_call(task, task_core(task)->runtime->cores[0], TASK_TXN, observe_nodes, view);
 
     struct cluster_survival *out = arena_new(arena, struct cluster_survival);
-    survival_compute(&view->id, view->alive, rpc ? inquire(task, view, rpc, arena) : NULL, out);
+    bool can_ask = rpc && store_level(store) >= REPLICA_INQUIRY_LEVEL;
+    survival_compute(&view->id, view->alive, can_ask ? inquire(task, view, rpc, arena) : NULL, out);
     free(view);
     return out;
 }
