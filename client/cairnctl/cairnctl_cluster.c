@@ -402,7 +402,8 @@ void cluster_judge(struct ctl_cluster *c)
     c->state =
         t.down || t.starting || t.silent || t.troubled || t.broken_links ? CTL_DEGRADED : CTL_OK;
     struct votes votes = count_votes(c);
-    if (votes.idle > (votes.all - 1) / 2) /* too few are left to do the others' work */
+    bool too_few_serve = t.idle > (c->n_nodes - 1) / 2 && votes.idle > (votes.all - 1) / 2;
+    if (too_few_serve)
         c->state = CTL_DOWN;
     if (t.idle && t.idle + t.down + t.starting == c->n_nodes)
         c->state = CTL_DOWN;

@@ -207,6 +207,12 @@ static void test_majority_of_votes(void **state)
     }
     cluster_judge(&c);
     assert_int_equal(c.state, CTL_DEGRADED);
+
+    /* A node in trouble can still vote while the others serve. */
+    for (int i = 0; i < 5; i++)
+        c.nodes[i].troubles = i < 2 ? "[{\"kind\":\"disk\"}]" : "[]";
+    cluster_judge(&c);
+    assert_int_equal(c.state, CTL_DEGRADED);
 }
 
 static void test_broken_link(void **state)
