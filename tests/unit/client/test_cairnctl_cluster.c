@@ -210,7 +210,7 @@ static void test_majority_of_votes(void **state)
 
     /* A node in trouble can still vote while the others serve. */
     for (int i = 0; i < 5; i++)
-        c.nodes[i].troubles = i < 2 ? "[{\"kind\":\"disk\"}]" : "[]";
+        c.nodes[i].troubles = i < 2 ? "[{\"kind\":\"disk_full\"}]" : "[]";
     cluster_judge(&c);
     assert_int_equal(c.state, CTL_DEGRADED);
 }
