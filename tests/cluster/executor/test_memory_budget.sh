@@ -43,7 +43,9 @@ check 'definitions are bounded' 'ERROR:  53200' "$(seq 1000 | sed "s/.*/SELECT f
 restart() { stop_node 1 && start_node 1 -c "process_mem_limit=$1"; }
 restart 76MB
 eventually sql "$url" -c 'DROP FUNCTION IF EXISTS many.f1'
-check_silent 'DROP is not canceled' q "DROP FUNCTION $(seq -s , -f many.f%g 2 40)"
+# The node may end the idle session afterwards, which psql reports as a notice.
+check 'DROP is not canceled' 'DROP FUNCTION' \
+    "$(psql -X "$url" -c "DROP FUNCTION $(seq -s , -f many.f%g 2 40)" || echo "exit status $?")"
 restart 128MB
 eventually sql "$url" -c 'SELECT 1'
 check 'DROP works' '' "$(echo 'DROP SCHEMA many CASCADE' | first_error)"
