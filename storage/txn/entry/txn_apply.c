@@ -890,7 +890,7 @@ static void apply_lease(struct applying *a)
         return;
     uint32_t key_len = txn_key_storage(key, 'L', item.storage);
     if (item.op == LOCK_OP_PUT)
-        group_state_put(a->apply, key, key_len, "R", item.data_len > 0);
+        group_state_put(a->apply, key, key_len, "RK", item.data_len < 2 ? item.data_len : 2);
     else
         group_state_del(a->apply, key, key_len);
 }

@@ -37,7 +37,7 @@
  *     'B' + storage: bulk rows of a running transaction    'H' rows held in a side tablet
  *     'K' locks kept over a change of leader: the bytes of their KEEP entry
  *     'A', 'D': the holds of backups, and the drops that they defer (txn_hold.h)
- *     'L' + table: read leases may exist (no value, or one byte for those of a reference table)
+ *     'L' + table: read leases may exist (the length of the value is their kind, read_leases.h)
  *     'Y' + storage: since when it is there (u64) and how it came (u8 enum txn_made)
  *     'V' + storage: the table from which resharding copied it (txn_copy.h)
  *     'J' + job: its fence and its garbage collection hold (txn_stage.h)

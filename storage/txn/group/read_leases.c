@@ -22,6 +22,9 @@ enum {
     TABLES_MAX = 256,
 };
 
+/* What the 'L' key allows, which is the length of its value. A kind includes the earlier ones. */
+enum lease_kind { LEASE_PLAIN, LEASE_REFERENCE, LEASE_KEY_CHECKS };
+
 struct lease {
     uint64_t until_us;
     hlc_time limit_ts; /* It outlasts `until_us`, and is 0 unless the table is a reference table. */
@@ -35,8 +38,9 @@ struct leased_table {
     uint64_t inherited_until_us;
     hlc_time inherited_limit_ts;
     hlc_time key_deadline; /* The latest from this leader or from the holder of a revoked lease. */
-    bool is_logging; /* An entry that writes or removes the 'L' key is in flight. */
-    bool has_limits; /* The table may have been leased as a reference table. */
+    bool is_logging;       /* An entry that writes or removes the 'L' key is in flight. */
+    bool has_limits;       /* The table may have been leased as a reference table. */
+    bool has_key_checks;   /* The 'L' key may allow key checks. */
     struct lease leases[TXN_NODES_MAX + 1];
 };
 
@@ -80,7 +84,8 @@ void read_leases_start(struct txn_group *g)
         if (g->kv->faults & TXN_FAULT_READ_LEASE_FORGOTTEN)
             continue;
         table->inherited_until_us = clock_us(g) + HONORED_US;
-        table->has_limits = item.value_len > 0;
+        table->has_limits = item.value_len >= LEASE_REFERENCE;
+        table->has_key_checks = item.value_len >= LEASE_KEY_CHECKS;
         if (!table->has_limits)
             continue;
 
@@ -102,13 +107,20 @@ void read_leases_stop(struct txn_group *g)
 
 /* ---- granting ---- */
 
-static bool is_logged(const struct txn_group *g, uint64_t table, bool is_reference)
+static bool is_logged(const struct txn_group *g, uint64_t table, enum lease_kind kind)
 {
     uint8_t key[TXN_KEY_MAX];
     const uint8_t *value;
     size_t len;
     return group_state_get(g->group, key, txn_key_storage(key, 'L', table), &value, &len) &&
-           (len || !is_reference);
+           len >= kind;
+}
+
+static enum lease_kind choose_kind(const struct leased_table *table, bool is_reference)
+{
+    if (!is_reference)
+        return LEASE_PLAIN;
+    return table->has_key_checks ? LEASE_KEY_CHECKS : LEASE_REFERENCE;
 }
 
 /* Writes (LOCK_OP_PUT) or removes (LOCK_OP_DELETE) the table's 'L' key, if the log takes the entry.
@@ -117,11 +129,12 @@ static void log_key(struct task *task, struct txn_group *g, struct leased_table 
 {
     struct buf entry = {0};
     raft_term term = g->term;
+    enum lease_kind kind = choose_kind(table, op == LOCK_OP_PUT && table->has_limits);
     txn_command_begin(&entry, &(struct txn_command){.kind = TXN_LEASE, .n_items = 1}, NULL);
     txn_item_put(&entry, &(struct txn_item){.storage = table->id,
                                             .op = op,
-                                            .data = (const uint8_t *)"R",
-                                            .data_len = op == LOCK_OP_PUT && table->has_limits});
+                                            .data = (const uint8_t *)"RK",
+                                            .data_len = kind});
     table->is_logging = true;
     uint8_t status = txn_group_try_propose(task, g, &entry);
 
@@ -157,12 +170,11 @@ static bool is_quiet(const struct txn_group *g, const struct leased_table *table
         owned_ranges_are_moving(g, table->id))
         return false;
 
-    bool has_key_checks = is_reference && store_has_regions(g->kv->store);
     for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (txn && lock_txn_may_write(txn, table->id))
             return false;
-        if (txn && has_key_checks && may_hold_update_lock(txn, table->id))
+        if (txn && table->has_key_checks && may_hold_update_lock(txn, table->id))
             return false;
     }
     return true;
@@ -177,7 +189,10 @@ void read_leases_prepare(struct task *task, struct txn_group *g, uint64_t id, bo
     if (!table)
         table = add_table(g, id);
     table->requested_us = clock_us(g);
-    if (table->is_logging || is_logged(g, id, is_reference) || !is_quiet(g, table, is_reference))
+    table->has_key_checks |= is_reference && store_has_regions(g->kv->store) &&
+                             store_level(g->kv->store) >= LEASED_KEY_LEVEL;
+    if (table->is_logging || is_logged(g, id, choose_kind(table, is_reference)) ||
+        !is_quiet(g, table, is_reference))
         return;
 
     table->has_limits |= is_reference;
@@ -191,7 +206,8 @@ bool read_leases_grant(struct txn_group *g, uint64_t id, const struct kv_txn_id 
     struct leased_table *table = intmap_get(&g->leased_tables, id);
     bool is_reference = limit_ts != 0;
     bool is_other_node = holder->gateway != g->kv->self && holder->gateway <= TXN_NODES_MAX;
-    bool is_known_to_successors = table && !table->is_logging && is_logged(g, id, is_reference);
+    bool is_known_to_successors =
+        table && !table->is_logging && is_logged(g, id, choose_kind(table, is_reference));
     if (!is_other_node || !is_known_to_successors || !is_quiet(g, table, is_reference))
         return false;
 
@@ -219,8 +235,7 @@ bool read_leases_grant(struct txn_group *g, uint64_t id, const struct kv_txn_id 
 static hlc_time keep_keys_as_leader(struct txn_group *g, uint64_t id, hlc_time ts)
 {
     struct leased_table *table = intmap_get(&g->leased_tables, id);
-    bool is_known_to_successors =
-        table && !table->is_logging && is_logged(g, id, true) && ts <= group_read_limit(g->group);
+    bool is_known_to_successors = table && !table->is_logging && ts <= group_read_limit(g->group);
     if (!is_known_to_successors || g->grace != GRACE_OVER || !is_quiet(g, table, true))
         return 0;
 
@@ -232,6 +247,9 @@ static hlc_time keep_keys_as_leader(struct txn_group *g, uint64_t id, hlc_time t
 
 hlc_time read_leases_keep_keys(struct txn_group *g, uint64_t id, hlc_time *ts)
 {
+    /* Nodes learn of regions at different times, so only the log can bind every leader to U9. */
+    if (!is_logged(g, id, LEASE_KEY_CHECKS))
+        return 0;
     if (g->leading)
         return keep_keys_as_leader(g, id, *ts);
 
@@ -247,12 +265,10 @@ hlc_time read_leases_keep_keys(struct txn_group *g, uint64_t id, hlc_time *ts)
     return closed_count_revocations(&g->closed) == revocations ? deadline : 0;
 }
 
-/* A writer revokes the leases in any case, even if this node knows of no regions yet. */
-bool read_leases_may_keep_keys(const struct txn_group *g, const struct lock_txn *txn, uint64_t id)
+bool read_leases_may_keep_keys(const struct txn_group *g, uint64_t id)
 {
     const struct leased_table *table = intmap_get(&g->leased_tables, id);
-    return table && table->has_limits &&
-           (store_has_regions(g->kv->store) || lock_txn_may_write(txn, id));
+    return table && table->has_key_checks;
 }
 
 /* Only the clock matters for safety. The wait lets the checked rows commit, and avoids a jump. */
@@ -468,7 +484,7 @@ static struct leased_table *find_unused(const struct txn_group *g)
     for (size_t i = 0; i < g->leased_tables.entry_count; i++) {
         struct leased_table *table = g->leased_tables.entries[i].value;
         if (table && !table->is_logging && now_us >= table->granted_us + UNUSED_US &&
-            (is_logged(g, table->id, false) || now_us >= table->requested_us + UNUSED_US) &&
+            (is_logged(g, table->id, LEASE_PLAIN) || now_us >= table->requested_us + UNUSED_US) &&
             !may_be_held(table, now_us) && are_limits_closed(g, table))
             return table;
     }
@@ -480,12 +496,12 @@ void read_leases_maintain(struct task *task, struct txn_group *g)
     struct leased_table *table;
     while ((table = find_unused(g))) {
         uint64_t id = table->id;
-        if (!is_logged(g, id, false)) {
+        if (!is_logged(g, id, LEASE_PLAIN)) {
             free(intmap_remove(&g->leased_tables, id));
             continue;
         }
         log_key(task, g, table, LOCK_OP_DELETE);
-        if (is_logged(g, id, false))
+        if (is_logged(g, id, LEASE_PLAIN))
             return;
     }
 }

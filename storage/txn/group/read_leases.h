@@ -8,7 +8,8 @@
  * The lease of a reference table lasts REFERENCE_LEASE_US, and its holder serves snapshots up to
  * the lease's limit (closed_timestamps.h). A write therefore commits above the snapshot that the
  * holder names in its answer, or above the limit if there is no answer. The key then has one byte
- * as its value. tests/model/reference_explorer.c checks these rules.
+ * as its value. tests/model/reference_explorer.c checks these rules. A second byte, which needs
+ * LEASED_KEY_LEVEL, allows key checks (U8).
  *
  *     revocation  request   group (u32), table (u64)
  *                 response  the largest snapshot served (u64), the holder's boot epoch (u32), and
@@ -38,9 +39,9 @@ bool read_leases_grant(struct txn_group *g, uint64_t id, const struct kv_txn_id 
  * returns 0. A follower needs a lease for that, and a leader must be serving. *ts is the caller's
  * clock, and is raised to a snapshot that has these keys. */
 hlc_time read_leases_keep_keys(struct txn_group *g, uint64_t id, hlc_time *ts);
-/* Returns whether the transaction must call read_leases_revoke after it has locked rows of the
+/* Returns whether a transaction must call read_leases_revoke after it has locked rows of the
  * table FOR UPDATE (U9). */
-bool read_leases_may_keep_keys(const struct txn_group *g, const struct lock_txn *txn, uint64_t id);
+bool read_leases_may_keep_keys(const struct txn_group *g, uint64_t id);
 /* Waits until no node holds a lease on the table, and the clock has passed the deadlines of its key
  * checks. The caller must prevent new ones. Fails only if the task is canceled. */
 int read_leases_revoke(struct task *task, struct txn_group *g, uint64_t id,

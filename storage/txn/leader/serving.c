@@ -292,11 +292,8 @@ int serving_await_key_checks(struct serving *s, struct err *err)
 {
     /* The request that first took these locks has waited. */
     bool is_buffered = s->call->op == TXN_OP_WRITE && s->call->flags & TXN_CALL_FOR_WRITE;
-    if (is_buffered || s->call->is_replay || s->result->status != TXN_OK)
-        return 0;
-
-    serving_recheck(s);
-    if (s->result->status != TXN_OK || !read_leases_may_keep_keys(s->g, s->txn, s->storage))
+    if (is_buffered || s->call->is_replay || s->result->status != TXN_OK ||
+        !read_leases_may_keep_keys(s->g, s->storage))
         return 0;
 
     int code = read_leases_revoke(s->task, s->g, s->storage, err);

@@ -16,6 +16,11 @@ RATE='SELECT n FROM rate WHERE id = 1'
 explain() { sql "$1" -c "EXPLAIN ANALYZE $RATE" >"$DIR/plan" && grep -q '^Execution Time' "$DIR/plan"; }
 is_local() { explain "$1" && ! grep -q '^Round Trips' "$DIR/plan"; }
 is_remote() { explain "$1" && grep -q '^Round Trips' "$DIR/plan"; }
+is_local_during_delete() {
+    is_local "$F" && sql "$L" -c BEGIN -c 'DELETE FROM rate' \
+        -c "\\! psql -X -q -A -t $F -c 'EXPLAIN ANALYZE $RATE'" -c ROLLBACK >"$DIR/plan" &&
+        grep -q '^Execution Time' "$DIR/plan" && ! grep -q '^Round Trips' "$DIR/plan"
+}
 error_of() { psql -X -q -A -t "$F" -c "$1" 2>&1 | head -n 1; }
 
 check 'the option is stored' '{reference=true}' "$(sql "$F" -c "SELECT reloptions FROM pg_class WHERE relname = 'rate'")"
@@ -24,6 +29,8 @@ check 'a write revokes the lease' 2 "$(sql "$L" -c 'UPDATE rate SET n = 2' && sq
 eventually is_local "$F"
 check 'own writes are read' 3 "$(sql "$F" -c BEGIN -c 'UPDATE rate SET n = 3' -c "$RATE" -c ROLLBACK)"
 eventually is_local "$F"
+# Without regions, a deletion revokes no lease before its commit.
+eventually is_local_during_delete
 check 'a snapshot stays, and its row cannot be updated' '2 2 40001' "$(
     psql -X -q -A -t -v VERBOSITY=sqlstate "$F" -c 'BEGIN ISOLATION LEVEL REPEATABLE READ' -c "$RATE" \
         -c "\\! psql -X -q $L -c 'UPDATE rate SET n = 4'" -c "$RATE" -c 'UPDATE rate SET n = 0' 2>&1 |
