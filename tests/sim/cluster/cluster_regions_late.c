@@ -91,13 +91,15 @@ static void check_freshness(struct region_client *client, struct region_client *
     }
 }
 
-/* A replicated table lock must stop the first request to a late partition. The client's node does
- * not hear from the holder, so its pending lock expires (S3). */
+/* A statement must wait for a table lock on a late partition before it returns rows, even if the
+ * direct link from the holder's node is broken. */
 static void check_table_locks(struct region_client *client, struct region_client *other)
 {
     static const char *const statements[] = {
         "SELECT n FROM users WHERE country = current_setting('app.away')::int",
         "INSERT INTO users SELECT country + 1, -id FROM users_0",
+        ("INSERT INTO users SELECT g / 3000, -g FROM generate_series(1, 3000) g "
+         "WHERE EXISTS (SELECT FROM users_0) RETURNING repeat('x', 300)"),
     };
     regions_connect(other, FRA * REGION_NODES);
     regions_must(other, "BEGIN; LOCK users_1");
