@@ -3,7 +3,7 @@
  * Standard input has the cluster's generation and the interval in microseconds, as a u64 each. The
  * watcher prints lines for server/backup/write_lease.c, each with a word, a tab and a text:
  *
- *     absent   CLOCK_BOOTTIME in nanoseconds, before a look that has found no marker for this cluster
+ *     absent   CLOCK_BOOTTIME in nanoseconds, before a look that found no marker for this cluster
  *     found    the ID of the promoted cluster
  *     failed   an error message
  *
