@@ -73,8 +73,9 @@ struct kv_txn *session_kv(struct session *s)
     /* A prepared transaction has no session, so the wait for it takes place in the storage. */
     if (t->locks && t->locks->patience_ms) {
         options.lock_timeout_ns = t->locks->patience_ms * 1000000;
-        /* The wait may end before deadlock_timeout, and its repetitions would hide a deadlock. */
-        options.deadlock_ns = 1000000;
+        /* The wait may end before deadlock_timeout, and its repetitions would hide a deadlock.
+         * Any delay would make a victim of a transaction whose own check falls into that time. */
+        options.deadlock_ns = 1;
     }
 
     if (t->kv) {
