@@ -10,7 +10,7 @@
  *
  * From ONE_WRITER_LEVEL on, the last three can end with a u8. For FOLLOW, it says whether another
  * history may replace the data. For HURRY and the response to POLL, it is an enum standby_aim. For
- * PROMOTE, it says whether to detach.
+ * PROMOTE, it says whether to detach, and a second u8 says whether to start the staged streams.
  *
  * A source has the syntax of backup_schedule.h. HURRY asks the follower to ignore its delay, to
  * apply the files up to `until` and no others, and then to answer. It lapses unless it is repeated

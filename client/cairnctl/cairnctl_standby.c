@@ -336,13 +336,16 @@ static void warn_of_old_primary(const struct standby_state *standby)
 }
 
 /* A repeated request is refused if the first one has committed. */
-static int ask_promote(struct contact *c, hlc_time until, bool detaches)
+static int ask_promote(struct contact *c, hlc_time until, const struct ctl_promotion *how)
 {
     struct buf arguments = {0};
     uint64_t generation = c->state.generation;
     buf_put_le64(&arguments, until);
-    if (detaches)
-        buf_put_u8(&arguments, true);
+    if (c->link.level >= ONE_WRITER_LEVEL) {
+        buf_put_u8(&arguments, how->detaches);
+        buf_put_u8(&arguments, how->adopts_streams);
+    }
+
     int rc = ask(c, STANDBY_ASK_PROMOTE, &arguments);
     struct err failure = c->err;
     buf_done(&arguments);
@@ -421,7 +424,7 @@ static int promote(struct contact *c, const struct ctl_promotion *how, bool acce
     if (is_new && take_over(c, how, until))
         return c->err.code;
     const struct standby_state standby = c->state;
-    if (is_new && ask_promote(c, until, how->detaches))
+    if (is_new && ask_promote(c, until, how))
         return c->err.code;
     print_promotion(&c->state, how, is_new);
     if (c->state.is_detached)

@@ -14,8 +14,9 @@ struct ctl_promotion {
     bool is_immediate; /* No further file is applied, so the archive is not needed. */
     hlc_time as_of;    /* The files up to this time are applied first. 0 stands for all of them. */
     bool json;
-    bool is_quiet; /* Only errors and warnings are printed. */
-    bool detaches; /* The cluster begins a history of its own, and writes no marker. */
+    bool is_quiet;       /* Only errors and warnings are printed. */
+    bool detaches;       /* The cluster begins a history of its own, and writes no marker. */
+    bool adopts_streams; /* This command has just staged the old primary's streams. */
 };
 
 /* Makes the cluster follow `source`, which has the syntax of backup_schedule.h, or changes its

@@ -52,17 +52,18 @@ static int ask_once(const struct ctl_cluster *cluster, uint8_t request, struct b
     return rc;
 }
 
-static int carry_once(const struct ctl_role *old, const struct ctl_role *new, struct buf *names,
-                      struct err *err)
+static int carry_once(const struct ctl_role *old, const struct ctl_role *new,
+                      struct ctl_carried_slots *carried, struct err *err)
 {
     struct buf answer = {0};
     int rc = ask_once(&old->cluster, BACKUP_ASK_LIST_STREAMS, buf_reader_of("", 0), &answer, err);
     struct buf_reader in = buf_reader_of(buf_text(&answer), answer.len);
     struct buf_reader streams = backup_list_take(&in);
-    if (!rc && buf_reader_left(&streams))
+    carried->has_streams = !rc && buf_reader_left(&streams);
+    if (carried->has_streams)
         rc = ask_once(&new->cluster, BACKUP_ASK_STAGE_STREAMS, streams, NULL, err);
     if (!rc && !in.bad)
-        buf_put(names, in.at, buf_reader_left(&in));
+        buf_put(&carried->names, in.at, buf_reader_left(&in));
     buf_done(&answer);
     return rc;
 }
@@ -73,7 +74,7 @@ enum ctl_exit ctl_streams_carry(const struct ctl_role *old, const struct ctl_rol
     struct err err = {0};
     uint64_t until_ms = ctl_clock_ms() + PATIENCE_MS;
     int rc;
-    while (backup_link_may_retry(rc = carry_once(old, new, &carried->names, &err)) &&
+    while (backup_link_may_retry(rc = carry_once(old, new, carried, &err)) &&
            ctl_clock_ms() < until_ms)
         ctl_sleep_ms(POLL_MS);
     carried->is_known = !rc;

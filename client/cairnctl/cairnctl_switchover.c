@@ -162,6 +162,7 @@ static enum ctl_exit promote(struct switchover *s)
         restore_delay(s, delay_s);
     if (!status)
         status = ctl_streams_carry(&s->old, &s->new, &s->carried);
+    how.adopts_streams = s->carried.has_streams;
     if (!status && (status = ctl_standby_promote(&s->new.cluster, &how)))
         fputs("The old primary stays demoted. Repeat the command.\n", stderr);
     if (!status && !(status = ctl_role_refresh(&s->new)))

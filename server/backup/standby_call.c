@@ -395,6 +395,7 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
     struct cluster_role role;
     hlc_time latest_ts = buf_take_le64(in);
     bool detaches = standby_take_option(in);
+    bool adopts_streams = standby_take_option(in) && !detaches;
     if (in->bad)
         return standby_refuse_request(err);
     if (job_store_prepare(sb->task, sb->s->node, err) || standby_begin(sb, err) ||
@@ -417,7 +418,7 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
         promoted.origin = "";
     }
     if (ddl_set_cluster_role(&sb->d, &promoted, err) ||
-        (!detaches &&
+        (adopts_streams &&
          sb->s->node->replication->adopt_streams(sb->s, &sb->d, promoted.generation, err)) ||
         standby_commit(sb, err))
         return err->code;

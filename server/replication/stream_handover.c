@@ -24,7 +24,7 @@
 #include "storage/tablet/store_dir.h"
 
 enum { FORMAT_VERSION = 1, CLUSTER_ID_CHARS = 32, POLL_MS = 100 };
-/* A much later promotion may follow a forced cancellation, after which the streams have gone on. */
+/* A command that was suspended for longer may have missed a forced cancellation. */
 enum { EXPIRY_US = 120 * 1000000 };
 /* A gap occupies fewer than this many LSNs beyond those that were asked for. */
 enum { GAP_EXCESS = 32 };

@@ -4,6 +4,8 @@
  *
  * The change journal is not copied, so a slot is carried only if its consumer has confirmed every
  * change of its database. Staging must follow the handover, after which the primary stays demoted.
+ * A standby may never learn of a forced cancellation, after which the streams go on without it. So
+ * only the command that has staged them may ask for their adoption.
  */
 #ifndef CAIRN_SERVER_REPLICATION_STREAM_HANDOVER_H
 #define CAIRN_SERVER_REPLICATION_STREAM_HANDOVER_H
