@@ -330,6 +330,7 @@ struct backup_scheduler *backup_scheduler_create(struct sql_node *node, const ch
     b->workers = (struct backup_worker_host){node, buf_text(&b->address)};
     backup_worker_serve(&b->workers);
     b->lease = (struct write_lease){node, buf_text(&b->address)};
+    write_lease_serve(&b->lease);
     b->last_round = (struct last_round){node};
     last_round_serve(&b->last_round);
     buf_printf(&b->path, "%s/backup-events", node->store_path);

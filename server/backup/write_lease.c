@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/cluster_version.h"
 #include "base/config/optimization.h"
 #include "base/utf8.h"
 #include "planner/catalog/cluster_role.h"
@@ -11,10 +12,13 @@
 #include "server/catalog/node_catalog.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_fence.h"
+#include "storage/tablet/node_fan_out.h"
+#include "storage/tablet/store.h"
 
 #define POLL_NS UINT64_C(100000000)
 
 enum { LOOKS_PER_LEASE = 10, RESTART_POLLS = 10 };
+enum { METHOD_LEND = 238, LEND_TIMEOUT_NS = 1000000000 };
 
 struct duty {
     enum cluster_role_kind role;
@@ -70,6 +74,7 @@ static void follow_duty(struct write_lease *lease, struct duty duty)
 {
     if (duty.generation != lease->generation) {
         lease->generation = duty.generation;
+        lease->is_replaced = false;
         kv_fence_set_replaced(lease->node->kv, false);
         end_silence(lease);
         /* At the last poll, no standby could have had a file of this generation and schedule. */
@@ -113,6 +118,78 @@ static void count_silence(struct write_lease *lease, const char *reason)
                  (int)utf8_valid_prefix(reason, strlen(reason)), reason);
 }
 
+/* ---- the leases of other nodes ---- */
+
+struct loan {
+    const struct write_lease *lease;
+    uint64_t generation, rest_ns;
+};
+
+static void measure_rest(struct task *task, void *arg)
+{
+    struct loan *loan = arg;
+    const struct write_lease *lease = loan->lease;
+    uint64_t now_ns = env_boot_ns(task->env);
+    if (lease->generation == loan->generation && !lease->is_replaced && now_ns < lease->until_ns)
+        loan->rest_ns = lease->until_ns - now_ns;
+}
+
+static int serve_loan(struct task *task, void *lease, const struct rpc_in *in, struct rpc_out *out,
+                      struct err *err)
+{
+    if (!out || in->msg_len != sizeof(uint64_t))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a write lease is malformed");
+
+    struct loan loan = {.lease = lease, .generation = load_le64(in->msg)};
+    core_call(task, loan.lease->node->runtime->cores[0], TASK_TXN, measure_rest, &loan);
+    buf_put_le64(&out->msg, loan.rest_ns);
+    return 0;
+}
+
+void write_lease_serve(struct write_lease *lease)
+{
+    rpc_handle(lease->node->rpc, METHOD_LEND, "write_lease", serve_loan, lease);
+}
+
+/* The rest counts from the request, so the borrowed lease ends before the lender's. */
+static int borrow_from(struct task *task, void *arg, uint32_t node, struct err *err)
+{
+    struct write_lease *lease = arg;
+    uint64_t generation = lease->generation, asked_ns = env_boot_ns(task->env);
+    uint8_t request[sizeof generation];
+    store_le64(request, generation);
+    struct rpc_call call = {.to = node,
+                            .method = METHOD_LEND,
+                            .cls = RPC_STATEMENT,
+                            .msg = request,
+                            .msg_len = sizeof request,
+                            .timeout_ns = LEND_TIMEOUT_NS};
+
+    struct rpc_reply reply;
+    struct err unanswered;
+    if (!generation || rpc_call(task, lease->node->rpc, &call, &reply, &unanswered))
+        return 0;
+    if (reply.msg_len == sizeof(uint64_t) && generation == lease->generation)
+        extend(lease, asked_ns + load_le64(reply.msg));
+    rpc_reply_done(&reply);
+    return 0;
+}
+
+/* This has its own fiber, so that a slow node does not delay the polls of the watcher. */
+static void keep_borrowing(struct task *task, void *arg)
+{
+    struct write_lease *lease = arg;
+    const struct store *store = lease->node->store;
+    struct err err;
+    while (!task_sleep(task, 2 * POLL_NS, &err)) {
+        bool is_waiting = lease->generation && !lease->is_replaced && !lease->is_unconfirmed &&
+                          env_boot_ns(task->env) >= lease->until_ns;
+        if (is_waiting && store_level(store) >= ONE_WRITER_LEVEL &&
+            node_fan_out(task, "borrow_lease", store_nodes(store), borrow_from, lease, &err))
+            return;
+    }
+}
+
 /* ---- the watcher ---- */
 
 static void take_line(struct write_lease *lease, struct watcher *w, const char *word,
@@ -126,7 +203,7 @@ static void take_line(struct write_lease *lease, struct watcher *w, const char *
         if (is_recent)
             end_silence(lease);
     } else if (strcmp(word, "found") == 0) {
-        w->has_found_marker = true;
+        w->has_found_marker = lease->is_replaced = true;
         kv_fence_set_replaced(lease->node->kv, true);
         end_silence(lease);
         log_event(lease->node->log, LOG_WARN, "standby_marker_found", LOG_TEXT("cluster", text));
@@ -183,6 +260,8 @@ static void keep_lease(struct task *task, void *arg)
 {
     struct write_lease *lease = arg;
     struct watcher w = {.duty = find_duty(lease->node)};
+    struct task *borrower =
+        task_spawn_joinable(task->core, TASK_TXN, "borrow_lease", keep_borrowing, lease);
     struct err err;
     do {
         uint64_t now_ns = env_boot_ns(task->env);
@@ -204,6 +283,7 @@ static void keep_lease(struct task *task, void *arg)
         if (duty.generation && !w.has_found_marker)
             count_silence(lease, *w.failure ? w.failure : "the archive does not answer");
     } while (!task_sleep(task, POLL_NS, &err));
+    task_shut_down(task, borrower);
     end_watcher(task, &w);
 }
 

@@ -5,7 +5,11 @@
  *
  * A failure of the archive must not stop the primary. A node that has run without interruption
  * therefore renews its lease itself while the watcher has no answer. A node that has started or was
- * paused first waits for the schedule's marker-timeout. All functions run on core 0.
+ * paused first waits for the schedule's marker-timeout, unless another node has a lease. It then
+ * borrows the rest of that lease (ONE_WRITER_LEVEL). All functions run on core 0.
+ *
+ *     request    0  u64 generation
+ *     response   0  u64 the nanoseconds for which the lease of that generation still lasts, or 0
  */
 #ifndef CAIRN_SERVER_BACKUP_WRITE_LEASE_H
 #define CAIRN_SERVER_BACKUP_WRITE_LEASE_H
@@ -22,8 +26,11 @@ struct write_lease {
     uint64_t polled_ns;
     uint64_t silent_ns;  /* For how long the node has run without an answer from the archive. */
     bool is_unconfirmed; /* The node renews the lease itself. */
+    bool is_replaced;    /* A watcher has found the marker that ends this generation. */
 };
 
+/* Must be called before the node listens for other nodes. */
+void write_lease_serve(struct write_lease *lease);
 /* Must be called before the node accepts clients. If a lease is needed, commits wait for it. */
 void write_lease_start(struct task *task, struct write_lease *lease);
 /* Starts the fiber once the schedule archives for a standby. */

@@ -11,10 +11,11 @@
 
 enum { STANDBYS = 2, WRITES = 2, LEASE_TICKS = 2 };
 
-enum rule { COLD, START, CONFIRM, EXCLUSIVE, WAIT, DRAIN, RECEIPT, SUSPEND, ROUND, RULES };
+enum rule { COLD, START, BORROW, CONFIRM, EXCLUSIVE, WAIT, DRAIN, RECEIPT, SUSPEND, ROUND, RULES };
 static const struct rule_words rules[RULES] = {
     {"cold", "SB11", "a node starts without a lease"},
     {"start", "SB11", "a lease counts from the start of the look for the marker"},
+    {"borrow", "SB11", "a lease from another node ends no later than that node's"},
     {"confirm", "SB11", "a commit also needs the lease when it is acknowledged"},
     {"exclusive", "SB12", "only one standby gets the marker"},
     {"wait", "SB12", "without a final file, a promotion waits until the leases have expired"},
@@ -38,6 +39,7 @@ struct state {
     uint8_t life, role, commit;
     uint8_t written, acknowledged, due, archived; /* These count writes. */
     uint8_t lease_ticks, is_looking, look_ticks;
+    uint8_t peer_ticks; /* The lease of another node. */
     uint8_t has_marker, has_receipt, has_final_file;
     uint8_t phases[STANDBYS], wait_ticks[STANDBYS];
     uint8_t violation;
@@ -52,6 +54,7 @@ static bool is_at_rest(const void *model, const void *state)
 static void pass_time(struct state s, struct taker *taker)
 {
     s.lease_ticks -= s.lease_ticks > 0;
+    s.peer_ticks -= s.peer_ticks > 0;
     s.look_ticks -= s.look_ticks > 0;
     for (int i = 0; i < STANDBYS; i++)
         s.wait_ticks[i] -= s.wait_ticks[i] > 0;
@@ -93,9 +96,22 @@ static void move_watcher(const bool *on, struct state s, struct taker *taker)
     } else if (!s.has_receipt) {
         s.has_receipt = true;
         taker->take(taker, &s, "the watcher writes the receipt");
-    } else if (s.commit == IDLE || !s.lease_ticks || !on[DRAIN]) {
+    } else if (s.commit == IDLE || (!s.lease_ticks && !s.peer_ticks) || !on[DRAIN]) {
         s.role = DRAINED;
         taker->take(taker, &s, "the primary stores its final timestamp");
+    }
+}
+
+static void move_peer(const bool *on, struct state s, struct taker *taker)
+{
+    struct state renewed = s;
+    renewed.peer_ticks = LEASE_TICKS;
+    if (!s.has_marker)
+        taker->take(taker, &renewed, "another node finds no marker");
+
+    if (!s.lease_ticks && s.peer_ticks) {
+        s.lease_ticks = on[BORROW] ? s.peer_ticks : LEASE_TICKS;
+        taker->take(taker, &s, "the node borrows that node's lease");
     }
 }
 
@@ -163,6 +179,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 
     move_commit(model, *s, taker);
     move_watcher(model, *s, taker);
+    move_peer(model, *s, taker);
     end_process(*s, KILLED, taker);
     if (!is_at_rest(model, s)) /* The new primary reads no later file. */
         archive(*s, taker);
@@ -175,7 +192,7 @@ static void start(const void *model, void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"promotion", "two writes, a primary and two standbys", true, true, 7356};
+    return (struct world){"promotion", "two writes, a primary and two standbys", true, true, 16748};
 }
 
 static const struct planted planted[] = {
@@ -183,7 +200,7 @@ static const struct planted planted[] = {
     {"promotion", {"confirm"}, TWO_WRITERS}, {"promotion", {"exclusive"}, TWO_WRITERS},
     {"promotion", {"wait"}, TWO_WRITERS},    {"promotion", {"drain"}, TWO_WRITERS},
     {"promotion", {"receipt"}, LOST_WRITE},  {"promotion", {"suspend"}, LOST_WRITE},
-    {"promotion", {"round"}, LOST_WRITE},
+    {"promotion", {"round"}, LOST_WRITE},    {"promotion", {"borrow"}, TWO_WRITERS},
 };
 
 const struct protocol protocol = PROTOCOL("promotion_explorer", 1, start, NULL);
