@@ -17,7 +17,7 @@
 
 #define POLL_NS UINT64_C(100000000)
 
-enum { LOOKS_PER_LEASE = 10, RESTART_POLLS = 10 };
+enum { LOOKS_PER_LEASE = 10, RESTART_POLLS = 10, PATIENCE_DOUBLINGS_MAX = 4 };
 enum { METHOD_LEND = 238, LEND_TIMEOUT_NS = 1000000000 };
 
 struct duty {
@@ -32,6 +32,8 @@ struct watcher {
     struct buf output;
     bool is_running, has_found_marker;
     uint32_t rest_polls;
+    uint32_t quiet_polls; /* The polls since the process has started or printed a line. */
+    uint32_t doublings;   /* How often the limit on those polls has been doubled. */
     char failure[300];
 };
 
@@ -200,8 +202,10 @@ static void take_line(struct write_lease *lease, struct watcher *w, const char *
         extend(lease, looked_ns + get_lease_ns());
         *w->failure = 0;
         bool is_recent = env_boot_ns(lease->node->env) < looked_ns + get_lease_ns() / 2;
-        if (is_recent)
+        if (is_recent) {
             end_silence(lease);
+            w->doublings = 0;
+        }
     } else if (strcmp(word, "found") == 0) {
         w->has_found_marker = lease->is_replaced = true;
         kv_fence_set_replaced(lease->node->kv, true);
@@ -218,6 +222,19 @@ static void take_line(struct write_lease *lease, struct watcher *w, const char *
                  (int)utf8_valid_prefix(w->failure, strlen(w->failure)), w->failure);
 }
 
+/* The first replacement can still renew the lease in time. Later ones get longer, because the
+ * archive may be slow. A later poll collects the process, so those that cannot end do not pile up. */
+static void kill_if_hung(struct watcher *w)
+{
+    uint64_t patience_ns = (get_lease_ns() / 2) << w->doublings;
+    if (++w->quiet_polls * POLL_NS < patience_ns)
+        return;
+
+    child_process_kill(&w->child);
+    w->quiet_polls = w->rest_polls = 0;
+    w->doublings += w->doublings < PATIENCE_DOUBLINGS_MAX;
+}
+
 static void poll_watcher(struct write_lease *lease, struct watcher *w)
 {
     int status;
@@ -229,7 +246,11 @@ static void poll_watcher(struct write_lease *lease, struct watcher *w)
         if (text)
             take_line(lease, w, word, text);
         buf_consume(&w->output, (size_t)(end + 1 - word));
+        w->quiet_polls = 0;
     }
+
+    if (w->is_running && !w->has_found_marker)
+        kill_if_hung(w);
 }
 
 static void start_watcher(struct task *task, const struct write_lease *lease, struct watcher *w)
@@ -244,6 +265,7 @@ static void start_watcher(struct task *task, const struct write_lease *lease, st
     struct err err;
     buf_reset(&w->output);
     w->rest_polls = RESTART_POLLS;
+    w->quiet_polls = 0;
     w->is_running = !backup_child_start(task, lease->node, command, &w->child, &err);
     if (!w->is_running)
         snprintf(w->failure, sizeof w->failure, "%.299s", err.message);

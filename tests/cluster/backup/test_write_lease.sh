@@ -27,4 +27,13 @@ for n in 1 2 3; do start_node $n; done
 for n in 1 2 3; do eventually has_problem $n 'delays commits'; done
 mv "$DIR/away" "$DIR/mount"
 insert 1
+
+# ---- the watchers hang ----
+for n in 1 2 3; do
+    eventually pgrep -P "$(node_pid $n)" -f -- --markers
+    xargs kill -STOP <"$DIR/said"
+done
+mkdir "$DIR/mount/archive/promoted"
+echo 'Cluster abc was promoted to generation 2.' >"$DIR/mount/archive/promoted/0000000002.backup"
+eventually holds 1 'SELECT pg_is_in_recovery()'
 end_rounds
