@@ -73,6 +73,14 @@ static bool is_needed(const struct sum *sum, uint32_t group)
            (sum->request == JOURNAL_LAST_COMMIT && kv_group_has_quorum(sum->kv, group));
 }
 
+/* Returns whether the group has filed a change set, or may be about to. */
+static bool has_journal(const struct sum *sum, const struct kv_journal_response *response)
+{
+    bool has_flag =
+        sum->request == JOURNAL_LAST_COMMIT && buf_reader_left(&response->rest) > sizeof(hlc_time);
+    return response->newest_ts || (has_flag && response->rest.at[sizeof(hlc_time)]);
+}
+
 static int add_group(struct task *task, void *arg, uint32_t index, struct err *err)
 {
     struct sum *sum = arg;
@@ -81,7 +89,7 @@ static int add_group(struct task *task, void *arg, uint32_t index, struct err *e
     int code = kv_journal_await(task, sum->kv, group, sum->request, sum->ts, &response, err);
 
     /* A recovered system group may have lost a part of its list. */
-    if (!code && response.newest_ts && !kv_journal_is_listed(sum->kv, group))
+    if (!code && has_journal(sum, &response) && !kv_journal_is_listed(sum->kv, group))
         code = kv_journal_enlist(task, sum->kv, group, err);
 
     if (!code)

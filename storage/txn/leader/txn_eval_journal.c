@@ -177,6 +177,16 @@ static hlc_time find_last_commit(const struct txn_group *g)
     return g->newest_ts > g->start_clock ? g->newest_ts : g->start_clock;
 }
 
+static bool has_unfiled_change_set(const struct txn_group *g)
+{
+    for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
+        const struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (txn && txn->has_change_set && txn->phase != LOCK_ACTIVE)
+            return true;
+    }
+    return false;
+}
+
 static int read_chunk(struct task *task, const struct group *group, struct buf_reader in,
                       struct buf *out, struct err *err)
 {
@@ -296,6 +306,8 @@ int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_ca
         code = trim(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_LAST_COMMIT) {
         buf_put_le64(&result->body, find_last_commit(g));
+        if (store_level(g->kv->store) >= JOURNAL_GROUPS_LEVEL)
+            buf_put_u8(&result->body, has_unfiled_change_set(g));
     } else if (request == JOURNAL_ENLIST) {
         code = enlist(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_PASS) {

@@ -1,4 +1,4 @@
-/* Tests a node that has not yet learned of the cluster version with enlisted groups (J13). */
+/* Tests the list of enlisted groups (J13) on an outdated node, and its repair. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +7,7 @@
 
 #include "base/cluster_version.h"
 #include "storage/txn/entry/txn_journal.h"
+#include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_journal_groups.h"
 #include "tests/unit/storage/kv_cluster.h"
 
@@ -41,8 +42,84 @@ static void test_outdated_node_waits(void **state)
     rt_test_run(run_outdated_node, NULL);
 }
 
+static void send_command(struct task *task, struct kv *kv, uint32_t group, struct buf *take_command)
+{
+    struct txn_answer answer;
+    uint8_t status;
+    rt_ok(txn_send_command(task, kv, group, take_command, 0, &answer, &status, &err), &err);
+    rt_check(status == TXN_OK);
+    rt_check(answer.verdict != TXN_STALE);
+    buf_done(take_command);
+}
+
+/* Writes a change set into the group's log without enlisting the group. A prepared one stays
+ * prepared, because its anchor cannot be reached. */
+static void log_change_set(struct task *task, struct kv *kv, uint32_t group, uint8_t kind)
+{
+    struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
+    struct kv_txn *txn = kv_txn_begin(kv, &options);
+    struct buf set = {0}, command = {0};
+    rt_ok(kv_journal_skip(task, txn, 0, &err), &err);
+    kv_change_set_encode(txn, &set);
+
+    struct txn_command head = {.kind = kind,
+                               .flags = TXN_CHANGE_SET,
+                               .generation = 1,
+                               .txn = txn->id,
+                               .epoch = 1,
+                               .anchor_group = store_group_count(kv->store) + 1,
+                               .ts = hlc_now(kv->hlc),
+                               .stamp = hlc_now(kv->hlc)};
+    struct txn_item item = {.storage = UINT16_MAX,
+                            .op = LOCK_OP_CHANGE_SET,
+                            .data = set.data,
+                            .data_len = (uint32_t)set.len};
+    txn_command_begin(&command, &head, NULL);
+    txn_item_put(&command, &item);
+    txn_command_set_items(&command, 1);
+    send_command(task, kv, group, &command);
+    buf_done(&set);
+    kv_abort(task, txn);
+}
+
+static void run_repair(struct task *task, void *kind)
+{
+    static struct cluster cluster = {.level = JOURNAL_GROUPS_LEVEL};
+    start_cluster(task, &cluster, 1, 0);
+    struct kv *kv = cluster.nodes[0].kv;
+    uint32_t last = store_group_count(kv->store);
+
+    /* A recovery from an outdated replica leaves such a list, which lacks a group. */
+    struct txn_command head = {
+        .kind = TXN_ENLIST, .session = PLACE_DATA_GROUP_FIRST, .epoch = PLACE_SYSTEM_GROUP};
+    struct buf command = {0};
+    txn_command_begin(&command, &head, NULL);
+    send_command(task, kv, PLACE_SYSTEM_GROUP, &command);
+    log_change_set(task, kv, last, *(uint8_t *)kind);
+    stop_node(task, &cluster, 0);
+    start_node(task, &cluster, 0);
+    kv = cluster.nodes[0].kv;
+
+    rt_ok(kv_journal_catch_up(task, kv, 0, false, &err), &err);
+    rt_check(kv_journal_is_listed(kv, last));
+    rt_check(!kv_journal_is_listed(kv, last - 1));
+    stop_cluster(task, &cluster);
+}
+
+static void test_repair_finds_filed_change_set(void **state)
+{
+    rt_test_run(run_repair, &(uint8_t){TXN_COMMIT});
+}
+
+static void test_repair_finds_prepared_change_set(void **state)
+{
+    rt_test_run(run_repair, &(uint8_t){TXN_PREPARE});
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_outdated_node_waits)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_outdated_node_waits),
+                                       cmocka_unit_test(test_repair_finds_filed_change_set),
+                                       cmocka_unit_test(test_repair_finds_prepared_change_set)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
