@@ -223,7 +223,7 @@ static void take_line(struct write_lease *lease, struct watcher *w, const char *
 }
 
 /* The first replacement can still renew the lease in time. Later ones get longer, because the
- * archive may be slow. A later poll collects the process, so those that cannot end do not pile up. */
+ * archive may be slow. A later poll collects the process, so stuck ones do not pile up. */
 static void kill_if_hung(struct watcher *w)
 {
     uint64_t patience_ns = (get_lease_ns() / 2) << w->doublings;
