@@ -262,6 +262,7 @@ struct kv_txn {
     struct kv_load *load; /* The running load that is being spread, or NULL. */
     struct kv_txn_leases leases;
     uint32_t read_database; /* See kv_txn_set_database. */
+
     struct kv_leased_keys *leased_keys; /* The newest check without a lock, or NULL (U8). */
     struct kv_txn_late late;
 };

@@ -138,7 +138,7 @@ end_series() {
     cut -d '|' -f 2 "$RUN/present" >"$RUN/ids"
     echo "seed $seed: $(wc -l <"$RUN/acks") writes were acknowledged, and $(grep -cvFf "$RUN/ids" "$RUN/acks") lost"
 
-    [ "$failed" -eq 0 ] || end_rounds
+    [ "${failed:?}" -eq 0 ] || end_rounds
     for n in 4 5 6; do stop_node $n && rm -r "$(node_store $n)"; done
     rm -r "$RUN"
 }

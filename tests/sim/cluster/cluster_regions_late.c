@@ -20,8 +20,8 @@ static const char *const local_statements[] = {
     "SELECT n FROM users WHERE country = current_setting('app.home')::int",
     "UPDATE users SET n = n WHERE country = current_setting('app.home')::int AND id = 10",
     "SELECT n FROM users WHERE country = (SELECT min(country) FROM users_0)",
-    "SELECT (SELECT count(*) FROM users b WHERE b.country = a.country AND b.n = a.n) "
-    "FROM users a WHERE country = 0 AND id = 10",
+    ("SELECT (SELECT count(*) FROM users b WHERE b.country = a.country AND b.n = a.n) "
+     "FROM users a WHERE country = 0 AND id = 10"),
     "INSERT INTO users SELECT country, -id FROM users WHERE country = 0 AND id = 10",
     "DELETE FROM users WHERE (country = 0 AND id < 0) OR (country = 77 AND id > 0)",
 };
