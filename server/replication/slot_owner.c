@@ -8,6 +8,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/session/activity.h"
 #include "server/session/audit.h"
+#include "server/session/session_standby.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store.h"
 
@@ -69,6 +70,11 @@ int slot_check_readable(const struct session *s, const struct slot *slot, struct
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "can no longer get changes from replication slot \"%s\"", slot->name);
+    if (sql_node_is_in_recovery(s->node)) {
+        err_detail(err, "This cluster is no longer the primary.");
+        return err_hint(err, "Connect to the new primary, to which a switchover carries the slot.");
+    }
+
     err_detail(err, "This slot has been invalidated because it exceeded the maximum reserved size, "
                     "or by a disaster recovery.");
     return err_hint(err, "Drop the slot, create it again, and copy the tables again.");
