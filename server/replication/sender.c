@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/runtime/wait_event.h"
 #include "server/replication/decoder.h"
+#include "server/session/session_standby.h"
 #include "storage/tablet/store.h"
 
 enum { IDLE_SAVES_PER_CHECK = 5, KEEPALIVE_MS = 10000, KEEPALIVE_BYTES = 18 };
@@ -257,7 +258,13 @@ static void keep_alive(struct task *task, void *arg)
                     "terminating walsender process due to replication timeout");
             break;
         }
-        bool wants_reply = timeout_ns && !x->owes_reply && now >= x->heard_at + timeout_ns / 2;
+
+        /* A switchover waits for the last confirmation, as PostgreSQL's shutdown does. */
+        const struct slot_progress *p = &x->slot.progress;
+        bool is_awaited =
+            sql_node_is_in_recovery(x->s->node) && p->confirmed_lsn < p->sender.sent_lsn;
+        bool is_silent = timeout_ns && now >= x->heard_at + timeout_ns / 2;
+        bool wants_reply = !x->owes_reply && (is_awaited || is_silent);
         if (wants_reply || now >= x->keepalive_at + KEEPALIVE_MS * SLOT_MS)
             send_keepalive(x, wants_reply);
         before = now;
