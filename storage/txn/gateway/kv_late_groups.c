@@ -49,7 +49,9 @@ static enum need find_need(const struct choice *c, uint32_t at, uint32_t group)
     if (is_only_checked)
         return is_lost || saves_trip ? NEED_NO_SNAPSHOT : NEED_SNAPSHOT;
 
-    if (!is_lost && !(saves_trip && prefers_late(c, use, group) && OPTIMIZATION(late_partitions)))
+    /* A group that was moving can be lost although most of its assigned nodes are alive. */
+    bool saves_wait = saves_trip || (c->has_own_snapshot && !kv_group_has_leader(kv, group));
+    if (!is_lost && !(saves_wait && prefers_late(c, use, group) && OPTIMIZATION(late_partitions)))
         return NEED_SNAPSHOT;
     if (use == KV_PARTITION_WRITTEN)
         return NEED_NO_SNAPSHOT;
