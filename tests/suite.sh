@@ -316,6 +316,8 @@ list_slow() {
     simulation engine:more_seeds engine --seeds 16..40
     simulation cluster:more_seeds cluster --seeds 9..20
     simulation cluster_survival:more_seeds cluster --seeds 5..20 --survival
+    simulation cluster_survival:leaving_region cluster --seeds 98..98 --survival
+    simulation cluster_survival:entering_region cluster --seeds 131..131 --survival
 
     suite "$REPEATED_SUITE"
     for part in 1 2 3; do

@@ -118,6 +118,7 @@ struct store_route_entry {
     /* Where its read-only replicas belong, and its learners as applied here. */
     struct shared_node_set readers, learners;
     _Atomic uint32_t tablespace;
+    _Atomic uint32_t home_node; /* See store_group_home_region. */
     _Atomic bool leads;
     _Atomic bool has_tablets;
     bool is_new; /* has come in this boot: no log was ever written for it here */

@@ -13,8 +13,17 @@ void store_regions_publish(struct store *store)
     for (uint32_t node = 1; node <= id->n_nodes; node++)
         node_set_store(&store->peers[node].region, region_members(id, id->nodes[node - 1].region));
     atomic_store(&store->membership.has_regions, !node_set_is_empty(region_find_labeled(id)));
+
+    uint32_t home_nodes[1 + TABLESPACES_MAX] = {0};
+    for (uint32_t slot = 1; slot <= record->last_slot; slot++) {
+        const struct place_policy *policy = &record->slots[slot].policy;
+        if (policy->survive == SURVIVE_ZONE)
+            home_nodes[slot] = node_set_next(region_members(id, policy->regions.names[0]), 0);
+    }
+
     for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= store->n_routes; group++) {
         struct store_route_entry *route = &store->routes[group - 1];
+        atomic_store(&route->home_node, home_nodes[record->slot_of[group]]);
         atomic_store(&route->tablespace, record->slots[record->slot_of[group]].tablespace);
         /* A record that gives a reader a vote may still list it, until the next one. */
         node_set_store(&route->readers,
@@ -30,6 +39,12 @@ bool store_has_regions(const struct store *store)
 struct node_set store_region_nodes(const struct store *store, uint32_t node)
 {
     return node_id_is_valid(node) ? node_set_load(&store->peers[node].region) : NODE_SET_EMPTY;
+}
+
+struct node_set store_group_home_region(const struct store *store, uint32_t group_id)
+{
+    const struct store_route_entry *route = store_find(store, group_id);
+    return store_region_nodes(store, route ? atomic_load(&route->home_node) : 0);
 }
 
 uint32_t store_group_tablespace(const struct store *store, uint32_t group_id)

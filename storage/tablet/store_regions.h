@@ -15,6 +15,8 @@ struct task;
 bool store_has_regions(const struct store *store);
 /* Returns the nodes in the region of `node`, including itself. It is empty if `node` has none. */
 struct node_set store_region_nodes(const struct store *store, uint32_t node);
+/* Returns the nodes of the one region to which a policy confines the group, or an empty set. */
+struct node_set store_group_home_region(const struct store *store, uint32_t group_id);
 
 /* Returns the tablespace of a group, or TABLESPACE_DROPPED. */
 uint32_t store_group_tablespace(const struct store *store, uint32_t group_id);

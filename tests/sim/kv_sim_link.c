@@ -24,6 +24,11 @@ bool store_has_regions(const struct store *store)
     return false;
 }
 
+struct node_set store_group_home_region(const struct store *store, uint32_t group_id)
+{
+    return NODE_SET_EMPTY;
+}
+
 struct node_set store_region_nodes(const struct store *store, uint32_t node)
 {
     return NODE_SET_EMPTY;

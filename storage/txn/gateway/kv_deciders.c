@@ -34,7 +34,10 @@ static node_id find_critical_region(const struct kv_txn *txn, uint32_t group)
         if (needs_region(kv, group, region) && !needs_region(kv, PLACE_SYSTEM_GROUP, region))
             return node_set_next(region, 0);
     }
-    return 0;
+
+    /* After a change of its policy, the group may move into one region before the commit ends. */
+    struct node_set home = store_group_home_region(kv->store, group);
+    return needs_region(kv, PLACE_SYSTEM_GROUP, home) ? 0 : node_set_next(home, 0);
 }
 
 uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t count)
