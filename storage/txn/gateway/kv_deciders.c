@@ -6,6 +6,8 @@
 #include "storage/txn/route/nearest_replica.h"
 
 enum { ANCHOR_CANDIDATES_MAX = 8, FORCED_REGION_COUNT = 3 };
+/* The group still survives the loss of any region, so it shares its fate with no other group. */
+enum { ENTERING_REGION = UINT16_MAX };
 
 static bool needs_region(const struct kv *kv, uint32_t group, struct node_set region)
 {
@@ -17,7 +19,8 @@ static bool needs_region(const struct kv *kv, uint32_t group, struct node_set re
     return 2 * inside >= route.n_replicas;
 }
 
-/* Returns the first node of a region whose loss would stop the group but not the cluster, or 0. */
+/* Returns the first node of a region whose loss would stop the group but not the cluster.
+ * Without such a region, it returns 0 or ENTERING_REGION. */
 static node_id find_critical_region(const struct kv_txn *txn, uint32_t group)
 {
     const struct kv *kv = txn->kv;
@@ -37,7 +40,8 @@ static node_id find_critical_region(const struct kv_txn *txn, uint32_t group)
 
     /* After a change of its policy, the group may move into one region before the commit ends. */
     struct node_set home = store_group_home_region(kv->store, group);
-    return needs_region(kv, PLACE_SYSTEM_GROUP, home) ? 0 : node_set_next(home, 0);
+    bool is_entering = !node_set_is_empty(home) && !needs_region(kv, PLACE_SYSTEM_GROUP, home);
+    return is_entering ? ENTERING_REGION : 0;
 }
 
 uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t count)
@@ -47,7 +51,7 @@ uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t c
 
     node_id first_region = find_critical_region(txn, groups[0]);
     uint32_t early_count = first_region != 0;
-    bool are_alike = true;
+    bool are_alike = first_region != ENTERING_REGION;
     for (uint32_t i = 1; i < count; i++) {
         uint32_t group = groups[i];
         node_id region = find_critical_region(txn, group);
