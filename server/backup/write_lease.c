@@ -249,7 +249,9 @@ static void poll_watcher(struct write_lease *lease, struct watcher *w)
         w->quiet_polls = 0;
     }
 
-    if (w->is_running && !w->has_found_marker)
+    /* While commits wait, the replacement gets the rest of the marker timeout for a slow look. */
+    bool is_last_chance = w->doublings && env_boot_ns(lease->node->env) >= lease->until_ns;
+    if (w->is_running && !w->has_found_marker && !is_last_chance)
         kill_if_hung(w);
 }
 
