@@ -217,6 +217,19 @@ static void requeue(struct core *core, struct task *task, uint64_t ran_ns)
     }
 }
 
+/* Work units are estimates, and statements that report far too few would starve the lower classes.
+ * Only a part of the measured time counts, because the operating system may have taken the CPU
+ * away. At the price of a lower class, even that part would cause a long pause. */
+static void charge_class(struct core *core, int cls, uint64_t units, uint64_t held_ns)
+{
+    enum { HELD_NS_MAX = 40 * 1000 * 1000, HELD_NS_PER_UNIT = 4 * UNIT_NS };
+    uint64_t units_min = (held_ns < HELD_NS_MAX ? held_ns : HELD_NS_MAX) / HELD_NS_PER_UNIT;
+    bool runs_statements = cls == TASK_TXN || cls == TENANT_CLASS;
+    if (runs_statements && units < units_min)
+        units = units_min;
+    core->class_vtime[cls] += units * class_price[cls];
+}
+
 static void run_one(struct core *core, struct task *task)
 {
     if (!task->stack && !task_get_stack(task)) {
@@ -236,8 +249,8 @@ static void run_one(struct core *core, struct task *task)
     task_switch_to(core, task);
     core->now = env_mono_ns(core->env);
     uint64_t units = CHARGE_BASE + (uint64_t)(slice - task->slice_left);
-    core->class_vtime[cls] += units * class_price[cls];
     uint64_t held = core->now - start;
+    charge_class(core, cls, units, held);
     task->ran_ns += held;
     /* A short fiber can yield once, because it starts with the rest of an earlier slice. */
     if (task->cls == TASK_ANALYTICS || (task->has_yielded && task->state == TASK_READY))

@@ -322,6 +322,31 @@ static void test_classes(void **state)
     rt_test_run(class_body, NULL);
 }
 
+/* Each turn takes at least as long as two slices, and reports no work. */
+static void unreported_body(struct task *task, void *arg)
+{
+    enum { TURNS = 200, TURN_US = 1000 };
+    int stop = 0;
+    struct spinner job = {.stop = &stop};
+    struct task *fiber = task_spawn_joinable(task->core, TASK_ANALYTICS, "job", spin_child, &job);
+
+    mono_ns began = env_mono_ns(task->env);
+    for (int i = 0; i < TURNS; i++) {
+        usleep(TURN_US);
+        task_yield(task);
+    }
+    bool is_clock_real = env_mono_ns(task->env) - began >= UINT64_C(1000) * TURNS * TURN_US;
+
+    stop = 1;
+    task_join(task, fiber);
+    rt_check(job.turns >= (is_clock_real ? TURNS / 20 : 1));
+}
+
+static void test_unreported_work(void **state)
+{
+    rt_test_run(unreported_body, NULL);
+}
+
 /* ---- many fibers ---- */
 
 static int alive;
@@ -397,11 +422,17 @@ static void test_crowd(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_spawn_join), cmocka_unit_test(test_park),
-        cmocka_unit_test(test_cancel),     cmocka_unit_test(test_group),
-        cmocka_unit_test(test_stack),      cmocka_unit_test(test_stack_outside),
-        cmocka_unit_test(test_sync),       cmocka_unit_test(test_classes),
-        cmocka_unit_test(test_many),       cmocka_unit_test(test_crowd),
+        cmocka_unit_test(test_spawn_join),
+        cmocka_unit_test(test_park),
+        cmocka_unit_test(test_cancel),
+        cmocka_unit_test(test_group),
+        cmocka_unit_test(test_stack),
+        cmocka_unit_test(test_stack_outside),
+        cmocka_unit_test(test_sync),
+        cmocka_unit_test(test_classes),
+        cmocka_unit_test(test_many),
+        cmocka_unit_test(test_crowd),
+        cmocka_unit_test(test_unreported_work),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
