@@ -318,6 +318,7 @@ list_slow() {
     simulation cluster_survival:more_seeds cluster --seeds 5..20 --survival
     simulation cluster_survival:leaving_region cluster --seeds 98..98 --survival
     simulation cluster_survival:entering_region cluster --seeds 131..131 --survival
+    simulation cluster_survival:unfinished_move cluster --seeds 240..240 --survival
     simulation cluster_survival:before_move cluster --seeds 88..88 --survival
 
     suite "$REPEATED_SUITE"
