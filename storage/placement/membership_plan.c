@@ -239,7 +239,8 @@ static bool set_node_state(struct store_identity *id, struct node_set nodes, enu
 }
 
 /* Returns the nodes of `among` that have the most voting nodes in their region, or the fewest. If
- * those change their votes first, no region gets half of the votes on the way. */
+ * those change their votes first, the largest region has as few votes as possible on the way. It
+ * can still have half of an even number of votes. */
 static struct node_set find_by_region_votes(const struct store_identity *id, struct node_set among,
                                             bool wants_most)
 {
