@@ -6,7 +6,7 @@
 #include "storage/txn/route/nearest_replica.h"
 
 enum { ANCHOR_CANDIDATES_MAX = 8, FORCED_REGION_COUNT = 3 };
-/* The group is moving into one region, so it shares its fate with no other group. */
+/* The group still survives the loss of any region, so it shares its fate with no other group. */
 enum { ENTERING_REGION = UINT16_MAX };
 
 static bool needs_region(const struct kv *kv, uint32_t group, struct node_set region)
@@ -19,22 +19,8 @@ static bool needs_region(const struct kv *kv, uint32_t group, struct node_set re
     return 2 * inside >= route.n_replicas;
 }
 
-/* The assigned replicas are one move ahead of the voters. While any of them is outside the region,
- * the voters may therefore still survive its loss, or cease to before the commit ends. */
-static bool is_entering_region(const struct kv *kv, uint32_t group, const struct store_route *route)
-{
-    struct node_set home = store_group_home_region(kv->store, group);
-    if (node_set_is_empty(home) || needs_region(kv, PLACE_SYSTEM_GROUP, home))
-        return false;
-
-    for (uint32_t i = 0; i < route->n_replicas; i++)
-        if (!node_set_has(home, route->nodes[i]))
-            return true;
-    return false;
-}
-
-/* Returns the first node of a region whose loss would stop the group but not the cluster, or
- * ENTERING_REGION, or 0. */
+/* Returns the first node of a region whose loss would stop the group but not the cluster.
+ * Without such a region, it returns 0 or ENTERING_REGION. */
 static node_id find_critical_region(const struct kv_txn *txn, uint32_t group)
 {
     const struct kv *kv = txn->kv;
@@ -46,15 +32,36 @@ static node_id find_critical_region(const struct kv_txn *txn, uint32_t group)
 
     struct store_route route = {0};
     store_route(kv->store, group, &route);
-    if (is_entering_region(kv, group, &route))
-        return ENTERING_REGION;
-
     for (uint32_t i = 0; i < route.n_replicas; i++) {
         struct node_set region = store_region_nodes(kv->store, route.nodes[i]);
         if (needs_region(kv, group, region) && !needs_region(kv, PLACE_SYSTEM_GROUP, region))
             return node_set_next(region, 0);
     }
-    return 0;
+
+    /* After a change of its policy, the group may move into one region before the commit ends. */
+    struct node_set home = store_group_home_region(kv->store, group);
+    bool is_entering = !node_set_is_empty(home) && !needs_region(kv, PLACE_SYSTEM_GROUP, home);
+    return is_entering ? ENTERING_REGION : 0;
+}
+
+/* The assigned replicas can be one move ahead of the voters. While any of them is outside the
+ * region, the group may survive its loss, and the status may have promised that. The status judges
+ * whole tablespaces, so this matters only to a commit in several. */
+static bool may_fail_apart(const struct kv *kv, const uint32_t *groups, uint32_t count,
+                           node_id region)
+{
+    bool spans_tablespaces = false, has_outside_replica = false;
+    struct node_set inside = store_region_nodes(kv->store, region);
+    uint32_t tablespace = store_group_tablespace(kv->store, groups[0]);
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct store_route route = {0};
+        store_route(kv->store, groups[i], &route);
+        for (uint32_t k = 0; k < route.n_replicas; k++)
+            has_outside_replica |= !node_set_has(inside, route.nodes[k]);
+        spans_tablespaces |= store_group_tablespace(kv->store, groups[i]) != tablespace;
+    }
+    return spans_tablespaces && has_outside_replica;
 }
 
 uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t count)
@@ -74,6 +81,9 @@ uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t c
             groups[early_count++] = group;
         }
     }
+
+    if (are_alike && first_region && store_has_regions(txn->kv->store))
+        are_alike = !may_fail_apart(txn->kv, groups, count, first_region);
     return are_alike ? 0 : early_count;
 }
 
