@@ -29,6 +29,8 @@ add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/tempo
 # others show that a rewrite and a wait are avoided, which is what the mode "off" disables.
 excluded='analyze|serializable_index'
 case $2 in off* | seed=*) excluded="$excluded|catalog_only_change|overlapping_index_builds" ;; esac
+# This transcript needs its rows in one tablet (transactions.md, W9).
+case $2 in *shuffle_ranges*) excluded="$excluded|big_claim_order" ;; esac
 files=$(isolation_files | grep -Ev "/($excluded)\.iso")
 # shellcheck disable=SC2086
 add_results "$1/tests/sql/iso" --url "$URLS" $files
