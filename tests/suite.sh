@@ -320,6 +320,7 @@ list_slow() {
     simulation cluster_survival:entering_region cluster --seeds 131..131 --survival
     simulation cluster_survival:unfinished_move cluster --seeds 240..240 --survival
     simulation cluster_survival:before_move cluster --seeds 88..88 --survival
+    simulation cluster_survival:changing_votes cluster --seeds 455..455 --survival
 
     suite "$REPEATED_SUITE"
     for part in 1 2 3; do

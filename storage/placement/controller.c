@@ -23,7 +23,8 @@ enum {
      * along with the locks of nodes that lost their lease (transactions.md, S13). */
     PROPAGATION_MS = 1700,
     JOINED_LATELY_MS = 600000,
-    ANNOUNCE_MS = 15000, /* Nodes that start together have recorded their regions by then. */
+    LOST_LATELY_MS = 1000, /* Nodes that fail together are all found to be down within this time. */
+    ANNOUNCE_MS = 15000,   /* Nodes that start together have recorded their regions by then. */
     FIND_MS = 5000,
     FIND_AGAIN_MS = 50,
     /* How often a command is sent to get its sequence number accepted. More than two attempts are
@@ -83,6 +84,8 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
         if (!store_node_alive(store, node)) {
             if (patience_ms && s->silent_ms[node] >= patience_ms)
                 node_set_add(&sight->dead, node);
+            /* Silence is counted only while this node has a lease. */
+            sight->lost_lately |= s->silent_ms[node] < LOST_LATELY_MS && store_has_quorum(store);
             continue;
         }
         bool is_current = report.roster_version == version;

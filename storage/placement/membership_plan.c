@@ -12,6 +12,7 @@
 #include "storage/placement/quorum_check.h"
 #include "storage/placement/recovery_plan.h"
 #include "storage/placement/region_plan.h"
+#include "storage/placement/vote_plan.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/zone_map.h"
 
@@ -238,35 +239,32 @@ static bool set_node_state(struct store_identity *id, struct node_set nodes, enu
     return node != 0;
 }
 
-/* Returns the nodes of `among` that have the most voting nodes in their region, or the fewest. If
- * those change their votes first, the largest region has as few votes as possible on the way. It
- * can still have half of an even number of votes. */
-static struct node_set find_by_region_votes(const struct store_identity *id, struct node_set among,
-                                            bool wants_most)
+/* Takes a step toward changing the vote of a node in `due`. Returns false if there is none yet. */
+static bool change_vote(struct store_identity *id, const struct vote_plan *plan,
+                        struct node_set due, struct admin_result *out)
 {
-    struct node_set best = NODE_SET_EMPTY;
-    uint32_t best_rank = 0;
-    for (uint32_t node = 0; (node = node_set_next(among, node));) {
-        uint32_t votes = node_set_count(node_set_intersect(
-            store_identity_counted(id), region_members(id, id->nodes[node - 1].region)));
-        uint32_t rank = wants_most ? votes : NODE_SET_MAX - votes;
-        if (rank < best_rank)
-            continue;
-        best = node_set_with(rank > best_rank ? NODE_SET_EMPTY : best, node);
-        best_rank = rank;
+    uint32_t node = vote_plan_choose(plan, due);
+    if (!node)
+        return false;
+
+    if (node == plan->temporary_voter) {
+        node_set_remove(&id->roster.spare, node);
+        append_text(out, "node %u votes while other votes change", node);
+        return true;
     }
-    return best;
+
+    enum node_state without_vote = node_set_has(plan->departing, node) ? INACTIVE : SPARE;
+    return set_node_state(id, node_set_of(node),
+                          node_set_has(plan->voters, node) ? without_vote : VOTING, out);
 }
 
-static bool revoke_vote(struct store_identity *id, struct node_set nodes, struct admin_result *out)
+/* Returns whether a node that seems alive may have failed together with its zone or region. */
+static bool may_miss_failures(const struct vote_plan *plan, const struct cluster_observation *sight)
 {
-    struct store_roster *r = &id->roster;
-    nodes = find_by_region_votes(id, nodes, true);
-    return set_node_state(
-               id,
-               node_set_minus(node_set_intersect(nodes, r->leaving), store_identity_holding(id)),
-               INACTIVE, out) ||
-           set_node_state(id, nodes, SPARE, out);
+    for (uint32_t node = 0; sight->lost_lately && (node = node_set_next(sight->alive, node));)
+        if (!node_set_is_subset(plan->regions.others[node], sight->alive))
+            return true;
+    return false;
 }
 
 /* Takes every node that does not vote, and is not about to, one step further in or out of the
@@ -299,33 +297,44 @@ static bool update_spare_nodes(struct store_identity *id, const struct cluster_o
  * afterwards. Neither order makes a quorum harder to reach, and once a replacement reports `ready`,
  * the cluster tolerates the loss of another disk.
  */
-static bool update_voting_nodes(struct store_identity *id, const struct cluster_observation *sight,
-                                struct admin_result *out)
+static bool follow_vote_plan(struct store_identity *id, const struct cluster_observation *sight,
+                             const struct vote_plan *plan, struct admin_result *out)
 {
     struct store_roster *r = &id->roster;
-    struct node_set counted = store_identity_counted(id), wanted = zone_wanted_voters(id),
-                    needless = NODE_SET_EMPTY;
-    for (uint32_t node = 0; (node = node_set_next(node_set_minus(counted, wanted), node));)
-        if (node_set_is_majority(sight->alive, node_set_without(counted, node)))
-            node_set_add(&needless, node);
+    struct node_set needless = plan->needless;
     if (!node_set_is_subset(needless, sight->alive))
         return is_settled_where_up(id, sight, PLACE_SYSTEM_GROUP) &&
-               revoke_vote(id, node_set_minus(needless, sight->alive), out);
-    struct node_set ready = node_set_minus(node_set_intersect(sight->in_place, wanted), counted);
-    if (set_node_state(id, find_by_region_votes(id, ready, false), VOTING, out))
+               change_vote(id, plan, node_set_minus(needless, sight->alive), out);
+    if (may_miss_failures(plan, sight))
+        return false;
+
+    struct node_set ready =
+        node_set_minus(node_set_intersect(sight->in_place, plan->wanted), plan->voters);
+    if (change_vote(id, plan, ready, out))
         return true;
     if (id->level >= STORE_REUSE_LEVEL)
         return update_spare_nodes(id, sight, out) ||
-               (is_settled(id, sight) && revoke_vote(id, needless, out));
+               (is_settled(id, sight) && change_vote(id, plan, needless, out));
+
     if (set_node_state(id,
                        node_set_minus(node_set_intersect(sight->in_place, r->aside), r->leaving),
                        SPARE, out))
         return true;
-    struct node_set going = node_set_minus(r->leaving, store_identity_holding(id));
+    struct node_set going = plan->departing;
     return is_settled(id, sight) &&
-           (revoke_vote(id, needless, out) ||
+           (change_vote(id, plan, needless, out) ||
             set_node_state(id, node_set_intersect(going, r->spare), INACTIVE, out) ||
             set_node_state(id, node_set_intersect(going, r->aside), GONE, out));
+}
+
+static bool update_voting_nodes(struct store_identity *id, const struct cluster_observation *sight,
+                                struct admin_result *out)
+{
+    struct vote_plan *plan = mem_alloc(sizeof *plan);
+    vote_plan_init(plan, id, sight->alive);
+    bool changed = follow_vote_plan(id, sight, plan, out);
+    free(plan);
+    return changed;
 }
 
 static bool open_groups(struct store_identity *id, const struct cluster_observation *sight,

@@ -21,7 +21,8 @@
  * 2. A voting replica is given up only in exchange for one on a live node that its tablespace
  *    allows (region_rules.h). The number of replicas falls only after a command, and only live
  *    nodes keep theirs.
- * 3. No step leaves the voting nodes without a live majority.
+ * 3. No step leaves the voting nodes without a live majority, or breaks a promise of the status
+ *    about them (vote_plan.h).
  * 4. A node is removed only by a command. It comes from an operator, or from an empty store that
  *    joins at the same address.
  * 5. A new group receives tablets only after a record that contains it has propagated
@@ -48,6 +49,8 @@ struct cluster_observation {
      * older one (membership.md, M4). */
     bool has_propagated;
     bool joined_lately;
+    /* Whether a node has only just been lost, so that others in `alive` may have failed with it. */
+    bool lost_lately;
     struct node_set current; /* Live nodes that have the current membership record. */
     /* The highest cluster version that each live node supports, indexed by node ID. */
     uint32_t levels[STORE_NODES_MAX + 1];

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/arena.h"
 #include "base/config/optimization.h"
@@ -10,6 +11,7 @@
 #include "base/runtime/core.h"
 #include "storage/placement/membership_plan.h"
 #include "storage/placement/replica_survey.h"
+#include "storage/placement/vote_plan.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_regions.h"
 
@@ -17,7 +19,7 @@ struct judge {
     const struct store_identity *id;
     struct node_set alive;
     const struct group_inquiry *inquiries;
-    struct zone_map zones, regions;
+    struct vote_plan votes;
 };
 
 const char *survival_level_name(enum survival_level level)
@@ -31,9 +33,9 @@ static struct node_set find_lost(const struct judge *j, enum survival_level leve
 {
     struct node_set lost = level >= SURVIVAL_NODE ? node_set_of(node) : NODE_SET_EMPTY;
     if (level >= SURVIVAL_ZONE)
-        lost = node_set_union(lost, j->zones.others[node]);
+        lost = node_set_union(lost, j->votes.zones.others[node]);
     if (level >= SURVIVAL_REGION)
-        lost = node_set_union(lost, j->regions.others[node]);
+        lost = node_set_union(lost, j->votes.regions.others[node]);
     return lost;
 }
 
@@ -69,6 +71,18 @@ static void judge_members(const struct judge *j, struct node_set members, uint32
             return;
         }
     }
+}
+
+/* Lowers *out to what the voting nodes survive, both now and after each pending step. */
+static void judge_voting_nodes(const struct judge *j, struct survival *out)
+{
+    judge_members(j, j->votes.voters, 0, out);
+    enum survival_level present = out->level;
+
+    judge_members(j, j->votes.path.weakest, 0, out);
+    size_t len = strlen(out->limit);
+    if (out->level < present)
+        (void)snprintf(out->limit + len, sizeof out->limit - len, " while they change");
 }
 
 /* Returns the most advanced replica on `nodes`, or NULL if none has reported a log. */
@@ -179,11 +193,10 @@ void survival_compute(const struct store_identity *id, struct node_set alive,
     j->id = id;
     j->alive = alive;
     j->inquiries = inquiries;
-    zone_map_init(&j->zones, id);
-    region_map_init(&j->regions, id);
+    vote_plan_init(&j->votes, id, alive);
     out->cluster = (struct survival){.level = find_highest_level(id)};
     judge_group(j, PLACE_SYSTEM_GROUP, &out->cluster);
-    judge_members(j, store_identity_counted(id), 0, &out->cluster);
+    judge_voting_nodes(j, &out->cluster);
     out->all_data = out->cluster;
     out->tablespace_count = 0;
     for (uint32_t slot = 0; slot <= id->roster.tablespaces.last_slot; slot++)
@@ -220,6 +233,15 @@ static void observe_nodes(struct task *task, void *arg)
     membership_init_record(&view->id);
 }
 
+static struct node_view *create_view(struct task *task, struct store *store)
+{
+    struct node_view *view = mem_alloc(sizeof *view);
+    view->store = store;
+    view->alive = view->in_place = NODE_SET_EMPTY;
+    core_call(task, task_core(task)->runtime->cores[0], TASK_TXN, observe_nodes, view);
+    return view;
+}
+
 /* Asks the live holders of each group, unless all of them are in place. */
 static const struct group_inquiry *inquire(struct task *task, const struct node_view *view,
                                            struct rpc *rpc, struct arena *arena)
@@ -240,14 +262,23 @@ static const struct group_inquiry *inquire(struct task *task, const struct node_
 struct cluster_survival *survival_of_store(struct task *task, struct store *store, struct rpc *rpc,
                                            struct arena *arena)
 {
-    struct node_view *view = mem_alloc(sizeof *view);
-    view->store = store;
-    view->alive = view->in_place = NODE_SET_EMPTY;
-    core_call(task, task_core(task)->runtime->cores[0], TASK_TXN, observe_nodes, view);
-
+    struct node_view *view = create_view(task, store);
     struct cluster_survival *out = arena_new(arena, struct cluster_survival);
     bool can_ask = rpc && store_level(store) >= REPLICA_INQUIRY_LEVEL;
     survival_compute(&view->id, view->alive, can_ask ? inquire(task, view, rpc, arena) : NULL, out);
     free(view);
     return out;
+}
+
+bool survival_is_zone_at_risk(struct task *task, struct store *store)
+{
+    struct node_view *view = create_view(task, store);
+    struct vote_plan *plan = mem_alloc(sizeof *plan);
+    vote_plan_init(plan, &view->id, view->alive);
+    bool is_pending = !node_set_equal(plan->path.weakest, plan->voters);
+    bool is_at_risk = is_pending && plan->path.level < SURVIVAL_ZONE;
+
+    free(plan);
+    free(view);
+    return is_at_risk;
 }

@@ -6,6 +6,9 @@
  * The membership record says only where a group belongs. A group that is still moving there must
  * survive with its present voters too. After a failure, these are the voters in the most advanced
  * log that remains, which may lack the last change of the configuration.
+ *
+ * The voting nodes must also survive after each pending step (vote_plan.h). Earlier records do not
+ * matter, because a system group that survives brings the last one to the remaining nodes.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_SURVIVAL_H
 #define CAIRN_STORAGE_PLACEMENT_SURVIVAL_H
@@ -67,5 +70,8 @@ void survival_compute(const struct store_identity *id, struct node_set alive,
  * once all moves have ended. */
 struct cluster_survival *survival_of_store(struct task *task, struct store *store, struct rpc *rpc,
                                            struct arena *arena);
+/* Returns whether a pending step weakens the voting nodes so that the loss of a zone could stop
+ * them. It may be called on any core, and asks no other node. */
+bool survival_is_zone_at_risk(struct task *task, struct store *store);
 
 #endif
