@@ -30,6 +30,7 @@ bool cluster_learn(struct ctl_cluster *c, const char *status)
     json_text(status, "cluster", c->id, sizeof c->id);
     json_text(status, "version", c->version, sizeof c->version);
     c->first = cluster_answer_of(status);
+    c->vote_change_risks_zone = json_true(status, "vote_change_risks_zone");
     for (const char *n = json_item(nodes, NULL); n && c->n_nodes < CTL_NODES_MAX;
          n = json_item(nodes, n)) {
         struct ctl_node *node = &c->nodes[c->n_nodes++];

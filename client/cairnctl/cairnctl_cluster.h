@@ -84,6 +84,7 @@ struct ctl_cluster {
     enum ctl_state state;
     char summary[300];
     const char *unsplit_tables; /* A JSON array from the placement controller, or NULL. */
+    bool vote_change_risks_zone; /* The voting nodes are about to depend on one zone. */
 };
 
 /* False: the answer knows no nodes (the node has not joined its cluster yet). */

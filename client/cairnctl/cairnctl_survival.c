@@ -100,6 +100,11 @@ static void describe_zones(const struct ctl_cluster *c, struct ctl_survival *out
                            node->zone);
         return;
     }
+
+    if (c->vote_change_risks_zone) {
+        (void)snprintf(text, room, ", but not of every zone while the voting nodes change");
+        return;
+    }
     out->zone = true;
     (void)snprintf(text, room, ", or of any one zone");
 }

@@ -22,6 +22,7 @@
 #include "storage/placement/balancer.h"
 #include "storage/placement/controller.h"
 #include "storage/placement/placement.h"
+#include "storage/placement/survival.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_stall.h"
 
@@ -36,7 +37,9 @@ static void put_nodes(struct task *task, struct sql_node *node, struct arena *ar
     buf_put_text(out, ",\"nodes\":[");
     if (placement_nodes(task, node->placement, arena, &nodes, &n, &err))
         n = 0;
+    bool has_zones = false;
     for (size_t i = 0; i < n; i++) {
+        has_zones |= nodes[i].zone[0] != 0;
         bool alive = store_node_alive(node->store, nodes[i].id);
         char why[RPC_WHY_MAX];
         json_printf(out, "%s{\"id\":%u,\"alive\":%s,\"self\":%s", i ? "," : "", nodes[i].id,
@@ -60,6 +63,9 @@ static void put_nodes(struct task *task, struct sql_node *node, struct arena *ar
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, ']');
+
+    if (has_zones && survival_is_zone_at_risk(task, node->store))
+        buf_put_text(out, ",\"vote_change_risks_zone\":true");
 }
 
 /* ---- the table or index that owns each physical table ---- */

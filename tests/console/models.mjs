@@ -67,6 +67,8 @@ await runSteps({
     value.nodes.pop();
     value.local.region_loss = "all data survives";
     assert.match(describeSurvival(value), /or of any one zone\. All data survives\.$/);
+    value.local.vote_change_risks_zone = true;
+    assert.match(describeSurvival(value), /not of every zone while the voting nodes change/);
   },
 
   survival() {

@@ -132,6 +132,8 @@ export interface NodeStatus {
   tablespaces?: Tablespace[];
   /** A sentence that says what the loss of a region would stop. */
   region_loss?: string;
+  /** The voting nodes are about to depend on one zone. */
+  vote_change_risks_zone?: boolean;
   groups?: GroupStatus[];
   leaderless?: { id: number; replicas: number[] }[];
 }

@@ -154,6 +154,8 @@ function describeNodeLoss(cluster: Cluster): string {
   const weak = cluster.nodes.find((node) =>
     node.zone ? !survivesZone.get(zoneKey(node)) : !node.leaving,
   );
+  if (!weak && cluster.local.vote_change_risks_zone)
+    return `${text}, but not of every zone while the voting nodes change.`;
   if (!weak) return `${text}, or of any one zone.`;
   return weak.zone
     ? `${text}, but not of zone ${weak.zone}.`

@@ -175,6 +175,10 @@ static void test_survival(void **state)
         c->nodes[i].zone[0] = "abca"[i];
     cluster_survival(c, &survival);
     assert_true(survival.nodes == 1 && survival.zone);
+    c->vote_change_risks_zone = true;
+    cluster_survival(c, &survival);
+    assert_true(survival.nodes == 1 && !survival.zone);
+    assert_non_null(strstr(survival.text, "while the voting nodes change"));
     c->nodes[3].votes = true;
     cluster_survival(c, &survival);
     assert_non_null(strstr(survival.text, "but not of zone a: too few voting nodes"));
