@@ -1,4 +1,4 @@
-/* vote_plan.c: finds the path to the wanted voting nodes, and keeps each step as safe as that path. */
+/* vote_plan.c: finds the path to the wanted voting nodes, and keeps each step as safe as it. */
 #include "storage/placement/vote_plan.h"
 
 static enum survival_level rate_voters(const struct vote_plan *plan, struct node_set voters)

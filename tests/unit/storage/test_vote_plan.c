@@ -85,7 +85,7 @@ static struct node_set draw_nodes(struct prng *prng, uint64_t node_count, uint64
     return nodes;
 }
 
-/* Takes all steps, and returns their number. Unless `prng` is NULL, some nodes are late for each. */
+/* Takes all steps, and returns their number. Unless `prng` is NULL, some nodes are late. */
 static int finish_change(struct prng *prng)
 {
     enum survival_level promised = read_promise();
