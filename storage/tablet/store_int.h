@@ -121,7 +121,8 @@ struct store_route_entry {
     _Atomic uint32_t home_node; /* See store_group_home_region. */
     _Atomic bool leads;
     _Atomic bool has_tablets;
-    bool is_new; /* has come in this boot: no log was ever written for it here */
+    bool is_new;              /* has come in this boot: no log was ever written for it here */
+    _Atomic bool is_in_place; /* See store_group_is_in_place. */
     uint32_t core;
     _Atomic uint32_t leader_hint;
     _Atomic raft_term term_min; /* The first term of the group's recovery epoch. */
@@ -361,5 +362,9 @@ void store_roster_publish(struct store *store);
 void store_roster_keep(struct task *task, void *arg);
 /* store_regions.c: publishes the identity's regions, tablespaces and read-only replicas. */
 void store_regions_publish(struct store *store);
+/* Publishes the assigned replicas of a group. Runs on core 0. */
+void store_regions_assign(struct store_route_entry *route, struct node_set holders);
+/* Notes the groups that have reached their assigned replicas. Runs on core 0. */
+void store_regions_confirm_moves(struct store *store);
 
 #endif

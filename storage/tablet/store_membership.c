@@ -30,7 +30,7 @@ void store_roster_publish(struct store *store)
     const struct store_roster *roster = &id->roster;
     assert(roster->version >= atomic_load(&store->membership.version));
     for (uint32_t i = 0; roster->version && i < store->n_routes; i++)
-        node_set_store(&store->routes[i].holders, roster->holders[i]);
+        store_regions_assign(&store->routes[i], roster->holders[i]);
     for (uint32_t i = 0; i < id->n_nodes; i++)
         atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
     store_regions_publish(store);
@@ -323,6 +323,7 @@ static int follow_membership(struct task *task, struct store *store, uint32_t tu
         rc = follow_group(task, store, &a, NULL, err);
     for (uint32_t i = 0; !rc && store_roster_version(store) && i < store->n_routes; i++)
         keep_group(task, store, &store->routes[i], turn);
+    store_regions_confirm_moves(store);
     return rc;
 }
 

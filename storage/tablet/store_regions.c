@@ -31,6 +31,46 @@ void store_regions_publish(struct store *store)
     }
 }
 
+void store_regions_assign(struct store_route_entry *route, struct node_set holders)
+{
+    if (!node_set_equal(holders, node_set_load(&route->holders)))
+        atomic_store(&route->is_in_place, false);
+    node_set_store(&route->holders, holders);
+}
+
+/* One holder is enough, because a replica applies only committed configurations. */
+static bool has_settled_holder(const struct store *store, const struct store_route_entry *route)
+{
+    struct node_set holders = node_set_load(&route->holders);
+    if (node_set_has(holders, store->node))
+        return node_set_equal(node_set_load(&route->settled), holders);
+
+    for (uint32_t node = 0; (node = node_set_next(holders, node));) {
+        struct store_report report = store_report_of(store, node);
+        if (report.in_place && report.roster_version == store_roster_version(store))
+            return true;
+    }
+    return false;
+}
+
+void store_regions_confirm_moves(struct store *store)
+{
+    if (!store_has_regions(store))
+        return;
+
+    for (uint32_t i = 0; i < store->published_group_count; i++) {
+        struct store_route_entry *route = &store->routes[i];
+        if (!atomic_load(&route->is_in_place) && has_settled_holder(store, route))
+            atomic_store(&route->is_in_place, true);
+    }
+}
+
+bool store_group_is_in_place(const struct store *store, uint32_t group_id)
+{
+    const struct store_route_entry *route = store_find(store, group_id);
+    return route && atomic_load(&route->is_in_place);
+}
+
 bool store_has_regions(const struct store *store)
 {
     return atomic_load(&store->membership.has_regions);

@@ -17,6 +17,9 @@ bool store_has_regions(const struct store *store);
 struct node_set store_region_nodes(const struct store *store, uint32_t node);
 /* Returns the nodes of the one region to which a policy confines the group, or an empty set. */
 struct node_set store_group_home_region(const struct store *store, uint32_t group_id);
+/* Returns whether this node has learned that the group's voters are its assigned replicas. Only a
+ * cluster with regions keeps track of that. */
+bool store_group_is_in_place(const struct store *store, uint32_t group_id);
 
 /* Returns the tablespace of a group, or TABLESPACE_DROPPED. */
 uint32_t store_group_tablespace(const struct store *store, uint32_t group_id);

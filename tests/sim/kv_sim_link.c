@@ -29,6 +29,11 @@ struct node_set store_group_home_region(const struct store *store, uint32_t grou
     return NODE_SET_EMPTY;
 }
 
+bool store_group_is_in_place(const struct store *store, uint32_t group_id)
+{
+    return true;
+}
+
 struct node_set store_region_nodes(const struct store *store, uint32_t node)
 {
     return NODE_SET_EMPTY;

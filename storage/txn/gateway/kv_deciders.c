@@ -6,8 +6,8 @@
 #include "storage/txn/route/nearest_replica.h"
 
 enum { ANCHOR_CANDIDATES_MAX = 8, FORCED_REGION_COUNT = 3 };
-/* The group still survives the loss of any region, so it shares its fate with no other group. */
-enum { ENTERING_REGION = UINT16_MAX };
+/* The group is moving or about to move, so it shares its fate with no other group. */
+enum { UNKNOWN_REGION = UINT16_MAX };
 
 static bool needs_region(const struct kv *kv, uint32_t group, struct node_set region)
 {
@@ -19,9 +19,19 @@ static bool needs_region(const struct kv *kv, uint32_t group, struct node_set re
     return 2 * inside >= route.n_replicas;
 }
 
+static bool survives_any_region(const struct kv *kv, uint32_t group)
+{
+    struct node_set holders = store_group_holders(kv->store, group);
+    for (uint32_t node = 0; (node = node_set_next(holders, node));)
+        if (needs_region(kv, group, store_region_nodes(kv->store, node)))
+            return false;
+    return true;
+}
+
 /* Returns the first node of a region whose loss would stop the group but not the cluster.
- * Without such a region, it returns 0 or ENTERING_REGION. */
-static node_id find_critical_region(const struct kv_txn *txn, uint32_t group)
+ * Without such a region, it returns 0 or UNKNOWN_REGION. */
+static node_id find_critical_region(const struct kv_txn *txn, uint32_t group,
+                                    bool spans_tablespaces)
 {
     const struct kv *kv = txn->kv;
     if (group == PLACE_SYSTEM_GROUP)
@@ -41,27 +51,34 @@ static node_id find_critical_region(const struct kv_txn *txn, uint32_t group)
     /* After a change of its policy, the group may move into one region before the commit ends. */
     struct node_set home = store_group_home_region(kv->store, group);
     bool is_entering = !node_set_is_empty(home) && !needs_region(kv, PLACE_SYSTEM_GROUP, home);
-    return is_entering ? ENTERING_REGION : 0;
+    /* Until a move has ended, the voters may need a region that the assigned replicas do not. */
+    bool may_be_leaving = spans_tablespaces && !store_group_is_in_place(kv->store, group) &&
+                          survives_any_region(kv, PLACE_SYSTEM_GROUP);
+    return is_entering || may_be_leaving ? UNKNOWN_REGION : 0;
 }
 
-/* The assigned replicas can be one move ahead of the voters. While any of them is outside the
- * region, the group may survive its loss, and the status may have promised that. The status judges
- * whole tablespaces, so this matters only to a commit in several. */
+/* Returns whether one of the groups, which all seem to need the region, could survive its loss.
+ * The voters can be one move behind the assigned replicas, and those can be behind the policy. */
 static bool may_fail_apart(const struct kv *kv, const uint32_t *groups, uint32_t count,
                            node_id region)
 {
-    bool spans_tablespaces = false, has_outside_replica = false;
     struct node_set inside = store_region_nodes(kv->store, region);
-    uint32_t tablespace = store_group_tablespace(kv->store, groups[0]);
-
     for (uint32_t i = 0; i < count; i++) {
-        struct store_route route = {0};
-        store_route(kv->store, groups[i], &route);
-        for (uint32_t k = 0; k < route.n_replicas; k++)
-            has_outside_replica |= !node_set_has(inside, route.nodes[k]);
-        spans_tablespaces |= store_group_tablespace(kv->store, groups[i]) != tablespace;
+        bool is_inside = node_set_is_subset(store_group_holders(kv->store, groups[i]), inside);
+        bool is_staying = node_set_has(store_group_home_region(kv->store, groups[i]), region);
+        if (!is_inside || !is_staying)
+            return true;
     }
-    return spans_tablespaces && has_outside_replica;
+    return false;
+}
+
+static bool has_several_tablespaces(const struct kv *kv, const uint32_t *groups, uint32_t count)
+{
+    uint32_t first = store_group_tablespace(kv->store, groups[0]);
+    for (uint32_t i = 1; i < count; i++)
+        if (store_group_tablespace(kv->store, groups[i]) != first)
+            return true;
+    return false;
 }
 
 uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t count)
@@ -69,12 +86,14 @@ uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t c
     if (store_level(txn->kv->store) < EARLY_PREPARE_LEVEL)
         return 0;
 
-    node_id first_region = find_critical_region(txn, groups[0]);
+    /* The status promises whole tablespaces, so a commit within one needs less caution. */
+    bool spans_tablespaces = has_several_tablespaces(txn->kv, groups, count);
+    node_id first_region = find_critical_region(txn, groups[0], spans_tablespaces);
     uint32_t early_count = first_region != 0;
-    bool are_alike = first_region != ENTERING_REGION;
+    bool are_alike = first_region != UNKNOWN_REGION;
     for (uint32_t i = 1; i < count; i++) {
         uint32_t group = groups[i];
-        node_id region = find_critical_region(txn, group);
+        node_id region = find_critical_region(txn, group, spans_tablespaces);
         are_alike &= region == first_region;
         if (region) {
             groups[i] = groups[early_count];
@@ -82,7 +101,7 @@ uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t c
         }
     }
 
-    if (are_alike && first_region && store_has_regions(txn->kv->store))
+    if (are_alike && first_region && spans_tablespaces && store_has_regions(txn->kv->store))
         are_alike = !may_fail_apart(txn->kv, groups, count, first_region);
     return are_alike ? 0 : early_count;
 }
@@ -91,7 +110,7 @@ uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t c
 static bool may_be_anchor(const struct kv_txn *txn, uint32_t group)
 {
     return store_group_tablespace(txn->kv->store, group) == TABLESPACE_DEFAULT &&
-           !kv_txn_find_part(txn, group) && !find_critical_region(txn, group) &&
+           !kv_txn_find_part(txn, group) && !find_critical_region(txn, group, true) &&
            kv_group_has_quorum(txn->kv, group);
 }
 
