@@ -106,4 +106,33 @@ int kv_journal_take(struct task *task, struct kv_journal_reader *reader,
 /* Returns true if the reader has passed every commit that it has heard of. */
 bool kv_journal_is_current(const struct kv_journal_reader *reader);
 
+/* ---- change sets of another cluster ----
+ *
+ *     page   := export x n
+ *     export := 0 key, 24 u64 LSN, 32 u64 count (the position after it), 40 records (sized)
+ */
+
+/* Change sets that precede a position of this journal, and keep their LSNs. */
+struct kv_journal_backlog {
+    /* Fills the empty `page` with the page of the first change set that ends above `lsn`, if any. */
+    int (*fetch)(struct task *task, const struct kv_journal_backlog *backlog, uint64_t lsn,
+                 struct buf *page, struct err *err);
+    void *ctx;
+    uint64_t id;
+};
+
+/* Returns the number of LSNs that the current change set occupies. */
+uint64_t kv_journal_current_size(const struct kv_journal_reader *reader);
+/* Appends the current change set to a page. None of its records may have been taken. */
+int kv_journal_export(struct task *task, struct kv_journal_reader *reader, struct buf *page,
+                      struct err *err) MUST_CHECK;
+/* Decodes the next change set of a page. Returns false if it is missing or malformed. */
+bool kv_journal_take_export(struct buf_reader *page, struct kv_journal_position *end,
+                            struct buf_reader *records);
+/* Makes a new reader begin with the change sets of a backlog that follow `from`. They must end below
+ * the LSN at which it was opened. No position that it returns for them has a later key. */
+void kv_journal_begin_with(struct kv_journal_reader *reader,
+                           const struct kv_journal_backlog *backlog,
+                           const struct kv_journal_position *from);
+
 #endif

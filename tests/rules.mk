@@ -352,7 +352,7 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 
 # Fuzzers for client input, which an in-process node handles, for notifications from other nodes,
 # and for calibrations.
-FUZZ_SERVER := helper_response cron_schedule polyline jwt change conninfo foreign_answer restore_layout standby plan_memory http metric_history normalize statistics login pgwire notes cost_machine fragment job journal replication rewrite_plan report_table vector_index proxy_protocol
+FUZZ_SERVER := helper_response cron_schedule polyline jwt change conninfo foreign_answer restore_layout standby stream_list plan_memory http metric_history normalize statistics login pgwire notes cost_machine fragment job journal replication rewrite_plan report_table vector_index proxy_protocol
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

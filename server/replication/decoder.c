@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "server/replication/slot_backlog.h"
 
 enum { RECORD_WORK_UNITS = 10 };
 
@@ -19,13 +20,12 @@ static bool wants_sequential_xids(const struct session *s)
 int decoder_open(struct task *task, struct session *s, struct slot *slot,
                  const struct plugin_option *options, struct decoder *out, struct err *err)
 {
-    *out = (struct decoder){
-        .context = {task, s},
-        .plugin = plugin_find(slot->plugin, err),
-        .slot = slot,
-        .has_sequential_xids = wants_sequential_xids(s),
-        .reader = kv_journal_open(task, s->node->kv, s->db_oid, &slot->progress.restart),
-        .start_lsn = slot->progress.confirmed_lsn};
+    *out = (struct decoder){.context = {task, s},
+                            .plugin = plugin_find(slot->plugin, err),
+                            .slot = slot,
+                            .has_sequential_xids = wants_sequential_xids(s),
+                            .reader = slot_backlog_open_reader(task, s->node, slot),
+                            .start_lsn = slot->progress.confirmed_lsn};
     arena_init(&out->context.arena, &s->account);
     arena_init(&out->record_arena, &s->account);
     intmap_init(&out->context.relations);

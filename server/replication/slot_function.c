@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "server/replication/decoder.h"
+#include "server/replication/slot_backlog.h"
 #include "server/replication/slot_create.h"
 #include "server/session/audit.h"
 #include "server/session/session_role.h"
@@ -116,8 +117,7 @@ static int advance(struct task *task, struct host_answer *a, struct err *err)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid target WAL LSN");
     if (slot_acquire(task, s, arg_text(a, 0), &slot, err))
         return err->code;
-    struct kv_journal_reader *reader =
-        kv_journal_open(task, s->node->kv, s->db_oid, &slot.progress.restart);
+    struct kv_journal_reader *reader = slot_backlog_open_reader(task, s->node, &slot);
     int rc =
         lsn >= slot.progress.confirmed_lsn
             ? pass_changes(task, s, reader, lsn, NULL, &slot.progress, err)

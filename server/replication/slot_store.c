@@ -5,6 +5,9 @@
  *     153 a varint for each entry of `numbers`, and one for refused_lsn unless that is 0
  *     (cluster version 14)
  *
+ * A slot with a backlog (STREAM_HANDOVER_LEVEL) always has refused_lsn. The backlog's ID, and the
+ * LSN, count and key of its end follow. The numbers are varints.
+ *
  * The row (JOB_SECTION_REPLICATION, 0, 0) has only the version. Each creation writes it first.
  */
 #include "server/replication/slot_store.h"
@@ -53,8 +56,26 @@ void slot_store_encode(const struct slot *slot, struct buf *out)
     buf_put(out, slot->progress.restart.key, KV_JOURNAL_KEY_BYTES);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         buf_put_varint(out, *(const uint64_t *)((const char *)slot + numbers[i]));
-    if (slot->progress.refused_lsn)
+    if (slot->progress.refused_lsn || slot->backlog_id)
         buf_put_varint(out, slot->progress.refused_lsn);
+    if (!slot->backlog_id)
+        return;
+
+    buf_put_varint(out, slot->backlog_id);
+    buf_put_varint(out, slot->backlog_end.lsn);
+    buf_put_varint(out, slot->backlog_end.count);
+    buf_put(out, slot->backlog_end.key, KV_JOURNAL_KEY_BYTES);
+}
+
+static void take_backlog(struct buf_reader *in, struct slot *slot)
+{
+    slot->backlog_id = buf_take_varint(in);
+    slot->backlog_end.lsn = buf_take_varint(in);
+    slot->backlog_end.count = buf_take_varint(in);
+    const uint8_t *key = buf_take(in, KV_JOURNAL_KEY_BYTES);
+    if (key)
+        memcpy(slot->backlog_end.key, key, KV_JOURNAL_KEY_BYTES);
+    in->bad |= !slot->backlog_id;
 }
 
 int slot_store_decode(struct buf_reader in, struct slot *slot, struct err *err)
@@ -66,6 +87,8 @@ int slot_store_decode(struct buf_reader in, struct slot *slot, struct err *err)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         *(uint64_t *)((char *)slot + numbers[i]) = buf_take_varint(&in);
     slot->progress.refused_lsn = buf_reader_left(&in) ? buf_take_varint(&in) : 0;
+    if (buf_reader_left(&in))
+        take_backlog(&in, slot);
     if (in.bad || !name || !plugin || !key || version != FORMAT_VERSION)
         return err_set(err, ERR_DATA_CORRUPTED, "record of a replication slot is malformed");
     memcpy(slot->name, name, SLOT_NAME_BYTES - 1);
@@ -173,6 +196,8 @@ static int copy_position(struct job_txn *t, const char *name, struct slot *slot,
                        "could not copy replication slot \"%s\"", name);
     slot->progress = (struct slot_progress){source.progress.restart, source.progress.confirmed_lsn};
     slot->flags |= source.flags & SLOT_FORMAT_2;
+    slot->backlog_id = source.backlog_id;
+    slot->backlog_end = source.backlog_end;
     slot->cluster = source.cluster;
     slot->recovery_count = source.recovery_count;
     return 0;
@@ -206,6 +231,43 @@ int slot_store_insert(struct task *task, struct sql_node *node, struct slot *slo
     return rc ? rc : job_store_run(task, node, insert_slot, &request, err);
 }
 
+struct sweep {
+    struct job_txn *txn;
+    const char *leaver; /* The name of a slot that no longer counts, or "". */
+    struct slot_list slots;
+};
+
+static int sweep_row(void *arg, struct job_key key, struct buf_reader value, struct err *err)
+{
+    const struct sweep *sweep = arg;
+    for (size_t i = 0; i < sweep->slots.count; i++) {
+        const struct slot *slot = &sweep->slots.items[i];
+        if (slot->backlog_id == key.id && slot_needs_backlog(slot) &&
+            strcmp(slot->name, sweep->leaver) != 0)
+            return 0;
+    }
+    return job_store_put(sweep->txn, key, NULL, err);
+}
+
+/* The copies of a slot share its backlog. If two of them leave it at the same moment, it can stay
+ * until the next switchover to this cluster. */
+static int sweep_backlogs(struct job_txn *t, uint64_t first_id, uint64_t end_id, const char *leaver,
+                          struct err *err)
+{
+    struct sweep sweep = {t, leaver};
+    int rc = read_list(t, &sweep.slots, err);
+    if (!rc)
+        rc = job_store_scan(t, (struct job_key){JOB_SECTION_HANDOVER, first_id},
+                            (struct job_key){JOB_SECTION_HANDOVER, end_id}, sweep_row, &sweep, err);
+    free(sweep.slots.items);
+    return rc;
+}
+
+int slot_store_sweep_backlogs(struct job_txn *t, struct err *err)
+{
+    return sweep_backlogs(t, 1, INT64_MAX, "", err);
+}
+
 static int update_slot(struct job_txn *t, void *arg, struct err *err)
 {
     const struct request *r = arg;
@@ -213,8 +275,12 @@ static int update_slot(struct job_txn *t, void *arg, struct err *err)
     if (rc || !r->slot->id || !r->update)
         return rc;
     t->changes_job = true;
+    bool was_in_backlog = slot_needs_backlog(r->slot);
     rc = r->update(r->slot, r->arg, err);
-    return rc ? rc : slot_store_put(t, r->slot, err);
+    rc = rc ? rc : slot_store_put(t, r->slot, err);
+    if (rc || !was_in_backlog || slot_needs_backlog(r->slot))
+        return rc;
+    return sweep_backlogs(t, r->slot->backlog_id, r->slot->backlog_id + 1, r->slot->name, err);
 }
 
 int slot_store_update(struct task *task, struct sql_node *node, const char *name,

@@ -44,6 +44,9 @@ struct slot {
     uint64_t created_us, released_us;
     uint64_t reset_us, reset_txn_count, reset_bytes; /* The last reset of the statistics. */
     struct slot_progress progress;
+    /* The ID of a backlog (slot_backlog.h) or 0, and where this cluster's journal follows it. */
+    uint64_t backlog_id;
+    struct kv_journal_position backlog_end;
 };
 
 struct slot_list {
@@ -55,6 +58,12 @@ struct slot_list {
 static inline uint64_t slot_lsn(const struct kv_journal_position *position)
 {
     return SLOT_LSN_BASE + position->lsn;
+}
+
+static inline bool slot_needs_backlog(const struct slot *slot)
+{
+    return slot->id && !(slot->flags & SLOT_LOST) &&
+           slot->progress.restart.lsn < slot->backlog_end.lsn;
 }
 
 /* Returns the transaction ID for the change set before a position, unless that has its own. */
@@ -91,5 +100,7 @@ int slot_store_update(struct task *task, struct sql_node *node, const char *name
                       struct err *err) MUST_CHECK;
 /* Reads all slots under the lock that orders new ones. The commit sets `was_used`. */
 int slot_store_lock_list(struct job_txn *t, struct slot_list *out, struct err *err) MUST_CHECK;
+/* Deletes the backlogs that no stored slot needs, including those of a staged switchover. */
+int slot_store_sweep_backlogs(struct job_txn *t, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,10 +1,6 @@
 /* stream_handover.c: lists the streams of a demoted primary, and starts them on its successor.
  *
- *     streams := 0 u8 version 1, 1 cluster ID (32 characters), 33 u64 generation, 41 u64 final_ts,
- *                49 u64 lowest restart LSN, 57 u64 end LSN, 65 entry x n
- *     entry   := u32 OID of a subscription and its control row (sized), or 0 and a slot (sized)
- *
- * The only row of JOB_SECTION_HANDOVER has the staged streams:
+ * The first row of JOB_SECTION_HANDOVER has the staged streams, without the rows of backlogs:
  *
  *     0 u64 expiry in microseconds, 8 key of the slots' start, 32 u64 LSN, 40 u64 count, 48 streams
  */
@@ -18,12 +14,14 @@
 #include "server/catalog/node_catalog.h"
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_watch.h"
+#include "server/replication/stream_list.h"
+#include "server/replication/slot_backlog.h"
 #include "server/subscription/subscription_store.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 
-enum { FORMAT_VERSION = 1, CLUSTER_ID_CHARS = 32, POLL_MS = 100 };
+enum { POLL_MS = 100 };
 /* A command that was suspended for longer may have missed a forced cancellation. */
 enum { EXPIRY_US = 120 * 1000000 };
 /* A gap occupies fewer than this many LSNs beyond those that were asked for. */
@@ -31,84 +29,18 @@ enum { GAP_EXCESS = 32 };
 
 static const struct job_key staged_key = {JOB_SECTION_HANDOVER, 0, 0};
 
-struct streams {
-    char cluster[CLUSTER_ID_CHARS + 1];
-    uint64_t generation;
-    hlc_time final_ts;
-    uint64_t restart_lsn, end_lsn; /* Those of the journal. They are 0 if there is no slot. */
-    struct buf_reader entries;
-};
-
-/* ---- the format ---- */
-
-static void encode(const struct streams *streams, struct buf *out)
-{
-    buf_put_u8(out, FORMAT_VERSION);
-    buf_put(out, streams->cluster, CLUSTER_ID_CHARS);
-    buf_put_le64(out, streams->generation);
-    buf_put_le64(out, streams->final_ts);
-    buf_put_le64(out, streams->restart_lsn);
-    buf_put_le64(out, streams->end_lsn);
-    buf_put(out, streams->entries.at, buf_reader_left(&streams->entries));
-}
-
-static bool take_entry(struct buf_reader *in, uint32_t *oid, struct buf_reader *value)
-{
-    if (!buf_reader_left(in))
-        return false;
-
-    size_t len = 0;
-    *oid = buf_take_le32(in);
-    const uint8_t *bytes = buf_take_sized(in, &len);
-    if (in->bad)
-        return false;
-    *value = buf_reader_of(bytes, len);
-    return true;
-}
-
-static int decode(struct buf_reader in, struct streams *out, struct err *err)
-{
-    uint8_t version = buf_take_u8(&in);
-    const uint8_t *cluster = buf_take(&in, CLUSTER_ID_CHARS);
-    *out = (struct streams){.generation = buf_take_le64(&in)};
-    out->final_ts = buf_take_le64(&in);
-    out->restart_lsn = buf_take_le64(&in);
-    out->end_lsn = buf_take_le64(&in);
-    out->entries = in;
-
-    struct buf_reader value;
-    for (uint32_t oid; take_entry(&in, &oid, &value);)
-        if (!oid && slot_store_decode(value, &(struct slot){0}, err))
-            return err->code;
-    if (in.bad || !cluster || version != FORMAT_VERSION)
-        return err_set(err, ERR_DATA_CORRUPTED, "list of slots and subscriptions is malformed");
-    memcpy(out->cluster, cluster, CLUSTER_ID_CHARS);
-    return 0;
-}
-
 /* ---- the demoted primary ---- */
 
-/* Sets *is_drained to whether the consumer has confirmed all change sets of its database. */
-static int check_drained(struct task *task, struct sql_node *node, const struct slot *slot,
-                         uint64_t end_lsn, bool *is_drained, struct err *err)
+static bool is_lasting(const struct sql_node *node, const struct slot *slot)
 {
-    struct kv_journal_position at = slot->progress.restart;
-    struct kv_journal_reader *reader = kv_journal_open(task, node->kv, (uint32_t)slot->db_oid, &at);
-    int rc = 0;
-    for (*is_drained = true; !rc && *is_drained && at.lsn < end_lsn;) {
-        bool found = false;
-        rc = task_check(task, err);
-        rc = rc ? rc : kv_journal_next(task, reader, TASK_FOREVER, &found, err);
-        at = kv_journal_reached(reader);
-        *is_drained = !found || slot_lsn(&at) - KV_JOURNAL_MARGIN < slot->progress.confirmed_lsn;
-    }
-    kv_journal_close(reader);
-    return rc;
+    return (slot->flags & (SLOT_READY | SLOT_TEMPORARY)) == SLOT_READY &&
+           !slot_watch_is_lost(node, slot);
 }
 
-/* Appends the drained slots. Sets *is_draining if another one has a consumer. */
-static int list_slots(struct task *task, struct sql_node *node, struct streams *streams,
-                      struct buf *entries, bool *is_draining, struct err *err)
+/* Replaces the entries with the slots whose backlogs fit into `to`. Sets *is_draining if another
+ * slot has a consumer. */
+static int list_slots(struct task *task, struct sql_node *node, struct stream_list *streams,
+                      struct slot_backlog_export to, bool *is_draining, struct err *err)
 {
     struct slot_list slots;
     struct kv_journal_position end = {0};
@@ -116,43 +48,45 @@ static int list_slots(struct task *task, struct sql_node *node, struct streams *
     if (!rc && slots.count)
         rc = slot_current_position(task, node, &end, err);
 
+    to.end_lsn = end.lsn;
+    buf_reset(to.entries);
     streams->restart_lsn = streams->end_lsn = 0;
+    *is_draining = false;
     for (size_t i = 0; !rc && i < slots.count; i++) {
-        const struct slot *slot = &slots.items[i];
-        bool is_lasting = (slot->flags & (SLOT_READY | SLOT_TEMPORARY)) == SLOT_READY;
-        if (!is_lasting || slot_watch_is_lost(node, slot))
+        struct slot *slot = &slots.items[i];
+        /* Without room for backlogs, the caller only waits for the consumers. */
+        if (!is_lasting(node, slot) || (!to.bytes_max && !slot->owner_pid))
             continue;
 
-        bool is_drained;
-        rc = check_drained(task, node, slot, end.lsn, &is_drained, err);
-        *is_draining |= !is_drained && slot->owner_pid;
-        if (!is_drained)
+        bool is_complete;
+        rc = slot_backlog_export(task, node, slot, &to, &is_complete, err);
+        *is_draining |= !is_complete && slot->owner_pid;
+        if (!is_complete)
             continue;
 
         if (!streams->end_lsn || slot->progress.restart.lsn < streams->restart_lsn)
             streams->restart_lsn = slot->progress.restart.lsn;
         streams->end_lsn = end.lsn;
-        buf_put_le32(entries, 0);
-        size_t begun = buf_begin_sized(entries);
-        slot_store_encode(slot, entries);
-        buf_end_sized(entries, begun);
+        stream_list_put_slot(to.entries, slot);
     }
     free(slots.items);
     return rc;
 }
 
-static int await_slots(struct task *task, struct sql_node *node, struct streams *streams,
+/* A consumer that confirms in time needs no backlog, and gets no change twice. */
+static int await_slots(struct task *task, struct sql_node *node, struct stream_list *streams,
                        struct buf *entries, struct err *err)
 {
     mono_ns until = env_mono_ns(task->env) + (OPTIMIZATION(switchover_drain_ms) * SLOT_MS);
-    do {
-        bool is_draining = false;
-        buf_reset(entries);
-        int rc = list_slots(task, node, streams, entries, &is_draining, err);
-        if (rc || !is_draining || env_mono_ns(task->env) >= until)
-            return rc;
-    } while (!task_sleep(task, POLL_MS * SLOT_MS, err));
-    return err->code;
+    struct slot_backlog_export to = {.entries = entries};
+    bool is_draining = true;
+    while (is_draining && env_mono_ns(task->env) < until)
+        if (list_slots(task, node, streams, to, &is_draining, err) ||
+            (is_draining && task_sleep(task, POLL_MS * SLOT_MS, err)))
+            return err->code;
+
+    to.bytes_max = (size_t)OPTIMIZATION(switchover_backlog_bytes);
+    return list_slots(task, node, streams, to, &is_draining, err);
 }
 
 static int list_subscriptions(struct task *task, struct sql_node *node, struct catalog *catalog,
@@ -173,17 +107,17 @@ static int list_subscriptions(struct task *task, struct sql_node *node, struct c
     return rc;
 }
 
-static int put_response(const struct streams *streams, struct buf *out, struct err *err)
+static int put_response(const struct stream_list *streams, struct buf *out, struct err *err)
 {
     struct buf_reader in = streams->entries, value;
     size_t begun = buf_begin_sized(out);
     if (buf_reader_left(&in))
-        encode(streams, out);
+        stream_list_encode(streams, out);
     buf_end_sized(out, begun);
 
-    for (uint32_t oid; take_entry(&in, &oid, &value);) {
+    for (uint32_t tag; stream_list_take_entry(&in, &tag, &value);) {
         struct slot slot;
-        if (oid)
+        if (tag != STREAM_SLOT)
             continue;
         if (slot_store_decode(value, &slot, err))
             return err->code;
@@ -197,7 +131,7 @@ int stream_handover_list(struct task *task, struct sql_node *node, struct buf *o
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     struct cluster_role role;
     cluster_role_read(catalog, &role);
-    struct streams streams = {.generation = role.generation, .final_ts = role.final_ts};
+    struct stream_list streams = {.generation = role.generation, .final_ts = role.final_ts};
     store_cluster_text(store_cluster_id(node->store), streams.cluster);
 
     struct buf entries = {0};
@@ -217,7 +151,7 @@ int stream_handover_list(struct task *task, struct sql_node *node, struct buf *o
 /* ---- the standby ---- */
 
 /* Returns whether this cluster is a standby with exactly the data at which the streams ended. */
-static bool can_continue(struct sql_node *node, const struct streams *streams)
+static bool can_continue(struct sql_node *node, const struct stream_list *streams)
 {
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     struct cluster_role role;
@@ -237,46 +171,82 @@ static int raise_lsn(struct job_txn *t, void *lsn, struct err *err)
     return target > end.lsn ? kv_journal_skip(t->task, t->kv, target - end.lsn, err) : 0;
 }
 
-/* The slots start between two gaps. Their restart LSN thus does not pass their consumers, which
- * would take that for a loss, and every new change is above all LSNs of the old primary. */
-static int choose_start(struct task *task, struct sql_node *node, const struct streams *streams,
-                        struct kv_journal_position *start, struct err *err)
+struct staging {
+    struct stream_list streams;
+    struct kv_journal_position start, backlog_end;
+};
+
+/* The slots without a backlog start between two gaps. Their restart LSN thus does not pass their
+ * consumers, which would take that for a loss. The backlogs end after the second gap, which puts
+ * them and every new change above all LSNs of the old primary. */
+static int choose_start(struct task *task, struct sql_node *node, struct staging *s,
+                        struct err *err)
 {
-    uint64_t first = streams->restart_lsn > GAP_EXCESS ? streams->restart_lsn - GAP_EXCESS : 0;
-    uint64_t last = streams->end_lsn;
+    uint64_t first = s->streams.restart_lsn > GAP_EXCESS ? s->streams.restart_lsn - GAP_EXCESS : 0;
+    uint64_t last = s->streams.end_lsn + 1;
     int rc = job_store_run(task, node, raise_lsn, &first, err);
-    rc = rc ? rc : slot_current_position(task, node, start, err);
-    return rc ? rc : job_store_run(task, node, raise_lsn, &last, err);
+    rc = rc ? rc : slot_current_position(task, node, &s->start, err);
+    rc = rc ? rc : job_store_run(task, node, raise_lsn, &last, err);
+    return rc ? rc : slot_current_position(task, node, &s->backlog_end, err);
 }
 
-static int put_staged(struct job_txn *t, void *value, struct err *err)
+/* Stores the rows of the backlogs, and appends the other entries. */
+static int stage_entries(struct job_txn *t, const struct staging *s, struct buf *out,
+                         struct err *err)
 {
-    return job_store_put(t, staged_key, value, err);
+    struct buf_reader in = s->streams.entries, value;
+    int rc = 0;
+    for (uint32_t tag; !rc && stream_list_take_entry(&in, &tag, &value);) {
+        if (tag == STREAM_BACKLOG_ROW) {
+            rc = slot_backlog_put_row(t, value, err);
+        } else if (tag == STREAM_SLOT) {
+            struct slot slot;
+            rc = slot_store_decode(value, &slot, err);
+            slot.backlog_end = s->backlog_end;
+            stream_list_put_slot(out, &slot);
+        } else {
+            buf_put_le32(out, tag);
+            buf_put_sized(out, value.at, buf_reader_left(&value));
+        }
+    }
+    return rc;
+}
+
+static int put_staged(struct job_txn *t, void *staging, struct err *err)
+{
+    const struct staging *s = staging;
+    struct stream_list head = s->streams;
+    struct buf value = {0};
+    head.entries = buf_reader_of("", 0);
+    buf_put_le64(&value, env_wall_us(t->task->env) + EXPIRY_US);
+    buf_put(&value, s->start.key, sizeof s->start.key);
+    buf_put_le64(&value, s->start.lsn);
+    buf_put_le64(&value, s->start.count);
+    stream_list_encode(&head, &value);
+
+    /* The first write locks the row, so no promotion adopts a backlog that is being deleted. */
+    int rc = job_store_put(t, staged_key, &value, err);
+    rc = rc ? rc : slot_store_sweep_backlogs(t, err);
+    rc = rc ? rc : stage_entries(t, s, &value, err);
+    rc = rc ? rc : job_store_put(t, staged_key, &value, err);
+    buf_done(&value);
+    return rc;
 }
 
 int stream_handover_stage(struct task *task, struct sql_node *node, struct buf_reader streams,
                           struct err *err)
 {
-    struct streams decoded;
-    if (decode(streams, &decoded, err))
+    struct stream_list decoded;
+    if (stream_list_decode(streams, &decoded, err))
         return err->code;
     if (!can_continue(node, &decoded))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "this cluster is not a standby with all writes of the old primary");
 
-    struct kv_journal_position start = {0};
-    if (decoded.end_lsn && choose_start(task, node, &decoded, &start, err))
+    struct staging staging = {decoded};
+    if (decoded.end_lsn && choose_start(task, node, &staging, err))
         return err->code;
-
-    struct buf value = {0};
-    buf_put_le64(&value, env_wall_us(task->env) + EXPIRY_US);
-    buf_put(&value, start.key, sizeof start.key);
-    buf_put_le64(&value, start.lsn);
-    buf_put_le64(&value, start.count);
-    encode(&decoded, &value);
-    int rc = job_store_run(task, node, put_staged, &value, err);
-    buf_done(&value);
-    return rc;
+    return job_store_run(task, node, put_staged, &staging, err);
 }
 
 /* ---- the promotion ---- */
@@ -301,9 +271,14 @@ static int adopt_slot(struct adoption *a, struct buf_reader value, struct err *e
     slot->owner_pid = slot->owner_us = 0;
     slot->created_us = slot->released_us = env_wall_us(node->env);
     slot->progress.sender = (struct sender_status){0};
-    slot->progress.restart = a->start;
-    if (slot->progress.confirmed_lsn < slot_lsn(&a->start))
-        slot->progress.confirmed_lsn = slot_lsn(&a->start);
+
+    struct kv_journal_position *restart = &slot->progress.restart;
+    if (!slot->backlog_id)
+        *restart = a->start;
+    else if (memcmp(restart->key, a->start.key, sizeof restart->key) > 0)
+        memcpy(restart->key, a->start.key, sizeof restart->key); /* It must hold the floor (J7). */
+    if (slot->progress.confirmed_lsn < slot_lsn(restart))
+        slot->progress.confirmed_lsn = slot_lsn(restart);
     return slot_store_put(&a->txn, slot, err);
 }
 
@@ -333,14 +308,14 @@ static int adopt_staged(struct adoption *a, struct ddl *d, struct buf_reader in,
     if (key)
         memcpy(a->start.key, key, sizeof a->start.key);
 
-    struct streams streams;
-    if (decode(in, &streams, err) || job_store_put(&a->txn, staged_key, NULL, err))
+    struct stream_list streams;
+    if (stream_list_decode(in, &streams, err) || job_store_put(&a->txn, staged_key, NULL, err))
         return err->code;
     if (env_wall_us(a->txn.node->env) > expiry_us || !can_continue(a->txn.node, &streams))
         return 0;
 
     struct buf_reader value;
-    for (uint32_t oid; take_entry(&streams.entries, &oid, &value);)
+    for (uint32_t oid; stream_list_take_entry(&streams.entries, &oid, &value);)
         if (oid ? adopt_subscription(&a->txn, oid, value, err) : adopt_slot(a, value, err))
             return err->code;
 
@@ -355,7 +330,7 @@ int stream_handover_adopt(struct session *s, struct ddl *d, uint64_t generation,
 {
     struct adoption a = {.txn = {task_running(), s->node, session_kv(s)}, .generation = generation};
     struct buf value = {0};
-    int rc = job_store_get(&a.txn, staged_key, &value, err);
+    int rc = job_store_lock(&a.txn, staged_key, &value, err);
     if (!rc && value.len)
         rc = adopt_staged(&a, d, buf_reader_of(value.data, value.len), err);
     free(a.slots.items);

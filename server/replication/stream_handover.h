@@ -2,8 +2,8 @@
  *
  *     demoted primary: list ──> cairnctl ──> standby: stage ──> its promotion: adopt
  *
- * The change journal is not copied, so a slot is carried only if its consumer has confirmed every
- * change of its database. Staging must follow the handover, after which the primary stays demoted.
+ * A slot is carried with its unconfirmed changes (slot_backlog.h), unless they are too large.
+ * Staging must follow the handover, after which the primary stays demoted.
  * A standby may never learn of a forced cancellation, after which the streams go on without it. So
  * only the command that has staged them may ask for their adoption.
  */

@@ -193,6 +193,11 @@ struct kv_journal_reader {
     uint64_t record_lsn;
     struct kv_journal_response chunk;
     struct buf joined; /* The bytes of a record that spans several pieces. */
+    /* While backlog.fetch is set, the sources wait at backlog_end. */
+    struct kv_journal_backlog backlog;
+    struct kv_journal_position backlog_end;
+    struct buf backlog_page;
+    struct buf_reader backlog_rest;
 };
 
 /* Adds the listed groups up to `last`. Those that the system group's earlier answers have left out
@@ -233,6 +238,7 @@ void kv_journal_close(struct kv_journal_reader *reader)
         buf_done(&reader->sources[i].page.result.body);
     buf_done(&reader->chunk.result.body);
     buf_done(&reader->joined);
+    buf_done(&reader->backlog_page);
     free(reader->sources);
     free(reader);
 }
@@ -291,6 +297,42 @@ static struct source *find_lowest(const struct kv_journal_reader *r)
         if (memcmp(bound_of(&r->sources[i]), bound_of(lowest), KV_JOURNAL_KEY_BYTES) < 0)
             lowest = &r->sources[i];
     return lowest;
+}
+
+/* Moves to the next change set of the backlog, or else leaves the backlog. */
+static int advance_in_backlog(struct task *task, struct kv_journal_reader *r, bool *found,
+                              struct err *err)
+{
+    if (!buf_reader_left(&r->backlog_rest)) {
+        buf_done(&r->backlog_page);
+        if (r->backlog.fetch(task, &r->backlog, r->position.lsn, &r->backlog_page, err))
+            return err->code;
+        r->backlog_rest = buf_reader_of(buf_text(&r->backlog_page), r->backlog_page.len);
+        mem_tag_buf(BUDGET_STATEMENTS, &r->backlog_page);
+    }
+
+    *found = r->backlog_page.len > 0;
+    if (!*found) {
+        r->backlog.fetch = NULL;
+        r->position = r->backlog_end;
+        return 0;
+    }
+
+    struct kv_journal_position end;
+    do {
+        if (!kv_journal_take_export(&r->backlog_rest, &end, &r->piece) ||
+            end.lsn >= r->backlog_end.lsn)
+            return kv_journal_fail_malformed(err);
+        task_tick(task, SKIP_WORK_UNITS);
+    } while (end.lsn <= r->position.lsn);
+
+    /* The other cluster's clock may have been ahead, and a stored position holds the floor. */
+    if (memcmp(end.key, r->backlog_end.key, sizeof end.key) > 0)
+        memcpy(end.key, r->backlog_end.key, sizeof end.key);
+    r->position = end;
+    r->set.size = KV_JOURNAL_MARGIN + buf_reader_left(&r->piece) + KV_JOURNAL_MARGIN;
+    r->record_lsn = end.lsn - r->set.size + KV_JOURNAL_MARGIN;
+    return 0;
 }
 
 /* Moves the position up to the next change set of the scope, or to the lowest bound (J5). */
@@ -361,7 +403,10 @@ int kv_journal_next_fetched(struct task *task, struct kv_journal_reader *reader,
                             struct err *err)
 {
     buf_done(&reader->joined);
-    return advance(task, reader, found, err);
+    *found = false;
+    if (reader->backlog.fetch && advance_in_backlog(task, reader, found, err))
+        return err->code;
+    return *found ? 0 : advance(task, reader, found, err);
 }
 
 int kv_journal_next(struct task *task, struct kv_journal_reader *reader, uint64_t until_ns,
@@ -444,4 +489,54 @@ int kv_journal_take(struct task *task, struct kv_journal_reader *reader,
         return kv_journal_fail_malformed(err);
     out->data = take_bytes(task, reader, out->len, err);
     return out->data ? 0 : (int)err->code;
+}
+
+/* ---- change sets of another cluster ---- */
+
+uint64_t kv_journal_current_size(const struct kv_journal_reader *reader)
+{
+    return reader->set.size;
+}
+
+int kv_journal_export(struct task *task, struct kv_journal_reader *reader, struct buf *page,
+                      struct err *err)
+{
+    size_t len = reader->set.size - KV_JOURNAL_MARGIN - KV_JOURNAL_MARGIN;
+    assert(len && reader->record_lsn + len + KV_JOURNAL_MARGIN == reader->position.lsn);
+    const uint8_t *records = take_bytes(task, reader, len, err);
+    if (!records)
+        return err->code;
+
+    buf_put(page, reader->position.key, KV_JOURNAL_KEY_BYTES);
+    buf_put_le64(page, reader->position.lsn);
+    buf_put_le64(page, reader->position.count);
+    buf_put_sized(page, records, len);
+    return 0;
+}
+
+bool kv_journal_take_export(struct buf_reader *page, struct kv_journal_position *end,
+                            struct buf_reader *records)
+{
+    size_t len = 0;
+    const uint8_t *key = buf_take(page, KV_JOURNAL_KEY_BYTES);
+    end->lsn = buf_take_le64(page);
+    end->count = buf_take_le64(page);
+    const uint8_t *bytes = buf_take_sized(page, &len);
+    if (page->bad || !key || !len || end->lsn < KV_JOURNAL_MARGIN + len + KV_JOURNAL_MARGIN)
+        return false;
+
+    memcpy(end->key, key, KV_JOURNAL_KEY_BYTES);
+    *records = buf_reader_of(bytes, len);
+    return true;
+}
+
+void kv_journal_begin_with(struct kv_journal_reader *reader,
+                           const struct kv_journal_backlog *backlog,
+                           const struct kv_journal_position *from)
+{
+    assert(from->lsn < reader->position.lsn && !reader->round_ns);
+    reader->backlog = *backlog;
+    reader->backlog_end = reader->position;
+    reader->backlog_rest = reader->set.chunks = reader->set.tail = buf_reader_of("", 0);
+    reader->position = *from;
 }
