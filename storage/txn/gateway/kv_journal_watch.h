@@ -7,6 +7,8 @@
 /* Counts the rows that a write has changed. `results` is NULL if it failed. */
 void kv_journal_watch_count(struct kv_txn *txn, const struct kv_write *write,
                             const uint8_t *results);
+/* Returns whether the transaction has written to a watched table of the tablespace. */
+bool kv_journal_watch_has_tablespace(const struct kv_txn *txn, uint32_t tablespace);
 void kv_journal_watch_roll_back(struct kv_txn *txn, uint32_t savepoint);
 /* Fails with internal_error (XX000) if some rows were not accounted for. */
 int kv_journal_watch_check(const struct kv_txn *txn, struct err *err) MUST_CHECK;

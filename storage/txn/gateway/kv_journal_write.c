@@ -7,6 +7,29 @@
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_journal_groups.h"
+#include "storage/txn/gateway/kv_journal_watch.h"
+#include "storage/tablet/store_regions.h"
+
+/* All readers will need the group (J13). It should therefore be in the tablespace of a captured
+ * table, or else in the default one. Returns 0 if the transaction has no lock in a data group. */
+static uint32_t find_locked_group(const struct kv_txn *txn)
+{
+    uint32_t first = 0, first_default = 0;
+    for (uint32_t i = 0; i < txn->n_parts; i++) {
+        uint32_t group = txn->parts[i].group;
+        if (!txn->parts[i].incarnation || group == PLACE_SYSTEM_GROUP)
+            continue;
+
+        uint32_t tablespace = store_group_tablespace(txn->kv->store, group);
+        if (kv_journal_watch_has_tablespace(txn, tablespace))
+            return group;
+        if (!first)
+            first = group;
+        if (!first_default && tablespace == TABLESPACE_DEFAULT)
+            first_default = group;
+    }
+    return first_default ? first_default : first;
+}
 
 /* Chooses a data group in which the transaction holds locks, because they protect its chunks. */
 static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
@@ -14,9 +37,8 @@ static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
     struct kv_change_set *set = txn->writes.change_set;
     if (kv_postponed_send(task, txn, err))
         return err->code;
-    for (uint32_t i = 0; i < txn->n_parts && !set->group; i++)
-        if (txn->parts[i].incarnation && txn->parts[i].group != PLACE_SYSTEM_GROUP)
-            set->group = txn->parts[i].group;
+    if (!set->group)
+        set->group = find_locked_group(txn);
     if (set->group)
         return kv_journal_enlist(task, txn->kv, set->group, err);
     uint8_t no_rows[] = {0, 0, KV_LOCK_NONE, KV_WAIT, 0};

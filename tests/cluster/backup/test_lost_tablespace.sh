@@ -49,12 +49,14 @@ check 'a new slot' late "$(run "SELECT slot_name FROM pg_create_logical_replicat
 await_applied 7 1
 recover
 
-# ---- It has a table of a database without a slot ----
+# ---- It has a table of a database without a slot, and a table that is not captured ----
 run 'CREATE DATABASE shop TABLESPACE us'
 on 1 'CREATE TABLE sale AS SELECT 7 AS id' shop
+run 'CREATE UNLOGGED TABLE scratch (id int) TABLESPACE us'
+run 'BEGIN; INSERT INTO scratch VALUES (0); UPDATE ticks SET at = now(); COMMIT'
 lose
 run 'INSERT INTO item VALUES (2)'
-check 'the slot does not need another database' 2 "$(take)"
+check 'the slot does not need those tables' 2 "$(take)"
 eventually is_stalled
 at 1 3 'is stalled, because group' backup status
 recover
