@@ -80,3 +80,9 @@ bool standby_state_take(struct buf_reader in, struct standby_state *out)
     standby_take_text(&in, out->successor, sizeof out->successor);
     return !in.bad;
 }
+
+bool standby_state_is_promotable(const struct standby_state *state, hlc_time until)
+{
+    return state->applied_ts && state->applied_ts <= until &&
+           !standby_error_is_other_history(state->error);
+}

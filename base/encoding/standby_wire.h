@@ -11,6 +11,8 @@
  * From ONE_WRITER_LEVEL on, the last three can end with a u8. For FOLLOW, it says whether another
  * history may replace the data. For HURRY and the response to POLL, it is an enum standby_aim. For
  * PROMOTE, it says whether to detach, and a second u8 says whether to start the staged streams.
+ * The aim is sent at any version, because older nodes ignore it. A HURRY without one comes from an
+ * older cairnctl, and the node chooses the aims of a promotion.
  *
  * A source has the syntax of backup_schedule.h. HURRY asks the follower to ignore its delay, to
  * apply the files up to `until` and no others, and then to answer. It lapses unless it is repeated
@@ -115,6 +117,8 @@ bool standby_state_take(struct buf_reader in, struct standby_state *out);
 /* Returns the u8 with which a message may end, or 0. */
 uint8_t standby_take_option(struct buf_reader *in);
 bool standby_error_is_other_history(const char *error);
+/* Returns whether the standby has data of its source that are not newer than `until`. */
+bool standby_state_is_promotable(const struct standby_state *state, hlc_time until);
 /* Copies a sized text. Sets in->bad unless it fits and has no NUL. */
 void standby_take_text(struct buf_reader *in, char *out, size_t size);
 /* Returns a reader of a sized list, which is empty if in->bad is set. */

@@ -19,7 +19,7 @@ static int ask_state(struct standby_takeover *t, struct err *err)
 
 static int report_successor(struct standby_takeover *t, const char *successor, struct err *err)
 {
-    if (strcmp(successor, t->state.successor) == 0)
+    if (t->link->level < ONE_WRITER_LEVEL || strcmp(successor, t->state.successor) == 0)
         return 0;
     buf_put_sized(backup_link_request(t->link, STANDBY_ASK_SUCCESSOR), successor,
                   strlen(successor));

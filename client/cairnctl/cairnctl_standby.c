@@ -280,8 +280,7 @@ static int catch_up(struct contact *c, hlc_time until, enum standby_aim aim)
     struct buf arguments = {0};
     buf_put_le64(&arguments, number);
     buf_put_le64(&arguments, until);
-    if (aim)
-        buf_put_u8(&arguments, aim);
+    buf_put_u8(&arguments, aim);
 
     bool is_immediate = aim == STANDBY_AIM_MARKER;
     uint64_t until_ms = is_immediate ? ctl_clock_ms() + IMMEDIATE_MS : UINT64_MAX;
@@ -314,11 +313,11 @@ static int take_over(struct contact *c, const struct ctl_promotion *how, hlc_tim
     const struct standby_state *state = &c->state;
     if (!how->is_immediate && catch_up(c, until, STANDBY_AIM_FILES))
         return c->err.code;
-    bool is_promotable = state->applied_ts && state->applied_ts <= until &&
-                         !standby_error_is_other_history(state->error);
-    if (how->detaches || !is_promotable || c->link.level < ONE_WRITER_LEVEL)
+    if (how->detaches || !standby_state_is_promotable(state, until))
         return 0;
 
+    if (how->is_immediate && c->link.level < ONE_WRITER_LEVEL)
+        return 0;
     if (how->is_immediate) /* No file is that old, so none is applied. */
         return catch_up(c, hlc_make(1, 0), STANDBY_AIM_MARKER);
     return catch_up(c, until, until == HLC_MAX ? STANDBY_AIM_FINAL_FILE : STANDBY_AIM_EXPIRY);

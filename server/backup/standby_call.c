@@ -38,6 +38,7 @@ struct standby_call {
     struct standby_step *step;
     struct standby_state state;
     struct hurry hurry;
+    uint64_t failed_hurry; /* A HURRY that has ended with the first step of lead_takeover, or 0. */
 };
 
 static void copy_text(char *out, size_t size, const char *text)
@@ -88,6 +89,8 @@ static int serve_state(struct standby_call *c, struct buf_reader *in, struct err
     int rc = job_store_read(sb->task, sb->s->node, standby_key(STANDBY_SLOT_ANSWER), &value, err);
     struct buf_reader answer = buf_reader_of(value.data, value.len);
     state->answered = buf_take_varint(&answer);
+    if (c->failed_hurry && state->answered == ~c->failed_hurry)
+        state->answered = c->failed_hurry;
     standby_take_text(&answer, state->answer, sizeof state->answer);
     bool has_failed =
         rc || job_store_read(sb->task, sb->s->node, standby_key(STANDBY_SLOT_HEAD), &value, err) ||
@@ -329,18 +332,52 @@ static int write_hurry(struct job_txn *t, void *hurry, struct err *err)
     return rc;
 }
 
+static int post_hurry(struct standby_call *c, struct hurry hurry, struct err *err)
+{
+    uint64_t now_us = env_wall_us(c->sb.task->env);
+    hurry.since = hurry.number == c->hurry.number ? c->hurry.since : hlc_make(now_us, 0);
+    hurry.expiry_us = now_us + HURRY_US;
+    c->hurry = hurry;
+    return job_store_run(c->sb.task, c->sb.s->node, write_hurry, &c->hurry, err);
+}
+
+/* A cairnctl that sends no aim promotes as soon as it has the answer, so the node takes the steps
+ * of SB12 for it. The files come first, under a number of their own, because only a promotion that
+ * can succeed may demote the primary. The stored answer says which step is due. */
+static int lead_takeover(struct standby_call *c, struct hurry hurry, struct buf_reader *in,
+                         struct err *err)
+{
+    const struct standby_state *state = &c->state;
+    uint64_t number = hurry.number, files_number = ~number;
+    if (serve_state(c, in, err))
+        return err->code;
+
+    bool has_files = state->answered == files_number;
+    bool has_failed =
+        has_files && (*state->answer || !standby_state_is_promotable(state, hurry.until));
+    if (has_failed) /* The client gets this answer as its own. */
+        c->failed_hurry = number;
+
+    if ((has_files && !has_failed) || state->answered == number)
+        hurry.aim = hurry.until == HLC_MAX ? STANDBY_AIM_FINAL_FILE : STANDBY_AIM_EXPIRY;
+    else
+        hurry.number = files_number;
+    buf_reset(c->answer);
+    return post_hurry(c, hurry, err) ? (int)err->code : serve_state(c, in, err);
+}
+
 static int serve_hurry(struct standby_call *c, struct buf_reader *in, struct err *err)
 {
-    uint64_t number = buf_take_le64(in), now_us = env_wall_us(c->sb.task->env);
-    if (number != c->hurry.number)
-        c->hurry = (struct hurry){.number = number, .since = hlc_make(now_us, 0)};
-    c->hurry.until = buf_take_le64(in);
-    c->hurry.expiry_us = now_us + HURRY_US;
-    c->hurry.aim = standby_take_option(in);
-    if (in->bad || c->hurry.aim > STANDBY_AIM_FINAL_FILE)
+    struct hurry hurry = {.number = buf_take_le64(in)};
+    hurry.until = buf_take_le64(in);
+    bool has_aim = buf_reader_left(in) > 0;
+    hurry.aim = standby_take_option(in);
+    if (in->bad || hurry.aim > STANDBY_AIM_FINAL_FILE)
         return standby_refuse_request(err);
-    int rc = job_store_run(c->sb.task, c->sb.s->node, write_hurry, &c->hurry, err);
-    return rc ? rc : serve_state(c, in, err);
+
+    if (!has_aim)
+        return lead_takeover(c, hurry, in, err);
+    return post_hurry(c, hurry, err) ? (int)err->code : serve_state(c, in, err);
 }
 
 static int serve_poll(struct standby_call *c, struct buf_reader *in, struct err *err)
