@@ -57,10 +57,10 @@ hlc_time kv_journal_position_ts(const struct kv_journal_position *position);
 int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
                            struct kv_journal_position *out, struct err *err) MUST_CHECK;
 /* Files a change set of scope 0 if the last one is older than `written_ts` or than a commit of a
- * data group. The position of a later snapshot then has advanced since each of these. It can fail
+ * data group, or a write to `table` of the system group. The position of a later snapshot then has advanced since each of these. It can fail
  * like any commit, and `uses_reserve` is for a full disk (kv_full_disk.h). */
-int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, bool uses_reserve,
-                        struct err *err) MUST_CHECK;
+int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, storage_id table,
+                        bool uses_reserve, struct err *err) MUST_CHECK;
 /* Lets all groups remove the change sets below `floor`. Positions below it may then fail with
  * snapshot_too_old (72000). It also frees what aborted transactions have left, so call it regularly
  * while anybody appends, and until *kept_bytes is zero. A group without a leader is an error, but

@@ -113,7 +113,7 @@ int slot_capture_advance(struct task *task, struct sql_node *node, hlc_time writ
     bool uses_reserve = false;
     uint64_t attempt = 0;
     do {
-        if (!kv_journal_catch_up(task, node->kv, written_ts, uses_reserve, err))
+        if (!kv_journal_catch_up(task, node->kv, written_ts, CATALOG_SEQUENCE, uses_reserve, err))
             err_clear(err);
     } while (await_retry(task, ++attempt, &uses_reserve, err));
     return err->code;

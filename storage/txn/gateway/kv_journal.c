@@ -42,7 +42,7 @@ static bool add_member(struct group_set *set, uint32_t group)
 struct sum {
     struct kv *kv;
     uint8_t request;
-    hlc_time ts;
+    uint64_t argument;
     uint32_t group_count;
     struct group_set asked;
     struct buf batch; /* The groups that are being asked, as a u32 each. */
@@ -54,9 +54,15 @@ struct sum {
 static void add_response(struct sum *sum, uint32_t group, struct kv_journal_response *response)
 {
     uint64_t value = buf_take_le64(&response->rest);
+    if (sum->request == JOURNAL_LAST_COMMIT && group == PLACE_SYSTEM_GROUP) {
+        /* Only the named table counts, because the positions of slots are commits there too. */
+        buf_take_u8(&response->rest);
+        value = buf_reader_left(&response->rest) ? buf_take_le64(&response->rest) : 0;
+    }
+
     if (sum->request != JOURNAL_LAST_COMMIT)
         sum->bytes += value;
-    else if (group != PLACE_SYSTEM_GROUP && value > sum->written_ts)
+    else if (value > sum->written_ts)
         sum->written_ts = value;
     if (sum->request == JOURNAL_TOTAL)
         sum->count += buf_take_le64(&response->rest);
@@ -86,7 +92,7 @@ static int add_group(struct task *task, void *arg, uint32_t index, struct err *e
     struct sum *sum = arg;
     struct kv_journal_response response = {0};
     uint32_t group = load_le32(sum->batch.data + (index * sizeof group));
-    int code = kv_journal_await(task, sum->kv, group, sum->request, sum->ts, &response, err);
+    int code = kv_journal_await(task, sum->kv, group, sum->request, sum->argument, &response, err);
 
     /* A recovered system group may have lost a part of its list. */
     if (!code && has_journal(sum, &response) && !kv_journal_is_listed(sum->kv, group))
@@ -133,7 +139,7 @@ hlc_time kv_journal_position_ts(const struct kv_journal_position *position)
 int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
                            struct kv_journal_position *out, struct err *err)
 {
-    struct sum sum = {.kv = kv, .request = JOURNAL_TOTAL, .ts = ts};
+    struct sum sum = {.kv = kv, .request = JOURNAL_TOTAL, .argument = ts};
     (void)!hlc_merge(kv->hlc, ts); /* Otherwise the leaders' clocks get there by themselves. */
     int code = add_all_groups(task, &sum, err);
     *out = (struct kv_journal_position){.lsn = sum.bytes, .count = sum.count};
@@ -141,10 +147,11 @@ int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
     return code;
 }
 
-int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, bool uses_reserve,
-                        struct err *err)
+int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, storage_id table,
+                        bool uses_reserve, struct err *err)
 {
-    struct sum sum = {.kv = kv, .request = JOURNAL_LAST_COMMIT, .written_ts = written_ts};
+    struct sum sum = {
+        .kv = kv, .request = JOURNAL_LAST_COMMIT, .argument = table, .written_ts = written_ts};
     int code = add_all_groups(task, &sum, err);
     if (code || sum.filed_ts >= sum.written_ts)
         return code;
@@ -161,7 +168,7 @@ int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, b
 int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *kept_bytes,
                     struct err *err)
 {
-    struct sum sum = {.kv = kv, .request = JOURNAL_TRIM, .ts = floor};
+    struct sum sum = {.kv = kv, .request = JOURNAL_TRIM, .argument = floor};
     int code = add_all_groups(task, &sum, err);
     *kept_bytes = sum.bytes;
     return code;

@@ -1,6 +1,7 @@
 /* txn_eval_journal.c: serves the readers of a group's change journal (journal.md, J4 to J7). */
 #include "base/cluster_version.h"
 #include "base/encoding/row.h"
+#include "storage/lsm/lsm_count.h"
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/group/txn_prepared_set.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -306,8 +307,11 @@ int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_ca
         code = trim(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_LAST_COMMIT) {
         buf_put_le64(&result->body, find_last_commit(g));
-        if (store_level(g->kv->store) >= JOURNAL_GROUPS_LEVEL)
+        if (store_level(g->kv->store) >= JOURNAL_GROUPS_LEVEL) {
+            const struct lsm *table = group_tablet(g->group, buf_take_le64(&in), 0);
             buf_put_u8(&result->body, has_unfiled_change_set(g));
+            buf_put_le64(&result->body, table ? lsm_count_newest_ts(table) : 0);
+        }
     } else if (request == JOURNAL_ENLIST) {
         code = enlist(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_PASS) {

@@ -17,4 +17,7 @@ check 'the LSN advances' '' "$(run "DO \$\$ DECLARE lsn pg_lsn; BEGIN
         ASSERT pg_current_wal_lsn() > lsn;
         PERFORM pg_sleep(0.05);
     END LOOP; END \$\$")"
+run 'CREATE SEQUENCE s'
+before=$(run 'SELECT pg_current_wal_lsn()')
+check 'setval advances it' '7 t' "$(run "SELECT setval('s', 7)") $(run "SELECT pg_current_wal_lsn() > '$before'")"
 end_rounds

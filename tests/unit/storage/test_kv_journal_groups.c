@@ -100,7 +100,7 @@ static void run_repair(struct task *task, void *kind)
     start_node(task, &cluster, 0);
     kv = cluster.nodes[0].kv;
 
-    rt_ok(kv_journal_catch_up(task, kv, 0, false, &err), &err);
+    rt_ok(kv_journal_catch_up(task, kv, 0, 0, false, &err), &err);
     rt_check(kv_journal_is_listed(kv, last));
     rt_check(!kv_journal_is_listed(kv, last - 1));
     stop_cluster(task, &cluster);
