@@ -72,6 +72,7 @@ enum history_flag {
     /* The page has deletions, and omits the rows that have not changed since `known`. */
     HISTORY_CHANGES_ONLY = 32,
     HISTORY_HAS_GAPS = 64, /* The page of a copy lacks versions that no snapshot reads. */
+    HISTORY_LOADING = 128, /* A large transaction has recently written to the group. */
 };
 
 #endif

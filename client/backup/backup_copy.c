@@ -28,6 +28,8 @@
 enum { SEGMENT_BYTES = 4 << 20, REST_US_MAX = 500000 };
 /* Staged tables get this part of the interval, so that a standby can load them without lagging. */
 enum { STAGED_TIME_DIVISOR = 3 };
+/* The interval of rounds during a bulk load (standby.md, SB15). */
+enum { LOAD_INTERVAL_US = 1000000 };
 
 /* A shard, or a part of one, that is being read. */
 struct lane {
@@ -187,6 +189,8 @@ static int take_page(struct copying *c, struct lane *l, struct buf_reader in, st
 {
     struct backup_round *r = c->r;
     uint8_t flags = buf_take_u8(&in);
+    if (flags & HISTORY_LOADING && r->job->suggested_every_us > LOAD_INTERVAL_US)
+        r->job->suggested_every_us = LOAD_INTERVAL_US;
     if (flags & HISTORY_COLLECTED)
         l->range.floor = r->file.from = r->file.ts;
     l->writer->run.is_in_doubt |= (flags & HISTORY_IN_DOUBT) != 0;

@@ -74,7 +74,7 @@ struct txn_group {
     struct replaced_log replaced;
     struct counter_table counters;
     struct counter_writer counter_writer;
-    struct wait_queue counter_news; /* woken when values are about to be reserved */
+    struct wait_queue counter_news;   /* woken when values are about to be reserved */
     struct delegate_table *delegates; /* It is NULL until the group borrows a sequence's values. */
     hlc_time reinserted_ts; /* no row was inserted over a committed deletion later than this one */
     struct serial_table serial;
@@ -96,7 +96,7 @@ struct txn_group {
     uint64_t sizes_exact, sizes_rough, sizes_audience, sizes_rounds;
     /* Traces stamped before traces_old may go; those before traces_mark once it is old enough. */
     hlc_time traces_old, traces_mark;
-    uint64_t traces_mark_ns; /* local monotonic; 0 = no mark yet */
+    uint64_t traces_mark_ns;     /* local monotonic; 0 = no mark yet */
     struct intmap leased_tables; /* The read leases that the leader has granted (read_leases.c). */
     struct closed_timestamps closed; /* Every replica has these, and any core may use them. */
     struct txn_backfill *backfills;  /* The latched key ranges (leader/txn_backfill.h). */
@@ -107,13 +107,14 @@ struct txn_group {
     struct buf unweighed; /* The changed trees that may have foreign keys (kv_size.c). */
     bool is_weighing;
     uint64_t weighed_move_count;
-    struct list admitted;      /* The running requests with keys (leader/txn_key_check.h). */
-    mono_ns unpinned_until_ns; /* Until then, gateways must not buffer index entries (W3). */
+    struct list admitted;         /* The running requests with keys (leader/txn_key_check.h). */
+    mono_ns unpinned_until_ns;    /* Until then, gateways must not buffer index entries (W3). */
     uint64_t sizes_changed_round; /* `sizes_rounds` when the sizes or their audience changed. */
-    bool has_loaded_state; /* The replica has not itself applied all entries since the first. */
+    bool has_loaded_state;     /* The replica has not itself applied all entries since the first. */
     struct buf permit_holders; /* The nodes that may buffer inserts (leader/txn_permit.c). */
     uint32_t permit_bar_count; /* The running requests that prevent new insert permits. */
     _Atomic hlc_time key_deadline; /* The latest that this replica has given under a lease (U8). */
+    uint64_t loaded_ns;            /* When this leader last proposed spilled or bulk rows, or 0. */
 };
 
 /* What a waiting fiber owns; lock_waiter.owner and lock_watch.owner. */

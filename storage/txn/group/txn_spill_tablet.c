@@ -33,6 +33,8 @@ bool txn_spill_tablet_is_large(const struct kv *kv, const struct lsm *lsm)
 void txn_spill_entry_init(struct txn_spill_entry *e, struct task *task, struct txn_group *g,
                           const struct lock_txn *txn)
 {
+    g->loaded_ns = env_mono_ns(g->kv->env);
+
     *e = (struct txn_spill_entry){.g = g, .command = {.task = task}};
     if (!txn->spill_batches || !find_held(g, txn, &e->held))
         e->held = (struct txn_held){.storage = txn->spill};

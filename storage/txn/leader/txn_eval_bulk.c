@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "storage/kv_entries.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_spill_direct.h"
 #include "storage/txn/leader/txn_prefetch.h"
 
 struct bulk_serving {
@@ -110,6 +111,8 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
     const uint8_t *schema = buf_take_sized(&in, &schema_len);
     s.all_new = call->op == TXN_OP_BULK && OPTIMIZATION(bulk_sorted_keys) && are_all_new(&s, in, n);
     s.prefetch = (struct txn_prefetch){.rest = &in, .has_data = true};
+    if (call->op == TXN_OP_BULK && n >= txn_claim_rows_min(g->kv))
+        g->loaded_ns = env_mono_ns(g->kv->env);
     hashmap_init(&seen);
     buf_reserve(&command, call->body_len + call->body_len / 2);
     txn_command_begin(&command,

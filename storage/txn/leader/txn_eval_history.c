@@ -9,6 +9,7 @@
 #include "storage/txn/route/txn_route.h"
 
 #define RECHECK_NS (300 * TXN_MS)
+#define LOAD_MEMORY_NS (3000 * TXN_MS)
 
 /* The transactions that a request does not wait for, because they cannot be resolved. */
 struct doubts {
@@ -222,6 +223,12 @@ static int refuse_keys(struct task *task, struct txn_group *g, struct tablet_id 
     return 0;
 }
 
+static bool is_loading(const struct txn_group *g)
+{
+    return g->loaded_ns && env_mono_ns(g->kv->env) - g->loaded_ns < LOAD_MEMORY_NS &&
+           OPTIMIZATION(archive_load_rounds);
+}
+
 /* It pins the tree before it yields, so the group still owns the keys that the caller checked. */
 static int put_page(struct task *task, struct txn_group *g, const struct request *r, uint8_t flags,
                     struct buf *page, struct err *err)
@@ -237,6 +244,7 @@ static int put_page(struct task *task, struct txn_group *g, const struct request
         return 0;
     }
     flags |= has_columns(lsm_schema(lsm), r->column_ids) ? 0 : HISTORY_NARROWED;
+    flags |= r->op == TXN_OP_HISTORY_MARKED && is_loading(g) ? HISTORY_LOADING : 0;
 
     /* No snapshot is older than the group's threshold, so a first round needs no older versions. */
     bool is_copy = r->op == TXN_OP_COPY_READ;

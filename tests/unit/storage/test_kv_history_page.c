@@ -158,6 +158,38 @@ static void check_marks(struct fixture *f)
     rt_check(!has_mark(f, OTHER, mark));
 }
 
+static bool is_loading(struct fixture *f)
+{
+    hlc_time mark = mark_all_but(f, 0);
+    struct kv_txn *txn = begin(f);
+    struct history_range range = {mark, mark, hlc_now(f->kv->hlc)};
+    struct buf page = {0};
+    rt_ok(kv_hold_read(f->task, txn, &f->table.schema, 0, &range, mark, &page, &err), &err);
+    bool has_flag = page.data[0] & HISTORY_LOADING;
+
+    buf_done(&page);
+    kv_abort(f->task, txn);
+    return has_flag;
+}
+
+/* An archive learns of a load before its commit, but not of a large transaction that is idle. */
+static void check_load_flag(struct fixture *f)
+{
+    set_rows(f, 1);
+    rt_check(!is_loading(f));
+
+    f->kv->spill_bytes = 1;
+    struct kv_txn *txn = begin(f);
+    for (int64_t key = 0; !is_loading(f); key++) {
+        rt_check(key < KEYS);
+        rt_ok(kv_rows_write(f->task, txn, &f->table, KV_PUT, &key, &(uint8_t){0}, &err), &err);
+    }
+
+    rt_ok(task_sleep(f->task, 3000 * MS, &err), &err);
+    rt_check(!is_loading(f));
+    kv_abort(f->task, txn);
+}
+
 static void run_checks(struct task *task, void *arg)
 {
     struct fixture f = {.cluster.level = RPC_LEVEL, .task = task};
@@ -169,7 +201,9 @@ static void run_checks(struct task *task, void *arg)
         key_append(&f.keys[i], &(struct key_part){.kind = PHYS_INT64, .dec_scale = -1}, &value);
     }
 
-    kv_rows_table_init(&f.table, PLACE_SYSTEM_STORAGES, 1, 1);
+    storage_id id = 0;
+    rt_ok(kv_storage_id_next(task, f.kv, &id, &err), &err);
+    kv_rows_table_init(&f.table, id, 1, 1);
     f.table.groups[0] = ROOT;
     f.table.schema.groups = f.table.groups;
     struct kv_txn *txn = begin(&f);
@@ -180,6 +214,7 @@ static void run_checks(struct task *task, void *arg)
     check_mixed_pages(&f, 0, 0);
     check_mixed_pages(&f, OTHER, 21);
     check_mixed_pages(&f, ROOT, KEYS);
+    check_load_flag(&f);
 
     stop_cluster(task, &f.cluster);
     for (int i = 0; i < KEYS; i++)
