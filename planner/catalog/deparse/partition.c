@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "planner/catalog/deparse/system_def.h"
+#include "types/stored/stored_name.h"
 #include "types/type/type.h"
+#include "types/type/user_type.h"
 
 static bool has_tags(const struct cat_texts *bound, const char *tags)
 {
@@ -95,19 +97,41 @@ static bool is_finite(const char *value)
     return *value != PARTITION_MIN && *value != PARTITION_MAX;
 }
 
-/* Appends the first `n` parts of the partition key, each in parentheses, separated by `between`. */
-static void put_parts(const struct cat_texts *key, uint32_t n, const char *between, struct buf *out)
+/* Appends the first `n` parts of the partition key, each in parentheses. */
+static void put_parts(const struct cat_texts *key, uint32_t n, struct buf *out)
 {
     for (uint32_t i = 0; i < n; i++)
-        buf_printf(out, "%s(%s)", i ? between : "", partition_item(key, i));
+        buf_printf(out, "%s(%s)", i ? ", " : "", partition_item(key, i));
+}
+
+/* Appends one value of a range bound. Record operators cannot infer a literal's type. For an
+ * expression, whose type the catalog lacks, COALESCE supplies it. */
+static void put_limit(const struct cat_object *table, uint32_t part, const char *text,
+                      struct buf *out)
+{
+    int32_t attnum = partition_key_column(table, part);
+    const struct cat_column *column = attnum ? cat_column_at(table->relation, attnum) : NULL;
+    if (!column && *text == '(') {
+        buf_put_text(out, "COALESCE(");
+        put_quoted(text, out);
+        buf_printf(out, ", %s)", partition_item(&table->relation->partition_key, part));
+        return;
+    }
+
+    put_quoted(text, out);
+    if (column && type_is_record(column->type_oid)) {
+        buf_put_text(out, "::");
+        stored_name_put(out, column->type_oid);
+    }
 }
 
 /* Appends the condition for the lower or upper bound of a range partition. MINVALUE and MAXVALUE
  * end the compared prefix: (a, b) >= (1, MINVALUE) becomes a >= 1, and (a, b) >= (1, MAXVALUE)
  * becomes a > 1. */
-static void put_side(const struct cat_texts *key, const char *const *values, bool upper,
+static void put_side(const struct cat_object *table, const char *const *values, bool upper,
                      struct buf *out)
 {
+    const struct cat_texts *key = &table->relation->partition_key;
     uint32_t n = 0;
     while (n < partition_count(key) && is_finite(values[n]))
         n++;
@@ -115,22 +139,68 @@ static void put_side(const struct cat_texts *key, const char *const *values, boo
     if (!n)
         return;
     buf_put_text(out, " AND (");
-    put_parts(key, n, ", ", out);
+    put_parts(key, n, out);
     buf_printf(out, ") %s (", upper ? (to_max ? "<=" : "<") : (to_max ? ">" : ">="));
     for (uint32_t i = 0; i < n; i++) {
         buf_put_text(out, i ? ", " : "");
-        put_quoted(values[i] + 1, out);
+        put_limit(table, i, values[i] + 1, out);
     }
     buf_put_text(out, ")");
 }
 
+/* The catalog lacks the type of an expression, but the text of a record has parentheses. */
+static bool may_be_record(const struct cat_object *table, const struct cat_texts *bound,
+                          uint32_t part)
+{
+    int32_t attnum = partition_key_column(table, part);
+    const struct cat_column *column = attnum ? cat_column_at(table->relation, attnum) : NULL;
+    if (column)
+        return type_is_record(column->type_oid);
+
+    uint32_t part_count = partition_count(&table->relation->partition_key);
+    for (uint32_t i = part; i < partition_count(bound); i += part_count) {
+        const char *value = partition_item(bound, i);
+        if (is_finite(value) && *value != PARTITION_NULL)
+            return value[1] == '(';
+    }
+    return true;
+}
+
+bool partition_accepts_null(const struct cat_texts *bound)
+{
+    for (uint32_t i = 0; i < partition_count(bound); i++)
+        if (*partition_item(bound, i) == PARTITION_NULL)
+            return true;
+    return partition_kind(bound) == PARTITION_DEFAULT;
+}
+
+bool partition_may_have_misplaced(const struct cat_object *table, const struct cat_texts *bound)
+{
+    if (!partition_accepts_null(bound))
+        return false;
+    for (uint32_t part = 0; part < partition_count(&table->relation->partition_key); part++)
+        if (may_be_record(table, bound, part))
+            return true;
+    return false;
+}
+
+/* Appends the test that a key part is null if the bound accepts that, and otherwise that it is not.
+ * IS NULL examines the fields of a record, which is wanted only with `tests_fields`. */
+static void put_null_test(const struct cat_object *table, const struct cat_texts *bound,
+                          uint32_t part, bool tests_fields, struct buf *out)
+{
+    const char *key = partition_item(&table->relation->partition_key, part);
+    bool is_null = partition_accepts_null(bound);
+    if (tests_fields || !may_be_record(table, bound, part))
+        buf_printf(out, "(%s) IS %sNULL", key, is_null ? "" : "NOT ");
+    else
+        buf_printf(out, "(%s) IS %sDISTINCT FROM NULL", key, is_null ? "NOT " : "");
+}
+
 static void put_list(const char *key, const struct cat_texts *bound, struct buf *out)
 {
-    bool has_null = false;
+    bool has_null = partition_accepts_null(bound);
     uint32_t n = 0;
-    for (uint32_t i = 0; i < partition_count(bound); i++)
-        has_null |= *partition_item(bound, i) == PARTITION_NULL;
-    buf_printf(out, "(%s) IS %sNULL", key, has_null ? "" : "NOT ");
     for (uint32_t i = 0; i < partition_count(bound); i++) {
         if (*partition_item(bound, i) == PARTITION_NULL)
             continue;
@@ -144,30 +214,33 @@ static void put_list(const char *key, const struct cat_texts *bound, struct buf 
 }
 
 static void put_within(const struct cat_object *table, const struct cat_texts *bound,
-                       struct buf *out)
+                       bool tests_fields, struct buf *out)
 {
     const struct cat_texts *key = &table->relation->partition_key;
     uint32_t n = partition_count(key);
     if (partition_kind(bound) == PARTITION_LIST) {
+        put_null_test(table, bound, 0, tests_fields, out);
         put_list(partition_item(key, 0), bound, out);
     } else if (partition_kind(bound) == PARTITION_RANGE) {
-        put_parts(key, n, " IS NOT NULL AND ", out);
-        buf_put_text(out, " IS NOT NULL");
-        put_side(key, bound->items + 1, false, out);
-        put_side(key, bound->items + 1 + n, true, out);
+        for (uint32_t part = 0; part < n; part++) {
+            buf_put_text(out, part ? " AND " : "");
+            put_null_test(table, bound, part, tests_fields, out);
+        }
+        put_side(table, bound->items + 1, false, out);
+        put_side(table, bound->items + 1 + n, true, out);
     } else {
         buf_printf(out, "pg_catalog.satisfies_hash_partition('%u', %s, %s, ", table->oid,
                    partition_item(bound, 0) + 1, partition_item(bound, 1) + 1);
-        put_parts(key, n, ", ", out);
+        put_parts(key, n, out);
         buf_put_text(out, ")");
     }
 }
 
-void partition_put_condition(const struct catalog_view *v, const struct cat_object *table,
-                             const struct cat_texts *bound, struct buf *out)
+static void put_condition(const struct catalog_view *v, const struct cat_object *table,
+                          const struct cat_texts *bound, bool tests_fields, struct buf *out)
 {
     if (partition_kind(bound) != PARTITION_DEFAULT) {
-        put_within(table, bound, out);
+        put_within(table, bound, tests_fields, out);
         return;
     }
     const struct cat_object *other;
@@ -176,9 +249,25 @@ void partition_put_condition(const struct catalog_view *v, const struct cat_obje
         if (partition_kind(&other->relation->partition_bound) == PARTITION_DEFAULT)
             continue;
         buf_put_text(out, n++ ? ") OR (" : "NOT ((");
-        put_within(table, &other->relation->partition_bound, out);
+        put_within(table, &other->relation->partition_bound, tests_fields, out);
     }
     buf_put_text(out, n ? "))" : "true");
+}
+
+void partition_put_condition(const struct catalog_view *v, const struct cat_object *table,
+                             const struct cat_texts *bound, struct buf *out)
+{
+    put_condition(v, table, bound, false, out);
+}
+
+void partition_put_lenient_condition(const struct catalog_view *v, const struct cat_object *table,
+                                     const struct cat_texts *bound, struct buf *out)
+{
+    put_condition(v, table, bound, false, out);
+    if (partition_may_have_misplaced(table, bound)) {
+        buf_put_text(out, " OR ");
+        put_condition(v, table, bound, true, out);
+    }
 }
 
 int partition_put_key_parts(const struct catalog_view *v, const struct cat_object *table,

@@ -19,6 +19,9 @@
  * The catalog does not store which index or constraint of a partition corresponds to one of its
  * parent. They are matched by comparing their definitions (partition_match.c).
  *
+ * Releases before cluster version 15 did not match a record with a null field against the bounds.
+ * They stored such a *misplaced* row in the default partition or in the partition for NULL.
+ *
  * Invariants (maintained by server/schema/partition/ddl_partition.h):
  * 1. A partition has exactly its parent's columns, with the same names and types, in any order.
  * 2. The bounds of two partitions of one table never overlap.
@@ -96,6 +99,13 @@ int32_t partition_key_column(const struct cat_object *table, uint32_t part);
  * `table`. The condition never evaluates to null. */
 void partition_put_condition(const struct catalog_view *v, const struct cat_object *table,
                              const struct cat_texts *bound, struct buf *out);
+/* Appends a partition constraint that misplaced rows satisfy too. */
+void partition_put_lenient_condition(const struct catalog_view *v, const struct cat_object *table,
+                                     const struct cat_texts *bound, struct buf *out);
+/* Returns whether the bound is DEFAULT or lists NULL. */
+bool partition_accepts_null(const struct cat_texts *bound);
+/* Returns whether the partition of `table` with this bound can contain misplaced rows. */
+bool partition_may_have_misplaced(const struct cat_object *table, const struct cat_texts *bound);
 /* Appends the table's partition key as SQL, for example "RANGE (a, lower(b))". */
 int partition_put_key(const struct catalog_view *v, const struct cat_object *table, struct buf *out,
                       struct err *err) MUST_CHECK;

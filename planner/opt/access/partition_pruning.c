@@ -41,6 +41,7 @@ struct level {
     bool waits_for_execution; /* The same for a stable expression, such as now(). */
     /* Whether every usable condition is examined, because a partition may be in another region. */
     bool is_thorough;
+    bool seeks_misplaced; /* The statement must find misplaced rows (partition.h). */
     /* The partitions that may survive the tests, in OID order. */
     const struct cat_object **candidates;
     uint32_t n_candidates, cap_candidates;
@@ -443,14 +444,6 @@ static struct expr *list_may_match(const struct level *l, const struct cat_texts
     return any_choice(l, &any);
 }
 
-static bool may_hold_null(const struct cat_texts *bound)
-{
-    for (uint32_t i = 0; i < partition_count(bound); i++)
-        if (*partition_item(bound, i) == PARTITION_NULL)
-            return true;
-    return partition_kind(bound) == PARTITION_DEFAULT;
-}
-
 /* Returns a condition that is true if a key within `bound` can satisfy `e`. The key tests of `l`
  * already cover a simple comparison at `depth` 0. */
 static struct expr *term_may_match(const struct level *l, const struct cat_texts *bound,
@@ -472,7 +465,7 @@ static struct expr *term_may_match(const struct level *l, const struct cat_texts
 
     /* A record of nulls is null too, but is stored like any other value. */
     if (e->op == EXPR_IS_NULL && !e->sub && is_first_key(l, e->args[0]))
-        return always(l, may_hold_null(bound) || type_is_record(l->key[0]->type));
+        return always(l, partition_accepts_null(bound) || type_is_record(l->key[0]->type));
 
     struct key_test test;
     struct level alone = *l;
@@ -490,6 +483,9 @@ static struct expr *term_may_match(const struct level *l, const struct cat_texts
 static struct expr *input_may_match(const struct level *l, const struct prune_input *input,
                                     const struct cat_texts *bound)
 {
+    if (l->seeks_misplaced && partition_accepts_null(bound))
+        return always(l, true);
+
     struct expr *when = bound_may_match(l, bound);
     for (uint32_t i = 0; l->is_thorough && i < input->n_terms && !is_truth(when, false); i++)
         when = both(l, when, term_may_match(l, bound, input->terms[i], 0));
@@ -696,7 +692,7 @@ static int find_candidates(struct level *l, const struct prune_input *input,
     const struct catalog_view *view = l->p->b->view;
     struct planner_pruning *pruning = l->p->opt->pruning;
     l->waits_for_values = index && is_waiting(l, index);
-    bool is_found = index && !l->waits_for_values && search_index(l, index);
+    bool is_found = index && !l->waits_for_values && !l->seeks_misplaced && search_index(l, index);
     if (index && !is_found && !l->waits_for_values && input->values &&
         OPTIMIZATION(values_pruning) && search_each_row(l, input, index, &is_found, err))
         return err->code;
@@ -718,6 +714,27 @@ static int find_candidates(struct level *l, const struct prune_input *input,
 
 /* ---- descending the partition tree ---- */
 
+/* Returns whether the key is a record that may pass the tests although it has a null field. */
+static bool may_match_null_field(const struct level *l)
+{
+    if (!type_is_record(l->key[0]->type))
+        return false;
+
+    for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
+        bool has_all_fields = !t->part && t->op == STRATEGY_EQ;
+        for (uint32_t i = 0; has_all_fields && i < t->n_values; i++) {
+            struct expr *test = expr_null_test(l->p->arena, t->values[i], true);
+            struct err ignored;
+            has_all_fields =
+                !expr_fold(l->p->arena, test, l->p->opt->env, false, &test, &ignored) &&
+                is_truth(test, true);
+        }
+        if (has_all_fields)
+            return false;
+    }
+    return true;
+}
+
 static int add_below(struct planner *p, const struct rel *rel, const struct prune_input *input,
                      const struct partition_node *above, struct partition_node **last,
                      struct err *err)
@@ -732,6 +749,7 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
         read_term(&l, input->terms[i]);
     if (!rc && input->row)
         rc = read_row(&l, input, NULL, err);
+    l.seeks_misplaced = !rc && !input->row && may_match_null_field(&l);
     if (!rc)
         rc = find_candidates(&l, input, index, err);
     for (uint32_t i = 0; !rc && i < l.n_candidates; i++) {

@@ -481,8 +481,37 @@ static uint32_t list_checks(struct planner *p, const struct cat_relation *r,
     return count;
 }
 
+/* Binds the constraint of `partition`. A misplaced row (partition.h) passes if the assignments
+ * `set` leave its key alone. `set` is NULL for new rows. */
+static int bind_bound_check(struct planner *p, const struct rel *rel,
+                            const struct cat_object *partition, struct expr *const *set,
+                            struct expr **out, struct err *err)
+{
+    const struct cat_object *parent = partition_parent(p->b->view, partition);
+    const struct cat_texts *bound = &partition->relation->partition_bound;
+    bool is_lenient = set && parent && partition_may_have_misplaced(parent, bound) &&
+                      !dispatch_has_triggers(p, rel->object);
+    for (uint32_t i = 0; is_lenient && i < rel->n_visible; i++) {
+        const struct cat_texts *key = &parent->relation->partition_key;
+        const char *name = cat_column_at(rel->object->relation, rel->columns[i].attnum)->name;
+        const struct cat_column *assigned =
+            set[i] ? cat_column_named(parent->relation, name) : NULL;
+        for (uint32_t part = 0; assigned && part < partition_count(key); part++)
+            is_lenient &= !bound_uses(partition_item(key, part), assigned->attnum);
+    }
+    if (!is_lenient)
+        return bind_partition_condition(p->b, rel, partition, out, err);
+
+    struct buf text = {0};
+    partition_put_lenient_condition(p->b->view, parent, bound, &text);
+    int rc = bind_partition_stored(p->b, rel, parent, buf_text(&text), out, err);
+    buf_done(&text);
+    return rc;
+}
+
 static int emit_checks(struct planner *p, const struct rel *rel, const struct pnode *row,
-                       bool is_within_bound, struct plan_list *out, struct err *err)
+                       struct expr *const *set, bool is_within_bound, struct plan_list *out,
+                       struct err *err)
 {
     const struct cat_relation *r = rel->object->relation;
     const struct view_check *views = rel->through ? rel->through->checks : NULL;
@@ -504,7 +533,7 @@ static int emit_checks(struct planner *p, const struct rel *rel, const struct pn
         is_within_bound ? partition_parent(p->b->view, rel->object) : rel->object;
     for (uint32_t up = 0; up < PARTITION_DEPTH_MAX && is_partition(table); up++) {
         struct expr *within;
-        if (bind_partition_condition(p->b, rel, table, &within, err) ||
+        if (bind_bound_check(p, rel, table, set, &within, err) ||
             emit_condition(p, row, PLAN_CHECK_PARTITION, "", within, &items[n++], err))
             return err->code;
         table = partition_parent(p->b->view, table);
@@ -648,8 +677,9 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
     if (rc == 0 && command != PLAN_DELETE)
         rc = emit_generated(p, rel, row, &t.generated, err);
     if (rc == 0 && command != PLAN_DELETE)
-        rc = emit_checks(p, rel, row, command == PLAN_INSERT && !set && is_routed_by_bound(p, rel),
-                         &t.checks, err);
+        rc = emit_checks(p, rel, row, command == PLAN_UPDATE ? set : NULL,
+                         command == PLAN_INSERT && !set && is_routed_by_bound(p, rel), &t.checks,
+                         err);
     if (rc == 0 && !obj->relation->keys_disabled)
         rc =
             emit_foreign_keys(p, rel, command, emit_columns_set(p, obj, set), &t.foreign_keys, err);
@@ -936,7 +966,7 @@ static int emit_fill(struct planner *p, struct pnode *n, const plan_off *kids, p
     if (rc == 0 && n->fill == PLAN_FILL_CONVERTED)
         rc = emit_generated(p, n->rel, row, &t.generated, err);
     if (rc == 0 && n->fill == PLAN_FILL_CONVERTED)
-        rc = emit_checks(p, n->rel, row, false, &t.checks, err);
+        rc = emit_checks(p, n->rel, row, NULL, false, &t.checks, err);
     if (rc == 0 && n->fill == PLAN_FILL_REFERENCES)
         rc = emit_foreign_keys(p, n->rel, PLAN_INSERT, NULL, &t.foreign_keys, err);
     if (rc)

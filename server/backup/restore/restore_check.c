@@ -180,7 +180,8 @@ static int check_bounds(struct check *c, struct err *err)
         return refuse(c, "its partition key runs code of a role that does not exist", err);
     for (; !rc && (parent = partition_parent(c->d->view, table)); table = parent) {
         struct buf bound = {0};
-        partition_put_condition(c->d->view, parent, &table->relation->partition_bound, &bound);
+        partition_put_lenient_condition(c->d->view, parent, &table->relation->partition_bound,
+                                        &bound);
         rc = find_stored_violation(c, buf_text(&bound), parent->oid, &is_found, err);
         buf_done(&bound);
     }

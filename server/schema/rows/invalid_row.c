@@ -127,7 +127,7 @@ static int put_violations(struct ddl *d, const struct cat_object *table, struct 
     for (const struct cat_object *parent; !rc && (parent = partition_parent(d->view, table));
          table = parent) {
         struct buf bound = {0};
-        partition_put_condition(d->view, parent, &table->relation->partition_bound, &bound);
+        partition_put_lenient_condition(d->view, parent, &table->relation->partition_bound, &bound);
         rc = put_violation(d, buf_text(&bound), parent->oid, out, err);
         buf_done(&bound);
     }
