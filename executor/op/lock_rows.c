@@ -333,12 +333,6 @@ static void unmatch(const struct relock *target, struct batch *rows, uint32_t ro
     put_null(&rows->cols[target->key], row, rows->arena);
 }
 
-static int fail_repeated_row(struct err *err)
-{
-    err_set(err, ERR_CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time");
-    return err_hint(err, "Ensure that not more than one source row matches any one target row.");
-}
-
 static int reject_repeated_rows(struct lock_op *l, const struct batch *rows, const bool *live,
                                 struct err *err)
 {
@@ -350,7 +344,7 @@ static int reject_repeated_rows(struct lock_op *l, const struct batch *rows, con
         if (live[i] && !vec_is_null(keys, i))
             row_table_find(&l->merged, keys, i, hashes[i], true, &added);
         if (!added)
-            return fail_repeated_row(err);
+            return writers_fail_merge(err);
     }
     return 0;
 }
@@ -382,7 +376,7 @@ static int reject_written_rows(struct lock_op *l, const struct batch *rows, cons
         uint32_t oid =
             target->partition ? (uint32_t)vec_datum(&keys[1], i).u.i64 : target->target_oid;
         if (is_removed || writers_have_written(x, oid, keys, i, key_hashes[i]))
-            return fail_repeated_row(err);
+            return writers_fail_merge(err);
     }
     return 0;
 }

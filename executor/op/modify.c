@@ -123,6 +123,52 @@ static const struct bytes_view *keys_of(const struct modify_op *m, const struct 
     return rows->cols[m->target.n_row].data;
 }
 
+/* Reduces both batches to the live rows. *new_rows may be NULL. */
+static void keep_live_pairs(struct modify_op *m, struct batch **old, struct batch **new_rows,
+                            const bool *live)
+{
+    struct batch **both[] = {new_rows, old};
+    for (int i = *new_rows ? 0 : 1; i < 2; i++) {
+        struct batch *all = *both[i];
+        *both[i] = keep_live(m, all, live);
+        batch_destroy(all);
+    }
+}
+
+/* Fails if a WITH query has written one of the rows since MERGE chose their actions. */
+static int check_merged_rows(struct modify_op *m, struct batch *rows, const bool *live,
+                             struct err *err)
+{
+    bool *is_unwritten = arena_memdup(rows->arena, live, rows->n_rows);
+    claim_rows(m, rows, is_unwritten, false);
+    return memcmp(live, is_unwritten, rows->n_rows) != 0 ? writers_fail_merge(err) : 0;
+}
+
+static bool sets_by_subquery(const struct modify_op *m)
+{
+    for (uint32_t i = 0; i < m->plan->set.n; i++)
+        if (m->set[i].exec && (m->set[i].traits & EXPR_HAS_SUBPLAN))
+            return true;
+    return false;
+}
+
+/* Claims rows whose new values have been computed. A subquery in SET may have run a WITH query that
+ * wrote some of them. An UPDATE leaves those out, and a MERGE fails. */
+static int claim_computed(struct modify_op *m, struct batch **old, struct batch **new_rows,
+                          bool note, struct err *err)
+{
+    uint32_t n = (*old)->n_rows;
+    bool *live = memset(arena_alloc((*old)->arena, n), 1, n);
+    claim_rows(m, *old, live, note);
+    if (!memchr(live, 0, n))
+        return 0;
+    if (m->plan->is_merge_action)
+        return writers_fail_merge(err);
+
+    keep_live_pairs(m, old, new_rows, live);
+    return 0;
+}
+
 /* BEFORE ROW: both batches lose the rows that a trigger leaves out. */
 static int run_triggers(struct modify_op *m, struct batch **old, struct batch **new_rows,
                         struct err *err)
@@ -130,15 +176,9 @@ static int run_triggers(struct modify_op *m, struct batch **old, struct batch **
     uint32_t n = (*old)->n_rows;
     bool *live = memset(arena_alloc((*old)->arena, n), 1, n);
     int rc = triggers_before(&m->target, *old, keys_of(m, *old), *new_rows, live, err);
-    if (rc || !memchr(live, 0, n))
-        return rc;
-    struct batch **both[] = {new_rows, old};
-    for (int i = *new_rows ? 0 : 1; i < 2; i++) {
-        struct batch *all = *both[i];
-        *both[i] = keep_live(m, all, live);
-        batch_destroy(all);
-    }
-    return 0;
+    if (!rc && memchr(live, 0, n))
+        keep_live_pairs(m, old, new_rows, live);
+    return rc;
 }
 
 /* Output: the row as it is now (UPDATE) or was (DELETE), then the carried columns. */
@@ -331,8 +371,11 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
 {
     struct exec *x = m->op.x;
     struct batch *kept, *new_rows = NULL;
-    bool may_raise_locks =
-        (!m->update || m->plan->key_changes) && m->plan->role.shares && !writers_are_disjoint(x);
+    bool has_other_writers = m->plan->role.shares && !writers_are_disjoint(x);
+    if (has_other_writers && m->plan->is_merge_action && check_merged_rows(m, rows, live, err))
+        return err->code;
+
+    bool may_raise_locks = has_other_writers && (!m->update || m->plan->key_changes);
     if (may_raise_locks &&
         relock_skip_written(&m->lock, m->target.plan->table_oid, rows, live, err))
         return err->code;
@@ -349,14 +392,17 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
     if (rc)
         return rc;
     bool may_leave = m->update && m->plan->role.leaves, stays = true;
-    claim_rows(m, rows, live, !may_leave);
+    bool claims_late = has_other_writers && sets_by_subquery(m);
+    claim_rows(m, rows, live, !may_leave && !claims_late);
     if (!memchr(live, 1, rows->n_rows))
         return 0;
 
     bool are_all_as_read = !memchr(live, 0, rows->n_rows) && !memchr(changed, 1, rows->n_rows);
-    kept = are_all_as_read && may_share_rows(m) ? rows : keep_live(m, rows, live);
+    kept = are_all_as_read && !claims_late && may_share_rows(m) ? rows : keep_live(m, rows, live);
     if (m->update)
         rc = make_new_rows(m, kept, &new_rows, err);
+    if (rc == 0 && claims_late)
+        rc = claim_computed(m, &kept, &new_rows, !may_leave, err);
     if (rc == 0 && m->target.triggers)
         rc = run_triggers(m, &kept, &new_rows, err);
     if (rc == 0 && may_leave && kept->n_rows)

@@ -123,6 +123,12 @@ bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *
            row_table_find(find_keys(x, table_oid), keys, row, hash, false, &added) != UINT32_MAX;
 }
 
+int writers_fail_merge(struct err *err)
+{
+    err_set(err, ERR_CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time");
+    return err_hint(err, "Ensure that not more than one source row matches any one target row.");
+}
+
 int writers_finish_target(struct target *t, struct plan_role role, struct err *err)
 {
     if (after_queue_add_statement(t, err))

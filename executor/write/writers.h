@@ -30,6 +30,8 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
 /* Returns whether writers_claim has recorded one row of `keys`, whose keys_hash is `hash`. */
 bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,
                           uint64_t hash);
+/* Fails with cardinality_violation (21000), because a MERGE has reached a written row. */
+int writers_fail_merge(struct err *err) MUST_CHECK;
 /* Records, and tests, that a lock has followed a row to another key. From then on, a key that the
  * statement has written may have belonged to another row at the snapshot. */
 void writers_note_move(struct exec *x);

@@ -78,7 +78,7 @@ struct rel {
     bool takes_writes; /* a view that is written by its triggers or rules: it stays a subquery */
     /* Its rows are deleted to move to another partition of this table, or NULL. */
     const struct cat_object *left_within;
-    bool routed;       /* a partition that is written for a statement about its parent */
+    bool routed; /* a partition that is written for a statement about its parent */
     const struct cat_object *whole; /* that parent, if its triggers want to see the rows */
 };
 
@@ -241,6 +241,7 @@ struct query {
     bool leaves;  /* a DELETE of rows that go to another partition, or an UPDATE of rows that may */
     bool updates_settings; /* It is a query that stands for an UPDATE (settings_update.h). */
     bool has_locked_input; /* See plan_modify.has_locked_input. */
+    bool is_merge_action;  /* It writes the rows of one kind of action of a MERGE. */
 };
 
 /* Returns the number of targets that are not junk. They come first. */

@@ -308,7 +308,8 @@ static int plan_action(struct planner *p, const struct query *q, uint8_t command
                            .set_exprs = command == PLAN_UPDATE ? q->set_exprs : NULL,
                            .in_with = q->in_with,
                            .shares = true,
-                           .has_locked_input = true};
+                           .has_locked_input = true,
+                           .is_merge_action = true};
     part->n_returning = returned->n;
     part->returning = arena_array(p->arena, struct target, returned->n + 1);
     for (uint32_t i = 0; i < returned->n; i++) {

@@ -774,6 +774,7 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
                           .returned = q->returned,
                           .in_with = q->in_with,
                           .has_locked_input = q->has_locked_input,
+                          .is_merge_action = q->is_merge_action,
                           .shares = !is_fed_from_outside(p, q)};
     set_returned(p, own, &returned);
     if (q->command != PLAN_INSERT) {

@@ -32,7 +32,7 @@ struct plan_target_index {
     struct plan_list inputs;
     struct plan_list expr_texts; /* of a unique one, beside exprs: for errors */
     struct plan_list items; /* inverted: offsets of struct plan_item_source; exprs has every key */
-    plan_off exclusion; /* struct plan_exclusion; 0 = none */
+    plan_off exclusion;     /* struct plan_exclusion; 0 = none */
     uint32_t vector_class, dimensions; /* These describe the key of a vector index. */
 };
 
@@ -51,8 +51,8 @@ enum plan_check_kind {
     PLAN_CHECK_NOT_NULL, /* Of a virtual column, whose name it has. */
 };
 struct plan_check {
-    uint8_t kind;  /* enum plan_check_kind */
-    plan_off name; /* of the constraint or the view */
+    uint8_t kind;     /* enum plan_check_kind */
+    plan_off name;    /* of the constraint or the view */
     plan_off program; /* over the full row: false fails */
 };
 
@@ -76,8 +76,8 @@ struct plan_foreign_key {
     bool deferrable; /* Unless `reverse` is set, the session checks it, and no storage is named. */
     bool restricts;  /* reverse: no other row may stand in for the one whose key goes */
     bool follows_move; /* reverse: a row that moves to another partition counts as updated */
-    char action;     /* reverse: 'c' CASCADE, 'n' SET NULL, 'd' SET DEFAULT; 0 = none */
-    uint16_t schema; /* the storage searched: the parent's key, or the child's index or table */
+    char action;       /* reverse: 'c' CASCADE, 'n' SET NULL, 'd' SET DEFAULT; 0 = none */
+    uint16_t schema;   /* the storage searched: the parent's key, or the child's index or table */
     struct plan_list columns;       /* full-row positions of this side */
     struct plan_list places;        /* their places in the constraint, pairwise */
     struct plan_list key;           /* plan_key_part of the searched storage (leading parts used) */
@@ -146,7 +146,7 @@ struct plan_target {
     struct plan_list checks;       /* offsets of struct plan_check */
     struct plan_list foreign_keys; /* offsets of struct plan_foreign_key, in firing order */
     bool hidden_rowid;
-    plan_off distribution; /* struct plan_key_part that gives new row IDs their bucket, or 0 */
+    plan_off distribution;      /* struct plan_key_part that gives new row IDs their bucket, or 0 */
     struct plan_list generated; /* offsets of struct plan_generated */
     struct plan_list virtuals;  /* The full-row positions of the virtual columns. */
     struct plan_list triggers;  /* offsets of struct plan_trigger, in the order of their names */
@@ -155,7 +155,7 @@ struct plan_target {
     bool has_whole;
     struct plan_list whole;
     bool gathers_moves; /* of such a table: a row that goes and one that comes were an UPDATE */
-    plan_off capture;        /* A struct plan_capture, or 0. */
+    plan_off capture;   /* A struct plan_capture, or 0. */
     plan_off identity_error; /* A struct plan_identity_error, or 0. */
 };
 
@@ -220,6 +220,7 @@ struct plan_modify {
     plan_off recheck; /* The first struct plan_recheck, or 0. */
     /* A LOCK_ROWS below has locked the rows, so their keys are not those of the snapshot. */
     bool has_locked_input;
+    bool is_merge_action; /* A row that the statement has already written is an error. */
 };
 
 /* The triggers of a relation that is not written itself; its target has no storages.

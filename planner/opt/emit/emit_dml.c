@@ -788,6 +788,7 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
     struct plan_modify m = {
         .role = role_of(q), .command = q->command, .n_carried = (uint16_t)n->n_carried};
     m.has_locked_input = q->has_locked_input || q->leaves;
+    m.is_merge_action = q->is_merge_action;
     emit_base(p, n, kids, &m.op);
     if (q->leaves)
         value_needs_add_all(p);
