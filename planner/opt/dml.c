@@ -8,6 +8,7 @@
 #include "planner/opt/key_hints.h"
 #include "planner/opt/node/value_needs.h"
 #include "planner/opt/partitioned.h"
+#include "planner/rewrite/constant_propagation.h"
 #include "planner/rewrite/recheck.h"
 #include "types/expr/setting_reader.h"
 #include "types/func/func_oid.h"
@@ -535,7 +536,6 @@ static int plan_by_rows(struct planner *p, struct query *q, struct pnode **out, 
     struct pnode *source;
     struct expr **terms = NULL; /* of an INSERT: COPY's WHERE */
     uint32_t n_terms = 0, cap = 0;
-    split_terms(p->arena, q->where, &terms, &n_terms, &cap);
     struct recheck *recheck = NULL;
     int rc = 0;
     struct rel *target = p->b->rels[q->target_rel];
@@ -543,6 +543,8 @@ static int plan_by_rows(struct planner *p, struct query *q, struct pnode **out, 
         target->lock = KV_LOCK_UPDATE; /* The server locks the rows that it sends. */
     if (q->command != PLAN_INSERT && !is_written_elsewhere(target))
         rc = recheck_plan(p, q, &recheck, err);
+    propagate_partition_keys(p, q);
+    split_terms(p->arena, q->where, &terms, &n_terms, &cap);
     p->key_hints = key_hints_for_write(p, target, terms, n_terms);
     if (rc == 0)
         rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);

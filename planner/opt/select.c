@@ -14,6 +14,7 @@
 #include "planner/opt/partitioned.h"
 #include "planner/opt/sum_offsets.h"
 #include "planner/opt/window_order.h"
+#include "planner/rewrite/constant_propagation.h"
 #include "planner/rewrite/recheck.h"
 #include "types/func/func_oid.h"
 
@@ -890,6 +891,7 @@ static int plan_body(struct planner *p, struct query *q, struct pnode **out, str
     struct expr **terms = NULL;
     uint32_t n_terms = 0, cap = 0;
     lower_having(p, q);
+    propagate_partition_keys(p, q);
     split_terms(p->arena, q->where, &terms, &n_terms, &cap);
     int rc = plan_rows_needed(p, q, terms, n_terms, sort_keys(p, q), out, err);
     if (rc == 0 && q->has_agg && q->has_srf)

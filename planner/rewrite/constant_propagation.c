@@ -2,7 +2,10 @@
 #include "planner/rewrite/constant_propagation.h"
 
 #include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "planner/catalog/deparse/partition_index.h"
 #include "types/expr/imply.h"
+#include "types/type/user_type.h"
 
 enum { FACTS_MAX = 16 };
 
@@ -106,4 +109,175 @@ void propagate_constants(struct planner *p, struct query *q)
         return;
     add_derived(&f, &q->where);
     propagate_into_joins(&f, q->from);
+}
+
+/* ---- partitions in several tablespaces ---- */
+
+/* A row that violates one of these conditions cannot contribute to the result. They are all strict,
+ * so a row that an outer join fills with nulls in its place cannot contribute either. */
+struct premise {
+    const struct premise *next;
+    struct expr *term;
+    uint32_t side; /* Which argument of `term` is the column. */
+};
+
+struct premises {
+    struct planner *p;
+    bool has_distant_table;
+    const struct premise *facts; /* They compare a column with values. */
+    const struct premise *links; /* They equate two columns, and appear once for each side. */
+};
+
+static void add_premise(struct planner *p, const struct premise **list, struct expr *term,
+                        uint32_t side)
+{
+    struct premise premise = {*list, term, side};
+    *list = arena_memdup(p->arena, &premise, sizeof premise);
+}
+
+/* A value that can fail is copied only where that may save a visit to another region. */
+static bool compares_with_values(const struct premises *s, const struct expr *term, uint32_t side)
+{
+    for (uint32_t i = 0; i < term->n_args; i++) {
+        const struct expr *e = term->args[i];
+        bool is_stable =
+            is_row_independent(e) && may_copy_expr(e) && !(expr_traits(e) & EXPR_HAS_VOLATILE);
+        if (i != side && !(s->has_distant_table ? is_stable : is_value(e)))
+            return false;
+    }
+    return true;
+}
+
+static void note_premises(struct premises *s, struct expr *e)
+{
+    if (!e)
+        return;
+    for (uint32_t i = 0; e->op == EXPR_AND && i < e->n_args; i++)
+        note_premises(s, e->args[i]);
+
+    bool is_any = e->op == EXPR_ANY_ARRAY && oper_strategy(e->oper) == STRATEGY_EQ;
+    bool is_list = (e->op == EXPR_IN || is_any) && !e->sub;
+    uint32_t side_count = is_equality(e) ? 2 : is_list;
+    for (uint32_t side = 0; side < side_count; side++, compute_tick(1)) {
+        const struct expr *column = e->args[side], *other = e->args[!side];
+        /* Records have two kinds of equality, = and *=. */
+        if (expr_bare(column)->op != EXPR_COLUMN || type_is_record(column->type))
+            continue;
+        if (!is_list && expr_bare(other)->op == EXPR_COLUMN && other->type == column->type)
+            add_premise(s->p, &s->links, e, side);
+        else if (compares_with_values(s, e, side))
+            add_premise(s->p, &s->facts, e, side);
+    }
+}
+
+static bool needs_partner(const struct join_node *j)
+{
+    return j->type == PLAN_JOIN_INNER || j->type == PLAN_JOIN_SEMI;
+}
+
+/* Notes the conditions that hold for every row of `j`. */
+static void note_join_premises(struct premises *s, const struct join_node *j)
+{
+    for (; j && !j->is_leaf && j->type != PLAN_JOIN_FULL; j = j->left) {
+        if (needs_partner(j)) {
+            note_premises(s, j->on);
+            note_join_premises(s, j->right);
+        }
+    }
+}
+
+/* Returns a fact about the column of `link`, or NULL if the other column has one already. */
+static const struct premise *follow_link(const struct premises *s, const struct premise *link)
+{
+    const struct premise *found = NULL;
+    for (const struct premise *fact = s->facts; fact; fact = fact->next, compute_tick(1)) {
+        const struct expr *column = fact->term->args[fact->side];
+        if (expr_equal(column, link->term->args[!link->side]))
+            return NULL;
+        if (expr_equal(column, link->term->args[link->side]) &&
+            fact->term->collation == link->term->collation)
+            found = fact;
+    }
+    return found;
+}
+
+/* Adds the relations that have a row in every row of `j`. */
+static void add_preserved(const struct join_node *j, struct relset *rels)
+{
+    for (; j && !j->is_leaf && j->type != PLAN_JOIN_FULL; j = j->left)
+        if (j->type == PLAN_JOIN_INNER)
+            add_preserved(j->right, rels);
+    if (j && j->is_leaf)
+        relset_add(rels, j->rel);
+}
+
+/* Returns `condition`, which filters the rows of `j`, with what follows for their columns. */
+static struct expr *add_conclusions(struct premises s, const struct join_node *j,
+                                    struct expr *condition)
+{
+    struct relset preserved = {0};
+    add_preserved(j, &preserved);
+
+    for (const struct premise *known = NULL; known != s.facts;) {
+        known = s.facts;
+        for (const struct premise *link = s.links; link; link = link->next) {
+            const struct premise *fact = follow_link(&s, link);
+            if (!fact)
+                continue;
+
+            struct expr *derived = expr_clone(s.p->arena, fact->term);
+            derived->args[fact->side] = link->term->args[!link->side];
+            add_premise(s.p, &s.facts, derived, fact->side);
+
+            const struct expr *column = expr_bare(derived->args[fact->side]);
+            if (gains(s.p, column) && relset_has(&preserved, column->rel))
+                condition = expr_both(s.p->arena, condition, derived);
+        }
+    }
+    return condition;
+}
+
+/* Returns `j` with conditions for the right sides of its left joins, semi-joins and anti-joins. */
+static struct join_node *restrict_partners(struct premises s, struct join_node *j)
+{
+    if (!j || j->is_leaf || j->type == PLAN_JOIN_FULL || j == s.p->planned.join)
+        return j;
+
+    struct join_node copy = *j;
+    copy.left = restrict_partners(s, j->left);
+    if (!j->null_aware && j->type != PLAN_JOIN_SINGLE) {
+        if (!needs_partner(j)) {
+            note_premises(&s, j->on);
+            note_join_premises(&s, j->right);
+        }
+        if (j->type != PLAN_JOIN_INNER)
+            copy.on = add_conclusions(s, j->right, j->on);
+        copy.right = restrict_partners(s, j->right);
+    }
+
+    bool is_same = copy.left == j->left && copy.right == j->right && copy.on == j->on;
+    return is_same ? j : arena_memdup(s.p->arena, &copy, sizeof copy);
+}
+
+void propagate_partition_keys(struct planner *p, struct query *q)
+{
+    if (!q->from || q->from->is_leaf || q->merge || (p->statement_traits & EXPR_SETS_SETTING))
+        return;
+
+    struct premises s = {.p = p};
+    bool has_partitions = false;
+    for (uint32_t i = 0; i < p->b->n_rels && !s.has_distant_table; i++) {
+        const struct rel *rel = p->b->rels[i];
+        if (!rel || !rel->partitioned || !is_partitioned(rel->object))
+            continue;
+        has_partitions = true;
+        s.has_distant_table = partition_spans_tablespaces(p->b->view, rel->object);
+    }
+    if (!has_partitions || !OPTIMIZATION_CHOOSES(partition_key_propagation, s.has_distant_table))
+        return;
+
+    note_premises(&s, q->where);
+    note_join_premises(&s, q->from);
+    q->where = add_conclusions(s, q->from, q->where);
+    q->from = restrict_partners(s, q->from);
 }

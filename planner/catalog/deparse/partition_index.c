@@ -117,9 +117,12 @@ static bool find_other_tablespace(const struct catalog_view *view, const struct 
 }
 
 /* A statement asks the leaders of all tables in its plan, and some of these may be far away. */
-static bool spans_tablespaces(const struct catalog_view *view, const struct cat_object *table)
+bool partition_spans_tablespaces(const struct catalog_view *view, const struct cat_object *table)
 {
     enum { DEPTH_MAX = 4 };
+    const struct partition_index *index = catalog_memo_find(view->catalog, table->oid);
+    if (index)
+        return index->spans_tablespaces;
     return OPTIMIZATION(tablespace_pruning) &&
            find_other_tablespace(view, table, DEPTH_MAX, &(uint32_t){UINT32_MAX});
 }
@@ -139,7 +142,7 @@ static const struct partition_index *build_index(const struct catalog_view *view
         arena_done(&arena);
         return NULL;
     }
-    b.index->spans_tablespaces = spans_tablespaces(view, table);
+    b.index->spans_tablespaces = partition_spans_tablespaces(view, table);
     struct catalog_memo *memo = arena_new(&arena, struct catalog_memo);
     *memo = (struct catalog_memo){.oid = table->oid, .value = b.index, .arena = arena};
     catalog_memo_add(view->catalog, memo);
@@ -169,7 +172,7 @@ const struct partition_index *partition_index_of(const struct catalog_view *view
         return index;
     struct catalog_view committed = *view;
     committed.overlay = NULL;
-    if (!has_many_partitions(&committed, table) && !spans_tablespaces(&committed, table))
+    if (!has_many_partitions(&committed, table) && !partition_spans_tablespaces(&committed, table))
         return NULL;
     return build_index(&committed, env, table, type, rules);
 }

@@ -32,6 +32,10 @@ struct partition_index {
     struct partition_entry *entries; /* Sorted by `low`, then by `high`. */
 };
 
+/* Returns whether the partitions of a partitioned table are in several tablespaces. The answer may
+ * ignore uncommitted changes. */
+bool partition_spans_tablespaces(const struct catalog_view *view, const struct cat_object *table);
+
 /* Compares two limits, under the rules of a locale unless those are NULL. */
 int partition_index_compare(uint32_t type, const char *rules, const struct partition_limit *a,
                             const struct partition_limit *b);
