@@ -13,6 +13,7 @@
 #include "planner/opt/limit_pushdown.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
+#include "planner/opt/join_partitions.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/partitioned.h"
 
@@ -56,6 +57,7 @@ static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, u
     if (rel->partitioned) {
         int rc = plan_partitioned_scan(p, rel, terms, n_terms, order, n_order, &out->node, err);
         out->leads = !rc && p->limit && out->node->n_order;
+        out->risk = rc ? 0 : join_partitions_penalty(rel);
         return rc;
     }
     int rc = plan_rel(p, rel, terms, n_terms, order, n_order, &out->node, err);

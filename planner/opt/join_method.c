@@ -23,6 +23,7 @@
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/range_terms.h"
 #include "planner/opt/node/row_hints.h"
+#include "planner/opt/join_partitions.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/semi_reduction.h"
 #include "planner/opt/subquery_cache.h"
@@ -358,6 +359,8 @@ static bool may_parameterize(const struct planner *p, const struct unit *l, cons
     enum { OPEN_US = 10 };
     uint32_t traits = 0;
     double opened = 2 * l->node->rows * (l->leads ? 1 - p->unread_in_order : 1) * OPEN_US;
+    if (r->again && join_partitions_are_selected(p, l, r, ask))
+        opened = 0;
     if (!(r->again || r->tree) || !ask->n_terms ||
         !OPTIMIZATION_CHOOSES(parameterized_subquery, opened < r->node->cost))
         return false;
@@ -689,6 +692,7 @@ struct choice {
     const struct join_request *ask;
     /* The best plan so far. The fields that do not depend on the join method are set in advance. */
     struct unit *best;
+    const struct unit *left, *right;
     uint32_t n_offered;
     bool in_order;
 };
@@ -735,6 +739,9 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     /* Cancel the cost of the lookups, so that the forced lookup join wins. */
     if (!r && OPTIMIZATION_IS_FORCED(lookup_join))
         u.risk = l->risk - own;
+    const struct unit *inner = l == c->left ? c->right : c->left;
+    if (!r && inner->again && !join_partitions_are_selected(c->p, l, inner, c->ask))
+        u.risk += join_partitions_penalty(inner->again);
     u.risk += guided_search_penalty(c->p, n);
     if (c->ask->ranking)
         join_ranking_add(c->ask->ranking, &u);
@@ -941,7 +948,7 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
                const struct join_request *ask, struct unit *out, struct err *err)
 {
     struct join_terms t;
-    struct choice c = {.p = p, .ask = ask, .best = out};
+    struct choice c = {.p = p, .ask = ask, .best = out, .left = l, .right = r};
     int rc = compute_check(100, err);
     if (!rc)
         rc = mem_check(p->arena->account, err);

@@ -12,6 +12,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/opt/join_learned.h"
+#include "planner/opt/join_partitions.h"
 #include "planner/opt/join_ranking.h"
 
 /* PAIRS_MAX is the number of pairs of subplans that one join order search may examine. A join with
@@ -96,7 +97,9 @@ static double score_without_subqueries(const struct unit *u)
 
 static bool may_be_looked_up(const struct unit *u)
 {
-    return u->rel || u->tree || (u->again && u->again->kind == REL_TABLE && !u->again->partitioned);
+    if (u->again && u->again->partitioned)
+        return join_partitions_penalty(u->again) > 0;
+    return u->rel || u->tree || (u->again && u->again->kind == REL_TABLE);
 }
 
 /* Returns a lower bound on the score of any join of `l` and `r`. A table that may be read by

@@ -4,6 +4,7 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/foreign.h"
 #include "planner/catalog/system_table.h"
+#include "planner/opt/join_partitions.h"
 #include "planner/opt/node/speculation.h"
 #include "planner/opt/partitioned.h"
 
@@ -90,7 +91,7 @@ static bool may_meet_remote_writes(const struct planner *p)
 uint32_t count_parameterized_tables(const struct planner *p, const struct rel *rel)
 {
     uint32_t n = 0;
-    if (rel->lock)
+    if (rel->lock && (join_partitions_penalty(rel) <= 0 || has_foreign_table(rel)))
         return 0;
     if (rel->kind == REL_TABLE && rel->object->relation->system)
         return system_table_has_keys(rel->object->oid);
