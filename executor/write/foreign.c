@@ -547,7 +547,8 @@ static const struct plan_foreign_key *find_partition(const struct plan *bytes,
     return f;
 }
 
-/* Returns the variant of the key for the partition that would hold the referenced row. */
+/* Returns the variant of the key for the partition that would hold the referenced row. Sets *out
+ * to NULL if the bounds of a referencing partition exclude the key. */
 static int choose_partition(struct foreign_key *key, const struct datum *values,
                             const struct plan_foreign_key **out, struct err *err)
 {
@@ -558,15 +559,17 @@ static int choose_partition(struct foreign_key *key, const struct datum *values,
     if (program_is_absent(&key->choice) && program_open(x, f->choice, &key->choice, err))
         return err->code;
     struct batch *row = batch_for(x, key->target->n_row);
-    uint32_t type = TYPE_OID, n_ok;
-    struct vec oid;
+    uint32_t type = f->reverse ? TYPE_BOOL : TYPE_OID, n_ok;
+    struct vec choice;
     row->n_rows = 1;
     for (uint32_t k = 0; k < f->columns.n; k++)
         vec_const(&row->cols[plan_list_get(&x->plan->plan, f->columns, k)], &values[k], 1,
                   row->arena);
-    int rc = programs_eval(x, &key->choice, 1, &type, row, &oid, &n_ok, err);
-    if (!rc)
-        *out = find_partition(&x->plan->plan, f, (uint32_t)vec_datum(&oid, 0).u.i64);
+    int rc = programs_eval(x, &key->choice, 1, &type, row, &choice, &n_ok, err);
+    if (!rc && f->reverse)
+        *out = vec_datum(&choice, 0).u.b ? f : NULL;
+    else if (!rc)
+        *out = find_partition(&x->plan->plan, f, (uint32_t)vec_datum(&choice, 0).u.i64);
     batch_destroy(row);
     return rc;
 }
@@ -609,7 +612,11 @@ int foreign_check(struct foreign_key *key, const struct datum *values, struct er
         return ask_session(key,
                            (struct exec_foreign){.key_count = 1, .is_immediate = !f->deferrable},
                            values, NULL, &settled, err);
-    if (choose_partition(key, values, &f, err) || take_snapshot(key, f, err) ||
+    if (choose_partition(key, values, &f, err))
+        return err->code;
+    if (!f)
+        return 0;
+    if (take_snapshot(key, f, err) ||
         find_row(t, f, &key->read, values, is_no_action, &seen, &found, err))
         return err->code;
     if (found != f->reverse)
@@ -746,7 +753,8 @@ static uint32_t make_probes(struct foreign_key *key, const struct datum *values,
         struct search search = {0};
         compute_tick(1);
         if (has_null(values, n) || choose_partition(key, values, &search.f, &ignored) ||
-            search.f->full_scan || !convert_keys(key->target, search.f, values, arena, converted) ||
+            !search.f || search.f->full_scan ||
+            !convert_keys(key->target, search.f, values, arena, converted) ||
             search_key(key->target, &search, converted, arena, &ignored))
             continue;
         probes[probe_count++] =

@@ -91,7 +91,8 @@ struct plan_foreign_key {
     plan_off locator;
     /* A partitioned parent: a program over the full row that gives the OID of the partition to
      * search, and the same key for each, by OID. A key without one is searched in the parent's own
-     * storage, which is empty. */
+     * storage, which is empty. With `reverse`, the program is instead a condition that is false if
+     * the bounds of the referencing partition exclude the key. */
     plan_off choice;
     struct plan_list partitions;
     /* The searched table. If `schema` is a secondary index, the two lists have the plan_key_part

@@ -388,7 +388,12 @@ static int add_keys_to(struct planner *p, const struct rel *rel, const struct ca
                 bind_use(p->b, other->oid, KV_ROW_SHARE);
                 continue;
             }
-            if (emit_foreign_key(p, self, other, c, true, action, &f, err))
+            struct expr *may_refer;
+            if (emit_foreign_key(p, self, other, c, true, action, &f, err) ||
+                referrer_bind_condition(p, rel, other, c, &may_refer, err))
+                return err->code;
+            if (may_refer &&
+                emit_program(p, row_input(p, rel), NULL, &may_refer, 1, false, &f.choice, err))
                 return err->code;
             f.follows_move = follows_move;
             add_key(p, keys, &f);

@@ -9,8 +9,6 @@ require_postgres_15
 use_ram_disk
 # The omitted files are large, have no room for another partition, or need PostgreSQL 18.
 : "${FILES:=$(find "$(dirname "$0")/../../sql/pg" -name '*partition*.slt' | grep -vE 'partition_(many|hash|identity)' | sort)}"
-# A changed key is looked for in all referencing partitions, unless both tables have the same bounds.
-KNOWN_LIMIT='UPDATE pmo_top SET id = 16 WHERE id = 3'
 NODES=6 REGIONS=fra,iad start_cluster "$1"
 start_postgres 'fsync = off' 'jit = off' 'autovacuum = off' "timezone = 'UTC'" 'allow_in_place_tablespaces = on'
 
@@ -74,7 +72,7 @@ BEGIN
     RAISE SQLSTATE 'UNDO0';
 EXCEPTION WHEN SQLSTATE 'UNDO0' THEN
     RETURN QUERY SELECT format(E'\\\\echo statement %s\nBEGIN; %s; ROLLBACK;', nextval('public.number'), statement)
-        FROM public.uses WHERE sum = earlier AND statement !~* 'pg_|information_schema' AND statement <> '$KNOWN_LIMIT';
+        FROM public.uses WHERE sum = earlier AND statement !~* 'pg_|information_schema';
 END \$\$;
 SQL
 
