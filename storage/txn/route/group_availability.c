@@ -39,6 +39,21 @@ bool kv_group_is_available(struct task *task, struct kv *kv, uint32_t group)
     return !code;
 }
 
+/* While replicas move, a group can have a leader without a majority of its assigned nodes. */
+bool kv_group_is_lost(struct kv *kv, uint32_t group)
+{
+    struct store_route route;
+    return store_route(kv->store, group, &route) && !kv_group_has_quorum(kv, group) &&
+           !(route.leader_node && store_node_alive(kv->store, route.leader_node)) &&
+           kv_group_has_quorum(kv, PLACE_SYSTEM_GROUP);
+}
+
+int kv_fail_lost_group(uint32_t group, struct err *err)
+{
+    err_set(err, ERR_SYSTEM_ERROR, "group %u has no leader", group);
+    return kv_hint_lost_group(group, err);
+}
+
 int kv_hint_lost_group(uint32_t group, struct err *err)
 {
     if (group == PLACE_SYSTEM_GROUP)
