@@ -12,6 +12,13 @@ int kv_table_locks_acquire(struct task *task, struct kv_txn *txn,
                            const struct kv_schema *const *schemas, uint32_t n_schemas, uint8_t mode,
                            uint8_t wait, struct err *err) MUST_CHECK;
 
+/* Returns a lost group among those that a strong lock on the table needs, or 0. */
+uint32_t kv_table_find_lost_group(struct kv *kv, const struct kv_schema *schema);
+/* Waits for the table's lost groups as any request does, and fails with system_error (58000) if one
+ * stays lost. A transaction that blocks the users of some table fails at once instead. */
+int kv_table_await_groups(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                          struct err *err) MUST_CHECK;
+
 /* The changes that a transaction may leave to its next request (transactions.md, S34). */
 enum kv_buffering {
     KV_BUFFERS_NOTHING,

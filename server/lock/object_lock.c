@@ -32,6 +32,8 @@
 #include "storage/kv_table_lock.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
+#include "storage/kv_availability.h"
+#include "planner/catalog/deparse/inherit.h"
 
 enum { METHOD_MARK = 164, METHOD_CONFIRM = 165, METHOD_RENEW = 166, METHOD_FORGET = 167 };
 enum { MARK_BYTES = 21, ID_BYTES = 16, QUEUE_MAX = 16 };
@@ -40,6 +42,7 @@ enum { STATUS_USED, STATUS_FREE, STATUS_QUEUED, STATUS_MAINTAINED };
 #define MS UINT64_C(1000000)
 #define LIFE_NS (1000 * MS)
 #define RENEW_NS (300 * MS)
+#define LOSS_CHECK_NS (250 * MS)
 /* How long after a restart the node reports every object as in use. This covers the lease on the
  * cached catalog that the node held before the restart, plus twice the clock error. */
 #define RESTART_GRACE_NS (1600 * MS)
@@ -393,11 +396,30 @@ static enum kv_wait_kind hope_for_users(const struct lock_request *a, const stru
     return KV_WAIT_FOR_HOLDERS;
 }
 
+/* Fails if the object is a table of which a part is lost. Its users may be waiting for that part,
+ * and those of the other parts must not queue behind this request meanwhile (S36). */
+static int check_parts(const struct lock_request *a, struct err *err)
+{
+    const struct cat_object *table = catalog_view_object(&a->s->view, a->oid), **family;
+    if (!table || !table->relation || !table->relation->schema)
+        return 0;
+
+    struct arena arena;
+    arena_init(&arena, &a->s->account);
+    uint32_t count = inherit_family(&a->s->view, table, &arena, &family), lost = 0;
+    for (uint32_t i = 0; i < count && !lost; i++)
+        if (family[i]->relation->schema)
+            lost = kv_table_find_lost_group(a->s->node->kv, family[i]->relation->schema);
+    arena_done(&arena);
+    return lost ? kv_fail_lost_group(lost, err) : 0;
+}
+
 /* Records the lock request on every node. Waits until no transaction uses the object in a
  * conflicting mode and no conflicting request is queued ahead. */
 static int wait_for_users(struct lock_request *a, struct object_wait *wait, struct err *err)
 {
     const mono_ns until = wait->until;
+    mono_ns check_at = env_mono_ns(a->task->env) + LOSS_CHECK_NS;
     for (;;) {
         buf_reset(&a->users);
         buf_reset(&a->before);
@@ -415,6 +437,14 @@ static int wait_for_users(struct lock_request *a, struct object_wait *wait, stru
         bool may_fail = a->has_clients || a->before.len;
         if (a->nowait && may_fail)
             return object_refuse_waiting(a->s, a->oid, err);
+
+        mono_ns now = env_mono_ns(a->task->env);
+        if (now >= check_at) {
+            if (check_parts(a, err))
+                return err->code;
+            check_at = now + LOSS_CHECK_NS;
+        }
+
         wait->until = may_fail ? until : TASK_FOREVER;
         const struct buf *blockers = clear ? &a->before : &a->users;
         struct kv_txn_id ids[QUEUE_MAX];
@@ -519,6 +549,8 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
         return 0;
     }
     int rc = kv_table_locks_check_version(s->node->kv, err);
+    if (!rc && table)
+        rc = kv_table_await_groups(task, session_kv(s), table, err);
     if (rc)
         return rc;
     struct lock_request a = {.task = task,
@@ -669,6 +701,10 @@ int object_lock_unused(struct task *task, struct session *s, const uint32_t *oid
 {
     if (kv_table_locks_check_version(s->node->kv, err))
         return err->code;
+    for (uint32_t i = 0; i < *count; i++)
+        if (tables[i] && kv_table_await_groups(task, session_kv(s), tables[i], err))
+            return err->code;
+
     struct object_locks *l = object_locks_need(s);
     uint32_t at = l->n;
     l->id = kv_txn_id_of(session_kv(s));

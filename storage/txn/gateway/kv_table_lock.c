@@ -123,6 +123,42 @@ static int check_weak_lock(struct task *task, struct kv_txn *txn, uint32_t group
     return code;
 }
 
+uint32_t kv_table_find_lost_group(struct kv *kv, const struct kv_schema *schema)
+{
+    uint32_t groups[TXN_GROUP_ID_MAX];
+    uint32_t count = kv_is_temp(schema->id) ? 0 : kv_range_add_members(kv, schema, groups, 0);
+    for (uint32_t i = 0; i < count; i++)
+        if (kv_group_is_lost(kv, groups[i]))
+            return groups[i];
+    return 0;
+}
+
+static bool blocks_users(const struct kv_txn *txn)
+{
+    for (const struct kv_held_table_lock *lock = txn->locks.tables; lock; lock = lock->next)
+        if (lock->mode > KV_SHARE_UPDATE_EXCLUSIVE)
+            return true;
+    return false;
+}
+
+int kv_table_await_groups(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                          struct err *err)
+{
+    const struct buf no_tables = {0};
+    for (uint32_t answered = 0;;) {
+        uint32_t group = kv_table_find_lost_group(txn->kv, schema);
+        if (!group || group == answered)
+            return 0;
+
+        txn->retry = KV_RETRY_NONE;
+        if (blocks_users(txn))
+            return kv_fail_lost_group(group, err);
+        if (check_weak_lock(task, txn, group, &no_tables, KV_NOWAIT, err))
+            return err->code;
+        answered = group;
+    }
+}
+
 /* The table locks that one call requests. */
 struct lock_plan {
     struct kv_txn *txn;

@@ -831,6 +831,9 @@ int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *s
 int kv_storage_announce(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                         bool rewritten, struct err *err)
 {
+    if (kv_table_await_groups(task, txn, schema, err))
+        return err->code;
+
     enum lock_creation creation = rewritten ? LOCK_CREATES_REWRITTEN : LOCK_CREATES_EMPTY;
     return change_storage(task, txn, LOCK_OP_CREATE, creation, schema, err);
 }

@@ -142,8 +142,7 @@ static int fail_no_leader(const struct txn_call *call, uint64_t now_ns, uint8_t 
     if (status == TXN_BUSY)
         return err_set(err, ERR_SYSTEM_ERROR, "group %u was too busy to accept the request in time",
                        call->group);
-    err_set(err, ERR_SYSTEM_ERROR, "group %u has no leader", call->group);
-    return kv_hint_lost_group(call->group, err);
+    return kv_fail_lost_group(call->group, err);
 }
 
 /* Megabytes are sent to who can take them now: a leader that is busy or gone is waited for without
@@ -268,8 +267,12 @@ static int64_t running_ns(const struct kv *kv)
 }
 
 /* Returns true if no leader has answered for too long. `heard_ns` is a value of running_ns. */
-static bool is_leader_overdue(const struct kv *kv, int64_t heard_ns)
+static bool is_leader_overdue(struct kv *kv, const struct txn_call *call, int64_t heard_ns)
 {
+    /* The users of a table wait behind the request for its lock (S36). */
+    if (call->op == TXN_OP_GATE && kv_group_is_lost(kv, call->group))
+        return true;
+
     int64_t gives_up = heard_ns + (int64_t)(TXN_CALL_NS + store_patience_any_us(kv->store) * 1000);
     return running_ns(kv) >= gives_up;
 }
@@ -341,7 +344,8 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
         store_count_request(kv->store, call->group);
     for (uint32_t attempt = 0;; attempt++) {
         uint64_t now = env_mono_ns(kv->env);
-        if (now >= until || (attempt && is_leader_overdue(kv, heard)) || atomic_load(&kv->stopping))
+        if (now >= until || (attempt && is_leader_overdue(kv, call, heard)) ||
+            atomic_load(&kv->stopping))
             return fail_no_leader(call, now, result->status, err);
         uint64_t left = attempt_timeout_ns(kv, call, now);
         bool maybe = false, may_send = true;
