@@ -33,6 +33,10 @@ int kv_range_report(struct task *task, struct kv *kv, uint32_t group, uint64_t b
 int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, bool is_rough,
                           struct arena *arena, struct kv_range_report *out,
                           struct err *err) MUST_CHECK;
+/* Returns whether a copy or a bulk load is still filling the physical table in this node's replica.
+ * *job is the ID of its job, or 0 if it belongs to a transaction. */
+bool kv_range_is_filling(struct task *task, struct kv *kv, uint32_t group, storage_id storage,
+                         uint64_t *job);
 /* Returns for how long this node's replica has owned the same keys. The result is 0 while keys that
  * it has released are in transit, and UINT64_MAX if it has seen no move. */
 uint64_t kv_range_settled_ms(struct kv *kv, uint32_t group);

@@ -220,6 +220,10 @@ void cluster_take(struct ctl_cluster *c, const char *status)
     for (const char *g = json_item(leaderless, NULL); g; g = json_item(leaderless, g)) {
         struct ctl_group *group = group_at(c, (uint32_t)json_number(g, "id"));
         group->tables = json_member(g, "tables");
+        if (!group->tablets) { /* A replica's list replaces this one, which has no sizes. */
+            group->tablets = json_member(g, "tablets");
+            group->settled_ms = UINT64_MAX;
+        }
         if (!group->n_replicas)
             learn_replicas(group, g);
     }

@@ -322,8 +322,11 @@ static void print_troubles(const struct ctl_cluster *c)
         printf("\n");
 }
 
+#define UNKNOWN_SIZE "?" /* No replica of the group has answered. */
+
 struct weight {
     uint64_t tablets, rows, bytes;
+    bool lacks_size;
 };
 
 static struct weight weigh_group(const struct ctl_group *g)
@@ -333,6 +336,7 @@ static struct weight weigh_group(const struct ctl_group *g)
         w.tablets++;
         w.rows += json_number(t, "rows");
         w.bytes += json_number(t, "bytes");
+        w.lacks_size |= !json_has(t, "bytes");
     }
     return w;
 }
@@ -348,7 +352,8 @@ static void print_groups(const struct ctl_cluster *c, const struct options *o)
         char id[CELL], leader[CELL], replicas[CELL], tablets[CELL], size[CELL];
         add_row(&s, (char *[]){number_text(g->id, id), leader_text(g->leader, leader),
                                replicas_text(g, replicas), (char *)g->note,
-                               number_text(w.tablets, tablets), size_text(w.bytes, size)});
+                               number_text(w.tablets, tablets),
+                               w.lacks_size ? UNKNOWN_SIZE : size_text(w.bytes, size)});
     }
     print_sheet(&s, o);
 }
@@ -360,7 +365,7 @@ struct part { /* one tablet */
     const struct ctl_group *group;
     uint64_t shard, rows, bytes;
     uint64_t storage, range, reads, writes;
-    bool has_load;
+    bool has_load, has_size;
 };
 
 static int compare_parts(const void *a, const void *b)
@@ -372,6 +377,14 @@ static int compare_parts(const void *a, const void *b)
     by = by ? by : strcmp(x->index, y->index);
     by = by ? by : (x->shard > y->shard) - (x->shard < y->shard);
     return by ? by : (x->range > y->range) - (x->range < y->range);
+}
+
+static void name_unfinished(struct part *p, uint64_t job)
+{
+    if (job)
+        snprintf(p->table, sizeof p->table, "(being filled by job %llu)", (unsigned long long)job);
+    else
+        snprintf(p->table, sizeof p->table, "(being filled)");
 }
 
 /* Every tablet, by table, index, shard and key. The caller frees. */
@@ -401,6 +414,9 @@ static struct part *list_parts(const struct ctl_cluster *c, size_t *n)
             p->reads = json_number(t, "reads_per_second");
             p->writes = json_number(t, "writes_per_second");
             p->has_load = json_has(t, "reads_per_second");
+            p->has_size = json_has(t, "bytes");
+            if (!p->table[0] && json_true(t, "filling"))
+                name_unfinished(p, json_number(t, "job"));
         }
     }
     qsort(parts, *n, sizeof *parts, compare_parts);
@@ -448,6 +464,7 @@ static size_t add_table(const struct ctl_cluster *c, struct sheet *s, const stru
     bool leads[CTL_NODES_MAX] = {0}, holds[CTL_NODES_MAX] = {0};
     uint64_t tablets = 0, rows = 0, bytes = 0, indexes = 0;
     enum ctl_state state = CTL_OK;
+    bool has_size = true;
     size_t k = 0;
     for (; k < n && is_same_table(p, &p[k]); k++) {
         const struct ctl_group *g = p[k].group;
@@ -455,6 +472,7 @@ static size_t add_table(const struct ctl_cluster *c, struct sheet *s, const stru
         tablets += !is_index;
         rows += is_index ? 0 : p[k].rows;
         bytes += p[k].bytes;
+        has_size &= p[k].has_size;
         indexes += is_index && (k == 0 || strcmp(p[k].index, p[k - 1].index) != 0);
         state = g->state > state ? g->state : state;
         for (int i = 0; i < c->n_nodes; i++) {
@@ -466,7 +484,8 @@ static size_t add_table(const struct ctl_cluster *c, struct sheet *s, const stru
     char name[CELL + 64], t[CELL], l[CELL], h[CELL], i[CELL], r[CELL], b[CELL];
     add_row(s, (char *[]){(char *)table_name(p, name), number_text(tablets, t),
                           node_set(c, leads, l), node_set(c, holds, h), (char *)states[state],
-                          number_text(indexes, i), number_text(rows, r), size_text(bytes, b)});
+                          number_text(indexes, i), has_size ? number_text(rows, r) : UNKNOWN_SIZE,
+                          has_size ? size_text(bytes, b) : UNKNOWN_SIZE});
     return k;
 }
 
@@ -676,6 +695,8 @@ static int print_tablets_json(const struct ctl_cluster *c, const char *first, co
         print_json(",\"shard\":%llu,\"group\":%u,\"leader\":%u,\"rows\":%llu,\"bytes\":%llu",
                    (unsigned long long)p->shard, p->group->id, p->group->leader,
                    (unsigned long long)p->rows, (unsigned long long)p->bytes);
+        if (!p->has_size)
+            print_json(",\"size_unknown\":true");
         print_range_json(p, find_keys(c, &bounds, p, parts + n));
         printf("}");
     }
@@ -709,8 +730,9 @@ static int run_tablets(const struct ctl_cluster *c, const struct options *o)
                                number_text(p->shard, shard), number_text(p->group->id, group),
                                leader_text(p->group->leader, leader),
                                replicas_text(p->group, replicas), (char *)p->group->note,
-                               number_text(p->rows, rows), size_text(p->bytes, size), reads, writes,
-                               (char *)keys.start, (char *)keys.end});
+                               p->has_size ? number_text(p->rows, rows) : UNKNOWN_SIZE,
+                               p->has_size ? size_text(p->bytes, size) : UNKNOWN_SIZE, reads,
+                               writes, (char *)keys.start, (char *)keys.end});
     }
     ctl_bounds_done(&bounds);
     bool found = s.rows > 0;

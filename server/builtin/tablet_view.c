@@ -1,7 +1,7 @@
 /* tablet_view.c: the rows of cairn_tablets.
  *
  * The ranges come from the node's directory. The groups' leaders are asked only if the query reads
- * a size or a load, so the rest of the view also works while a group is unavailable.
+ * a size or a load, and these columns are NULL for a group that is lost.
  */
 #include <stdlib.h>
 
@@ -14,6 +14,7 @@
 #include "storage/kv_range_stats.h"
 #include "storage/kv_temp.h"
 #include "storage/tablet/store.h"
+#include "storage/kv_availability.h"
 
 struct listing {
     struct view *view;
@@ -104,6 +105,8 @@ static int set_stats(struct listing *l, const struct kv_range *range, struct err
     struct view *v = l->view;
     struct kv_range_report *report = intmap_get(&l->reports, range->group);
     if (!report) {
+        if (kv_group_is_lost(l->node->kv, range->group))
+            return 0;
         report = arena_new(&l->arena, struct kv_range_report);
         if (kv_range_report(v->task, l->node->kv, range->group, 0, &l->arena, report, err))
             return err->code;
@@ -145,7 +148,8 @@ static void add_range(struct listing *l, const struct subject *s, const struct k
 
     struct store_route route;
     view_set_int(v, "group_id", range->group);
-    if (store_route(l->node->store, range->group, &route) && route.leader_node)
+    if (store_route(l->node->store, range->group, &route) && route.leader_node &&
+        !kv_group_is_lost(l->node->kv, range->group))
         view_set_int(v, "leader", route.leader_node);
 }
 

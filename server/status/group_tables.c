@@ -5,6 +5,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/status/status.h"
 #include "storage/kv_recovery.h"
+#include "storage/kv_range.h"
 
 /* Appends a pointer to each of the object's physical tables that passes the test. */
 static void list_schemas(struct kv *kv, const struct cat_object *obj, uint32_t group,
@@ -51,6 +52,61 @@ void group_tables_put(struct task *task, struct sql_node *node, uint32_t group, 
     buf_put_u8(out, ']');
     buf_done(&schemas);
     buf_done(&name);
+    catalog_unref(catalog);
+}
+
+struct tablet_listing {
+    struct kv *kv;
+    const struct catalog *catalog;
+    uint32_t group, count;
+    struct buf *out;
+};
+
+/* `index` is NULL for the table's own rows. */
+static void put_tablets(struct tablet_listing *l, const struct cat_object *table,
+                        const struct cat_index *index)
+{
+    const struct kv_schema *schema = index ? index->schema : table->relation->schema;
+    if (!schema || !kv_schema_uses_group(l->kv, schema, l->group))
+        return;
+
+    struct arena arena;
+    arena_init(&arena, NULL);
+    for (uint16_t shard = 0; shard < schema->n_shards; shard++) {
+        struct kv_ranges ranges = kv_range_list(l->kv, schema, shard, &arena);
+        for (uint32_t i = 0; i < ranges.count; i++) {
+            if (ranges.items[i].group != l->group)
+                continue;
+            json_printf(l->out, "%s{\"storage\":%llu,\"shard\":%u,\"range\":%u",
+                        l->count++ ? "," : "", (unsigned long long)schema->id, shard, i);
+            json_put_member(l->out, "database", name_of(l->catalog, table->db_oid));
+            json_put_member(l->out, "schema", name_of(l->catalog, table->namespace_oid));
+            json_put_member(l->out, "table", table->name);
+            if (index)
+                json_put_member(l->out, "index", index->name);
+            buf_put_u8(l->out, '}');
+        }
+    }
+    arena_done(&arena);
+}
+
+void group_tables_put_tablets(struct task *task, struct sql_node *node, uint32_t group,
+                              struct buf *out)
+{
+    struct catalog *catalog = node_catalog_get(node->catalog, NULL);
+    struct tablet_listing listing = {node->kv, catalog, group, .out = out};
+    const struct cat_object *obj;
+    buf_put_u8(out, '[');
+    for (uint64_t at = 0; catalog && (obj = catalog_next(catalog, &at)); task_tick(task, 10)) {
+        const struct cat_relation *table = obj->relation;
+        if (!table || table->system)
+            continue;
+        put_tablets(&listing, obj, NULL);
+        for (uint32_t i = 0; i < table->n_indexes; i++)
+            if (table->indexes[i].storage != table->storage)
+                put_tablets(&listing, obj, &table->indexes[i]);
+    }
+    buf_put_u8(out, ']');
     catalog_unref(catalog);
 }
 

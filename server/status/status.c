@@ -160,13 +160,20 @@ static void put_tablet_totals(const struct kv_range_report *tablets, struct buf 
 }
 
 /* The bounds of a range are values of rows, so the status has only its position in the shard. */
-static void put_tablet(struct kv *kv, const struct kv_range_stats *t, const struct owners *owners,
-                       struct buf *out)
+static void put_tablet(struct task *task, struct kv *kv, const struct kv_range_stats *t,
+                       const struct owners *owners, struct buf *out)
 {
     json_printf(out, "{\"storage\":%llu,\"shard\":%u,\"rows\":%llu,\"bytes\":%llu",
                 (unsigned long long)t->range.storage, t->range.shard, (unsigned long long)t->rows,
                 (unsigned long long)t->bytes);
     put_owner(owners, t->range.storage, out);
+
+    /* The target of a copy enters the catalog only when it is complete. */
+    uint64_t job;
+    if (t->range.storage >= PLACE_SYSTEM_STORAGES && !find_owner(owners, t->range.storage) &&
+        kv_range_is_filling(task, kv, t->range.group, t->range.storage, &job))
+        json_printf(out, ",\"filling\":true,\"job\":%llu", (unsigned long long)job);
+
     if (t->table)
         json_printf(out, ",\"range\":%u,\"reads_per_second\":%u,\"writes_per_second\":%u",
                     kv_range_count_before(kv, &t->range), (unsigned)ceil(t->reads),
@@ -205,7 +212,8 @@ static struct kv_range_report list_tablets(struct kv *kv, const struct store_gro
     struct kv_range_report all = {
         arena_array(arena, struct kv_range_stats, g->n_tablets + ranges.count + 1)};
     for (const struct store_tablet_status *t = g->tablets; t < g->tablets + g->n_tablets; t++) {
-        struct kv_range_stats tree = {{t->storage, t->shard}, .bytes = t->bytes, .rows = t->rows};
+        struct kv_range_stats tree = {
+            {t->storage, t->shard, .group = g->group_id}, .bytes = t->bytes, .rows = t->rows};
         bool is_replaced = ranges.items && (kv_range_has_moved(kv, t->storage) ||
                                             bsearch(&tree.range, ranges.items, ranges.count,
                                                     sizeof tree, compare_tree));
@@ -218,13 +226,13 @@ static struct kv_range_report list_tablets(struct kv *kv, const struct store_gro
     return all;
 }
 
-static void put_tablets(struct kv *kv, const struct kv_range_report *tablets,
+static void put_tablets(struct task *task, struct kv *kv, const struct kv_range_report *tablets,
                         const struct owners *owners, struct buf *out)
 {
     buf_put_text(out, ",\"tablets\":[");
     for (uint32_t i = 0; i < tablets->count; i++) {
         buf_put_text(out, i ? "," : "");
-        put_tablet(kv, &tablets->items[i], owners, out);
+        put_tablet(task, kv, &tablets->items[i], owners, out);
     }
     buf_put_u8(out, ']');
 }
@@ -256,7 +264,8 @@ static void begin_group(const struct store_group_status *g, bool first, struct b
 /* Lists the data groups that seem to have no leader, with their tables. This includes groups of
  * which no live node has a replica. `local` has this node's replicas in the order of their IDs. */
 static void put_leaderless(struct task *task, struct sql_node *node,
-                           const struct store_group_status *local, size_t n_local, struct buf *out)
+                           const struct store_group_status *local, size_t n_local, bool is_summary,
+                           struct buf *out)
 {
     const struct store *store = node->store;
     const char *separator = "";
@@ -278,6 +287,10 @@ static void put_leaderless(struct task *task, struct sql_node *node,
             buf_printf(out, "%s%u", i ? "," : "", holder);
         buf_put_text(out, "],\"tables\":");
         group_tables_put(task, node, id, out);
+        if (!is_summary && !is_local) {
+            buf_put_text(out, ",\"tablets\":");
+            group_tables_put_tablets(task, node, id, out);
+        }
         buf_put_u8(out, '}');
         separator = ",";
     }
@@ -308,7 +321,7 @@ static void put_groups(struct task *task, struct sql_node *node, bool is_summary
         if (is_summary)
             put_tablet_totals(&tablets, out);
         else
-            put_tablets(node->kv, &tablets, &owners, out);
+            put_tablets(task, node->kv, &tablets, &owners, out);
 
         /* The groups are listed one after another, so a reader must know of moves in between. */
         uint64_t settled_ms = kv_range_settled_ms(node->kv, g->group_id);
@@ -318,7 +331,7 @@ static void put_groups(struct task *task, struct sql_node *node, bool is_summary
     }
     catalog_unref(catalog);
     buf_put_u8(out, ']');
-    put_leaderless(task, node, groups, n, out);
+    put_leaderless(task, node, groups, n, is_summary, out);
 }
 
 static void put_sessions(struct task *task, struct sql_node *node, struct arena *arena,

@@ -135,7 +135,7 @@ export interface NodeStatus {
   /** The voting nodes are about to depend on one zone. */
   vote_change_risks_zone?: boolean;
   groups?: GroupStatus[];
-  leaderless?: { id: number; replicas: number[] }[];
+  leaderless?: { id: number; replicas: number[]; tablets?: Omit<Tablet, "rows" | "bytes">[] }[];
 }
 
 export interface ClusterNode extends Member {
@@ -204,9 +204,11 @@ export function mergeGroups(nodes: ClusterNode[]): Group[] {
   );
   const groups = [...reports.values()].map((ofGroup) => mergeGroup(ofGroup, byId));
   // A group that has lost all its replicas appears only in the lists of leaderless groups.
-  for (const { id, replicas } of nodes.flatMap((node) => node.status?.leaderless ?? [])) {
-    if (!groups.some((group) => group.id === id))
-      groups.push({ id, replicas, usable: [], coming: [] });
+  for (const { id, replicas, tablets } of nodes.flatMap((node) => node.status?.leaderless ?? [])) {
+    if (groups.some((group) => group.id === id)) continue;
+    const group: Group = { id, replicas, usable: [], coming: [] };
+    if (tablets) group.tablets = tablets.map((tablet) => ({ ...tablet, rows: NaN, bytes: NaN }));
+    groups.push(group);
   }
   return groups.sort((a, b) => a.id - b.id);
 }

@@ -6,6 +6,8 @@
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_range_stats.h"
 #include "storage/txn/route/txn_route.h"
+#include "storage/txn/entry/txn_apply.h"
+#include "storage/txn/entry/txn_stage.h"
 
 /* A statement that only wants an estimate waits so long for a leader. */
 #define NEAREST_WAIT_NS (2000 * TXN_MS)
@@ -122,6 +124,34 @@ int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, bool
 {
     struct report_request request = {ASK_LOCAL, UINT64_MAX, is_rough};
     return report(task, kv, group, request, arena, out, err);
+}
+
+struct filling_check {
+    struct kv *kv;
+    uint32_t group;
+    storage_id storage;
+    bool is_filling;
+    uint64_t job;
+};
+
+static void check_filling(struct task *task, void *arg)
+{
+    struct filling_check *c = arg;
+    const struct txn_group *g = txn_local_group(c->kv, c->group);
+    struct txn_bulk bulk;
+    c->is_filling = g && store_group(c->kv->store, c->group) &&
+                    txn_state_bulk(g->group, c->storage, &bulk) && bulk.filling != TXN_BULK_DROPPED;
+    if (c->is_filling)
+        c->job = txn_stage_find_job(g->group, c->storage);
+}
+
+bool kv_range_is_filling(struct task *task, struct kv *kv, uint32_t group, storage_id storage,
+                         uint64_t *job)
+{
+    struct filling_check check = {kv, group, storage};
+    core_call(task, store_group_core(kv->store, group), task->cls, check_filling, &check);
+    *job = check.job;
+    return check.is_filling;
 }
 
 uint64_t kv_range_settled_ms(struct kv *kv, uint32_t group)
