@@ -37,6 +37,17 @@ check 'co-location across tablespaces' 'ERROR:  55000' \
 run 'ALTER TABLE eu_part SET TABLESPACE us'
 check 'a family moves together' "us{iad} $(groups_of eu_part)" "$(places '^eu_(item|part)') $(groups_of eu_item)"
 
+# ---- A removed key is found in the partition that can hold it ----
+
+run 'CREATE TABLE top (x text, k int PRIMARY KEY); INSERT INTO top (k) VALUES (1), (2), (11), (12);
+    CREATE TABLE below (k int REFERENCES top) PARTITION BY RANGE (k);
+    CREATE TABLE below_low PARTITION OF below FOR VALUES FROM (0) TO (10) TABLESPACE us;
+    CREATE TABLE below_rest PARTITION OF below DEFAULT TABLESPACE us; INSERT INTO below VALUES (1), (11)'
+for key in 1 11; do
+    check "the referenced key $key" 'ERROR:  23503' "$(state_of "DELETE FROM top WHERE k = $key")"
+done
+run 'DELETE FROM top WHERE k IN (2, 12); DROP TABLE below, top'
+
 # ---- Moves under writes ----
 
 TENANTS="CREATE TABLE sale (tenant int, id bigint GENERATED ALWAYS AS IDENTITY, n int, PRIMARY KEY (tenant, id)) PARTITION BY LIST (tenant);
@@ -96,6 +107,8 @@ run 'DROP TABLE brief_item'
 job_start 1 'ALTER TABLE eu_item SET TABLESPACE brief' 1
 run "SELECT cairn_job_pause($JOB)" >/dev/null
 job_await_state "$JOB" paused
+lists() { status tablet ls --plain | tr '\t' '|' | grep "$1"; }
+eventually lists "^(being filled by job $JOB)|"
 check 'DROP during a paused move' 'ERROR:  55000' "$(state_of 'DROP TABLESPACE brief')"
 for other in eu us; do
     check "a second move, to $other" 'ERROR:  55006' "$(state_of "ALTER TABLE eu_item SET TABLESPACE $other")"
@@ -130,11 +143,37 @@ run 'ALTER TABLE ticket SET TABLESPACE eu'
 oid=$(sql "$A" -c "SELECT 'ticket_id_seq'::regclass::oid")
 has_sequence_moved() { grep -q "event=sequence_moved oid=$oid " "$DIR"/nodes/*.log; }
 eventually has_sequence_moved
+run 'CREATE TABLE visit (k int PRIMARY KEY) PARTITION BY LIST (k) TABLESPACE eu;
+    CREATE TABLE visit_eu PARTITION OF visit FOR VALUES IN (1);
+    CREATE TABLE visit_us PARTITION OF visit FOR VALUES IN (2) TABLESPACE us'
 kill_node 4
 kill_node 5
 draws() { sql "$A" -c 'SET statement_timeout = 5000' -c "SELECT nextval('ticket_id_seq')" >"$DIR/drawn"; }
 eventually draws
 check 'its sequence continues' t "$(sql "$A" -c "SELECT $(cat "$DIR/drawn") > 1")"
+
+# ---- DDL does not wait for the lost region while it blocks others ----
+
+has_noticed() { grep -aE "event=node_(lost|alive) peer=$1" "$(node_store 1).log" | tail -n 1 | grep -q lost; }
+eventually has_noticed 4
+eventually has_noticed 5
+eventually sql "$A" -c 'CREATE TABLE IF NOT EXISTS serves () TABLESPACE eu'
+# A request looks for a leader for ten seconds, and would run into this timeout.
+TIMEOUT='SET statement_timeout = 8000'
+for statement in 'ALTER TABLE visit ADD n int' 'ALTER TABLE visit DETACH PARTITION visit_us' 'TRUNCATE visit' 'DROP TABLE visit' \
+    'CREATE TABLE visit_3 PARTITION OF visit FOR VALUES IN (3) TABLESPACE us'; do
+    check "$statement" 'ERROR:  58000' "$(state_of "$TIMEOUT; $statement")"
+done
+check 'DDL behind a user of the table' 'ERROR:  58000' "$(sql "$A" -c BEGIN -c 'INSERT INTO visit VALUES (1)' \
+    -c "\\! psql -Xq -v VERBOSITY=sqlstate $A -c '$TIMEOUT' -c 'ALTER TABLE visit ADD n int' 2>&1" -c COMMIT)"
+check 'DDL without the lost partition' '' "$(state_of 'ALTER TABLE visit DETACH PARTITION visit_eu')"
+
+# ---- The tablets of the lost region are listed ----
+
+check 'cairn_tablets' 'visit_us||' \
+    "$(state_of "SELECT DISTINCT relation, leader, bytes FROM cairn_tablets WHERE relation = 'visit_us'::regclass")"
+kill_node 6
+eventually lists '^visit_us|.*|no quorum: 0 of 3 replicas|?|?|'
 
 stop_cluster
 rm -r "$DIR/nodes"
