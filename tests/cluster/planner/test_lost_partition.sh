@@ -1,14 +1,14 @@
 #!/bin/sh
 # The tables of the SQL tests of partitions get one more partition, which is empty and in a stopped
 # region. A statement for which PostgreSQL does not use that partition must get PostgreSQL's answer.
+# A table with hash partitions has no room for another, so one of them moves there instead.
 # DDL needs all partitions, so each file's definitions and INSERTs run first. Its queries and writes
 # then run on the final tables, and are rolled back. FILES selects other files.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/postgres_source.sh"
 require_postgres_15
 use_ram_disk
-# The omitted files are large, have no room for another partition, or need PostgreSQL 18.
-: "${FILES:=$(find "$(dirname "$0")/../../sql/pg" -name '*partition*.slt' | grep -vE 'partition_(many|hash|identity)' | sort)}"
+: "${FILES:=$(find "$(dirname "$0")/../../sql/pg" -name '*partition*.slt' | sort)}"
 NODES=6 REGIONS=fra,iad start_cluster "$1"
 start_postgres 'fsync = off' 'jit = off' 'autovacuum = off' "timezone = 'UTC'" 'allow_in_place_tablespaces = on'
 
@@ -24,10 +24,14 @@ sql_across_elections "$CAIRN" -c 'CREATE TABLE here () WITH (tablets = 3); CREAT
 is_placed() { [ "$(sql "$CAIRN" -c 'SELECT bool_and(policy_met) FROM cairn_table_placement')" = t ]; }
 eventually is_placed
 
-# records FILE PATTERN FORMAT prints the statements that match the pattern.
+# records FILE PATTERN FORMAT prints the statements that match the pattern. One file re-creates the
+# table "hashed" for each type, so each of these tables gets a number and its own procedure.
 records() {
     grep -v '^#' "$1" | awk -v RS= -v pattern="$2" -v format="$3" '
         { sub(/^[^\n]*\n/, ""); sub(/\n----.*/, "") }
+        /^CREATE PROCEDURE add_hashed/ { procedure = $0; next }
+        procedure && /^CREATE TABLE hashed / { $0 = procedure "; " $0; number++ }
+        procedure { gsub(/hashed/, "hashed" number) }
         toupper($0) ~ pattern { printf format, $0 }'
 }
 
@@ -42,19 +46,22 @@ answers() {
 for file in $FILES; do
     name=$(basename "$file" .slt)
     echo "CREATE SCHEMA $name; SET search_path = $name;"
-    records "$file" '^(CREATE|ALTER TABLE|INSERT)' '%s;\n'
+    records "$file" '^(CREATE|ALTER TABLE|INSERT|DO .*CREATE TABLE)' '%s;\n'
 done >"$DIR/tables.sql"
 cat >>"$DIR/tables.sql" <<'SQL'
 SELECT format('CREATE TABLE %s_lost PARTITION OF %1$s %s TABLESPACE lost', partrelid::regclass, bound)
 FROM pg_partitioned_table, (VALUES (1, 'l', $$FOR VALUES IN ('29990101')$$),
     (1, 'r', $$FOR VALUES FROM ('29990101') TO ('29990102')$$), (2, 'l', 'DEFAULT'), (2, 'r', 'DEFAULT')) b (rank, kind, bound)
 WHERE partstrat::text = kind ORDER BY rank \gexec
+SELECT format('ALTER TABLE %s SET TABLESPACE lost', max(inhrelid::regclass::text COLLATE "C"))
+FROM pg_partitioned_table JOIN pg_inherits ON inhparent = partrelid JOIN pg_class c ON c.oid = inhrelid
+WHERE partstrat = 'h' AND relkind = 'r' GROUP BY partrelid \gexec
 SQL
 for url in "$SOURCE" "$CAIRN"; do
     psql -X -q -v VERBOSITY=sqlstate "$url" <"$DIR/tables.sql" 2>&1
 done >"$DIR/tables.out"
 check 'no definition has lost its leader' '' "$(grep -E 'ERROR:  (40|58)' "$DIR/tables.out")"
-LOST="FROM pg_class WHERE relname LIKE '%\_lost'"
+LOST="FROM pg_class WHERE relkind = 'r' AND relispartition AND reltablespace = (SELECT oid FROM pg_tablespace WHERE spcname = 'lost')"
 check 'the added partitions' "$(sql "$SOURCE" -c "SELECT count(*) $LOST")" "$(sql "$CAIRN" -c "SELECT count(*) $LOST")"
 
 # ---- The statements that PostgreSQL runs without them ----
@@ -83,7 +90,8 @@ eventually sql "$CAIRN" -c 'CREATE TABLE IF NOT EXISTS serves ()'
 for file in $FILES; do
     name=$(basename "$file" .slt)
     echo "SET search_path = $name; SET client_min_messages = error;" >"$DIR/settings.sql"
-    records "$file" '^(SELECT|WITH|INSERT|UPDATE|DELETE|MERGE)' "SELECT public.if_local(\$q\$%s\$q\$);\n" |
+    records "$file" '^PREPARE' '%s;\n' >>"$DIR/settings.sql"
+    records "$file" '^(SELECT|WITH|INSERT|UPDATE|DELETE|MERGE|EXECUTE)' "SELECT public.if_local(\$q\$%s\$q\$);\n" |
         cat "$DIR/settings.sql" - | psql -X -q -A -t "$SOURCE" 2>/dev/null | cat "$DIR/settings.sql" - >"$DIR/local.sql"
 
     # The trial has advanced PostgreSQL's sequences.
