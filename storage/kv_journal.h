@@ -94,7 +94,7 @@ void kv_journal_close(struct kv_journal_reader *reader);
  * may be false before that time. A group without a leader delays the reader, and is no error. */
 int kv_journal_next(struct task *task, struct kv_journal_reader *reader, uint64_t until_ns,
                     bool *found, struct err *err) MUST_CHECK;
-/* Acts as kv_journal_next, but considers only the change sets that the reader has fetched. */
+/* Acts as kv_journal_next, but fetches nothing except the pages of a backlog. */
 int kv_journal_next_fetched(struct task *task, struct kv_journal_reader *reader, bool *found,
                             struct err *err) MUST_CHECK;
 /* Returns the position after the current change set, which has its commit timestamp, its end LSN

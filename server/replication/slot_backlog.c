@@ -64,6 +64,10 @@ static int write_pages(struct task *task, struct writer *w, struct kv_journal_re
                        struct err *err)
 {
     while (kv_journal_reached(reader).lsn < w->to->end_lsn) {
+        w->is_full = w->last_lsn && env_mono_ns(task->env) > w->to->until;
+        if (w->is_full)
+            return 0;
+
         bool found = false;
         if (task_check(task, err) || kv_journal_next(task, reader, TASK_FOREVER, &found, err))
             return err->code;
@@ -101,6 +105,11 @@ int slot_backlog_export(struct task *task, struct sql_node *node, struct slot *s
     struct kv_journal_reader *reader = slot_backlog_open_reader(task, node, slot);
     int rc = write_pages(task, &w, reader, err);
     kv_journal_close(reader);
+
+    /* The consumer may have finished an earlier backlog meanwhile. The client then asks again. */
+    if (rc == ERR_SNAPSHOT_TOO_OLD && slot_needs_backlog(slot))
+        rc = err_set(err, ERR_SERIALIZATION_FAILURE, "replication slot \"%s\" has moved",
+                     slot->name);
 
     *is_complete = !rc && !w.is_full;
     if (*is_complete) {

@@ -2,7 +2,8 @@
  *
  * Such a *backlog* is stored in the rows (JOB_SECTION_HANDOVER, its ID, number). The rows from 1 on
  * are pages in the format of kv_journal.h, and row 0 has the last LSN of each page as a u64. They
- * never change, and slot_store.c deletes them when no slot needs them.
+ * never change, and slot_store.c deletes them when no slot needs them. Those of a canceled
+ * switchover stay until the next one.
  */
 #ifndef CAIRN_SERVER_REPLICATION_SLOT_BACKLOG_H
 #define CAIRN_SERVER_REPLICATION_SLOT_BACKLOG_H
@@ -17,6 +18,7 @@ struct slot_backlog_export {
     uint64_t end_lsn;    /* The end of the journal. */
     struct buf *entries; /* Those of a stream_list.h. */
     size_t bytes_max;    /* No change set is added that would make the entries larger. */
+    mono_ns until;       /* A backlog that takes longer to read does not fit either. */
 };
 
 /* Appends the slot's unconfirmed changes, and gives *slot the ID of this new backlog, or 0 if there

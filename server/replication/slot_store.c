@@ -17,6 +17,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "server/job/job_store.h"
+#include "server/replication/slot_owner.h"
 
 enum { FORMAT_VERSION = 1 };
 
@@ -242,7 +243,8 @@ static int sweep_row(void *arg, struct job_key key, struct buf_reader value, str
     const struct sweep *sweep = arg;
     for (size_t i = 0; i < sweep->slots.count; i++) {
         const struct slot *slot = &sweep->slots.items[i];
-        if (slot->backlog_id == key.id && slot_needs_backlog(slot) &&
+        bool is_current = slot->cluster >= slot_history_id(sweep->txn->node);
+        if (slot->backlog_id == key.id && is_current && slot_needs_backlog(slot) &&
             strcmp(slot->name, sweep->leaver) != 0)
             return 0;
     }

@@ -12,16 +12,18 @@
 #include "base/mem.h"
 #include "planner/catalog/cluster_role.h"
 #include "server/catalog/node_catalog.h"
+#include "server/replication/slot_backlog.h"
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_watch.h"
 #include "server/replication/stream_list.h"
-#include "server/replication/slot_backlog.h"
 #include "server/subscription/subscription_store.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 
 enum { POLL_MS = 100 };
+/* No cluster accepts writes while the backlogs are read. */
+enum { EXPORT_MS_MAX = 30000 };
 /* A command that was suspended for longer may have missed a forced cancellation. */
 enum { EXPIRY_US = 120 * 1000000 };
 /* A gap occupies fewer than this many LSNs beyond those that were asked for. */
@@ -64,7 +66,9 @@ static int list_slots(struct task *task, struct sql_node *node, struct stream_li
         if (!is_complete)
             continue;
 
-        if (!streams->end_lsn || slot->progress.restart.lsn < streams->restart_lsn)
+        if (!streams->end_lsn)
+            streams->restart_lsn = end.lsn;
+        if (!slot->backlog_id && slot->progress.restart.lsn < streams->restart_lsn)
             streams->restart_lsn = slot->progress.restart.lsn;
         streams->end_lsn = end.lsn;
         stream_list_put_slot(to.entries, slot);
@@ -86,6 +90,7 @@ static int await_slots(struct task *task, struct sql_node *node, struct stream_l
             return err->code;
 
     to.bytes_max = (size_t)OPTIMIZATION(switchover_backlog_bytes);
+    to.until = env_mono_ns(task->env) + (EXPORT_MS_MAX * SLOT_MS);
     return list_slots(task, node, streams, to, &is_draining, err);
 }
 
