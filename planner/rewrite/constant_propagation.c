@@ -186,19 +186,22 @@ static void note_join_premises(struct premises *s, const struct join_node *j)
     }
 }
 
-/* Returns a fact about the column of `link`, or NULL if the other column has one already. */
+/* Returns a fact about the column of `link`, or NULL if the other column has one as precise. */
 static const struct premise *follow_link(const struct premises *s, const struct premise *link)
 {
     const struct premise *found = NULL;
+    bool has_list = false;
     for (const struct premise *fact = s->facts; fact; fact = fact->next, compute_tick(1)) {
         const struct expr *column = fact->term->args[fact->side];
-        if (expr_equal(column, link->term->args[!link->side]))
+        bool is_known = expr_equal(column, link->term->args[!link->side]);
+        if (is_known && is_equality(fact->term))
             return NULL;
+        has_list |= is_known;
         if (expr_equal(column, link->term->args[link->side]) &&
-            fact->term->collation == link->term->collation)
+            fact->term->collation == link->term->collation && (!found || is_equality(fact->term)))
             found = fact;
     }
-    return found;
+    return found && has_list && !is_equality(found->term) ? NULL : found;
 }
 
 /* Adds the relations that have a row in every row of `j`. */
