@@ -45,7 +45,7 @@ bool kv_group_is_lost(struct kv *kv, uint32_t group)
     struct store_route route;
     return store_route(kv->store, group, &route) && !kv_group_has_quorum(kv, group) &&
            !(route.leader_node && store_node_alive(kv->store, route.leader_node)) &&
-           kv_group_has_quorum(kv, PLACE_SYSTEM_GROUP);
+           kv_group_has_quorum(kv, PLACE_SYSTEM_GROUP) && store_has_quorum(kv->store);
 }
 
 int kv_fail_lost_group(uint32_t group, struct err *err)
