@@ -189,7 +189,9 @@ static int take_page(struct copying *c, struct lane *l, struct buf_reader in, st
 {
     struct backup_round *r = c->r;
     uint8_t flags = buf_take_u8(&in);
-    if (flags & HISTORY_LOADING && r->job->suggested_every_us > LOAD_INTERVAL_US)
+    /* A chain that does not supersede others leaves time for its successor's full backup. */
+    bool may_hurry = r->job->copies_staged && r->job->supersedes;
+    if (flags & HISTORY_LOADING && may_hurry && r->job->suggested_every_us > LOAD_INTERVAL_US)
         r->job->suggested_every_us = LOAD_INTERVAL_US;
     if (flags & HISTORY_COLLECTED)
         l->range.floor = r->file.from = r->file.ts;

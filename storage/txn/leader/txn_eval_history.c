@@ -244,7 +244,7 @@ static int put_page(struct task *task, struct txn_group *g, const struct request
         return 0;
     }
     flags |= has_columns(lsm_schema(lsm), r->column_ids) ? 0 : HISTORY_NARROWED;
-    flags |= r->op == TXN_OP_HISTORY_MARKED && is_loading(g) ? HISTORY_LOADING : 0;
+    flags |= is_held && is_loading(g) ? HISTORY_LOADING : 0;
 
     /* No snapshot is older than the group's threshold, so a first round needs no older versions. */
     bool is_copy = r->op == TXN_OP_COPY_READ;
