@@ -57,8 +57,9 @@ hlc_time kv_journal_position_ts(const struct kv_journal_position *position);
 int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
                            struct kv_journal_position *out, struct err *err) MUST_CHECK;
 /* Files a change set of scope 0 if the last one is older than `written_ts` or than a commit of a
- * data group, or a write to `table` of the system group. The position of a later snapshot then has advanced since each of these. It can fail
- * like any commit, and `uses_reserve` is for a full disk (kv_full_disk.h). */
+ * data group, or a write to `table` of the system group. The position of a later snapshot then has
+ * advanced since each of these. It can fail like any commit, and `uses_reserve` is for a full disk
+ * (kv_full_disk.h). */
 int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, storage_id table,
                         bool uses_reserve, struct err *err) MUST_CHECK;
 /* Lets all groups remove the change sets below `floor`. Positions below it may then fail with
@@ -114,7 +115,7 @@ bool kv_journal_is_current(const struct kv_journal_reader *reader);
 
 /* Change sets that precede a position of this journal, and keep their LSNs. */
 struct kv_journal_backlog {
-    /* Fills the empty `page` with the page of the first change set that ends above `lsn`, if any. */
+    /* Fills the empty `page` with that of the first change set that ends above `lsn`, if any. */
     int (*fetch)(struct task *task, const struct kv_journal_backlog *backlog, uint64_t lsn,
                  struct buf *page, struct err *err);
     void *ctx;
@@ -129,8 +130,8 @@ int kv_journal_export(struct task *task, struct kv_journal_reader *reader, struc
 /* Decodes the next change set of a page. Returns false if it is missing or malformed. */
 bool kv_journal_take_export(struct buf_reader *page, struct kv_journal_position *end,
                             struct buf_reader *records);
-/* Makes a new reader begin with the change sets of a backlog that follow `from`. They must end below
- * the LSN at which it was opened. No position that it returns for them has a later key. */
+/* Makes a new reader begin with the change sets of a backlog that follow `from`. They must end
+ * below the LSN at which it was opened. No position that it returns for them has a later key. */
 void kv_journal_begin_with(struct kv_journal_reader *reader,
                            const struct kv_journal_backlog *backlog,
                            const struct kv_journal_position *from);

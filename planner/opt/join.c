@@ -9,11 +9,11 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "planner/opt/join_partitions.h"
 #include "planner/opt/key_hints.h"
 #include "planner/opt/limit_pushdown.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
-#include "planner/opt/join_partitions.h"
 #include "planner/opt/parameterized_path.h"
 #include "planner/opt/partitioned.h"
 

@@ -11,10 +11,10 @@
 #include "server/builtin/host.h"
 #include "server/builtin/key_text.h"
 #include "server/monitor/view.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_range_stats.h"
 #include "storage/kv_temp.h"
 #include "storage/tablet/store.h"
-#include "storage/kv_availability.h"
 
 struct listing {
     struct view *view;

@@ -25,15 +25,15 @@
 
 #include "base/mem.h"
 #include "base/runtime/periodic.h"
+#include "planner/catalog/deparse/inherit.h"
 #include "server/catalog/catalog_lease.h"
 #include "server/catalog/session_catalog.h"
 #include "server/lock/object_mark.h"
 #include "server/lock/object_users.h"
+#include "storage/kv_availability.h"
 #include "storage/kv_table_lock.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
-#include "storage/kv_availability.h"
-#include "planner/catalog/deparse/inherit.h"
 
 enum { METHOD_MARK = 164, METHOD_CONFIRM = 165, METHOD_RENEW = 166, METHOD_FORGET = 167 };
 enum { MARK_BYTES = 21, ID_BYTES = 16, QUEUE_MAX = 16 };

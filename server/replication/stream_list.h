@@ -15,7 +15,7 @@
 enum { STREAM_LIST_ID_CHARS = 32 };
 enum stream_tag {
     STREAM_SLOT,
-    STREAM_BACKLOG_ROW, /* The value is the backlog's ID, the row's number (u64 each) and the row. */
+    STREAM_BACKLOG_ROW, /* It has the backlog's ID, the row's number (u64 each) and the row. */
 };
 
 struct stream_list {

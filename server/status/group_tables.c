@@ -4,8 +4,8 @@
 #include "base/json_writer.h"
 #include "server/catalog/node_catalog.h"
 #include "server/status/status.h"
-#include "storage/kv_recovery.h"
 #include "storage/kv_range.h"
+#include "storage/kv_recovery.h"
 
 /* Appends a pointer to each of the object's physical tables that passes the test. */
 static void list_schemas(struct kv *kv, const struct cat_object *obj, uint32_t group,

@@ -490,7 +490,8 @@ static bool has_trigger_before_update(struct planner *p, const struct cat_object
 {
     enum { WANTED = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
     const struct cat_object **triggers;
-    uint32_t count = catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &triggers);
+    uint32_t count =
+        catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &triggers);
     for (uint32_t i = 0; i < count; i++)
         if ((triggers[i]->trigger->type & WANTED) == WANTED)
             return true;

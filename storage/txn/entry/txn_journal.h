@@ -48,7 +48,8 @@ enum txn_journal_request {
     JOURNAL_TOTAL,
     JOURNAL_TRIM, /* floor (u64). Response: the bytes in all segments (u64). */
     /* A physical table, or 0 (u64). Response: a timestamp at or above all commits (u64), and from
-     * JOURNAL_GROUPS_LEVEL on, whether a change set is being committed (u8) and the table's last write (u64). */
+     * JOURNAL_GROUPS_LEVEL on, whether a change set is being committed (u8) and the table's last
+     * write (u64). */
     JOURNAL_LAST_COMMIT,
 
     /* The remaining requests need JOURNAL_GROUPS_LEVEL. */

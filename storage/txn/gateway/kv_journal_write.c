@@ -3,12 +3,12 @@
 
 #include "base/config/optimization.h"
 #include "base/mem_tag.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/gateway/kv_batch.h"
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_journal_groups.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
-#include "storage/tablet/store_regions.h"
 
 /* All readers will need the group (J13). It should therefore be in the tablespace of a captured
  * table, or else in the default one. Returns 0 if the transaction has no lock in a data group. */

@@ -2,12 +2,12 @@
 #include "storage/kv_range_stats.h"
 
 #include "storage/kv_commit_ticket.h"
+#include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_batch.h"
+#include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_range_stats.h"
 #include "storage/txn/route/txn_route.h"
-#include "storage/txn/entry/txn_apply.h"
-#include "storage/txn/entry/txn_stage.h"
 
 /* A statement that only wants an estimate waits so long for a leader. */
 #define NEAREST_WAIT_NS (2000 * TXN_MS)

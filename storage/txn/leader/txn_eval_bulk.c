@@ -4,8 +4,8 @@
 #include "base/config/optimization.h"
 #include "storage/kv_entries.h"
 #include "storage/txn/leader/txn_leader.h"
-#include "storage/txn/leader/txn_spill_direct.h"
 #include "storage/txn/leader/txn_prefetch.h"
+#include "storage/txn/leader/txn_spill_direct.h"
 
 struct bulk_serving {
     struct task *task;
