@@ -8,7 +8,8 @@
 . "$(dirname "$0")/../support/postgres_source.sh"
 require_postgres_15
 use_ram_disk
-: "${FILES:=$(find "$(dirname "$0")/../../sql/pg" -name '*partition*.slt' | sort)}"
+# PostgreSQL 15 cannot create the tables of the omitted file.
+: "${FILES:=$(find "$(dirname "$0")/../../sql/pg" -name '*partition*.slt' ! -name partition_identity.slt | sort)}"
 NODES=6 REGIONS=fra,iad start_cluster "$1"
 start_postgres 'fsync = off' 'jit = off' 'autovacuum = off' "timezone = 'UTC'" 'allow_in_place_tablespaces = on'
 
