@@ -5,7 +5,6 @@
 #include "base/config/optimization.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/join_int.h"
-#include "planner/opt/join_partitions.h"
 
 enum { KEYS_MAX = 8, BYTES_MAX = 1 << 30 };
 
@@ -171,14 +170,6 @@ static bool is_worth_it(struct split *s, const struct pnode *all, const struct p
            OPTIMIZATION_CHOOSES(subquery_cache, rows_a_key * ROW_GIVEN < one->cost);
 }
 
-/* Counts the tables of `j` whose latest plan always reads several tablespaces. */
-static uint32_t count_spread_tables(const struct planner *p, const struct join_node *j)
-{
-    if (j && j->is_leaf)
-        return join_partitions_penalty(p->b->rels[j->rel]) > 0;
-    return j ? count_spread_tables(p, j->left) + count_spread_tables(p, j->right) : 0;
-}
-
 int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uint32_t n_terms,
               struct pnode **rows, struct err *err)
 {
@@ -192,11 +183,8 @@ int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uin
             split_terms(p->arena, terms[i], &s.all.items, &s.all.n, &s.all.cap);
     if (s.is_refused || !s.n_keys)
         return 0;
-
-    uint32_t spread_count = count_spread_tables(p, from);
     int rc = plan_all(&s, from, *rows, &all, err);
-    bool needs_more_regions = !rc && count_spread_tables(p, from) > spread_count;
-    if (!rc && !needs_more_regions && is_worth_it(&s, all, *rows))
+    if (!rc && is_worth_it(&s, all, *rows))
         *rows = make_cache_node(&s, all, *rows);
     return rc;
 }
