@@ -150,11 +150,14 @@ static void unmap_stack(struct stack *stack)
 
 struct stack *stack_take(struct stack_pool *pool, size_t bytes)
 {
-    struct stack *stack = pool->free;
-    if (!stack)
+    if (!pool->count)
         return map_stack(bytes);
-    pool->free = stack->next;
+
+    struct stack **list = pool->warm ? &pool->warm : &pool->trimmed;
+    struct stack *stack = *list;
+    pool->warm_count -= pool->warm != NULL;
     pool->count--;
+    *list = stack->next;
     return stack;
 }
 
@@ -168,21 +171,22 @@ void stack_give(struct stack_pool *pool, struct stack *stack)
         unmap_stack(stack);
         return;
     }
-    if (pool->count >= WARM_STACKS) /* after a burst: most of these will not be needed soon */
+
+    bool stays_warm = pool->warm_count < WARM_STACKS;
+    if (!stays_warm) /* after a burst: most of these will not be needed soon */
         stack_trim(stack, stack->top - WARM_BYTES);
-    stack->next = pool->free;
-    pool->free = stack;
+
+    struct stack **list = stays_warm ? &pool->warm : &pool->trimmed;
+    stack->next = *list;
+    *list = stack;
+    pool->warm_count += stays_warm;
     pool->count++;
 }
 
 void stack_pool_empty(struct stack_pool *pool)
 {
-    while (pool->free) {
-        struct stack *stack = pool->free;
-        pool->free = stack->next;
-        unmap_stack(stack);
-    }
-    pool->count = 0;
+    while (pool->count)
+        unmap_stack(stack_take(pool, 0));
 }
 
 void stack_trim(struct stack *stack, void *sp)
@@ -597,7 +601,7 @@ static int call_on_new_segment(stack_fn *fn, void *arg, struct err *err)
         report_too_deep(t->segment_bytes_max, err);
         return ERR_STATEMENT_TOO_COMPLEX;
     }
-    if (!t->segments.free) {
+    if (!t->segments.count) {
         mem_budget_measure(STACK_SEGMENT_BYTES); /* Stacks grow without a call of malloc. */
         if (mem_budget_check(BUDGET_STACKS, STACK_SEGMENT_BYTES, "a deeper stack", err))
             return ERR_OUT_OF_MEMORY;

@@ -54,9 +54,11 @@ struct stack {
 /* Returns the resident memory of all stacks and segments of the process. */
 size_t stack_resident_bytes(void);
 
+/* Only a limited number of unused stacks keep their pages. These warm ones are reused first, so that
+ * the trimmed stacks that a burst leaves behind cost later fibers no system call or page fault. */
 struct stack_pool {
-    struct stack *free;
-    size_t count;
+    struct stack *warm, *trimmed;
+    size_t count, warm_count; /* The first counts both lists. */
     size_t keep_max;
 };
 
@@ -67,7 +69,7 @@ struct stack_thread {
     size_t bytes;
     size_t segment_bytes;
     size_t segment_bytes_max;
-    uint32_t computed; /* units told to compute.h since it looked last */
+    uint32_t computed;    /* units told to compute.h since it looked last */
     struct task *unasked; /* compute_tick found it time to look; the next check does */
     struct stack_pool segments;
     struct stack_pool stacks;
