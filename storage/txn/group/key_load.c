@@ -149,40 +149,73 @@ bool key_use_is_in(const struct key_use *use, const struct kv_range *range)
            (!span->end || key_compare(use->key, use->key_len, span->end, span->end_len) < 0);
 }
 
-/* Counts the writes to the range whose keys are above those of its first `early_count` writes. */
-static uint32_t count_rising(struct key_uses uses, const struct kv_range *range,
-                             uint32_t early_count)
+/* Returns whether the tablet begins at or below the key. */
+static bool begins_by(const struct kv_range *range, const struct key_use *use)
 {
-    const struct key_use *highest = NULL;
-    uint32_t seen_count = 0;
-    uint32_t rising_count = 0;
-    for (const struct key_use *use = uses.items; use < uses.items + uses.count; use++) {
-        if (!use->is_write || !key_use_is_in(use, range))
-            continue;
-
-        bool is_higher =
-            !highest || key_compare(use->key, use->key_len, highest->key, highest->key_len) > 0;
-        if (seen_count++ >= early_count)
-            rising_count += is_higher;
-        else if (is_higher)
-            highest = use;
-    }
-    return rising_count;
+    if (range->storage != use->storage)
+        return range->storage < use->storage;
+    if (range->shard != use->shard)
+        return range->shard < use->shard;
+    return key_compare(range->span.start, range->span.start_len, use->key, use->key_len) <= 0;
 }
 
-void key_load_describe(struct key_uses uses, struct kv_range_stats *tablet)
+/* Returns the position of the tablet that has the key, or the number of tablets if none has it. */
+static uint32_t find_tablet(const struct kv_range_report *report, const struct key_use *use)
+{
+    uint32_t low = 0;
+    for (uint32_t high = report->count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (begins_by(&report->items[middle].range, use))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low && key_use_is_in(use, &report->items[low - 1].range) ? low - 1 : report->count;
+}
+
+/* Compares the later half of a tablet's writes with the highest key of the earlier half. */
+struct write_trend {
+    uint32_t write_count, seen_count, rising_count;
+    const struct key_use *highest;
+};
+
+static void follow_trend(struct write_trend *trend, const struct key_use *write)
+{
+    const struct key_use *highest = trend->highest;
+    bool is_higher =
+        !highest || key_compare(write->key, write->key_len, highest->key, highest->key_len) > 0;
+    if (trend->seen_count++ >= trend->write_count / 2)
+        trend->rising_count += is_higher;
+    else if (is_higher)
+        trend->highest = write;
+}
+
+/* With random keys, about one of the later writes is above all earlier ones. */
+static bool is_rising(const struct write_trend *trend)
 {
     enum { RISING_MIN = 4, RISING_SHARE = 3 };
-    uint32_t write_count = 0;
-    for (const struct key_use *use = uses.items; use < uses.items + uses.count; use++) {
-        if (!key_use_is_in(use, &tablet->range))
+    return trend->rising_count >= RISING_MIN &&
+           trend->rising_count * RISING_SHARE >= trend->write_count / 2;
+}
+
+void key_load_describe(struct key_uses uses, struct kv_range_report *report, struct arena *arena)
+{
+    uint32_t *owners = arena_array(arena, uint32_t, uses.count + 1);
+    struct write_trend *trends = arena_zalloc(arena, (report->count + 1) * sizeof *trends);
+    for (uint32_t i = 0; i < uses.count; i++) {
+        const struct key_use *use = &uses.items[i];
+        owners[i] = find_tablet(report, use);
+        if (owners[i] == report->count)
             continue;
+
+        struct kv_range_stats *tablet = &report->items[owners[i]];
         *(use->is_write ? &tablet->writes : &tablet->reads) += use->rate;
-        write_count += use->is_write;
+        trends[owners[i]].write_count += use->is_write;
     }
 
-    /* With random keys, about one of the later writes is above all earlier ones. */
-    uint32_t half = write_count / 2;
-    uint32_t rising_count = half ? count_rising(uses, &tablet->range, half) : 0;
-    tablet->grows_at_end = rising_count >= RISING_MIN && rising_count * RISING_SHARE >= half;
+    for (uint32_t i = 0; i < uses.count; i++)
+        if (uses.items[i].is_write && owners[i] < report->count)
+            follow_trend(&trends[owners[i]], &uses.items[i]);
+    for (uint32_t i = 0; i < report->count; i++)
+        report->items[i].grows_at_end = is_rising(&trends[i]);
 }

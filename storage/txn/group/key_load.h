@@ -57,7 +57,7 @@ void key_load_note(struct key_load *load, struct key_use use);
 struct key_uses key_load_copy(struct key_load *load, uint64_t now_ns, struct arena *arena);
 
 bool key_use_is_in(const struct key_use *use, const struct kv_range *range);
-/* Sets the reads, the writes and `grows_at_end` of the tablet. */
-void key_load_describe(struct key_uses uses, struct kv_range_stats *tablet);
+/* Sets the reads, the writes and `grows_at_end` of the report's tablets. */
+void key_load_describe(struct key_uses uses, struct kv_range_report *report, struct arena *arena);
 
 #endif

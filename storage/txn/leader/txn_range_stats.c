@@ -99,20 +99,15 @@ static void put_tablet(struct buf *out, const struct kv_range_stats *tablet)
 
 static void put_report(struct request *r, struct kv_range_report report, struct key_uses uses)
 {
-    struct intmap loaded = {0};
-    for (uint32_t i = 0; i < uses.count; i++)
-        intmap_put(&loaded, uses.items[i].storage, r);
-
+    key_load_describe(uses, &report, &r->arena);
     buf_put_varint(r->out, kv_sizes_sum_others(r->g, &report));
+    task_tick(r->task, uses.count);
+
     for (struct kv_range_stats *t = report.items; report.count--; t++) {
-        bool has_load = intmap_get(&loaded, t->range.storage);
-        if (has_load)
-            key_load_describe(uses, t);
         t->is_staged = txn_stage_find_job(r->g->group, t->range.storage) != 0;
         put_tablet(r->out, t);
-        task_tick(r->task, has_load ? uses.count : 1);
+        task_tick(r->task, 1);
     }
-    intmap_done(&loaded);
 }
 
 static int report(struct request *r, struct err *err)

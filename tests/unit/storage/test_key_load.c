@@ -27,7 +27,8 @@ static struct kv_range_stats describe(struct key_load *load, storage_id storage,
     struct kv_range_stats tablet = {.range = {.storage = storage, .span = span}};
     struct arena arena;
     arena_init(&arena, NULL);
-    key_load_describe(key_load_copy(load, now_ns, &arena), &tablet);
+    struct kv_range_report report = {&tablet, 1};
+    key_load_describe(key_load_copy(load, now_ns, &arena), &report, &arena);
     arena_done(&arena);
     return tablet;
 }
@@ -60,8 +61,50 @@ static void test_rates(void **state)
     key_load_done(&load);
 }
 
+static struct kv_range_stats tablet_of(storage_id storage, uint16_t shard, const char *start,
+                                       const char *end)
+{
+    struct kv_span span = {.start = (const uint8_t *)start,
+                           .start_len = (uint32_t)strlen(start),
+                           .end = (const uint8_t *)end,
+                           .end_len = end ? (uint32_t)strlen(end) : 0};
+    return (struct kv_range_stats){.range = {.storage = storage, .shard = shard, .span = span}};
+}
+
+/* A key counts for the one tablet that has it, and for none if another group owns it. */
+static void test_several_tablets(void **state)
+{
+    struct kv_range_stats tablets[] = {tablet_of(2, 0, "c", "f"), tablet_of(2, 0, "f", "h"),
+                                       tablet_of(2, 0, "p", NULL), tablet_of(2, 2, "", "b"),
+                                       tablet_of(4, 0, "", NULL)};
+    static const uint32_t letter_counts[] = {3, 2, 11, 1, 26};
+
+    struct key_load load;
+    key_load_init(&load);
+    key_load_want(&load, 0);
+    for (uint8_t letter = 'a'; letter <= 'z'; letter++)
+        for (storage_id storage = 1; storage <= 5; storage++)
+            for (uint16_t shard = 0; shard < 3; shard++) {
+                key_load_note(&load, (struct key_use){storage, shard, false, 1, &letter});
+                key_load_note(&load, (struct key_use){storage, shard, true, 1, &letter});
+            }
+
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct kv_range_report report = {tablets, sizeof tablets / sizeof *tablets};
+    key_load_describe(key_load_copy(&load, SECOND, &arena), &report, &arena);
+    for (uint32_t i = 0; i < report.count; i++) {
+        assert_int_equal((uint64_t)tablets[i].reads, letter_counts[i]);
+        assert_int_equal((uint64_t)tablets[i].writes, letter_counts[i]);
+        assert_int_equal(tablets[i].grows_at_end, letter_counts[i] > 3);
+    }
+    arena_done(&arena);
+    key_load_done(&load);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_rates)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_rates),
+                                       cmocka_unit_test(test_several_tablets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
