@@ -16,12 +16,37 @@ static uint32_t built_offset(const struct enc_build *column, uint32_t row)
     return row ? load_le32(column->values.data + (size_t)(row - 1) * 4) : 0;
 }
 
+static size_t measure_row(const struct enc_build *const *columns, size_t column_count, uint32_t row)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < column_count; i++)
+        bytes += built_offset(columns[i], row + 1) - built_offset(columns[i], row);
+    return bytes;
+}
+
 static uint32_t choose_page_end(const struct enc_build *const *columns, size_t column_count,
                                 uint32_t row, size_t page_bytes)
 {
     for (size_t bytes = 0; bytes < page_bytes && row < columns[0]->n; row++)
-        for (size_t i = 0; i < column_count; i++)
-            bytes += built_offset(columns[i], row + 1) - built_offset(columns[i], row);
+        bytes += measure_row(columns, column_count, row);
+    return row;
+}
+
+/* The operating system reads and caches aligned parts of a file, and a page at an arbitrary offset
+ * would need two of them. This ends an uncompressed page at `offset` within its part. The row that
+ * crosses into the next part gets a page of its own. */
+static uint32_t choose_aligned_end(const struct enc_build *const *columns, size_t column_count,
+                                   uint32_t row, uint64_t offset)
+{
+    size_t part_bytes = (size_t)OPTIMIZATION(value_page_bytes);
+    size_t used_bytes = offset % part_bytes + SST_BLOCK_HEADER_BYTES;
+    used_bytes += measure_row(columns, column_count, row);
+
+    for (row++; row < columns[0]->n; row++) {
+        used_bytes += measure_row(columns, column_count, row);
+        if (used_bytes > part_bytes)
+            break;
+    }
     return row;
 }
 
@@ -37,8 +62,11 @@ void sst_pages_write(const struct enc_build *const *columns, size_t column_count
     struct buf page = {0};
     size_t begin = out->len;
     uint64_t count = 0;
+    bool is_aligned = false;
     for (uint32_t row = 0; row < columns[0]->n; count++) {
-        uint32_t end = choose_page_end(columns, column_count, row, page_bytes);
+        uint32_t end =
+            is_aligned ? choose_aligned_end(columns, column_count, row, origin.offset + out->len)
+                       : choose_page_end(columns, column_count, row, page_bytes);
         buf_reset(&page);
         for (size_t i = 0; i < column_count; i++) {
             uint32_t from = built_offset(columns[i], row);
@@ -49,8 +77,7 @@ void sst_pages_write(const struct enc_build *const *columns, size_t column_count
         sst_block_append(out, origin, SST_BLOCK_PAGE, page.data, page.len, compressor, pieces,
                          column_count);
         /* Values that do not compress gain nothing from large pages. */
-        if (!count && !sst_block_is_compressed(out->data + begin))
-            page_bytes = (size_t)OPTIMIZATION(value_page_bytes);
+        is_aligned = !sst_block_is_compressed(out->data + begin);
         buf_put_le32(body, end);
         buf_put_le32(body, (uint32_t)(out->len - begin));
         row = end;

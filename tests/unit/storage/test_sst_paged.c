@@ -231,14 +231,20 @@ static void check_layout(struct task *task, void *arg)
     arena_init(&p.arena, NULL);
 
     for (int is_wide = 0; is_wide < 2; is_wide++) {
-        const uint8_t *block =
-            build_with_text_keys(&p, is_wide ? WIDE_BYTES : NARROW_BYTES) + SST_HEADER_BYTES;
-        uint32_t large_pages = 0;
-        for (; block[8] == SST_BLOCK_PAGE; block += sst_block_size(load_le32(block + 4)))
-            large_pages += load_le32(block + 4) > 4096 + WIDE_BYTES;
+        size_t value_bytes = is_wide ? WIDE_BYTES : NARROW_BYTES;
+        const uint8_t *file = build_with_text_keys(&p, value_bytes);
+        const uint8_t *block = file + SST_HEADER_BYTES;
+        uint32_t crossing_pages = 0, page_count = 0;
+        for (uint32_t len; block[8] == SST_BLOCK_PAGE; block += sst_block_size(len), page_count++) {
+            len = load_le32(block + 4);
+            bool crosses = (block - file) % 4096 + sst_block_size(len) > 4096;
+            crossing_pages += crosses && len > value_bytes;
+        }
 
-        /* Only the first page tries whether a larger size helps compression. */
-        rt_check(large_pages == 1);
+        /* Only the first page tries whether a larger size helps compression. After it, only single
+         * rows cross from one page of the operating system into the next. */
+        rt_check(crossing_pages == 1);
+        rt_check(page_count <= 2 * (block - file) / 4096);
         rt_check(block[8] == SST_BLOCK_DATA && sst_block_is_compressed(block) == !is_wide);
     }
 
