@@ -5,8 +5,9 @@ throughput: each node gets 15% of a core and 24 clients, as in scaling.py. The s
 tables, and with a split size of a twentieth of its orders, which gives them the tablets of 10 GB.
 
 growth: in a scale model, the orders grow from 4 to 256 times the split size, on RAM disks that end
-about 70% full. Overlapping reports, backups and probes run meanwhile. Each statement is measured
-before and afterwards. The customers grow too, so that it returns as many rows at both sizes.
+about 70% full. Overlapping reports, backups and probes run meanwhile. A machine's speed varies, so
+each statement then runs in turns on this cluster and on one of the first size. The figures are
+medians of the rounds. The customers grow too, so that a statement returns as many rows at both sizes.
 """
 import argparse
 import collections
@@ -16,11 +17,12 @@ import pathlib
 import random
 import re
 import shutil
+import statistics
 import subprocess
 import sys
 import threading
 import time
-from typing import Callable, NamedTuple
+from typing import Callable, Iterator, NamedTuple
 
 from regions import Session
 from scaling import CLIENTS_PER_NODE, Cluster, limit_cpu, read_thread_times, start_cluster
@@ -29,7 +31,7 @@ PRODUCTS, ORDERS_PER_CUSTOMER, BATCH_ROWS = 2000, 5, 1000
 # An order takes these bytes in its table, and on a disk with its items, customer and index entries.
 ORDER_BYTES, ORDER_DISK_BYTES = 190, 290
 WAL_BYTES, DISK_SHARE = 24 << 20, 0.7
-SCALE, FIRST_SIZE, WARM_SECONDS = 1024, 4, 3
+SCALE, FIRST_SIZE, READ_SECONDS = 1024, 4, 2
 SETTLED_SECONDS, LONG_WAIT_SECONDS = 10, 0.1
 NODE_OPTIONS = ["-c", "rebalance_delay=3000"]
 
@@ -254,50 +256,67 @@ def describe_disks(cluster: Cluster) -> str:
     return f"the fullest disk is {max(disk.used / disk.total for disk in disks):.0%} full"
 
 
-def measure_statements(args: argparse.Namespace, shop: Shop) -> dict[str, Figures]:
+def analyze_and_describe(args: argparse.Namespace, shop: Shop) -> None:
     shop.cluster.sql("VACUUM ANALYZE")
     tablets = shop.settle()
     print(f"{shop.last_order} orders have {shop.order_bytes() / 1024 / args.split_kb:.0f} times the split size"
           f" ({tablets}), and {describe_disks(shop.cluster)}.", flush=True)
 
-    figures = {}
-    for name, (_, text) in STATEMENTS.items():
-        # Each node must fill its cache, and get a read lease from each group, which takes more than
-        # a second. As many writes would multiply the small tables.
-        warm_up = ["-T", str(WARM_SECONDS)] if text.startswith("SELECT") else ["-t", str(args.transactions)]
-        scripts = shop.write_scripts(name)
-        shop.cluster.pgbench(1, *scripts, *warm_up)
-        figures[name] = measure(shop.cluster, 1, *scripts, "-t", str(args.transactions))
-    return figures
+
+def measure_statement(args: argparse.Namespace, shop: Shop, name: str) -> Figures:
+    # Each node must fill its cache, and get a read lease from each group, which takes more than a
+    # second. As many writes would multiply the small tables.
+    is_read = STATEMENTS[name][1].startswith("SELECT")
+    scripts = shop.write_scripts(name)
+    if is_read:
+        shop.cluster.pgbench(1, *scripts, "-T", str(READ_SECONDS))
+    length = ["-T", str(READ_SECONDS)] if is_read else ["-t", str(args.transactions)]
+    return measure(shop.cluster, 1, *scripts, *length)
+
+
+def compare_statements(args: argparse.Namespace, shops: list[Shop]) -> None:
+    print(f"\n{'Statement':24} {'Requests':>14} {'CPU time (us)':>16} {'Cache misses':>14}  Ratio of CPU time")
+    for name in STATEMENTS:
+        rounds = [[measure_statement(args, shop, name) for shop in shops] for _ in range(args.rounds)]
+        ratios = [large.cpu_us / small.cpu_us for small, large in rounds]
+        small, large = (Figures(*map(statistics.median, zip(*runs))) for runs in zip(*rounds))
+        print(f"{name:24} {small.requests:5.2f} -> {large.requests:5.2f} {small.cpu_us:7.0f} -> {large.cpu_us:5.0f}"
+              f" {small.cache_misses:5.2f} -> {large.cache_misses:5.2f}"
+              f"  {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})", flush=True)
+
+
+@contextlib.contextmanager
+def start_small_shop(args: argparse.Namespace, port: int) -> Iterator[Shop]:
+    """Starts a scale model with the first size, whose disks suffice for the final size."""
+    orders_per_split = args.split_kb * 1024 // ORDER_BYTES
+    final_bytes = WAL_BYTES + args.size * orders_per_split * ORDER_DISK_BYTES
+    options = [*NODE_OPTIONS, "-c", f"debug_optimizations=scale={SCALE}", "-c", f"tablet_size_max={args.split_kb * SCALE}"]
+    place = argparse.Namespace(build=args.build, port=port)
+    with start_cluster(place, 3, 1, options, args.disk_mb << 20 or int(final_bytes / DISK_SHARE)) as cluster:
+        shop = Shop(args.build, cluster)
+        shop.add_orders(FIRST_SIZE * orders_per_split)
+        analyze_and_describe(args, shop)
+        yield shop
 
 
 def run_growth(args: argparse.Namespace) -> int:
     """Returns 1 if a probe, a report or a backup has failed."""
-    orders_per_split = args.split_kb * 1024 // ORDER_BYTES
-    final_bytes = WAL_BYTES + args.size * orders_per_split * ORDER_DISK_BYTES
-    options = [*NODE_OPTIONS, "-c", f"debug_optimizations=scale={SCALE}", "-c", f"tablet_size_max={args.split_kb * SCALE}"]
-    with start_cluster(args, 3, 1, options, args.disk_mb << 20 or int(final_bytes / DISK_SHARE)) as cluster:
-        shop = Shop(args.build, cluster)
-        shop.add_orders(FIRST_SIZE * orders_per_split)
-        before = measure_statements(args, shop)
-
+    with start_small_shop(args, args.port) as shop:
         repeaters = start_repeaters(shop)
         try:
-            shop.add_orders((args.size - FIRST_SIZE) * orders_per_split, args.pause)
+            shop.add_orders((args.size - FIRST_SIZE) * (args.split_kb * 1024 // ORDER_BYTES), args.pause)
             shop.settle()
         finally:
             for repeater in repeaters:
                 repeater.stop.set()
             for repeater in repeaters:
                 repeater.join()
-        print(f"After the growth, {describe_disks(cluster)}.", flush=True)
-        after = measure_statements(args, shop)
+        print(f"After the growth, {describe_disks(shop.cluster)}.", flush=True)
+        analyze_and_describe(args, shop)
 
-    print(f"\n{'Statement':24} {'Requests':>14} {'CPU time (us)':>16} {'Ratio':>6} {'Cache misses':>14}")
-    for name, small in before.items():
-        large = after[name]
-        print(f"{name:24} {small.requests:5.2f} -> {large.requests:5.2f} {small.cpu_us:7.0f} -> {large.cpu_us:5.0f}"
-              f" {large.cpu_us / small.cpu_us:6.2f} {small.cache_misses:5.2f} -> {large.cache_misses:5.2f}")
+        with start_small_shop(args, args.port + 3) as control:
+            compare_statements(args, [control, shop])
+
     print_waits(repeaters)
     return int(any(repeater.errors for repeater in repeaters))
 
@@ -319,7 +338,8 @@ def main() -> int:
     add("--size", type=int, default=256, help="the final multiple of the split size (%(default)s)")
     add("--disk-mb", type=int, default=0, help="the size of each disk, in place of the estimate")
     add("--pause", type=float, default=0.3, help=f"seconds between batches of {BATCH_ROWS} orders (%(default)s)")
-    add("--transactions", type=int, default=800, help="the measured runs of a statement on each node (%(default)s)")
+    add("--transactions", type=int, default=500, help="the runs of a write on each node in a round (%(default)s)")
+    add("--rounds", type=int, default=3, help="the measurements of a statement at each size (%(default)s)")
 
     args = parser.parse_args()
     return run_growth(args) if args.mode == "growth" else run_throughput(args)
