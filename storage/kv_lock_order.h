@@ -8,6 +8,10 @@
  * group after another, as kv_lock always does. A batch that combines several shards must not be
  * longer. */
 enum { KV_ORDERED_ROWS = 512 };
+/* With this lock timeout, a request waits only for transactions that are ending. It cannot be part
+ * of a deadlock, and so may go to all groups at once. If it fails with lock_not_available (55P03),
+ * the caller must roll it back before it waits, because other groups may have served it. */
+enum { KV_NO_WAIT_NS = 1 };
 
 /* Returns whether the table has several shards, or ranges that have left their root group. */
 bool kv_is_divided(struct kv *kv, const struct kv_schema *schema);

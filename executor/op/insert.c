@@ -281,7 +281,7 @@ static int write_tentatively(struct insert_op *ins, struct batch *rows, bool *li
                              uint32_t *conflict_at, bool *is_blocked, struct err *err)
 {
     struct kv_txn *txn = ins->op.x->env.txn;
-    uint64_t timeout_ns = kv_exchange_lock_timeout(txn, 1);
+    uint64_t timeout_ns = kv_exchange_lock_timeout(txn, KV_NO_WAIT_NS);
     ins->target.is_tentative = true;
     int rc = write_in_order(ins, rows, live, conflict_at, err);
     ins->target.is_tentative = false;

@@ -862,7 +862,7 @@ static int search_parents(struct foreign_batch *batch, struct arena *arena, stru
     static const uint8_t found = KV_ROW_OK;
     struct kv_txn *txn = batch->key->target->x->env.txn;
     bool *passes = arena_array(arena, bool, batch->count);
-    uint64_t timeout_ns = kv_exchange_lock_timeout(txn, 1);
+    uint64_t timeout_ns = kv_exchange_lock_timeout(txn, KV_NO_WAIT_NS);
     int rc = foreign_check_batch(batch->key, batch->values, batch->count, passes, arena, err);
     kv_exchange_lock_timeout(txn, timeout_ns);
 

@@ -25,6 +25,28 @@ static bool may_wait_out_of_order(struct lock_backoff rows)
     return false;
 }
 
+/* Returns whether the rows are in so many groups that they are first requested at once (W15). */
+static bool may_lock_at_once(struct lock_backoff rows)
+{
+    enum { COUNTED_MAX = 64 };
+    const struct exec *x = rows.lock->x;
+    const struct kv_schema *schema = rows.lock->schema;
+    int64_t wanted = OPTIMIZATION(parallel_lock_groups);
+    if (rows.count < wanted || rows.lock->wait != KV_WAIT || x->has_met_row_lock ||
+        !kv_is_divided(x->env.kv, schema))
+        return false;
+
+    uint32_t groups[COUNTED_MAX], count = 0;
+    for (uint32_t i = 0; i < rows.count && count < wanted && count < COUNTED_MAX; i++) {
+        uint32_t at = 0;
+        groups[count] = (uint32_t)(kv_key_lock_rank(x->env.kv, schema, &rows.keys[i]) >> 32);
+        while (groups[at] != groups[count])
+            at++;
+        count += at == count;
+    }
+    return count == wanted || count == COUNTED_MAX;
+}
+
 static struct lock_backoff slice(struct lock_backoff rows, uint32_t start, uint32_t count_max)
 {
     uint32_t left = rows.count - start;
@@ -130,16 +152,40 @@ int lock_backoff_prepare(struct lock_backoff rows, bool has_triggers, uint8_t *s
     bool may_have_effects =
         has_triggers || x->plan->head->flags & (PLAN_VOLATILE | PLAN_CALLS_STABLE);
     if (may_have_effects || !kv_yield_is_unused(x->env.txn))
-        return lock_all(rows, LOCK_ORDER_WAIT_NS_FIRST, err);
+        return lock_all(rows, may_lock_at_once(rows) ? 0 : LOCK_ORDER_WAIT_NS_FIRST, err);
     *scope = LOCK_BACKOFF_STATEMENT;
     return 0;
 }
 
-int lock_backoff_run(struct lock_backoff rows, int (*request)(void *arg, struct err *err),
-                     void *arg, struct err *err)
+/* Makes the request in all groups at once. If a row is locked, it is undone and *is_done is false. */
+static int request_at_once(struct exec *x, lock_request_fn *request, void *arg, bool *is_done,
+                           struct err *err)
+{
+    uint32_t since = begin_attempt(x);
+    uint64_t timeout_ns = kv_exchange_lock_timeout(x->env.txn, KV_NO_WAIT_NS);
+    int rc = request(arg, err);
+    kv_exchange_lock_timeout(x->env.txn, timeout_ns);
+
+    /* A caller that does not wait either undoes the request with its own attempt. */
+    *is_done = !rc;
+    if (rc != ERR_LOCK_NOT_AVAILABLE || timeout_ns == KV_NO_WAIT_NS)
+        return rc;
+
+    err_clear(err);
+    x->has_met_row_lock = true;
+    return undo_attempt(x, since, err);
+}
+
+int lock_backoff_run(struct lock_backoff rows, lock_request_fn *request, void *arg, struct err *err)
 {
     struct exec *x = rows.lock->x;
     kv_yield_count_rows(x->env.txn, rows.count);
+
+    bool is_done = false;
+    if (may_lock_at_once(rows) && request_at_once(x, request, arg, &is_done, err))
+        return err->code;
+    if (is_done)
+        return 0;
 
     bool may_yield = rows.lock->backoff == LOCK_BACKOFF_STATEMENT && kv_yield_is_unused(x->env.txn);
     bool may_repeat = rows.lock->backoff == LOCK_BACKOFF_REQUEST && may_wait_out_of_order(rows);

@@ -4,6 +4,8 @@
  * therefore waits only briefly. If it is blocked, the statement releases these locks, waits for one
  * blocked row, and starts again. To avoid starvation, it finally leaves the rows unlocked, and the
  * caller waits for them group by group (transactions.md, W9).
+ *
+ * Rows in many groups are first requested from all of them at once, without a wait (W15).
  */
 #ifndef CAIRN_EXECUTOR_WRITE_LOCK_BACKOFF_H
 #define CAIRN_EXECUTOR_WRITE_LOCK_BACKOFF_H
@@ -23,10 +25,11 @@ struct lock_backoff {
     uint32_t count;
 };
 
-/* Calls `request`, which locks or writes the rows and has no other effect if it fails. If it is
- * blocked, backs off as relock.backoff says, and may call it again. */
-MUST_CHECK int lock_backoff_run(struct lock_backoff rows,
-                                int (*request)(void *arg, struct err *err), void *arg,
+/* Locks or writes the rows, and has no other effect if it fails. */
+typedef int lock_request_fn(void *arg, struct err *err);
+
+/* Calls `request`. If it is blocked, backs off as relock.backoff says, and may call it again. */
+MUST_CHECK int lock_backoff_run(struct lock_backoff rows, lock_request_fn *request, void *arg,
                                 struct err *err);
 /* Prepares for several requests that are going to write the rows. Sets *scope if the statement can
  * be repeated unnoticed, and otherwise locks the rows. Does nothing if they are in one tablet. */

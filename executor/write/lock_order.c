@@ -185,11 +185,53 @@ static int run_attempts(struct lock_order *order, struct err *err)
     return lock_other_runs(order, order->by_row, &start, err);
 }
 
+/* Returns the locks with one run for each table, or NULL if that would save few round trips. */
+static const struct row_lock *list_by_table(const struct lock_order *order)
+{
+    int64_t group_runs = count_runs(order, order->by_group);
+    if (group_runs < OPTIMIZATION(parallel_lock_groups) || order->rels->x->has_met_row_lock)
+        return NULL;
+
+    struct row_lock *locks =
+        arena_memdup(order->batches->rows->arena, order->by_row, order->count * sizeof *locks);
+    for (uint32_t i = 0; i < order->count; i++)
+        locks[i].rank = 0;
+    qsort(locks, order->count, sizeof *locks, compare_by_group);
+
+    int64_t saved_runs = group_runs - count_runs(order, locks);
+    return saved_runs + 1 >= OPTIMIZATION(parallel_lock_groups) ? locks : NULL;
+}
+
+/* Tries to lock the rows of each table in all its groups at once, without a wait (W15). */
+static int lock_at_once(struct lock_order *order, bool *is_done, struct err *err)
+{
+    struct exec *x = order->rels->x;
+    const struct row_lock *locks = list_by_table(order);
+    *is_done = false;
+    if (!locks)
+        return 0;
+
+    uint32_t savepoint = kv_savepoint(x->env.txn), start = order->count;
+    uint64_t timeout_ns = kv_exchange_lock_timeout(x->env.txn, KV_NO_WAIT_NS);
+    int rc = lock_other_runs(order, locks, &start, err);
+    kv_exchange_lock_timeout(x->env.txn, timeout_ns);
+    *is_done = !rc;
+    if (rc != ERR_LOCK_NOT_AVAILABLE)
+        return rc;
+
+    err_clear(err);
+    x->has_met_row_lock = true;
+    return undo_attempt(order, savepoint, err);
+}
+
 int lock_order_run(struct lock_order *order, struct err *err)
 {
     for (struct lock_batch *batch = order->batches; batch; batch = batch->next)
         batch->original = batch_slice(order->rels->x, batch->rows, 0, batch->rows->n_rows);
-    int rc = run_attempts(order, err);
+    bool is_done;
+    int rc = lock_at_once(order, &is_done, err);
+    if (!rc && !is_done)
+        rc = run_attempts(order, err);
     for (struct lock_batch *batch = order->batches; batch; batch = batch->next)
         batch_destroy(batch->original);
     return rc;

@@ -34,6 +34,7 @@ struct share {
     uint32_t *rows; /* indexes into the batch */
     uint16_t *shards;
     uint32_t served_count; /* The leader has answered for this many leading rows. */
+    bool is_blocked;       /* Its request has failed because it was not allowed to wait. */
 };
 
 struct shares {
@@ -218,6 +219,33 @@ static void order_shares(const struct share_work *work, struct shares *shares)
         qsort(shares->list, shares->n, sizeof *shares->list, compare_shares);
 }
 
+/* A blocked share does not cancel the others, which end in the same round trip anyway. */
+static int try_share(struct task *task, void *arg, uint32_t index, struct err *err)
+{
+    const struct share_work *work = arg;
+    int code = do_share(task, arg, index, err);
+    work->shares[index].is_blocked = code == ERR_LOCK_NOT_AVAILABLE;
+    if (!work->shares[index].is_blocked)
+        return code;
+
+    err_clear(err);
+    return 0;
+}
+
+static int ask_in_parallel(struct task *task, struct share_work *work, uint32_t count,
+                           fan_out_fn *ask, struct err *err)
+{
+    for (uint32_t s = 0; s < count; s++) /* the array of parts may not move any more */
+        (void)kv_txn_part(work->txn, work->shares[s].group);
+    if (kv_groups_run(task, work->txn, count, ask, work, err))
+        return err->code;
+
+    for (uint32_t s = 0; s < count; s++)
+        if (work->shares[s].is_blocked)
+            return err_set(err, ERR_LOCK_NOT_AVAILABLE, "could not obtain lock on row");
+    return 0;
+}
+
 /* Asks the groups at the same time, unless their order matters. */
 static int ask_groups(struct task *task, struct share_work *work, struct shares *shares,
                       struct err *err)
@@ -225,18 +253,20 @@ static int ask_groups(struct task *task, struct share_work *work, struct shares 
     work->shares = shares->list;
     if (shares->n == 1)
         return do_share(task, work, 0, err);
-    if (needs_order(work)) {
-        order_shares(work, shares);
-        for (uint32_t s = 0; s < shares->n; s++) {
-            int code = do_share(task, work, s, err);
-            if (code || shares->list[s].served_count < shares->list[s].n)
-                return code;
-        }
-        return 0;
+    if (!needs_order(work))
+        return ask_in_parallel(task, work, shares->n, do_share, err);
+
+    bool may_wait = work->txn->options.lock_timeout_ns != KV_NO_WAIT_NS;
+    if (!may_wait && shares->n >= OPTIMIZATION(parallel_lock_groups))
+        return ask_in_parallel(task, work, shares->n, try_share, err);
+
+    order_shares(work, shares);
+    for (uint32_t s = 0; s < shares->n; s++) {
+        int code = do_share(task, work, s, err);
+        if (code || shares->list[s].served_count < shares->list[s].n)
+            return code;
     }
-    for (uint32_t s = 0; s < shares->n; s++) /* the array of parts may not move any more */
-        (void)kv_txn_part(work->txn, shares->list[s].group);
-    return kv_groups_run(task, work->txn, shares->n, do_share, work, err);
+    return 0;
 }
 
 /* Marks the rows that no leader has served, or returns NULL if there are none. */
