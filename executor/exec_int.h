@@ -142,7 +142,7 @@ struct exec {
     uint64_t affected;
     uint64_t source_affected; /* The value of `affected` before the last batch of env.source. */
     bool wrote;
-    bool has_met_row_lock; /* An attempt to lock rows in all groups at once was blocked (W15). */
+    bool locks_in_order; /* It no longer tries to lock rows in all groups at once (W15). */
     bool is_stopped;
     bool defers_snapshot; /* The first exec_next must replace the provisional snapshot in `read`. */
     bool recorded;        /* its pipelines go to env.log */

@@ -32,7 +32,7 @@ static bool may_lock_at_once(struct lock_backoff rows)
     const struct exec *x = rows.lock->x;
     const struct kv_schema *schema = rows.lock->schema;
     int64_t wanted = OPTIMIZATION(parallel_lock_groups);
-    if (rows.count < wanted || rows.lock->wait != KV_WAIT || x->has_met_row_lock ||
+    if (rows.count < wanted || rows.lock->wait != KV_WAIT || x->locks_in_order ||
         !kv_is_divided(x->env.kv, schema))
         return false;
 
@@ -172,7 +172,7 @@ static int request_at_once(struct exec *x, lock_request_fn *request, void *arg, 
         return rc;
 
     err_clear(err);
-    x->has_met_row_lock = true;
+    x->locks_in_order = true;
     return undo_attempt(x, since, err);
 }
 

@@ -189,7 +189,7 @@ static int run_attempts(struct lock_order *order, struct err *err)
 static const struct row_lock *list_by_table(const struct lock_order *order)
 {
     int64_t group_runs = count_runs(order, order->by_group);
-    if (group_runs < OPTIMIZATION(parallel_lock_groups) || order->rels->x->has_met_row_lock)
+    if (group_runs < OPTIMIZATION(parallel_lock_groups) || order->rels->x->locks_in_order)
         return NULL;
 
     struct row_lock *locks =
@@ -220,7 +220,7 @@ static int lock_at_once(struct lock_order *order, bool *is_done, struct err *err
         return rc;
 
     err_clear(err);
-    x->has_met_row_lock = true;
+    x->locks_in_order = true;
     return undo_attempt(order, savepoint, err);
 }
 

@@ -41,13 +41,13 @@ done <<'END'
 4 MERGE INTO t USING unnest(KEYS) k ON id = k WHEN MATCHED THEN UPDATE SET v = 1
 END
 
-# blocked STATEMENT prints what the statement returns after it has waited for the writer of row 250.
-# That writer then changes the rows on both sides, which the first attempt had locked.
+# blocked STATEMENT prints what the statement returns after it has waited for another transaction.
+# That one runs BEFORE first, and AFTER during the wait.
 blocked() {
     rm -f "$DIR/is_held" "$DIR/may_go"
-    sql "$(node_url 3)" -c BEGIN -c 'UPDATE t SET v = v + 100 WHERE id = 250' \
+    sql "$(node_url 3)" -c BEGIN -c "$BEFORE" \
         -c "\\! touch $DIR/is_held; while [ -d $DIR ] && [ ! -e $DIR/may_go ]; do sleep 0.1; done" \
-        -c 'UPDATE t SET v = v + 100 WHERE id = 150' -c 'UPDATE t SET v = v + 100 WHERE id = 350' -c COMMIT &
+        -c "$AFTER; COMMIT" &
     writer=$!
     eventually test -e "$DIR/is_held"
 
@@ -57,10 +57,24 @@ blocked() {
     touch "$DIR/may_go"
     wait $writer $waiter
 }
+
+# The writer goes on to the rows on both sides, which the first attempt had locked.
+BEFORE='UPDATE t SET v = v + 100 WHERE id = 250'
+AFTER='UPDATE t SET v = v + 100 WHERE id = 150; UPDATE t SET v = v + 100 WHERE id = 350'
 SIX='id IN (50, 150, 250, 350, 450, 550)'
 check 'an update sees the rows of the writer' '306' "$(blocked \
     "WITH u AS (UPDATE t SET v = v + 1 WHERE $SIX RETURNING v) SELECT sum(v) FROM u" 2>&1)"
 check 'a sorted query sees them too' '1 201 201 201 1 1' "$(blocked \
     "SELECT v FROM t WHERE $SIX ORDER BY id FOR UPDATE" 2>&1 | xargs)"
 check 'nothing else has changed' 606 "$(sql "$URL" -c 'SELECT sum(v) FROM t')"
+
+# Each of these updates deletes the old keys in several batches, and then inserts the new ones.
+sql "$URL" -c 'CREATE TABLE moving (id int PRIMARY KEY, tag int, v int) WITH (tablets = 24)' \
+    -c 'INSERT INTO moving SELECT n, n, 0 FROM generate_series(1, 3000) n' -c 'ANALYZE moving' || exit 1
+BEFORE='UPDATE moving SET id = id - 1; UPDATE moving SET id = id - 1' AFTER=
+for round in 1 2 3 4; do
+    tag=$((round * 700))
+    check "an update follows row $tag through two keys" $((tag - 2 * round)) \
+        "$(blocked "UPDATE moving SET v = v + 1 WHERE tag = $tag RETURNING id" 2>&1)"
+done
 end_rounds
