@@ -246,6 +246,7 @@ list_simulations() {
     simulation cluster_drawn_lists cluster --seeds 7..12 --lists --optimizations drawn
     simulation kv_stack_ranges kv_stack --seeds 1..6 --ranges
     simulation kv_stack_ranges_followers kv_stack --seeds 1..4 --ranges --followers
+    simulation kv_stack_record_ahead kv_stack --seeds 742191..742191 --ranges --followers
     simulation kv_stack_spilled_rollback kv_stack --seeds 10181..10181 --ranges
     simulation cluster_ranges cluster --seeds 1..3 --ranges --changes all --backup
     simulation cluster_ranges_lists cluster --seeds 1..4 --ranges --lists

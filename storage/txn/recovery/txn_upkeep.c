@@ -257,19 +257,28 @@ void txn_upkeep_check_carried(struct task *task, struct txn_group *g)
 
 /* ---- records and markers -------------------------------------------------------------------- */
 
+/* Returns whether the gateway has probably failed to remove what its commit left at `stamp`. After
+ * a clock has jumped, the timestamps stand still ahead of the wall clock, and so tell no age. */
+static bool is_left_over(struct kv *kv, hlc_time stamp, hlc_time now)
+{
+    bool is_far_ahead = hlc_micros(stamp) > hlc_wall_us(kv->hlc) + RECORD_OLD_US;
+    return is_far_ahead || stamp < ago(now, RECORD_OLD_US);
+}
+
 static void tend_records(struct task *task, struct txn_group *g)
 {
     struct group_state_iter it;
     struct group_state_item item;
     struct txn_record record;
-    hlc_time before = ago(hlc_now(g->kv->hlc), RECORD_OLD_US);
+    hlc_time now = hlc_now(g->kv->hlc);
     uint32_t n = 0;
     group_state_seek(g->group, &it, "R", 1, NULL, 0);
     while (n < UPKEEP_BATCH && group_state_next(&it, &item)) {
         struct kv_txn_id id;
         if (!txn_key_read(item.key, item.key_len, &id) ||
             !txn_record_decode(item.value, item.value_len, &record) ||
-            record.status != TXN_COMMITTED || record.stamp >= before || !record.n_groups)
+            record.status != TXN_COMMITTED || !record.n_groups ||
+            !is_left_over(g->kv, record.stamp, now))
             continue;
         uint32_t groups[record.n_groups];
         bool is_reachable = true;
@@ -303,12 +312,12 @@ static uint32_t list_markers(struct txn_group *g, struct old_marker *out)
     struct group_state_iter it;
     struct group_state_item item;
     struct txn_marker marker;
-    hlc_time before = ago(hlc_now(g->kv->hlc), RECORD_OLD_US);
+    hlc_time now = hlc_now(g->kv->hlc);
     uint32_t n = 0;
     group_state_seek(g->group, &it, "M", 1, NULL, 0);
     while (n < UPKEEP_BATCH && group_state_next(&it, &item))
         if (txn_marker_decode(item.value, item.value_len, &marker) &&
-            marker.outcome == TXN_COMMITTED && marker.stamp < before &&
+            marker.outcome == TXN_COMMITTED && is_left_over(g->kv, marker.stamp, now) &&
             kv_group_has_quorum(g->kv, marker.anchor_group) &&
             txn_key_read(item.key, item.key_len, &out[n].id))
             out[n++].anchor_group = marker.anchor_group;
