@@ -82,11 +82,11 @@ static void test_several_tablets(void **state)
     struct key_load load;
     key_load_init(&load);
     key_load_want(&load, 0);
-    for (uint8_t letter = 'a'; letter <= 'z'; letter++)
+    for (const uint8_t *key = (const uint8_t *)"abcdefghijklmnopqrstuvwxyz"; *key; key++)
         for (storage_id storage = 1; storage <= 5; storage++)
             for (uint16_t shard = 0; shard < 3; shard++) {
-                key_load_note(&load, (struct key_use){storage, shard, false, 1, &letter});
-                key_load_note(&load, (struct key_use){storage, shard, true, 1, &letter});
+                key_load_note(&load, (struct key_use){storage, shard, false, 1, key});
+                key_load_note(&load, (struct key_use){storage, shard, true, 1, key});
             }
 
     struct arena arena;
