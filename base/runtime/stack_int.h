@@ -54,8 +54,8 @@ struct stack {
 /* Returns the resident memory of all stacks and segments of the process. */
 size_t stack_resident_bytes(void);
 
-/* Only a limited number of unused stacks keep their pages. These warm ones are reused first, so that
- * the trimmed stacks that a burst leaves behind cost later fibers no system call or page fault. */
+/* Only some unused stacks keep their pages. These warm ones are reused first, so that the trimmed
+ * stacks that a burst leaves behind cost later fibers no system call or page fault. */
 struct stack_pool {
     struct stack *warm, *trimmed;
     size_t count, warm_count; /* The first counts both lists. */

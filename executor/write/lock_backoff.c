@@ -157,7 +157,7 @@ int lock_backoff_prepare(struct lock_backoff rows, bool has_triggers, uint8_t *s
     return 0;
 }
 
-/* Makes the request in all groups at once. If a row is locked, it is undone and *is_done is false. */
+/* Makes the request in all groups at once. If a row is locked, undoes it and clears *is_done. */
 static int request_at_once(struct exec *x, lock_request_fn *request, void *arg, bool *is_done,
                            struct err *err)
 {

@@ -274,12 +274,16 @@ def measure_statement(args: argparse.Namespace, shop: Shop, name: str) -> Figure
     return measure(shop.cluster, 1, *scripts, *length)
 
 
+def take_medians(runs: list[Figures]) -> Figures:
+    return Figures(*(statistics.median(run[i] for run in runs) for i in range(len(Figures._fields))))
+
+
 def compare_statements(args: argparse.Namespace, shops: list[Shop]) -> None:
     print(f"\n{'Statement':24} {'Requests':>14} {'CPU time (us)':>16} {'Cache misses':>14}  Ratio of CPU time")
     for name in STATEMENTS:
         rounds = [[measure_statement(args, shop, name) for shop in shops] for _ in range(args.rounds)]
         ratios = [large.cpu_us / small.cpu_us for small, large in rounds]
-        small, large = (Figures(*map(statistics.median, zip(*runs))) for runs in zip(*rounds))
+        small, large = (take_medians([pair[side] for pair in rounds]) for side in (0, 1))
         print(f"{name:24} {small.requests:5.2f} -> {large.requests:5.2f} {small.cpu_us:7.0f} -> {large.cpu_us:5.0f}"
               f" {small.cache_misses:5.2f} -> {large.cache_misses:5.2f}"
               f"  {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})", flush=True)

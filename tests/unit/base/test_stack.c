@@ -1,4 +1,4 @@
-/* A pool of stacks releases the pages of those that a burst has left, and reuses the others first. */
+/* A pool trims the stacks that a burst has left, and reuses the others first. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
