@@ -69,7 +69,7 @@ struct stack_thread {
     size_t bytes;
     size_t segment_bytes;
     size_t segment_bytes_max;
-    uint32_t computed;    /* units told to compute.h since it looked last */
+    uint32_t computed; /* units told to compute.h since it looked last */
     struct task *unasked; /* compute_tick found it time to look; the next check does */
     struct stack_pool segments;
     struct stack_pool stacks;
