@@ -31,13 +31,15 @@ int serving_need_tablet(struct serving *s, uint16_t shard, struct err *err)
                           .shard = shard,
                           .mode = is_write || for_write ? KV_ROW_EXCLUSIVE : KV_ROW_SHARE,
                           .notes = true,
-                          .is_replay = s->call->is_replay};
+                          .is_replay = s->call->is_replay,
+                          .is_counted = s->is_counted};
     if (is_write && for_write)
         use.version = txn_buffered_write_version(s->g, s->txn, &use);
     int code = txn_check_schema(s->task, s->g, &use, &s->lsm, s->result, err);
     serving_recheck(s);
     s->lsm_known = code == 0 && s->result->status == TXN_OK;
     s->lsm_shard = shard;
+    s->is_counted = true;
     return code;
 }
 

@@ -26,6 +26,7 @@ struct serving {
     struct lsm *lsm;
     uint16_t lsm_shard;
     bool lsm_known;
+    bool is_counted; /* See txn_use. */
     void *block; /* a copy of the row being written, made ahead because it is long */
     struct txn_prefetch prefetch;
     struct buf shortened; /* The row being written, if it inherits values. */

@@ -170,6 +170,8 @@ struct txn_use {
     /* Whether to record that the transaction holds `mode`, because it is about to lock rows. */
     bool notes;
     bool is_replay; /* An earlier leader admitted it, perhaps under an older minor version. */
+    /* The request has been added to the table's load. Its further rows cost no round trip. */
+    bool is_counted;
 };
 /* Checks that no table lock of another transaction conflicts with the access, and fails with
  * KV_RETRY_GATE if one does. If the conflicting holder is already committing or aborting, it waits

@@ -124,7 +124,7 @@ int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use
         return txn_fail_schema(use->storage, result, err);
 
     *lsm = group_tablet(g->group, use->storage, use->shard);
-    if (use->txn->gateway != g->kv->self)
+    if (use->txn->gateway != g->kv->self && !use->is_counted)
         group_tablet_count_request(g->group, use->storage, use->shard);
     return 0;
 }
