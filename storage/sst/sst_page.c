@@ -74,10 +74,11 @@ void sst_pages_write(const struct enc_build *const *columns, size_t column_count
                 (struct sst_piece){(uint32_t)page.len, built_offset(columns[i], end) - from};
             buf_put(&page, columns[i]->heap.data + from, pieces[i].size_bytes);
         }
+        size_t page_begin = out->len;
         sst_block_append(out, origin, SST_BLOCK_PAGE, page.data, page.len, compressor, pieces,
                          column_count);
         /* Values that do not compress gain nothing from large pages. */
-        is_aligned = !sst_block_is_compressed(out->data + begin);
+        is_aligned = !sst_block_is_compressed(out->data + page_begin);
         buf_put_le32(body, end);
         buf_put_le32(body, (uint32_t)(out->len - begin));
         row = end;

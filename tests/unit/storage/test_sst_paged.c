@@ -191,10 +191,13 @@ static void test_encrypted(void **state)
     rt_test_run(check_file, &(struct paged){.is_encrypted = true});
 }
 
-/* Writes one block whose keys compress well and whose values do not, and returns the file. */
-static const uint8_t *build_with_text_keys(struct paged *p, size_t value_bytes)
+enum { BLOCK_ROWS = 800 };
+
+/* Writes one block and returns the file. Its keys compress well, and so do the values after the
+ * first `random_rows`. */
+static const uint8_t *build_with_text_keys(struct paged *p, size_t value_bytes,
+                                           uint32_t random_rows)
 {
-    enum { BLOCK_ROWS = 800 };
     struct kv_column texts[] = {{.id = 1, .kind = PHYS_BYTES, .dec_scale = -1}, columns[1]};
     struct kv_schema keyed = {.n_columns = 2, .n_key = 1, .columns = texts, .key = key_parts};
     struct sst_builder_config config = {&keyed, UID, .block_bytes = 1 << 20,
@@ -206,7 +209,7 @@ static const uint8_t *build_with_text_keys(struct paged *p, size_t value_bytes)
     prng_init(&prng, 1);
     for (uint32_t id = 0; id < BLOCK_ROWS; id++) {
         for (buf_reset(&p->text); p->text.len < value_bytes;)
-            buf_put_le64(&p->text, prng_next(&prng));
+            buf_put_le64(&p->text, id < random_rows ? prng_next(&prng) : id);
         const uint8_t name[20] = {(uint8_t)(id >> 8), (uint8_t)id};
         struct datum values[] = {datum_bytes(name, sizeof name),
                                  datum_bytes(p->text.data, (uint32_t)p->text.len)};
@@ -232,7 +235,7 @@ static void check_layout(struct task *task, void *arg)
 
     for (int is_wide = 0; is_wide < 2; is_wide++) {
         size_t value_bytes = is_wide ? WIDE_BYTES : NARROW_BYTES;
-        const uint8_t *file = build_with_text_keys(&p, value_bytes);
+        const uint8_t *file = build_with_text_keys(&p, value_bytes, BLOCK_ROWS);
         const uint8_t *block = file + SST_HEADER_BYTES;
         uint32_t crossing_pages = 0, page_count = 0;
         for (uint32_t len; block[8] == SST_BLOCK_PAGE; block += sst_block_size(len), page_count++) {
@@ -258,10 +261,33 @@ static void test_lookups_pay_only_for_useful_compression(void **state)
     rt_test_run(check_layout, NULL);
 }
 
+static void check_mixed_values(struct task *task, void *arg)
+{
+    enum { VALUE_BYTES = 1000, RANDOM_ROWS = 20 };
+    struct paged p = {.task = task};
+    arena_init(&p.arena, NULL);
+
+    const uint8_t *block = build_with_text_keys(&p, VALUE_BYTES, RANDOM_ROWS) + SST_HEADER_BYTES;
+    uint32_t page_count = 0;
+    for (; block[8] == SST_BLOCK_PAGE; block += sst_block_size(load_le32(block + 4)))
+        page_count++;
+    rt_check(page_count > 1 && page_count <= BLOCK_ROWS * VALUE_BYTES / 4096);
+
+    buf_done(&p.key);
+    buf_done(&p.text);
+    arena_done(&p.arena);
+}
+
+static void test_pages_are_large_again_once_values_compress(void **state)
+{
+    rt_test_run(check_mixed_values, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_plain), cmocka_unit_test(test_encrypted),
-        cmocka_unit_test(test_lookups_pay_only_for_useful_compression)};
+        cmocka_unit_test(test_lookups_pay_only_for_useful_compression),
+        cmocka_unit_test(test_pages_are_large_again_once_values_compress)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
