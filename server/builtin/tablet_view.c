@@ -1,7 +1,7 @@
 /* tablet_view.c: the rows of cairn_tablets.
  *
  * The ranges come from the node's directory. The groups' leaders are asked only if the query reads
- * a size or a load, and these columns are NULL for a group that is lost.
+ * a size or a load, and these columns are NULL for a group that has no leader.
  */
 #include <stdlib.h>
 
@@ -22,8 +22,9 @@ struct listing {
     struct session_host host;
     struct arena arena;
     bool wants_stats;
-    struct intmap reports;         /* It maps groups to their struct kv_range_report. */
-    struct intmap hidden_families; /* Their column is unreadable in at least one member. */
+    struct intmap reports;           /* It maps groups to their struct kv_range_report. */
+    struct intmap leaderless_groups; /* They were asked in vain. */
+    struct intmap hidden_families;   /* Their column is unreadable in at least one member. */
 };
 
 /* A table or one of its secondary indexes. */
@@ -100,32 +101,44 @@ static int compare_ranges(const void *key, const void *item)
     return key_compare(x->span.start, x->span.start_len, y->span.start, y->span.start_len);
 }
 
-static int set_stats(struct listing *l, const struct kv_range *range, struct err *err)
+/* Sets *out to the group's report, or to NULL if the group has no leader. */
+static int find_report(struct listing *l, uint32_t group, struct kv_range_report **out,
+                       struct err *err)
 {
-    struct view *v = l->view;
-    struct kv_range_report *report = intmap_get(&l->reports, range->group);
-    if (!report) {
-        if (kv_group_is_lost(l->node->kv, range->group))
-            return 0;
-        report = arena_new(&l->arena, struct kv_range_report);
-        if (kv_range_report(v->task, l->node->kv, range->group, 0, &l->arena, report, err))
-            return err->code;
-        intmap_put(&l->reports, range->group, report);
+    *out = intmap_get(&l->reports, group);
+    if (*out || intmap_get(&l->leaderless_groups, group) || kv_group_is_lost(l->node->kv, group))
+        return 0;
+
+    struct kv_range_report *report = arena_new(&l->arena, struct kv_range_report);
+    int code = kv_range_report(l->view->task, l->node->kv, group, 0, &l->arena, report, err);
+    if (code == ERR_SYSTEM_ERROR) {
+        err_clear(err);
+        intmap_put(&l->leaderless_groups, group, l);
+        return 0;
     }
 
+    if (!code) {
+        intmap_put(&l->reports, group, report);
+        *out = report;
+    }
+    return code;
+}
+
+static void set_stats(struct view *v, const struct kv_range_report *report,
+                      const struct kv_range *range)
+{
     /* A whole shard is missing if it is empty, and a range if it has just changed. */
     static const struct kv_range_stats empty;
     const struct kv_range_stats *stats =
         bsearch(range, report->items, report->count, sizeof *stats, compare_ranges);
     if (!stats && (range->span.start_len || range->span.end))
-        return 0;
+        return;
 
     stats = stats ? stats : &empty;
     view_set_int(v, "row_count", (int64_t)stats->rows);
     view_set_int(v, "bytes", (int64_t)stats->bytes);
     view_set_number(v, "reads_per_second", stats->reads);
     view_set_number(v, "writes_per_second", stats->writes);
-    return 0;
 }
 
 static void add_range(struct listing *l, const struct subject *s, const struct kv_range *range,
@@ -169,8 +182,12 @@ static int add_subject(struct listing *l, const struct cat_object *table,
     for (uint16_t shard = 0; !rc && shard < schema->n_shards; shard++) {
         struct kv_ranges ranges = kv_range_list(l->node->kv, schema, shard, &arena);
         for (uint32_t i = 0; !rc && i < ranges.count; i++) {
+            /* The request comes first, because it corrects what this node knows of the leader. */
+            struct kv_range_report *report = NULL;
+            rc = l->wants_stats ? find_report(l, ranges.items[i].group, &report, err) : 0;
             add_range(l, &s, &ranges.items[i], i);
-            rc = l->wants_stats ? set_stats(l, &ranges.items[i], err) : 0;
+            if (report)
+                set_stats(l->view, report, &ranges.items[i]);
             task_tick(l->view->task, 100);
         }
     }
@@ -208,6 +225,7 @@ int tablet_view_add_rows(struct view *v, struct err *err)
         rc = add_table(&l, table, err);
 
     intmap_done(&l.hidden_families);
+    intmap_done(&l.leaderless_groups);
     intmap_done(&l.reports);
     arena_done(&l.arena);
     return rc;

@@ -269,8 +269,11 @@ static int64_t running_ns(const struct kv *kv)
 /* Returns true if no leader has answered for too long. `heard_ns` is a value of running_ns. */
 static bool is_leader_overdue(struct kv *kv, const struct txn_call *call, int64_t heard_ns)
 {
-    /* The users of a table wait behind the request for its lock (S36). */
-    if (call->op == TXN_OP_GATE && kv_group_is_lost(kv, call->group))
+    /* The users of a table wait behind its lock and its change (S36), and statistics can be left
+     * out. The loss may show only now, because a resigned leader stays in the route until asked. */
+    bool is_impatient =
+        call->op == TXN_OP_GATE || call->op == TXN_OP_CHANGE || call->op == TXN_OP_RANGE_STATS;
+    if (is_impatient && kv_group_is_lost(kv, call->group))
         return true;
 
     int64_t gives_up = heard_ns + (int64_t)(TXN_CALL_NS + store_patience_any_us(kv->store) * 1000);

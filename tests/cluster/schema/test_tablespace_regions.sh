@@ -146,17 +146,28 @@ eventually has_sequence_moved
 run 'CREATE TABLE visit (k int PRIMARY KEY) PARTITION BY LIST (k) TABLESPACE eu;
     CREATE TABLE visit_eu PARTITION OF visit FOR VALUES IN (1);
     CREATE TABLE visit_us PARTITION OF visit FOR VALUES IN (2) TABLESPACE us'
-kill_node 4
-kill_node 5
+# The leader survives, so node 1 still takes it for the leader after it has resigned.
+run 'INSERT INTO visit VALUES (2)'
+survivor=$(sql "$A" -c "SELECT leader FROM cairn_tablets WHERE relation = 'visit_us'::regclass LIMIT 1")
+lost=$(printf '%s\n' 4 5 6 | grep -vx "$survivor")
+for node in $lost; do
+    kill_node "$node"
+done
 draws() { sql "$A" -c 'SET statement_timeout = 5000' -c "SELECT nextval('ticket_id_seq')" >"$DIR/drawn"; }
 eventually draws
 check 'its sequence continues' t "$(sql "$A" -c "SELECT $(cat "$DIR/drawn") > 1")"
 
-# ---- DDL does not wait for the lost region while it blocks others ----
+# ---- The tablets of the lost region are listed ----
 
 has_noticed() { grep -aE "event=node_(lost|alive) peer=$1" "$(node_store 1).log" | tail -n 1 | grep -q lost; }
-eventually has_noticed 4
-eventually has_noticed 5
+for node in $lost; do
+    eventually has_noticed "$node"
+done
+check 'cairn_tablets' 'visit_us||' \
+    "$(state_of "SELECT DISTINCT relation, leader, bytes FROM cairn_tablets WHERE relation = 'visit_us'::regclass")"
+
+# ---- DDL does not wait for the lost region while it blocks others ----
+
 eventually sql "$A" -c 'CREATE TABLE IF NOT EXISTS serves () TABLESPACE eu'
 # A request looks for a leader for ten seconds, and would run into this timeout.
 TIMEOUT='SET statement_timeout = 8000'
@@ -168,11 +179,9 @@ check 'DDL behind a user of the table' 'ERROR:  58000' "$(sql "$A" -c BEGIN -c '
     -c "\\! psql -Xq -v VERBOSITY=sqlstate $A -c '$TIMEOUT' -c 'ALTER TABLE visit ADD n int' 2>&1" -c COMMIT)"
 check 'DDL without the lost partition' '' "$(state_of 'ALTER TABLE visit DETACH PARTITION visit_eu')"
 
-# ---- The tablets of the lost region are listed ----
+# ---- A group without any replica is listed too ----
 
-check 'cairn_tablets' 'visit_us||' \
-    "$(state_of "SELECT DISTINCT relation, leader, bytes FROM cairn_tablets WHERE relation = 'visit_us'::regclass")"
-kill_node 6
+kill_node "$survivor"
 eventually lists '^visit_us|.*|no quorum: 0 of 3 replicas|?|?|'
 
 stop_cluster
