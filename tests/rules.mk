@@ -234,7 +234,7 @@ $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,ser
 # Disturbs the SQL tests in a simulated cluster: build/tests/sim/disturb_sim tests/sql/walls/*.slt.
 OBJ_disturb_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/disturb/*.c)) tests/sql/slt_file.c)
 DISTURB_WRAPPED := txn_send txn_eval txn_scan_open kv_commit kv_abort kv_rollback_to sequence_nextval \
-	sequence_setval sequence_peek
+	txn_restore sequence_setval sequence_peek
 $(filter-out %/slt_file.o,$(OBJ_disturb_sim)): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(B)/tests/sim/disturb_sim: $(OBJ_disturb_sim) $(filter-out %_main.o,$(OBJ_cluster_sim)) $(B)/lib/libsim.a \
 		$(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)

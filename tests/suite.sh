@@ -220,6 +220,7 @@ list_disturbed() {
     disturb disturb/redefined --seeds 1..2 --rounds 1..3 --only move tests/sql/pg/schema/index_redefined.slt
     disturb disturb/jobs --seeds 1..4 --only restart tests/sql/pg/schema/job_steps.slt
     disturb disturb/subqueries --seeds 1..2 --rounds 1..2 --only restart tests/sql/pg/security/access_leaks.slt
+    disturb disturb/long_replay --seeds 44498138 --rounds 7 --lines 1..7 tests/sql/pg/types/calendar_fields.slt
     disturb disturb/released_locks --seeds 1..4 --only reset,leader,crash tests/sql/pg/schema/savepoint_locks.slt
 }
 

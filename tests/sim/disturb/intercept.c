@@ -6,6 +6,7 @@
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/leader/txn_scan.h"
 #include "storage/txn/route/txn_route.h"
 #include "tests/sim/disturb/disturb.h"
@@ -16,6 +17,7 @@
 
 INTERCEPT(txn_send);
 INTERCEPT(txn_eval);
+INTERCEPT(txn_restore);
 INTERCEPT(txn_scan_open);
 INTERCEPT(kv_commit);
 INTERCEPT(kv_abort);
@@ -79,6 +81,18 @@ int intercept_txn_send(struct task *task, struct kv *kv, struct txn_call *call, 
         site_reach(task, pass, POINT_REQUEST, &sender, (struct site){.group = call->group});
     }
     return real_txn_send(task, kv, call, repeatable, result, err);
+}
+
+/* A leader may follow its clients during a forced spill. Its successor has four seconds to replay
+ * the lock log (G2), which is not enough if each of many small requests spills. */
+enum txn_restored intercept_txn_restore(struct task *task, struct txn_group *g,
+                                        const struct txn_lock_report *report,
+                                        const struct buf *handover, uint64_t deadline_ns)
+{
+    enum { REPLAY_SPILL_BYTES = 32 * 1024 };
+    if (g->kv->spill_bytes < REPLAY_SPILL_BYTES)
+        intercept_set_spill_bytes(g->kv, REPLAY_SPILL_BYTES);
+    return real_txn_restore(task, g, report, handover, deadline_ns);
 }
 
 /* While a read restart is due, leaders list an undecided commit for each new snapshot. The server
