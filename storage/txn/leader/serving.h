@@ -26,7 +26,8 @@ struct serving {
     struct lsm *lsm;
     uint16_t lsm_shard;
     bool lsm_known;
-    bool is_counted; /* See txn_use. */
+    /* The request has been added to its table's load. */
+    bool is_counted;
     void *block; /* a copy of the row being written, made ahead because it is long */
     struct txn_prefetch prefetch;
     struct buf shortened; /* The row being written, if it inherits values. */
