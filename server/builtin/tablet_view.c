@@ -1,7 +1,7 @@
 /* tablet_view.c: the rows of cairn_tablets.
  *
  * The ranges come from the node's directory. The groups' leaders are asked only if the query reads
- * a size or a load, and these columns are NULL for a group that has no leader.
+ * a size or a load, and these columns are NULL for a group that is lost.
  */
 #include <stdlib.h>
 
@@ -22,9 +22,8 @@ struct listing {
     struct session_host host;
     struct arena arena;
     bool wants_stats;
-    struct intmap reports;           /* It maps groups to their struct kv_range_report. */
-    struct intmap leaderless_groups; /* They were asked in vain. */
-    struct intmap hidden_families;   /* Their column is unreadable in at least one member. */
+    struct intmap reports;         /* It maps groups to their struct kv_range_report. */
+    struct intmap hidden_families; /* Their column is unreadable in at least one member. */
 };
 
 /* A table or one of its secondary indexes. */
@@ -101,19 +100,18 @@ static int compare_ranges(const void *key, const void *item)
     return key_compare(x->span.start, x->span.start_len, y->span.start, y->span.start_len);
 }
 
-/* Sets *out to the group's report, or to NULL if the group has no leader. */
+/* Sets *out to the group's report, or to NULL if the group is or turns out to be lost. */
 static int find_report(struct listing *l, uint32_t group, struct kv_range_report **out,
                        struct err *err)
 {
     *out = intmap_get(&l->reports, group);
-    if (*out || intmap_get(&l->leaderless_groups, group) || kv_group_is_lost(l->node->kv, group))
+    if (*out || kv_group_is_lost(l->node->kv, group))
         return 0;
 
     struct kv_range_report *report = arena_new(&l->arena, struct kv_range_report);
     int code = kv_range_report(l->view->task, l->node->kv, group, 0, &l->arena, report, err);
-    if (code == ERR_SYSTEM_ERROR) {
+    if (code == ERR_SYSTEM_ERROR && kv_group_is_lost(l->node->kv, group)) {
         err_clear(err);
-        intmap_put(&l->leaderless_groups, group, l);
         return 0;
     }
 
@@ -225,7 +223,6 @@ int tablet_view_add_rows(struct view *v, struct err *err)
         rc = add_table(&l, table, err);
 
     intmap_done(&l.hidden_families);
-    intmap_done(&l.leaderless_groups);
     intmap_done(&l.reports);
     arena_done(&l.arena);
     return rc;
