@@ -70,6 +70,10 @@ static void put_counters(struct explain *x, const struct plan_op *op, const stru
         buf_printf(x->out, "%s: %llu\n", explain_filter_label(x->feeds_sort),
                    (unsigned long long)a->key_filtered);
     }
+    if (explain_tests_pairs(op) && a->asked) {
+        put_detail_indent(x, x->depth);
+        buf_printf(x->out, "Pairs Tested: %llu\n", (unsigned long long)a->asked);
+    }
     if (op->kind == PLAN_OP_LOOKUP_JOIN && a->memory_bytes) {
         put_detail_indent(x, x->depth);
         buf_printf(x->out, "Method: hashed the whole table after %llu look-ups\n",

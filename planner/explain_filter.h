@@ -15,6 +15,13 @@ static inline bool explain_input_feeds_sort(const struct plan_op *op, bool feeds
            (feeds_sort && (op->kind == PLAN_OP_PROJECT || op->kind == PLAN_OP_EXCHANGE));
 }
 
+/* Returns whether plan_actual.asked of the operator counts the pairs that its filter has tested. */
+static inline bool explain_tests_pairs(const struct plan_op *op)
+{
+    return op->kind == PLAN_OP_HASH_JOIN || op->kind == PLAN_OP_NESTED_JOIN ||
+           op->kind == PLAN_OP_KEPT;
+}
+
 static inline const char *explain_filter_label(bool feeds_sort)
 {
     return feeds_sort ? "Rows Removed by Top-N Filter" : "Rows Removed by Join Keys";

@@ -209,15 +209,19 @@ static int build(struct join_op *j, struct err *err)
     return 0;
 }
 
+/* Parallel workers cannot add an index to the table that they share, so it is built beforehand. */
+static int prepare_range_for_lanes(struct join_op *j, struct err *err)
+{
+    return j->range ? join_range_prepare(j->range, UINT32_MAX, err) : 0;
+}
+
 static int build_for_lanes(struct op *op, bool *shared, struct err *err)
 {
     struct join_op *j = (struct join_op *)op;
     int rc = j->built ? 0 : build(j, err);
     op->actual.executed = true;
     *shared = !rc && !j->left_done && !j->right_file;
-    if (*shared && j->range)
-        rc = join_range_prepare(j->range, &j->table->rows, BATCH_ROWS, err);
-    return rc;
+    return *shared ? prepare_range_for_lanes(j, err) : rc;
 }
 
 /* ---- left batches ---- */
@@ -262,8 +266,7 @@ static int begin_left(struct join_op *j, struct batch *take_batch, struct err *e
     }
     if (join_table_find(j->table, j->left, j->cols[LEFT], j->cursors, err))
         return err->code;
-    if (j->range && (join_range_prepare(j->range, &j->table->rows, live, err) ||
-                     join_range_find(j->range, j->left, j->cursors, &j->uses_range, err)))
+    if (j->range && join_range_find(j->range, j->left, j->cursors, &j->uses_range, err))
         return err->code;
     if (j->blocks.index)
         join_recall_matches(j);
@@ -332,6 +335,12 @@ static inline uint32_t next_candidate(const struct join_op *j, uint32_t left, ui
                          : join_table_next(j->table, row);
 }
 
+static inline uint32_t next_unmarked(const struct join_op *j, uint32_t left, uint32_t row)
+{
+    return j->uses_range ? join_range_next_unmarked(j->range, batch_row(j->left, left), row)
+                         : join_table_next_unmarked(j->table, row);
+}
+
 /* Up to `max` candidates, row after row. A right row that is only to be marked is tried until it
  * is. */
 static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
@@ -339,7 +348,7 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
     const struct join_table *table = j->table;
     uint32_t live = batch_count(j->left), at = j->at, n = 0, steps = 0;
     bool once = gives_right(j);
-    bool warms = !once && j->hash && table->next &&
+    bool warms = !once && j->hash && table->next && !j->uses_range &&
                  table->rows.n >= OPTIMIZATION(hash_join_prefetch_rows) && max >= BATCH_ROWS / 2;
     for (; at < live; at++) {
         uint32_t row = j->cursors[at];
@@ -356,7 +365,7 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
             p->left[n] = at;
             p->right[n] = row;
             n += !once || !join_table_is_marked(table, row);
-            row = once ? join_table_next_unmarked(table, row) : next_candidate(j, at, row);
+            row = once ? next_unmarked(j, at, row) : next_candidate(j, at, row);
         }
         j->cursors[at] = row;
         if (row != NO_ROW)
@@ -473,6 +482,7 @@ static int keep_not_false(struct join_op *j, struct batch *b, struct err *err)
 static int check_pairs(struct join_op *j, struct pairs *p, struct batch *b, struct err *err)
 {
     uint32_t seen;
+    j->op.actual.asked += j->residual.exec ? p->n : 0;
     int rc = !j->residual.exec ? 0
              : j->null_aware && !j->hash
                  ? keep_not_false(j, b, err)
@@ -538,6 +548,7 @@ static int extend_left(struct join_op *j, struct batch **out, struct err *err)
     gather_right(j, rows, b->n_rows, cols + j->n_cols[LEFT], b->arena);
     b->cols = cols;
     b->n_cols = j->n_cols[LEFT] + j->n_cols[RIGHT];
+    j->op.actual.asked += j->residual.exec ? batch_count(b) : 0;
     return j->residual.exec ? program_filter(j->op.x, &j->residual, b, BATCH_ROWS, &seen, err) : 0;
 }
 
@@ -602,6 +613,7 @@ static int mark_in_lanes(struct join_op *j, struct err *err)
         return rc;
     uint32_t n = parallel_worker_count(left->lanes);
     struct op **twins = arena_array(&j->probe, struct op *, n);
+    rc = prepare_range_for_lanes(j, err);
     for (uint32_t i = 0; !rc && i < n; i++)
         rc = parallel_open_instance(left->lanes, i, &j->op, &twins[i], err);
     for (bool ended = false; !rc && !ended;)
@@ -884,7 +896,11 @@ static int open_join(struct exec *x, const struct plan_op *plan, const struct pl
     find_needed(j, as->residual);
     rc = program_open(x, as->residual, &j->residual, err);
     op_runs(&j->op, &j->residual);
-    return rc;
+    const struct join_op *original =
+        j->reads_partitions ? NULL : (const struct join_op *)op_original(&j->op);
+    return rc ? rc
+              : join_range_open(x, &as->range, j->table, original ? original->range : NULL,
+                                &j->range, err);
 }
 
 int op_plan_hash_join(struct exec *x, const struct plan_hash_join *plan, struct op **out,
@@ -899,11 +915,7 @@ int op_plan_nested_join(struct exec *x, const struct plan_nested_join *plan, str
     struct plan_hash_join as = {.join_type = plan->join_type,
                                 .null_aware = plan->null_aware,
                                 .keeps_order = plan->keeps_order,
-                                .residual = plan->condition};
-    int rc = open_join(x, &plan->op, &as, out, err);
-    if (rc || !plan->bounds->type_oid)
-        return rc;
-    const struct join_op *original = (const struct join_op *)op_original(*out);
-    return join_range_open(x, plan->bounds, original ? original->range : NULL,
-                           &((struct join_op *)*out)->range, err);
+                                .residual = plan->condition,
+                                .range = plan->range};
+    return open_join(x, &plan->op, &as, out, err);
 }

@@ -37,7 +37,7 @@ struct join_op {
     bool built, has_right_failed;
     struct join_table *table;     /* A parallel worker uses that of the statement's operator. */
     bool has_null_key, has_right; /* These describe the whole right side. */
-    struct join_range *range;     /* NULL unless this is a range join. */
+    struct join_range *range;     /* NULL unless the condition has bounds. */
     uint32_t marks_at;            /* The next row of the table to return or skip by its mark. */
 
     /* Temporary files. */

@@ -8,51 +8,68 @@
 #include "base/runtime/compute.h"
 #include "executor/fragment.h"
 #include "executor/op/box_tree.h"
-#include "executor/rows/column_sort.h"
-#include "executor/rows/key_table.h"
+#include "executor/op/zone_tree.h"
+#include "executor/rows/field_sort.h"
 #include "types/index/index_class.h"
+#include "types/type/datetime/datetime.h"
 #include "types/type/type.h"
 
 enum { LEFT, RIGHT };
 enum { START, END };
 enum { SHAPE, DISTANCE };
-enum { BUILD_ROW_BYTES = 96 }; /* The most memory for each row while the index is built. */
+/* The most memory while the index is built, for each row of the table and for each indexed row. */
+enum { TABLE_ROW_BYTES = 28, INDEXED_ROW_BYTES = 72 };
+
+struct range_entry {
+    uint32_t row;
+    uint32_t key_first, key_end; /* The positions of the rows that have the same key. */
+};
 
 struct range_index {
-    uint32_t row_count;  /* Zero if there is no index. */
-    uint32_t leaf_count; /* A power of two above row_count. */
-    int64_t *starts;     /* In ascending order. */
-    /* Node 1 is the root, and node n has the children 2n and 2n + 1. The leaf after the last row
-     * has the highest rank, so every search finds a leaf. */
-    int64_t *ends;
-    uint32_t *rows, *positions; /* The row at each position, and the position of each row. */
-    struct box_tree tree;       /* In a join by boxes, it replaces all but row_count. */
+    bool is_built;
+    uint32_t *positions; /* The position of each row of the table, or KEY_NONE. */
+    struct range_entry *entries;
+    struct zone_tree zones;
+    struct box_tree tree; /* In a join by boxes, it replaces the three fields above. */
 };
 
 struct join_range {
     struct exec *x;
-    const struct plan_join_bound *bounds;
+    struct plan_join_bound bounds[2];
+    bool keeps_order;
+    const struct join_table *table;
     struct program programs[2][2]; /* By bound and side. */
     struct range_index index;
     struct arena arena;
-    bool is_tried;
     uint64_t left_count;
-    struct vec limits[2];           /* The ranks of the last left batch. */
+    uint64_t due_left_count;        /* The index is considered when left_count reaches this. */
+    int64_t *limits[2];             /* The ranks of the last left batch. */
     const struct grid_space *space; /* It is NULL unless this is a join by boxes. */
     struct tree_box *boxes;         /* Those of the last left batch. */
     enum { LIMITS_UNKNOWN, LIMITS_KNOWN, LIMITS_FAILED } limits_state;
 };
 
-int join_range_open(struct exec *x, const struct plan_join_bound *bounds,
-                    const struct join_range *original, struct join_range **out, struct err *err)
+int join_range_open(struct exec *x, const struct plan_join_range *plan,
+                    const struct join_table *table, const struct join_range *original,
+                    struct join_range **out, struct err *err)
 {
+    const struct plan_join_bound *bounds = plan->bounds;
+    *out = NULL;
+    if (!bounds[START].type_oid && !bounds[END].type_oid)
+        return 0;
     struct join_range *range = op_alloc(x, sizeof *range);
-    *range = (struct join_range){.x = x, .bounds = bounds, .is_tried = original != NULL};
-    range->space = bounds[DISTANCE].type_oid ? NULL : item_space_of(bounds[SHAPE].type_oid);
-    if (bug_if(!bounds[DISTANCE].type_oid && !range->space, err))
+    *range = (struct join_range){.x = x,
+                                 .bounds = {bounds[START], bounds[END]},
+                                 .keeps_order = plan->keeps_order,
+                                 .table = table};
+    range->space = plan->is_by_boxes ? item_space_of(bounds[SHAPE].type_oid) : NULL;
+    if (bug_if(plan->is_by_boxes && !range->space, err))
         return err->code;
-    if (original)
+    if (original) {
         range->index = original->index;
+        range->due_left_count = UINT64_MAX;
+    }
+
     arena_init(&range->arena, x->env.account);
     for (int bound = START; bound <= END; bound++)
         for (int side = LEFT; side <= RIGHT; side++)
@@ -67,20 +84,37 @@ void join_range_clear(struct join_range *range)
     if (!range)
         return;
     arena_done(&range->arena);
-    arena_init(&range->arena, range->x->env.account);
-    range->index.row_count = 0;
-    range->left_count = 0;
-    range->is_tried = false;
+    range->index.is_built = false;
+    range->left_count = range->due_left_count = 0;
 }
 
 /* ---- ranks ---- */
+
+/* A date beyond all finite timestamps is still less than infinity. */
+static int64_t rank_date_as_timestamp(int32_t days)
+{
+    if (days == DATE_MINUS_INFINITY)
+        return INT64_MIN;
+    if (days >= DATE_TIMESTAMP_END_DAYS)
+        return days == DATE_INFINITY ? INT64_MAX : INT64_MAX - 1;
+    return days * US_PER_DAY;
+}
+
+/* Returns whether different values of the type have different ranks. */
+static bool has_exact_ranks(uint32_t type)
+{
+    return type_is_integer(type) || type == TYPE_DATE || type == TYPE_TIME ||
+           type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ;
+}
 
 static int64_t rank_value(uint32_t type, const struct vec *values, uint32_t row, struct buf *key)
 {
     if (values->kind == PHYS_INT16)
         return ((const int16_t *)values->data)[row];
-    if (values->kind == PHYS_INT32)
-        return ((const int32_t *)values->data)[row];
+    if (values->kind == PHYS_INT32) {
+        int32_t value = ((const int32_t *)values->data)[row];
+        return type == TYPE_TIMESTAMP ? rank_date_as_timestamp(value) : value;
+    }
     if (values->kind == PHYS_INT64 && type != TYPE_NUMERIC)
         return ((const int64_t *)values->data)[row];
     struct datum value = vec_datum(values, row);
@@ -91,30 +125,37 @@ static int64_t rank_value(uint32_t type, const struct vec *values, uint32_t row,
     return (int64_t)(load_be64(key->data + 1) ^ UINT64_C(1) << 63); /* Byte 0 marks nulls. */
 }
 
-/* Computes both ranks of the live rows. A null gets the rank with the fewest matches. */
-static int rank_rows(struct join_range *range, int side, struct batch *b, struct vec *ranks,
+/* Sets the ranks of the live rows for one bound. A null gets the rank with the fewest matches, and
+ * all rows get the rank with the most matches if the join has no such bound. */
+static int rank_rows(struct join_range *range, int bound, int side, struct batch *b, int64_t *ranks,
                      struct err *err)
 {
-    for (int bound = START; bound <= END; bound++) {
-        struct vec values;
-        uint32_t live = batch_count(b), n_ok;
-        if (expr_eval(range->x->env.task, range->programs[bound][side].exec, b, live, &values,
-                      b->arena, &n_ok, err))
-            return err->code;
-        vec_flatten(&values, b->sel, b->n_sel, b->arena);
-        vec_alloc(&ranks[bound], PHYS_INT64, b->n_rows, b->arena);
-        int64_t null_rank = (side == RIGHT) == (bound == START) ? INT64_MAX : INT64_MIN;
-        struct buf key = compute_buf();
-        for (uint32_t i = 0; i < live; i++) {
-            uint32_t row = batch_row(b, i);
-            ((int64_t *)ranks[bound].data)[row] =
-                vec_is_null(&values, row)
-                    ? null_rank
-                    : rank_value(range->bounds[bound].type_oid, &values, row, &key);
-        }
-        buf_done(&key);
+    uint32_t type = range->bounds[bound].type_oid, live = batch_count(b), n_ok;
+    bool prefers_low = (side == RIGHT) == (bound == START);
+    int64_t worst = prefers_low ? INT64_MAX : INT64_MIN, best = prefers_low ? INT64_MIN : INT64_MAX;
+    if (!type) {
+        for (uint32_t row = 0; row < b->n_rows; row++)
+            ranks[row] = best;
+        return 0;
     }
-    return compute_check(1 + batch_count(b) / 16, err);
+
+    struct vec values;
+    if (expr_eval(range->x->env.task, range->programs[bound][side].exec, b, live, &values, b->arena,
+                  &n_ok, err))
+        return err->code;
+    vec_flatten(&values, b->sel, b->n_sel, b->arena);
+
+    /* A strict bound skips the rows with an equal value, of which there may be many. */
+    bool skips_ties = side == LEFT && range->bounds[bound].is_strict && has_exact_ranks(type);
+    int64_t step = !skips_ties ? 0 : prefers_low ? 1 : -1;
+    struct buf key = compute_buf();
+    for (uint32_t i = 0; i < live; i++) {
+        uint32_t row = batch_row(b, i);
+        int64_t rank = vec_is_null(&values, row) ? worst : rank_value(type, &values, row, &key);
+        ranks[row] = rank == worst ? rank : rank + step;
+    }
+    buf_done(&key);
+    return compute_check(1 + live / 16, err);
 }
 
 static int ignore_value_error(int rc, struct err *err)
@@ -163,8 +204,9 @@ static int find_boxes(struct join_range *range, int side, struct batch *b, struc
     return rc ? rc : compute_check(1 + live, err);
 }
 
-static int build_tree(struct join_range *range, const struct row_store *right, struct err *err)
+static int build_tree(struct join_range *range, struct err *err)
 {
+    const struct row_store *right = &range->table->rows;
     struct arena scratch;
     int rc = 0;
     arena_init(&scratch, range->x->env.account);
@@ -177,100 +219,232 @@ static int build_tree(struct join_range *range, const struct row_store *right, s
     }
     if (!rc)
         rc = box_tree_build(range->space, boxes, right->n, &range->arena, &range->index.tree, err);
-    range->index.row_count = rc ? 0 : right->n;
+    range->index.is_built = !rc;
     arena_done(&scratch);
     return rc;
 }
 
 /* ---- building ---- */
 
-static void fill_index(struct range_index *index, const struct row_store *ranks,
-                       const struct row_order *order, struct arena *arena)
+/* The keys of a table. Each is identified by the last row of its chain. */
+struct key_census {
+    uint32_t *keys;         /* The key of each row. */
+    uint32_t *sizes;        /* The number of rows of each key. */
+    uint32_t size_min;      /* A key with fewer rows is not indexed. */
+    uint32_t size_max;      /* The size of the largest key. */
+    uint32_t indexed_count; /* The number of rows of the indexed keys. */
+};
+
+/* A chain ascends, so one pass from the end finds each row's last one. If marked rows have been
+ * unlinked, the rows that can be reached from the start of a chain still get the same key. */
+static void count_keys(const struct join_table *table, struct key_census *census,
+                       struct arena *arena)
 {
-    uint32_t count = ranks->n, leaves = 1;
-    while (leaves <= count)
-        leaves *= 2;
-    int64_t *ends = arena_alloc(arena, 2 * sizeof *ends * leaves);
-    *index = (struct range_index){.row_count = count,
-                                  .leaf_count = leaves,
-                                  .starts = arena_alloc(arena, count * sizeof(int64_t)),
-                                  .ends = ends,
-                                  .rows = arena_alloc(arena, count * sizeof(uint32_t)),
-                                  .positions = arena_alloc(arena, count * sizeof(uint32_t))};
-    for (size_t node = 2 * (size_t)leaves - 1; node; node--) {
-        if (node < leaves) {
-            ends[node] = ends[2 * node] > ends[2 * node + 1] ? ends[2 * node] : ends[2 * node + 1];
-        } else if (node - leaves >= count) {
-            ends[node] = INT64_MAX;
-        } else {
-            uint32_t position = (uint32_t)(node - leaves), row = row_order_at(order, position);
-            index->rows[position] = row;
-            index->positions[row] = position;
-            index->starts[position] = ((const int64_t *)ranks->cols[START].values.data)[row];
-            ends[node] = ((const int64_t *)ranks->cols[END].values.data)[row];
-        }
-        if (node % 1024 == 0)
+    uint32_t *keys = census->keys = arena_alloc(arena, table->rows.n * sizeof *keys);
+    uint32_t *sizes = census->sizes = arena_array(arena, uint32_t, table->rows.n);
+    census->size_min = table->codec.n_keys ? (uint32_t)OPTIMIZATION(range_join_key_rows) : 1;
+    for (uint32_t row = table->rows.n; row-- > 0;) {
+        uint32_t next = join_table_next(table, row);
+        keys[row] = next == KEY_NONE ? row : keys[next];
+        sizes[keys[row]]++;
+        if (row % 4096 == 4095)
             compute_tick(100);
+    }
+
+    for (uint32_t key = 0; key < table->rows.n; key++) {
+        census->indexed_count += sizes[key] >= census->size_min ? sizes[key] : 0;
+        census->size_max = sizes[key] > census->size_max ? sizes[key] : census->size_max;
     }
 }
 
-static int build_index(struct join_range *range, const struct row_store *right, struct err *err)
+/* The indexed rows, in the order of the table. */
+struct ranked_rows {
+    uint32_t count;
+    uint32_t *rows;
+    int32_t *keys;
+    int64_t *ranks[2];
+};
+
+/* Appends the indexed rows of the batch that starts at the row `first` of the table. */
+static int rank_batch(struct join_range *range, const struct key_census *census, uint32_t first,
+                      struct ranked_rows *out, struct err *err)
 {
-    static const struct plan_sort_key by_start = {.column = START, .type_oid = TYPE_INT8};
-    struct mem_account *account = range->x->env.account;
-    struct row_store ranks;
-    struct row_order order = {0};
-    int rc = 0;
-    row_store_init(&ranks, 2, account);
-    while (!rc && ranks.n < right->n) {
-        uint32_t count = right->n - ranks.n < BATCH_ROWS ? right->n - ranks.n : BATCH_ROWS;
-        struct batch *b = row_store_batch(right, ranks.n, count, false, account);
-        struct vec columns[2];
-        struct batch ranked = {.n_rows = count, .n_cols = 2, .cols = columns, .arena = b->arena};
-        rc = rank_rows(range, RIGHT, b, columns, err);
-        if (!rc)
-            row_store_add(&ranks, &ranked, NULL);
-        batch_destroy(b);
+    const struct row_store *right = &range->table->rows;
+    uint32_t count = right->n - first < BATCH_ROWS ? right->n - first : BATCH_ROWS;
+    struct batch *b = row_store_batch(right, first, count, false, range->x->env.account);
+    int64_t *ranks = arena_alloc(b->arena, count * sizeof *ranks);
+    uint16_t *sel = arena_alloc(b->arena, count * sizeof *sel);
+    b->sel = sel;
+    b->n_sel = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t key = census->keys[first + i];
+        if (census->sizes[key] < census->size_min)
+            continue;
+        out->rows[out->count + b->n_sel] = first + i;
+        out->keys[out->count + b->n_sel] = (int32_t)key;
+        sel[b->n_sel++] = (uint16_t)i;
     }
-    if (!rc)
-        rc = column_sort(&ranks, (struct sort_keys){&by_start, 1}, NULL, &order, err);
-    if (!rc)
-        fill_index(&range->index, &ranks, &order, &range->arena);
-    free(order.words);
-    row_store_clear(&ranks);
+
+    int rc = 0;
+    for (int bound = START; !rc && b->n_sel && bound <= END; bound++) {
+        rc = rank_rows(range, bound, RIGHT, b, ranks, err);
+        for (uint32_t i = 0; !rc && i < b->n_sel; i++)
+            out->ranks[bound][out->count + i] = ranks[sel[i]];
+    }
+    out->count += b->n_sel;
+    batch_destroy(b);
     return rc;
 }
 
-int join_range_prepare(struct join_range *range, const struct row_store *right, uint64_t left_count,
-                       struct err *err)
+static int sort_rows(const struct join_range *range, const struct ranked_rows *ranked,
+                     struct row_order *order, struct err *err)
 {
-    uint64_t rows_min = (uint64_t)OPTIMIZATION(range_join_rows);
+    const struct sort_field wanted[] = {
+        {.kind = SORT_FIELD_INT32, .data = ranked->keys},
+        {.kind = SORT_FIELD_INT64,
+         .data = ranked->ranks[range->bounds[START].type_oid ? START : END]}};
+    struct sort_field fields[2];
+    uint32_t count = 0;
+    for (int i = 0; i < (range->keeps_order ? 1 : 2); i++) {
+        fields[count] = wanted[i];
+        sort_field_measure(&fields[count], ranked->count);
+        count += fields[count].bit_count > 0;
+    }
+    return field_sort(fields, count, ranked->count, NULL, order, err);
+}
+
+static void fill_index(struct join_range *range, const struct key_census *census,
+                       const struct ranked_rows *ranked, const struct row_order *order)
+{
+    struct range_index *index = &range->index;
+    size_t position_bytes = range->table->rows.n * sizeof *index->positions;
+    index->positions = memset(arena_alloc(&range->arena, position_bytes), 0xff, position_bytes);
+    index->entries = arena_alloc(&range->arena, ranked->count * sizeof *index->entries);
+    zone_tree_init(&index->zones, ranked->count, &range->arena);
+
+    struct range_entry entry = {0};
+    for (uint32_t position = 0; position < ranked->count; position++) {
+        uint32_t at = row_order_at(order, position);
+        if (position == entry.key_end) {
+            entry.key_first = position;
+            entry.key_end = position + census->sizes[ranked->keys[at]];
+        }
+        entry.row = ranked->rows[at];
+        index->entries[position] = entry;
+        index->positions[entry.row] = position;
+        zone_tree_set(&index->zones, position, ranked->ranks[START][at], ranked->ranks[END][at]);
+        if (position % 1024 == 1023)
+            compute_tick(100);
+    }
+    zone_tree_finish(&index->zones);
+    index->is_built = true;
+}
+
+static int build_index(struct join_range *range, const struct key_census *census,
+                       struct arena *scratch, struct err *err)
+{
+    size_t count = census->indexed_count;
+    struct ranked_rows ranked = {.rows = arena_alloc(scratch, count * sizeof(uint32_t)),
+                                 .keys = arena_alloc(scratch, count * sizeof(int32_t)),
+                                 .ranks = {arena_alloc(scratch, count * sizeof(int64_t)),
+                                           arena_alloc(scratch, count * sizeof(int64_t))}};
+    for (uint32_t first = 0; first < range->table->rows.n; first += BATCH_ROWS)
+        if (rank_batch(range, census, first, &ranked, err))
+            return err->code;
+
+    struct row_order order = {0};
+    int rc = sort_rows(range, &ranked, &order, err);
+    if (!rc)
+        fill_index(range, census, &ranked, &order);
+    free(order.words);
+    return rc;
+}
+
+/* Builds the index if the left rows so far may have had range_join_rows candidates for each row
+ * that it would hold. Otherwise notes from how many left rows that is so. */
+static int consider_index(struct join_range *range, struct err *err)
+{
+    struct mem_account *account = range->x->env.account;
+    uint64_t table_bytes = (uint64_t)range->table->rows.n * TABLE_ROW_BYTES;
+    if (!mem_has_room(account, table_bytes))
+        return 0;
+    struct key_census census = {0};
+    struct arena scratch;
+    int rc = 0;
+    arena_init(&scratch, account);
+    count_keys(range->table, &census, &scratch);
+
+    uint64_t count = census.indexed_count;
+    uint64_t due_count = (uint64_t)OPTIMIZATION(range_join_rows) * count / census.size_max;
+    if (range->left_count < due_count)
+        range->due_left_count = due_count;
+    else if (count && mem_has_room(account, table_bytes + count * INDEXED_ROW_BYTES))
+        rc = build_index(range, &census, &scratch, err);
+    arena_done(&scratch);
+    return rc;
+}
+
+int join_range_prepare(struct join_range *range, uint64_t left_count, struct err *err)
+{
+    uint64_t rows_min = (uint64_t)OPTIMIZATION(range_join_rows), right_count = range->table->rows.n;
     range->left_count += left_count;
-    if (range->is_tried || range->left_count < rows_min || right->n < rows_min)
+    if (range->left_count < range->due_left_count || range->left_count < rows_min ||
+        right_count < rows_min || !range->table->next)
         return 0;
-    range->is_tried = true;
-    uint64_t row_bytes = range->space ? BOX_TREE_ROW_BYTES : BUILD_ROW_BYTES;
-    if (!mem_has_room(range->x->env.account, right->n * row_bytes))
+
+    range->due_left_count = UINT64_MAX;
+    if (!range->space)
+        return ignore_value_error(consider_index(range, err), err);
+    if (!mem_has_room(range->x->env.account, right_count * BOX_TREE_ROW_BYTES))
         return 0;
-    return ignore_value_error((range->space ? build_tree : build_index)(range, right, err), err);
+    return ignore_value_error(build_tree(range, err), err);
 }
 
 /* ---- searching ---- */
 
-/* Returns the first candidate that is below `node` or to its right. */
-static uint32_t search(const struct join_range *range, uint32_t left_row, size_t node)
+/* Returns the first candidate at the positions from `from` to the end of their key. */
+static uint32_t search(const struct join_range *range, uint32_t left_row, uint32_t from,
+                       uint32_t key_end)
+{
+    uint32_t position =
+        zone_tree_find(&range->index.zones, from, key_end, range->limits[START][left_row],
+                       range->limits[END][left_row]);
+    return position < key_end ? range->index.entries[position].row : KEY_NONE;
+}
+
+static uint32_t find_first(const struct join_range *range, uint32_t left_row, uint32_t chain)
 {
     const struct range_index *index = &range->index;
-    int64_t start_max = ((const int64_t *)range->limits[START].data)[left_row];
-    int64_t end_min = ((const int64_t *)range->limits[END].data)[left_row];
-    while (index->ends[node] < end_min)
-        node = (node + 1) >> __builtin_ctzll(node + 1);
-    while (node < index->leaf_count)
-        node = 2 * node + (index->ends[2 * node] < end_min);
-    size_t position = node - index->leaf_count;
-    return position < index->row_count && index->starts[position] <= start_max
-               ? index->rows[position]
-               : KEY_NONE;
+    if (range->space)
+        return box_tree_next(&index->tree, &range->boxes[left_row], KEY_NONE);
+    if (chain == KEY_NONE || index->positions[chain] == KEY_NONE)
+        return chain;
+    const struct range_entry *entry = &index->entries[index->positions[chain]];
+    return search(range, left_row, entry->key_first, entry->key_end);
+}
+
+static bool has_indexed_key(const struct join_range *range, const uint32_t *firsts, uint32_t count)
+{
+    if (!range->index.is_built || range->space)
+        return range->index.is_built;
+    for (uint32_t i = 0; i < count; i++)
+        if (firsts[i] != KEY_NONE && range->index.positions[firsts[i]] != KEY_NONE)
+            return true;
+    return false;
+}
+
+static int find_limits(struct join_range *range, struct batch *left, struct err *err)
+{
+    if (range->space) {
+        range->boxes = arena_alloc(left->arena, left->n_rows * sizeof *range->boxes);
+        return find_boxes(range, LEFT, left, range->boxes, err);
+    }
+    for (int bound = START; bound <= END; bound++) {
+        range->limits[bound] = arena_alloc(left->arena, left->n_rows * sizeof(int64_t));
+        if (rank_rows(range, bound, LEFT, left, range->limits[bound], err))
+            return err->code;
+    }
+    return 0;
 }
 
 void join_range_forget_left(struct join_range *range)
@@ -281,18 +455,19 @@ void join_range_forget_left(struct join_range *range)
 int join_range_find(struct join_range *range, struct batch *left, uint32_t *firsts, bool *is_used,
                     struct err *err)
 {
-    int rc = 0;
-    if (range->index.row_count && range->limits_state == LIMITS_UNKNOWN) {
-        if (range->space)
-            range->boxes = arena_alloc(left->arena, left->n_rows * sizeof *range->boxes);
-        rc = range->space ? find_boxes(range, LEFT, left, range->boxes, err)
-                          : rank_rows(range, LEFT, left, range->limits, err);
+    uint32_t live = batch_count(left);
+    int rc = join_range_prepare(range, live, err);
+    *is_used = false;
+    if (rc || !has_indexed_key(range, firsts, live))
+        return rc;
+
+    if (range->limits_state == LIMITS_UNKNOWN) {
+        rc = find_limits(range, left, err);
         range->limits_state = rc ? LIMITS_FAILED : LIMITS_KNOWN;
     }
-    *is_used = range->index.row_count && range->limits_state == LIMITS_KNOWN;
-    for (uint32_t i = 0; *is_used && i < batch_count(left); i++)
-        firsts[i] = range->space ? join_range_next(range, batch_row(left, i), KEY_NONE)
-                                 : search(range, batch_row(left, i), 1);
+    *is_used = range->limits_state == LIMITS_KNOWN;
+    for (uint32_t i = 0; *is_used && i < live; i++)
+        firsts[i] = find_first(range, batch_row(left, i), firsts[i]);
     return ignore_value_error(rc, err);
 }
 
@@ -300,6 +475,19 @@ uint32_t join_range_next(const struct join_range *range, uint32_t left_row, uint
 {
     if (range->space)
         return box_tree_next(&range->index.tree, &range->boxes[left_row], right_row);
-    return search(range, left_row,
-                  (size_t)range->index.leaf_count + range->index.positions[right_row] + 1);
+    uint32_t position = range->index.positions[right_row];
+    if (position == KEY_NONE)
+        return join_table_next(range->table, right_row);
+    return search(range, left_row, position + 1, range->index.entries[position].key_end);
+}
+
+uint32_t join_range_next_unmarked(const struct join_range *range, uint32_t left_row,
+                                  uint32_t right_row)
+{
+    uint32_t position = range->index.positions[right_row];
+    if (position == KEY_NONE)
+        return join_table_next_unmarked(range->table, right_row);
+    if (join_table_is_marked(range->table, right_row))
+        zone_tree_remove(&range->index.zones, position);
+    return join_range_next(range, left_row, right_row);
 }

@@ -346,8 +346,5 @@ int join_read_right_file(struct join_op *j, struct err *err)
     if (join_table_link(j->table, false, 0, err) ||
         join_table_find(j->table, j->left, NULL, j->cursors, err))
         return err->code;
-    if (j->range && (join_range_prepare(j->range, &j->table->rows, batch_count(j->left), err) ||
-                     join_range_find(j->range, j->left, j->cursors, &j->uses_range, err)))
-        return err->code;
-    return 0;
+    return j->range ? join_range_find(j->range, j->left, j->cursors, &j->uses_range, err) : 0;
 }

@@ -6,6 +6,8 @@
  * no estimate of the number of outer rows, and never costs much more than the better of the two
  * plans. If the rows do not fit in memory, or if computing one fails, the operator continues with
  * the single-key plan.
+ *
+ * A key with many cached rows is searched by the inequalities of the filter (join_range.h).
  */
 #include "executor/op/subquery_cache.h"
 
@@ -13,7 +15,7 @@
 #include "base/mem.h"
 #include "executor/exec_int.h"
 #include "executor/fragment.h"
-#include "executor/op/join_table.h"
+#include "executor/op/join_range.h"
 #include "executor/op/subquery_group.h"
 #include "planner/cost/cost.h"
 #include "storage/kv_regions.h"
@@ -30,6 +32,7 @@ struct kept_op {
     struct program *keys, filter;
     uint32_t *key_types, *key_places;
     struct join_table table;
+    struct join_range *range; /* NULL unless the filter has bounds. */
     /* The plan that runs the subquery for a single key. Once the rows of all keys are cached, it is
      * no longer listed as a child operator, so that it is rewound only when it actually runs. */
     struct op *one;
@@ -39,8 +42,9 @@ struct kept_op {
     double spent_us, switch_cost_us;
     uint32_t n_starts;
     /* The remaining fields describe the current run of the subquery. */
-    bool is_started, is_by_one;
-    uint32_t cursor; /* The next cached row for the current key, or KEY_NONE. */
+    bool is_started, is_by_one, uses_range;
+    struct arena scratch; /* It holds the key and its bounds. */
+    uint32_t cursor;      /* The next cached row for the current key, or KEY_NONE. */
     uint32_t portion;
 };
 
@@ -118,22 +122,24 @@ static int keep_all(struct kept_op *k, struct err *err)
  * fails, falls back to the single-key plan, which raises the error only if a row needs the key. */
 static int find_first(struct kept_op *k, struct err *err)
 {
-    struct batch *b = batch_for(k->op.x, k->plan->keys.n);
-    int rc = 0;
-    b->n_rows = 1;
-    for (uint32_t i = 0; !rc && i < b->n_cols; i++) {
+    struct batch key = {.n_rows = 1, .n_cols = k->plan->keys.n, .arena = &k->scratch};
+    arena_reset(&k->scratch);
+    key.cols = arena_array(key.arena, struct vec, key.n_cols);
+    for (uint32_t i = 0; i < key.n_cols; i++) {
         struct datum value;
-        rc = program_scalar(k->op.x, &k->keys[i], b->arena, &value, err);
-        if (!rc)
-            vec_const(&b->cols[i], &value, 1, b->arena);
+        if (program_scalar(k->op.x, &k->keys[i], key.arena, &value, err)) {
+            op_rewind(k->one);
+            return task_check(k->op.x->env.task, err);
+        }
+        vec_const(&key.cols[i], &value, 1, key.arena);
     }
-    k->is_by_one = rc != 0;
-    if (k->is_by_one)
-        op_rewind(k->one);
-    rc = rc ? task_check(k->op.x->env.task, err)
-            : join_table_find(&k->table, b, k->key_places, &k->cursor, err);
-    batch_destroy(b);
-    return rc;
+
+    k->is_by_one = false;
+    int rc = join_table_find(&k->table, &key, k->key_places, &k->cursor, err);
+    if (rc || !k->range)
+        return rc;
+    join_range_forget_left(k->range);
+    return join_range_find(k->range, &key, &k->cursor, &k->uses_range, err);
 }
 
 /* Returns the next batch of cached rows for the current key. Batches start small and grow, because
@@ -147,7 +153,8 @@ static int next_of_all(struct kept_op *k, uint32_t rows_max, struct batch **out,
     }
     for (; k->cursor != KEY_NONE && n < most && n < BATCH_ROWS; n++) {
         rows[n] = k->cursor;
-        k->cursor = join_table_next(&k->table, k->cursor);
+        k->cursor = k->uses_range ? join_range_next(k->range, 0, k->cursor)
+                                  : join_table_next(&k->table, k->cursor);
     }
     if (!n)
         return 0;
@@ -155,6 +162,7 @@ static int next_of_all(struct kept_op *k, uint32_t rows_max, struct batch **out,
     b->n_rows = n;
     for (uint32_t c = 0; c < b->n_cols; c++)
         vec_gather(&b->cols[c], &k->table.rows.cols[c].values, rows, n, true, b->arena);
+    k->op.actual.asked += k->filter.exec ? n : 0;
     if (k->filter.exec && program_filter(k->op.x, &k->filter, b, BATCH_ROWS, &seen, err))
         op_fail_later(&k->op, err);
     return 0;
@@ -194,6 +202,8 @@ static void close_kept(struct op *op)
 {
     struct kept_op *k = (struct kept_op *)op;
     join_table_clear(&k->table);
+    join_range_clear(k->range);
+    arena_done(&k->scratch);
     if (k->is_kept)
         op_close(k->one);
 }
@@ -219,6 +229,7 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
     const uint32_t *columns = plan_at(bytes, plan->columns.at, uint32_t);
     uint32_t n = plan->keys.n;
     k->plan = plan;
+    arena_init(&k->scratch, x->env.account);
     k->one = k->op.child[ONE];
     k->switch_cost_us = (double)all->cost_est + (double)all->rows_est * ROW_KEPT;
     k->op.keeps_first = k->op.child[ALL]->drained = true;
@@ -237,5 +248,5 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
     if (!rc)
         rc = program_open(x, plan->filter, &k->filter, err);
     op_runs(&k->op, &k->filter);
-    return rc;
+    return rc ? rc : join_range_open(x, &plan->range, &k->table, NULL, &k->range, err);
 }

@@ -24,7 +24,7 @@
 struct plan_actual {
     uint64_t rows, loops, batches;
     uint64_t scanned;                /* rows looked at in storage */
-    uint64_t asked;                  /* plan_work's */
+    uint64_t asked;                  /* plan_work's, or the pairs that a join's filter tested */
     uint64_t time_ns, cpu_ns;        /* with its children; cpu: while its fiber ran */
     uint64_t build_ns, build_cpu_ns; /* of them: until a breaker had all its rows */
     uint64_t memory_bytes;

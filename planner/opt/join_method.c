@@ -68,7 +68,7 @@ static struct pnode *hash_join(struct planner *p, const struct unit *l, const st
     n->n_order = 0; /* Rows that spill to disk come back in a different order. */
     set_join_outs(p, n, left, right);
     n->rows = t->rows;
-    node_price(p, n);
+    range_join_price(p, n);
     return n;
 }
 
@@ -85,16 +85,7 @@ static struct pnode *nested_join(struct planner *p, const struct unit *l, const 
     /* Rows without a match come after the pairs of their batch. */
     if (type == PLAN_JOIN_FULL || (n_terms && (type == PLAN_JOIN_LEFT || type == PLAN_JOIN_SINGLE)))
         n->n_order = 0;
-    struct range_join range;
-    if (fmin(l->node->rows, r->node->rows) >= (double)OPTIMIZATION(range_join_rows) &&
-        range_join_find(p, n, &range)) {
-        /* An index range scan for each outer row is estimated to find the same share. */
-        double share =
-            range.is_by_boxes ? term_selectivity(p, range.terms[0]) : STAT_DEFAULT_BETWEEN;
-        n->scanned = fmax(l->node->rows * r->node->rows * share, l->node->rows);
-        n->rows = fmin(n->rows, n->scanned);
-    }
-    node_price(p, n);
+    range_join_price(p, n);
     return n;
 }
 

@@ -272,6 +272,19 @@ static bool check_foreign_scan(struct check *c, const struct plan_foreign_scan *
            memchr(c->plan->data + s->query, 0, c->plan->size - s->query);
 }
 
+static bool check_join_range(struct check *c, const struct plan_join_range *range)
+{
+    for (int bound = 0; bound < 2; bound++) {
+        const struct plan_join_bound *b = &range->bounds[bound];
+        bool is_distance = range->is_by_boxes && bound == 1;
+        for (int side = 0; side < 2; side++)
+            if (!has_program(c, b->programs[side]) ||
+                (!b->programs[side] != !b->type_oid && !is_distance))
+                return false;
+    }
+    return true;
+}
+
 /* What an operator refers to beside its children. left, right: their column counts. Fragments never
  * hold the writing operators, and a root's come from this node's own planner: their inner
  * structures are covered by the range checks here. */
@@ -316,17 +329,11 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
     case PLAN_OP_HASH_JOIN: {
         const struct plan_hash_join *j = (const struct plan_hash_join *)op;
         return has_columns(c, j->left_keys, left) && has_columns(c, j->right_keys, right) &&
-               j->left_keys.n == j->right_keys.n && has_program(c, j->residual);
+               j->left_keys.n == j->right_keys.n && has_program(c, j->residual) &&
+               check_join_range(c, &j->range);
     }
-    case PLAN_OP_NESTED_JOIN: {
-        const struct plan_join_bound *b = ((const struct plan_nested_join *)op)->bounds;
-        bool is_by_boxes = b->type_oid && !b[1].type_oid; /* Its distance is optional. */
-        for (int i = 0; i < 4; i++)
-            if (!has_program(c, b[i / 2].programs[i % 2]) ||
-                (!b[i / 2].programs[i % 2] != !b->type_oid && !(is_by_boxes && i >= 2)))
-                return false;
-        return true;
-    }
+    case PLAN_OP_NESTED_JOIN:
+        return check_join_range(c, &((const struct plan_nested_join *)op)->range);
     case PLAN_OP_EITHER:
         return op->n_children == 2 && left == op->n_cols && right == op->n_cols;
     case PLAN_OP_MERGE_APPEND:
@@ -335,7 +342,8 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
     case PLAN_OP_KEPT: {
         const struct plan_kept *k = (const struct plan_kept *)op;
         return op->n_children == 2 && op->n_cols <= left && has_columns(c, k->columns, left) &&
-               has_programs(c, k->keys) && k->keys.n == k->columns.n && has_program(c, k->filter);
+               has_programs(c, k->keys) && k->keys.n == k->columns.n && has_program(c, k->filter) &&
+               check_join_range(c, &k->range);
     }
     case PLAN_OP_EXCHANGE:
         return is_listed_exchange(c, (const struct plan_exchange *)op);

@@ -243,6 +243,25 @@ struct plan_window {
  * without one, in their order; its columns only. Never null_aware. */
 enum { PLAN_JOIN_RIGHT_SEMI = PLAN_JOIN_SINGLE + 1, PLAN_JOIN_RIGHT_ANTI };
 
+/* A comparison between the two sides of a join. Each program reads the columns of its own child. */
+struct plan_join_bound {
+    plan_off programs[2];
+    /* The type of both values, or 0 if there is no such bound. Integers may differ in width, and a
+     * date may stand for a timestamp. */
+    uint32_t type_oid;
+    bool is_strict; /* The condition rejects equal values. */
+};
+
+/* The bounds by which a join searches its right rows (executor/op/join_range.h). The condition
+ * implies right <= left for the first bound, and right >= left for the second. */
+struct plan_join_range {
+    struct plan_join_bound bounds[2];
+    /* The first bound has two shapes instead. The second has no type, and at most one program,
+     * which gives the distance that they may have. */
+    bool is_by_boxes;
+    bool keeps_order; /* The rows of a key must stay in their order. */
+};
+
 /* children[0] probes, children[1] is built. LEFT: rows of children[0] are kept. FULL: both.
  * SEMI/ANTI: output is children[0]'s columns only. null_aware: NOT IN's rule for nulls. SINGLE: at
  * most one match, else 21000, when the row is consumed. */
@@ -255,12 +274,7 @@ struct plan_hash_join {
     struct plan_list left_keys;  /* column numbers of children[0] */
     struct plan_list right_keys; /* of children[1]; equal types pairwise */
     plan_off residual; /* program over left ++ right columns; part of the join condition */
-};
-
-/* A comparison between the two sides of a join. Each program reads the columns of its own child. */
-struct plan_join_bound {
-    plan_off programs[2];
-    uint32_t type_oid; /* The type of both values. Integers may differ in width. */
+    struct plan_join_range range;
 };
 
 /* Any condition; children[1] is spooled and rescanned. Cross join: condition 0. */
@@ -270,9 +284,7 @@ struct plan_nested_join {
     bool null_aware;
     bool keeps_order; /* Whether an inner range join must keep the order of children[0]. */
     plan_off condition;
-    /* Zero, except in a range join. The condition then implies right <= left for the first bound
-     * and right >= left for the second. */
-    struct plan_join_bound bounds[2];
+    struct plan_join_range range;
 };
 
 /* children[0]'s rows in batches -> point or prefix look-ups in a storage -> output left ++ right
@@ -319,6 +331,8 @@ struct plan_kept {
     struct plan_list columns; /* of children[0]: the keys */
     struct plan_list keys;    /* programs without column inputs: what they are to equal */
     plan_off filter;          /* what else children[1] asks of its rows */
+    /* The bounds in `filter`. The left side consists of the $outer values, and has no columns. */
+    struct plan_join_range range;
 };
 
 /* ---- sets, CTEs ------------------------------------------------------------------------------ */

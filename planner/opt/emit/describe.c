@@ -408,6 +408,14 @@ static const char *join_name(uint8_t type)
     return names[type];
 }
 
+static void add_range_condition(struct planner *p, const struct pnode *n, struct buf *details)
+{
+    struct range_join range;
+    if (range_join_find(p, n, &range))
+        add_line(p, details, range.is_by_boxes ? "Box Cond" : "Range Cond",
+                 range.terms + !range.terms[0], !!range.terms[0] + !!range.terms[1], " AND ");
+}
+
 static void describe_join(struct planner *p, const struct pnode *n, struct buf *title,
                           struct buf *details)
 {
@@ -437,10 +445,7 @@ static void describe_join(struct planner *p, const struct pnode *n, struct buf *
         buf_printf(title, "%s%s%s", n->kind == PLAN_OP_APPLY ? "Apply" : "Nested Loop",
                    join_name(n->join_type), n->join_type ? " Join" : "");
     }
-    struct range_join range;
-    if (range_join_find(p, n, &range))
-        add_line(p, details, range.is_by_boxes ? "Box Cond" : "Range Cond", range.terms,
-                 range.is_by_boxes ? 1 : 2, " AND ");
+    add_range_condition(p, n, details);
     add_line(p, details, "Join Filter", n->terms, n->n_terms, " AND ");
 }
 
@@ -614,8 +619,10 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         add_line(p, details, "Ranks Needed", &n->limit, 1, "");
     if (n->kind == PLAN_OP_EITHER)
         buf_printf(details, "Index: up to %u entries", n->entries_max);
-    if (n->kind == PLAN_OP_KEPT)
+    if (n->kind == PLAN_OP_KEPT) {
         add_line(p, details, "Key", n->left_keys, n->n_keys, ", ");
+        add_range_condition(p, n, details);
+    }
     if (n->agg_mode != PLAN_AGG_COMPLETE)
         buf_printf(details, "Partial Mode: %s",
                    n->agg_mode == PLAN_AGG_PARTIAL ? "Partial" : "Finalize");

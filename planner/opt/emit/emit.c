@@ -592,6 +592,8 @@ static int emit_hash_join(struct planner *p, struct pnode *n, const plan_off *ki
     if (rc == 0)
         rc = emit_filter_terms(p, n->child[0], n->child[1], n, &j.residual, err);
     if (rc == 0)
+        rc = range_join_emit(p, n, &j.range, err);
+    if (rc == 0)
         *out = plan_put(&p->pb, &j, sizeof j);
     return rc;
 }
@@ -601,9 +603,11 @@ static int emit_nested_join(struct planner *p, struct pnode *n, const plan_off *
 {
     struct plan_nested_join j = {.join_type = n->join_type, .null_aware = n->null_aware};
     emit_base(p, n, kids, &j.op);
-    int rc = range_join_emit(p, n, &j, err);
+    int rc = range_join_emit(p, n, &j.range, err);
     if (rc)
         return rc;
+    j.keeps_order =
+        j.range.bounds->type_oid && n->join_type == PLAN_JOIN_INNER && (n->ordered || n->n_order);
     if (n->null_aware && n->n_terms) {
         /* NOT IN: the condition's null matters, so it is a value, not a filter. */
         struct expr *all = expr_and(p->arena, n->terms, n->n_terms);
@@ -726,6 +730,8 @@ static int emit_kept(struct planner *p, struct pnode *n, const plan_off *kids, p
     k.keys = plan_put_list(&p->pb, keys, n->n_keys);
     if (rc == 0)
         rc = emit_filter_terms(p, n->child[1], NULL, n, &k.filter, err);
+    if (rc == 0)
+        rc = range_join_emit(p, n, &k.range, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &k, sizeof k);
     return rc;
