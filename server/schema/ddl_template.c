@@ -47,8 +47,8 @@ int ddl_find_template(struct ddl *d, const struct ast_list *options, const struc
         if (strcmp(e->name, "template") == 0 && e->arg)
             name = ddl_text_of(e->arg);
     }
-    const struct cat_object *database = name ? catalog_view_named(d->view, CLASS_DATABASE, 0, name)
-                                             : catalog_view_object(d->view, OID_TEMPLATE1);
+    const struct cat_object *database =
+        catalog_view_named(d->view, CLASS_DATABASE, 0, name ? name : "template1");
     if (!database && name && strcmp(name, "template0") != 0)
         return err_set(err, ERR_INVALID_CATALOG_NAME, "template database \"%s\" does not exist",
                        name);

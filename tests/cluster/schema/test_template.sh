@@ -60,6 +60,10 @@ check 'foreign key' 1500 "$(q twin 'DELETE FROM shop.buyer WHERE id = 1; SELECT 
 q template1 'CREATE TABLE everywhere AS SELECT 7 AS n'
 q cairn 'CREATE DATABASE heir' && q cairn 'CREATE DATABASE bare TEMPLATE template0'
 check 'template1 and template0' '7 t' "$(q heir 'TABLE everywhere') $(q bare "SELECT to_regclass('everywhere') IS NULL")"
+q cairn 'ALTER DATABASE template1 IS_TEMPLATE false' && q cairn 'DROP DATABASE template1'
+q cairn 'CREATE DATABASE template1 TEMPLATE template0 IS_TEMPLATE true'
+q template1 'CREATE TABLE everywhere AS SELECT 8 AS n' && q cairn 'CREATE DATABASE second'
+check 'a template1 that was created again is the default' 8 "$(q second 'TABLE everywhere')"
 
 seen=$(sql "$(url twin)" <<SQL 2>&1
 BEGIN;
