@@ -8,7 +8,7 @@ DEPLOY=$(dirname "$(realpath "$0")")
 . "$DEPLOY/checks.sh"
 choose_engine
 PATH=$PATH:$ROOT/build/conda/bin:/usr/sbin
-SIZE_MAX=100000000 NAME=cairn-test-$$ NETNS='' SERVICE='' PROJECT=()
+SIZE_MAX=120000000 NAME=cairn-test-$$ NETNS='' SERVICE='' PROJECT=()
 WORK=$(mktemp -d)
 export PGPASSWORD="it's \$a \\secret" PGCONNECT_TIMEOUT=10 PGSSLMODE=require
 export SQL_PORT=${SQL_PORT:-17432} HTTP_PORT=${HTTP_PORT:-17480} CAIRN_IMAGE=$IMAGE HAPROXY_IMAGE=localhost/$NAME
@@ -53,7 +53,7 @@ test_single_node() {
     local size began
     size=$(engine image inspect --format '{{.Size}}' "$IMAGE")
     figure size "$size" bytes
-    check 'the image has at most 100 MB' test "$size" -le $SIZE_MAX
+    check 'the image has at most 120 MB' test "$size" -le $SIZE_MAX
     check 'its user is a number' prints 7432:7432 engine image inspect --format '{{.Config.User}}' "$IMAGE"
     began=$(date +%s%3N)
     check 'one command starts a node' run_node -e "POSTGRES_PASSWORD=$PGPASSWORD" "$IMAGE" -c max_connections=77 || finish

@@ -1,18 +1,32 @@
-#!/bin/sh
-# This script is cairnsql, psql and pg_isready in the image. As in the PostgreSQL image, they use the
-# node's Unix socket by default, where they need no password.
-store=${CAIRN_STORE:-/var/lib/cairn}
+#!/bin/bash
+# This script is cairnsql and each client program of PostgreSQL in the image. As in the PostgreSQL image,
+# they use the node's Unix socket by default, where they need no password.
+program=/usr/libexec/${0##*/}
+
+names_server() {
+    local argument
+    [ -z "${PGHOST:-}${PGHOSTADDR:-}${PGSERVICE:-}" ] || return 0
+    for argument; do
+        [[ ! $argument =~ ^(-[1abcCOsvwWx]*h|--host)|://|(host|hostaddr|service)\ *= ]] || return 0
+    done
+    return 1
+}
+
+# These programs also read and write the other side of a migration, whose default port is 5432.
+if [[ $program =~ /pg_(dump|dumpall|restore)$ ]] && names_server "$@"; then exec "$program" "$@"; fi
+
+store=${CAIRN_STORE:-$(cairn-store 2>/dev/null)}
 for socket in "${CAIRN_SOCKET_DIR:-/var/run/postgresql}"/.s.PGSQL.* "$store"/.s.PGSQL.*; do
     [ ! -S "$socket" ] || : "${PGHOST:=${socket%/*}}" "${PGPORT:=${socket##*.}}"
 done
 export PGHOST="${PGHOST:-127.0.0.1}" PGPORT="${PGPORT:-7432}"
-[ "${0##*/}" = pg_isready ] || exec "/usr/libexec/${0##*/}" "$@"
+[ "${0##*/}" = pg_isready ] || exec "$program" "$@"
 
 # A node that is initializing accepts this user, but no other client.
-answer=$(/usr/libexec/pg_isready "$@")
+answer=$("$program" "$@")
 status=$?
 if [ $status = 0 ] && [ -e "$store/INITIALIZING" ] && [ -z "${CAIRN_IN_INIT:-}" ]; then
-    answer=$(echo "$answer" | sed s/accepting/rejecting/) status=1
+    answer=${answer/accepting/rejecting} status=1
 fi
 [ -z "$answer" ] || echo "$answer"
 exit $status

@@ -41,7 +41,7 @@ has_first_start_work() {
     local name
     for name in ${!POSTGRES_@} ${!CAIRN_MONITOR_PASSWORD@} ${!CAIRN_RESTORE_FROM@}; do
         case ${name%_FILE} in
-        POSTGRES_USER | POSTGRES_PASSWORD | POSTGRES_DB | POSTGRES_HOST_AUTH_METHOD | CAIRN_*)
+        POSTGRES_USER | POSTGRES_PASSWORD | POSTGRES_DB | POSTGRES_HOST_AUTH_METHOD | POSTGRES_INITDB_ARGS | CAIRN_*)
             [ -z "${!name}" ] || return 0
             ;;
         esac
@@ -69,24 +69,45 @@ translate_postgres_options() {
     done
 }
 
-if [ "${1:-}" = postgres ]; then
+names_store() {
+    local argument
+    for argument; do [[ $argument != --store && $argument != --store=* ]] || return 0; done
+    [ -n "${CAIRN_STORE:-}" ]
+}
+
+choose_store() {
+    if names_store "$@"; then
+        [ -z "${PGDATA:-}" ] || fail "PGDATA cannot be combined with CAIRN_STORE or --store."
+        return
+    fi
+    CAIRN_STORE=$(cairn-store)
+    export CAIRN_STORE
+    [[ -e $CAIRN_STORE/IDENTITY || $* != *data_directory=* ]] || fail "data_directory is not supported. Use PGDATA."
+    mkdir -p "${CAIRN_STORE%/*}/"
+}
+
+if [[ $* =~ ^postgres\ (--version|-V)$ ]]; then
+    set -- version
+elif [ "${1:-}" = postgres ]; then
     translate_postgres_options "${@:2}"
     set -- "${options[@]}"
 fi
 case ${1:-} in
-start) shift ;;
+start)
+    [ -z "${PGDATA:-}" ] || fail "PGDATA cannot be combined with the command \"start\", which needs --store."
+    shift
+    ;;
 demo | config | version | help | --help | -h | --version) exec cairnd "$@" ;;
 '' | -*)
-    export CAIRN_STORE=${CAIRN_STORE:-/var/lib/cairn} CAIRN_SQL=${CAIRN_SQL:-0.0.0.0:7432}
+    choose_store "$@"
+    export CAIRN_SQL=${CAIRN_SQL:-0.0.0.0:${PGPORT:-7432}}
     export CAIRN_RPC=${CAIRN_RPC:-0.0.0.0:7500} CAIRN_HTTP=${CAIRN_HTTP:-0.0.0.0:7480}
     [ -z "${CAIRN_JOIN:-}" ] || export CAIRN_ADVERTISE_HOST=${CAIRN_ADVERTISE_HOST:-$HOSTNAME}
     ;;
 *) exec "$@" ;;
 esac
 
-for name in PGDATA POSTGRES_INITDB_ARGS POSTGRES_INITDB_WALDIR; do
-    [ -z "${!name:-}" ] || fail "$name is not supported. The data is in /var/lib/cairn, or in \$CAIRN_STORE."
-done
+[ -z "${POSTGRES_INITDB_WALDIR:-}" ] || fail "POSTGRES_INITDB_WALDIR is not supported, because the WAL is part of the store."
 [ -w "${TMPDIR:-/tmp}" ] || export TMPDIR=/dev/shm
 [ -z "${CAIRN_SECRETS_DIR:-}" ] || use_shared_secrets
 if has_first_start_work; then

@@ -24,24 +24,38 @@ read_variable() {
 docker_process_sql() { psql -X -w -v ON_ERROR_STOP=1 -U "$POSTGRES_USER" "$@"; }
 run_as_cairn() { PGOPTIONS='-c cairn.tool_session=administrative' psql -X -w -q -v ON_ERROR_STOP=1 -U cairn -d cairn "$@"; }
 
-# declare_role NAME PASSWORD. The password stays out of the command line.
-declare_role() {
+create_role() {
+    run_as_cairn -v name="$1" <<'END'
+SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
+END
+}
+
+# allow_login NAME PASSWORD. The password stays out of the command line.
+allow_login() {
     PASSWORD=$2 run_as_cairn -v name="$1" <<'END'
 \getenv password PASSWORD
-SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
 SELECT format('ALTER ROLE %I LOGIN PASSWORD %L', :'name', nullif(:'password', '')) \gexec
 END
 }
 
 declare_objects() {
-    declare_role "$POSTGRES_USER" "$POSTGRES_PASSWORD"
+    create_role "$POSTGRES_USER"
     run_as_cairn -v name="$POSTGRES_USER" -v db="$POSTGRES_DB" <<'END'
 ALTER ROLE :"name" SUPERUSER;
 SELECT DISTINCT format('CREATE DATABASE %I OWNER %I', db, :'name') FROM (VALUES (:'db'), ('postgres')) wanted (db)
 WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = db) \gexec
 END
+    # cairn-defaults may replace the databases, so it never runs after a restore, a script or a user's login.
+    if [ ! -e "$FINISHED" ]; then
+        cairn-defaults "$POSTGRES_DB"
+        touch "$FINISHED"
+        sync "$FINISHED" "$CAIRN_STORE"
+    fi
+    allow_login "$POSTGRES_USER" "$POSTGRES_PASSWORD"
+
     if [ -n "$CAIRN_MONITOR_PASSWORD" ]; then
-        declare_role monitor "$CAIRN_MONITOR_PASSWORD"
+        create_role monitor
+        allow_login monitor "$CAIRN_MONITOR_PASSWORD"
         run_as_cairn -c 'GRANT pg_monitor TO monitor'
     fi
     [ -z "$POSTGRES_HOST_AUTH_METHOD" ] || run_as_cairn -v rules="local all all peer-or-scram
@@ -61,6 +75,18 @@ source_file() {
     set +u -eo pipefail
 }
 
+list_configuration_files() { ls -d "${PGDATA:-/var/lib/postgresql/data}"/{postgresql,pg_hba,pg_ident}.conf 2>/dev/null || true; }
+
+# Scripts for the PostgreSQL image often append to these files. One that a script has created is removed,
+# so that the corrected script can run.
+refuse_configuration_files() {
+    local created
+    mapfile -t created < <(list_configuration_files | grep -vxF -e "$CONFIGURATION_FILES")
+    [ ${#created[@]} -gt 0 ] || return 0
+    rm "${created[@]}"
+    fail "$INIT_FILE wrote ${created[*]}, which Cairn does not read. Use ALTER SYSTEM for settings and login rules."
+}
+
 run_file() {
     case $1 in
     *.sh) if [ -x "$1" ]; then "$1"; else source_file "$1"; fi ;;
@@ -70,6 +96,7 @@ run_file() {
     *.sql.zst) zstd -dc "$1" | docker_process_sql ;;
     *) note "ignoring $1, which is not a .sh, .sql, .sql.gz, .sql.xz or .sql.zst file" ;;
     esac
+    refuse_configuration_files
 }
 
 # Status 0 would tell the node that all files have run.
@@ -88,7 +115,9 @@ once() {
     sync "$FINISHED"
 }
 
-for name in POSTGRES_USER POSTGRES_PASSWORD POSTGRES_DB CAIRN_MONITOR_PASSWORD; do read_variable $name; done
+for name in POSTGRES_USER POSTGRES_PASSWORD POSTGRES_DB POSTGRES_INITDB_ARGS CAIRN_MONITOR_PASSWORD; do
+    read_variable $name
+done
 export POSTGRES_USER=${POSTGRES_USER:-postgres}
 export POSTGRES_DB=${POSTGRES_DB:-$POSTGRES_USER}
 if [ "$POSTGRES_HOST_AUTH_METHOD" = trust ]; then
@@ -98,6 +127,8 @@ elif [ -z "$POSTGRES_PASSWORD" ]; then
 fi
 [ "$POSTGRES_USER" != monitor ] || [ -z "$CAIRN_MONITOR_PASSWORD" ] ||
     fail "POSTGRES_USER cannot be monitor, which is the role of CAIRN_MONITOR_PASSWORD"
+[ -z "$CAIRN_RESTORE_FROM" ] || [ -z "$POSTGRES_INITDB_ARGS" ] ||
+    fail "POSTGRES_INITDB_ARGS cannot be combined with CAIRN_RESTORE_FROM, because a backup has its own locales"
 [ -z "$CAIRN_RESTORE_FROM" ] || once restore "$CAIRN_RESTORE_FROM"
 
 # Roles with a password need none on the Unix socket. A node with --insecure has no socket.
@@ -114,6 +145,7 @@ export PGUSER=$POSTGRES_USER PGDATABASE=$POSTGRES_DB
 shopt -s nullglob
 INIT_FILES=(/docker-entrypoint-initdb.d/*)
 shopt -u nullglob
+CONFIGURATION_FILES=$(list_configuration_files)
 trap refuse_early_exit EXIT
 for INIT_FILE in "${INIT_FILES[@]}"; do
     if [ -n "$CAIRN_RESTORE_FROM" ]; then note "skipping $INIT_FILE after a restore"; else once run_file "$INIT_FILE"; fi

@@ -16,25 +16,41 @@ make_directories() {
     install -d -m 1777 "$ROOT/tmp"
     install -d -m 700 "$OUT/volumes/cairn"
     install -d "$OUT/volumes/cairn-secrets" "$OUT/volumes/cairn-backups"
+    # A named volume gets the owner and the mode of the directory at which it is mounted.
+    install -d -m 1777 "$OUT"/volumes/postgresql/{,data,18,18/docker}
     ln -s usr/bin usr/lib usr/lib64 "$ROOT"
     ln -s ../run "$ROOT/var/run"
-    printf '%s\n' root:x:0:0::/:/bin/bash cairn:x:7432:7432::/var/lib/cairn:/bin/bash >"$ROOT/etc/passwd"
-    printf '%s\n' root:x:0: cairn:x:7432: >"$ROOT/etc/group"
+    # The second name of the user is for "docker exec -u postgres".
+    printf '%s\n' root:x:0:0::/:/bin/bash {cairn,postgres}:x:7432:7432::/var/lib/cairn:/bin/bash >"$ROOT/etc/passwd"
+    printf '%s\n' root:x:0: {cairn,postgres}:x:7432: >"$ROOT/etc/group"
     echo 'hosts: files dns' >"$ROOT/etc/nsswitch.conf"
 }
 
 # "cairnctl import" needs a pg_dump and a pg_restore that are as new as its source. Those that "deps.sh pg-dump"
 # installs use the system's libraries here, because their own would add 10 MB.
 copy_dump_programs() {
-    local newer=$HERE/../../build/postgresql-18
+    local name from=$CLIENTS newer=$HERE/../../build/postgresql-18
     if [ -x "$newer/bin/pg_dump" ]; then
-        install -s -t "$ROOT/usr/bin" "$newer"/bin/{pg_dump,pg_restore}
+        from=$newer/bin
         install -D -m 644 -t "$ROOT/usr/share/doc/conda-meta" "$newer"/conda-meta/postgresql-*.json
-    else
-        install -t "$ROOT/usr/bin" "$CLIENTS"/{pg_dump,pg_restore}
     fi
-    LD_BIND_NOW=1 "$ROOT/usr/bin/pg_dump" --version
-    LD_BIND_NOW=1 "$ROOT/usr/bin/pg_restore" --version
+    for name in pg_dump pg_dumpall pg_restore; do
+        install -s -t "$ROOT/usr/libexec" "$from/$name"
+        LD_BIND_NOW=1 "$ROOT/usr/libexec/$name" --version
+    done
+}
+
+# Each client program is called through client.sh, also by scripts that name its usual path.
+copy_clients() {
+    local program
+    copy_dump_programs
+    install -s -t "$ROOT/usr/libexec" "$BUILD/cairnsql" \
+        "$CLIENTS"/{psql,pg_isready,createdb,createuser,dropdb,dropuser,reindexdb,vacuumdb}
+    install "$HERE/client.sh" "$ROOT/usr/local/bin/cairn-client"
+    for program in "$ROOT"/usr/libexec/*; do
+        ln -s cairn-client "$ROOT/usr/local/bin/${program##*/}"
+        ln -s ../local/bin/cairn-client "$ROOT/usr/bin/${program##*/}"
+    done
 }
 
 copy_programs() {
@@ -44,32 +60,35 @@ copy_programs() {
     install -t "$ROOT/usr/local/bin" "$BUILD/cairnd"
     strip --strip-debug "$ROOT/usr/local/bin/cairnd"
     install -t "$ROOT/usr/bin" /bin/bash /bin/busybox /usr/bin/curl /usr/bin/zstd
-    copy_dump_programs
-    install -s -t "$ROOT/usr/libexec" "$CLIENTS"/{psql,pg_isready} "$BUILD/cairnsql"
+    copy_clients
     # cairnd loads GEOS and PROJ at first use, so ldd does not list them.
     local spatial=(/usr/lib/*/libgeos_c.so.1 /usr/lib/*/libproj.so.25)
     {
-        ldd "$ROOT"/usr/{local/bin,bin,libexec}/* "${spatial[@]}" | awk '/^\t/' | grep -o '/[^ ]*'
+        ldd "$ROOT"/usr/{local/bin/cairn{d,ctl},bin/{bash,busybox,curl,zstd},libexec/*} "${spatial[@]}" |
+            awk '/^\t/' | grep -o '/[^ ]*'
         printf '%s\n' "${spatial[@]}"
     } | sort -u >"$WORK/libraries"
     while read -r name; do install -D "$name" "$ROOT/usr${name#/usr}"; done <"$WORK/libraries"
     for name in $(/bin/busybox --list); do
         [ -e "$ROOT/usr/bin/$name" ] || ln -s busybox "$ROOT/usr/bin/$name"
     done
-    for name in entrypoint init kubernetes; do
+    for name in entrypoint store init defaults kubernetes; do
         install "$HERE/$name.sh" "$ROOT/usr/local/bin/cairn-$name"
     done
     install "$HERE/../health.sh" "$ROOT/usr/local/bin/cairn-health"
-    install "$HERE/client.sh" "$ROOT/usr/local/bin/psql"
-    ln -s psql "$ROOT/usr/local/bin/pg_isready"
-    ln -s psql "$ROOT/usr/local/bin/cairnsql"
+    ln -s cairn-entrypoint "$ROOT/usr/local/bin/docker-entrypoint.sh"
 }
 
 copy_data() {
     tar -C / --exclude=zoneinfo/right -cf - usr/share/zoneinfo usr/lib/locale/C.utf8 usr/lib/terminfo |
         tar -C "$ROOT" -xf -
     install -D -m 644 -t "$ROOT/etc/ssl/certs" /etc/ssl/certs/ca-certificates.crt
-    install -D -m 644 -t "$ROOT/usr/share/proj" /usr/share/proj/proj.{db,ini}
+    # Without a grid, PROJ chooses another transformation. The image therefore has the same files as the
+    # Debian package, and not those that were added to this machine.
+    dpkg-query -L proj-data | grep '^/usr/share/proj/.' | xargs install -D -m 644 -t "$ROOT/usr/share/proj"
+    install -d "$ROOT"/usr/share/{cairn,postgresql}
+    awk -f "$HERE/date_orders.awk" /usr/share/i18n/locales/*_* | sort >"$ROOT/usr/share/cairn/date-orders"
+    grep -v ^include_dir "$HERE/../cairnd.conf" >"$ROOT/usr/share/postgresql/postgresql.conf.sample"
     # cairnd loads OpenLDAP's library at first use. It is in the image because libpq needs it too.
     grep -q /libldap "$WORK/libraries"
     install -d "$ROOT/etc/ldap"

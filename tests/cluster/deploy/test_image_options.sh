@@ -4,12 +4,18 @@
 DIR=$(mktemp -d)
 printf '#!/bin/sh\nprintf "%%s|" "$CAIRN_SQL" "$@"\n' >"$DIR/cairnd"
 chmod +x "$DIR/cairnd"
-enter() { env -i PATH="$DIR:$PATH" bash deploy/image/entrypoint.sh postgres "$@" 2>&1; }
+PORT=
+enter() {
+    env -i PATH="$DIR:$PATH" CAIRN_STORE="$DIR" ${PORT:+PGPORT=$PORT} bash deploy/image/entrypoint.sh postgres "$@" 2>&1
+}
 
 check 'no arguments' '0.0.0.0:7432|start|' "$(enter)"
 check 'settings' '0.0.0.0:7432|start|-c|search_path=a, b-c|-c|work_mem=8MB|-c|lock_timeout=1s|-c|max_connections=9|' \
     "$(enter -c 'search_path=a, b-c' -cwork_mem=8MB --lock-timeout=1s -N 9)"
 check 'the port and the file' '0.0.0.0:5432|start|--settings|/a.conf|' \
     "$(enter -p 5432 -c 'listen_addresses=*' -c config_file=/a.conf)"
+check 'the version' '|version|' "$(enter --version)"
+check 'the port in a variable' '0.0.0.0:5433|start|' "$(PORT=5433 enter)"
+check 'an option overrides the variable' '0.0.0.0:5432|start|' "$(PORT=5433 enter -p 5432)"
 check 'another option is refused' 1 "$(enter -D /data | grep -c '"postgres -D" is not supported')"
 end_rounds
