@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/expected_rows.h"
+#include "executor/fragment.h"
 #include "executor/group_answers.h"
 #include "executor/op/apply_batch.h"
 #include "executor/op/apply_function.h"
@@ -21,6 +22,7 @@ struct apply_op {
     struct group_answers grouped;  /* For the live rows from `grouped_from` on. */
     uint32_t grouped_from;
     bool open, matched;
+    bool is_unbatched; /* The condition has failed for a batch, so the rows go one by one. */
     uint32_t n_left, n_right;
     struct apply_memo memo;
     struct apply_function *function; /* NULL unless the inner plan is a set-returning function. */
@@ -97,7 +99,8 @@ static int ask_together(struct apply_op *a, struct err *err)
     struct exec *x = a->op.x;
     uint32_t n = batch_count(a->left) - a->at, n_args = a->plan->outer_from.n;
     uint32_t repeats = a->plan->repeats, rows[BATCH_ROWS];
-    bool may = repeats && repeats <= BATCH_ROWS && may_ask_many(x, a->plan->many, n);
+    bool may =
+        repeats && repeats <= BATCH_ROWS && !a->is_unbatched && may_ask_many(x, a->plan->many, n);
     n = may && n > BATCH_ROWS / repeats ? BATCH_ROWS / repeats : n;
     batch_destroy(a->answers);
     a->answers = NULL;
@@ -126,28 +129,100 @@ static bool is_answered(const struct apply_op *a)
     return is;
 }
 
-/* The next outer rows, as far as they are. */
-static struct batch *serve_answered(struct apply_op *a)
+/* Outer rows and the inner rows that a plan for many has found for them. The pairs of an outer row
+ * are adjacent. An inner row of UINT32_MAX stands for the nulls of a LEFT join. */
+struct pairs {
+    uint32_t count;
+    uint32_t left[BATCH_ROWS], right[BATCH_ROWS];
+    bool is_grouped; /* The inner rows are in apply_op.grouped, and not in apply_op.answers. */
+};
+
+static struct batch *gather_pairs(struct apply_op *a, const struct pairs *pairs)
 {
+    const struct plan_col *cols = plan_at(&a->op.x->plan->plan, a->op.plan->cols, struct plan_col);
     struct batch *b = batch_for(a->op.x, a->n_left + a->n_right);
-    uint32_t left[BATCH_ROWS], right[BATCH_ROWS], n = 0;
-    for (; is_answered(a); a->at++) {
-        for (uint32_t i = 0; i < a->plan->repeats; i++) {
-            left[n] = batch_row(a->left, a->at);
-            right[n] = first_answer(a) + i;
-            n += (i == 0 && a->plan->join_type == PLAN_JOIN_LEFT) ||
-                 many_says(a->answers, PLAN_MANY_HAS_ROW, right[n]);
+    uint32_t n = b->n_rows = pairs->count;
+    for (uint32_t c = 0; c < a->n_left; c++)
+        vec_gather(&b->cols[c], &a->left->cols[c], pairs->left, n, true, b->arena);
+
+    for (uint32_t c = 0; c < a->n_right; c++) {
+        struct vec *to = &b->cols[a->n_left + c];
+        struct datum null = datum_null((enum phys_kind)cols[a->n_left + c].kind);
+        if (!pairs->is_grouped)
+            vec_gather(to, &a->answers->cols[PLAN_MANY_VALUES + c], pairs->right, n, true,
+                       b->arena);
+        else if (a->grouped.rows.n)
+            vec_gather(to, &a->grouped.rows.cols[c].values, pairs->right, n, true, b->arena);
+        else
+            vec_const(to, &null, n, b->arena);
+    }
+    return b;
+}
+
+/* Keeps the pairs that are live in `passed`, and gives nulls to each outer row that loses all. */
+static void keep_or_pad(struct pairs *pairs, const struct batch *passed)
+{
+    uint32_t kept = 0, next = 0;
+    for (uint32_t i = 0; i < pairs->count; i++) {
+        uint32_t left = pairs->left[i];
+        bool passes = next < passed->n_sel && passed->sel[next] == i;
+        bool is_last = i + 1 == pairs->count || pairs->left[i + 1] != left;
+        bool has_match = kept && pairs->left[kept - 1] == left;
+        next += passes;
+        if (passes || (is_last && !has_match)) {
+            pairs->right[kept] = passes ? pairs->right[i] : UINT32_MAX;
+            pairs->left[kept++] = left;
         }
     }
-    b->n_rows = n;
-    for (uint32_t c = 0; c < a->n_left; c++)
-        vec_gather(&b->cols[c], &a->left->cols[c], left, n, true, b->arena);
-    for (uint32_t c = 0; c < a->n_right; c++)
-        vec_gather(&b->cols[a->n_left + c], &a->answers->cols[PLAN_MANY_VALUES + c], right, n, true,
-                   b->arena);
+    pairs->count = kept;
+}
+
+/* Sets *out to the joined rows of the outer rows from `from` up to a->at. If the condition fails, it
+ * returns no rows and goes back to `from`, because the query may never need the row that failed. */
+static int serve_pairs(struct apply_op *a, struct pairs *pairs, uint32_t from, struct batch **out,
+                       struct err *err)
+{
+    struct batch *b = gather_pairs(a, pairs);
+    bool is_tested = a->condition.exec && pairs->count;
+    uint32_t seen;
+    if (is_tested && program_filter(a->op.x, &a->condition, b, BATCH_ROWS, &seen, err)) {
+        batch_destroy(b);
+        if (!fragment_may_defer_error(err->code))
+            return err->code;
+        err_clear(err);
+        group_answers_clear(&a->grouped);
+        a->is_unbatched = true;
+        a->at = a->asked_to = from;
+        return 0;
+    }
+
+    if (is_tested && a->plan->join_type == PLAN_JOIN_LEFT && b->n_sel < pairs->count) {
+        keep_or_pad(pairs, b);
+        batch_destroy(b);
+        b = gather_pairs(a, pairs);
+    }
+    *out = b;
     if (a->at == batch_count(a->left))
         drop_left(a);
-    return b;
+    return 0;
+}
+
+/* Serves the next outer rows, as far as the subplan for many has answered them. */
+static int serve_answered(struct apply_op *a, struct batch **out, struct err *err)
+{
+    struct pairs pairs;
+    uint32_t from = a->at, n = 0;
+    for (; is_answered(a); a->at++) {
+        for (uint32_t i = 0; i < a->plan->repeats; i++) {
+            pairs.left[n] = batch_row(a->left, a->at);
+            pairs.right[n] = first_answer(a) + i;
+            n += (i == 0 && a->plan->join_type == PLAN_JOIN_LEFT) ||
+                 many_says(a->answers, PLAN_MANY_HAS_ROW, pairs.right[n]);
+        }
+    }
+    pairs.count = n;
+    pairs.is_grouped = false;
+    return serve_pairs(a, &pairs, from, out, err);
 }
 
 /* Runs the grouped plan for the next outer rows, unless they have answers or it is too early. */
@@ -155,7 +230,8 @@ static int run_grouped(struct apply_op *a, struct err *err)
 {
     enum { MEMO_HIT_ROWS = 8 }; /* A hit in the memo costs as much as grouping this many rows. */
     struct exec *x = a->op.x;
-    if (!a->plan->many || a->open || a->at < a->grouped_from + a->grouped.count ||
+    if (!a->plan->many || a->is_unbatched || a->open ||
+        a->at < a->grouped_from + a->grouped.count ||
         batch_count(a->left) - a->at < OPTIMIZATION(subquery_batch_rows))
         return 0;
     uint32_t memo_rows = a->plan->memoise ? MEMO_HIT_ROWS : UINT32_MAX;
@@ -178,36 +254,25 @@ static bool is_grouped(const struct apply_op *a)
     return row < a->grouped.count && a->grouped.is_known[row];
 }
 
-/* Returns the joined rows of the next outer rows, as far as the grouped plan has answered them. */
-static struct batch *serve_grouped(struct apply_op *a)
+/* Serves the next outer rows, as far as the grouped plan has answered them. */
+static int serve_grouped(struct apply_op *a, struct batch **out, struct err *err)
 {
     const struct group_answers *g = &a->grouped;
-    const struct plan_col *cols = plan_at(&a->op.x->plan->plan, a->op.plan->cols, struct plan_col);
-    struct batch *b = batch_for(a->op.x, a->n_left + a->n_right);
-    uint32_t left[BATCH_ROWS], right[BATCH_ROWS], n = 0;
+    struct pairs pairs;
+    uint32_t from = a->at, n = 0;
     for (; is_grouped(a); a->at++) {
         const uint32_t *start = &g->starts[a->at - a->grouped_from];
         bool is_padded = start[0] == start[1] && a->plan->join_type == PLAN_JOIN_LEFT;
         if (n + start[1] - start[0] + is_padded > BATCH_ROWS)
             break;
         for (uint32_t i = start[0]; i < start[1] + is_padded; i++) {
-            left[n] = batch_row(a->left, a->at);
-            right[n++] = is_padded ? UINT32_MAX : g->order[i];
+            pairs.left[n] = batch_row(a->left, a->at);
+            pairs.right[n++] = is_padded ? UINT32_MAX : g->order[i];
         }
     }
-    b->n_rows = n;
-    for (uint32_t c = 0; c < b->n_cols; c++) {
-        struct datum null = datum_null((enum phys_kind)cols[c].kind);
-        if (c < a->n_left)
-            vec_gather(&b->cols[c], &a->left->cols[c], left, n, true, b->arena);
-        else if (g->rows.n)
-            vec_gather(&b->cols[c], &g->rows.cols[c - a->n_left].values, right, n, true, b->arena);
-        else
-            vec_const(&b->cols[c], &null, n, b->arena);
-    }
-    if (a->at == batch_count(a->left))
-        drop_left(a);
-    return b;
+    pairs.count = n;
+    pairs.is_grouped = true;
+    return serve_pairs(a, &pairs, from, out, err);
 }
 
 static int serve_row(struct apply_op *a, uint32_t rows_max, struct batch **out, struct err *err)
@@ -282,17 +347,11 @@ static int next_pairs(struct op *op, uint32_t rows_max, struct batch **out, stru
         }
         if (run_grouped(a, err))
             return err->code;
-        if (is_grouped(a)) {
-            *out = serve_grouped(a);
-            return 0;
-        }
-        if (a->at == a->asked_to && ask_together(a, err))
+        if (!is_grouped(a) && a->at == a->asked_to && ask_together(a, err))
             return err->code;
-        if (is_answered(a)) {
-            *out = serve_answered(a);
-            return 0;
-        }
-        int rc = serve_row(a, rows_max, out, err);
+        int rc = is_grouped(a)    ? serve_grouped(a, out, err)
+                 : is_answered(a) ? serve_answered(a, out, err)
+                                  : serve_row(a, rows_max, out, err);
         if (rc)
             return rc;
     }

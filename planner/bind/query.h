@@ -99,6 +99,12 @@ struct query_param {
     struct expr *from; /* the parent's expression */
 };
 
+/* Returns whether the parent only passes on the value, which comes from further out. */
+static inline bool query_param_is_passed_on(const struct query_param *param)
+{
+    return param->from->op == EXPR_OUTER && param->from->index == param->slot;
+}
+
 struct target {
     struct expr *expr;
     const char *name;

@@ -69,7 +69,7 @@ static const struct query *flatten_wrapper_query(struct planner *p, const struct
     struct query *inner = rel->query, *both = arena_memdup(p->arena, inner, sizeof *inner);
     for (const struct query_param *param = inner->params; param < inner->params + inner->n_params;
          param++)
-        if (param->from->op != EXPR_OUTER || param->from->index != param->slot)
+        if (!query_param_is_passed_on(param))
             return q;
     both->params = q->params;
     both->n_params = q->n_params;
@@ -372,10 +372,21 @@ int emit_subquery_batch(struct planner *p, const struct query *q, bool is_exists
     return rc;
 }
 
+bool apply_may_batch(const struct pnode *apply)
+{
+    uint32_t traits = 0;
+    for (uint32_t i = 0; i < apply->n_terms; i++)
+        traits |= expr_traits(apply->terms[i]);
+
+    bool has_effects = traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_WAITS);
+    return apply->join_type <= PLAN_JOIN_LEFT && !apply->takes_first &&
+           (!apply->n_terms || (!has_effects && OPTIMIZATION(lateral_condition_batches)));
+}
+
 const struct query *lateral_query(const struct planner *p, const struct pnode *apply)
 {
     const struct pnode *inner = apply->child[1];
-    if (apply->n_terms || apply->join_type > PLAN_JOIN_LEFT || !inner->own || !inner->n_outs ||
+    if (!apply_may_batch(apply) || !inner->own || !inner->n_outs ||
         inner->outs[0]->op != EXPR_COLUMN || inner->outs[0]->rel >= p->b->n_rels)
         return NULL;
     const struct rel *rel = p->b->rels[inner->outs[0]->rel];
@@ -385,4 +396,27 @@ const struct query *lateral_query(const struct planner *p, const struct pnode *a
     for (uint32_t i = 0; is_whole && i < inner->n_outs; i++)
         is_whole = inner->outs[i]->op == EXPR_COLUMN && inner->outs[i]->index == i;
     return is_whole ? rel->query : NULL;
+}
+
+struct pnode *lift_lateral_filter(struct planner *p, struct pnode *n)
+{
+    const struct pnode *filter = n->kind == PLAN_OP_APPLY ? n->child[1] : NULL;
+    if (!filter || filter->kind != PLAN_OP_FILTER || filter->own || is_one_time_filter(filter) ||
+        filter->outs != filter->child[0]->outs)
+        return n;
+
+    /* The filter must still protect the join's own conditions, which are sorted by cost. */
+    struct pnode *lifted = arena_memdup(p->arena, n, sizeof *n);
+    lifted->child[1] = filter->child[0];
+    lifted->n_terms = filter->n_terms + n->n_terms;
+    lifted->terms = arena_array(p->arena, struct expr *, lifted->n_terms);
+    for (uint32_t i = 0; i < lifted->n_terms; i++) {
+        bool is_own = i >= filter->n_terms;
+        lifted->terms[i] = is_own ? n->terms[i - filter->n_terms] : filter->terms[i];
+        if (expr_traits(lifted->terms[i]) & (is_own ? EXPR_FALLIBLE : EXPR_HAS_OUTER))
+            return n;
+    }
+
+    const struct query *q = lateral_query(p, lifted);
+    return q && q->limit && has_plain_shape(p, q) ? lifted : n;
 }

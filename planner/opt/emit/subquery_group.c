@@ -8,6 +8,7 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
+#include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/node/speculation.h"
 #include "types/func/func_trait.h"
 #include "types/type/array.h"
@@ -314,8 +315,5 @@ const struct grouped_plan *group_subplan(struct planner *p, const struct query *
 const struct grouped_plan *group_apply(struct planner *p, const struct pnode *apply)
 {
     struct grouping g = {p, apply->params, apply->n_params, apply->child[0]->rows};
-    if (apply->n_terms || apply->takes_first ||
-        (apply->join_type != PLAN_JOIN_INNER && apply->join_type != PLAN_JOIN_LEFT))
-        return NULL;
-    return plan_grouped(&g, apply->child[1], false);
+    return apply_may_batch(apply) ? plan_grouped(&g, apply->child[1], false) : NULL;
 }
