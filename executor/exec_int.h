@@ -90,7 +90,7 @@ struct exec_subplan {
     struct op *root; /* built when first asked */
     struct memo *memo;
     struct in_set *set;        /* PLAN_SUB_IN */
-    bool has_value;            /* The memo holds the current value of a row-independent subplan. */
+    bool has_value;            /* The set, or the value of a row-independent subplan, is current. */
     uint64_t n_asked, n_known; /* PLAN_SUB_MANY */
     struct subquery_group *group; /* PLAN_SUB_GROUPED; NULL until it first runs. */
 };

@@ -11,6 +11,7 @@
 
 struct in_set {
     struct exec *x;
+    struct arena arena;    /* It holds the description of the keys. */
     struct sort_keys keys; /* There are none until the first row is added. */
     uint32_t *columns;
     struct key_codec codec;
@@ -26,6 +27,7 @@ struct in_set *in_set_create(struct exec *x)
 {
     struct in_set *set = mem_zalloc(1, sizeof *set);
     set->x = x;
+    arena_init(&set->arena, x->env.account);
     return set;
 }
 
@@ -38,6 +40,7 @@ void in_set_close(struct in_set *set)
     sorted_set_destroy(set->overflow);
     batch_store_destroy(set->x->env.task, set->whole_rows);
     batch_store_destroy(set->x->env.task, set->partial_rows);
+    arena_done(&set->arena);
     free(set);
 }
 
@@ -50,9 +53,9 @@ static int open_table(struct in_set *set, const struct batch *first, struct err 
                                                           [PHYS_INT64] = TYPE_INT8,
                                                           [PHYS_BYTES] = TYPE_BYTEA};
     struct exec *x = set->x;
-    uint32_t count = first->n_cols, *types = op_alloc(x, count * sizeof *types);
-    struct plan_sort_key *keys = op_alloc(x, count * sizeof *keys);
-    set->columns = op_alloc(x, count * sizeof *set->columns);
+    uint32_t count = first->n_cols, *types = arena_array(&set->arena, uint32_t, count);
+    struct plan_sort_key *keys = arena_array(&set->arena, struct plan_sort_key, count);
+    set->columns = arena_array(&set->arena, uint32_t, count);
     for (uint32_t k = 0; k < count; k++) {
         set->columns[k] = keys[k].column = (uint16_t)k;
         types[k] = keys[k].type_oid = plain_types[first->cols[k].kind];
@@ -60,7 +63,7 @@ static int open_table(struct in_set *set, const struct batch *first, struct err 
             return err->code;
     }
     set->keys = (struct sort_keys){keys, count};
-    key_codec_init(&set->codec, types, count, true, &x->arena);
+    key_codec_init(&set->codec, types, count, true, &set->arena);
     key_table_init(&set->table, &set->codec, x->env.account);
     if (count > 1) {
         set->whole_rows = batch_store_create(x->env.account, x->env.spill);

@@ -546,16 +546,36 @@ static int eval_grouped(struct op *source, struct exec_subplan *s, const struct 
     return rc;
 }
 
-/* A deterministic subplan with arguments uses the cache instead, which also has earlier values. */
-static bool keeps_value(const struct plan_subplan *plan)
+/* Sets *out to the value of a deterministic, row-independent subplan with arguments. It uses the
+ * cache, which also has earlier values. A full cache starts over, because the current value is the
+ * most likely one to be needed again. */
+static int eval_passed_on(struct exec *x, struct exec_subplan *s, const struct asking *a,
+                          struct arena *arena, struct datum *out, struct err *err)
 {
-    return !plan_subplan_entry(plan)->row_inputs && !(plan->memoise && plan->outer.n);
+    struct memo *m = s->memo;
+    bool added;
+    if (m && !has_room(m) &&
+        row_table_find(&m->table, a->args, row_of(s, a, 0), a->hashes[0], false, &added) ==
+            UINT32_MAX) {
+        memo_close(m);
+        *m = (struct memo){0};
+        arena_init(&m->arena, x->env.account);
+        row_table_init(&m->table, s->plan->outer.n, &m->arena);
+    }
+
+    if (eval_cached(x, s, a, 0, arena, out, err))
+        return err->code;
+    *out = compute_copy_datum(out, arena);
+    return 0;
 }
 
 /* Sets *out to the value of a row-independent subplan, which runs only if it has none. */
 static int eval_kept(struct exec *x, struct exec_subplan *s, const struct asking *a,
                      struct arena *arena, struct datum *out, struct err *err)
 {
+    if (s->plan->memoise && s->plan->outer.n)
+        return eval_passed_on(x, s, a, arena, out, err);
+
     if (!s->memo) {
         s->memo = op_alloc(x, sizeof *s->memo);
         arena_init(&s->memo->arena, x->env.account);
@@ -610,6 +630,7 @@ static int fill_set(struct exec *x, struct exec_subplan *s, struct err *err)
     uint32_t n_keys = s->plan->outer.n;
     if (bug_if(n_keys > s->root->plan->n_cols, err))
         return err->code;
+    in_set_close(s->set);
     s->set = in_set_create(x);
     op_rewind(s->root);
     for (;;) {
@@ -626,13 +647,14 @@ static int fill_set(struct exec *x, struct exec_subplan *s, struct err *err)
     }
 }
 
-/* Evaluates `x IN (subquery)` for `n` rows, building the hash set on first use. If the subquery
- * returns no rows, the result is false even for a null x. */
+/* Evaluates `x IN (subquery)` for `n` rows. It builds the hash set on first use, and again after an
+ * input has changed. If the subquery returns no rows, the result is false even for a null x. */
 static int eval_in_set(struct exec *x, struct exec_subplan *s, struct vec *args,
                        const uint16_t *sel, uint32_t n, struct vec *out, struct arena *arena,
                        struct err *err)
 {
-    int rc = s->set ? 0 : fill_set(x, s, err);
+    int rc = s->has_value ? 0 : fill_set(x, s, err);
+    s->has_value = !rc;
     if (rc) {
         in_set_close(s->set);
         s->set = NULL;
@@ -692,7 +714,7 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
     }
     struct asking a = {flat, sel, n, hash_args(s, flat, sel, n, arena)};
     struct datum d;
-    bool is_kept = keeps_value(s->plan);
+    bool is_kept = n && !plan_subplan_entry(s->plan)->row_inputs;
     int rc = is_kept                             ? eval_kept(x, s, &a, arena, &d, err)
              : may_ask_many(x, s->plan->many, n) ? eval_batched(x, s, &a, arena, err)
                                                  : 0;

@@ -1,6 +1,7 @@
 /* bind_sub.c: subqueries in expressions. */
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "parser/ast_print.h"
 #include "planner/bind/bind_routine.h"
@@ -91,8 +92,9 @@ static bool reads_row(const struct query *q)
  * volatile, and saves time when every value is compared with all of them. */
 static void keep_rows(struct binder *b, struct query *outer, struct rel *rel, bool is_in)
 {
-    bool varies = rel->query->n_params || rel->query->reads_varying;
-    bool read_again = !is_in && outer->n_params && !varies;
+    bool tests_many_values =
+        rel->query->n_params ? reads_row(outer) && OPTIMIZATION(list_reuse) : outer->n_params > 0;
+    bool read_again = !is_in && tests_many_values && !rel->query->reads_varying;
     if (!read_again && !(query_traits(b, rel->query) & EXPR_HAS_VOLATILE))
         return;
     struct cte *cte = arena_new(b->arena, struct cte);
@@ -100,6 +102,7 @@ static void keep_rows(struct binder *b, struct query *outer, struct rel *rel, bo
                         .slot = b->n_ctes++,
                         .query = rel->query,
                         .materialize = true,
+                        .is_list = true,
                         .n_refs = 1,
                         .n_columns = rel->n_columns,
                         .columns = rel->columns};

@@ -343,6 +343,8 @@ uint32_t bind_add_target(struct binder *b, struct query *q, struct expr *e);
 /* calls.c */
 /* enum expr_traits of all that a query computes. */
 uint32_t query_traits(const struct binder *b, const struct query *q);
+/* Returns whether the query reads the outer value in `slot`. */
+bool query_reads_outer(const struct binder *b, const struct query *q, uint32_t slot);
 /* Does it hang on the row of a query around the one whose WITH it is? */
 bool cte_varies(const struct cte *cte);
 /* sum(random()) written twice is two sums, unlike sum(x): equal trees are computed once. Last of

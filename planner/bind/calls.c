@@ -6,11 +6,22 @@
 struct traits {
     const struct binder *b;
     uint32_t bits;
+    const uint32_t *slot; /* An outer value to look for, or NULL. */
+    bool reads_slot;
 };
+
+static bool find_slot(const struct expr *e, void *arg, bool *stop)
+{
+    struct traits *t = arg;
+    t->reads_slot |= e->op == EXPR_OUTER && e->index == *t->slot;
+    return true;
+}
 
 static void add_traits(struct traits *t, const struct expr *e)
 {
-    if (e)
+    if (e && t->slot)
+        expr_walk(e, find_slot, t);
+    else if (e)
         t->bits |= expr_traits(e);
 }
 
@@ -32,6 +43,8 @@ static void add_join(struct traits *t, const struct join_node *j)
             add_traits(t, rel->rows[i]);
         if (rel->kind == REL_SUBQUERY && rel->query)
             add_query(t, rel->query);
+        for (uint32_t i = 0; t->slot && rel->query && i < rel->query->n_params; i++)
+            add_traits(t, rel->query->params[i].from);
     }
     add_join(t, j->left);
     add_join(t, j->right);
@@ -73,6 +86,13 @@ uint32_t query_traits(const struct binder *b, const struct query *q)
     struct traits t = {.b = b};
     add_query(&t, q);
     return t.bits;
+}
+
+bool query_reads_outer(const struct binder *b, const struct query *q, uint32_t slot)
+{
+    struct traits t = {.b = b, .slot = &slot};
+    add_query(&t, q);
+    return t.reads_slot;
 }
 
 bool cte_varies(const struct cte *cte)

@@ -151,6 +151,7 @@ struct cte {
     struct query *query;
     bool recursive;   /* query is first UNION [ALL] recursive term */
     bool materialize; /* kept as a spool; else it was expanded where used */
+    bool is_list;     /* It holds the list of an ANY or ALL, and not a WITH query of the user. */
     uint32_t n_refs;
     uint32_t n_columns;
     struct rel_column *columns;
@@ -282,5 +283,17 @@ struct sub_link {
     uint32_t subplan;              /* 1 + the number of the subplan of all its uses, or 0. */
     uint64_t inputs;               /* The inputs of that subplan (plan_subplan.h). */
 };
+
+/* Returns whether all arguments of the EXPR_SUBQUERY `e` are values from further out that its query
+ * only passes on. All uses of such a subquery share one subplan. */
+static inline bool subquery_passes_on(const struct expr *e)
+{
+    const struct query *q = ((const struct sub_link *)e->extra)->query;
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (i >= q->n_params ||
+            !query_param_is_passed_on(&(struct query_param){q->params[i].slot, e->args[i]}))
+            return false;
+    return true;
+}
 
 #endif

@@ -653,7 +653,7 @@ void plan_ctes_of(struct planner *p, struct query *q, struct pnode **node)
             continue;
         *node = plan_spool(p, cte->slot, cte->body, cte->query->in_with ? cte->query : NULL, *node);
         (*node)->varies = cte_varies(cte);
-        (*node)->is_volatile = query_traits(p->b, cte->query) & EXPR_HAS_VOLATILE;
+        (*node)->keeps_rows = cte->is_list || (query_traits(p->b, cte->query) & EXPR_HAS_VOLATILE);
     }
 }
 

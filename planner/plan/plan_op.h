@@ -361,7 +361,8 @@ struct plan_with {
     bool varies; /* with $outer values: new ones start children[0] over */
     bool writes; /* children[0] runs to its end after children[1], whoever has read it */
     /* If this is not 0, children[0] starts over only after one of these inputs (plan_subplan.h) has
-     * changed. It is set for a volatile query, where another run would give other rows. */
+     * changed. It is set for a volatile query, where another run would give other rows, and for the
+     * list of an ANY or ALL. */
     uint64_t inputs;
 };
 struct plan_cte_scan {

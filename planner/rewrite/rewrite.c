@@ -570,7 +570,7 @@ static bool passes_on(const struct query *q, uint32_t slot)
 {
     for (uint32_t i = 0; i < q->n_params; i++)
         if (q->params[i].slot == slot)
-            return q->params[i].from->op == EXPR_OUTER && q->params[i].from->index == slot;
+            return query_param_is_passed_on(&q->params[i]);
     return false;
 }
 

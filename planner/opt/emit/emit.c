@@ -746,7 +746,7 @@ static int emit_slot_op(struct planner *p, struct pnode *n, const plan_off *kids
     struct plan_cte_scan c = {.slot = (uint16_t)n->slot};
     emit_base(p, n, kids, &r.op);
     w.op = c.op = r.op;
-    w.inputs = n->varies && n->is_volatile ? inputs : 0;
+    w.inputs = n->varies && n->keeps_rows ? inputs : 0;
     if (n->kind == PLAN_OP_CTE_SCAN)
         p->inputs_read |= plan_input(PLAN_INPUT_WITH, n->slot) |
                           (p->recursion_depth ? plan_input(PLAN_INPUT_WORKING_TABLE, n->slot) : 0);

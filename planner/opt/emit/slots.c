@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
@@ -41,26 +42,29 @@ static int32_t find_slot(const struct pnode *left, const struct pnode *right, co
     return at;
 }
 
-/* The test of an IN in its caller's terms. */
-static struct expr *in_caller(struct planner *p, struct expr *e, const struct query_param *param)
+/* Returns the tested value of an IN in its caller's terms, or NULL unless `e` is one of the
+ * parameters of `q` or a conversion of one. */
+static struct expr *in_caller(struct planner *p, struct expr *e, const struct query *q)
 {
-    if (e->op == EXPR_OUTER)
-        return e->index == param->slot ? param->from : NULL;
+    for (uint32_t i = 0; e->op == EXPR_OUTER && i < q->n_params; i++)
+        if (q->params[i].slot == e->index)
+            return q->params[i].from;
     if (e->n_args != 1 || e->op == EXPR_SUBQUERY)
         return NULL;
+
     struct expr *copy = expr_clone(p->arena, e);
-    copy->args[0] = in_caller(p, e->args[0], param);
+    copy->args[0] = in_caller(p, e->args[0], q);
     return copy->args[0] ? copy : NULL;
 }
 
 /* Both sides of `parameter = value` in one type, the first in the caller's terms. */
-static bool split_match(struct planner *p, struct expr *match, const struct query_param *param,
+static bool split_match(struct planner *p, struct expr *match, const struct query *q,
                         struct expr **test, struct expr **value)
 {
     if (match->op != EXPR_FUNC || !match->oper || match->n_args != 2 ||
         oper_strategy(match->oper) != STRATEGY_EQ)
         return false;
-    struct expr *pair[2] = {in_caller(p, match->args[0], param), match->args[1]};
+    struct expr *pair[2] = {in_caller(p, match->args[0], q), match->args[1]};
     uint32_t type = pair[1]->type;
     struct err ignored;
     if (!pair[0])
@@ -73,16 +77,36 @@ static bool split_match(struct planner *p, struct expr *match, const struct quer
             coerce_to(p->b, pair[1], type, -1, COERCE_IMPLICIT, value, &ignored) == 0);
 }
 
+/* Returns whether the rows of `list` serve many tested values. The list may read values from further
+ * out, but then some tested value must come from the caller's row. */
+static bool is_reusable_list(const struct planner *p, const struct query *list)
+{
+    uint32_t traits = query_traits(p->b, list);
+    if (!(traits & EXPR_HAS_OUTER) || (traits & EXPR_HAS_VOLATILE))
+        return !(traits & EXPR_HAS_VOLATILE);
+
+    bool tests_row = false;
+    for (uint32_t i = 0; i < list->n_params; i++) {
+        if (query_param_is_passed_on(&list->params[i]))
+            continue;
+        if (query_reads_outer(p->b, list, list->params[i].slot))
+            return false;
+        tests_row = true;
+    }
+    return tests_row && OPTIMIZATION(list_reuse);
+}
+
 /* x IN (subquery) whose subquery reads nothing of x's row: its values make a set, which is asked
- * for each x, a value or a row of n. NULL: it stays a comparison of x with every row. */
-static struct sub_link *make_set(struct planner *p, const struct sub_link *link, uint32_t n,
+ * for each x, a value or a row. NULL: it stays a comparison of x with every row. */
+static struct sub_link *make_set(struct planner *p, const struct sub_link *link,
                                  struct expr ***tests)
 {
     const struct query *q = link->query;
     struct expr *match = q->n_targets == 1 ? q->targets[0].expr : NULL;
-    if (link->kind != PLAN_SUB_ANY || !link->is_in || q->n_params != n || q->n_arms || !match ||
-        n != (match->op == EXPR_AND ? match->n_args : 1) || q->reads_varying)
+    if (link->kind != PLAN_SUB_ANY || !link->is_in || q->n_arms || !match || q->reads_varying)
         return NULL;
+
+    uint32_t n = match->op == EXPR_AND ? match->n_args : 1;
     struct sub_link *set = arena_memdup(p->arena, link, sizeof *link);
     set->kind = PLAN_SUB_IN;
     set->query = arena_memdup(p->arena, q, sizeof *q);
@@ -91,14 +115,16 @@ static struct sub_link *make_set(struct planner *p, const struct sub_link *link,
     *tests = arena_array(p->arena, struct expr *, n);
     for (uint32_t i = 0; i < n; i++) {
         set->query->targets[i] = q->targets[0];
-        if (!split_match(p, n > 1 ? match->args[i] : match, &q->params[i], &(*tests)[i],
+        if (!split_match(p, n > 1 ? match->args[i] : match, q, &(*tests)[i],
                          &set->query->targets[i].expr))
             return NULL;
     }
-    return query_traits(p->b, set->query) & (EXPR_HAS_OUTER | EXPR_HAS_VOLATILE) ? NULL : set;
+    return is_reusable_list(p, set->query) ? set : NULL;
 }
 
-/* Completes the inputs of a subplan whose operators have just been written. */
+/* Completes the inputs of a subplan whose operators have just been written. A constant argument
+ * counts as a row input unless the number of runs shows, because another copy of the subquery may
+ * have another constant. */
 static struct plan_subplan_entry make_entry(const struct planner *p, const struct query *q,
                                             const struct plan_subplan *sub)
 {
@@ -106,12 +132,26 @@ static struct plan_subplan_entry make_entry(const struct planner *p, const struc
     for (uint32_t i = 0; i < q->n_params; i++) {
         const struct query_param *param = &q->params[i];
         uint64_t input = plan_input(PLAN_INPUT_OUTER, param->slot);
-        if (param->from->op == EXPR_OUTER && param->from->index == param->slot)
+        bool is_constant = param->from->op == EXPR_CONST || param->from->op == EXPR_PARAM;
+        if (sub->kind == PLAN_SUB_IN && !query_reads_outer(p->b, q, param->slot))
+            continue;
+        if (query_param_is_passed_on(param))
             entry.inputs |= input;
-        else if (param->from->op != EXPR_CONST && param->from->op != EXPR_PARAM)
+        else if (!is_constant || sub->memoise)
             entry.row_inputs |= input;
     }
     return entry;
+}
+
+/* Returns the slots for the arguments of a subplan. The arguments of a set are the tested values,
+ * which it does not store, so only their number matters. */
+static struct plan_list emit_argument_slots(struct planner *p, const struct query *q, uint16_t kind)
+{
+    uint32_t count = kind == PLAN_SUB_IN ? q->n_targets : q->n_params;
+    uint32_t *slots = arena_array(p->arena, uint32_t, count + 1);
+    for (uint32_t i = 0; kind != PLAN_SUB_IN && i < count; i++)
+        slots[i] = q->params[i].slot;
+    return plan_put_list(&p->pb, slots, count);
 }
 
 /* Adds an entry to the statement's subplans, and returns its number. */
@@ -172,10 +212,7 @@ static int emit_asked(struct planner *p, const struct query *q, struct pnode *ro
         rc = emit_grouped(p, group_subplan(p, q, root, sub->kind, asked), &sub->many, err);
     if (rc)
         return rc;
-    uint32_t *slots = arena_array(p->arena, uint32_t, q->n_params + 1);
-    for (uint32_t i = 0; i < q->n_params; i++)
-        slots[i] = q->params[i].slot;
-    sub->outer = plan_put_list(&p->pb, slots, q->n_params);
+    sub->outer = emit_argument_slots(p, q, sub->kind);
     struct plan_subplan_entry entry = make_entry(p, q, sub);
     *index = put_subplan(p, &entry, sizeof entry);
     return 0;
@@ -215,6 +252,8 @@ static int map_args_of(struct map_args *a, struct expr **args, uint32_t n, struc
 {
     int rc = 0;
     struct expr *copy = *out = expr_clone(a->p->arena, a->e);
+    if (n > copy->n_args)
+        copy->args = arena_array(a->p->arena, struct expr *, n);
     copy->n_args = n;
     for (uint32_t i = 0; !rc && i < n; i++)
         rc = map_expr(a->p, a->left, a->right, args[i], &copy->args[i], a->err);
@@ -224,14 +263,15 @@ static int map_args_of(struct map_args *a, struct expr **args, uint32_t n, struc
 static int map_subplan(struct map_args *a, const struct sub_link *link, struct expr **args,
                        struct expr **out)
 {
-    uint32_t n = link->kind == PLAN_SUB_IN ? link->query->n_params : a->e->n_args;
+    uint32_t n = link->kind == PLAN_SUB_IN ? link->query->n_targets : a->e->n_args;
     int rc = map_args_of(a, args, n, out);
     (*out)->op = EXPR_SUBPLAN;
     if (rc)
         return rc;
     /* A key, a filter, a recheck and each partition must get their value from the same run. */
     struct sub_link *written = a->e->extra;
-    bool is_shared = link->kind != PLAN_SUB_IN && (!n || (a->e->sub & EXPR_SUB_VOLATILE));
+    bool is_shared =
+        link->kind != PLAN_SUB_IN && (subquery_passes_on(a->e) || (a->e->sub & EXPR_SUB_VOLATILE));
     if (is_shared && written->subplan) {
         (*out)->index = written->subplan - 1;
         a->p->inputs_read |= written->inputs;
@@ -268,7 +308,7 @@ static int map_subquery(struct map_args *a)
     /* The forms below read the parameters, and a rewrite may have replaced only the arguments. */
     for (uint32_t i = 0; i < link->query->n_params && i < a->e->n_args; i++)
         link->query->params[i].from = a->e->args[i];
-    struct sub_link *set = make_set(a->p, link, a->e->n_args, &tests);
+    struct sub_link *set = make_set(a->p, link, &tests);
     if (set)
         return map_subplan(a, set, tests, a->out);
     double asked = count_asking(a);

@@ -19,13 +19,18 @@
 
 enum { ROW_PARTS_MAX = 8, QUERIES_MAX = 8 };
 
+static bool is_planned_for_each_use(const struct expr *e)
+{
+    return e->op == EXPR_SUBQUERY && ((e->sub & EXPR_SUB_VARIES) || !subquery_passes_on(e));
+}
+
 /* Returns whether `e` can be computed before a scan starts, so that it can bound an index. That
  * includes a subquery that does not read the current row. Such a subquery also stays in the scan's
- * filter. If it has arguments, it may be planned twice at each level of nesting, so it then
+ * filter. Unless both uses share a subplan, it is planned twice at each level of nesting, so it then
  * qualifies only in statements with few subqueries. */
 bool is_known_before(const struct planner *p, const struct expr *e)
 {
-    bool is_costly = p->b->n_queries > QUERIES_MAX && !may_copy_expr(e);
+    bool is_costly = p->b->n_queries > QUERIES_MAX && expr_contains(e, is_planned_for_each_use);
     return !(expr_traits(e) &
              (EXPR_HAS_COLUMN | EXPR_HAS_VOLATILE | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF |
               EXPR_HAS_SUBPLAN | (is_costly ? EXPR_HAS_SUBQUERY : 0)));

@@ -112,7 +112,7 @@ struct pnode {
     uint8_t setop;
     uint32_t slot;
     bool distinct;
-    bool varies, is_volatile; /* WITH */
+    bool varies, keeps_rows; /* WITH: the second asks for plan_with.inputs. */
 
     /* Distribution over the nodes (emit/distribute.h) */
     const struct pexchange *exchange; /* EXCHANGE */
