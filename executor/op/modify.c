@@ -319,8 +319,6 @@ static int write_locked(struct modify_op *m, struct batch *old, struct batch *ne
         return target_replace(t, old, new_rows, err) ? err->code
                                                      : capture_written(m, old, new_rows, err);
 
-    /* The new keys must get the same sequence number as the old ones (transactions.md, L13). */
-    m->op.x->locks_in_order = true;
     if (target_replace_old(t, old, new_rows, err) ||
         capture_announce_updates(t, old, new_rows, err) ||
         (m->op.by_row && capture_allow_interleaving(t, old, err)) ||

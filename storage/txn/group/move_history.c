@@ -1,8 +1,6 @@
 /* move_history.c: derives the occupants of keys from a transaction's writes, and follows them. */
 #include "storage/txn/group/move_history.h"
 
-#include <stdlib.h>
-
 #include "storage/txn/entry/kv_read.h"
 
 /* Lists the occupants of a written key. The result points into `scratch` and the row's values. */
@@ -99,18 +97,21 @@ const struct key_occupant *move_history_first(const struct move_history *history
     return history ? &history->occupants[history->count - 1] : NULL;
 }
 
-static int compare_arrivals(const void *a, const void *b)
-{
-    const struct key_occupant *left = a, *right = b;
-    return (left->arrival_seq < right->arrival_seq) - (left->arrival_seq > right->arrival_seq);
-}
-
 const struct key_occupant *move_history_find(const struct move_history *history, uint32_t seq)
 {
     if (!history || !seq)
         return NULL;
-    struct key_occupant wanted = {.arrival_seq = seq};
-    return bsearch(&wanted, history->occupants, history->count, sizeof wanted, compare_arrivals);
+
+    /* The occupants are listed from the last to the first. */
+    size_t low = 0, high = history->count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (history->occupants[middle].arrival_seq >= seq)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low ? &history->occupants[low - 1] : NULL;
 }
 
 enum key_path_end move_history_follow(const struct replaced_log *log, struct replaced_key key,

@@ -1,9 +1,11 @@
 /* move_history.h: tells apart the rows that one transaction has moved through the same primary key.
  *
  * A commit stores only the last version of a key. The history of a key lists its occupants, the
- * rows that had it during the transaction. An UPDATE deletes the old key and inserts the new one
- * under one sequence number, which links the two occupants, even in different groups. The numbers
- * increase along these links, so a row's path ends (transactions.md, L13).
+ * rows that had it during the transaction. An UPDATE deletes the old key before it inserts the new
+ * one, and draws further sequence numbers in between if it calls routines or waits. The row is the
+ * first to arrive at the new key from its departure on, which links the two occupants, even in
+ * different groups. The numbers increase along these links, so a row's path ends (transactions.md,
+ * L13).
  *
  * A history is either complete or absent. replaced_rows.h stores the histories.
  */
@@ -19,7 +21,8 @@ void move_history_record(struct lock_txn *txn, bool has_other_groups,
 
 /* Returns the key's first occupant, or NULL if `history` is NULL. */
 const struct key_occupant *move_history_first(const struct move_history *history);
-/* Returns the occupant that arrived at `seq`, or NULL. `history` may be NULL, and `seq` 0. */
+/* Returns the first occupant that arrived at `seq` or later, or NULL. `history` may be NULL, and
+ * `seq` 0. */
 const struct key_occupant *move_history_find(const struct move_history *history, uint32_t seq);
 
 enum key_path_end { KEY_PATH_UNKNOWN, KEY_PATH_RETURNED, KEY_PATH_LEFT };

@@ -77,4 +77,17 @@ for round in 1 2 3 4; do
     check "an update follows row $tag through two keys" $((tag - 2 * round)) \
         "$(blocked "UPDATE moving SET v = v + 1 WHERE tag = $tag RETURNING id" 2>&1)"
 done
+
+# A routine or a locking subquery draws sequence numbers between the old keys and the new ones.
+sql "$URL" -c 'CREATE FUNCTION same(n int) RETURNS int STABLE LANGUAGE plpgsql
+    AS $$ BEGIN RETURN n + (SELECT v FROM t WHERE id = 1); END $$' || exit 1
+shift=8
+for value in 'same(v)' 'v + (SELECT v FROM t WHERE t.id = 1 + moving.tag % 3 FOR SHARE)'; do
+    BEFORE="UPDATE moving SET id = id - 1, v = $value; UPDATE moving SET id = id - 1, v = $value"
+    for tag in 5 1500 2900; do
+        shift=$((shift + 2))
+        check "an update follows row $tag past $value" $((tag - shift)) \
+            "$(blocked "UPDATE moving SET v = v + 1 WHERE tag = $tag RETURNING id" 2>&1)"
+    done
+done
 end_rounds
