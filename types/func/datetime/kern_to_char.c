@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "types/func/datetime/date_format.h"
+#include "types/func/datetime/period_cache.h"
 #include "types/func/kern.h"
 #include "types/type/datetime/datetime.h"
 #include "types/type/numeric/powers_of_ten.h"
@@ -496,13 +497,32 @@ static bool read_moment(const struct func_call *call, uint32_t row, uint32_t typ
     return true;
 }
 
+/* Returns the cache's entry for the row's time, or NULL if that is infinite. */
+static struct period_text *find_period(struct period_cache *cache, const struct func_call *call,
+                                       uint32_t row, uint32_t type)
+{
+    int64_t us = arg_i64(call, 0, row);
+    if (!datetime_finite(us))
+        return NULL;
+    if (type == TYPE_TIMESTAMPTZ)
+        datetime_instant_to_local(call->env->zone, us, &us);
+    return period_cache_find(cache, us);
+}
+
 static int to_char_rows(struct func_call *call, uint32_t type, struct err *err)
 {
     struct buf text = compute_buf();
     struct parsed_format format = {0};
+    struct period_cache *cache = type == TYPE_INTERVAL ? NULL : period_cache_open(call);
     int rc = 0;
     for (uint32_t i = 0; i < call->n && rc == 0; i++) {
         uint32_t row = call_row(call, i);
+        struct period_text *known = cache ? find_period(cache, call, row, type) : NULL;
+        if (known && known->len) {
+            out_bytes(call, row, known->bytes, known->len);
+            continue;
+        }
+
         struct moment m;
         if (!read_moment(call, row, type, &m)) {
             out_null(call, row);
@@ -513,10 +533,16 @@ static int to_char_rows(struct func_call *call, uint32_t type, struct err *err)
         rc = date_format_check_locale(call->env, format.text, err);
         if (!rc)
             rc = write_moment(&format, &m, &text, err);
-        if (rc)
+        if (rc) {
             call->failed = i;
-        else
-            out_bytes(call, row, text.data, text.len);
+            break;
+        }
+
+        out_bytes(call, row, text.data, text.len);
+        if (known && text.len && text.len <= sizeof known->bytes) {
+            known->len = (uint8_t)text.len;
+            memcpy(known->bytes, text.data, text.len);
+        }
     }
     buf_done(&text);
     return rc;
