@@ -17,6 +17,7 @@
 #include "base/runtime/admit_queue.h"
 #include "executor/aggregate/agg_graph.h"
 #include "executor/aggregate/agg_runs.h"
+#include "executor/op/agg_summary.h"
 #include "executor/op/scan.h"
 #include "executor/parallel.h"
 #include "executor/parallel_tasks.h"
@@ -28,6 +29,7 @@ struct aggregate_op {
     const struct plan_aggregate *plan;
     struct agg_graph graph;
     struct agg_runs runs;
+    struct agg_summary summary;
     /* While parallel workers feed this operator: an instance for each of them, and NULL otherwise.
      * The first is this operator. The others only evaluate filters and hold their pause_bytes. */
     struct op **instances;
@@ -303,7 +305,7 @@ static int read_portion(struct aggregate_op *a, struct err *err)
         if (check_memory(a, err))
             return err->code;
     }
-    return add_empty_sets(a, err);
+    return agg_summary_finish(&a->summary, last_stage(a), err) ? err->code : add_empty_sets(a, err);
 }
 
 /* ---- results ---- */
@@ -463,6 +465,7 @@ static void rewind_aggregate(struct op *op)
     for (; a->current; a->current = a->current->next)
         hash_agg_clear(&a->current->agg);
     agg_runs_clear(&a->runs);
+    a->summary.omitted_rows = 0;
     a->instances = NULL;
     a->has_input_ended = false;
 }
@@ -483,5 +486,6 @@ int op_plan_aggregate(struct exec *x, const struct plan_aggregate *plan, struct 
     a->op.pure = true;
     a->plan = plan;
     a->runs = (struct agg_runs){.input = a->op.child[0], .keys = plan->order};
+    agg_summary_open(&a->summary, &a->op);
     return agg_graph_build(&a->graph, &a->op, err);
 }

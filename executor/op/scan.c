@@ -16,6 +16,7 @@
 #include "executor/op/topn_threshold.h"
 #include "storage/kv_lock_ahead.h"
 #include "storage/kv_scan_narrow.h"
+#include "storage/kv_scan_summary.h"
 #include "storage/kv_unflushed.h"
 #include "types/type/array.h"
 #include "types/type/like_prefix.h"
@@ -70,6 +71,7 @@ struct scan_op {
     struct topn_threshold top;
     struct plan_sort_key top_key;
     struct datum top_bound;
+    _Atomic uint64_t *omitted_rows; /* As passed to scan_allow_summaries, or NULL. */
 };
 
 /* One span as offsets into scan->bytes, made pointers when all are known. */
@@ -518,6 +520,13 @@ void scan_expect_top_rows(struct op *op, const struct topn_threshold *threshold)
     s->top.is_only_key = threshold->is_only_key;
 }
 
+void scan_allow_summaries(struct op *op, _Atomic uint64_t *omitted_rows)
+{
+    struct scan_op *s = (struct scan_op *)op;
+    if (!s->filter.exec && !s->plan->locks)
+        s->omitted_rows = omitted_rows;
+}
+
 static int cut_scan(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err)
 {
     struct scan_op *s = (struct scan_op *)op;
@@ -671,10 +680,14 @@ static int next_scan(struct op *op, uint32_t rows_max, struct batch **out, struc
         }
         uint32_t want = s->page_rows && s->page_rows < BATCH_ROWS ? s->page_rows : BATCH_ROWS;
         s->page_rows = 4 * want + 16;
+        if (s->omitted_rows && !s->n_filters)
+            kv_scan_allow_summaries(s->scan);
         int rc = kv_scan_next(op->x->env.task, s->scan, want, &s->held, err);
         if (rc)
             return rc;
         if (!s->held) {
+            if (s->omitted_rows)
+                *s->omitted_rows += kv_scan_omitted_rows(s->scan);
             close_scan(s);
             op->ended = true;
             return 0;
@@ -771,6 +784,7 @@ static int open_programs(struct scan_op *s, struct err *err)
 static int follow_original(struct scan_op *s, const struct scan_op *original, struct err *err)
 {
     s->cut = original->cut;
+    s->omitted_rows = original->omitted_rows;
     s->top_key = original->top_key;
     topn_threshold_init(&s->top, &s->top_key, original->top.keep, &s->arena);
     s->top.is_only_key = original->top.is_only_key;

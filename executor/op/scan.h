@@ -27,6 +27,10 @@ struct topn_threshold;
  * threshold itself. Call this before the first row is requested. It holds until a rewind. */
 void scan_expect_top_rows(struct op *op, const struct topn_threshold *threshold);
 
+/* Lets the SCAN `op` return summaries (storage/kv_scan_summary.h), unless it filters or locks rows
+ * itself. Each time it has read to its end, it adds the rows that it left out to *omitted_rows. */
+void scan_allow_summaries(struct op *op, _Atomic uint64_t *omitted_rows);
+
 /* Announces that the caller will lock every row that `op` returns. If
  * `op` is a SCAN whose conditions are all evaluated by the storage layer, possibly below
  * projections, that SCAN may then lock the rows while it reads them (storage/kv_lock_ahead.h).

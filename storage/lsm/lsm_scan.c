@@ -437,8 +437,8 @@ struct limit {
     uint32_t len;
     bool none;
     struct scan_source *of_source; /* NULL for the end of the span. */
-    bool of_file; /* The other source is a run of files. */
-    bool tie; /* another source stands on the same key */
+    bool of_file;                  /* The other source is a run of files. */
+    bool tie;                      /* another source stands on the same key */
 };
 
 static bool is_beyond(const struct lsm_scan *scan, const void *key, size_t len,
@@ -585,6 +585,12 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
         scan->stats.blocks_pruned++;
         scan_deleted_note_pruned(scan, s);
         return scan_source_skip_block(task, scan, s, err);
+    }
+    if (scan->may_summarize && !scan->span.wants_one && rows_max > 1) {
+        struct bytes_view end = view_of(limit->key, limit->len);
+        int code = scan_take_summary(task, scan, s, limit->none ? NULL : &end, account, out, err);
+        if (code || *out)
+            return code;
     }
     int code = scan_source_load(task, scan, s, err);
     if (code)

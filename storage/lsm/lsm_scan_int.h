@@ -5,6 +5,7 @@
  *     lsm_scan_hide.c    passing rows of a run that a newer one hides, many at a time
  *     lsm_scan_deleted.c jumping over ranges of deleted keys
  *     lsm_scan_slice.c   taking consecutive rows of a block at once
+ *     lsm_scan_summary.c replacing whole blocks by their bounds
  *     lsm_scan_reverse.c turning a slice around for a backward scan
  *     lsm_scan_patch.c   splicing the rows of other sources into a slice
  *     lsm_scan_position.c finding where the keys of other sources belong in a block
@@ -50,7 +51,7 @@ struct scan_source {
     uint32_t key_len;
     struct sst_keys keys; /* of the block */
     bool is_first;        /* of all sources it stands on the next key, alone or with others */
-    struct sst_positions positions; /* The block positions of other sources' keys. */
+    struct sst_positions positions;          /* The block positions of other sources' keys. */
     struct sst_row_positions *row_positions; /* Those of the block's own rows. Pinned, or NULL. */
 };
 
@@ -116,8 +117,8 @@ struct lsm_scan {
     uint32_t span_at;
     bool in_span;
     bool points;
-    bool has_enough;  /* kv_span.wants_one: that one is there */
-    uint32_t n_tried; /* keys, for it */
+    bool has_enough;     /* kv_span.wants_one: that one is there */
+    uint32_t n_tried;    /* keys, for it */
     struct kv_span span; /* the current one, `everything` included */
     hlc_time uncertain;
     struct scan_row *pending;
@@ -143,6 +144,8 @@ struct lsm_scan {
     struct scan_counters *counters;
     uint64_t *scratch_mask;
     size_t scratch_words;
+    bool may_summarize;
+    uint64_t omitted_rows; /* Summaries have left these out, and the caller has not been told. */
 };
 
 static inline bool scan_is_batch_full(const struct lsm_scan *scan, uint32_t rows_max)
@@ -183,6 +186,13 @@ int scan_take_slice(struct task *task, struct lsm_scan *scan, struct scan_source
                     bool is_patched, uint32_t rows_max, struct mem_account *account,
                     struct batch **out, struct err *err) MUST_CHECK;
 
+/* ---- lsm_scan_summary.c ---- */
+/* Summarizes the source's next blocks that end before `end`, which may be NULL, or first returns
+ * the pending rows. It leaves *out NULL if the next block must be read. */
+int scan_take_summary(struct task *task, struct lsm_scan *scan, struct scan_source *s,
+                      const struct bytes_view *end, struct mem_account *account, struct batch **out,
+                      struct err *err) MUST_CHECK;
+
 /* ---- lsm_scan_position.c ---- */
 /* Returns the position in the loaded block of `s` of the key on which `other` stands. That key must
  * follow the key of `s` in the scan's direction, and its position must not be below `from`. */
@@ -219,6 +229,8 @@ int scan_source_load_whole(struct task *task, struct lsm_scan *scan, struct scan
                            struct err *err) MUST_CHECK;
 /* Can no row of the (not loaded) block match? Notes which tests hold for all. */
 bool scan_block_pruned(struct lsm_scan *scan, struct scan_source *s);
+/* Returns whether the zone map proves test `i` for all `rows` rows of the source's block. */
+bool scan_zone_passes_all(struct lsm_scan *scan, struct scan_source *s, uint16_t i, uint32_t rows);
 /* Skips the block the cursor stands at. */
 int scan_source_skip_block(struct task *task, struct lsm_scan *scan, struct scan_source *s,
                            struct err *err) MUST_CHECK;
@@ -273,7 +285,7 @@ struct scan_patches {
     struct scan_patch {
         uint16_t row;   /* The row of the slice that it replaces or precedes. */
         bool is_insert; /* The slice has no row with its key. */
-    } *items;
+    } * items;
 };
 /* Acts as scan_emit_in_order, but splices the pending rows in and sets the selection. `live` must
  * not be NULL. */

@@ -357,8 +357,7 @@ bool scan_block_pruned(struct lsm_scan *scan, struct scan_source *s)
         bool has = false;
         struct datum min, max;
         enum enc_zone zone;
-        if (sst_zones_get(s->zones, scan->tests[i].column_id, zone_of(s), &nulls, &has, &min,
-                          &max))
+        if (sst_zones_get(s->zones, scan->tests[i].column_id, zone_of(s), &nulls, &has, &min, &max))
             zone =
                 enc_test_zone(&scan->tests[i], has ? &min : NULL, has ? &max : NULL, nulls, e.rows);
         else
@@ -370,15 +369,15 @@ bool scan_block_pruned(struct lsm_scan *scan, struct scan_source *s)
     return false;
 }
 
-static bool zone_says_all(struct lsm_scan *scan, struct scan_source *s, uint16_t i)
+bool scan_zone_passes_all(struct lsm_scan *scan, struct scan_source *s, uint16_t i, uint32_t rows)
 {
     uint32_t nulls = 0;
     bool has = false;
     struct datum min, max;
     if (!sst_zones_get(s->zones, scan->tests[i].column_id, zone_of(s), &nulls, &has, &min, &max))
         return false;
-    return enc_test_zone(&scan->tests[i], has ? &min : NULL, has ? &max : NULL, nulls,
-                         s->block->n_rows) == ENC_ZONE_ALL;
+    return enc_test_zone(&scan->tests[i], has ? &min : NULL, has ? &max : NULL, nulls, rows) ==
+           ENC_ZONE_ALL;
 }
 
 static void need_mask(struct lsm_scan *scan, struct scan_source *s)
@@ -421,7 +420,7 @@ void scan_source_mask(struct lsm_scan *scan, struct scan_source *s)
     s->mask_all = true;
     s->has_blob_test = false;
     for (uint16_t i = 0; i < scan->spec.n_tests; i++) {
-        if (zone_says_all(scan, s, i))
+        if (scan_zone_passes_all(scan, s, i, s->block->n_rows))
             continue;
         const struct enc_chunk *c = sst_block_column(s->block, scan->tests[i].column_id);
         if (!c && enc_test_match(&scan->tests[i], &scan->test_columns[i].absent))

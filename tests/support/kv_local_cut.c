@@ -1,6 +1,16 @@
 /* The in-memory store keeps its rows on one core, so it never splits a scan for parallel workers.
- */
+ * It has no blocks to summarize either. */
 #include "storage/kv_scan_narrow.h"
+#include "storage/kv_scan_summary.h"
+
+void kv_scan_allow_summaries(struct kv_scan *scan)
+{
+}
+
+uint64_t kv_scan_omitted_rows(const struct kv_scan *scan)
+{
+    return 0;
+}
 
 int kv_scan_split(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
                   const struct kv_scan_parts **out, uint32_t *n_parts, struct err *err)

@@ -11,6 +11,7 @@
 #include "storage/kv_range.h"
 #include "storage/kv_regions.h"
 #include "storage/kv_scan_fill.h"
+#include "storage/kv_scan_summary.h"
 #include "storage/lsm/lsm_prefetch.h"
 #include "storage/txn/gateway/kv_buffer_scan.h"
 #include "storage/txn/gateway/kv_certify.h"
@@ -690,6 +691,16 @@ int kv_scan_next(struct task *task, struct kv_scan *scan, uint32_t rows_max, str
     return 0;
 }
 
+void kv_scan_allow_summaries(struct kv_scan *scan)
+{
+    scan->may_summarize = true;
+}
+
+uint64_t kv_scan_omitted_rows(const struct kv_scan *scan)
+{
+    return scan->omitted_rows;
+}
+
 void kv_scan_stats_get(const struct kv_scan *scan, struct kv_scan_stats *out)
 {
     *out = scan->stats;
@@ -713,6 +724,7 @@ static void close_streams(struct task *task, struct kv_scan *scan)
 
 void kv_scan_rewind(struct task *task, struct kv_scan *scan)
 {
+    assert(!scan->omitted_rows);
     close_streams(task, scan);
     scan->begun = false;
     scan->n_streams = scan->at_stream = scan->prefetched_streams = scan->further_tablets = 0;

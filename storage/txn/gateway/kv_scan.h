@@ -90,6 +90,8 @@ struct kv_scan {
     uint32_t further_tablets; /* All pieces so far, apart from the first of each stream. */
     bool is_read_ahead;       /* Whether `ready` has all the remaining rows (kv_short_scan.h). */
     struct kv_ready_batch *ready;
+    bool may_summarize; /* See kv_scan_summary.h. */
+    uint64_t omitted_rows;
 };
 
 /* Gets the snapshot, the enrollments and the read indexes that newly routed leaves need. */

@@ -6,6 +6,7 @@
 #include "base/mem_tag.h"
 #include "base/runtime/scan_memory.h"
 #include "storage/kv_commit_ticket.h"
+#include "storage/lsm/lsm_scan_summary.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/gateway/kv_first_scan.h"
@@ -162,6 +163,23 @@ static bool leave_damaged(struct task *task, struct kv_stream *s)
     return true;
 }
 
+/* The rows that a summary leaves out count as given, so that another replica can take over. */
+static int read_local(struct task *task, struct kv_stream *s, uint32_t rows_max, struct batch **out,
+                      enum kv_retry *retry, struct err *err)
+{
+    bool may_summarize = s->scan->may_summarize && txn_scan_may_split(s->local);
+    if (may_summarize)
+        lsm_scan_allow_summaries(txn_scan_tablet(s->local));
+    int code = txn_scan_next(task, s->local, rows_max, out, retry, err);
+    if (code || !*out)
+        return code;
+
+    uint64_t omitted = may_summarize ? lsm_scan_take_omitted_rows(txn_scan_tablet(s->local)) : 0;
+    s->scan->omitted_rows += omitted;
+    s->given += batch_count(*out) + omitted;
+    return 0;
+}
+
 static int next_local(struct task *task, struct kv_stream *s, uint32_t rows_max, struct batch **out,
                       bool *left, struct err *err)
 {
@@ -177,12 +195,10 @@ static int next_local(struct task *task, struct kv_stream *s, uint32_t rows_max,
         }
         rows_max = rows_left < rows_max ? rows_left : rows_max;
     }
-    int code = txn_scan_next(task, s->local, rows_max, out, &retry, err);
+    int code = read_local(task, s, rows_max, out, &retry, err);
     *left = lsm_is_unreadable(code) && leave_damaged(task, s);
     if (*left)
         return 0;
-    if (!code && *out)
-        s->given += batch_count(*out);
     if (code)
         note_retry(s, (uint8_t)retry);
     else if (!*out)
