@@ -1,13 +1,14 @@
 #!/bin/bash
 # chart_test.sh BUILD_DIR lints the Helm chart, and checks the rendered objects against the types of
-# Kubernetes. It needs no cluster and no network.
+# Kubernetes. It needs no cluster and no network. mock_api.js stands in for the objects of a running release.
 set -uo pipefail
 BUILD=${1:?usage: tests/kubernetes/chart_test.sh BUILD_DIR}
 . deploy/checks.sh
 PATH=$PWD/build/conda/bin:$PATH
 CHART=deploy/helm/cairn
 WORK=$(mktemp -d)
-trap 'rm -rf "$WORK"' EXIT
+API=''
+trap '[ -z "$API" ] || kill "$API"; rm -rf "$WORK"' EXIT
 export HOME=$WORK KUBECONFIG=$WORK/none
 
 for program in helm kubectl kubectl-convert; do
@@ -41,7 +42,7 @@ check 'the values of kubernetes_test.sh' is_valid -f tests/kubernetes/values.yam
 check 'all options' is_valid -f tests/kubernetes/all_values.yaml --set-file metrics.rules=deploy/monitoring/alerts.yml
 check 'the check finds an unknown field' finds s/failureThreshold/failureLimit/ failureLimit
 check 'the check finds a wrong type' finds 's/"replicas": 6/"replicas": "6"/' replicas
-query ConfigMap '.data["cairn.conf"]' >"$WORK/cairn.conf"
+query StatefulSet '.spec.template.metadata.annotations["cairn/settings"]' >"$WORK/cairn.conf"
 check 'cairnd accepts the settings' "$BUILD/cairnd" config check "$WORK/cairn.conf"
 check 'a backslash in a setting is not doubled' grep -xF "application_name = 'it''s a \\ name'" "$WORK/cairn.conf"
 check 'a line break in a setting is refused' fails_with 'line break' render --set $'settings.search_path=a\nb'
@@ -69,7 +70,8 @@ check 'an upgrade can reuse values that lack the newer keys' is_valid \
     --set app=null,upgrade=null,service.publishHttp=null,backup.continuous=null,backup.withIndexes=null,standby=null \
     --set serviceAccount=null,service.proxyFrom=null,backup.credentialsFileSecret=null
 standby=standby.source=s3://a/east,standby.delay=1h,backup.endpoint=https://s3.example,auth.existingSecret=auth
-check 'a standby' is_valid --set $standby,app.username=shop,backup.destination=s3://a/west,backup.withIndexes=true
+check 'a standby' is_valid --set $standby,app.username=shop,app.existingSecret=app \
+    --set backup.destination=s3://a/west,backup.withIndexes=true
 check 'a standby follows and archives, and creates no role' prints \
     "cairn-kubernetes backup schedule s3://a/west --every 1d --keep 14d --endpoint https://s3.example --region us-east-1 --continuous --with-indexes
 cairn-kubernetes standby follow s3://a/east --delay 1h --endpoint https://s3.example --region us-east-1" \
@@ -85,6 +87,62 @@ check 'the credentials are mounted without a subPath, so they are refreshed' \
     '(.spec.template.spec.containers[0].volumeMounts[] | select(.name == "bucket" and (.subPath | not)).mountPath + "/credentials")'
 check 'scaling restarts no pod' prints "$(pod_template --set replicas=3)" pod_template --set replicas=5
 
+# Runs the Job that checks the settings, with the file that Kubernetes makes of its pod's annotation.
+run_check_job() {
+    local command variables
+    render -s templates/check-job.yaml "$@" | to_json >"$WORK/objects.json" || return
+    query Job '.spec.template.metadata.annotations["cairn/settings"]' >"$WORK/cairn.conf"
+    mapfile -t command < <(query Job '.spec.template.spec.containers[0].command[]' | sed "s|^/etc/cairn/settings|$WORK|")
+    mapfile -t variables < <(query Job '(.spec.template.spec.containers[0].env[] | .name + "=" + .value)')
+    env PATH="$BUILD:$PATH" "${variables[@]}" "${command[@]}"
+}
+settings_source() { query "$1" '(.spec.template.spec.volumes[]? | select(.name == "settings").downwardAPI.items[].fieldRef.fieldPath)'; }
+check 'a release with settings' is_valid --set settings.max_connections=50
+check 'a node reads the settings of its own pod' prints "metadata.annotations['cairn/settings']" settings_source StatefulSet
+check 'so does the check' prints "metadata.annotations['cairn/settings']" settings_source Job
+check 'the check is a hook before an upgrade' prints pre-upgrade query Job '.metadata.annotations["helm.sh/hook"]'
+check 'it accepts valid settings' run_check_job -f tests/kubernetes/all_values.yaml --set settings.include=/extra/more.conf
+check 'it refuses a wrong name' fails_with idle_in_transaction_timeout run_check_job --set settings.idle_in_transaction_timeout=60s
+check 'it refuses a wrong value' fails_with lock_timeout run_check_job --set settings.lock_timeout=soon
+check 'it refuses a wrong variable' fails_with CAIRN_SET_LOCK_TIMEOUT \
+    run_check_job --set 'extraEnv[0].name=CAIRN_SET_LOCK_TIMEOUT,extraEnv[0].value=soon'
+
+# ---- upgrades of a running release ----
+
+# is_running OPTION... gives the mock the objects of that release, and change_running FILTER edits each of them.
+is_running() { render --no-hooks "$@" | to_json | jq -s . >"$WORK/running.json"; }
+change_running() { jq "map($1)" "$WORK/running.json" >"$WORK/changed.json" && mv "$WORK/changed.json" "$WORK/running.json"; }
+change_set() { change_running "if .kind == \"StatefulSet\" then $1 else . end"; }
+upgrade() { render --dry-run=server --is-upgrade --disable-openapi-validation --kubeconfig "$WORK/mock" "$@"; }
+after_upgrade() { upgrade "${@:3}" | to_json >"$WORK/objects.json" && query "$1" "$2" || echo failed; }
+node tests/kubernetes/mock_api.js "$WORK/running.json" "$WORK/mock" "${API_PORT:-0}" &
+API=$!
+check 'the mock of the API starts' eventually test -s "$WORK/mock" || finish
+
+is_running --set settings.max_connections=60
+check 'an upgrade that restarts no pod has no check' prints '' after_upgrade Job .metadata.name --set settings.max_connections=60
+check 'the check precedes the other hooks' prints $'test-cairn-await 1\ntest-cairn-check -1' after_upgrade Job \
+    '.metadata.name + " " + .metadata.annotations["helm.sh/hook-weight"]' --set settings.max_connections=70
+
+# Charts up to 1.14 have the settings in a ConfigMap.
+old_file() { after_upgrade ConfigMap '.data["cairn.conf"]' --set settings.max_connections=70; }
+change_running '., (select(.kind == "ConfigMap") | .metadata.name = "test-cairn-settings" | .data["cairn.conf"] = "old")'
+check 'a file that no pod mounts is removed' prints '' old_file
+change_set '.status = {currentRevision: "a", updateRevision: "b"}'
+check 'it stays while pods of two revisions exist' prints old old_file
+change_set 'del(.status) | .spec.template.spec.volumes = [{name: "settings", configMap: {name: "test-cairn-settings"}}]'
+check 'it stays unchanged while the pods mount it' prints old old_file
+
+promoted=auth.existingSecret=auth,app.username=shop
+is_running --set $standby
+check 'a promoted standby gets no generated password' fails_with 'needs app.existingSecret' upgrade --set $promoted
+check 'it gets the password of its Secret' prints app after_upgrade Job \
+    '(.spec.template.spec.containers[0].env[] | select(.name == "APP_PASSWORD").valueFrom.secretKeyRef.name)' \
+    --set $promoted,app.existingSecret=app
+is_running --set $promoted
+check 'a primary keeps its generated password' prints "$(jq -r '.[].data.password // empty' "$WORK/running.json")" \
+    after_upgrade Secret .data.password --set $promoted
+
 while read -r values message; do
     check "$values is refused" fails_with "$message" render --set "$values"
 done <<'END'
@@ -98,6 +156,7 @@ backup.credentialsSecret=a,backup.credentialsFileSecret=b cannot be combined
 service.proxyFrom={0.0.0.0/0} proxyFrom
 standby.delay=1h needs standby.source
 standby.source=s3://a/b,backup.endpoint=e needs auth.existingSecret
+standby.source=s3://a/b,backup.endpoint=e,auth.existingSecret=a,app.username=shop needs app.existingSecret
 backup.destination=/tmp/a must be below /backups
 END
 finish

@@ -37,7 +37,7 @@ tls:
 # A Secret whose key "key" holds 64 hexadecimal digits. It encrypts the stores.
 storeKeySecret: ""
 
-settings: {} # For example, {max_connections: 500}. A change restarts the pods one at a time.
+settings: {} # For example, {max_connections: 500}. A change is checked, and restarts the pods one at a time.
 
 storage:
   size: 10Gi # It can grow if the storage class allows volume expansion.
@@ -86,8 +86,8 @@ backup:
   keySecret: "" # A Secret like storeKeySecret, which encrypts the backups.
   existingClaim: "" # A ReadWriteMany claim, which all pods mount at /backups.
 
-# A new release with a source is a standby. Give it the primary's auth.existingSecret, because it gets the
-# primary's roles. Remove the source after a promotion.
+# A new release with a source is a standby. It gets the primary's roles, so give it their passwords in
+# auth.existingSecret and, with app.username, in app.existingSecret. Remove the source after a promotion.
 standby:
   source: "" # The primary's backup.destination.
   delay: "" # For example, 1h.

@@ -155,6 +155,12 @@ annotations:
   helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end }}
 
+{{/* Is not empty if this revision replaces the pods of the running one. */}}
+{{- define "cairn.restartsPods" -}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cairn.name" .) }}
+{{- if ne (include "cairn.nodePod" . | sha256sum) (dig "metadata" "annotations" "cairn/pod" "" $running) }}true{{ end }}
+{{- end }}
+
 {{/* The bytes in a quantity such as 1.5Gi. Kubernetes rewrites a quantity with a fraction in a smaller unit. */}}
 {{- define "cairn.bytes" -}}
 {{- $units := dict "m" 0.001 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15
@@ -170,11 +176,16 @@ uri: {{ print $uri "?sslmode=require" | b64enc }}
 verified-uri: {{ print $uri "?sslmode=verify-full" | b64enc }}
 {{- end }}
 
-{{/* The settings file. toJson keeps large numbers out of scientific notation. */}}
+{{/* The settings file for a map of settings. toJson keeps large numbers out of scientific notation. */}}
 {{- define "cairn.settings" -}}
-{{- range $name, $value := .Values.settings }}
+{{- range $name, $value := . }}
 {{- $text := kindIs "string" $value | ternary (toString $value) (toJson $value) | trimSuffix "\n" }}
 {{- if contains "\n" $text }}{{ fail (printf "settings.%s cannot contain a line break." $name) }}{{ end -}}
 {{ $name }} = '{{ $text | replace "'" "''" }}'
 {{ end }}
+{{- end }}
+
+{{/* A pod reads the settings file from its own annotation, so an upgrade cannot change it for an older pod. */}}
+{{- define "cairn.settingsVolume" -}}
+{name: settings, downwardAPI: {items: [{path: cairn.conf, fieldRef: {fieldPath: "metadata.annotations['cairn/settings']"}}]}}
 {{- end }}

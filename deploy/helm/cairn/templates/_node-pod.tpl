@@ -1,12 +1,12 @@
 {{/* The pod template of the StatefulSet. */}}
 {{- define "cairn.nodePod" -}}
 {{- $name := include "cairn.name" . -}}
-{{- $hashes := dict "cairn/settings" (include "cairn.settings" . | sha256sum) -}}
+{{- $annotations := dict "cairn/settings" (include "cairn.settings" .Values.settings) -}}
 {{- /* A cloud's webhook reads the annotations of the ServiceAccount only when a pod is created. */ -}}
-{{- with (.Values.serviceAccount).annotations }}{{ $_ := set $hashes "cairn/service-account" (toJson . | sha256sum) }}{{ end -}}
+{{- with (.Values.serviceAccount).annotations }}{{ $_ := set $annotations "cairn/service-account" (toJson . | sha256sum) }}{{ end -}}
 metadata:
   labels: {{ merge (include "cairn.selector" . | fromYaml) .Values.podLabels | toJson }}
-  annotations: {{ merge $hashes .Values.podAnnotations | toJson }}
+  annotations: {{ merge $annotations .Values.podAnnotations | toJson }}
 spec:
   {{- include "cairn.pod" . | nindent 2 }}
   serviceAccountName: {{ $name }}
@@ -114,7 +114,7 @@ spec:
         {{- end }}
   volumes:
     - {name: tmp, emptyDir: {}}
-    - {name: settings, configMap: {name: {{ $name }}-settings}}
+    - {{ include "cairn.settingsVolume" . }}
     - {name: init, configMap: {name: {{ $name }}-init}}
     {{- range $volume, $secret := $secrets }}
     - {name: {{ $volume }}, secret: {secretName: {{ quote $secret }}, defaultMode: 288}} # 0440

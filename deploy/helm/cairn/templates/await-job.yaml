@@ -1,8 +1,7 @@
 {{- $name := include "cairn.name" . }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $pods := min .Values.replicas (dig "spec" "replicas" 0 $running) | int }}
-{{- $restarts := ne (include "cairn.nodePod" . | sha256sum) (dig "metadata" "annotations" "cairn/pod" "" $running) }}
-{{- if and $restarts (ge $pods 3) (dig "upgrade" "awaitPods" true .Values.AsMap) }}
+{{- if and (include "cairn.restartsPods" .) (ge $pods 3) (dig "upgrade" "awaitPods" true .Values.AsMap) }}
 {{- $command := list "bash" "-c" (.Files.Get "files/await_pods.sh") "await_pods.sh" }}
 {{- range until $pods }}
 {{- $command = append $command (printf "%s-%d.%s" $name . (include "cairn.podDomain" $)) }}

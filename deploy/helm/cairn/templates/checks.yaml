@@ -64,3 +64,13 @@
 {{- if and (.Values.standby).delay (not (.Values.standby).source) }}
 {{- fail "standby.delay needs standby.source." }}
 {{- end }}
+{{- if and (.Values.app).username (not (.Values.app).existingSecret) }}
+{{- /* The upgrade that removes standby.source after a promotion still finds the standby's Job. */}}
+{{- $isStandby := (.Values.standby).source }}
+{{- range and $running (lookup "batch/v1" "Job" .Release.Namespace "").items }}
+{{- if regexMatch (printf "^%s-standby-[0-9a-f]{8}$" $name) .metadata.name }}{{ $isStandby = true }}{{ end }}
+{{- end }}
+{{- if $isStandby }}
+{{- fail "A standby with app.username needs app.existingSecret with the application's current password, which a generated one would replace." }}
+{{- end }}
+{{- end }}
