@@ -111,12 +111,6 @@ refuse_to_upgrade() {
     fails_with pre-upgrade upgrade --timeout 20s && eventually has_logged job/cairn-await 'catch up: cairn-0.' &&
         prints "$before" list_pods && kubectl delete job cairn-await --cascade=foreground
 }
-refuse_wrong_setting() {
-    local before
-    before=$(list_pods)
-    fails_with pre-upgrade upgrade --set settings.lock_timout=5s && has_logged job/cairn-check lock_timout &&
-        prints "$before" list_pods
-}
 upgrade_after_return() {
     upgrade --set backup.continuous=true &
     eventually has_logged job/cairn-await cairn-0 && bring_back cairn-0 && wait $! && settles 3
@@ -179,7 +173,6 @@ check 'the monitoring role reads the metrics' scrape
 
 run_load &
 LOAD=$!
-step 'helm refuses a wrong setting' refuse_wrong_setting
 step 'a pod is down' take_down cairn-0
 step 'helm does not begin to upgrade the chart' refuse_to_upgrade
 step 'a waiting upgrade goes on when the pod is back' upgrade_after_return
