@@ -32,7 +32,7 @@ is_on_volume() {
 find_volumes() {
     local path
     volumes=()
-    for path in $POSTGRES/data "$POSTGRES"/*/docker $POSTGRES; do
+    for path in $POSTGRES/data "$POSTGRES"/*/docker "$POSTGRES"/[0-9]* $POSTGRES; do
         if is_mount "$path"; then volumes+=("$path"); fi
     done
 }

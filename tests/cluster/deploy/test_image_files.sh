@@ -133,6 +133,8 @@ test_new_stores() {
     check 'the inner volume is preferred' prints $DATA/cairn inside cairn-store
     container c:/var/lib/postgresql/18/docker
     check 'the directory of a version can be the volume' prints /var/lib/postgresql/18/docker/cairn inside cairn-store
+    container d:/var/lib/postgresql/18
+    check 'so can its parent' prints /var/lib/postgresql/18/cairn inside cairn-store
     container inner:$DATA PGDATA=/tmp/data
     check 'PGDATA outside the volume is refused' is_refused 'would be lost with the container'
     container inner:$DATA PGDATA=$DATA CAIRN_STORE=/tmp/data
