@@ -548,13 +548,17 @@ static bool may_be_large(const struct planner *p, const struct pnode *rows, bool
            (fans_out && rows->cost >= rows_min * ROW_COST);
 }
 
+static bool may_rewrite(const struct planner *p, const struct query *q)
+{
+    return OPTIMIZATION(eager_aggregation) && q->from && !q->from->is_leaf && !q->n_params &&
+           !q->has_srf && !(query_traits(p->b, q) & EXPR_HAS_VOLATILE);
+}
+
 int plan_eager_aggregation(struct planner *p, const struct query *q, struct pnode **node,
                            struct err *err)
 {
     const struct pnode *whole = *node;
-    if (!OPTIMIZATION(eager_aggregation) || !q->from || q->from->is_leaf ||
-        !may_be_large(p, whole->child[0], true) || q->n_params || q->has_srf || whole->n_sort ||
-        (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
+    if (whole->n_sort || !may_be_large(p, whole->child[0], true) || !may_rewrite(p, q))
         return 0;
     struct eager_query *query = arena_new(p->arena, struct eager_query);
     query->p = p;
@@ -580,11 +584,9 @@ int plan_eager_distinct(struct planner *p, const struct query *q, struct pnode *
 {
     struct pnode *rows = *node;
     if (!may_be_large(p, rows, true) || !rows->n_outs || q->has_agg || q->has_window ||
-        q->n_distinct_on || q->limit || q->offset || rows->kind == PLAN_OP_WITH)
+        rows->kind == PLAN_OP_WITH)
         return 0;
-    for (uint32_t i = 0; i < rows->n_outs; i++)
-        if (rows->outs[i]->op != EXPR_COLUMN || !has_exact_equality(rows->outs[i]))
-            return 0;
+
     struct pnode *whole = node_new(p, PLAN_OP_AGGREGATE, rows, NULL), *best = whole;
     whole->group = rows->outs;
     whole->n_group = rows->n_outs;
@@ -593,7 +595,24 @@ int plan_eager_distinct(struct planner *p, const struct query *q, struct pnode *
     whole->rows = estimate_groups(p, rows->outs, rows->n_outs, rows->rows);
     node_price(p, whole);
     int rc = plan_eager_aggregation(p, q, &best, err);
-    if (!rc && best != whole)
-        *node = best;
-    return rc;
+    if (rc || best == whole)
+        return rc;
+
+    /* The targets of DISTINCT ON need not have an equality, so the last aggregation is left out. */
+    const struct pnode *last = best->child[0];
+    *node = q->n_distinct_on ? node_project(p, last->child[0], rows->outs, rows->n_outs) : best;
+    return 0;
+}
+
+bool eager_may_fan_out(struct planner *p, const struct query *q)
+{
+    if (!may_rewrite(p, q))
+        return false;
+
+    struct eager_query *query = arena_new(p->arena, struct eager_query);
+    query->p = p;
+    if (!eager_read_inputs(query, q))
+        return false;
+    eager_find_keys(query);
+    return may_fan_out(query);
 }

@@ -2,7 +2,8 @@
  *
  * A measure is a sum, a count, a minimum or maximum, or a DISTINCT call. An average is two
  * measures. The first aggregation that has all columns of a measure starts it, and each later one
- * combines its partial results. Until then, its columns are grouping keys.
+ * combines its partial results. Until then, its columns are grouping keys. A DISTINCT call starts
+ * only where it sees all values of a group of the result, so later aggregations just pass it on.
  *
  * A row of an aggregation stands for as many rows as its count says. A row of a join stands for the
  * product of the counts in it, so a partial sum or count is multiplied by all the other counts.
@@ -16,10 +17,11 @@
 #include "planner/opt/node/order_key.h"
 #include "planner/opt/node/speculation.h"
 #include "types/expr/imply.h"
+#include "types/func/builtin_version.h"
 #include "types/func/func_oid.h"
 #include "types/type/user_type.h"
 
-enum { CALLS_MAX = 64, KEYS_MAX = 16 };
+enum { CALLS_MAX = 64 };
 
 /* If an aggregation is expected to read at most this many rows, it is taken to have no group of
  * 2^31 rows. */
@@ -29,7 +31,7 @@ struct eager_measure {
     struct expr *call;
     enum plain_aggregate kind;
     uint64_t inputs, columns;
-    bool may_be_early;
+    uint64_t needs; /* The inputs that must be joined before it starts, or 0 if it must be last. */
     /* If the FILTER or the conditions of a CASE read other inputs than the values do, each value
      * can be aggregated earlier than the measure. The conditions then choose among partial results.
      * `arms` has a call for each argument of the CASE that is a value other than NULL, or one call
@@ -141,6 +143,12 @@ static bool is_distinct(const struct eager_measure *m)
     return m->call->agg->distinct;
 }
 
+static bool counts_distinct_column(const struct eager_measure *m)
+{
+    return is_distinct(m) && m->kind == PLAIN_COUNT &&
+           expr_bare(m->call->args[0])->op == EXPR_COLUMN;
+}
+
 /* Returns the argument of a measure. Under a collation, min and max take the sort key of it. */
 static struct expr *get_argument(const struct eager_measure *m)
 {
@@ -180,17 +188,61 @@ static void find_arms(struct eager_query *q, struct eager_measure *m)
     m->arm_inputs = inputs;
 }
 
+/* Returns the inputs after whose join no row is discarded. */
+static uint64_t find_filtering_inputs(const struct eager_query *q)
+{
+    uint64_t inputs = 0;
+    for (uint32_t i = 0; i < q->input_count; i++)
+        if (q->inputs[i].type != PLAN_JOIN_LEFT)
+            inputs |= eager_bit(i);
+    for (uint32_t i = 0; i < q->term_count; i++)
+        inputs |= q->terms[i].inputs;
+    return inputs;
+}
+
+/* Returns the value for `m->needs` of a DISTINCT call. */
+static uint64_t find_distinct_needs(const struct eager_query *q, const struct eager_measure *m)
+{
+    bool is_safe = may_speculate_distinct(m->call);
+    if (is_safe && counts_distinct_column(m))
+        return m->inputs;
+
+    bool has_any_value = builtin_version(BUILTIN_FUNC, FN_ANY_VALUE) <= q->p->opt->cluster_version;
+    if (!m->inputs || !has_any_value)
+        return 0;
+
+    /* The call must see the NULLs that a LEFT JOIN adds, because array_agg keeps them. */
+    uint64_t needs = m->inputs | q->inputs[eager_first(m->inputs)].needs;
+    return is_safe ? needs : needs | find_filtering_inputs(q);
+}
+
+static void note_arguments(struct eager_query *q, const struct eager_measure *m)
+{
+    const struct expr *call = m->call;
+    if (!is_distinct(m) && m->kind != PLAIN_EXTREME) {
+        eager_note_computed(q, call);
+        return;
+    }
+
+    /* The ORDER BY of a DISTINCT call only repeats its arguments. */
+    for (uint32_t i = 0; i < call->n_args; i++)
+        eager_note_compared(q, call->args[i]);
+    eager_note_computed(q, call->agg->filter);
+}
+
 static void add_measure(struct eager_query *q, struct expr *call)
 {
     struct eager_measure *m = &q->measures[q->measure_count++];
     *m = (struct eager_measure){
         .call = call, .kind = classify_aggregate(call), .columns = eager_add_columns(q, call)};
     m->inputs = eager_inputs_of(q, m->columns);
-    m->may_be_early = m->inputs && may_speculate(call);
+    note_arguments(q, m);
     if (is_distinct(m)) {
-        m->may_be_early &= m->kind == PLAIN_COUNT && expr_bare(call->args[0])->op == EXPR_COLUMN;
+        m->needs = find_distinct_needs(q, m);
         return;
     }
+
+    m->needs = may_speculate(call) ? m->inputs : 0;
     q->needs_counts |= m->kind != PLAIN_EXTREME;
     if (!call->n_args)
         return;
@@ -210,7 +262,11 @@ static bool repeats_subquery(const struct expr *call)
 {
     if (is_divided_average(call))
         return !may_copy_expr(call);
-    return call->n_args && !may_copy_expr(call->agg->filter) && !may_copy_expr(call->args[0]);
+
+    bool has_subquery = false;
+    for (uint32_t i = 0; i < call->n_args; i++)
+        has_subquery |= !may_copy_expr(call->args[i]);
+    return has_subquery && (call->agg->n_order || !may_copy_expr(call->agg->filter));
 }
 
 static bool add_call(struct eager_query *q, const struct expr *written)
@@ -218,25 +274,20 @@ static bool add_call(struct eager_query *q, const struct expr *written)
     struct arena *arena = q->p->arena;
     struct expr *call = expr_clone(arena, written);
     struct err ignored;
-    if (classify_aggregate(call) == PLAIN_NONE || repeats_subquery(call) ||
-        (call->n_args &&
-         expr_fold(arena, call->args[0], q->p->opt->env, false, call->args, &ignored)) ||
-        classify_aggregate(call) == PLAIN_NONE)
+    enum plain_aggregate kind = classify_aggregate(call);
+    if ((kind == PLAIN_NONE && !call->agg->distinct) || repeats_subquery(call))
         return false;
+    if (kind != PLAIN_NONE && call->n_args &&
+        expr_fold(arena, call->args[0], q->p->opt->env, false, call->args, &ignored))
+        return false;
+
+    call->agg->distinct &= kind != PLAIN_EXTREME;
     if (is_divided_average(call)) {
         add_measure(q, make_sum(arena, call->args[0], call->agg->filter));
         call = make_call(arena, FN_COUNT_ANY, TYPE_INT8, call->args[0], call->agg->filter);
     }
     add_measure(q, call);
     return !q->is_refused;
-}
-
-static bool may_group_by(const struct eager_query *q, uint64_t keys)
-{
-    for (uint64_t rest = keys; rest; rest &= rest - 1)
-        if (!has_exact_equality(q->columns[eager_first(rest)].expr))
-            return false;
-    return keys && __builtin_popcountll(keys) <= KEYS_MAX;
 }
 
 /* Counts of the distinct children of several kinds can be early only for each parent. Looks for a
@@ -246,13 +297,13 @@ static void choose_anchor(struct eager_query *q)
 {
     uint64_t candidates = UINT64_MAX, counted = 0, keys = q->group_columns;
     for (const struct eager_measure *m = q->measures; m < q->measures + q->measure_count; m++) {
-        if (!m->may_be_early && is_distinct(m))
+        if (is_distinct(m) && !(counts_distinct_column(m) && m->needs == m->inputs))
             return;
-        keys |= m->may_be_early ? 0 : m->columns;
+        keys |= m->needs ? 0 : m->columns;
         if (!is_distinct(m))
             continue;
         uint64_t column = eager_add_columns(q, m->call->args[0]);
-        if (!may_group_by(q, column))
+        if (!has_exact_equality(expr_bare(m->call->args[0])))
             return;
         candidates &= eager_certain_closure(q, column, eager_inputs_of(q, column));
         counted |= eager_inputs_of(q, column);
@@ -264,7 +315,7 @@ static void choose_anchor(struct eager_query *q)
         uint64_t anchor = candidates & -candidates;
         const struct eager_column *column = &q->columns[eager_first(anchor)];
         if (column->linked != anchor && q->inputs[column->input].type == PLAN_JOIN_INNER &&
-            may_group_by(q, keys | anchor) &&
+            has_exact_equality(column->expr) && eager_may_group_by(q, keys | anchor) &&
             !(keys & ~eager_certain_closure(q, q->fixed_columns | anchor, 0)))
             q->anchor = anchor;
     }
@@ -285,9 +336,11 @@ bool eager_read_calls(struct eager_query *q)
         const struct expr *key = whole->group[i];
         uint64_t columns = eager_add_columns(q, key);
         q->group_columns |= columns;
+        eager_note_compared(q, key);
         if (!whole->n_sets && key->op == EXPR_COLUMN && has_exact_equality(key))
             q->fixed_columns |= columns;
     }
+    eager_note_conditions(q);
     if (q->is_refused)
         return false;
     eager_find_keys(q);
@@ -317,7 +370,7 @@ static const struct eager_grouping *find_source(const struct step *s, uint32_t m
 
 static bool may_compute(const struct eager_measure *m, uint64_t set)
 {
-    return m->may_be_early && !(m->inputs & ~set);
+    return m->needs && !(m->needs & ~set);
 }
 
 static bool may_compute_arms(const struct eager_measure *m, uint64_t set)
@@ -342,7 +395,7 @@ static bool is_padded(const struct eager_query *q, uint64_t set)
 }
 
 /* Returns whether each group of the result gets rows from at most one of the groups that `keys`
- * form in `set`. A count of distinct values in that group is then the result. */
+ * form in `set`. A DISTINCT call over that group then gives the result. */
 static bool is_group_final(const struct eager_query *q, uint64_t set, uint64_t keys)
 {
     return !(keys & ~eager_certain_closure(q, q->fixed_columns, is_padded(q, set) ? set : 0));
@@ -370,7 +423,7 @@ uint64_t eager_grouping_keys(const struct eager_query *q, const struct eager_pla
     }
     if (counted && !is_group_final(q, s.set, keys))
         keys |= counted;
-    return may_group_by(q, keys) ? keys : 0;
+    return eager_may_group_by(q, keys) ? keys : 0;
 }
 
 /* ---- partial results ---- */
@@ -422,6 +475,8 @@ static struct expr *combine(struct step *s, const struct eager_measure *m, struc
                             struct expr *filter)
 {
     bool has_disjoint_parts = s->q->anchor && !s->set;
+    if (is_distinct(m) && !counts_distinct_column(m))
+        return add_partial(s, make_call(s->arena, FN_ANY_VALUE, m->call->type, value, filter));
     if (is_distinct(m) && !has_disjoint_parts)
         return add_partial(s, make_call(s->arena, FN_MAX_INT8, TYPE_INT8, value, filter));
     if (m->kind == PLAIN_EXTREME)
@@ -569,7 +624,10 @@ static void finish_step(const struct step *s, struct pnode *a, struct pnode *row
         a->outs[a->n_outs++] = s->calls.items[i];
         for (uint32_t k = 0; k < a->calls[i]->n_args; k++)
             eager_list_add(p, &inputs, a->calls[i]->args[k]);
+        for (uint32_t k = 0; k < a->calls[i]->agg->n_order; k++)
+            eager_list_add(p, &inputs, a->calls[i]->agg->order[k].expr);
     }
+    a->own_order = true;
     if (a->grouping)
         a->outs[a->n_outs++] = a->grouping;
     a->child[0] = node_with(p, rows, inputs.items, inputs.count);
@@ -584,7 +642,7 @@ struct eager_plan *eager_group(struct eager_query *q, const struct eager_plan *p
     struct eager_plan *grouped = arena_new(p->arena, struct eager_plan);
     struct step s;
     begin_step(&s, q, plan, plan->unit.members);
-    a->group = arena_array(p->arena, struct expr *, KEYS_MAX);
+    a->group = arena_array(p->arena, struct expr *, (size_t)__builtin_popcountll(keys));
     for (uint64_t rest = keys; rest; rest &= rest - 1)
         a->group[a->n_group++] = q->columns[eager_first(rest)].expr;
     a->rows = groups;
@@ -608,7 +666,7 @@ static struct expr *make_result(struct step *s, const struct expr *call, uint32_
     if (is_divided_average(call))
         return expr_oper(arena, oper_info(OPR_NUMERIC_DIV), convert(arena, result, call->type),
                          convert(arena, compute_measure(s, (*measure)++), call->type));
-    if (kind != PLAIN_EXTREME)
+    if (kind != PLAIN_EXTREME && kind != PLAIN_NONE)
         result = convert(arena, result, call->type);
     return kind == PLAIN_COUNT ? expr_int8_or(arena, result, 0) : result;
 }

@@ -1,6 +1,7 @@
 /* eager_int.h: declarations shared by the files that plan aggregation below joins.
  *
  *     eager_inputs.c        the inputs, conditions and columns of a query, and their dependencies
+ *     eager_keys.c          the columns by which rows may be grouped
  *     eager_calls.c         the partial results of aggregate calls, and the nodes that compute them
  *     eager_aggregation.c   the search
  *
@@ -84,6 +85,8 @@ struct eager_query {
     uint32_t measure_count;
     uint64_t group_columns; /* The columns that the grouping keys read. */
     uint64_t fixed_columns; /* Columns that have one value in each group of the result. */
+    /* Columns of which the query may tell equal values apart, as a cast to text does. */
+    uint64_t inspected_columns;
     /* A column that is added to both sets so that DISTINCT calls can be early, or 0. A last
      * aggregation then adds up the groups that it has divided. */
     uint64_t anchor;
@@ -133,6 +136,17 @@ struct eager_identity eager_likely_closure(const struct eager_query *q, uint64_t
 /* Returns the columns that certainly agree in two rows of the whole join that agree in `columns`,
  * and in which the inputs `present` are not null-extended. */
 uint64_t eager_certain_closure(const struct eager_query *q, uint64_t columns, uint64_t present);
+
+/* ---- eager_keys.c ---- */
+
+/* Notes that the query computes `e`, which may be NULL. */
+void eager_note_computed(struct eager_query *q, const struct expr *e);
+/* Notes that the query computes `e`, and treats its equal values alike. */
+void eager_note_compared(struct eager_query *q, const struct expr *e);
+/* Notes that the query computes the conditions of its joins. */
+void eager_note_conditions(struct eager_query *q);
+/* Returns whether rows may be grouped by `keys`. All expressions must have been noted. */
+bool eager_may_group_by(const struct eager_query *q, uint64_t keys);
 
 /* ---- eager_calls.c ---- */
 

@@ -558,7 +558,7 @@ static int plan_set(struct planner *p, struct query *q, struct pnode **out, stru
     for (uint32_t i = 0; i < q->n_arms; i++) {
         struct pnode *arm;
         int rc = plan_query(p, q->arms[i], false, &arm, err);
-        if (!rc && !q->arms[i]->distinct &&
+        if (!rc && !q->arms[i]->distinct && !q->arms[i]->limit && !q->arms[i]->offset &&
             (q->set == SET_UNION || q->set == SET_INTERSECT || q->set == SET_EXCEPT))
             rc = plan_eager_distinct(p, q->arms[i], &arm, err);
         if (rc)

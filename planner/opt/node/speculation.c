@@ -3,10 +3,11 @@
 
 #include <math.h>
 
-#include "planner/bind/collate.h"
 #include "planner/opt/node/cost_inputs.h"
 #include "types/func/func_oid.h"
+#include "types/type/array.h"
 #include "types/type/numeric/numeric.h"
+#include "types/type/user_type.h"
 
 enum {
     /* A numeric has 131,072 digits and a declared one at most 2,000, so this many operations on
@@ -19,16 +20,21 @@ bool has_exact_equality(const struct expr *e)
     if (e->type == TYPE_NUMERIC || e->type == TYPE_BPCHAR)
         return e->typmod >= 0;
     return is_integer_key(e) || e->type == TYPE_BOOL || e->type == TYPE_TEXT ||
-           e->type == TYPE_VARCHAR || e->type == TYPE_UUID;
+           e->type == TYPE_VARCHAR || e->type == TYPE_UUID || e->type == TYPE_BYTEA ||
+           type_is_enum(e->type);
 }
 
-/* Returns whether `e` is the sort key of an exact value under a deterministic collation. */
-static bool is_exact_sort_key(const struct expr *e)
+bool has_ordinary_equality(const struct expr *e)
 {
-    if (e->op != EXPR_FUNC || e->func != FN_CAIRN_COLLATED || e->args[1]->op != EXPR_CONST)
-        return false;
-    const struct bytes_view *rules = &e->args[1]->value.u.bytes;
-    return has_exact_equality(e->args[0]) && rules->len && view_data(rules)[0] != 'n';
+    uint32_t element = array_element_type(e->type), type = element ? element : e->type;
+    return has_exact_equality(&(struct expr){.type = type, .typmod = -1}) || type == TYPE_NUMERIC ||
+           type == TYPE_BPCHAR || type == TYPE_FLOAT4 || type == TYPE_FLOAT8 ||
+           type == TYPE_INTERVAL || type == TYPE_JSONB || type == TYPE_INET;
+}
+
+bool comparison_may_fail(const struct expr *e)
+{
+    return type_is_record(e->type) || (array_element_type(e->type) && !has_ordinary_equality(e));
 }
 
 enum plain_aggregate classify_aggregate(const struct expr *call)
@@ -42,11 +48,10 @@ enum plain_aggregate classify_aggregate(const struct expr *call)
         return PLAIN_SUM;
     if (f >= FN_AVG_INT8 && f <= FN_AVG_NUMERIC)
         return PLAIN_AVG;
+    if ((f >= FN_BIT_AND_INT2 && f <= FN_BIT_OR_INT8) || f == FN_ANY_VALUE)
+        return PLAIN_EXTREME;
     const struct agg_info *info = agg_info(f);
-    if (!info || !info->sort_oper || call->n_args != 1)
-        return PLAIN_NONE;
-    return has_exact_equality(call->args[0]) || is_exact_sort_key(call->args[0]) ? PLAIN_EXTREME
-                                                                                 : PLAIN_NONE;
+    return info && info->sort_oper && call->n_args == 1 ? PLAIN_EXTREME : PLAIN_NONE;
 }
 
 static bool is_arithmetic(const struct expr *e)
@@ -92,6 +97,13 @@ static bool is_safe_call(const struct expr *e)
     return !is_unbounded && (e->func != FN_NUMERIC_DIV || constant_magnitude(e->args[1]) > 0);
 }
 
+static bool is_safe_aggregate(const struct expr *call)
+{
+    enum plain_aggregate kind = classify_aggregate(call);
+    bool compares = kind == PLAIN_EXTREME || call->agg->distinct;
+    return kind != PLAIN_NONE && !(compares && comparison_may_fail(call->args[0]));
+}
+
 struct verdict {
     uint32_t n_operations;
     bool may_fail;
@@ -103,7 +115,7 @@ static bool check_node(const struct expr *e, void *arg, bool *stop)
     struct expr alone = *e;
     alone.n_args = e->op == EXPR_ARRAY ? e->n_args : 0;
     if (e->op == EXPR_AGG)
-        v->may_fail = classify_aggregate(e) == PLAIN_NONE;
+        v->may_fail = !is_safe_aggregate(e);
     else if (expr_traits(&alone) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_WAITS))
         v->may_fail = e->op != EXPR_FUNC || ++v->n_operations > OPERATIONS_MAX || !is_safe_call(e);
     *stop = v->may_fail;
@@ -115,4 +127,21 @@ bool may_speculate(const struct expr *e)
     struct verdict v = {0};
     expr_walk(e, check_node, &v);
     return !v.may_fail;
+}
+
+bool may_speculate_distinct(const struct expr *call)
+{
+    uint32_t f = call->func;
+    if (classify_aggregate(call) != PLAIN_NONE)
+        return may_speculate(call);
+
+    bool makes_json = f == FN_JSON_AGG || f == FN_JSONB_AGG;
+    bool is_safe = makes_json || f == FN_ARRAY_AGG_ANYNONARRAY || f == FN_STRING_AGG_TEXT_TEXT;
+    for (uint32_t i = 0; i < call->n_args; i++) {
+        const struct expr *arg = call->args[i];
+        bool may_have_cast = type_is_user(arg->type) || type_is_user(array_element_type(arg->type));
+        is_safe &=
+            has_ordinary_equality(arg) && may_speculate(arg) && !(makes_json && may_have_cast);
+    }
+    return is_safe && (!call->agg->filter || may_speculate(call->agg->filter));
 }

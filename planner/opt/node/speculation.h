@@ -7,13 +7,29 @@
 
 /* Returns whether `e` has no effect and cannot fail. Unlike EXPR_FALLIBLE, it checks the operands:
  * for example, the product of two numeric(7, 2) columns cannot overflow. An aggregate call passes
- * if it is a count, a minimum, a maximum, or an exact sum or average, without ORDER BY. */
+ * if classify_aggregate knows it, and if its comparisons cannot fail. */
 bool may_speculate(const struct expr *e);
 
-enum plain_aggregate { PLAIN_NONE, PLAIN_COUNT, PLAIN_SUM, PLAIN_AVG, PLAIN_EXTREME };
-/* Classifies a built-in aggregate call whose result does not depend on the order of its input. */
+enum plain_aggregate {
+    PLAIN_NONE,
+    PLAIN_COUNT,
+    PLAIN_SUM, /* A sum without rounding. */
+    PLAIN_AVG, /* An average of such a sum. */
+    /* An aggregate such as min, max or bit_or. It ignores duplicates, returns a single value as it
+     * is, and can be applied to its own results. */
+    PLAIN_EXTREME
+};
+/* Classifies a built-in aggregate call without ORDER BY. The order of its input decides at most
+ * which of several equally valid values it returns. */
 enum plain_aggregate classify_aggregate(const struct expr *call);
 /* Returns whether values of `e` that are equal are also identical, which 1.0 and 1.00 are not. */
 bool has_exact_equality(const struct expr *e);
+/* Returns whether the type of `e` is known to have an equality that grouping and the operator =
+ * share, and that cannot fail. */
+bool has_ordinary_equality(const struct expr *e);
+/* Returns whether `e` is a record or an array whose parts may lack a comparison. */
+bool comparison_may_fail(const struct expr *e);
+/* Returns whether the DISTINCT aggregate call `call` has no effect and cannot fail. */
+bool may_speculate_distinct(const struct expr *call);
 
 #endif
