@@ -364,6 +364,16 @@ static uint64_t limit_batch_rows(const struct op *op)
     return fitting >= 1 && fitting < (double)rows ? (uint64_t)fitting : rows;
 }
 
+/* Fails if a metered operator has no rows left. Its page trial catches the error. */
+static int check_meter(struct op *op, struct err *err)
+{
+    if (op->rows_left > 0)
+        return 0;
+
+    op->is_over_budget = true;
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the plan for a page has exceeded its budget");
+}
+
 int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct exec *x = op->x;
@@ -380,6 +390,8 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     int rc = task_check(x->env.task, err); /* cancelled, or out of time */
     if (!rc && x->limit)
         rc = exec_limit_check(x, err);
+    if (!rc && op->is_metered)
+        rc = check_meter(op, err);
     if (rc)
         return rc;
     uint64_t batch_rows = limit_batch_rows(op);
@@ -393,6 +405,7 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     op->has_returned_all = !rc && !*out;
     if (*out) {
         op->actual.rows += batch_count(*out);
+        op->rows_left -= op->is_metered ? (int32_t)batch_count(*out) : 0;
         /* An estimate: it looks at the clock now and then. */
         int over = compute_check(batch_count(*out) / 20, err);
         if (over) {

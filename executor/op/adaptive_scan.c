@@ -5,6 +5,7 @@
  * a hundredth of fetching their rows, so the operator counts them each time it starts.
  */
 #include "executor/exec_int.h"
+#include "executor/op/page_trial.h"
 
 enum { BY_INDEX = 0, BY_TABLE = 1 };
 
@@ -73,6 +74,9 @@ static const struct op_vtable either_vtable = {next_either, rewind_either, NULL}
 
 int op_plan_either(struct exec *x, const struct plan_either *plan, struct op **out, struct err *err)
 {
+    if (plan->trial_share > 0)
+        return page_trial_open(x, plan, out, err);
+
     int rc = op_new(x, &plan->op, sizeof(struct either_op), &either_vtable, out, err);
     if (rc)
         return rc;

@@ -548,11 +548,25 @@ static uint32_t next_answer(const struct lookup_op *l, uint32_t answer)
     return l->hashed ? join_table_next(l->hashed, answer) : l->next[answer];
 }
 
+/* Returns the size of the first portion under a LIMIT or a page trial, and otherwise 0. If each
+ * outer row has many partners, few outer rows yield the wanted rows. */
+static uint64_t count_first_portion(const struct lookup_op *l)
+{
+    enum { MARGIN = 2, PORTION_MIN = 32 };
+    uint64_t wanted = l->op.rows_expected || !l->op.is_metered ? l->op.rows_expected : BATCH_ROWS;
+    double partners = l->op.plan->rows_est / (l->op.child[0]->plan->rows_est + 1);
+    if (wanted <= PORTION_MIN || partners <= MARGIN)
+        return wanted;
+
+    uint64_t enough = (uint64_t)((double)wanted * MARGIN / partners);
+    return enough > PORTION_MIN ? enough : PORTION_MIN;
+}
+
 /* Under a LIMIT as many as it wants, then half of all so far. */
 static uint32_t count_wanted(const struct lookup_op *l, uint32_t rows_max)
 {
     uint32_t most = op_want(l->op.child[0], rows_max);
-    uint64_t expected = l->op.rows_expected, portion = l->taken ? l->taken / 2 + 4 : expected;
+    uint64_t expected = count_first_portion(l), portion = l->taken ? l->taken / 2 + 4 : expected;
     return expected && portion < most ? (uint32_t)portion : most;
 }
 

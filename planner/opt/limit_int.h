@@ -2,12 +2,14 @@
 #ifndef CAIRN_PLANNER_OPT_LIMIT_INT_H
 #define CAIRN_PLANNER_OPT_LIMIT_INT_H
 
-#include "planner/opt/node/opt.h"
+#include "planner/opt/limit_pushdown.h"
 
 enum { PREFIX_MAX = 3 };
 
 /* The minimum cost in microseconds of processing one row in the operators above FROM. */
 #define ROW_ABOVE 0.01
+/* A page trial may usually take this share of the time of the plan that reads all rows. */
+#define TRIAL_COST_SHARE 0.4
 
 struct limited {
     struct planner *p;
@@ -16,6 +18,7 @@ struct limited {
     uint32_t n_terms;
     const struct expr_order *order;
     struct expr *taken; /* LIMIT + OFFSET, or NULL if all rows must be assumed to be needed. */
+    struct limit_fallback fallback;
 };
 
 /* ---- limit_cut.c ---- */

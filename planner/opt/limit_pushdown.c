@@ -465,18 +465,51 @@ static bool is_risk_acceptable(const struct pnode *n, double worst, bool is_like
     return first->cost <= worst && cost <= worst * JOIN_FACTOR;
 }
 
+/* Tries a plan that reads rows in group order with a budget, which must suffice if nearly all
+ * groups pass HAVING. `all` is the plan that reads all rows, and a group has `group_rows` of them.
+ * If *best already streams, the new plan must be cheaper than what precedes its first row. */
+static int try_streaming_with_budget(struct limited *l, struct join_node *from,
+                                     const struct pnode *all, double group_rows,
+                                     struct pnode **best, struct err *err)
+{
+    double least = TRIAL_COST_SHARE * (*best == all ? price_with_rest(l, all) : (*best)->startup);
+    if (!OPTIMIZATION(page_trial) || !OPTIMIZATION(streaming_groups) || l->q->n_params ||
+        (*best != all && least < (double)OPTIMIZATION(limit_prefix_cost)))
+        return 0;
+
+    for (uint32_t n = 1; n <= limit_count_group_keys(l->q) && n <= PREFIX_MAX; n++) {
+        struct pnode *rows;
+        double needed = limit_value(l->taken, NULL) * group_rows + limit_count_run(l, n, all->rows);
+        if (!OPTIMIZATION_CHOOSES(page_trial, needed <= TRIAL_COST_SHARE * all->rows))
+            continue;
+
+        struct expr *limit = limit_constant(l->p, (int64_t)fmin(needed, INT32_MAX) + 1);
+        if (plan_under(l, from, limit, NULL, n, &rows, err))
+            return err->code;
+
+        double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
+        if (OPTIMIZATION_CHOOSES(page_trial, cost < least) && node_ordered_by(rows, l->order, n)) {
+            l->fallback.least_cost = least = cost;
+            l->fallback.is_required = true;
+            *best = rows;
+        }
+    }
+    return 0;
+}
+
 /* Tries plans that read rows in group order, so that execution can stop once enough groups have
  * passed HAVING. The selectivity of HAVING is only a guess. If it rejects every group, all rows are
  * read in order, which through an index can cost a hundred times as much as a table scan. A plan
- * whose worst case exceeds LOSS_MAX times the ordinary plan's cost is therefore rejected. A table
- * is sorted for this purpose only if many groups are known to pass. */
+ * whose worst case exceeds LOSS_MAX times the ordinary plan's cost therefore needs a budget. A
+ * table is sorted for this purpose only if many groups are known to pass. */
 static int try_streaming(struct limited *l, struct join_node *from, struct pnode **best,
                          struct err *err)
 {
     enum { GROUPS_A_RESULT = 10, LOSS_MAX = 8 };
     struct planner *p = l->p;
     const struct query *q = l->q;
-    double all_rows = (*best)->rows, least = (*best)->cost + all_rows * ROW_ABOVE;
+    const struct pnode *all = *best;
+    double all_rows = all->rows, least = all->cost + all_rows * ROW_ABOVE;
     double worst = least * LOSS_MAX;
     double group = all_rows / estimate_groups(p, q->group, q->n_group, all_rows);
     for (uint32_t n = 1; n <= limit_count_group_keys(q) && n <= PREFIX_MAX; n++) {
@@ -496,10 +529,12 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
                                  cost < least && is_risk_acceptable(rows, worst, is_likely)) &&
             node_ordered_by(rows, l->order, n)) {
             least = cost;
+            l->fallback.least_cost = cost_of_part(rows, needed / GROUPS_A_RESULT);
+            l->fallback.is_required = OPTIMIZATION_IS_FORCED(page_trial) && !q->n_params;
             *best = rows;
         }
     }
-    return 0;
+    return try_streaming_with_budget(l, from, all, group, best, err);
 }
 
 /* ---- choosing among the orders ---- */
@@ -592,7 +627,7 @@ static int try_incremental_sort(struct limited *l, struct pnode **best, struct e
 }
 
 /* Gives a query without ORDER BY the sort keys `keys`, if that lets its LIMIT end a scan. */
-static int try_order(const struct limited *l, const struct expr_order *keys, uint32_t n_keys,
+static int try_order(struct limited *l, const struct expr_order *keys, uint32_t n_keys,
                      struct pnode **rows, struct err *err)
 {
     const struct pnode *all = *rows;
@@ -602,13 +637,17 @@ static int try_order(const struct limited *l, const struct expr_order *keys, uin
     trial.q = &sorted;
     trial.order = sort_keys(l->p, &sorted);
     int rc = try_prefixes(&trial, sorted.from, rows, err);
-    if (!rc && *rows != all)
-        *l->q = sorted;
-    return rc;
+    if (rc || *rows == all)
+        return rc;
+
+    *l->q = sorted;
+    l->order = trial.order;
+    l->fallback = trial.fallback;
+    return 0;
 }
 
 /* An index may sort the column by its own collation, or bytewise. */
-static int try_group_order(const struct limited *l, struct expr *column, struct pnode **rows,
+static int try_group_order(struct limited *l, struct expr *column, struct pnode **rows,
                            struct err *err)
 {
     const struct pnode *all = *rows;
@@ -622,7 +661,7 @@ static int try_group_order(const struct limited *l, struct expr *column, struct 
 
 /* Works like try_prefixes for a query without ORDER BY. Its rows may come in the order of the
  * only window, or of any grouping column. */
-static int try_free_orders(const struct limited *l, struct pnode **rows, struct err *err)
+static int try_free_orders(struct limited *l, struct pnode **rows, struct err *err)
 {
     const struct query *q = l->q;
     const struct pnode *all = *rows;
@@ -777,7 +816,7 @@ static int plan_union_extreme(struct limited *l, const struct expr *call, struct
 static int try_reading_less(struct limited *l, struct join_node *from, struct pnode **plan,
                             struct err *err)
 {
-    const struct pnode *all = *plan;
+    struct pnode *all = *plan;
     int rc = 0;
     if (l->taken)
         rc = l->q->n_sort ? try_prefixes(l, from, plan, err) : try_free_orders(l, plan, err);
@@ -793,14 +832,24 @@ static int try_reading_less(struct limited *l, struct join_node *from, struct pn
 
     if (*plan == all && may_try_other_plans(l, from, all))
         rc = try_parents(l, plan, err);
-    if (rc || *plan != all || nearest_is_approximate(all))
+    if (rc || nearest_is_approximate(*plan))
         return rc;
-    return plan_kept(l->p, l->q, l->terms, l->n_terms, plan, err);
+    if (*plan == all)
+        return plan_kept(l->p, l->q, l->terms, l->n_terms, plan, err);
+
+    if (!l->q->having)
+        l->fallback.least_cost = price_with_rest(l, *plan);
+    if (OPTIMIZATION(page_trial) && !l->q->n_params)
+        l->fallback.rows = all;
+    l->fallback.order = l->order;
+    return 0;
 }
 
 int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, uint32_t n_terms,
-                     const struct expr_order *order, struct pnode **out, struct err *err)
+                     const struct expr_order *order, struct pnode **out,
+                     struct limit_fallback *fallback, struct err *err)
 {
+    *fallback = (struct limit_fallback){0};
     struct limited l = {p, q, terms, n_terms, order, q->from ? limit_count_taken(p, q) : NULL};
     bool plain = limit_is_plain(q), is_exact = l.taken && plain && !q->with_ties;
 
@@ -829,5 +878,9 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
 
     rc = plan_nearest(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
                       plain ? q->n_sort : 0, out, err);
-    return rc ? rc : try_reading_less(&l, from, out, err);
+    if (rc || try_reading_less(&l, from, out, err))
+        return err->code;
+
+    *fallback = l.fallback;
+    return 0;
 }

@@ -19,11 +19,24 @@
 
 #include "planner/opt/node/opt.h"
 
+/* The alternative to a plan that stops early below groups, DISTINCT or windows. */
+struct limit_fallback {
+    struct pnode *rows; /* The plan for all rows of FROM, or NULL if there is no alternative. */
+    double least_cost;  /* The cost of the plan that stops early, if HAVING rejects no group. */
+    bool is_required;   /* That plan may take far too long, and must not run without a budget. */
+    const struct expr_order *order; /* The query's sort keys. */
+};
+
 /* Plans the FROM and WHERE clauses of `q` like plan_from, but may omit rows that cannot affect the
  * result because of the LIMIT. `order` is the ORDER BY of `q`. Returns 0 or an error code. */
 int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, struct pnode **out,
-                     struct err *err) MUST_CHECK;
+                     struct limit_fallback *fallback, struct err *err) MUST_CHECK;
+/* Chooses between `page`, which is built on the result of plan_rows_needed, and `all`, which has
+ * the same columns and is built on fallback->rows. The result may be a page trial, which runs
+ * `page` for a part of the time that `all` needs (executor/op/page_trial.h). */
+struct pnode *limit_choose_plan(struct planner *p, const struct query *q, struct pnode *page,
+                                struct pnode *all, const struct limit_fallback *fallback);
 /* Returns whether `q` may order its rows for its LIMIT before it expands the set-returning
  * functions in its select list. */
 bool may_order_before_sets(const struct query *q);

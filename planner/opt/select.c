@@ -265,7 +265,46 @@ static int replace_grouping(struct planner *p, struct query *q, struct expr *bit
                      : 0;
 }
 
-static int plan_grouping(struct planner *p, struct query *q, struct pnode **node, struct err *err)
+static struct pnode *aggregate_rows(struct planner *p, struct query *q, struct collect calls,
+                                    struct expr *bitmap, struct pnode *rows)
+{
+    struct expr **shown = calls.items;
+    calls.items = guard_calls(p, shown, calls.n, &rows);
+    calls.items = long_texts_replace_extremes(p, calls.items, calls.n, rows);
+    uint32_t n_sorted = count_streaming_keys(p, q, rows);
+    if (n_sorted)
+        rows = node_with_keys(p, rows, sort_keys(p, q), n_sorted);
+    struct pnode *a = make_aggregate(p, q, rows, &calls, shown);
+    if (n_sorted) {
+        a->order = a->sort = sort_keys(p, q);
+        a->n_order = a->n_sort = n_sorted;
+        a->startup = a->child[0]->startup;
+    }
+    a->own_order = true;
+    if (bitmap) {
+        a->grouping = bitmap;
+        a->outs[a->n_outs++] = bitmap;
+    }
+    return a;
+}
+
+static struct pnode *filter_groups(struct planner *p, struct query *q, struct pnode *groups)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0;
+    if (!q->having)
+        return groups;
+
+    split_terms(p->arena, q->having, &terms, &n, &cap);
+    if (n > 1 && node_find(groups, q->having) >= 0) { /* The AND is a key, and its parts are not. */
+        terms[0] = q->having;
+        n = 1;
+    }
+    return limit_groups(p, q, node_filter(p, groups, terms, n), groups->n_sort);
+}
+
+static int plan_grouping(struct planner *p, struct query *q, const struct limit_fallback *fallback,
+                         struct pnode **node, struct err *err)
 {
     struct expr *bitmap = q->n_sets ? grouping_bitmap(p) : NULL;
     int rc = replace_grouping(p, q, bitmap, err);
@@ -278,36 +317,22 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
     if (!q->has_srf &&
         (rc = plan_extremes(p, q, calls.items, calls.n, plan_partitioned_scan, node, err)))
         return rc;
-    struct expr **shown = calls.items;
-    calls.items = guard_calls(p, shown, calls.n, node);
-    calls.items = long_texts_replace_extremes(p, calls.items, calls.n, *node);
-    uint32_t n_sorted = count_streaming_keys(p, q, *node);
-    if (n_sorted)
-        *node = node_with_keys(p, *node, sort_keys(p, q), n_sorted);
-    struct pnode *a = make_aggregate(p, q, *node, &calls, shown);
-    if (n_sorted) {
-        a->order = a->sort = sort_keys(p, q);
-        a->n_order = a->n_sort = n_sorted;
-        a->startup = a->child[0]->startup;
+    struct pnode *groups = aggregate_rows(p, q, calls, bitmap, *node);
+
+    /* Even the first groups can be huge if several joins multiply their rows. */
+    if (fallback->rows && (fallback->is_required || eager_may_fan_out(p, q))) {
+        struct pnode *plain = aggregate_rows(p, q, calls, bitmap, fallback->rows), *all = plain;
+        if (plan_eager_aggregation(p, q, &all, err))
+            return err->code;
+        *node = filter_groups(p, q, groups);
+        if (fallback->is_required || all != plain)
+            *node = limit_choose_plan(p, q, *node, filter_groups(p, q, all), fallback);
+        return 0;
     }
-    a->own_order = true;
-    if (bitmap) {
-        a->grouping = bitmap;
-        a->outs[a->n_outs++] = bitmap;
-    }
-    if (plan_eager_aggregation(p, q, &a, err))
+
+    if (plan_eager_aggregation(p, q, &groups, err))
         return err->code;
-    *node = a;
-    if (q->having) {
-        struct expr **terms = NULL;
-        uint32_t n = 0, cap = 0;
-        split_terms(p->arena, q->having, &terms, &n, &cap);
-        if (n > 1 && node_find(a, q->having) >= 0) { /* The AND is a key, and its parts are not. */
-            terms[0] = q->having;
-            n = 1;
-        }
-        *node = limit_groups(p, q, node_filter(p, a, terms, n), n_sorted);
-    }
+    *node = filter_groups(p, q, groups);
     return 0;
 }
 
@@ -714,6 +739,23 @@ static struct pnode *plan_distinct(struct planner *p, struct query *q, struct pn
     return d;
 }
 
+/* Lets *node, which returns the targets, remove their duplicates before its joins. */
+static int remove_duplicates_early(struct planner *p, const struct query *q,
+                                   const struct limit_fallback *fallback, struct pnode **node,
+                                   struct err *err)
+{
+    if (!fallback->rows || q->has_agg || q->has_window || !eager_may_fan_out(p, q))
+        return plan_eager_distinct(p, q, node, err);
+
+    struct pnode *plain = node_project(p, fallback->rows, (*node)->outs, (*node)->n_outs);
+    struct pnode *all = plain;
+    if (plan_eager_distinct(p, q, &all, err))
+        return err->code;
+    if (all != plain)
+        *node = limit_choose_plan(p, q, *node, all, fallback);
+    return 0;
+}
+
 /* DISTINCT ON looks at the rows before their sets are spread, unless it or ORDER BY asks for one,
  * or there is no ORDER BY. */
 static bool sets_come_late(const struct query *q)
@@ -826,7 +868,8 @@ static uint32_t count_distinct_columns(const struct query *q, uint32_t n_visible
 /* Targets that may fail or are volatile are computed after sorting and only for rows that are
  * taken, unless sorting needs them. */
 static int plan_output(struct planner *p, struct query *q, struct pnode *node, bool keep_junk,
-                       const struct recheck *recheck, struct pnode **out, struct err *err)
+                       const struct recheck *recheck, const struct limit_fallback *fallback,
+                       struct pnode **out, struct err *err)
 {
     struct expr_order *keys = sort_keys(p, q);
     uint32_t n_visible = 0;
@@ -847,7 +890,7 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
     if (q->distinct) {
         if (early || !q->has_srf)
             node = node_project(p, node, all, count_distinct_columns(q, n_visible));
-        if (plan_eager_distinct(p, q, &node, err))
+        if (remove_duplicates_early(p, q, fallback, &node, err))
             return err->code;
         node = plan_distinct(p, q, node, keys);
     }
@@ -882,7 +925,8 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
 
 /* ---- a query ---- */
 
-static int plan_body(struct planner *p, struct query *q, struct pnode **out, struct err *err)
+static int plan_body(struct planner *p, struct query *q, struct limit_fallback *fallback,
+                     struct pnode **out, struct err *err)
 {
     if (q->set) {
         limit_arms(p, q, sort_keys(p, q));
@@ -893,11 +937,11 @@ static int plan_body(struct planner *p, struct query *q, struct pnode **out, str
     lower_having(p, q);
     propagate_partition_keys(p, q);
     split_terms(p->arena, q->where, &terms, &n_terms, &cap);
-    int rc = plan_rows_needed(p, q, terms, n_terms, sort_keys(p, q), out, err);
+    int rc = plan_rows_needed(p, q, terms, n_terms, sort_keys(p, q), out, fallback, err);
     if (rc == 0 && q->has_agg && q->has_srf)
         *out = plan_srf(p, q->group, q->n_group, *out);
     if (rc == 0 && q->has_agg)
-        rc = plan_grouping(p, q, out, err);
+        rc = plan_grouping(p, q, fallback, out, err);
     const uint32_t *order = q->n_windows ? window_order(q, p->arena) : NULL;
     for (uint32_t i = 0; rc == 0 && i < q->n_windows; i++) {
         rc = make_range(p, &q->windows[order[i]], err);
@@ -912,13 +956,14 @@ int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode 
 {
     struct pnode *node;
     struct recheck *recheck = NULL;
+    struct limit_fallback fallback = {0};
     if (q->locks && recheck_plan(p, q, &recheck, err))
         return err->code;
     int rc = plan_cte_bodies(p, q, err);
     if (rc == 0)
-        rc = plan_body(p, q, &node, err);
+        rc = plan_body(p, q, &fallback, &node, err);
     if (rc == 0)
-        rc = plan_output(p, q, node, keep_junk, recheck, out, err);
+        rc = plan_output(p, q, node, keep_junk, recheck, &fallback, out, err);
     if (rc == 0)
         plan_ctes_of(p, q, out);
     return rc;

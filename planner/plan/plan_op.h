@@ -91,6 +91,9 @@ struct plan_scan {
 struct plan_either {
     struct plan_op op;
     uint32_t entries_max;
+    /* If this is positive, the operator is a page trial instead (executor/op/page_trial.h). The
+     * scans and joins of children[0] may then return this share of their estimated rows. */
+    float trial_share;
 };
 
 /* Rows of a system table: compiled in + stored + the transaction's own. Evaluated by the catalog

@@ -257,6 +257,10 @@ static void describe_operator(struct builder *b, struct outline_node *node)
     case PLAN_OP_NESTED_JOIN:
         node->join_type = name_join(((const struct plan_nested_join *)op)->join_type);
         break;
+    case PLAN_OP_EITHER:
+        if (((const struct plan_either *)op)->trial_share > 0)
+            node->type = "Page or All Rows";
+        break;
     case PLAN_OP_AGGREGATE:
         if (aggregate->groups.n)
             node->type = aggregate->order.n ? "GroupAggregate" : "HashAggregate";

@@ -477,7 +477,7 @@ static const char *plain_title(const struct pnode *n)
     case PLAN_OP_SETOP:
         return n->setop <= PLAN_INTERSECT_ALL ? "HashSetOp Intersect" : "HashSetOp Except";
     case PLAN_OP_EITHER:
-        return "Index or Table";
+        return n->trial_share > 0 ? "Page or All Rows" : "Index or Table";
     case PLAN_OP_KEPT:
         return "Keep by Key";
     case PLAN_OP_WITH:
@@ -617,7 +617,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         add_order(p, details, n->by_runs ? "Values Counted" : "With Ties", n->sort, n->n_sort);
     if (n->kind == PLAN_OP_WINDOW && n->limit)
         add_line(p, details, "Ranks Needed", &n->limit, 1, "");
-    if (n->kind == PLAN_OP_EITHER)
+    if (n->kind == PLAN_OP_EITHER && n->trial_share <= 0)
         buf_printf(details, "Index: up to %u entries", n->entries_max);
     if (n->kind == PLAN_OP_KEPT) {
         add_line(p, details, "Key", n->left_keys, n->n_keys, ", ");

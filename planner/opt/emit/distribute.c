@@ -337,8 +337,9 @@ static bool controls_child(const struct pnode *n, int child)
 {
     if (n->kind == PLAN_OP_APPLY || n->kind == PLAN_OP_KEPT || n->kind == PLAN_OP_RECURSIVE)
         return child == 1;
-    return n->kind == PLAN_OP_EITHER || n->kind == PLAN_OP_KEY_SCAN || n->kind == PLAN_OP_FILL ||
-           n->kind == PLAN_OP_VECTOR_SCAN;
+    if (n->kind == PLAN_OP_EITHER)
+        return n->trial_share <= 0;
+    return n->kind == PLAN_OP_KEY_SCAN || n->kind == PLAN_OP_FILL || n->kind == PLAN_OP_VECTOR_SCAN;
 }
 
 static bool may_fail(const struct pnode *n)

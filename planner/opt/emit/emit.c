@@ -761,7 +761,7 @@ static plan_off emit_without_programs(struct planner *p, struct pnode *n, const 
     struct plan_append a = {{0}};
     emit_base(p, n, kids, &a.op);
     struct plan_setop s = {.op = a.op, .setop = n->setop};
-    struct plan_either e = {.op = a.op, .entries_max = n->entries_max};
+    struct plan_either e = {a.op, n->entries_max, n->trial_share};
     return n->kind == PLAN_OP_SETOP    ? plan_put(&p->pb, &s, sizeof s)
            : n->kind == PLAN_OP_EITHER ? plan_put(&p->pb, &e, sizeof e)
                                        : plan_put(&p->pb, &a, sizeof a);

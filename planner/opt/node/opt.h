@@ -77,6 +77,7 @@ struct pnode {
     /* CATALOG_SCAN: the value of each enum system_key, or NULL. NULL: all rows are generated. */
     struct expr **catalog_keys;
     uint32_t entries_max; /* EITHER */
+    float trial_share;    /* EITHER: as in plan_either. */
 
     /* PROJECT: outs. VALUES: rows. FUNCTION_SCAN: rel. */
     struct expr **rows_exprs;

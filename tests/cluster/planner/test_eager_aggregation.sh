@@ -8,10 +8,11 @@ url=$(node_url 1)
 
 # Customer 1 has 1,000 of the 3,000 rows of each child table, and 200 others have 10 each.
 sql "$url" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
-sql "$url" -c "CREATE TABLE customer (id int PRIMARY KEY, region int);
+sql "$url" -c "CREATE TABLE customer (id int PRIMARY KEY, region int, settings jsonb DEFAULT '{}');
     INSERT INTO customer SELECT i, i % 2 FROM generate_series(1, 300) i" || exit 1
 for table in purchase ticket visit; do
-    sql "$url" -c "CREATE TABLE $table (id int PRIMARY KEY, customer int, amount int, price numeric(7, 2));
+    sql "$url" -c "CREATE TABLE $table (id int PRIMARY KEY, customer int, amount int, price numeric(7, 2),
+            fee numeric GENERATED ALWAYS AS (amount % 3) STORED);
         INSERT INTO $table SELECT i, CASE WHEN i <= 1000 THEN 1 ELSE 2 + i % 200 END, i % 50, i % 7
         FROM generate_series(1, 3000) i" || exit 1
 done
@@ -23,13 +24,14 @@ sql "$url" -c "CREATE ROLE clerk;
     CREATE POLICY regional ON ticket USING (customer IN (SELECT id FROM customer WHERE region = 1))" || exit 1
 sql "$url" -c "ANALYZE" || exit 1
 
-# is_linear NAME ANSWER QUERY: no operator returns more rows than a parent and a child table have.
+# is_linear NAME ANSWER QUERY: no operator returns more rows than a parent and a child table have,
+# or than $rows_max.
 is_linear() {
     check "$1" "$2" "$(sql "$url" -c "SET ROLE ${role:-NONE}; $3" 2>&1 | paste -sd ' ')"
     [ -z "${OPTIMIZATIONS:-}" ] || return 0
     rows=$(sql "$url" -c "SET ROLE ${role:-NONE}; EXPLAIN ANALYZE $3" |
         sed -n 's/.*(actual .*rows=\([0-9]*\) .*/\1/p' | sort -n | tail -n 1)
-    check "$1: an operator returns $rows rows" 1 $((${rows:-9999} <= 3300))
+    check "$1: an operator returns $rows rows" 1 $((${rows:-999999} <= ${rows_max:-3300}))
 }
 inner="FROM customer c JOIN purchase p ON p.customer = c.id JOIN ticket t ON t.customer = c.id"
 outer="FROM customer c LEFT JOIN purchase p ON p.customer = c.id LEFT JOIN ticket t ON t.customer = c.id"
@@ -50,9 +52,32 @@ is_linear "a semi-join and a subquery" "1000400" \
     "SELECT count(*) $inner JOIN (SELECT customer FROM visit GROUP BY 1 HAVING count(*) > 9) v ON v.customer = c.id
     WHERE EXISTS (SELECT FROM visit WHERE customer = c.id AND amount = 1)"
 is_linear "DISTINCT" "0 1" "SELECT DISTINCT region $inner ORDER BY 1"
+is_linear "DISTINCT of a jsonb and a computed column" "{}|1 {}|2" \
+    "SELECT DISTINCT settings, region + 1 $inner ORDER BY 2"
+is_linear "DISTINCT ON" "0|3000 1|2999" \
+    "SELECT DISTINCT ON (region) region, p.id $inner ORDER BY 1, 2 DESC"
+is_linear "a key and extremes whose equal values can differ" "0|2|49|63 1|2|49|63 2|2|49|63" \
+    "SELECT p.fee, max(t.fee), max(t.amount::float8), bit_or(t.amount) $inner GROUP BY 1 ORDER BY 1"
+is_linear "lists of distinct values" "1|{0,1,2}|3.00 2|{0}|3.00" \
+    "SELECT c.id, array_agg(DISTINCT p.fee), avg(DISTINCT t.price)::numeric(3, 2) $outer
+    GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT 2"
+is_linear "distinct values that can fail" "1|50|1000 2|1|10" \
+    "SELECT c.id, json_array_length(json_agg(DISTINCT jsonb_build_object('a', p.amount))),
+    length(string_agg(DISTINCT chr(1000 + t.id), '')) $outer GROUP BY 1 ORDER BY 3 DESC NULLS LAST, 1 LIMIT 2"
 role=clerk
 is_linear "row security" "990000|24260000" "SELECT count(*), sum(t.amount) $inner WHERE 100 / p.amount > 0"
 role=
+
+# A page first tries to join only its own customers, but gives up within the million rows of the first.
+sql "$url" -c "CREATE INDEX ON purchase (customer); CREATE INDEX ON ticket (customer)" || exit 1
+rows_max=50000
+is_linear "a page of distinct rows" "1|1 2|0" "SELECT DISTINCT c.id, region $inner ORDER BY 1 LIMIT 2"
+is_linear "a page of DISTINCT ON" "2|2800" \
+    "SELECT DISTINCT ON (c.id) c.id, p.id - 200 $inner ORDER BY 1, 2 DESC LIMIT 1 OFFSET 1"
+is_linear "a page of groups" "1|1000000 2|100" "SELECT c.id, count(*) $outer GROUP BY 1 ORDER BY 1 LIMIT 2"
+is_linear "a page of groups with HAVING" "1|1000 2|10" \
+    "SELECT c.id, count(DISTINCT p.id) $outer GROUP BY 1 HAVING count(*) > 1 ORDER BY 1 LIMIT 2"
+rows_max=
 
 # Seven tables have 10^21 combinations for customer 1.
 seven="FROM purchase a"

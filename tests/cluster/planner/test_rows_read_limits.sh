@@ -94,6 +94,15 @@ done
 for rare in 'count(*) > 400' 'sum(amount) > 900' 'max(amount) > 6' 'min(amount) > 3'; do
     plans 0 GroupAggregate "$(sales even_shop "HAVING $rare" 2)"
 done
+# The index lacks the amount. It is followed only as long as enough groups pass.
+sql "$url" <<SQL || exit 1
+CREATE TABLE payment (id int PRIMARY KEY, shop int, amount int);
+INSERT INTO payment SELECT g, g * 7919 % 20000, g % 7 FROM generate_series(0, 99999) g;
+CREATE INDEX ON payment (shop);
+ANALYZE payment;
+SQL
+reads 500 '0 1 2' 'SELECT shop FROM payment GROUP BY shop HAVING sum(amount) > 1 ORDER BY shop LIMIT 3'
+reads 110000 '12081' 'SELECT shop FROM payment GROUP BY shop HAVING max(id + amount) = 100003 ORDER BY shop LIMIT 3'
 plans 1 'Lookup Join using sale' "$(sales even_shop '' 20)"
 plans 0 'Lookup Join using sale' "$(sales shop '' 20)"
 totals='SELECT * FROM shop s JOIN (SELECT a.shop, sum(b.amount) FROM sale a JOIN sale b USING (id) GROUP BY 1) t ON t.shop = s.id'

@@ -1,0 +1,92 @@
+/* limit_trial.c: combines a plan that stops early with one that reads all rows. */
+#include <math.h>
+
+#include "base/config/optimization.h"
+#include "planner/opt/limit_int.h"
+
+/* The share of the trials that are expected to fail. */
+#define FAILURE_SHARE 0.1
+/* A page that is expected to cost more than this share of the whole is not worth its risk. */
+#define PAGE_COST_SHARE_MAX 0.7
+/* A page that is likely to succeed may exceed its estimate by this factor. */
+#define PAGE_MARGIN 4.0
+
+static bool may_copy_exprs(struct expr *const *exprs, uint32_t count)
+{
+    for (uint32_t i = 0; exprs && i < count; i++)
+        if (!may_copy_expr(exprs[i]))
+            return false;
+    return true;
+}
+
+/* Returns whether a plan may contain both `n` and another plan with the same expressions. */
+static bool may_repeat(const struct pnode *n)
+{
+    if (!n)
+        return true;
+
+    for (uint32_t i = 0; i < n->n_tests; i++)
+        if (!may_copy_expr(n->tests[i].value))
+            return false;
+    return n->kind != PLAN_OP_APPLY && may_copy_exprs(n->terms, n->n_terms) &&
+           may_copy_exprs(n->defs, n->n_outs) && may_copy_exprs(n->left_keys, n->n_keys) &&
+           may_copy_exprs(n->calls, n->n_calls) && may_repeat(n->child[0]) &&
+           may_repeat(n->child[1]);
+}
+
+/* Copies the operators that a failed trial interrupts, so that their row counts teach nothing. */
+static struct pnode *copy_without_learning(struct planner *p, const struct pnode *n)
+{
+    struct pnode *copy = arena_memdup(p->arena, n, sizeof *n);
+    copy->learned = NULL;
+    copy->set = 0;
+    if (n->child[0] && n->kind != PLAN_OP_SORT)
+        copy->child[0] = copy_without_learning(p, n->child[0]);
+    return copy;
+}
+
+/* Returns the share of the rows of its scans and joins that `page` can process for `budget`. */
+static double find_affordable_share(const struct pnode *page, double budget)
+{
+    while (page->kind == PLAN_OP_PROJECT || page->kind == PLAN_OP_FILTER ||
+           page->kind == PLAN_OP_LIMIT || page->kind == PLAN_OP_AGGREGATE)
+        page = page->child[0];
+
+    double cost = page->cost - page->startup + page->rows * ROW_ABOVE;
+    return fmin(fmax((budget - page->startup) / fmax(cost, ROW_ABOVE), 1e-12), 1e12);
+}
+
+/* Makes groups that stream in the query's whole order end after the page. */
+static struct pnode *end_groups(struct planner *p, const struct query *q,
+                                const struct expr_order *order, struct pnode *groups)
+{
+    struct limited l = {.p = p, .order = order, .taken = limit_count_taken(p, q)};
+    if (!q->having || !node_ordered_by(groups, l.order, q->n_sort))
+        return groups;
+
+    double rows = limit_value(l.taken, NULL);
+    return q->with_ties ? limit_add_cut(&l, groups, q->n_sort, false, rows)
+                        : limit_add_node(&l, groups, rows);
+}
+
+struct pnode *limit_choose_plan(struct planner *p, const struct query *q, struct pnode *page,
+                                struct pnode *all, const struct limit_fallback *fallback)
+{
+    double budget = TRIAL_COST_SHARE * all->cost, cost_max = budget;
+    if (!fallback->is_required) {
+        budget = fmin(fmax(budget, PAGE_MARGIN * fallback->least_cost), all->cost);
+        cost_max = PAGE_COST_SHARE_MAX * all->cost;
+    }
+    if (!OPTIMIZATION_CHOOSES(page_trial, fallback->least_cost < cost_max))
+        return all;
+    if (!may_repeat(page))
+        return fallback->is_required ? all : page;
+
+    page = node_project(p, end_groups(p, q, fallback->order, page), all->outs, all->n_outs);
+    struct pnode *trial = node_new(p, PLAN_OP_EITHER, copy_without_learning(p, page), all);
+    trial->trial_share = (float)find_affordable_share(page, budget);
+    trial->n_order = 0;
+    node_price(p, trial);
+    trial->startup = trial->cost = fallback->least_cost + FAILURE_SHARE * all->cost;
+    return trial;
+}
