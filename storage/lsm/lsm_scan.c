@@ -437,8 +437,8 @@ struct limit {
     uint32_t len;
     bool none;
     struct scan_source *of_source; /* NULL for the end of the span. */
-    bool of_file;                  /* The other source is a run of files. */
-    bool tie;                      /* another source stands on the same key */
+    bool of_file; /* The other source is a run of files. */
+    bool tie; /* another source stands on the same key */
 };
 
 static bool is_beyond(const struct lsm_scan *scan, const void *key, size_t len,

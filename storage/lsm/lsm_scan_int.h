@@ -51,7 +51,7 @@ struct scan_source {
     uint32_t key_len;
     struct sst_keys keys; /* of the block */
     bool is_first;        /* of all sources it stands on the next key, alone or with others */
-    struct sst_positions positions;          /* The block positions of other sources' keys. */
+    struct sst_positions positions; /* The block positions of other sources' keys. */
     struct sst_row_positions *row_positions; /* Those of the block's own rows. Pinned, or NULL. */
 };
 
@@ -117,8 +117,8 @@ struct lsm_scan {
     uint32_t span_at;
     bool in_span;
     bool points;
-    bool has_enough;     /* kv_span.wants_one: that one is there */
-    uint32_t n_tried;    /* keys, for it */
+    bool has_enough;  /* kv_span.wants_one: that one is there */
+    uint32_t n_tried; /* keys, for it */
     struct kv_span span; /* the current one, `everything` included */
     hlc_time uncertain;
     struct scan_row *pending;
@@ -285,7 +285,7 @@ struct scan_patches {
     struct scan_patch {
         uint16_t row;   /* The row of the slice that it replaces or precedes. */
         bool is_insert; /* The slice has no row with its key. */
-    } * items;
+    } *items;
 };
 /* Acts as scan_emit_in_order, but splices the pending rows in and sets the selection. `live` must
  * not be NULL. */

@@ -19,7 +19,7 @@
 
 struct floor {
     const char *name;
-    const char *sees[20]; /* prefixes of include paths */
+    const char *sees[24]; /* prefixes of include paths */
 };
 
 static const struct floor floors[] = {
@@ -30,27 +30,13 @@ static const struct floor floors[] = {
     {"storage", {"base/", "raft/", "storage/"}},
     {"planner", {"base/", "parser/", "types/", "planner/", "storage/kv.h", "storage/kv_readers.h"}},
     {"executor",
-     {"base/",
-      "types/",
-      "executor/",
-      "planner/plan",
-      "planner/catalog/",
-      "planner/cost/",
-      "storage/kv.h",
-      "storage/kv_bulk.h",
-      "storage/kv_key_lock.h",
-      "storage/kv_scan_narrow.h",
+     {"base/", "types/", "executor/", "planner/plan", "planner/catalog/", "planner/cost/",
+      "storage/kv.h", "storage/kv_bulk.h", "storage/kv_key_lock.h", "storage/kv_scan_narrow.h",
       "storage/kv_scan_summary.h",
-      "storage/kv_unflushed.h",
-      "storage/kv_readers.h",
-      "storage/kv_deferred_snapshot.h",
-      "storage/kv_lock_ahead.h",
-      "storage/kv_lock_order.h",
-      "storage/kv_row_placement.h",
-      "storage/kv_regions.h",
-      "storage/kv_write_many.h",
-      "storage/kv_retry.h",
-      "storage/kv_journal.h"}},
+      "storage/kv_unflushed.h", "storage/kv_readers.h",
+      "storage/kv_deferred_snapshot.h", "storage/kv_lock_ahead.h", "storage/kv_lock_order.h",
+      "storage/kv_row_placement.h", "storage/kv_regions.h",
+      "storage/kv_write_many.h", "storage/kv_retry.h", "storage/kv_journal.h"}},
     {"server",
      {"base/", "types/", "parser/", "raft/", "storage/", "planner/", "executor/", "server/"}},
     /* The first matching name decides. An extension also sees its own folder, but no other one. */
