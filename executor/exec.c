@@ -603,8 +603,6 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
     if (action_queue)
         host->action_queue = NULL;
     int64_t announced_rows = kv_announced_rows(x->env.txn);
-    if (x->limit)
-        exec_limit_begin(x);
     int rc = pull_root(x, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
     rc = confirm_snapshot(x, rc, out, err);
     if (!rc && !*out && x->finish_writers)

@@ -1,4 +1,4 @@
-/* exec_limit.c: counts an execution's CPU time, and interrupts it when it has waited too long. */
+/* exec_limit.c: counts an execution's CPU time, and has its budget reviewed. */
 #include "executor/exec_limit.h"
 
 #include <stdatomic.h>
@@ -7,8 +7,6 @@
 #include "executor/fragment.h"
 #include "executor/parallel.h"
 
-/* The watchdog sleeps in steps, so that a busy core, which wakes it late, extends the limit. */
-enum { WATCH_STEPS = 16, STEP_NS_MIN = 1000000 };
 /* Nearly every query has a budget, so only some of its checks read the clock. */
 enum { BUDGET_CHECK_INTERVAL = 4 };
 /* After a review, the execution runs at least this many times as long before the next one. */
@@ -18,35 +16,24 @@ static const char message[] = "canceling statement because its plan is slower th
 
 struct exec_limit {
     struct exec *owner; /* The statement's execution. */
-    uint64_t cpu_ns, elapsed_ns;
+    uint64_t cpu_ns;
     struct exec_budget budget;
     uint64_t check_count; /* Of the statement's own fiber. */
     _Atomic uint64_t used_ns;
     _Atomic bool is_exceeded, has_ended;
-    struct task *task, *watchdog;
-    /* The task's own deadline, which the watchdog replaces. */
-    mono_ns deadline;
-    int deadline_code;
-    const char *deadline_message;
 };
-
-void exec_limit_set(struct exec *x, uint64_t cpu_ns, uint64_t elapsed_ns)
-{
-    x->limit = arena_new(&x->arena, struct exec_limit);
-    x->limit->owner = x;
-    x->limit->cpu_ns = cpu_ns;
-    x->limit->elapsed_ns = elapsed_ns;
-}
 
 void exec_limit_set_budget(struct exec *x, struct exec_budget budget)
 {
-    exec_limit_set(x, budget.check_count ? EXEC_LIMIT_NEVER : budget.cpu_ns, 0);
+    x->limit = arena_new(&x->arena, struct exec_limit);
+    x->limit->owner = x;
+    x->limit->cpu_ns = budget.check_count ? EXEC_LIMIT_NEVER : budget.cpu_ns;
     x->limit->budget = budget;
 }
 
 static bool has_budget(const struct exec *x)
 {
-    return x->limit && x->limit->budget.review && x == x->limit->owner && !x->limit->has_ended;
+    return x->limit && x == x->limit->owner && !x->limit->has_ended;
 }
 
 void exec_limit_share_budget(struct exec *instance, const struct exec *gateway)
@@ -73,39 +60,9 @@ void exec_limit_lift(struct exec *x)
         x->limit->has_ended = true;
 }
 
-uint64_t exec_limit_exceeded_ns(const struct exec *x)
+bool exec_limit_is_exceeded(const struct exec *x)
 {
-    return x->limit && x->limit->is_exceeded ? x->limit->cpu_ns : 0;
-}
-
-static void watch(struct task *task, void *arg)
-{
-    struct exec_limit *limit = arg;
-    struct err err;
-    uint64_t step_ns = STEP_NS_MIN + limit->elapsed_ns / WATCH_STEPS;
-    for (uint64_t ns = 0; ns < limit->elapsed_ns; ns += step_ns)
-        if (task_sleep(task, step_ns, &err))
-            return;
-    if (limit->has_ended || task_is_cancelled(limit->task))
-        return;
-    limit->is_exceeded = true;
-    task_deadline_set(limit->task, 1, ERR_QUERY_CANCELED, message);
-    /* This only wakes the task. A cancellation that stayed would hide one from the client. */
-    task_cancel(limit->task, ERR_QUERY_CANCELED, message);
-    task_cancel_clear(limit->task);
-}
-
-void exec_limit_begin(struct exec *x)
-{
-    struct exec_limit *limit = x->limit;
-    struct task *task = x->env.task;
-    if (x != limit->owner || limit->has_ended || !limit->elapsed_ns)
-        return;
-    limit->task = task;
-    limit->deadline = task->deadline;
-    limit->deadline_code = task->deadline_code;
-    limit->deadline_message = task->deadline_message;
-    limit->watchdog = task_spawn_joinable(task->core, TASK_ANALYTICS, "plan limit", watch, limit);
+    return x->limit && x->limit->is_exceeded;
 }
 
 /* Returns the CPU time of the execution's own fiber since the last call. */
@@ -131,7 +88,7 @@ static int stop(struct exec_limit *limit, struct err *err)
 
 int exec_limit_forbid_restart(struct exec *x, struct err *err)
 {
-    if (exec_limit_exceeded_ns(x))
+    if (exec_limit_is_exceeded(x))
         return stop(x->limit, err);
     exec_limit_lift(x);
     return 0;
@@ -165,7 +122,7 @@ int exec_limit_check(struct exec *x, struct err *err)
         return 0;
     if (limit->is_exceeded)
         return stop(limit, err);
-    if (limit->budget.review && !x->env.lane_of) {
+    if (!x->env.lane_of) {
         if (++limit->check_count == limit->budget.check_count)
             return review(limit->owner, err);
         if (limit->check_count % BUDGET_CHECK_INTERVAL)
@@ -174,8 +131,6 @@ int exec_limit_check(struct exec *x, struct err *err)
     count_time(x);
     if (limit->used_ns < limit->cpu_ns)
         return 0;
-    if (!limit->budget.review)
-        return stop(limit, err);
     if (!x->env.lane_of)
         return review(limit->owner, err);
     parallel_request_change(x->root, review_for_workers);
@@ -198,18 +153,8 @@ void exec_limit_pause(struct exec *x)
 int exec_limit_end(struct exec *x, int rc, struct err *err)
 {
     struct exec_limit *limit = x->limit;
-    if (x != limit->owner || (limit->has_ended && !limit->watchdog))
+    if (x != limit->owner || limit->has_ended)
         return rc;
-    limit->has_ended = !limit->budget.review;
-    if (limit->watchdog) {
-        if (limit->task->cancel_message == message) /* compute_over has converted the deadline. */
-            task_cancel_clear(limit->task);
-        task_cancel(limit->watchdog, ERR_QUERY_CANCELED, message);
-        task_join(limit->task, limit->watchdog);
-        limit->watchdog = NULL;
-        task_deadline_set(limit->task, limit->deadline, (enum err_code)limit->deadline_code,
-                          limit->deadline_message);
-    }
     /* Even if there are rows, a worker or a fragment with later rows may have been stopped. */
     return !rc && limit->is_exceeded ? err_set(err, ERR_QUERY_CANCELED, "%s", message) : rc;
 }

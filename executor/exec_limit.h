@@ -1,19 +1,12 @@
-/* exec_limit.h: bounds the time that an execution may take to produce its first rows.
+/* exec_limit.h: bounds the CPU time of an execution with a budget, whose owner decides whether an
+ * execution that has used it up continues.
  *
  * Operators count CPU time between batches, including that of parallel workers, so other load does
- * not bring the limit closer. A watchdog fiber bounds the elapsed time, which covers disks and
- * other nodes. A task deadline cannot do that, because remote fragments inherit it and would keep
- * it after the first rows.
- *
- * A budget is a limit on the CPU time whose owner decides whether the execution continues. */
+ * not bring the limit closer. */
 #ifndef CAIRN_EXECUTOR_EXEC_LIMIT_H
 #define CAIRN_EXECUTOR_EXEC_LIMIT_H
 
 #include "executor/exec.h"
-
-/* Makes the first exec_next fail if it takes longer than this. An `elapsed_ns` of 0 sets no bound
- * on the elapsed time. */
-void exec_limit_set(struct exec *x, uint64_t cpu_ns, uint64_t elapsed_ns);
 
 #define EXEC_LIMIT_STOP UINT64_C(0)
 #define EXEC_LIMIT_NEVER UINT64_MAX
@@ -27,7 +20,7 @@ struct exec_budget {
     void *ctx;
 };
 
-/* Takes the place of exec_limit_set. A budget outlasts the first rows, until exec_limit_lift. */
+/* A budget outlasts the first rows, until exec_limit_lift. */
 void exec_limit_set_budget(struct exec *x, struct exec_budget budget);
 /* Charges the gateway's own instance of a fragment to the statement's budget, if there is one. Its
  * time counts once for each instance of the fragment. */
@@ -38,17 +31,16 @@ uint64_t exec_limit_left_ns(const struct exec *x);
 /* Notes that at least `used_ns` of the budget are used, and starts a review if one is due. */
 int exec_limit_raise_used(struct exec *x, uint64_t used_ns, struct err *err) MUST_CHECK;
 void exec_limit_lift(struct exec *x);
-/* Lifts the limits before work that must not be repeated. Fails if one is exceeded already. */
+/* Lifts the budget before work that must not be repeated. Fails if a review has stopped it. */
 int exec_limit_forbid_restart(struct exec *x, struct err *err) MUST_CHECK;
-/* Returns the CPU limit if the execution has exceeded one of its limits, and otherwise 0. */
-uint64_t exec_limit_exceeded_ns(const struct exec *x);
+/* Returns whether a review has stopped the execution. */
+bool exec_limit_is_exceeded(const struct exec *x);
 
 /* exec.c calls these if x->limit is set. They fail with query_canceled (57014). */
-void exec_limit_begin(struct exec *x);
 int exec_limit_check(struct exec *x, struct err *err) MUST_CHECK;
 /* Counts the time of a parallel worker at the end of its round. */
 void exec_limit_pause(struct exec *x);
-/* Lifts the limits. Returns `rc`, the result of the execution so far, unless that is 0. */
+/* Ends a step of the execution. Returns `rc`, the result of the step, unless that is 0. */
 int exec_limit_end(struct exec *x, int rc, struct err *err) MUST_CHECK;
 
 #endif

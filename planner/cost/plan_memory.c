@@ -1,25 +1,22 @@
-/* plan_memory.c: the rules that start, schedule and decide plan trials. */
+/* plan_memory.c: the rules that choose between a statement's first plan and its fallback. */
 #include "planner/cost/plan_memory.h"
 
 #include <math.h>
 #include <string.h>
 
 enum {
-    LEAD_RUNS = 2, /* The first execution may read cold data, so one time proves nothing. */
-    CLEAR_RUNS = 3,
+    SHORT_RUNS = 2,    /* A statement whose calls are all short is timed this often. */
+    VALUES_MIN = 5,    /* A plan that was slow for this many values is taken to be slow for all. */
+    HARMLESS_US = 500, /* A call may lose this much time without a comparison. */
+    PAUSE_DOUBLINGS_MAX = 13,
+    PROVEN_FAILURE_DOUBLINGS = 5,
     REPEAT_RUNS_MIN = 64,
-    REPEAT_RUNS_AFTER_FAILURE = 10000,
-    FAILURES_MAX = 100,
-    WINNER_FAILURES_MAX = 2,
-    REPEAT_RUNS_MAX = 1000000,
-    REPEAT_TIME_FACTOR = 50, /* Repeated trials lose at most one part in this many of the time. */
-    PLANNING_US = 2000,      /* About what the additional planning of a trial may take. */
+    REPEAT_TIME_FACTOR = 50, /* Repeated comparisons lose about one part in this many. */
+    PLANNING_US = 2000,      /* About what the search for a fallback may take. */
     LOST_TRIALS_MIN = 4,
 };
 
-#define MARGIN 1.05f
 #define SLOWER 1.2f
-#define MUCH_SLOWER 3.0f
 #define CLEARLY_SLOWER 1.5f
 
 static float fastest_us(const struct trial_candidate *c)
@@ -39,7 +36,7 @@ static float slowest_us(const struct trial_candidate *c)
 }
 
 /* This is the mean without the slowest run. A median would hide a plan that is very slow for two
- * constants in five. */
+ * values in five. */
 float plan_trial_us(const struct plan_trial *trial, enum candidate_kind kind)
 {
     const struct trial_candidate *c = &trial->candidates[kind];
@@ -49,214 +46,253 @@ float plan_trial_us(const struct plan_trial *trial, enum candidate_kind kind)
     return (float)(c->run_count > 1 ? (sum - (double)slowest_us(c)) / (c->run_count - 1) : sum);
 }
 
-static bool is_competing(const struct plan_trial *trial, enum candidate_kind kind)
+float plan_trial_longest_us(const struct plan_trial *trial)
 {
-    const struct trial_candidate *c = &trial->candidates[kind];
-    return !c->is_excluded && (kind != CANDIDATE_EARLIER || c->guide.id);
+    return fmaxf(slowest_us(&trial->candidates[CANDIDATE_FIRST]), trial->unfinished_us);
 }
 
-static uint32_t count_attempts(const struct trial_candidate *c)
+static bool has_fallback(const struct plan_trial *trial)
 {
-    return (uint32_t)c->run_count + c->failure_count;
+    return trial && trial->candidates[CANDIDATE_FALLBACK].guide.id;
 }
 
-static bool has_failed_loser(const struct plan_trial *trial)
+/* Returns the time that the fallback may take for new values. */
+static float find_fallback_us(const struct plan_trial *trial)
 {
-    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
-        if (trial->candidates[kind].is_excluded && trial->candidates[kind].failure_count)
-            return true;
-    return false;
+    const struct trial_candidate *fallback = &trial->candidates[CANDIDATE_FALLBACK];
+    return fallback->run_count ? slowest_us(fallback) : trial->expected_us;
 }
 
-static bool has_open_trial(const struct plan_memory *memory)
+/* Returns the position of a call, or the number of calls if it is not known. */
+static uint32_t locate_call(const struct plan_trial *trial, uint32_t id)
 {
-    for (uint32_t i = 0; i < memory->trial_count; i++)
-        if (memory->trials[i].state == TRIAL_OPEN)
-            return true;
-    return false;
+    uint32_t at = 0;
+    while (at < trial->call_count && trial->calls[at].id != id)
+        at++;
+    return at;
 }
 
-/* A new baseline starts with the model, unless the statement keeps getting new ones in vain. */
-static enum candidate_kind choose_first(const struct plan_memory *memory)
+static struct known_call find_call(const struct plan_trial *trial, uint32_t id)
 {
-    for (uint32_t i = 0; i < memory->trial_count; i++)
-        if (memory->trials[i].winner == CANDIDATE_PROPOSED)
-            return CANDIDATE_PROPOSED;
-    return memory->trial_count == TRIALS_MAX ? CANDIDATE_FORMULAS : CANDIDATE_PROPOSED;
+    uint32_t at = locate_call(trial, id);
+    return at < trial->call_count ? trial->calls[at] : (struct known_call){.id = id};
 }
 
-bool plan_trial_awaits_turn(const struct plan_trial *trial)
+/* Returns the better plan for a call's values, or CANDIDATE_KINDS if its times leave that open. */
+static enum candidate_kind compare_times(const struct known_call *call)
 {
-    return trial && trial->state == TRIAL_WAITING && trial->winner == CANDIDATE_FORMULAS &&
-           trial->age >= LEAD_RUNS && trial->candidates[CANDIDATE_FORMULAS].run_count >= LEAD_RUNS;
+    struct run_time first = call->times[CANDIDATE_FIRST], other = call->times[CANDIDATE_FALLBACK];
+    if (first.kind == TIME_EXACT && other.kind == TIME_EXACT)
+        return other.us < first.us ? CANDIDATE_FALLBACK : CANDIDATE_FIRST;
+    if (first.kind == TIME_EXACT && other.kind == TIME_AT_LEAST && SLOWER * other.us >= first.us)
+        return CANDIDATE_FIRST;
+
+    bool has_first_stopped = first.kind == TIME_AT_LEAST || first.kind == TIME_FAILED;
+    if (has_first_stopped && other.kind == TIME_EXACT && CLEARLY_SLOWER * first.us >= other.us)
+        return CANDIDATE_FALLBACK;
+    return CANDIDATE_KINDS;
 }
 
-enum candidate_kind plan_memory_next(const struct plan_memory *memory,
-                                     const struct plan_trial *trial, float turn_us)
+/* ---- before a call ---- */
+
+/* Returns whether the fallback is usually faster, and never much slower than the first plan. */
+static bool suits_all_values(const struct plan_trial *trial, const struct plan_call *call)
 {
-    if (!trial)
-        return choose_first(memory);
-    const struct trial_candidate *all = trial->candidates;
-    enum candidate_kind next = trial->winner;
-    if (plan_trial_awaits_turn(trial) &&
-        (float)trial->age * plan_trial_us(trial, next) >= turn_us && !has_open_trial(memory))
-        return CANDIDATE_PROPOSED;
-    if (trial->state != TRIAL_OPEN || trial->drift_count || count_attempts(&all[next]) < LEAD_RUNS)
-        return next;
-    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
-        if (is_competing(trial, kind) &&
-            (!is_competing(trial, next) || count_attempts(&all[kind]) < count_attempts(&all[next])))
-            next = kind;
-    return next;
+    float us = find_fallback_us(trial);
+    float usual_us = fmaxf(plan_trial_us(trial, CANDIDATE_FIRST), trial->unfinished_us);
+    float least_us = trial->least_us > 0 ? trial->least_us : trial->unfinished_us;
+    if (us >= usual_us)
+        return false;
+
+    /* Without a restart, a call cannot test the first plan cheaply, so earlier calls must do. */
+    if (!call->may_restart && !call->stops_early && trial->value_count >= VALUES_MIN)
+        return us <= least_us + HARMLESS_US;
+
+    bool is_safe_to_try = call->may_restart || trial->candidates[CANDIDATE_FALLBACK].run_count;
+    float best_us = fminf(call->predicted_us, least_us);
+    return is_safe_to_try && us <= CLEARLY_SLOWER * best_us + HARMLESS_US;
 }
 
-static enum candidate_kind find_fallback(const struct plan_trial *trial, enum candidate_kind kind)
+static enum candidate_kind choose_start(const struct plan_trial *trial,
+                                        const struct plan_call *call,
+                                        const struct known_call *known)
 {
-    return kind == trial->winner ? CANDIDATE_FORMULAS : trial->winner;
+    struct run_time first = known->times[CANDIDATE_FIRST], other = known->times[CANDIDATE_FALLBACK];
+    enum candidate_kind better = compare_times(known);
+    if (better != CANDIDATE_KINDS)
+        return better;
+
+    /* The fallback is tried for values for which the first plan is known to be slow. */
+    const struct trial_candidate *fallback = &trial->candidates[CANDIDATE_FALLBACK];
+    float hoped_us = fallback->run_count ? fastest_us(fallback) : trial->expected_us;
+    bool is_promising = other.kind == TIME_COLD || SLOWER * fmaxf(hoped_us, other.us) < first.us;
+    if (first.kind > TIME_COLD && is_promising)
+        return CANDIDATE_FALLBACK;
+    return first.kind != TIME_EXACT && suits_all_values(trial, call) ? CANDIDATE_FALLBACK
+                                                                     : CANDIDATE_FIRST;
 }
 
-float plan_trial_limit_us(const struct plan_trial *trial, enum candidate_kind kind)
+static float limit_first(const struct plan_trial *trial, const struct known_call *known)
 {
-    enum candidate_kind fallback = find_fallback(trial, kind);
-    const struct trial_candidate *known = &trial->candidates[fallback];
-    if (kind == fallback || known->failure_count || known->run_count < LEAD_RUNS)
-        return 0;
-    return kind == trial->winner ? CLEARLY_SLOWER * slowest_us(known)
-                                 : SLOWER * plan_trial_us(trial, fallback);
+    struct run_time first = known->times[CANDIDATE_FIRST], other = known->times[CANDIDATE_FALLBACK];
+    float us = other.kind == TIME_EXACT ? other.us : fmaxf(other.us, find_fallback_us(trial));
+    if (first.kind == TIME_EXACT)
+        return fmaxf(us, 2 * first.us);
+
+    /* A restart takes twice the fallback's time, so a plan that needs less than that may finish. */
+    float longest_us = slowest_us(&trial->candidates[CANDIDATE_FIRST]);
+    return longest_us < 2 * us ? fmaxf(us, CLEARLY_SLOWER * longest_us) : us;
+}
+
+static float limit_fallback(const struct plan_trial *trial, const struct known_call *known)
+{
+    struct run_time first = known->times[CANDIDATE_FIRST], other = known->times[CANDIDATE_FALLBACK];
+    if (first.kind == TIME_EXACT)
+        return other.kind == TIME_EXACT ? CLEARLY_SLOWER * first.us : first.us;
+
+    /* A short time of the first plan belongs to values that suit it, and so limits nothing. */
+    float longest_us = slowest_us(&trial->candidates[CANDIDATE_FIRST]);
+    return longest_us > SLOWER * fmaxf(other.us, find_fallback_us(trial)) ? longest_us : 0;
+}
+
+struct plan_choice plan_trial_choose(const struct plan_trial *trial, const struct plan_call *call)
+{
+    if (!has_fallback(trial))
+        return (struct plan_choice){CANDIDATE_FIRST};
+
+    struct known_call known = find_call(trial, call->id);
+    bool has_failed = known.times[CANDIDATE_FALLBACK].kind == TIME_FAILED;
+    if (trial->pause_runs || has_failed)
+        return (struct plan_choice){CANDIDATE_FIRST, {[CANDIDATE_FIRST] = INFINITY}};
+
+    return (struct plan_choice){choose_start(trial, call, &known),
+                                {[CANDIDATE_FIRST] = limit_first(trial, &known),
+                                 [CANDIDATE_FALLBACK] = limit_fallback(trial, &known)}};
+}
+
+bool plan_trial_expects_fallback(const struct plan_trial *trial, uint32_t call_id)
+{
+    if (!has_fallback(trial) || trial->pause_runs)
+        return false;
+
+    struct known_call known = find_call(trial, call_id);
+    if (known.times[CANDIDATE_FIRST].kind == TIME_EXACT)
+        return compare_times(&known) == CANDIDATE_FALLBACK;
+
+    bool was_lucky = trial->least_us > 0 && trial->least_us < find_fallback_us(trial);
+    return known.times[CANDIDATE_FALLBACK].kind == TIME_EXACT ||
+           (trial->winner == CANDIDATE_FALLBACK && !was_lucky);
 }
 
 bool plan_trial_wants_times(const struct plan_trial *trial)
 {
-    return !trial || trial->state != TRIAL_WAITING || trial->age >= LEAD_RUNS ||
-           trial->candidates[trial->winner].failure_count ||
-           trial->candidates[trial->winner].run_count < LEAD_RUNS;
+    return !trial || has_fallback(trial) || trial->call_count ||
+           trial->candidates[CANDIDATE_FIRST].run_count < SHORT_RUNS;
 }
 
-/* Forgets all times. The model is asked once more, after the winner has been timed again. */
-static void start_over(struct plan_trial *trial)
+/* ---- records ---- */
+
+struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t baseline)
 {
-    trial->state = TRIAL_WAITING;
-    trial->age = TRIAL_AGE_MAX - LEAD_RUNS;
-    trial->drift_count = 0;
-    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
-        trial->candidates[kind].run_count = 0;
-        trial->candidates[kind].failure_count = 0;
-        trial->candidates[kind].is_excluded = false;
+    for (uint32_t i = 0; i < memory->trial_count; i++)
+        if (memory->trials[i].candidates[CANDIDATE_FIRST].guide.id == baseline)
+            return &memory->trials[i];
+    return NULL;
+}
+
+/* Puts a copy of `trial` first. It replaces the record `old`, or the oldest one if that is NULL. */
+static struct plan_trial *put_first(struct plan_memory *memory, struct plan_trial trial,
+                                    const struct plan_trial *old)
+{
+    memory->trial_count += !old && memory->trial_count < TRIALS_MAX;
+    size_t moved_count = old ? (size_t)(old - memory->trials) : memory->trial_count - 1u;
+    memmove(memory->trials + 1, memory->trials, moved_count * sizeof trial);
+    memory->trials[0] = trial;
+    return memory->trials;
+}
+
+static struct plan_trial *use_trial(struct plan_memory *memory, uint64_t baseline, uint64_t now_us)
+{
+    const struct plan_trial *old = plan_memory_find(memory, baseline), *former = memory->trials;
+    if (old)
+        return put_first(memory, *old, old);
+
+    struct plan_trial trial = {.winner = CANDIDATE_FIRST, .changed_at_us = now_us};
+    trial.candidates[CANDIDATE_FIRST].guide.id = baseline;
+    if (memory->trial_count) {
+        trial.former_plan_id = former->candidates[former->winner].plan_id;
+        trial.former_us = plan_trial_us(former, former->winner);
     }
-    if (trial->winner != CANDIDATE_EARLIER)
-        trial->candidates[CANDIDATE_EARLIER] = (struct trial_candidate){0};
+    return put_first(memory, trial, NULL);
 }
 
-void plan_trial_exclude_earlier(struct plan_trial *trial)
+/* ---- finding a fallback ---- */
+
+const struct plan_trial *plan_memory_find_earlier(const struct plan_memory *memory,
+                                                  const struct plan_trial *trial)
 {
-    if (trial->winner == CANDIDATE_EARLIER) {
-        trial->winner = CANDIDATE_FORMULAS;
-        start_over(trial);
+    if (!trial || has_fallback(trial) || !trial->call_count ||
+        trial->offered >> FALLBACK_EARLIER & 1)
+        return NULL;
+
+    const struct trial_candidate *first = &trial->candidates[CANDIDATE_FIRST];
+    float us = first->run_count ? fastest_us(first) : trial->unfinished_us;
+    for (const struct plan_trial *t = memory->trials; t < memory->trials + memory->trial_count;
+         t++) {
+        const struct trial_candidate *c = &t->candidates[t->winner];
+        bool is_other = t != trial && c->guide.id && c->plan_id != first->plan_id;
+        if (is_other && c->run_count && CLEARLY_SLOWER * plan_trial_us(t, t->winner) < us)
+            return t;
     }
-    trial->candidates[CANDIDATE_EARLIER].is_excluded = true;
+    return NULL;
 }
 
-/* ---- open trials ---- */
-
-/* Adds the most recent plan that was clearly faster than the current one is. */
-static void nominate_earlier(struct plan_memory *memory)
+bool plan_trial_wants_proposal(const struct plan_trial *trial, float turn_us)
 {
-    struct plan_trial *trial = memory->trials;
-    struct trial_candidate *all = trial->candidates, *current = &all[trial->winner];
-    if (count_attempts(current) < LEAD_RUNS)
-        return;
-    float us = current->failure_count ? INFINITY : fastest_us(current);
-    for (uint32_t i = 1; i < memory->trial_count && !all[CANDIDATE_EARLIER].guide.id; i++) {
-        const struct plan_trial *other = &memory->trials[i];
-        const struct trial_candidate *c = &other->candidates[other->winner];
-        if (c->run_count && c->plan_id != current->plan_id &&
-            CLEARLY_SLOWER * plan_trial_us(other, other->winner) < us)
-            all[CANDIDATE_EARLIER].guide = c->guide;
-    }
+    bool has_lost = trial->is_judged && trial->winner == CANDIDATE_FIRST;
+    return (!has_fallback(trial) || has_lost) && !(trial->offered >> FALLBACK_PROPOSAL & 1) &&
+           trial->call_count && plan_trial_longest_us(trial) > 0 && trial->age_us >= turn_us;
 }
 
-/* The formulas' plan is the reference, so it takes a larger factor to drop it after one run. */
-static bool has_clearly_lost(const struct plan_trial *trial, enum candidate_kind kind,
-                             const struct trial_candidate *to)
+void plan_trial_drop_fallback(struct plan_trial *trial)
 {
-    const struct trial_candidate *c = &trial->candidates[kind];
-    if (!to->run_count || to->failure_count)
-        return false;
-    if (c->failure_count >= (kind == trial->winner ? WINNER_FAILURES_MAX : 1))
-        return true;
-    if (!c->run_count || to->run_count < LEAD_RUNS)
-        return false;
-    float factor = c->run_count >= CLEAR_RUNS && to->run_count >= CLEAR_RUNS ? SLOWER : MUCH_SLOWER;
-    if (kind == CANDIDATE_FORMULAS && c->run_count == 1)
-        factor *= 2;
-    return fastest_us(c) > factor * slowest_us(to);
+    trial->candidates[CANDIDATE_FALLBACK] = (struct trial_candidate){0};
+    for (uint32_t i = 0; i < trial->call_count; i++)
+        trial->calls[i].times[CANDIDATE_FALLBACK] = (struct run_time){0};
+    trial->winner = CANDIDATE_FIRST;
+    trial->is_judged = false;
+    trial->failure_count = 0;
+    trial->pause_runs = 0;
 }
 
-static bool exclude_losers_and_check_end(struct plan_trial *trial)
+struct plan_trial *plan_memory_offer(struct plan_memory *memory, uint64_t baseline,
+                                     const struct plan_offer *offer, uint64_t now_us)
 {
-    struct trial_candidate *all = trial->candidates;
-    uint32_t competing = 0, finished = 0;
-    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
-        for (enum candidate_kind other = 0; other < CANDIDATE_KINDS; other++)
-            if (is_competing(trial, other) && has_clearly_lost(trial, kind, &all[other]))
-                all[kind].is_excluded = true;
-        competing += is_competing(trial, kind);
-        finished += is_competing(trial, kind) && all[kind].run_count == TRIAL_RUNS_MAX;
-    }
-    return competing <= 1 || finished == competing;
+    struct plan_trial *trial = use_trial(memory, baseline, now_us);
+    struct trial_candidate *fallback = &trial->candidates[CANDIDATE_FALLBACK];
+    trial->offered |= (uint8_t)(1u << offer->origin);
+    if (!offer->guide || offer->guide->id == fallback->guide.id)
+        return trial;
+
+    plan_trial_drop_fallback(trial);
+    *fallback = (struct trial_candidate){*offer->guide, offer->plan_id};
+    trial->origin = (uint8_t)offer->origin;
+    trial->changed_at_us = now_us;
+    if (offer->origin == FALLBACK_RESCUE)
+        trial->winner = CANDIDATE_FALLBACK;
+
+    /* An offered plan gets a run even if its prediction is too high. */
+    float longest_us = plan_trial_longest_us(trial);
+    trial->expected_us = fminf(offer->expected_us,
+                               longest_us > 0 ? longest_us / CLEARLY_SLOWER : offer->expected_us);
+    return trial;
 }
 
-/* Returns the square of the standard error of plan_trial_us. */
-static float find_variance(const struct plan_trial *trial, enum candidate_kind kind)
-{
-    const struct trial_candidate *c = &trial->candidates[kind];
-    float mean_us = plan_trial_us(trial, kind), sum = 0;
-    for (uint32_t i = 0; i < c->run_count; i++)
-        if (c->us[i] < slowest_us(c))
-            sum += (c->us[i] - mean_us) * (c->us[i] - mean_us);
-    return c->run_count > 2 ? sum / (float)((c->run_count - 1) * (c->run_count - 2)) : 0;
-}
+/* ---- after a call ---- */
 
-/* Executions have different constants, so a moderate lead must exceed two standard errors. */
-static bool has_lead(const struct plan_trial *trial, enum candidate_kind kind,
-                     enum candidate_kind over)
+static bool has_finished(struct run_time time)
 {
-    float us = plan_trial_us(trial, kind), other_us = plan_trial_us(trial, over);
-    float noise_us = 2 * sqrtf(find_variance(trial, kind) + find_variance(trial, over));
-    return MARGIN * us < other_us && other_us - us > fminf(noise_us, us / 2);
-}
-
-static void decide(struct plan_trial *trial, uint64_t now_us)
-{
-    struct trial_candidate *all = trial->candidates;
-    /* A trial can end before every plan has had its turns. */
-    if (is_competing(trial, trial->winner))
-        for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
-            all[kind].is_excluded |= kind != trial->winner && all[kind].run_count < LEAD_RUNS;
-    enum candidate_kind winner = CANDIDATE_PROPOSED;
-    for (enum candidate_kind kind = CANDIDATE_FORMULAS; kind < CANDIDATE_KINDS; kind++) {
-        bool is_faster = all[kind].plan_id != all[winner].plan_id && has_lead(trial, kind, winner);
-        if (is_competing(trial, kind) && (is_faster || !is_competing(trial, winner)))
-            winner = kind;
-    }
-    float best_us = fmaxf(plan_trial_us(trial, winner), 1), lost_us = PLANNING_US;
-    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
-        float us = plan_trial_us(trial, kind), runs = all[kind].run_count;
-        /* A plan that lost in one run was probably abandoned, so all of its time was lost. */
-        lost_us += all[kind].run_count == 1 ? us : runs * fmaxf(us - best_us, 0);
-        if (all[CANDIDATE_FORMULAS].run_count &&
-            all[kind].plan_id != all[CANDIDATE_FORMULAS].plan_id)
-            trial->saved_us += (int64_t)(runs * (plan_trial_us(trial, CANDIDATE_FORMULAS) - us));
-    }
-    trial->runs_left =
-        (uint32_t)fminf(REPEAT_RUNS_MIN + REPEAT_TIME_FACTOR * lost_us / best_us, REPEAT_RUNS_MAX);
-    if (has_failed_loser(trial))
-        trial->runs_left += REPEAT_RUNS_AFTER_FAILURE;
-    if (winner != trial->winner)
-        trial->changed_at_us = now_us;
-    trial->winner = (uint8_t)winner;
-    trial->state = TRIAL_DECIDED;
-    trial->drift_count = 0;
+    return time.kind == TIME_EXACT || time.kind == TIME_COLD;
 }
 
 static void keep_time(struct trial_candidate *c, float us)
@@ -266,296 +302,204 @@ static void keep_time(struct trial_candidate *c, float us)
     c->us[c->run_count++] = us;
 }
 
-/* A canceled run counts as much slower than it was, because a timeout hides the true difference. */
-static void add_time(struct plan_trial *trial, const struct plan_run *run)
+/* Forgets the comparisons, so that both plans and the model get another chance. */
+static void start_over(struct plan_trial *trial)
 {
-    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
-        struct trial_candidate *c = &trial->candidates[kind];
-        if (!(run->kinds >> kind & 1))
-            continue;
-        /* The formulas' plan stands in for the model if that has nothing better to propose. */
-        bool stands_in = kind == CANDIDATE_PROPOSED && run->kinds >> CANDIDATE_FORMULAS & 1;
-        if (stands_in && !count_attempts(c) && kind != trial->winner) {
-            c->is_excluded = trial->state == TRIAL_OPEN;
-            continue;
-        }
-        c->failure_count = run->is_failed ? (uint8_t)(c->failure_count + 1) : 0;
-        bool has_time = !run->is_failed || (run->is_canceled && trial->state == TRIAL_OPEN);
-        if (has_time)
-            keep_time(c, run->is_canceled ? 2 * MUCH_SLOWER * run->us : run->us);
-        if (!stands_in) {
-            c->guide = *run->guide;
-            c->plan_id = run->plan_id;
-        }
+    struct trial_candidate *fallback = &trial->candidates[CANDIDATE_FALLBACK];
+    if (fallback->run_count) {
+        fallback->us[0] = fastest_us(fallback);
+        fallback->run_count = 1;
+    } else if (!trial->failure_count) {
+        plan_trial_drop_fallback(trial);
     }
-    trial->node_id = run->node_id;
-    trial->data_version = run->data_version;
+    trial->call_count = trial->offered = 0;
+    trial->value_count -= trial->value_count == VALUES_MIN;
+    trial->age_runs = 0;
+    trial->age_us = 0;
 }
 
-/* ---- decided trials ---- */
-
-static enum memory_change watch_winner(struct plan_trial *trial, const struct plan_run *run)
+static void grow_older(struct plan_trial *trial, const struct plan_run *run)
 {
-    struct trial_candidate *winner = &trial->candidates[trial->winner];
-    float usual_us = plan_trial_us(trial, trial->winner);
-    float formulas_us = plan_trial_us(trial, CANDIDATE_FORMULAS);
-    float limit_us = fmaxf(usual_us, fminf(formulas_us, MUCH_SLOWER * usual_us));
-    /* The formulas' plan cannot fall behind the reference, so it may vary as much as it has. */
-    if (winner->plan_id == trial->candidates[CANDIDATE_FORMULAS].plan_id)
-        limit_us = slowest_us(winner);
-    else if (formulas_us > 0)
-        trial->saved_us += (int64_t)((float)run->weight * (formulas_us - usual_us));
+    float loss_us = fmaxf(plan_trial_longest_us(trial), find_fallback_us(trial)) + PLANNING_US;
+    bool is_due =
+        trial->age_runs >= REPEAT_RUNS_MIN && trial->age_us >= REPEAT_TIME_FACTOR * loss_us;
     bool has_new_data = run->node_id == trial->node_id && run->data_version != trial->data_version;
-    /* Another trial would probably make an execution fail, so it needs a stronger reason. */
-    bool is_risky = has_failed_loser(trial);
-    if (is_risky)
-        limit_us = MUCH_SLOWER * slowest_us(winner);
-    if (run->weight >= trial->runs_left || (has_new_data && !is_risky)) {
+    if (is_due || has_new_data)
         start_over(trial);
-        add_time(trial, run);
-        return MEMORY_CHANGED;
+    if (has_new_data) {
+        trial->least_us = trial->unfinished_us = 0;
+        trial->value_count = 0;
     }
-    trial->runs_left -= run->weight;
-    bool was_drifting = trial->drift_count || winner->failure_count;
-    winner->failure_count = 0;
-    if (run->us <= SLOWER * limit_us && (is_risky || MUCH_SLOWER * run->us >= fastest_us(winner))) {
-        trial->drift_count = 0;
-        return was_drifting || run->weight ? MEMORY_CHANGED : MEMORY_UNCHANGED;
-    }
-    trial->drift_us[trial->drift_count++] = run->us;
-    if (trial->drift_count == TRIAL_DRIFT_RUNS) {
-        start_over(trial);
-        memcpy(winner->us, trial->drift_us, sizeof trial->drift_us);
-        winner->run_count = TRIAL_DRIFT_RUNS;
-        trial->age = TRIAL_AGE_MAX;
-    }
-    return MEMORY_CHANGED;
-}
 
-static enum memory_change note_failed_winner(struct plan_trial *trial, const struct plan_run *run)
-{
-    struct trial_candidate *winner = &trial->candidates[trial->winner];
-    add_time(trial, run);
-    if (winner->failure_count >= WINNER_FAILURES_MAX) {
-        start_over(trial);
-        winner->failure_count = WINNER_FAILURES_MAX;
-    }
-    return MEMORY_CHANGED;
-}
-
-/* ---- statements ---- */
-
-struct plan_trial *plan_memory_find(struct plan_memory *memory, uint64_t baseline)
-{
-    for (uint32_t i = 0; i < memory->trial_count; i++)
-        if (memory->trials[i].candidates[CANDIDATE_FORMULAS].guide.id == baseline)
-            return &memory->trials[i];
-    return NULL;
-}
-
-static struct plan_trial *add_trial(struct plan_memory *memory, const struct plan_run *run)
-{
-    struct plan_trial trial = {.changed_at_us = run->now_us};
-    trial.winner = run->kinds >> CANDIDATE_FORMULAS & 1 ? CANDIDATE_FORMULAS : CANDIDATE_PROPOSED;
-    trial.candidates[CANDIDATE_FORMULAS].guide.id = run->baseline;
-    const struct plan_trial *former = &memory->trials[0];
-    if (memory->trial_count) {
-        trial.former_plan_id = former->candidates[former->winner].plan_id;
-        trial.former_us = plan_trial_us(former, former->winner);
-    }
-    memory->trial_count += memory->trial_count < TRIALS_MAX;
-    memory->trials[memory->trial_count - 1] = trial;
-    return &memory->trials[memory->trial_count - 1];
-}
-
-static struct plan_trial *move_to_front(struct plan_memory *memory, const struct plan_trial *trial)
-{
-    struct plan_trial moved = *trial;
-    memmove(memory->trials + 1, memory->trials, (size_t)(trial - memory->trials) * sizeof moved);
-    memory->trials[0] = moved;
-    return &memory->trials[0];
-}
-
-/* Ends an open trial whose baseline does not come again, or at once if `is_displaced`. Returns
- * whether there was one. */
-static bool age_other_trials(struct plan_memory *memory, bool is_displaced, uint64_t now_us)
-{
-    bool was_open = false;
-    for (struct plan_trial *t = memory->trials + 1; t < memory->trials + memory->trial_count; t++) {
-        was_open |= t->state == TRIAL_OPEN;
-        if (t->state == TRIAL_OPEN && (is_displaced || ++t->age >= TRIAL_AGE_MAX))
-            decide(t, now_us);
-    }
-    return was_open;
-}
-
-static void open_trial(struct plan_memory *memory, uint64_t now_us)
-{
-    age_other_trials(memory, true, now_us);
-    memory->trials->state = TRIAL_OPEN;
-    memory->trials->age = 0;
-}
-
-/* The known plan runs next, with the same constants. judge_abandoned then compares the two. */
-static enum memory_change note_abandoned(struct plan_memory *memory, const struct plan_run *run)
-{
-    struct plan_trial *trial = memory->trials;
-    if (trial->state != TRIAL_OPEN)
-        open_trial(memory, run->now_us);
-    add_time(trial, run);
-    trial->winner = (uint8_t)find_fallback(trial, (enum candidate_kind)__builtin_ctz(run->kinds));
-    trial->candidates[trial->winner].is_excluded = false;
-    trial->drift_count = 1;
-    trial->drift_us[0] = run->us;
-    return MEMORY_CHANGED;
-}
-
-/* If the known plan has overrun the limit too, the constants were expensive, which is a tie. */
-static void judge_abandoned(struct plan_trial *trial, const struct plan_run *run)
-{
-    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++) {
-        struct trial_candidate *c = &trial->candidates[kind];
-        if (kind == trial->winner || !c->run_count || c->us[c->run_count - 1] != trial->drift_us[0])
-            continue;
-        c->is_excluded = !run->is_failed && run->us <= SLOWER * trial->drift_us[0];
-        c->us[c->run_count - 1] = fmaxf(run->us, trial->drift_us[0]);
-    }
-    trial->drift_count = 0;
-}
-
-static enum memory_change note_open(struct plan_memory *memory, const struct plan_run *run)
-{
-    struct plan_trial *trial = memory->trials;
-    if (trial->drift_count && run->kinds >> trial->winner & 1)
-        judge_abandoned(trial, run);
-    add_time(trial, run);
-    if (trial->candidates[trial->winner].failure_count >= FAILURES_MAX) { /* All plans fail. */
-        start_over(trial);
-        return MEMORY_CHANGED;
-    }
-    nominate_earlier(memory);
-    trial->age += !run->is_failed;
-    if (!exclude_losers_and_check_end(trial) && trial->age < TRIAL_AGE_MAX)
-        return MEMORY_CHANGED;
-    decide(trial, run->now_us);
-    return MEMORY_DECIDED;
-}
-
-static enum memory_change note_waiting(struct plan_memory *memory, const struct plan_run *run)
-{
-    struct plan_trial *trial = memory->trials;
-    if (!(run->kinds >> trial->winner & 1)) {
-        open_trial(memory, run->now_us);
-        return note_open(memory, run);
-    }
-    if (run->is_failed)
-        return note_failed_winner(trial, run);
-    if (!run->is_expensive && !plan_trial_wants_times(trial))
-        return MEMORY_UNCHANGED;
-    /* The model's turn is saved until it knows something. */
-    if (run->is_before_learning && trial->age == LEAD_RUNS &&
-        !trial->candidates[trial->winner].failure_count)
-        return MEMORY_UNCHANGED;
-    bool was_turn = plan_trial_awaits_turn(trial) && run->kinds >> CANDIDATE_PROPOSED & 1;
-    add_time(trial, run);
-    /* A first execution that has read nothing from disk needs no second one to confirm it. */
-    if (run->is_warm && run->is_expensive && !trial->age && trial->winner == CANDIDATE_FORMULAS) {
-        add_time(trial, run);
-        trial->age++;
-    }
-    if (run->is_expensive)
-        nominate_earlier(memory);
-    if ((run->is_expensive || trial->age >= LEAD_RUNS) && !has_open_trial(memory))
-        trial->age++;
-    if ((trial->age > TRIAL_AGE_MAX || (was_turn && !is_competing(trial, CANDIDATE_EARLIER))) &&
-        trial->winner == CANDIDATE_FORMULAS)
-        decide(trial, run->now_us);
-    return MEMORY_CHANGED;
-}
-
-static struct trial_candidate make_candidate(const struct plan_guide *guide, uint64_t plan_id,
-                                             float us)
-{
-    return (struct trial_candidate){
-        .guide = *guide, .plan_id = plan_id, .run_count = 1, .us = {us}};
-}
-
-/* Both plans have run with the same constants, so the execution takes the place of a trial. */
-static enum memory_change note_rescue(struct plan_trial *trial, const struct plan_run *run)
-{
-    const struct plan_overrun *overrun = run->overrun;
-    struct trial_candidate *all = trial->candidates;
-    enum candidate_kind winner = overrun->needs_guide ? CANDIDATE_EARLIER : CANDIDATE_PROPOSED;
-    enum candidate_kind first = overrun->kinds >> CANDIDATE_FORMULAS & 1
-                                    ? CANDIDATE_FORMULAS
-                                    : (enum candidate_kind)__builtin_ctz(overrun->kinds);
-    all[first] = make_candidate(&overrun->guide, overrun->plan_id, overrun->total_us);
-    if (run->us < overrun->total_us)
-        all[winner] = make_candidate(run->guide, run->plan_id, run->us);
-    else
-        winner = first;
-    for (enum candidate_kind kind = 0; kind < CANDIDATE_KINDS; kind++)
-        all[kind].is_excluded = kind != winner;
     trial->node_id = run->node_id;
     trial->data_version = run->data_version;
-    int64_t saved_us = trial->saved_us; /* The list of rescues has the gain of this execution. */
-    decide(trial, run->now_us);
-    trial->saved_us = saved_us;
-    trial->changed_at_us = run->now_us;
-    return MEMORY_CHANGED;
+    trial->age_runs++;
+    trial->age_us += run->total_us;
 }
 
-void plan_memory_list_rescue(struct plan_memory *rescues, const struct plan_run *run)
+/* Returns the call's entry, which is the first one afterwards. */
+static struct known_call *use_call(struct plan_trial *trial, uint32_t id)
 {
-    const struct plan_overrun *overrun = run->overrun;
-    rescues->trial_count += rescues->trial_count < TRIALS_MAX;
-    struct plan_trial *last = &rescues->trials[rescues->trial_count - 1];
-    *last = (struct plan_trial){
-        .state = TRIAL_DECIDED,
-        .winner = CANDIDATE_PROPOSED,
-        .candidates = {[CANDIDATE_PROPOSED] = make_candidate(run->guide, run->plan_id, run->us)},
-        .former_plan_id = overrun->plan_id,
-        .former_us = overrun->total_us,
-        .changed_at_us = run->now_us,
-        .saved_us = (int64_t)(overrun->total_us - overrun->lost_us - run->us)};
-    move_to_front(rescues, last);
+    struct known_call call = find_call(trial, id);
+    uint32_t at = locate_call(trial, id);
+    trial->call_count += at == trial->call_count && at < TRIAL_CALLS_MAX;
+    memmove(trial->calls + 1, trial->calls, (at - (at == TRIAL_CALLS_MAX)) * sizeof call);
+    trial->calls[0] = call;
+    return trial->calls;
 }
 
-static enum memory_change note_by_state(struct plan_memory *memory, const struct plan_run *run)
+static void update_time(struct run_time *known, struct run_time seen)
 {
-    struct plan_trial *trial = memory->trials;
-    /* A run that was canceled before the winner would have finished says nothing about its plan. */
-    const struct trial_candidate *winner = &trial->candidates[trial->winner];
-    if (run->is_canceled && !winner->failure_count && winner->run_count &&
-        run->us < fastest_us(winner))
-        return MEMORY_UNCHANGED;
-    if (trial->state != TRIAL_DECIDED)
-        return trial->state == TRIAL_OPEN ? note_open(memory, run) : note_waiting(memory, run);
-    if (!(run->kinds >> trial->winner & 1))
-        return MEMORY_UNCHANGED;
-    return run->is_failed ? note_failed_winner(trial, run) : watch_winner(trial, run);
+    bool is_first_run = known->kind == TIME_UNKNOWN;
+    bool adds_nothing = seen.kind == TIME_AT_LEAST && known->kind != TIME_COLD &&
+                        seen.us <= (known->kind == TIME_EXACT ? SLOWER : 1) * known->us;
+    if (seen.kind == TIME_UNKNOWN || adds_nothing)
+        return;
+    *known = seen;
+    if (seen.kind == TIME_COLD && !is_first_run)
+        known->kind = TIME_EXACT;
+}
+
+static void note_first(struct plan_trial *trial, const struct plan_attempt *attempt)
+{
+    struct trial_candidate *first = &trial->candidates[CANDIDATE_FIRST];
+    struct run_time time = attempt->time;
+    bool has_run = first->plan_id != 0;
+    if (attempt->guide.id == first->guide.id) /* The ID is the key of the record. */
+        first->guide = attempt->guide;
+    first->plan_id = attempt->plan_id;
+    trial->pause_runs -= trial->pause_runs > 0;
+    if (time.kind == TIME_FAILED) /* The errors do not depend on the plan. */
+        trial->pause_runs = trial->failure_count = 0;
+
+    if (!has_finished(time)) {
+        trial->unfinished_us = fmaxf(trial->unfinished_us, time.us);
+    } else if (time.kind == TIME_EXACT || has_run) {
+        keep_time(first, time.us);
+        trial->least_us = trial->least_us > 0 ? fminf(trial->least_us, time.us) : time.us;
+    }
+}
+
+static void pause_fallback(struct plan_trial *trial, uint32_t doublings)
+{
+    uint32_t count = trial->failure_count + doublings;
+    trial->failure_count = (uint8_t)(count < PAUSE_DOUBLINGS_MAX ? count : PAUSE_DOUBLINGS_MAX);
+    trial->pause_runs = 1u << (trial->failure_count - 1);
+}
+
+static void note_fallback(struct plan_trial *trial, const struct plan_attempt *attempt)
+{
+    struct trial_candidate *fallback = &trial->candidates[CANDIDATE_FALLBACK];
+    struct run_time time = attempt->time;
+    fallback->plan_id = attempt->plan_id;
+    if (has_finished(time) || time.us > find_fallback_us(trial))
+        keep_time(fallback, time.us);
+
+    /* The same values may never come again, so repeated errors must have an effect without them. */
+    if (time.kind == TIME_FAILED)
+        pause_fallback(trial, 1);
+    else if (has_finished(time))
+        trial->failure_count = 0;
+}
+
+/* Updates what is known about the call's values. Returns the better plan, as compare_times does. */
+static enum candidate_kind note_call(struct plan_trial *trial, const struct plan_run *run)
+{
+    struct run_time first = run->attempts[CANDIDATE_FIRST].time;
+    struct run_time other = run->attempts[CANDIDATE_FALLBACK].time;
+    struct run_time *times = use_call(trial, run->call_id)->times;
+    bool is_new_value = first.kind && !times[CANDIDATE_FIRST].kind && run->is_expensive;
+    trial->value_count += is_new_value && trial->value_count < VALUES_MIN;
+    update_time(&times[CANDIDATE_FIRST], first);
+    update_time(&times[CANDIDATE_FALLBACK], other);
+
+    if (other.kind && times[CANDIDATE_FIRST].kind == TIME_EXACT &&
+        (has_finished(first) || has_finished(other))) {
+        trial->saved_us += (int64_t)(times[CANDIDATE_FIRST].us - run->total_us);
+        trial->has_saving = true;
+    }
+
+    /* An error counts against the fallback if the first plan succeeds with the same values. */
+    if (times[CANDIDATE_FALLBACK].kind == TIME_FAILED && first.kind && !other.kind) {
+        times[CANDIDATE_FALLBACK] = (struct run_time){0};
+        if (has_finished(first))
+            pause_fallback(trial, PROVEN_FAILURE_DOUBLINGS);
+    }
+    return compare_times(trial->calls);
+}
+
+/* If no values repeat, the typical times decide what is reported. They choose no plan. */
+static enum candidate_kind compare_typical(const struct plan_trial *trial)
+{
+    float first_us = plan_trial_us(trial, CANDIDATE_FIRST);
+    bool has_times = first_us > 0 && trial->candidates[CANDIDATE_FALLBACK].run_count;
+    if (trial->is_judged || !has_times || trial->age_runs < 2 * TRIAL_RUNS_MAX)
+        return CANDIDATE_KINDS;
+    return plan_trial_us(trial, CANDIDATE_FALLBACK) < first_us ? CANDIDATE_FALLBACK
+                                                               : CANDIDATE_FIRST;
+}
+
+/* Returns whether a call was short, and has only confirmed that the first plan can be. */
+static bool is_uneventful(const struct plan_trial *trial, const struct plan_run *run)
+{
+    const struct plan_attempt *first = &run->attempts[CANDIDATE_FIRST];
+    if (run->is_expensive || run->attempts[CANDIDATE_FALLBACK].time.kind || trial->pause_runs)
+        return false;
+    bool is_record = has_finished(first->time) && SLOWER * first->time.us < trial->least_us;
+    return !is_record && trial->least_us > 0 &&
+           trial->candidates[CANDIDATE_FIRST].run_count >= SHORT_RUNS &&
+           locate_call(trial, run->call_id) == trial->call_count;
 }
 
 enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run)
 {
-    struct plan_trial *trial = plan_memory_find(memory, run->baseline);
-    if (!trial && run->kinds >> CANDIDATE_EARLIER & 1)
+    const struct plan_attempt *first = &run->attempts[CANDIDATE_FIRST];
+    const struct plan_attempt *other = &run->attempts[CANDIDATE_FALLBACK];
+    struct plan_trial *trial = use_trial(memory, run->baseline, run->now_us);
+    if (is_uneventful(trial, run))
         return MEMORY_UNCHANGED;
-    trial = move_to_front(memory, trial ? trial : add_trial(memory, run));
-    if (run->overrun)
-        return note_rescue(trial, run);
-    if (run->is_abandoned)
-        return note_abandoned(memory, run);
-    bool has_aged = age_other_trials(memory, false, run->now_us);
-    enum memory_change change = note_by_state(memory, run);
-    bool is_failing = trial->candidates[trial->winner].failure_count >= WINNER_FAILURES_MAX;
-    bool has_rival = trial->winner != CANDIDATE_FORMULAS || is_competing(trial, CANDIDATE_EARLIER);
-    if (trial->state == TRIAL_WAITING && (is_failing || (has_rival && !has_open_trial(memory)))) {
-        open_trial(memory, run->now_us);
-        nominate_earlier(memory);
-        return MEMORY_CHANGED;
+
+    grow_older(trial, run);
+    if (run->is_rescue && other->time.kind) {
+        struct plan_offer offer = {FALLBACK_RESCUE, &other->guide, other->plan_id, other->time.us};
+        trial = plan_memory_offer(memory, run->baseline, &offer, run->now_us);
     }
-    return change == MEMORY_UNCHANGED && has_aged ? MEMORY_CHANGED : change;
+
+    /* Another session may have replaced the fallback during the call. */
+    if (other->time.kind && other->guide.id != trial->candidates[CANDIDATE_FALLBACK].guide.id)
+        return MEMORY_CHANGED;
+    if (first->time.kind)
+        note_first(trial, first);
+    if (other->time.kind)
+        note_fallback(trial, other);
+
+    bool is_known = locate_call(trial, run->call_id) < trial->call_count;
+    if (!run->is_expensive && !other->time.kind && !is_known)
+        return MEMORY_CHANGED;
+    enum candidate_kind better = note_call(trial, run);
+    if (better == CANDIDATE_KINDS)
+        better = compare_typical(trial);
+    if (better == CANDIDATE_KINDS || !has_fallback(trial))
+        return MEMORY_CHANGED;
+
+    bool was_judged = trial->is_judged;
+    if (better != trial->winner)
+        trial->changed_at_us = run->now_us;
+    trial->winner = (uint8_t)better;
+    trial->is_judged = true;
+    return was_judged ? MEMORY_CHANGED : MEMORY_DECIDED;
+}
+
+void plan_memory_list_rescue(struct plan_memory *rescues, const struct plan_attempt *given_up,
+                             const struct plan_attempt *finished, uint64_t now_us)
+{
+    struct plan_trial rescue = {.winner = CANDIDATE_FALLBACK,
+                                .former_plan_id = given_up->plan_id,
+                                .former_us = given_up->time.us,
+                                .changed_at_us = now_us};
+    rescue.candidates[CANDIDATE_FALLBACK] =
+        (struct trial_candidate){finished->guide, finished->plan_id, 1, {finished->time.us}};
+    put_first(rescues, rescue, NULL);
 }
 
 bool plan_trials_reject_model(uint32_t won_count, uint32_t lost_count)

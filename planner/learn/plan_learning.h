@@ -26,9 +26,10 @@ struct plan_learning {
     /* If the role may not read all rows, counts are learned only in this store, which must last no
      * longer than one execution. Another session could otherwise read them. It may be NULL. */
     struct learned_store *own_store;
-    bool only_observes;        /* Nothing learned is applied, but the plan can be learned from. */
-    bool starts_with_formulas; /* A statement that qualifies sets only_observes. */
-    bool is_slow;              /* The statement has overrun its budget, now or earlier. */
+    /* No learned row counts and no promoted model are applied, but the plan can be learned from. */
+    bool only_observes;
+    bool ignores_scales;                /* The constants of the formulas are not scaled. */
+    bool is_slow;                       /* The statement has overrun its budget, now or earlier. */
     uint64_t cache_bytes, memory_bytes; /* The block cache, and the statement's memory limit. */
     /* Returns the share of outdated row versions. `ctx` is planner_options.ctx. It may be NULL. */
     float (*changed_share)(void *ctx, const struct kv_schema *schema);

@@ -152,7 +152,6 @@ struct row_errors row_model_find_errors(const struct row_model *model,
         double error = find_error(count, log_rows);
         if (count.kind == ROW_COUNT_UNKNOWN || fabs(error) <= M_LN2)
             continue;
-        errors.exceeds_upper_bound |= error < 0 && count.kind != ROW_COUNT_EXACT;
         if (fabs(error) <= worst)
             continue;
         worst = fabs(error);
@@ -196,6 +195,18 @@ bool row_model_has_moved(struct learned_store *store, const struct row_model *mo
         double log_rows = model->estimates[i].log_rows + changes[i];
         has_moved = fabs(fmax(log_rows, 0) - fmax(model->estimates[i].log_rows, 0)) > M_LN2;
     }
+    arena_done(&arena);
+    return has_moved;
+}
+
+bool row_model_is_refuted(struct learned_store *store, const struct row_model *model)
+{
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct row_model exact = row_model_copy(model, &arena);
+    for (uint32_t i = 0; i < exact.factor_count; i++)
+        exact.factors[i].keys[ROW_KEY_MAGNITUDE] = exact.factors[i].keys[ROW_KEY_SHAPE] = 0;
+    bool has_moved = row_model_has_moved(store, &exact);
     arena_done(&arena);
     return has_moved;
 }

@@ -66,7 +66,6 @@ struct row_count {
 struct row_errors {
     const struct row_estimate *worst; /* It is NULL if there are none. */
     double rows;                      /* The nearest value to `worst` that its count allows. */
-    bool exceeds_upper_bound;
 };
 
 struct row_belief row_model_predict(struct learned_store *store, const struct row_factor *factor);
@@ -79,6 +78,8 @@ struct row_errors row_model_find_errors(const struct row_model *model,
 /* Returns whether the store now puts some estimate at more than twice or less than half its planned
  * value. */
 bool row_model_has_moved(struct learned_store *store, const struct row_model *model);
+/* Works like row_model_has_moved, but uses only what was observed with the same constants. */
+bool row_model_is_refuted(struct learned_store *store, const struct row_model *model);
 /* Returns for each estimate what the store now adds to its planned value. */
 double *row_model_find_changes(struct learned_store *store, const struct row_model *model,
                                struct arena *arena);

@@ -31,6 +31,14 @@ struct plan_subplan_entry {
     uint64_t row_inputs;
 };
 
+/* The entry of any other kind than PLAN_SUB_GROUPED. Only the gateway reads its further fields,
+ * because plans of earlier releases lack them. */
+struct plan_subplan_counted {
+    struct plan_subplan_entry entry;
+    float asked_est;      /* The rows that ask for its value, or 0 if no expression calls it. */
+    uint32_t first_inner; /* The subplans from this number up to its own are inside it. */
+};
+
 /* The entry of a PLAN_SUB_GROUPED. Its plan runs only on the gateway, and reads two spools:
  *
  *     subplan.slot        the outer rows: their arguments, and their number as an int4

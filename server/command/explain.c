@@ -344,7 +344,7 @@ static int run_for_actuals(struct task *task, struct session *s, struct portal *
     summary->read_strategy = x->snapshot ? read_strategy_name(p->read_strategy) : NULL;
     summary->peak_kb = p->account.peak_bytes / 1024;
     const struct plan *bytes = exec_plan_bytes(p->plan->exec);
-    summary->predicted_ms = x->show.costs ? (double)plan_guard_predict_us(bytes) / 1e3 : 0;
+    summary->predicted_ms = x->show.costs ? (double)plan_time_predict_us(bytes) / 1e3 : 0;
     if (p->budget && !OPTIMIZATION(plan_budget_retry)) {
         summary->restarts = p->budget->restarts;
         summary->restart_count = p->budget->restart_count;

@@ -19,7 +19,7 @@ interface PlanChange {
   status: string;
   time_before: number | null;
   time_after: number | null;
-  total_time_saved: number;
+  total_time_saved: number | null;
   all_time_saved: number;
   total_rows: number;
 }
@@ -27,13 +27,15 @@ interface PlanChange {
 const CHANGES_QUERY = `
   SELECT queryid::text AS id, datname AS database, pg_get_userbyid(userid) AS role,
          coalesce(query, queryid::text) AS query, status, time_before, time_after, total_time_saved,
-         sum(total_time_saved) OVER () AS all_time_saved, count(*) OVER () AS total_rows
+         coalesce(sum(total_time_saved) OVER (), 0) AS all_time_saved,
+         count(*) OVER () AS total_rows
   FROM cairn_stat_plan_changes JOIN pg_database d ON d.oid = dbid
   WHERE queryid IS NOT NULL
-  ORDER BY status = 'pinned' DESC, abs(total_time_saved) DESC, changed_at DESC
+  ORDER BY status = 'pinned' DESC, abs(total_time_saved) DESC NULLS LAST, changed_at DESC
   LIMIT ${PAGE_ROWS}`;
 
-function signedDuration(ms: number): string {
+function signedDuration(ms: number | null): string {
+  if (ms === null) return "";
   return (ms < 0 ? "−" : "") + duration(Math.abs(ms));
 }
 
@@ -61,7 +63,7 @@ const COLUMNS: Column<PlanChange>[] = [
 
 function summarize(first: PlanChange | undefined): string {
   if (!first) return "No statement has changed its plan.";
-  const total = `Time saved in total, compared with the cost formulas: ${signedDuration(first.all_time_saved)}.`;
+  const total = `Time saved in total, as far as it was measured: ${signedDuration(first.all_time_saved)}.`;
   return first.total_rows > PAGE_ROWS
     ? `${total} These are the ${PAGE_ROWS} largest of ${first.total_rows} changes in cairn_stat_plan_changes.`
     : total;

@@ -197,7 +197,7 @@ int emit_grouped(struct planner *p, const struct grouped_plan *plan, uint32_t *m
 static int emit_asked(struct planner *p, const struct query *q, struct pnode *root, double asked,
                       struct plan_subplan *sub, uint32_t *index, struct err *err)
 {
-    uint32_t pipeline = p->pipeline;
+    uint32_t pipeline = p->pipeline, first_inner = p->n_subplans;
     bool fragment = p->in_fragment;
     p->pipeline = p->n_pipelines++;
     p->in_fragment |= sub->kind == PLAN_SUB_MANY; /* nothing of it travels */
@@ -213,7 +213,7 @@ static int emit_asked(struct planner *p, const struct query *q, struct pnode *ro
     if (rc)
         return rc;
     sub->outer = emit_argument_slots(p, q, sub->kind);
-    struct plan_subplan_entry entry = make_entry(p, q, sub);
+    struct plan_subplan_counted entry = {make_entry(p, q, sub), (float)asked, first_inner};
     *index = put_subplan(p, &entry, sizeof entry);
     return 0;
 }

@@ -54,31 +54,38 @@ static bool is_large_table(const struct planner *p, const struct rel *rel)
     return rows >= (uint64_t)OPTIMIZATION(learning_table_rows);
 }
 
+/* A promoted model has not been validated, so its plans must prove themselves against first plans
+ * that do not use it. */
+static const struct cost_scales *choose_scales(struct planner *p,
+                                               const struct plan_learning *learning)
+{
+    if (!learning->store || !learned_store_version(learning->store, LEARNED_COSTS))
+        return cost_fit_shipped();
+    struct fitted_model *model = arena_new(p->arena, struct fitted_model);
+    cost_fit_find(learning->store, FITTED_CURRENT, model);
+    return model->is_promoted && learning->only_observes ? cost_fit_shipped() : &model->scales;
+}
+
 void learned_begin(struct planner *p)
 {
     struct plan_learning *learning = learning_of(p);
     if (!learning)
         return;
+
+    bool is_large = false;
+    for (uint32_t i = 0; p->opt->size_est && i < p->b->n_rels && !is_large; i++)
+        is_large = is_large_table(p, p->b->rels[i]);
     struct learning_result *result = &learning->result;
-    *result = (struct learning_result){.is_qualified = learning->is_slow};
-    for (uint32_t i = 0; p->opt->size_est && i < p->b->n_rels && !result->is_qualified; i++)
-        result->is_qualified = is_large_table(p, p->b->rels[i]);
+    *result = (struct learning_result){.is_qualified = is_large || learning->is_slow};
     if (!result->is_qualified)
         return;
-    learning->only_observes |= learning->starts_with_formulas;
+
     const struct row_hints *hints = p->opt->judge->given;
     if (learning->store && !(hints && hints->n))
         result->rows_store = hides_rows(p) ? learning->own_store : learning->store;
-    bool is_warming_up = learning->store && !learning->is_slow &&
-                         !learned_store_version(learning->store, LEARNED_ROWS);
-    if (learning->only_observes || is_warming_up)
-        return;
-    result->scales = cost_fit_shipped();
-    if (learning->store && learned_store_version(learning->store, LEARNED_COSTS)) {
-        struct cost_scales *scales = arena_new(p->arena, struct cost_scales);
-        cost_fit_load(learning->store, scales);
-        result->scales = scales;
-    }
+    /* The first plan of small tables must stay the same when the statement becomes slow. */
+    if (!learning->ignores_scales && (is_large || !learning->only_observes))
+        result->scales = choose_scales(p, learning);
 }
 
 struct learning_result *learned_state(const struct planner *p)

@@ -213,6 +213,28 @@ static int load_query(struct task *task, struct utility_run *u, const struct ast
     return rc;
 }
 
+/* A query shares its plan history with the same query outside COPY. It shares no cached plan,
+ * because its text can lack parentheses that the parser has dropped. */
+static int plan_query(struct task *task, const struct utility_run *u, struct ast_node *query,
+                      struct portal *p, struct err *err)
+{
+    struct prepared *pr = p->prepared = prepared_create(u->s, "");
+    pr->whole = u->text;
+    pr->whole_len = u->len;
+    pr->text = u->text + query->start;
+    pr->len = query->end - query->start;
+    pr->node = query;
+    pr->parsed = pr->plannable = pr->composed = true;
+    portal_take_params(u->s, p);
+    if (portal_plan(task, u->s, pr, &p->plan, err))
+        return err->code;
+
+    /* The client is told the columns before the query starts. */
+    pr->promised = true;
+    result_shape_copy(&pr->shape, &p->plan->shape, &pr->arena);
+    return 0;
+}
+
 static int run_copy_out(struct task *task, struct utility_run *u, struct portal *p,
                         struct copy_out *c, struct err *err)
 {
@@ -257,12 +279,17 @@ static int read_force_quote(struct copy_out *c, const char *table, struct arena 
 static int run_query(struct task *task, struct utility_run *u, const struct ast_node *query,
                      const char *table, struct copy_out *c, struct err *err)
 {
-    struct cached_plan *plan;
-    int rc = load_query(task, u, query, &plan, err);
-    if (rc)
-        return rc;
     struct portal *p;
-    portal_create_internal(u->s, plan, &p);
+    portal_create_internal(u->s, NULL, &p);
+    int rc = table ? load_query(task, u, query, &p->plan, err)
+                   : plan_query(task, u, (struct ast_node *)query, p, err);
+    if (rc) {
+        portal_drop(task, u->s, p);
+        return rc;
+    }
+
+    struct cached_plan *plan = cached_plan_ref(p->plan);
+    portal_set_formats(p, &plan->shape, NULL, 0);
     c->shape = &p->shape;
     c->env = &p->host.host.env;
     if (!c->shape->has_rows)
@@ -275,6 +302,10 @@ static int run_query(struct task *task, struct utility_run *u, const struct ast_
         rc = portal_admit(u->s, p, err);
     if (!rc)
         rc = run_copy_out(task, u, p, c, err);
+
+    /* Concurrent DDL has changed the columns, so the whole command must run again. */
+    u->s->begin_again |= rc == ERR_FEATURE_NOT_SUPPORTED && !plan_holds(u->s, plan);
+    cached_plan_unref(plan);
     portal_drop(task, u->s, p);
     return rc;
 }

@@ -38,7 +38,8 @@ struct learned_plan {
     const struct plan *plan;
     /* It is set if the counts belong to one execution (struct plan_learning). */
     struct learned_store *own_store;
-    bool follows_store; /* The plan is made again when the store has changed enough. */
+    /* The plan is made again when the store's costs or row counts have changed enough. */
+    bool follows_costs, follows_rows;
     uint64_t rows_version, costs_version, execution_count;
     struct row_model model;
     const struct op_relations *relations;
@@ -146,7 +147,8 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
     struct learned_plan *learned = arena_new(arena, struct learned_plan);
     learned->plan = plan;
     learned->own_store = result->rows_store == planning->store ? NULL : result->rows_store;
-    learned->follows_store = planning->store && !planning->only_observes;
+    learned->follows_costs = planning->store != NULL;
+    learned->follows_rows = !planning->only_observes;
     if (planning->store)
         learned->costs_version = learned_store_version(planning->store, LEARNED_COSTS);
     if (!result->model.estimate_count || result->op_count != plan_head(plan)->n_ops)
@@ -155,6 +157,11 @@ struct learned_plan *learning_keep(const struct plan_learning *planning, const s
     learned->relations =
         arena_memdup(arena, result->relations, result->op_count * sizeof *result->relations);
     return learned;
+}
+
+bool learning_applies(const struct learned_plan *learned)
+{
+    return learned && learned->follows_costs;
 }
 
 const struct row_model *learning_estimates(const struct learned_plan *learned)
@@ -184,14 +191,14 @@ void learning_revise_estimates(const struct plan_learning *planning, struct plan
 
 bool learning_plan_is_current(const struct sql_node *node, struct learned_plan *learned)
 {
-    struct learned_store *store = learned && learned->follows_store ? learning_store(node) : NULL;
+    struct learned_store *store = learned && learned->follows_costs ? learning_store(node) : NULL;
     if (!store)
         return true;
     if (learned->costs_version != learned_store_version(store, LEARNED_COSTS))
         return false;
     uint64_t version = learned_store_version(store, LEARNED_ROWS);
-    if (learned->model.estimate_count && version != learned->rows_version &&
-        row_model_has_moved(store, &learned->model))
+    if (learned->follows_rows && learned->model.estimate_count &&
+        version != learned->rows_version && row_model_has_moved(store, &learned->model))
         return false;
     learned->rows_version = version;
     return true;
@@ -265,9 +272,7 @@ struct overrun_counts learning_note_overrun(struct sql_node *node,
                                          .plan = learned->plan,
                                          .op = counts.ops[errors.worst->op_id].op,
                                          .estimated_rows = fmax(exp(errors.worst->log_rows), 1),
-                                         .found_rows = errors.rows,
-                                         .is_transient =
-                                             errors.exceeds_upper_bound || learned->own_store};
+                                         .found_rows = errors.rows};
     }
     arena_done(&arena);
     return result;

@@ -33,6 +33,8 @@ bool learning_is_new_warning(const struct sql_node *node, uint64_t hash);
  * Returns NULL, which the functions below accept, if the statement does not qualify. */
 struct learned_plan *learning_keep(const struct plan_learning *planning, const struct plan *plan,
                                    struct arena *arena);
+/* Returns whether the session that made the plan uses what the cluster learns. */
+bool learning_applies(const struct learned_plan *learned);
 /* Returns the estimates that the plan's executions can correct, or NULL if there are none. */
 const struct row_model *learning_estimates(const struct learned_plan *learned);
 /* Replaces `plan`, which was made without learned row counts, by a copy that shows them. */
@@ -51,9 +53,6 @@ struct overrun_counts {
     const struct plan *plan;
     const struct plan_op *op; /* The operator with the worst estimate, or NULL if all are close. */
     double estimated_rows, found_rows;
-    /* What was learned will not last, because complete counts undo an upper bound, or because the
-     * counts belong to this execution. */
-    bool is_transient;
 };
 
 /* Returns whether a running execution has processed enough rows to be judged by them. */

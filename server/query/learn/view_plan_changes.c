@@ -11,18 +11,19 @@ struct plan_change {
     const char *status; /* NULL if the plan has not changed. */
     uint64_t plan_id_before;
     float us_before;
+    bool has_unknown_saving;
 };
 
 static struct plan_change describe_change(const struct plan_trial *trial)
 {
     const struct trial_candidate *all = trial->candidates;
-    bool is_reverted = trial->winner != CANDIDATE_PROPOSED;
-    enum candidate_kind rival =
-        is_reverted && all[CANDIDATE_PROPOSED].plan_id ? CANDIDATE_PROPOSED : CANDIDATE_FORMULAS;
-    if (all[rival].plan_id && all[rival].plan_id != all[trial->winner].plan_id) {
-        const char *verdict = is_reverted ? "reverted" : "learned";
-        return (struct plan_change){trial->state == TRIAL_OPEN ? "testing" : verdict,
-                                    all[rival].plan_id, plan_trial_us(trial, rival)};
+    bool is_unjudged_rescue = trial->origin == FALLBACK_RESCUE && !trial->is_judged;
+    if (all[CANDIDATE_FALLBACK].run_count && !is_unjudged_rescue) {
+        bool has_won = trial->winner == CANDIDATE_FALLBACK;
+        enum candidate_kind rival = has_won ? CANDIDATE_FIRST : CANDIDATE_FALLBACK;
+        const char *verdict = has_won && trial->origin != FALLBACK_EARLIER ? "learned" : "reverted";
+        return (struct plan_change){trial->is_judged ? verdict : "testing", all[rival].plan_id,
+                                    plan_trial_us(trial, rival), !trial->has_saving};
     }
     bool has_changed = trial->former_plan_id && trial->former_plan_id != all[trial->winner].plan_id;
     return (struct plan_change){has_changed || trial->saved_us ? "replanned" : NULL,
@@ -32,7 +33,7 @@ static struct plan_change describe_change(const struct plan_trial *trial)
 static struct plan_change describe_entry(enum learned_kind kind, const struct plan_trial *trial)
 {
     if (kind == LEARNED_PLAN_RESCUES)
-        return (struct plan_change){"rescued", trial->former_plan_id, trial->former_us};
+        return (struct plan_change){"rescued", trial->former_plan_id, trial->former_us, true};
     return kind == LEARNED_PLAN_PINS ? (struct plan_change){.status = "pinned"}
                                      : describe_change(trial);
 }
@@ -55,7 +56,8 @@ static void add_row(struct view *v, const struct plan_memory *memory,
     view_set_time(v, "changed_at", (double)trial->changed_at_us);
     set_milliseconds(v, "time_before", change.us_before);
     set_milliseconds(v, "time_after", plan_trial_us(trial, trial->winner));
-    view_set_number(v, "total_time_saved", (double)trial->saved_us / 1e3);
+    if (!change.has_unknown_saving)
+        view_set_number(v, "total_time_saved", (double)trial->saved_us / 1e3);
     if (memory->role_oid != v->session->role_oid &&
         !session_acts_as(v->session, ROLE_READ_ALL_STATS)) {
         view_set_text(v, "query", "<insufficient privilege>");

@@ -1,5 +1,5 @@
 /* cost_models.c: switches the cost models, keeps the calibration, and counts the results of trials,
- * which time a model's plan against that of the cost formulas. */
+ * which time a model's plan against the first plan. */
 #include "server/query/plan/cost_models.h"
 
 #include <stdatomic.h>
@@ -281,11 +281,6 @@ void session_judge_open(struct task *task, struct session *s, struct session_jud
         j->judge.learning = &j->learning;
     if (s->settings->s.cost_model == SETTING_LOCAL)
         j->learning.store = learning_store(s->node);
-}
-
-void session_judge_use_formulas(struct session_judge *j)
-{
-    j->learning.only_observes = true;
 }
 
 void session_judge_close(struct session_judge *j, struct cached_plan *plan)

@@ -21,7 +21,7 @@ enum model_place { MODEL_SHIPPED, MODEL_LOCAL, MODEL_FORMER, MODEL_CANDIDATE, MO
 struct model_state {
     bool exists;
     struct fitted_model model;
-    /* The trials on this node that kept the model's plan, and those that kept the formulas'. */
+    /* The trials on this node that kept the model's plan, and those that kept the first. */
     uint32_t won_count, lost_count;
 };
 
@@ -58,8 +58,6 @@ struct session_judge {
 void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
                         struct planner_options *options);
 void session_judge_close(struct session_judge *j, struct cached_plan *plan);
-/* Makes the planner choose as under `cost_model = analytic`. The plan still teaches row counts. */
-void session_judge_use_formulas(struct session_judge *j);
 /* Appends the lines of EXPLAIN (COST MODEL) for the judge's plan (planner/explain_model.h). */
 void session_judge_explain(const struct session_judge *j, const struct plan *plan,
                            const struct plan_actual *actual, struct buf *out);

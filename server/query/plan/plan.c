@@ -6,6 +6,7 @@
 #include "planner/catalog/publication/publication.h"
 #include "planner/catalog/system_layout.h"
 #include "planner/plan/plan_unread.h"
+#include "server/query/plan/plan_guard.h"
 #include "server/query/plan/plan_partitions.h"
 #include "server/query/plan/planning.h"
 #include "storage/kv_statement_snapshot.h"
@@ -27,6 +28,8 @@ void cached_plan_unref(struct cached_plan *p)
 {
     if (!p || --p->refs)
         return;
+    if (p->guarded)
+        cached_plan_unref(p->guarded->fallback);
     mem_release(p->arena.account, exec_plan_memory(p->exec));
     exec_plan_unref(p->exec);
     struct arena arena = p->arena;

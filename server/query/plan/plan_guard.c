@@ -1,8 +1,6 @@
 /* plan_guard.c: chooses between a statement's plans. */
 #include "server/query/plan/plan_guard.h"
 
-#include <math.h>
-
 #include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/os/cpu_clock.h"
@@ -11,15 +9,12 @@
 #include "server/monitor/measurement.h"
 #include "server/query/learn/learning.h"
 #include "server/query/learn/plan_pin.h"
+#include "server/session/custom_settings.h"
 
 enum {
-    /* An earlier plan is not tried if its estimate is this many times the current plan's time. */
-    RISK_FACTOR = 100,
-    /* Until the formulas' plan has been timed, a proposal must promise to be this much faster. */
+    /* Until the first plan has been timed, a proposal must promise to be this much faster. */
     UNMEASURED_GAIN_FACTOR = 4,
     LONG_PLANNING_US = 8000,
-    /* The model's turn comes this many times sooner if an estimate is known to be wrong. */
-    MISJUDGED_TURN_DIVISOR = 8,
 };
 
 _Static_assert(sizeof(struct plan_memory) <= LEARNED_VALUE_BYTES_MAX, "its encoding is no larger");
@@ -74,24 +69,32 @@ void plan_guard_save(const struct session *s, enum learned_kind kind, uint64_t k
 {
     struct buf bytes = {0};
     plan_guard_label(s, memory, text, len);
-    plan_memory_encode(memory, &bytes);
+    (kind == LEARNED_PLAN_PINS ? plan_memory_encode_pin : plan_memory_encode)(memory, &bytes);
     learned_store_put(learning_store(s->node), kind, key, bytes.data, bytes.len,
                       env_wall_us(s->node->env));
     buf_done(&bytes);
 }
 
-void plan_guard_note_rescue(const struct session *s, const struct guarded_plan *guarded,
-                            const struct plan_run *run, const char *text, size_t len)
+uint32_t plan_guard_identify_call(const struct session *s, const char *text, size_t len,
+                                  const struct datum *params, uint32_t param_count)
 {
-    struct plan_memory memory;
-    plan_guard_load(s->node, LEARNED_PLAN_HISTORY, guarded->key, &memory);
-    memory.query_id = guarded->query_id;
-    plan_memory_note(&memory, run);
-    plan_guard_save(s, LEARNED_PLAN_HISTORY, guarded->key, &memory, text, len);
-    plan_guard_load(s->node, LEARNED_PLAN_RESCUES, guarded->key, &memory);
-    memory.query_id = guarded->query_id;
-    plan_memory_list_rescue(&memory, run);
-    plan_guard_save(s, LEARNED_PLAN_RESCUES, guarded->key, &memory, text, len);
+    uint64_t hash = hash_bytes(text, len, s->session_role_oid);
+    for (uint32_t i = 0; i < param_count; i++) {
+        const struct datum *d = &params[i];
+        if (d->null)
+            hash = hash_combine(hash, i);
+        else if (d->kind == PHYS_BYTES)
+            hash = hash_bytes(view_data(&d->u.bytes), d->u.bytes.len, hash);
+        else
+            hash = hash_bytes(&d->u, phys_width[d->kind], hash);
+    }
+
+    const struct custom_settings *custom = s->settings->custom;
+    for (uint32_t i = 0; i < custom_settings_count(custom); i++) {
+        const char *value = custom_settings_at(custom, i)->value;
+        hash = hash_bytes(value, strlen(value) + 1, hash);
+    }
+    return (uint32_t)hash;
 }
 
 /* ---- planning ---- */
@@ -102,15 +105,19 @@ static int run_planner(struct task *task, struct guarded_planning *g, struct pla
     return session_plan(task, g->judge->session, g->statement, g->options, g->arena, out, err);
 }
 
-/* A guide does not steer every decision, so the other cost model may get closer to it. */
+/* A guide does not steer every decision, so a planning that applies less of what has been learned
+ * may get closer to it. */
 int plan_guard_follow(struct task *task, struct guarded_planning *g, const struct plan_guide *guide,
                       struct plan *out, struct err *err)
 {
     struct cost_judge *judge = &g->judge->judge;
+    struct plan_learning *learning = &g->judge->learning;
     judge->guide = guide;
+    learning->only_observes = learning->ignores_scales = false;
     int rc = run_planner(task, g, out, err);
-    if (!rc && !plan_guide_allows(guide, &judge->taken)) {
-        session_judge_use_formulas(g->judge);
+    while (!rc && !plan_guide_allows(guide, &judge->taken) && learning->result.scales) {
+        learning->ignores_scales = learning->only_observes;
+        learning->only_observes = true;
         rc = run_planner(task, g, out, err);
     }
     judge->guide = NULL;
@@ -120,8 +127,22 @@ int plan_guard_follow(struct task *task, struct guarded_planning *g, const struc
 static int plan_freely(struct task *task, struct guarded_planning *g, struct plan *out,
                        struct err *err)
 {
-    g->judge->learning.only_observes = false;
+    g->judge->learning.only_observes = g->judge->learning.ignores_scales = false;
     return run_planner(task, g, out, err);
+}
+
+/* Sets *is_exact to whether the plan has the steps of `guide`. A guide may lack some steps of a
+ * large plan, which the learned model then has to find again. */
+static int plan_exactly(struct task *task, struct guarded_planning *g,
+                        const struct plan_guide *guide, struct plan *out, bool *is_exact,
+                        struct err *err)
+{
+    const struct plan_guide *taken = &g->judge->judge.taken;
+    int rc = plan_guard_follow(task, g, guide, out, err);
+    if (!rc && taken->id != guide->id)
+        rc = plan_freely(task, g, out, err);
+    *is_exact = taken->id == guide->id;
+    return rc;
 }
 
 /* Such a plan lacks its partitions and is never executed. */
@@ -164,41 +185,6 @@ static void use_planned(struct guarded_planning *g, const struct planned *planne
     *out = planned->plan;
 }
 
-/* On entry, *out is the formulas' plan. It stays if the earlier plan is impossible or risky. */
-static int plan_earlier(struct task *task, struct guarded_planning *g, struct plan_trial *trial,
-                        struct plan *out, struct err *err)
-{
-    const struct plan_guide *guide = &trial->candidates[CANDIDATE_EARLIER].guide;
-    struct planned formulas = keep_planned(g, out);
-    g->judge->learning.only_observes = false;
-    if (plan_guard_follow(task, g, guide, out, err))
-        return err->code;
-    bool is_risky = trial->winner != CANDIDATE_EARLIER &&
-                    !trial->candidates[trial->winner].failure_count &&
-                    plan_head(out)->cost_est > RISK_FACTOR * plan_trial_us(trial, trial->winner);
-    if (g->judge->judge.taken.id == guide->id && !is_risky) {
-        g->result.kinds = 1u << CANDIDATE_EARLIER;
-        g->remark = "an earlier plan, which was measured to be faster";
-        return 0;
-    }
-    plan_trial_exclude_earlier(trial);
-    if (!g->is_explain)
-        plan_guard_save(g->judge->session, LEARNED_PLAN_HISTORY, g->result.key, g->memory, NULL, 0);
-    use_planned(g, &formulas, out);
-    return 0;
-}
-
-float plan_guard_predict_us(const struct plan *plan)
-{
-    const struct plan_header *head = plan_head(plan);
-    float us = head->cost_est;
-    for (uint32_t i = 0; i < head->subplans.n; i++) {
-        plan_off at = plan_list_get(plan, head->subplans, i);
-        us += plan_at(plan, plan_at(plan, at, struct plan_subplan)->root, struct plan_op)->cost_est;
-    }
-    return us;
-}
-
 uint32_t plan_guard_count_operators(const struct plan *plan)
 {
     struct arena arena;
@@ -219,99 +205,95 @@ static bool is_same_plan(const struct guarded_planning *g, const struct plan *pl
            plan_guard_count_operators(plan) == plan_guard_count_operators(&other->plan);
 }
 
-/* Sets *us to the time that the learned model predicts for the formulas' plan. */
-static int predict_formulas(struct task *task, struct guarded_planning *g,
-                            const struct planned *formulas, float *us, struct err *err)
+/* The first plan, against which a proposal is weighed. */
+struct rival {
+    const struct plan *plan;
+    const struct plan_guide *guide;
+    float measured_us; /* It is 0 if the plan has not run. */
+};
+
+/* Plans with all that has been learned. Sets *is_better to whether the result is worth trying. */
+static int plan_proposal(struct task *task, struct guarded_planning *g, struct rival first,
+                         struct plan *out, bool *is_better, struct err *err)
 {
-    struct plan plan;
-    g->judge->judge.guide = &formulas->judge.taken;
-    int rc = run_planner(task, g, &plan, err);
+    *is_better = false;
+    if (plan_freely(task, g, out, err))
+        return err->code;
+
+    /* A guide cannot reproduce how a plan moves rows, so only runs can compare such plans. */
+    bool is_measured = first.measured_us > 0;
+    if (g->judge->judge.taken.id == first.guide->id) {
+        *is_better =
+            is_measured && plan_head(out)->fragments.n != plan_head(first.plan)->fragments.n;
+        return 0;
+    }
+
+    /* The model does not foresee skipped blocks and empty inputs, but a measurement shows them.
+     * A proposal must therefore beat both the measured and the predicted time. */
+    float us = plan_time_predict_us(out);
+    if (is_measured && us > first.measured_us)
+        return 0;
+
+    struct planned proposal = keep_planned(g, out);
+    g->judge->judge.guide = first.guide;
+    if (run_planner(task, g, out, err))
+        return err->code;
+    float first_us = plan_time_predict_us(out);
+    /* A guide does not steer every rewrite, so the model may have priced another plan. */
+    if (g->judge->judge.taken.id != first.guide->id)
+        first_us = is_measured ? first.measured_us : plan_time_predict_us(first.plan);
+
+    float gain = (float)OPTIMIZATION(learned_plan_gain_percent) / 100;
+    *is_better = first_us > us * (is_measured ? 1 + gain : UNMEASURED_GAIN_FACTOR);
+    use_planned(g, &proposal, out);
+    return 0;
+}
+
+/* Shows the first plan with learned estimates, even if the model prefers another plan. */
+static int explain_first(struct task *task, struct guarded_planning *g, const struct planned *first,
+                         struct plan *out, struct err *err)
+{
+    if (plan_freely(task, g, out, err))
+        return err->code;
+    if (is_same_plan(g, out, first))
+        return 0;
+
+    g->judge->judge.guide = &first->judge.taken;
+    int rc = run_planner(task, g, out, err);
     g->judge->judge.guide = NULL;
-    if (!rc)
-        *us = plan_guard_predict_us(&plan);
+    if (!rc && !is_same_plan(g, out, first)) { /* A guide does not steer every rewrite. */
+        use_planned(g, first, out);
+        learning_revise_estimates(&g->judge->learning, out, g->arena);
+    }
     return rc;
 }
 
-/* Sets *is_better to whether the proposal is worth running in place of the formulas' plan. */
-static int weigh_proposal(struct task *task, struct guarded_planning *g,
-                          const struct plan_trial *trial, const struct planned *formulas,
-                          const struct planned *proposal, bool *is_better, struct err *err)
+/* Replaces the first plan in *out by the plan with which a call is expected to finish. */
+static int explain_choice(struct task *task, struct guarded_planning *g,
+                          const struct plan_trial *trial, struct plan *out, struct err *err)
 {
-    const struct trial_candidate *all = trial ? trial->candidates : NULL;
-    float us = plan_guard_predict_us(&proposal->plan), formulas_us = 0;
-    *is_better = false;
-    /* A guide cannot reproduce how a plan moves or groups rows, so only runs can compare them. */
-    if (proposal->judge.taken.id == g->result.baseline) {
-        bool moves_otherwise =
-            plan_head(&proposal->plan)->fragments.n != plan_head(&formulas->plan)->fragments.n;
-        *is_better = all && (moves_otherwise || (trial->winner == CANDIDATE_PROPOSED &&
-                                                 !is_same_plan(g, &proposal->plan, formulas)));
-        return 0;
-    }
-    *is_better = all && (all[CANDIDATE_FORMULAS].failure_count ||
-                         (trial->state != TRIAL_WAITING &&
-                          all[CANDIDATE_PROPOSED].guide.id == proposal->judge.taken.id));
-    /* The model does not foresee skipped blocks and empty inputs, but a measurement shows them.
-     * A proposal must therefore beat both the measured and the predicted time. */
-    if (*is_better || (all && trial->winner == CANDIDATE_FORMULAS &&
-                       us > plan_trial_us(trial, CANDIDATE_FORMULAS)))
-        return 0;
-    if (predict_formulas(task, g, formulas, &formulas_us, err))
-        return err->code;
-    /* A guide does not steer every rewrite, so the model may have priced another plan. */
-    if (g->judge->judge.taken.id != g->result.baseline)
-        formulas_us =
-            all ? plan_trial_us(trial, CANDIDATE_FORMULAS) : plan_guard_predict_us(&formulas->plan);
-    float gain = (float)OPTIMIZATION(learned_plan_gain_percent) / 100;
-    *is_better = formulas_us > us * (all ? 1 + gain : UNMEASURED_GAIN_FACTOR);
-    return 0;
-}
-
-/* On entry, *out is the formulas' plan. It stays unless the model predicts a clear gain. */
-static int plan_proposal(struct task *task, struct guarded_planning *g,
-                         const struct plan_trial *trial, struct plan *out, struct err *err)
-{
-    struct planned formulas = keep_planned(g, out);
-    bool is_better;
-    if (plan_freely(task, g, out, err))
-        return err->code;
-    struct planned proposal = keep_planned(g, out);
-    if (weigh_proposal(task, g, trial, &formulas, &proposal, &is_better, err))
-        return err->code;
-    use_planned(g, is_better ? &proposal : &formulas, out);
-    g->result.kinds = 1u << CANDIDATE_PROPOSED | (is_better ? 0 : 1u << CANDIDATE_FORMULAS);
-    return 0;
-}
-
-uint32_t plan_guard_proposal_runs(const struct plan_trial *trial)
-{
-    const struct trial_candidate *proposed = &trial->candidates[CANDIDATE_PROPOSED];
-    return (uint32_t)proposed->run_count + proposed->failure_count;
-}
-
-/* Shows the formulas' plan with learned estimates, even if the model prefers another plan. */
-static int explain_formulas(struct task *task, struct guarded_planning *g,
-                            const struct plan_trial *trial, struct plan *out, struct err *err)
-{
-    struct planned formulas = keep_planned(g, out);
-    if (plan_freely(task, g, out, err))
-        return err->code;
-    if (is_same_plan(g, out, &formulas))
-        return 0;
-    g->judge->judge.guide = &formulas.judge.taken;
-    int rc = run_planner(task, g, out, err);
-    g->judge->judge.guide = NULL;
+    struct planned first = keep_planned(g, out);
+    uint32_t call_id = plan_guard_identify_call(g->judge->session, g->text, g->len, NULL, 0);
+    bool is_fallback = false;
+    int rc = 0;
+    if (plan_trial_expects_fallback(trial, call_id))
+        rc = plan_exactly(task, g, &trial->candidates[CANDIDATE_FALLBACK].guide, out, &is_fallback,
+                          err);
+    else if (!trial && g->result.is_refuted)
+        rc = plan_proposal(task, g, (struct rival){&first.plan, &first.judge.taken}, out,
+                           &is_fallback, err);
     if (rc)
         return rc;
-    if (!is_same_plan(g, out, &formulas)) { /* A guide does not steer every rewrite. */
-        use_planned(g, &formulas, out);
-        learning_revise_estimates(&g->judge->learning, out, g->arena);
-    }
-    if (!trial || trial->state != TRIAL_DECIDED || trial->winner != CANDIDATE_FORMULAS ||
-        !plan_guard_proposal_runs(trial))
+
+    if (is_fallback) {
+        g->result.kind = CANDIDATE_FALLBACK;
+        if (trial && trial->origin == FALLBACK_EARLIER)
+            g->remark = "an earlier plan, which was measured to be faster";
         return 0;
-    g->remark = "the plan of the cost formulas, which was measured to be faster";
-    return 0;
+    }
+    if (trial && trial->is_judged && trial->winner == CANDIDATE_FIRST)
+        g->remark = "the plan of the cost formulas, which was measured to be faster";
+    return explain_first(task, g, &first, out, err);
 }
 
 static bool has_choices(const struct guarded_planning *g)
@@ -341,61 +323,23 @@ static bool was_rescued(struct guarded_planning *g)
                              memory_key(s, g->result.query_id), bytes, sizeof bytes) > 0;
 }
 
-static void set_limit(struct guarded_plan *guarded, const struct plan_trial *trial)
-{
-    if (!trial)
-        return;
-    enum candidate_kind kind = (enum candidate_kind)__builtin_ctz(guarded->kinds);
-    bool stands_in = guarded->kinds != 1u << kind;
-    guarded->limit_us = stands_in ? 0 : plan_trial_limit_us(trial, kind);
-    guarded->is_on_trial = kind != trial->winner;
-}
-
-/* Asking the model plans the statement twice more. A first execution does that only if one of its
- * estimates is known to be wrong, and leaves long planning to its budget. */
-static bool is_worth_asking_at_once(const struct guarded_planning *g)
-{
-    const struct plan_learning *learning = &g->judge->learning;
-    return g->result.planning_us < LONG_PLANNING_US && learning->store &&
-           row_model_has_moved(learning->store, &learning->result.model);
-}
-
-/* Returns the execution time that repays the model's turn. `model` has the plan's estimates. */
-static float find_turn_us(const struct sql_node *node, const struct guarded_plan *guarded,
-                          const struct plan_trial *trial, const struct row_model *model)
-{
-    if (!plan_trial_awaits_turn(trial) || !plan_guard_store_version(node, LEARNED_ROWS) ||
-        OPTIMIZATION(plan_turn_factor) == OPTIMIZATION_NEVER)
-        return INFINITY;
-    bool is_misjudged = model && row_model_has_moved(learning_store(node), model);
-    float turn_us = guarded->planning_us * (float)OPTIMIZATION(plan_turn_factor);
-    return is_misjudged ? turn_us / MISJUDGED_TURN_DIVISOR : turn_us;
-}
-
 static int consult_memory(struct task *task, struct guarded_planning *g, struct plan *out,
                           struct err *err)
 {
-    const struct session *s = g->judge->session;
+    const struct plan_learning *learning = &g->judge->learning;
+    struct plan_memory *memory = arena_alloc(g->arena, sizeof *memory);
     identify_statement(g);
-    g->result.store_version = plan_guard_store_version(s->node, LEARNED_PLAN_HISTORY);
     g->result.baseline = g->judge->judge.taken.id;
-    g->result.kinds = 1u << CANDIDATE_FORMULAS;
-    g->memory = arena_alloc(g->arena, sizeof *g->memory);
-    plan_guard_load(s->node, LEARNED_PLAN_HISTORY, g->result.key, g->memory);
-    struct plan_trial *trial = plan_memory_find(g->memory, g->result.baseline);
+    g->result.kind = CANDIDATE_FIRST;
+    g->result.stops_early = plan_time_stops_early(out);
+    plan_guard_load(g->judge->session->node, LEARNED_PLAN_HISTORY, g->result.key, memory);
+    const struct plan_trial *trial = plan_memory_find(memory, g->result.baseline);
     g->result.is_timed = plan_trial_wants_times(trial);
-    float turn_us = find_turn_us(s->node, &g->result, trial, &g->judge->learning.result.model);
-    enum candidate_kind kind =
-        g->is_explain && trial ? trial->winner : plan_memory_next(g->memory, trial, turn_us);
-    if (kind == CANDIDATE_EARLIER && trial && plan_earlier(task, g, trial, out, err))
-        return err->code;
-    if (kind == CANDIDATE_PROPOSED && !trial && !is_worth_asking_at_once(g))
-        g->result.kinds |= 1u << CANDIDATE_PROPOSED;
-    else if (kind == CANDIDATE_PROPOSED && plan_proposal(task, g, trial, out, err))
-        return err->code;
-    set_limit(&g->result, trial);
-    bool is_formulas = g->result.kinds >> CANDIDATE_FORMULAS & 1;
-    return g->is_explain && is_formulas ? explain_formulas(task, g, trial, out, err) : 0;
+
+    /* Asking the model plans the statement twice more, so long planning is left to the budget. */
+    g->result.is_refuted = !trial && g->result.planning_us < LONG_PLANNING_US && learning->store &&
+                           row_model_is_refuted(learning->store, &learning->result.model);
+    return g->is_explain ? explain_choice(task, g, trial, out, err) : 0;
 }
 
 bool plan_guard_find_pin(const struct session *s, uint64_t query_id, struct plan_memory *out)
@@ -405,20 +349,35 @@ bool plan_guard_find_pin(const struct session *s, uint64_t query_id, struct plan
                            out);
 }
 
-static int plan_for_review(struct task *task, struct guarded_planning *g, struct plan *out,
-                           struct err *err)
+static int plan_for_goal(struct task *task, struct guarded_planning *g, struct plan *out,
+                         struct err *err)
 {
+    const struct replanning *how = g->again;
     struct session_judge *j = g->judge;
     j->learning.is_slow = true;
-    j->learning.own_store = g->again->own_store;
-    j->learning.only_observes = g->again->only_observes;
-    j->judge.guide = g->again->guide;
-    if (run_planner(task, g, out, err))
-        return err->code;
+    j->learning.own_store = how->own_store;
+    bool is_accepted = true;
+    int rc;
+    if (how->goal == REPLAN_EXACT) {
+        rc = plan_exactly(task, g, how->guide, out, &is_accepted, err);
+    } else if (how->goal == REPLAN_PROPOSAL) {
+        struct rival first = {exec_plan_bytes(how->first->exec), &how->first->guarded->guide,
+                              how->first_us};
+        rc = plan_proposal(task, g, first, out, &is_accepted, err);
+    } else {
+        j->learning.only_observes = how->goal == REPLAN_OBSERVED;
+        j->judge.guide = how->guide;
+        rc = run_planner(task, g, out, err);
+    }
+    if (rc)
+        return rc;
+
     identify_statement(g);
-    g->has_budget = true;
-    g->result.baseline = j->judge.taken.id;
-    g->result.kinds = 1u << (g->again->only_observes ? CANDIDATE_FORMULAS : CANDIDATE_PROPOSED);
+    g->has_budget = j->learning.store != NULL;
+    g->result.baseline = how->first ? how->first->guarded->baseline : j->judge.taken.id;
+    g->result.kind = how->goal == REPLAN_OBSERVED ? CANDIDATE_FIRST : CANDIDATE_FALLBACK;
+    g->result.is_timed = true;
+    g->result.is_rejected = !is_accepted;
     return 0;
 }
 
@@ -426,13 +385,12 @@ static int plan_first(struct task *task, struct guarded_planning *g, struct plan
                       struct err *err)
 {
     struct plan_learning *learning = &g->judge->learning;
-    learning->starts_with_formulas = true;
+    learning->only_observes = true;
     int rc = run_planner(task, g, out, err);
     if (!rc && !learning->result.is_qualified && has_choices(g) && was_rescued(g)) {
         learning->is_slow = true;
         rc = run_planner(task, g, out, err);
     }
-    learning->starts_with_formulas = false;
     return rc;
 }
 
@@ -442,7 +400,7 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
     const struct session *s = g->judge->session;
     g->pins_version = plan_guard_store_version(s->node, LEARNED_PLAN_PINS);
     if (g->again)
-        return plan_for_review(task, g, out, err);
+        return plan_for_goal(task, g, out, err);
     if (!g->text || g->options->seed || g->judge->judge.given || !learning_store(s->node))
         return run_planner(task, g, out, err);
     if ((g->pins_version || plan_pin_exists(&s->view)) && !g->ignores_pin) {
@@ -451,7 +409,7 @@ int plan_guard_plan(struct task *task, struct guarded_planning *g, struct plan *
         if (plan_guard_find_pin(s, g->result.query_id, pin))
             return plan_pinned(task, g, &pin->trials->candidates->guide, out, err);
     }
-    if (g->options->for_cursor || g->options->tables_only || g->options->kept_partitions ||
+    if (g->options->tables_only || g->options->kept_partitions ||
         OPTIMIZATION(plan_trial_rows) == OPTIMIZATION_NEVER)
         return run_planner(task, g, out, err);
     struct cpu_clock clock = {0};
@@ -470,7 +428,7 @@ void plan_guard_keep(const struct guarded_planning *g, struct cached_plan *plan)
 {
     plan->pins_version = g->pins_version;
     if (g->has_budget && plan->flags & PLAN_READ_ONLY)
-        plan->budget_us = 1 + plan_guard_predict_us(exec_plan_bytes(plan->exec)) *
+        plan->budget_us = 1 + plan_time_predict_us(exec_plan_bytes(plan->exec)) *
                                   (float)OPTIMIZATION(plan_budget_percent) / 100;
     if (!g->result.key)
         return;
@@ -478,23 +436,7 @@ void plan_guard_keep(const struct guarded_planning *g, struct cached_plan *plan)
     plan->guarded->guide = g->judge->judge.taken;
 }
 
-static bool is_next(const struct sql_node *node, const struct cached_plan *plan)
-{
-    struct guarded_plan *guarded = plan->guarded;
-    struct plan_memory memory;
-    uint64_t version = plan_guard_store_version(node, LEARNED_PLAN_HISTORY);
-    if (!version || version == guarded->store_version)
-        return true;
-    guarded->store_version = version;
-    plan_guard_load(node, LEARNED_PLAN_HISTORY, guarded->key, &memory);
-    const struct plan_trial *trial = plan_memory_find(&memory, guarded->baseline);
-    set_limit(guarded, trial);
-    float turn_us = find_turn_us(node, guarded, trial, learning_estimates(plan->learned));
-    return guarded->kinds >> plan_memory_next(&memory, trial, turn_us) & 1;
-}
-
 bool plan_guard_is_current(const struct sql_node *node, const struct cached_plan *plan)
 {
-    return plan->pins_version == plan_guard_store_version(node, LEARNED_PLAN_PINS) &&
-           (!plan->guarded || !plan->guarded->is_timed || is_next(node, plan));
+    return plan->pins_version == plan_guard_store_version(node, LEARNED_PLAN_PINS);
 }

@@ -401,18 +401,27 @@ static int plan_as_usual(struct task *task, struct session *s, struct portal *p,
     return 0;
 }
 
-/* Works like plan_as_usual, but prefers the plan that the review of a budget has chosen. */
+/* Works like plan_as_usual, but prefers the plan that the review of a budget has chosen, or the
+ * statement's fallback if the call should run that. */
 static int plan_prepared(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     if (plan_as_usual(task, s, p, err))
         return err->code;
-    struct cached_plan *next = portal_budget_take_plan(p);
-    if (!next)
+    if (!p->budget && !p->plan->guarded)
         return 0;
+
+    struct cached_plan *next = portal_budget_take_plan(p);
+    if (next) {
+        cached_plan_unref(p->plan);
+        p->plan = next;
+    } else if (portal_trial_choose(task, s, p, err)) {
+        return err->code;
+    }
+    if (!p->plan->guarded || p->plan->guarded->kind == CANDIDATE_FIRST)
+        return 0;
+
     bool stale;
-    cached_plan_unref(p->plan);
-    p->plan = next;
-    if (use_objects(task, s, next, &stale, err))
+    if (use_objects(task, s, p->plan, &stale, err))
         return err->code;
     return stale ? plan_prepared(task, s, p, err) : 0;
 }

@@ -10,6 +10,8 @@
 #include "executor/exec_limit.h"
 #include "server/monitor/plan_outline.h"
 #include "server/query/learn/learning.h"
+#include "server/query/portal/retry_point.h"
+#include "server/sequence/sequence.h"
 
 enum {
     /* Planning takes longer for more operators, so the least budget grows beyond this many. */
@@ -35,16 +37,47 @@ struct review {
 
 /* Even an immutable routine can send a notice or catch the cancellation. A literal such as 'now'
  * would get another value in a new plan. */
-bool portal_may_abandon(const struct portal *p)
+bool portal_may_abandon(const struct portal *p, const struct catalog_view *view)
 {
     const struct cached_plan *plan = p->plan;
     for (uint32_t i = 0; i < plan->n_depends; i++) {
-        const struct cat_object *object = catalog_view_object(&p->view, plan->depends[i]);
+        const struct cat_object *object = catalog_view_object(view, plan->depends[i]);
         if (object && object->function)
             return false;
     }
     return (p->prepared || p->planner) && plan->flags & PLAN_READ_ONLY && !plan->momentary &&
            !(plan->flags & (PLAN_VOLATILE | PLAN_CALLS_STABLE));
+}
+
+struct portal_budget *portal_budget_get(struct portal *p)
+{
+    if (!p->budget)
+        p->budget = arena_new(&p->arena, struct portal_budget);
+    return p->budget;
+}
+
+uint64_t portal_budget_identify(const struct catalog_view *view, struct cached_plan *plan)
+{
+    if (!plan->outline)
+        plan->outline = plan_outline_create(view, plan->exec, &plan->arena);
+    return plan->outline->id;
+}
+
+struct plan_attempt portal_budget_add_attempt(struct portal *p, struct run_time time)
+{
+    struct portal_budget *budget = portal_budget_get(p);
+    const struct guarded_plan *guarded = (budget->observed ? budget->observed : p->plan)->guarded;
+    struct plan_attempt attempt = {guarded->guide, portal_budget_identify(&p->view, p->plan), time};
+
+    /* A review of the fallback can lead back to the first plan. */
+    enum candidate_kind kind =
+        attempt.plan_id == budget->first_plan_id ? CANDIDATE_FIRST : guarded->kind;
+    if (kind == CANDIDATE_FIRST)
+        budget->first_plan_id = attempt.plan_id;
+    budget->run.attempts[kind] = attempt;
+    budget->run.baseline = guarded->baseline;
+    budget->run.total_us += time.us;
+    return attempt;
 }
 
 /* ---- planning again ---- */
@@ -61,9 +94,7 @@ static int replan(struct review *r, struct replanning how, struct cached_plan **
 
 static uint64_t identify(const struct portal *p, struct cached_plan *plan)
 {
-    if (!plan->outline)
-        plan->outline = plan_outline_create(&p->view, plan->exec, &plan->arena);
-    return plan->outline->id;
+    return portal_budget_identify(&p->view, plan);
 }
 
 static bool has_running_steps(const struct portal *p, const struct cached_plan *plan)
@@ -83,7 +114,7 @@ static bool is_running_plan(const struct portal *p, struct cached_plan *plan)
 
 static double predict_us(const struct cached_plan *plan)
 {
-    return (double)plan_guard_predict_us(exec_plan_bytes(plan->exec));
+    return (double)plan_time_predict_us(exec_plan_bytes(plan->exec));
 }
 
 /* Sets budget->observed, unless the plan cannot be reproduced. Plans of small tables are made
@@ -100,11 +131,13 @@ static int observe(struct review *r)
         return 0;
     }
     const struct guarded_plan *running = p->plan->guarded;
-    struct replanning how = {.only_observes = true, .guide = running ? &running->guide : NULL};
+    bool is_fallback = running && running->kind == CANDIDATE_FALLBACK;
+    struct replanning how = {is_fallback ? REPLAN_EXACT : REPLAN_OBSERVED,
+                             running ? &running->guide : NULL};
     if (replan(r, how, &plan))
         return r->err.code;
     if (running) {
-        plan->guarded->kinds = running->kinds;
+        plan->guarded->kind = running->kind;
         plan->guarded->baseline = running->baseline;
     }
     if (is_running_plan(p, plan))
@@ -162,15 +195,12 @@ static void prepare_restart(struct review *r, struct cached_plan *next, double t
     struct portal *p = r->portal;
     struct portal_budget *budget = p->budget;
     const struct guarded_plan *guarded = budget->observed->guarded;
-    if (!budget->first)
+    struct plan_attempt attempt =
+        portal_budget_add_attempt(p, (struct run_time){TIME_AT_LEAST, (float)r->used_us});
+    if (!budget->first) {
         budget->first = cached_plan_ref(p->plan);
-    if (!budget->is_rescuing)
-        budget->overrun = (struct plan_overrun){.kinds = guarded->kinds,
-                                                .guide = guarded->guide,
-                                                .plan_id = identify(p, p->plan),
-                                                .total_us = (float)total_us};
-    budget->overrun.lost_us += (float)r->used_us;
-    budget->overrun.needs_guide |= r->counts.is_transient;
+        budget->given_up = attempt;
+    }
     budget->restarts[budget->restart_count++] =
         (struct explain_restart){.used_ms = r->used_us / 1e3,
                                  .predicted_ms = predict_us(p->plan) / 1e3,
@@ -179,7 +209,6 @@ static void prepare_restart(struct review *r, struct cached_plan *next, double t
                                  .estimated_rows = r->counts.estimated_rows,
                                  .found_rows = r->counts.found_rows};
     next->guarded->baseline = guarded->baseline;
-    next->guarded->is_timed = true;
     budget->next = cached_plan_ref(next);
     budget->view_stamp = p->host.session->view_state.stamp;
 }
@@ -208,10 +237,8 @@ static int review_plan(void *arg)
     struct review *r = arg;
     struct portal *p = r->portal;
     struct cached_plan *next;
-    if (!p->budget) {
-        p->budget = arena_new(&p->arena, struct portal_budget);
+    if (!portal_budget_get(p)->own_store)
         p->budget->own_store = learned_store_create();
-    }
     if (observe(r))
         return r->err.code;
     r->is_last = !p->budget->observed;
@@ -227,13 +254,25 @@ static int review_plan(void *arg)
     return rc;
 }
 
+/* The plan is not marked as volatile for the check of a domain inside an array or a record. */
+static bool has_used_sequence(const struct session *s)
+{
+    return s->retry_point && s->retry_point->sequence_calls != sequence_call_count(s);
+}
+
+static bool may_restart(const struct portal *p)
+{
+    return portal_may_abandon(p, &p->view) && may_take_back_rows(p) &&
+           !p->snapshot.caller_restarts && !has_used_sequence(p->host.session);
+}
+
 /* If planning fails, the running plan is still right. The execution notices a cancellation. */
 static uint64_t review_execution(struct task *task, void *portal, uint64_t used_ns)
 {
     struct portal *p = portal;
     struct review r = {task, p, (double)used_ns / 1000,
                        .is_forced = OPTIMIZATION(plan_budget_retry)};
-    if (!portal_may_abandon(p) || !may_take_back_rows(p) || p->snapshot.caller_restarts)
+    if (!may_restart(p))
         return EXEC_LIMIT_NEVER;
     if (!r.is_forced && !learning_is_worth_review(exec_plan_bytes(p->plan->exec), p->exec))
         return 2 * used_ns;
@@ -245,10 +284,63 @@ static uint64_t review_execution(struct task *task, void *portal, uint64_t used_
     return rc || r.is_last || r.is_forced ? EXEC_LIMIT_NEVER : 2 * used_ns;
 }
 
+/* ---- limits ---- */
+
+static bool is_forced_to_abandon(const struct portal *p)
+{
+    return OPTIMIZATION(abandoned_plan) && p->plan->guarded && !p->planner && !p->is_retried;
+}
+
+static uint64_t abandon_execution(struct task *task, void *portal, uint64_t used_ns)
+{
+    struct portal *p = portal;
+    if (!may_restart(p) || !rewind_output(p))
+        return EXEC_LIMIT_NEVER;
+    portal_budget_get(p)->has_reached_limit = true;
+    const struct sql_node *node = p->host.session->node;
+    const struct guarded_plan *guarded = p->plan->guarded;
+    if (is_forced_to_abandon(p) ||
+        learning_is_new_warning(node, hash_combine(guarded->key, guarded->guide.id)))
+        log_event(node->log, LOG_INFO, "plan_abandoned",
+                  LOG_I64("queryid", (int64_t)guarded->query_id),
+                  LOG_U64("limit_us", used_ns / 1000));
+    if (is_forced_to_abandon(p))
+        return EXEC_LIMIT_STOP;
+
+    /* The first plan runs to its end once the fallback has proved no better. */
+    struct plan_choice *choice = &p->budget->choice;
+    portal_budget_add_attempt(p, (struct run_time){TIME_AT_LEAST, (float)used_ns / 1000});
+    choice->kind = choice->kind == CANDIDATE_FIRST ? CANDIDATE_FALLBACK : CANDIDATE_FIRST;
+    choice->limits_us[CANDIDATE_FIRST] = INFINITY;
+    return EXEC_LIMIT_STOP;
+}
+
+/* Returns false if the plan has no limit, and so keeps its budget. */
+static bool start_limit(struct portal *p)
+{
+    struct exec_budget limit = {.review = abandon_execution, .ctx = p};
+    const struct portal_budget *budget = p->budget;
+    bool is_chosen = budget && budget->baseline && !budget->is_rescuing;
+    double us = is_chosen ? (double)budget->choice.limits_us[budget->choice.kind] : 0;
+    if (is_forced_to_abandon(p))
+        limit.check_count = 1;
+    else if (us <= 0)
+        return false;
+
+    us = fmax(us, (double)OPTIMIZATION(abandoned_plan_us));
+    limit.cpu_ns = (uint64_t)(1000 * fmin(us, (double)OPTIMIZATION_NEVER));
+    if (us < (double)OPTIMIZATION_NEVER || limit.check_count)
+        exec_limit_set_budget(p->exec, limit);
+    return true;
+}
+
 /* ---- the portal ---- */
 
 void portal_budget_start(struct portal *p)
 {
+    if (start_limit(p))
+        return;
+
     const struct cached_plan *plan = p->plan;
     uint32_t restart_count = p->budget ? p->budget->restart_count : 0;
     if (plan->budget_us <= 0 || plan->literal_typmods || restart_count == PLAN_RESTARTS_MAX)
@@ -269,7 +361,7 @@ void portal_budget_start(struct portal *p)
 
 bool portal_budget_wants_restart(const struct portal *p)
 {
-    return p->budget && p->budget->next;
+    return p->budget && (p->budget->next || p->budget->has_reached_limit);
 }
 
 struct cached_plan *portal_budget_take_plan(struct portal *p)
@@ -285,29 +377,13 @@ struct cached_plan *portal_budget_take_plan(struct portal *p)
         cached_plan_unref(next);
     cached_plan_unref(budget->observed);
     budget->observed = budget->next = NULL;
+    budget->has_reached_limit = false;
     return budget->is_rescuing ? next : NULL;
 }
 
 struct learned_plan *portal_budget_find_estimates(const struct portal *p)
 {
     return (p->budget && p->budget->observed ? p->budget->observed : p->plan)->learned;
-}
-
-void portal_budget_note_rescue(struct portal *p, struct plan_run *run)
-{
-    struct session *s = p->host.session;
-    const struct guarded_plan *guarded = p->plan->guarded;
-    run->overrun = &p->budget->overrun;
-    plan_guard_note_rescue(s, guarded, run, p->planner ? p->planner->text : p->prepared->text,
-                           p->planner ? p->planner->len : p->prepared->len);
-    log_event(s->node->log, LOG_INFO, "plan_rescued",
-              LOG_I64("queryid", (int64_t)guarded->query_id),
-              LOG_U64("restarts", p->budget->restart_count),
-              LOG_U64("lost_us", (uint64_t)run->overrun->lost_us),
-              LOG_U64("expected_us", (uint64_t)run->overrun->total_us),
-              LOG_U64("new_us", (uint64_t)run->us));
-    /* A cached plan of small tables does not follow the plan history. */
-    p->budget->first->outgrown = true;
 }
 
 void portal_budget_release(struct portal *p)
@@ -317,6 +393,7 @@ void portal_budget_release(struct portal *p)
     cached_plan_unref(p->budget->observed);
     cached_plan_unref(p->budget->next);
     cached_plan_unref(p->budget->first);
-    learned_store_destroy(p->budget->own_store);
+    if (p->budget->own_store)
+        learned_store_destroy(p->budget->own_store);
     p->budget = NULL;
 }

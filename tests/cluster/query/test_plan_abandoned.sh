@@ -52,4 +52,12 @@ for rows in 'TABLE hidden' 'SELECT !!! id FROM t WHERE id < 3' 'SELECT id::check
     check "no restart repeats the notices of $rows" 90 \
         "$(yes "$query" | head -n 30 | sql "$(node_url 1)" 2>&1 | grep -c 'NOTICE:  called')"
 done
+q "CREATE SEQUENCE checks; CREATE DOMAIN counted AS int CHECK (nextval('checks') > 0 AND VALUE >= 0);
+   CREATE TYPE pair AS (n counted)"
+for value in "(('{' || id || '}')::counted[])[1]" "(('(' || id || ')')::pair).n" '(ARRAY[id]::counted[])[1]'; do
+    query="WITH c (n) AS MATERIALIZED (SELECT $value FROM t WHERE id < 3) SELECT count(*) FROM c JOIN t ON t.v = c.n;"
+    q "ALTER SEQUENCE checks RESTART"
+    yes "$query" | head -n 30 | sql "$(node_url 1)" >/dev/null
+    check "no restart repeats the check of $value" 90 "$(q 'SELECT last_value FROM checks')"
+done
 end_rounds

@@ -22,7 +22,7 @@ FIRST=$(late 'arrived > promised')
 check 'the formulas bet on the index' 1 "$(has parcels_sent_idx "EXPLAIN $FIRST")"
 check 'they have no budget' "$LATE 0" "$(q "SET cost_model = analytic; $FIRST") $(rescues)"
 check 'a buffered row is sent once' "$LATE 1" "$(q "$FIRST") $(rescues)"
-check 'the next execution starts with the new plan' "$LATE 1" "$(q "$FIRST") $(rescues)"
+check 'the next execution needs no rescue' "$LATE 1" "$(q "$FIRST") $(rescues)"
 check 'EXPLAIN has what was learned' 1 "$(has 'Seq Scan on parcels .* rows=3 ' "EXPLAIN $FIRST")"
 check 'the rescue is logged' 1 "$(grep -c plan_rescued "$(node_store 1).log")"
 check 'EXPLAIN ANALYZE tells when and why' 3 \
@@ -39,11 +39,20 @@ PINNED=$(late 'arrived * 3 > promised * 3')
 q "EXPLAIN (PIN) $PINNED" >/dev/null
 check 'a pinned plan stays' "$LATE 4" "$(q "$PINNED") $(rescues)"
 
+# predicted ROWS [TAIL] prints the predicted microseconds of a query whose subquery reads the whole table.
+predicted() {
+    sql "$(node_url 1)" -c "SET cost_model = analytic; EXPLAIN ANALYZE SELECT FROM parcels o WHERE id < $1
+        AND (id = 0 OR (SELECT count(*) FROM parcels WHERE promised < arrived + o.id + 9) > 0) ${2:-}" |
+        awk '/^Predicted Time/ { print int(1000 * $3) }'
+}
+check 'a subplan counts as often as it runs' 1 "$(($(predicted 40) > 10 * $(predicted 2)))"
+check 'which is rarely below a LIMIT' 1 "$(($(predicted 400 'LIMIT 1') < $(predicted 40)))"
+
 q 'CREATE ROLE tenant; GRANT SELECT ON parcels TO tenant; ALTER TABLE parcels ENABLE ROW LEVEL SECURITY;
    CREATE POLICY own ON parcels USING (sent <> 60000)' >/dev/null
 HIDDEN=$(late 'promised < arrived')
 check 'a query under row security is rescued' '7 90000 5' "$(q "SET ROLE tenant; $HIDDEN") $(rescues)"
-check 'and starts with the new plan next time' '7 90000 5' "$(q "SET ROLE tenant; $HIDDEN") $(rescues)"
+check 'and needs no rescue next time' '7 90000 5' "$(q "SET ROLE tenant; $HIDDEN") $(rescues)"
 check 'but its row counts are forgotten' 1 "$(has 'Seq Scan on parcels .* rows=30000 ' "SET ROLE tenant; EXPLAIN $HIDDEN")"
 
 stop_cluster

@@ -1,5 +1,6 @@
-/* Tests the decisions of plan memory with given times. The state passes through the codec between
- * executions, as it does in a node. */
+/* Tests the choices of plan memory on a model of a statement, whose plans do a given amount of work
+ * for each value. The state passes through the codec between calls, as it does in a node. */
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,295 +10,287 @@
 #include "base/prng.h"
 #include "planner/cost/plan_memory_codec.h"
 
-enum { OLD = 1, NEW, FORMULAS, PLANS, SEEDS = 200 };
+enum { FIRST = CANDIDATE_FIRST, FALLBACK = CANDIDATE_FALLBACK, BASELINE = 7, OTHER = 8 };
+enum { SEEDS = 200, WINDOW_CALLS = 20, WINDOW_SLACK_US = 20000, STREAM_CALLS = 300 };
+enum { BUDGET_US = 10000, LIMIT_US_MIN = 2000 };
 
-struct statement {
-    struct buf stored;
-    struct plan_memory memory;
-    struct prng prng;
-    uint64_t proposal, formulas, data_version;
-    float us[PLANS];
-    uint32_t noise_percent, runs[PLANS];
-    bool is_short, is_warm, fails[PLANS], is_canceled, may_abandon, is_retried;
-    float total_us, turn_us;
-    uint32_t proposal_count;
+struct value {
+    uint32_t id;
+    float us[CANDIDATE_KINDS];
+    /* How each plan ends after its work. TIME_AT_LEAST stands for a timeout behind a lock. */
+    enum time_kind ends[CANDIDATE_KINDS];
 };
 
-static void execute(struct statement *s)
+struct statement {
+    struct plan_memory memory;
+    struct plan_call call;
+    uint64_t data_version;
+    uint32_t starts[CANDIDATE_KINDS], error_count;
+};
+
+static struct value make_value(uint32_t id, float first_us, float fallback_us)
 {
-    const struct plan_trial *trial = plan_memory_find(&s->memory, s->formulas);
-    enum candidate_kind kind = plan_memory_next(&s->memory, trial, s->turn_us);
-    s->proposal_count += kind == CANDIDATE_PROPOSED;
-    uint64_t plan = kind == CANDIDATE_PROPOSED ? s->proposal : s->formulas;
-    if (kind == CANDIDATE_EARLIER)
-        plan = trial->candidates[kind].guide.id;
-    float noise = (float)prng_below(&s->prng, s->noise_percent + 1) / 100;
-    struct plan_run run = {.baseline = s->formulas,
-                           .kinds =
-                               1u << kind | (plan == s->formulas ? 1u << CANDIDATE_FORMULAS : 0),
-                           .guide = &(struct plan_guide){.id = plan},
-                           .plan_id = plan,
-                           .data_version = s->data_version,
-                           .weight = 1,
-                           .us = s->us[plan] * (1 + noise),
-                           .is_failed = s->fails[plan],
-                           .is_canceled = s->fails[plan] && s->is_canceled,
-                           .is_warm = s->is_warm,
-                           .is_expensive = !s->is_short};
-    float limit_us =
-        trial && s->may_abandon && !s->is_retried ? plan_trial_limit_us(trial, kind) : 0;
-    s->is_retried = run.is_abandoned = limit_us > 0 && run.us > limit_us && run.kinds == 1u << kind;
-    run.us = run.is_abandoned ? limit_us : run.us;
-    s->total_us += run.us;
-    s->runs[plan]++;
-    if (plan_memory_note(&s->memory, &run) != MEMORY_UNCHANGED) {
-        buf_reset(&s->stored);
-        plan_memory_encode(&s->memory, &s->stored);
-    }
-    assert_true(plan_memory_decode(s->stored.data, s->stored.len, &s->memory));
-    if (s->is_retried)
-        execute(s);
+    return (struct value){
+        id, {[FIRST] = first_us, [FALLBACK] = fallback_us}, {TIME_EXACT, TIME_EXACT}};
 }
 
-/* Returns how many of `count` executions used `plan`. */
-static uint32_t count_runs(struct statement *s, uint32_t count, uint64_t plan)
-{
-    s->runs[plan] = 0;
-    while (count--)
-        execute(s);
-    return s->runs[plan];
-}
-
-static struct statement *start(float new_us, float formulas_us)
+/* The first plan is an ordered scan under a LIMIT. */
+static struct statement *start(bool may_restart)
 {
     static struct statement s;
-    buf_done(&s.stored);
     s = (struct statement){
-        .proposal = NEW, .formulas = FORMULAS, .us = {[NEW] = new_us, [FORMULAS] = formulas_us}};
-    prng_init(&s.prng, 1);
+        .call = {.predicted_us = 100, .may_restart = may_restart, .stops_early = true}};
     return &s;
 }
 
-static void test_slower_plan_runs_at_most_five_times(void **state)
+static void add_attempt(struct statement *s, struct plan_run *run, enum candidate_kind kind,
+                        struct run_time time)
 {
+    uint64_t id = kind == CANDIDATE_FIRST ? BASELINE : OTHER;
+    run->attempts[kind] = (struct plan_attempt){{.id = id}, id, time};
+    run->total_us += time.us;
+    s->starts[kind]++;
+}
+
+/* Does what the portal does before a call. The model always proposes the other plan. */
+static struct plan_choice choose(struct statement *s, const struct value *v)
+{
+    const struct plan_trial *trial = plan_memory_find(&s->memory, BASELINE);
+    struct plan_offer offer = {FALLBACK_PROPOSAL, &(struct plan_guide){.id = OTHER}, OTHER,
+                               v->us[FALLBACK]};
+    if (trial && plan_trial_wants_proposal(trial, 0))
+        trial = plan_memory_offer(&s->memory, BASELINE, &offer, 0);
+    s->call.id = v->id;
+    return plan_trial_choose(trial, &s->call);
+}
+
+static void pass_through_codec(struct plan_memory *memory)
+{
+    struct buf bytes = {0};
+    plan_memory_encode(memory, &bytes);
+    assert_true(plan_memory_decode(bytes.data, bytes.len, memory));
+    buf_done(&bytes);
+}
+
+/* Returns the work of all attempts. */
+static float execute(struct statement *s, struct value v)
+{
+    struct plan_choice choice = choose(s, &v);
+    struct plan_run run = {BASELINE, v.id, .data_version = s->data_version};
+    enum candidate_kind kind = choice.kind;
+    run.is_rescue = s->call.may_restart && kind == CANDIDATE_FIRST &&
+                    choice.limits_us[FIRST] <= 0 && v.us[FIRST] > BUDGET_US + 1.5f * v.us[FALLBACK];
+    if (run.is_rescue)
+        choice.limits_us[FIRST] = BUDGET_US;
+
+    while (s->call.may_restart && choice.limits_us[kind] > 0) {
+        float limit_us = fmaxf(choice.limits_us[kind], LIMIT_US_MIN);
+        if (v.us[kind] <= limit_us)
+            break;
+        add_attempt(s, &run, kind, (struct run_time){TIME_AT_LEAST, limit_us});
+        kind = kind == CANDIDATE_FIRST ? CANDIDATE_FALLBACK : CANDIDATE_FIRST;
+        choice.limits_us[FIRST] = INFINITY;
+    }
+    add_attempt(s, &run, kind, (struct run_time){(uint8_t)v.ends[kind], v.us[kind]});
+    s->error_count += v.ends[kind] == TIME_FAILED;
+
+    run.is_expensive = run.total_us >= 1000;
+    plan_memory_note(&s->memory, &run);
+    pass_through_codec(&s->memory);
+    return run.total_us;
+}
+
+/* Returns how many of `count` calls started the plan `kind`. */
+static uint32_t count_starts(struct statement *s, uint32_t count, struct value v, int kind)
+{
+    s->starts[kind] = 0;
+    while (count--)
+        execute(s, v);
+    return s->starts[kind];
+}
+
+/* ---- streams ---- */
+
+struct stream {
+    struct prng prng;
+    float scan_us;         /* The work of the fallback, which reads the whole table. */
+    uint32_t rare_percent; /* It changes from time to time. */
+};
+
+/* A value's work follows from its ID, which also stands for the user. */
+static struct value draw_value(struct stream *stream, bool is_rare)
+{
+    struct prng *prng = &stream->prng;
+    uint32_t id = (uint32_t)prng_below(prng, prng_below(prng, 2) ? 4 : 1000) * 2 + is_rare;
+    float first_us = is_rare ? stream->scan_us * (float)(1 + id % 23) / 2 : (float)(50 + id % 700);
+    float noise = 0.95f + (float)prng_below(prng, 100) / 1000;
+    struct value v = make_value(id, first_us * noise, stream->scan_us * noise);
+
+    uint64_t mishap = prng_below(prng, 20);
+    if (mishap < 2)
+        v.ends[FIRST] = v.ends[FALLBACK] = mishap ? TIME_FAILED : TIME_AT_LEAST;
+    return v;
+}
+
+static void test_no_window_takes_twice_the_work_of_the_first_plan(void **state)
+{
+    double all_us = 0, all_first_us = 0;
     for (uint32_t seed = 0; seed < SEEDS; seed++) {
-        struct statement *s = start((float)(1210 + seed * seed), 1000);
-        prng_init(&s->prng, seed);
-        s->noise_percent = 15;
-        assert_in_range(count_runs(s, 60, NEW), 2, TRIAL_RUNS_MAX);
-        assert_true(s->memory.trials->saved_us < 0);
+        struct statement *s = start(seed % 3);
+        struct stream stream = {.scan_us = (float)(1000 << seed % 11)};
+        float excess_us[STREAM_CALLS];
+        prng_init(&stream.prng, seed);
+        uint64_t rare_head = prng_below(&stream.prng, 2) ? 1 : prng_below(&stream.prng, 100);
+        for (uint32_t i = 0; i < STREAM_CALLS; i++) {
+            if (i % 50 == 0)
+                stream.rare_percent = (uint32_t)prng_below(&stream.prng, 5) * 25;
+            bool is_rare = i < rare_head || prng_below(&stream.prng, 100) < stream.rare_percent;
+            struct value v = draw_value(&stream, is_rare);
+            float us = execute(s, v), window_us = 0;
+            excess_us[i] = us - 2 * v.us[FIRST];
+            all_us += (double)us;
+            all_first_us += (double)v.us[FIRST];
+
+            for (uint32_t k = 0; i + 1 >= WINDOW_CALLS && k < WINDOW_CALLS; k++)
+                window_us += excess_us[i - k];
+            if (window_us > WINDOW_SLACK_US)
+                fail_msg("seed %u, call %u: %.0f us too much", seed, i, (double)window_us);
+        }
     }
+    assert_true(all_us < 0.6 * all_first_us);
 }
 
-static void test_faster_plan_stays(void **state)
+/* ---- single rules ---- */
+
+static void test_rescue_gives_no_verdict(void **state)
 {
-    struct statement *s = start(100, 1000);
-    assert_int_equal(count_runs(s, 101, NEW), 100);
-    assert_int_equal(s->memory.trials->saved_us, 100 * 900);
-    /* Repeated trials lose less than 2% of the time. */
-    assert_in_range(count_runs(s, 9000, FORMULAS), 1, 20);
+    struct statement *s = start(true);
+    struct value rare = make_value(1, 100000, 30000);
+    assert_int_equal(execute(s, rare), BUDGET_US + 30000);
+    assert_int_equal(count_starts(s, 50, make_value(2, 900, 30000), FALLBACK), 0);
+    assert_int_equal(execute(s, make_value(3, 100000, 30000)), 60000);
+
+    /* The first plan has not yet had as much time for this value as the fallback needs. */
+    assert_int_equal(execute(s, rare), 60000);
+    assert_int_equal(count_starts(s, 50, rare, FIRST), 0);
+    assert_false(s->memory.trials->has_saving);
 }
 
-static void test_cold_first_run_does_not_decide(void **state)
+static void test_comparisons_are_repeated(void **state)
 {
-    struct statement *s = start(1e6f, 1000);
-    execute(s);
-    s->us[NEW] = 700;
-    assert_int_equal(count_runs(s, 40, FORMULAS), TRIAL_RUNS_MAX);
-}
+    struct statement *s = start(true);
+    assert_in_range(count_starts(s, 1000, make_value(1, 100000, 30000), FIRST), 10, 20);
+    assert_in_range(count_starts(s, 200, make_value(1, 900, 30000), FALLBACK), 0, 64);
 
-static void test_winner_becomes_slower(void **state)
-{
-    for (uint32_t us = 1210; us < 100000; us *= 2) {
-        struct statement *s = start(500, 1000);
-        count_runs(s, 20, NEW);
-        s->us[NEW] = (float)us;
-        assert_in_range(count_runs(s, 50, NEW), TRIAL_DRIFT_RUNS, TRIAL_RUNS_MAX);
-    }
-}
-
-static void test_new_data_favors_the_loser(void **state)
-{
-    struct statement *s = start(500, 1000);
-    count_runs(s, 20, NEW);
-    s->us[FORMULAS] = 400;
+    count_starts(s, 5, make_value(1, 100000, 30000), FIRST);
     s->data_version++;
-    assert_in_range(count_runs(s, 50, NEW), 2, TRIAL_RUNS_MAX);
+    assert_in_range(count_starts(s, 50, make_value(1, 900, 30000), FALLBACK), 0, 1);
 }
 
-static struct statement *start_after_short_plan(void)
+static void test_saving_needs_a_finished_run(void **state)
 {
-    struct statement *s = start(5000, 0);
-    s->us[OLD] = 50;
-    s->proposal = s->formulas = OLD;
-    s->is_short = true;
-    assert_int_equal(count_runs(s, 10, OLD), 10);
-    assert_false(plan_trial_wants_times(s->memory.trials));
-    s->proposal = s->formulas = NEW;
-    s->is_short = false;
-    return s;
+    struct statement *s = start(false);
+    assert_int_equal(count_starts(s, 11, make_value(1, 40000, 1000), FALLBACK), 10);
+    assert_int_equal(s->memory.trials->saved_us, 10 * 39000);
 }
 
-static void test_returns_to_earlier_plan(void **state)
+static void test_slow_fallback_runs_once(void **state)
 {
-    struct statement *s = start_after_short_plan();
-    assert_in_range(count_runs(s, 50, NEW), 2, TRIAL_RUNS_MAX);
-    plan_trial_exclude_earlier(s->memory.trials);
-    assert_int_equal(count_runs(s, 50, NEW), 50);
-}
-
-static void test_other_constants_keep_their_own_plan(void **state)
-{
-    struct statement *s = start_after_short_plan();
-    s->us[OLD] = 50000;
-    assert_int_equal(count_runs(s, 50, OLD), 1);
-    s->proposal = s->formulas = OLD;
-    s->is_short = true;
-    assert_int_equal(count_runs(s, 10, OLD), 10);
-}
-
-static void test_failing_challenger_runs_once(void **state)
-{
-    for (int is_canceled = 0; is_canceled < 2; is_canceled++) {
-        struct statement *s = start(500, 600);
-        s->fails[FORMULAS] = true;
-        s->is_canceled = is_canceled;
-        assert_int_equal(count_runs(s, 20, FORMULAS), 1);
-        s->data_version++;
-        assert_int_equal(count_runs(s, 5000, FORMULAS), 0);
-        assert_true(s->memory.trials->saved_us >= 0);
+    for (int may_restart = 0; may_restart < 2; may_restart++) {
+        struct statement *s = start(may_restart);
+        struct value v = make_value(1, 5000, 50000);
+        assert_int_equal(count_starts(s, 60, v, FALLBACK), 1);
+        assert_int_equal(s->memory.trials->saved_us, may_restart ? -5000 : -45000);
+        assert_false(plan_trial_expects_fallback(s->memory.trials, v.id));
     }
 }
 
-static void test_failing_proposal_is_given_up(void **state)
+static void test_cold_run_does_not_decide(void **state)
 {
-    for (uint32_t variant = 0; variant < 80; variant++) {
-        struct statement *s = start(500, 1000);
-        s->is_short = variant & 1;
-        s->is_canceled = variant & 2;
-        count_runs(s, variant / 4, NEW);
-        s->fails[NEW] = true;
-        assert_in_range(count_runs(s, 500, NEW), 1, 2);
+    struct statement *s = start(false);
+    struct value cold = make_value(1, 1e6f, 20000);
+    cold.ends[FIRST] = TIME_COLD;
+    execute(s, cold);
+    assert_in_range(count_starts(s, 50, make_value(1, 5000, 20000), FALLBACK), 0, 1);
+}
+
+static void test_write_uses_the_fallback_for_new_values_unless_it_stops_early(void **state)
+{
+    for (int stops_early = 0; stops_early < 2; stops_early++) {
+        struct statement *s = start(false);
+        s->call.stops_early = stops_early;
+        for (uint32_t id = 0; id < 50; id++)
+            execute(s, make_value(id, 100000, 5000));
+        assert_int_equal(s->starts[FIRST], stops_early ? 50 : 5);
     }
 }
 
-static void test_only_working_plan_is_found_after_many_failures(void **state)
+static void test_fallback_near_the_best_case_suits_all_values(void **state)
 {
-    for (uint64_t plan = NEW; plan <= FORMULAS; plan++) {
-        struct statement *s = start(500, 1000);
-        s->fails[NEW] = s->fails[FORMULAS] = true;
-        count_runs(s, 2000, NEW);
-        s->fails[plan] = false;
-        assert_in_range(count_runs(s, 50, plan), 45, 50);
-    }
+    struct statement *s = start(true);
+    s->call.predicted_us = 4000;
+    for (uint32_t id = 0; id < 50; id++)
+        execute(s, make_value(id, 100000, 5000));
+    assert_int_equal(s->starts[FIRST], 1);
 }
 
-/* The model agrees with the formulas twice, and then proposes another plan. */
-static struct statement *start_with_known_plan(float new_us)
+static void test_lock_waits_and_bad_inputs_ban_no_plan(void **state)
 {
-    struct statement *s = start(new_us, 1000);
-    s->may_abandon = true;
-    s->proposal = FORMULAS;
-    count_runs(s, 2, FORMULAS);
-    s->proposal = NEW;
-    s->total_us = 0;
-    return s;
-}
-
-static void test_model_is_asked_once_when_the_executions_repay_it(void **state)
-{
-    for (uint32_t runs = 2; runs <= TRIAL_AGE_MAX; runs++) {
-        struct statement *s = start_with_known_plan(100);
-        s->proposal = FORMULAS;
-        s->turn_us = 1000 * (float)runs;
-        s->proposal_count = 0;
-        count_runs(s, runs - 2, FORMULAS);
-        assert_int_equal(s->proposal_count, 0);
-        count_runs(s, 1, FORMULAS);
-        assert_int_equal(s->proposal_count, 1);
-        count_runs(s, 60, FORMULAS);
-        assert_int_equal(s->proposal_count, 1);
-        s->proposal = NEW;
-        s->data_version++;
-        assert_in_range(count_runs(s, 50, NEW), 45, 50);
-    }
-}
-
-static void test_warm_first_run_lets_the_model_propose_next(void **state)
-{
-    for (int is_warm = 0; is_warm < 2; is_warm++) {
-        struct statement *s = start(100, 1000);
-        s->is_warm = is_warm;
-        s->proposal = FORMULAS;
-        execute(s);
-        s->proposal = NEW;
-        assert_int_equal(count_runs(s, 50, FORMULAS), !is_warm);
-    }
-}
-
-static void test_slow_plan_is_abandoned_once(void **state)
-{
-    struct statement *s = start_with_known_plan(20000);
-    assert_int_equal(count_runs(s, 100, NEW), 1);
-    assert_in_range((uint32_t)s->total_us, 101000, 101300);
-    s->data_version++;
-    s->us[NEW] = 100;
-    assert_in_range(count_runs(s, 100, NEW), 95, 100);
-}
-
-static void test_expensive_constants_do_not_lose_a_trial(void **state)
-{
-    struct statement *s = start_with_known_plan(5000);
-    s->us[FORMULAS] = 50000;
-    assert_int_equal(count_runs(s, 1, FORMULAS), 1);
-    s->us[NEW] = 100;
-    s->us[FORMULAS] = 1000;
-    assert_in_range(count_runs(s, 50, NEW), 45, 50);
-}
-
-static void test_winner_is_abandoned_for_the_formulas(void **state)
-{
-    struct statement *s = start_with_known_plan(100);
-    assert_int_equal(count_runs(s, 20, NEW), 20);
-    s->us[NEW] = 1e6f;
-    s->total_us = 0;
-    assert_int_equal(count_runs(s, 20, NEW), 1);
-    assert_in_range((uint32_t)s->total_us, 21000, 21500);
-}
-
-static void test_one_trial_at_a_time_and_each_ends(void **state)
-{
-    for (uint32_t seed = 0; seed < SEEDS; seed++) {
-        struct statement *s = start(900, 1000);
-        prng_init(&s->prng, seed);
-        s->us[OLD] = 1100;
-        s->noise_percent = 100;
-        s->may_abandon = seed % 2;
-        uint32_t ages[PLANS] = {0};
-        for (uint32_t i = 0; i < 100; i++) {
-            s->formulas = prng_below(&s->prng, 1 + i) < 3 ? OLD : FORMULAS;
-            execute(s);
-            for (uint64_t plan = OLD; plan < PLANS; plan++) {
-                const struct plan_trial *trial = plan_memory_find(&s->memory, plan);
-                ages[plan] = trial && trial->state == TRIAL_OPEN ? ages[plan] + 1 : 0;
-                assert_in_range(ages[plan], 0, TRIAL_AGE_MAX);
-            }
-            assert_false(ages[OLD] && ages[FORMULAS]);
+    for (enum time_kind end = TIME_FAILED; end <= TIME_AT_LEAST; end++) {
+        for (uint32_t id = 1; id <= 2; id++) {
+            struct statement *s = start(false);
+            struct value good = make_value(1, 27000, 1200), bad = make_value(id, 27000, 1200);
+            bad.ends[FIRST] = bad.ends[FALLBACK] = end;
+            count_starts(s, 10, good, FIRST);
+            count_starts(s, 2, bad, FIRST);
+            assert_in_range(count_starts(s, 50, good, FIRST), 0, 1);
         }
     }
 }
 
-static void test_noise_rarely_reverts_a_plan(void **state)
+static void test_fallback_that_fails_alone_is_paused(void **state)
 {
-    uint32_t reverted = 0;
-    for (uint32_t seed = 0; seed < SEEDS; seed++) {
-        struct statement *s = start(900, 1000);
-        prng_init(&s->prng, seed);
-        s->noise_percent = 200;
-        count_runs(s, 2 * TRIAL_RUNS_MAX, NEW);
-        reverted += s->memory.trials->winner != CANDIDATE_PROPOSED;
-    }
-    assert_in_range(reverted, 0, SEEDS / 12);
+    struct statement *s = start(false);
+    struct value v = make_value(1, 27000, 1200);
+    v.ends[FALLBACK] = TIME_FAILED;
+    count_starts(s, 1000, v, FIRST);
+    assert_int_equal(s->error_count, 2);
+
+    s = start(false);
+    s->call.stops_early = false;
+    for (v.id = 0; v.id < 1000; v.id++)
+        execute(s, v);
+    assert_in_range(s->error_count, 1, 10);
+}
+
+static void test_first_plan_that_times_out_is_replaced(void **state)
+{
+    struct statement *s = start(false);
+    struct value v = make_value(1, 1e6f, 5000);
+    v.ends[FIRST] = TIME_AT_LEAST;
+    assert_int_equal(count_starts(s, 100, v, FIRST), 1);
+}
+
+static void test_earlier_plan_is_offered_once(void **state)
+{
+    struct statement *s = start(true);
+    struct plan_run fast = {OTHER, .attempts[FIRST] = {{.id = OTHER}, OTHER, {TIME_EXACT, 50}}};
+    plan_memory_note(&s->memory, &fast);
+    execute(s, make_value(1, 5000, 50));
+    assert_ptr_equal(plan_memory_find_earlier(&s->memory, s->memory.trials), &s->memory.trials[1]);
+    plan_memory_offer(&s->memory, BASELINE, &(struct plan_offer){FALLBACK_EARLIER}, 0);
+    assert_null(plan_memory_find_earlier(&s->memory, s->memory.trials));
+}
+
+static void test_latest_rescues_are_listed(void **state)
+{
+    struct plan_memory rescues = {0};
+    struct plan_attempt attempt = {.time.us = 5};
+    for (uint64_t now_us = 0; now_us <= TRIALS_MAX; now_us++)
+        plan_memory_list_rescue(&rescues, &attempt, &attempt, now_us);
+    assert_int_equal(rescues.trial_count, TRIALS_MAX);
+    assert_int_equal(rescues.trials[0].changed_at_us, TRIALS_MAX);
+    assert_int_equal(rescues.trials[TRIALS_MAX - 1].changed_at_us, 1);
 }
 
 static void test_model_is_rejected(void **state)
@@ -307,55 +300,63 @@ static void test_model_is_rejected(void **state)
     assert_false(plan_trials_reject_model(4, 4));
 }
 
-static void test_rescue_decides_at_once(void **state)
-{
-    struct statement *s = start(100, 90000);
-    struct plan_overrun overrun = {.kinds = 1u << CANDIDATE_FORMULAS,
-                                   .guide = {.id = FORMULAS},
-                                   .plan_id = FORMULAS,
-                                   .total_us = 90000,
-                                   .lost_us = 10000};
-    struct plan_run run = {.overrun = &overrun,
-                           .baseline = FORMULAS,
-                           .kinds = 1u << CANDIDATE_PROPOSED,
-                           .guide = &(struct plan_guide){.id = NEW},
-                           .plan_id = NEW,
-                           .us = 100};
-    assert_int_equal(plan_memory_note(&s->memory, &run), MEMORY_CHANGED);
-    assert_int_equal(count_runs(s, 100, NEW), 100);
-    run.us = 2 * overrun.total_us;
-    plan_memory_note(&s->memory, &run);
-    assert_int_equal(count_runs(s, 1, FORMULAS), 1);
+/* ---- version 1, as the first release has encoded it ---- */
 
-    struct plan_memory rescues = {0};
-    for (run.now_us = 0; run.now_us <= TRIALS_MAX; run.now_us++)
-        plan_memory_list_rescue(&rescues, &run);
-    assert_int_equal(rescues.trial_count, TRIALS_MAX);
-    assert_int_equal(rescues.trials[0].changed_at_us, TRIALS_MAX);
-    assert_int_equal(rescues.trials[TRIALS_MAX - 1].changed_at_us, 1);
+/* A rescue has given up plan 7 after an extrapolated 90 ms, and plan 8 has taken 100 us. */
+static const char old_history[] =
+    "\1\1\0\0\0\2\0\0\0\3\0\0\0\0\0\0\0\1\0\2\0\41\264\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+    "\0\0\0\0\0\0\0\0\0\0\0\0\54\137\1\0\0\0\0\0\0\0\0\0\0\10\0\0\0\0\0\0\0\10\0\0\0\0\0\0"
+    "\0\0\0\0\1\0\0\310\102\7\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0\1\0\0\1\0\310\257\107\0\0\0\0\0"
+    "\0\0\0\0\0\0\0\0\0\0\0\1\0\0\0";
+static const char old_pin[] =
+    "\1\1\0\0\0\2\0\0\0\3\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+    "\0\0\5\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\10\0\0\0\0\0\0\0\10\0\0\0\0\0\0\0\0\0\1"
+    "\11\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+    "\0\0\0";
+
+static void test_old_history_is_read(void **state)
+{
+    struct statement *s = start(true);
+    assert_true(
+        plan_memory_decode((const uint8_t *)old_history, sizeof old_history - 1, &s->memory));
+    const struct plan_trial *trial = plan_memory_find(&s->memory, BASELINE);
+    assert_int_equal(trial->candidates[FALLBACK].guide.id, OTHER);
+    assert_int_equal(plan_trial_us(trial, CANDIDATE_FALLBACK), 100);
+    assert_int_equal(plan_trial_longest_us(trial), 0);
+    assert_int_equal(trial->saved_us, 0);
+    assert_int_equal(execute(s, make_value(1, 90000, 100)), LIMIT_US_MIN + 100);
+}
+
+static void test_pin_keeps_its_bytes(void **state)
+{
+    struct plan_memory pin;
+    struct buf bytes = {0};
+    assert_true(plan_memory_decode((const uint8_t *)old_pin, sizeof old_pin - 1, &pin));
+    assert_int_equal(pin.trials->candidates[FALLBACK].guide.steps[0], 9);
+    plan_memory_encode_pin(&pin, &bytes);
+    assert_int_equal(bytes.len, sizeof old_pin - 1);
+    assert_memory_equal(bytes.data, old_pin, bytes.len);
+    buf_done(&bytes);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_slower_plan_runs_at_most_five_times),
-        cmocka_unit_test(test_faster_plan_stays),
-        cmocka_unit_test(test_cold_first_run_does_not_decide),
-        cmocka_unit_test(test_winner_becomes_slower),
-        cmocka_unit_test(test_new_data_favors_the_loser),
-        cmocka_unit_test(test_returns_to_earlier_plan),
-        cmocka_unit_test(test_other_constants_keep_their_own_plan),
-        cmocka_unit_test(test_failing_challenger_runs_once),
-        cmocka_unit_test(test_failing_proposal_is_given_up),
-        cmocka_unit_test(test_only_working_plan_is_found_after_many_failures),
-        cmocka_unit_test(test_model_is_asked_once_when_the_executions_repay_it),
-        cmocka_unit_test(test_warm_first_run_lets_the_model_propose_next),
-        cmocka_unit_test(test_slow_plan_is_abandoned_once),
-        cmocka_unit_test(test_expensive_constants_do_not_lose_a_trial),
-        cmocka_unit_test(test_winner_is_abandoned_for_the_formulas),
-        cmocka_unit_test(test_rescue_decides_at_once),
-        cmocka_unit_test(test_one_trial_at_a_time_and_each_ends),
-        cmocka_unit_test(test_noise_rarely_reverts_a_plan),
-        cmocka_unit_test(test_model_is_rejected)};
+        cmocka_unit_test(test_no_window_takes_twice_the_work_of_the_first_plan),
+        cmocka_unit_test(test_rescue_gives_no_verdict),
+        cmocka_unit_test(test_comparisons_are_repeated),
+        cmocka_unit_test(test_saving_needs_a_finished_run),
+        cmocka_unit_test(test_slow_fallback_runs_once),
+        cmocka_unit_test(test_cold_run_does_not_decide),
+        cmocka_unit_test(test_write_uses_the_fallback_for_new_values_unless_it_stops_early),
+        cmocka_unit_test(test_fallback_near_the_best_case_suits_all_values),
+        cmocka_unit_test(test_lock_waits_and_bad_inputs_ban_no_plan),
+        cmocka_unit_test(test_fallback_that_fails_alone_is_paused),
+        cmocka_unit_test(test_first_plan_that_times_out_is_replaced),
+        cmocka_unit_test(test_earlier_plan_is_offered_once),
+        cmocka_unit_test(test_latest_rescues_are_listed),
+        cmocka_unit_test(test_model_is_rejected),
+        cmocka_unit_test(test_old_history_is_read),
+        cmocka_unit_test(test_pin_keeps_its_bytes)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
