@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "base/encoding/key_bucket.h"
 #include "planner/bind/collate.h"
+#include "planner/opt/emit/subquery_group.h"
 #include "planner/opt/node/order_key.h"
 #include "types/type/user_type.h"
 
@@ -370,17 +371,6 @@ int emit_subquery_batch(struct planner *p, const struct query *q, bool is_exists
     rc = emit_subplan(p, q, root, &sub, many, err);
     ++*many;
     return rc;
-}
-
-bool apply_may_batch(const struct pnode *apply)
-{
-    uint32_t traits = 0;
-    for (uint32_t i = 0; i < apply->n_terms; i++)
-        traits |= expr_traits(apply->terms[i]);
-
-    bool has_effects = traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_WAITS);
-    return apply->join_type <= PLAN_JOIN_LEFT && !apply->takes_first &&
-           (!apply->n_terms || (!has_effects && OPTIMIZATION(lateral_condition_batches)));
 }
 
 const struct query *lateral_query(const struct planner *p, const struct pnode *apply)

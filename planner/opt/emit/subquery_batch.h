@@ -26,11 +26,9 @@
  * Returns 0 or an error code. */
 int emit_subquery_batch(struct planner *p, const struct query *q, bool is_exists, double asked,
                         uint32_t *many, uint32_t *repeats, struct err *err) MUST_CHECK;
-/* Returns whether the join type and the conditions of the APPLY node `apply` allow it to answer a
- * batch of outer rows at once. The conditions are then tested for the whole batch. */
-bool apply_may_batch(const struct pnode *apply);
 /* If `n` is an APPLY whose inner side filters the result of a subquery with a LIMIT, returns a copy
- * that tests these conditions itself, so that the subquery can be batched. Otherwise returns `n`. */
+ * that tests these conditions itself, so that the subquery can be batched. Otherwise returns
+ * `n`. */
 struct pnode *lift_lateral_filter(struct planner *p, struct pnode *n);
 /* Returns the LATERAL subquery that is the whole inner side of the APPLY node `apply`, or NULL if
  * the inner side is anything else. */

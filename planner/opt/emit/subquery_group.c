@@ -8,7 +8,6 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
-#include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/node/speculation.h"
 #include "types/func/func_trait.h"
 #include "types/type/array.h"
@@ -310,6 +309,17 @@ const struct grouped_plan *group_subplan(struct planner *p, const struct query *
     if (kind != PLAN_SUB_SCALAR && kind != PLAN_SUB_EXISTS && !is_flat_array)
         return NULL;
     return plan_grouped(&g, root, kind == PLAN_SUB_EXISTS);
+}
+
+bool apply_may_batch(const struct pnode *apply)
+{
+    uint32_t traits = 0;
+    for (uint32_t i = 0; i < apply->n_terms; i++)
+        traits |= expr_traits(apply->terms[i]);
+
+    bool has_effects = traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_WAITS);
+    return apply->join_type <= PLAN_JOIN_LEFT && !apply->takes_first &&
+           (!apply->n_terms || (!has_effects && OPTIMIZATION(lateral_condition_batches)));
 }
 
 const struct grouped_plan *group_apply(struct planner *p, const struct pnode *apply)

@@ -32,6 +32,9 @@ struct grouped_plan {
  * `asked`, is too small. */
 const struct grouped_plan *group_subplan(struct planner *p, const struct query *q,
                                          const struct pnode *root, uint16_t kind, double asked);
+/* Returns whether the join type and the conditions of the APPLY node `apply` allow it to answer a
+ * batch of outer rows at once. The conditions are then tested for the whole batch. */
+bool apply_may_batch(const struct pnode *apply);
 /* Returns the grouped plan for the inner side of the APPLY node `apply`, or NULL. */
 const struct grouped_plan *group_apply(struct planner *p, const struct pnode *apply);
 
