@@ -3,16 +3,22 @@
  *
  * The planner cannot know how many rows fall between $1 and $2. Counting index entries costs about
  * a hundredth of fetching their rows, so the operator counts them each time it starts.
+ *
+ * With a switch (planner/opt/access/access_switch.c), it is shown as "Switch" and counts nothing.
  */
+#include <string.h>
+
 #include "executor/exec_int.h"
 #include "executor/op/page_trial.h"
 
 enum { BY_INDEX = 0, BY_TABLE = 1 };
+enum { WITH_SWITCH = 0, WITHOUT_SWITCH = 1 };
 
 struct either_op {
     struct op op;
     const struct plan_either *plan;
     struct op *entries;
+    struct program switch_program;
     /* The child that runs, or NULL if none has been chosen since the last rewind. */
     struct op *chosen;
 };
@@ -45,8 +51,38 @@ static int count_entries(struct either_op *e, bool *are_few, struct err *err)
     return rc;
 }
 
+/* Returns whether an error ends the statement whichever expression has met it. */
+static bool is_statement_error(int code)
+{
+    static const char *const classes[] = {"08", "40", "53", "57", "58", "XX"};
+    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+        if (strncmp(err_sqlstate(code), classes[i], 2) == 0)
+            return true;
+    return false;
+}
+
+/* An error of the switch is left to the first child's filter, because no row may need its value. */
+static int test_switch(struct either_op *e, struct err *err)
+{
+    struct arena scratch;
+    struct datum on;
+    arena_init(&scratch, e->op.x->env.account);
+    int rc = program_scalar(e->op.x, &e->switch_program, &scratch, &on, err);
+    arena_done(&scratch);
+    if (rc && is_statement_error(rc))
+        return rc;
+
+    if (rc)
+        err_clear(err);
+    e->chosen = e->op.child[rc || (!on.null && on.u.b) ? WITH_SWITCH : WITHOUT_SWITCH];
+    return 0;
+}
+
 static int choose(struct either_op *e, struct err *err)
 {
+    if (!e->chosen && e->plan->switch_program)
+        return test_switch(e, err);
+
     bool are_few;
     int rc = e->chosen ? 0 : count_entries(e, &are_few, err);
     if (rc || e->chosen)
@@ -85,5 +121,8 @@ int op_plan_either(struct exec *x, const struct plan_either *plan, struct op **o
     e->entries = e->op.child[BY_INDEX];
     while (e->entries->child[0])
         e->entries = e->entries->child[0];
-    return 0;
+
+    rc = program_open(x, plan->switch_program, &e->switch_program, err);
+    op_runs(&e->op, &e->switch_program);
+    return rc;
 }

@@ -177,8 +177,9 @@ static void keep_or_pad(struct pairs *pairs, const struct batch *passed)
     pairs->count = kept;
 }
 
-/* Sets *out to the joined rows of the outer rows from `from` up to a->at. If the condition fails, it
- * returns no rows and goes back to `from`, because the query may never need the row that failed. */
+/* Sets *out to the joined rows of the outer rows from `from` up to a->at. If the condition fails,
+ * it returns no rows and goes back to `from`, because the query may never need the row that
+ * failed. */
 static int serve_pairs(struct apply_op *a, struct pairs *pairs, uint32_t from, struct batch **out,
                        struct err *err)
 {

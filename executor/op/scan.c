@@ -18,6 +18,7 @@
 #include "storage/kv_scan_narrow.h"
 #include "storage/kv_scan_summary.h"
 #include "storage/kv_unflushed.h"
+#include "types/regex/prefix.h"
 #include "types/type/array.h"
 #include "types/type/like_prefix.h"
 #include "types/type/type.h"
@@ -121,6 +122,10 @@ static int put_range_end(struct scan_op *s, const struct span_programs *span, st
     *null = pattern.null;
     if (pattern.null)
         return 0;
+
+    bool is_whole;
+    if (form == PLAN_BOUND_REGEX)
+        pattern = regex_prefix(&pattern.u.bytes, false, &s->arena, &is_whole);
     like_prefix_range(&pattern.u.bytes, form == PLAN_BOUND_LIKE_PATTERN, &s->arena, ends);
     return key_put(key, s->key[span->n_eq], &ends[is_high], err);
 }
@@ -182,7 +187,7 @@ static int make_span(struct scan_op *s, const struct span_programs *p, const str
         *empty = null;
     }
     if (rc == 0 && !*empty) {
-        if (p->low.exec || p->high.exec) {
+        if (p->low.exec || p->high.exec || p->low_form == PLAN_BOUND_NOT_NULL) {
             rc = make_range(s, p, &key, out, empty, err);
         } else {
             put_bytes(out, &s->bytes, &key, false);
@@ -744,7 +749,7 @@ static int open_span_programs(struct scan_op *s, const struct plan_span *p,
     out->high_incl = p->high_incl;
     out->low_form = p->low_form;
     out->high_form = p->high_form;
-    if (bug_if((p->low || p->high) && p->eq.n >= s->plan->key.n, err))
+    if (bug_if((p->low || p->high || p->low_form) && p->eq.n >= s->plan->key.n, err))
         return err->code;
     for (uint32_t k = 0; k < p->eq.n; k++) {
         int rc = program_open_value(x, plan_list_get(&x->plan->plan, p->eq, k), &out->eq[k], err);

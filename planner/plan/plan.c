@@ -335,7 +335,8 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
     case PLAN_OP_NESTED_JOIN:
         return check_join_range(c, &((const struct plan_nested_join *)op)->range);
     case PLAN_OP_EITHER:
-        return op->n_children == 2 && left == op->n_cols && right == op->n_cols;
+        return op->n_children == 2 && left == op->n_cols && right == op->n_cols &&
+               has_program(c, ((const struct plan_either *)op)->switch_program);
     case PLAN_OP_MERGE_APPEND:
         return op->n_children == 2 && left == op->n_cols && right == op->n_cols &&
                has_sort_keys(c, ((const struct plan_merge_append *)op)->keys, left);

@@ -11,8 +11,15 @@
 
 /* ---- scans ---------------------------------------------------------------------------------- */
 
-/* What the program of a bound returns. A prefix stands for the first or last text that has it. */
-enum plan_bound_form { PLAN_BOUND_VALUE, PLAN_BOUND_PREFIX, PLAN_BOUND_LIKE_PATTERN };
+/* What the program of a bound returns, from the most to the least useful form. A prefix stands for
+ * the first or last text that has it. */
+enum plan_bound_form {
+    PLAN_BOUND_VALUE,
+    PLAN_BOUND_PREFIX,
+    PLAN_BOUND_LIKE_PATTERN,
+    PLAN_BOUND_REGEX,
+    PLAN_BOUND_NOT_NULL, /* A low bound without a program, which excludes only nulls. */
+};
 
 /* One bound of a key part or one equality value: an expression program without column inputs
  * (constants, parameters, $outer). If it gives null the span is empty. */
@@ -87,13 +94,15 @@ struct plan_scan {
 };
 
 /* The same rows in two ways. children[0] looks up what an index's entries lead to, and runs if
- * these are few enough; children[1] reads the table. */
+ * these are few enough; children[1] reads the table. With a switch, nothing is counted. children[0]
+ * then runs if the switch is true or fails, and otherwise children[1]. */
 struct plan_either {
     struct plan_op op;
     uint32_t entries_max;
     /* If this is positive, the operator is a page trial instead (executor/op/page_trial.h). The
      * scans and joins of children[0] may then return this share of their estimated rows. */
     float trial_share;
+    plan_off switch_program; /* A Boolean value without column inputs, or 0. */
 };
 
 /* Rows of a system table: compiled in + stored + the transaction's own. Evaluated by the catalog

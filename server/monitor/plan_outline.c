@@ -260,6 +260,8 @@ static void describe_operator(struct builder *b, struct outline_node *node)
     case PLAN_OP_EITHER:
         if (((const struct plan_either *)op)->trial_share > 0)
             node->type = "Page or All Rows";
+        else if (((const struct plan_either *)op)->switch_program)
+            node->type = "Switch";
         break;
     case PLAN_OP_AGGREGATE:
         if (aggregate->groups.n)

@@ -126,7 +126,7 @@ static void match_parts(const struct search *s, struct access *a)
             continue;
         const struct bound **side =
             b->op == STRATEGY_GT || b->op == STRATEGY_GE ? &a->low : &a->high;
-        if (*side && (b->form || !(*side)->form)) /* A pattern may turn out to have no prefix. */
+        if (*side && b->form >= (*side)->form) /* A pattern may turn out to have no prefix. */
             continue;
         *side = b;
         a->may_fail |= b->may_fail;
@@ -241,8 +241,9 @@ static double rows_in_spans(struct planner *p, const struct search *s, const str
     uint32_t n_bounds = list_bounds(a, bounds), n = 0;
     double rows = rel_known(p, s->rel)->rows;
     for (uint32_t i = 0; i < n_bounds; i++) {
-        if (bounds[i]->form) {
-            double share = param_prefix_share(p, s->terms[bounds[i]->term]);
+        struct expr *condition = bounds[i]->condition;
+        if (bounds[i]->form && bounds[i]->value) {
+            double share = param_prefix_share(p, condition);
             rows *= sqrt(share > 0 ? share : STAT_DEFAULT_RANGE); /* It has two bounds. */
             continue;
         }
@@ -250,10 +251,11 @@ static double rows_in_spans(struct planner *p, const struct search *s, const str
         const struct rel *described;
         if (!bounds[i]->column && bounds[i]->value && !bounds[i]->each && i < a->n_eq &&
             !(bounds[i]->subject && expression_column(p, bounds[i]->subject, &described)) &&
-            term_selectivity(p, s->terms[bounds[i]->term]) > STAT_DEFAULT_EQUAL)
+            bounds[i]->value->type != TYPE_BOOL &&
+            term_selectivity(p, condition) > STAT_DEFAULT_EQUAL)
             rows *= STAT_DEFAULT_EQUAL;
-        else if (i == 0 || bounds[i]->term != bounds[i - 1]->term)
-            inside[n++] = s->terms[bounds[i]->term];
+        else if (i == 0 || condition != bounds[i - 1]->condition)
+            inside[n++] = condition;
     }
     rows *= terms_selectivity(p, inside, n) * index_share(p, s->rel, a->index, inside, n);
     if (a->unique && rows > a->spans)
@@ -662,9 +664,8 @@ bool follows_entries(const struct pnode *n)
            !n->own && entries->kind == PLAN_OP_SCAN && entries->rel == n->rel;
 }
 
-/* What rows in the wanted order cost, as many as the query takes. */
-static double cost_in_order(struct planner *p, struct pnode *n, const struct expr_order *order,
-                            uint32_t n_order)
+double cost_in_order(struct planner *p, struct pnode *n, const struct expr_order *order,
+                     uint32_t n_order)
 {
     if (n_order && !n->n_order)
         n = node_sort(p, n, order, n_order, p->limit, p->offset);
@@ -882,6 +883,31 @@ static void try_intersection(struct planner *p, const struct search *s,
         offer(p, s, n, 0, choice);
 }
 
+struct pnode *choose_path(struct planner *p, struct search *s)
+{
+    const struct cat_relation *r = s->rel->object->relation;
+    struct key_scans by_keys;
+    read_bounds(p, s);
+    advice_note_search(p, s);
+    plan_key_scans(p, s, &by_keys);
+    struct choice choice = {.row_cost = by_keys.row_cost};
+    try_access(p, s, phys_primary(r), &choice);
+    for (uint32_t i = 0; OPTIMIZATION(index_scan) && i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        index_offer_fn *offer_rows = index_paths_of(x)->offer_rows;
+        if (!x->primary && offer_rows && has_all_rows(p, s, x))
+            offer_rows(p, s, x, &choice);
+    }
+    for (uint32_t i = 0; OPTIMIZATION(key_set_scan) && i < by_keys.n; i++)
+        offer(p, s, by_keys.nodes[i], 0, &choice);
+    try_key_hints(p, s, &choice);
+    try_intersection(p, s, &by_keys, &choice);
+    struct pnode *path = try_guarded(p, s, choice);
+    if (path == choice.best && choice.bounded && !may_be_batched(p, s))
+        path = limit_ordered_risk(p, s, choice.best, choice.bounded, choice.bounded_cost);
+    return path == choice.best ? try_either(p, &choice) : path;
+}
+
 int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
              const struct expr_order *order, uint32_t n_order, struct pnode **out, struct err *err)
 {
@@ -902,27 +928,7 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
         if (rc || *out)
             return rc;
     }
-    struct key_scans by_keys;
-    read_bounds(p, &s);
-    advice_note_search(p, &s);
-    plan_key_scans(p, &s, &by_keys);
-    struct choice choice = {.row_cost = by_keys.row_cost};
-    try_access(p, &s, phys_primary(r), &choice);
-    for (uint32_t i = 0; OPTIMIZATION(index_scan) && i < r->n_indexes; i++) {
-        const struct cat_index *x = &r->indexes[i];
-        index_offer_fn *offer_rows = index_paths_of(x)->offer_rows;
-        if (!x->primary && offer_rows && has_all_rows(p, &s, x))
-            offer_rows(p, &s, x, &choice);
-    }
-    for (uint32_t i = 0; OPTIMIZATION(key_set_scan) && i < by_keys.n; i++)
-        offer(p, &s, by_keys.nodes[i], 0, &choice);
-    try_key_hints(p, &s, &choice);
-    try_intersection(p, &s, &by_keys, &choice);
-    *out = try_guarded(p, &s, choice);
-    if (*out == choice.best && choice.bounded && !may_be_batched(p, &s))
-        *out = limit_ordered_risk(p, &s, choice.best, choice.bounded, choice.bounded_cost);
-    if (*out == choice.best)
-        *out = try_either(p, &choice);
+    *out = add_switch_plans(p, &s, choose_path(p, &s));
     return 0;
 }
 

@@ -8,6 +8,7 @@
  *     access_keys.c            inverted indexes, and OR over several indexes
  *     access_intersection.c    AND over several indexes
  *     access_ordered.c         alternatives to an ordered scan under a LIMIT
+ *     access_switch.c          a second plan for conditions with a switch
  *     access_tests.c           tests that the storage layer evaluates
  *     access_system.c          scans of system tables
  *     access_index.c           expression indexes and partial indexes
@@ -51,6 +52,11 @@ struct pnode *node_either(struct planner *p, const struct search *s, struct expr
 
 /* ---- access.c ---- */
 
+/* Returns the best plan for the terms of `s`, in their given order. It fills in s->bounds. */
+struct pnode *choose_path(struct planner *p, struct search *s);
+/* Returns the cost of as many rows of `n` as the query takes, in the wanted order. */
+double cost_in_order(struct planner *p, struct pnode *n, const struct expr_order *order,
+                     uint32_t n_order);
 /* Sets n->outs and n->ids to the columns of `rel` that the statement uses. The arrays have spare
  * room for the key columns of an index. */
 void choose_table_columns(struct planner *p, struct pnode *n, struct rel *rel);
@@ -81,6 +87,12 @@ struct pnode *sort_index_entries(struct planner *p, const struct search *s, stru
  * returns `bounded`, whose sorted rows cost `bounded_cost`, or a node that chooses at run time. */
 struct pnode *limit_ordered_risk(struct planner *p, const struct search *s, struct pnode *best,
                                  struct pnode *bounded, double bounded_cost);
+
+/* ---- access_switch.c ---- */
+
+/* Returns `general`, which is the plan for `s`, or a node that chooses a cheaper plan at run time
+ * if a switch in one of the terms is off. */
+struct pnode *add_switch_plans(struct planner *p, const struct search *s, struct pnode *general);
 
 /* ---- access_system.c ---- */
 

@@ -337,7 +337,8 @@ static void add_index_condition(struct planner *p, const struct pnode *n, struct
     const char *and_text = "";
     buf_printf(out, "%sIndex Cond: (", out->len ? "\n" : "");
     for (uint32_t k = 0; k <= s->n_eq; k++) {
-        const char *name = k < s->n_eq || s->low || s->high ? name_part(p, n, &parts[k]) : "";
+        bool has_part = k < s->n_eq || s->low || s->high || s->low_form;
+        const char *name = has_part ? name_part(p, n, &parts[k]) : "";
         if (k < s->n_eq && !s->eq[k]) {
             buf_printf(out, "%s(%s IS NULL)", and_text, name);
             and_text = " AND ";
@@ -351,6 +352,8 @@ static void add_index_condition(struct planner *p, const struct pnode *n, struct
             and_text = " AND ";
             continue;
         }
+        if (s->low_form == PLAN_BOUND_NOT_NULL && !s->high)
+            buf_printf(out, "%s(%s IS NOT NULL)", and_text, name);
         for (int side = 0; side < 2; side++) {
             struct expr *bound = side ? s->high : s->low;
             if (!bound)
@@ -477,7 +480,7 @@ static const char *plain_title(const struct pnode *n)
     case PLAN_OP_SETOP:
         return n->setop <= PLAN_INTERSECT_ALL ? "HashSetOp Intersect" : "HashSetOp Except";
     case PLAN_OP_EITHER:
-        return n->trial_share > 0 ? "Page or All Rows" : "Index or Table";
+        return n->trial_share > 0 ? "Page or All Rows" : n->n_terms ? "Switch" : "Index or Table";
     case PLAN_OP_KEPT:
         return "Keep by Key";
     case PLAN_OP_WITH:
@@ -617,7 +620,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         add_order(p, details, n->by_runs ? "Values Counted" : "With Ties", n->sort, n->n_sort);
     if (n->kind == PLAN_OP_WINDOW && n->limit)
         add_line(p, details, "Ranks Needed", &n->limit, 1, "");
-    if (n->kind == PLAN_OP_EITHER && n->trial_share <= 0)
+    if (n->kind == PLAN_OP_EITHER && n->trial_share <= 0 && !n->n_terms)
         buf_printf(details, "Index: up to %u entries", n->entries_max);
     if (n->kind == PLAN_OP_KEPT) {
         add_line(p, details, "Key", n->left_keys, n->n_keys, ", ");
@@ -628,5 +631,6 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
                    n->agg_mode == PLAN_AGG_PARTIAL ? "Partial" : "Finalize");
     if (n->kind == PLAN_OP_AGGREGATE)
         add_line(p, details, "Group Key", n->group, n->n_group, ", ");
-    add_line(p, details, "Filter", n->terms, n->n_terms, " AND ");
+    const char *label = n->kind == PLAN_OP_EITHER ? "First Plan If" : "Filter";
+    add_line(p, details, label, n->terms, n->n_terms, " AND ");
 }

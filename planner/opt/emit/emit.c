@@ -761,10 +761,19 @@ static plan_off emit_without_programs(struct planner *p, struct pnode *n, const 
     struct plan_append a = {{0}};
     emit_base(p, n, kids, &a.op);
     struct plan_setop s = {.op = a.op, .setop = n->setop};
-    struct plan_either e = {a.op, n->entries_max, n->trial_share};
-    return n->kind == PLAN_OP_SETOP    ? plan_put(&p->pb, &s, sizeof s)
-           : n->kind == PLAN_OP_EITHER ? plan_put(&p->pb, &e, sizeof e)
-                                       : plan_put(&p->pb, &a, sizeof a);
+    return n->kind == PLAN_OP_SETOP ? plan_put(&p->pb, &s, sizeof s)
+                                    : plan_put(&p->pb, &a, sizeof a);
+}
+
+static int emit_either(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
+                       struct err *err)
+{
+    struct plan_either e = {.entries_max = n->entries_max, .trial_share = n->trial_share};
+    emit_base(p, n, kids, &e.op);
+    if (emit_one(p, NULL, n->n_terms ? n->terms[0] : NULL, &e.switch_program, err))
+        return err->code;
+    *out = plan_put(&p->pb, &e, sizeof e);
+    return 0;
 }
 
 static int emit_merge_append(struct planner *p, struct pnode *n, const plan_off *kids,
@@ -859,9 +868,10 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
         return emit_slot_op(p, n, kids, inputs[0], out);
     case PLAN_OP_MERGE_APPEND:
         return emit_merge_append(p, n, kids, out, err);
+    case PLAN_OP_EITHER:
+        return emit_either(p, n, kids, out, err);
     case PLAN_OP_APPEND:
     case PLAN_OP_SOURCE:
-    case PLAN_OP_EITHER:
     case PLAN_OP_SETOP:
         *out = emit_without_programs(p, n, kids);
         return 0;

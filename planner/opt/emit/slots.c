@@ -77,8 +77,8 @@ static bool split_match(struct planner *p, struct expr *match, const struct quer
             coerce_to(p->b, pair[1], type, -1, COERCE_IMPLICIT, value, &ignored) == 0);
 }
 
-/* Returns whether the rows of `list` serve many tested values. The list may read values from further
- * out, but then some tested value must come from the caller's row. */
+/* Returns whether the rows of `list` serve many tested values. The list may read values from
+ * further out, but then some tested value must come from the caller's row. */
 static bool is_reusable_list(const struct planner *p, const struct query *list)
 {
     uint32_t traits = query_traits(p->b, list);

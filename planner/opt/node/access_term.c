@@ -2,22 +2,19 @@
  *
  * A condition `subject op value` fixes or bounds an index key column if the value can be computed
  * before the scan, and has the subject's type or can be converted to it (access_value.c). A row
- * comparison and a LIKE with a fixed prefix give loose bounds, which must be rechecked.
+ * comparison, a pattern with a fixed prefix (access_pattern.c) and other conditions that only imply
+ * a comparison give loose bounds, which must be rechecked.
  */
 #include "planner/opt/node/access_term.h"
 
-#include <string.h>
-
 #include "base/config/optimization.h"
-#include "base/utf8.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
 #include "types/func/func_oid.h"
 #include "types/type/array.h"
-#include "types/type/like_prefix.h"
 #include "types/type/user_type.h"
 
-enum { ROW_PARTS_MAX = 8, QUERIES_MAX = 8 };
+enum { ROW_PARTS_MAX = 8, QUERIES_MAX = 8, DEPTH_MAX = 6 };
 
 static bool is_planned_for_each_use(const struct expr *e)
 {
@@ -26,8 +23,8 @@ static bool is_planned_for_each_use(const struct expr *e)
 
 /* Returns whether `e` can be computed before a scan starts, so that it can bound an index. That
  * includes a subquery that does not read the current row. Such a subquery also stays in the scan's
- * filter. Unless both uses share a subplan, it is planned twice at each level of nesting, so it then
- * qualifies only in statements with few subqueries. */
+ * filter. Unless both uses share a subplan, it is planned twice at each level of nesting, so it
+ * then qualifies only in statements with few subqueries. */
 bool is_known_before(const struct planner *p, const struct expr *e)
 {
     bool is_costly = p->b->n_queries > QUERIES_MAX && expr_contains(e, is_planned_for_each_use);
@@ -62,7 +59,50 @@ struct reader {
     struct search *s;
     const struct relset *left; /* The relations whose columns a value may read, or NULL for none. */
     bool has_expressions;      /* Whether the table has an expression index. */
+    bool has_boolean_key;      /* Whether one of those expressions is a condition. */
+    uint32_t term, capacity;   /* The term that is being read, and the room in s->bounds. */
 };
+
+/* The pattern operators compare bytewise, as the ordinary ones do unless the binder has wrapped
+ * their operands in a collation. */
+enum opclass_strategy comparison_strategy(const struct expr *call)
+{
+    switch (call->func) {
+    case FN_TEXT_PATTERN_LT:
+    case FN_BPCHAR_PATTERN_LT:
+        return STRATEGY_LT;
+    case FN_TEXT_PATTERN_LE:
+    case FN_BPCHAR_PATTERN_LE:
+        return STRATEGY_LE;
+    case FN_TEXT_PATTERN_GE:
+    case FN_BPCHAR_PATTERN_GE:
+        return STRATEGY_GE;
+    case FN_TEXT_PATTERN_GT:
+    case FN_BPCHAR_PATTERN_GT:
+        return STRATEGY_GT;
+    default:
+        return call->oper && call->n_args == 2 ? oper_strategy(call->oper) : STRATEGY_NONE;
+    }
+}
+
+static bool is_time_type(uint32_t type)
+{
+    return type == TYPE_DATE || type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ;
+}
+
+struct expr *peel_widening(struct expr *e)
+{
+    if (e->op != EXPR_FUNC || e->form != EXPR_FORM_IMPLICIT_CAST || e->n_args != 1 ||
+        e->args[0]->op != EXPR_COLUMN)
+        return e;
+
+    uint32_t from = e->args[0]->type, to = e->type;
+    bool widens = (type_is_integer(from) && type_is_integer(to)) ||
+                  (is_time_type(from) && is_time_type(to)) ||
+                  (from == TYPE_FLOAT4 && to == TYPE_FLOAT8) ||
+                  (from == TYPE_NAME && to == TYPE_TEXT);
+    return widens ? e->args[0] : e;
+}
 
 static bool is_value(const struct reader *r, const struct expr *e)
 {
@@ -86,7 +126,7 @@ static bool read_subject(const struct reader *r, const struct expr *e, struct bo
 
 static bool find_other_input(const struct expr *e, void *found, bool *stop)
 {
-    bool is_time = e->type == TYPE_DATE || e->type == TYPE_TIMESTAMP || e->type == TYPE_TIMESTAMPTZ;
+    bool is_time = is_time_type(e->type);
     bool is_built_in = e->op == EXPR_FUNC && !(func_info(e->func)->flags & FUNC_WAITS);
     *stop = e->op != EXPR_CONST &&
             !(is_time && (is_built_in || e->op == EXPR_LEAST || e->op == EXPR_GREATEST));
@@ -135,30 +175,41 @@ static struct expr *read_value(const struct reader *r, struct expr *e, struct bo
 
 static bool read_in(const struct reader *r, const struct expr *term, struct bound *out)
 {
-    if (term->sub || !read_subject(r, term->args[0], out))
+    if (term->sub || !read_subject(r, peel_widening(term->args[0]), out))
         return false;
     out->n_values = term->n_args - 1;
     out->values = arena_array(r->p->arena, struct expr *, out->n_values + 1);
-    for (uint32_t i = 0; i < out->n_values; i++)
-        if (!(out->values[i] = read_value(r, term->args[i + 1], out)))
+    for (uint32_t i = 0; i < out->n_values; i++) {
+        struct expr *item = term->args[i + 1];
+        out->values[i] = read_value(r, item, out);
+        /* A number that is rounded to the column's scale finds the rows that equal it, and more. */
+        if (!out->values[i] && item->type == TYPE_NUMERIC && is_value(r, item)) {
+            out->values[i] = fit_loosely(r->p, item, out->subject, false);
+            out->loose = out->may_fail = true;
+        }
+        if (!out->values[i])
             return false;
+    }
     return true;
 }
 
-/* Reads `subject = ANY (array)` as a bound. The array's elements must have the same equality
- * semantics as the subject. */
+/* Reads `subject = ANY (array)` as a bound. */
 static bool read_any(const struct reader *r, const struct expr *term, struct bound *out)
 {
     if (term->sub || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ ||
-        !read_subject(r, term->args[0], out) || !is_value(r, term->args[1]))
+        !read_subject(r, term->args[0], out) || !is_value(r, term->args[1]) || out->collation)
         return false;
-    out->value = term->args[1];
+
+    out->loose = !type_is_equal_alike(out->subject->type, array_element_type(term->args[1]->type));
+    out->value = out->loose ? fit_array(r->p, term->args[1], out->subject) : term->args[1];
+    if (!out->value)
+        return false;
+
     out->each = true;
     out->may_fail = expr_traits(out->value) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY);
     /* A numeric element may need rounding or be too large for the key. */
     out->may_fail |= out->subject->type == TYPE_NUMERIC;
-    return !out->collation &&
-           type_is_equal_alike(out->subject->type, array_element_type(term->args[1]->type));
+    return true;
 }
 
 static bool read_pair(const struct reader *r, const struct expr *subject, enum opclass_strategy op,
@@ -181,7 +232,7 @@ static bool read_rows(const struct reader *r, struct expr *const *subjects,
     struct bound *last = NULL;
     for (uint32_t i = 0; i < n && i < ROW_PARTS_MAX; i++) {
         struct bound *b = last ? arena_new(r->p->arena, struct bound) : out;
-        if (!read_pair(r, subjects[i], i + 1 == n ? op : inclusive, values[i], b))
+        if (!read_pair(r, peel_widening(subjects[i]), i + 1 == n ? op : inclusive, values[i], b))
             break;
         out->may_fail |= b->may_fail;
         if (last)
@@ -257,6 +308,9 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
         return read_truth(r, term, true, out);
     case EXPR_NOT:
         return read_truth(r, term->args[0], false, out) || read_wrapped(r, term, out);
+    case EXPR_BOOL_TEST:
+        return (term->sub == EXPR_IS_TRUE || term->sub == EXPR_IS_FALSE) &&
+               read_truth(r, term->args[0], term->sub == EXPR_IS_TRUE, out);
     case EXPR_IS_NULL: /* Records are excluded because a row of NULLs also satisfies IS NULL. */
         return !term->sub && !r->left && read_subject(r, term->args[0], out) &&
                !type_is_record(out->subject->type);
@@ -265,7 +319,7 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
         return read_rows(r, term->args, op, term->args + half, half, out) ||
                read_rows(r, term->args + half, flip_strategy(op), term->args, half, out);
     case EXPR_FUNC:
-        op = term->oper && term->n_args == 2 ? oper_strategy(term->oper) : STRATEGY_NONE;
+        op = comparison_strategy(term);
         return op != STRATEGY_NONE &&
                (read_wrapped(r, term, out) || read_pair(r, term->args[0], op, term->args[1], out) ||
                 read_pair(r, term->args[1], flip_strategy(op), term->args[0], out));
@@ -279,14 +333,15 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
  * bounds stored in `out`. They may admit extra rows, so the condition must be rechecked. */
 static uint32_t read_near(const struct reader *r, const struct expr *term, struct bound out[2])
 {
-    enum opclass_strategy op = term->op == EXPR_FUNC && term->oper && term->n_args == 2
-                                   ? oper_strategy(term->oper)
-                                   : STRATEGY_NONE;
-    uint32_t n = 0;
+    enum opclass_strategy op = term->op == EXPR_FUNC          ? comparison_strategy(term)
+                               : term->op == EXPR_ROW_COMPARE ? (enum opclass_strategy)term->sub
+                                                              : STRATEGY_NONE;
+    uint32_t n = 0, half = term->n_args / 2; /* Of rows, only the first fields are read. */
     for (int side = 0; op != STRATEGY_NONE && side < 2 && n == 0; side++, op = flip_strategy(op)) {
         struct bound b = {.loose = true};
-        struct expr *value = term->args[1 - side];
-        if (!read_subject(r, term->args[side], &b) || b.collation || !is_value(r, value))
+        struct expr *value = term->args[side ? 0 : half];
+        if (!read_subject(r, peel_widening(term->args[side ? half : 0]), &b) || b.collation ||
+            !is_value(r, value))
             continue;
         for (int high = 0; high < 2; high++) {
             b.op = high ? STRATEGY_LE : STRATEGY_GE;
@@ -338,85 +393,161 @@ static bool read_or_bound(const struct reader *r, const struct expr *term, struc
     return false;
 }
 
-/* ---- string prefixes ---- */
+/* ---- conditions that imply a range ---- */
 
-enum plan_bound_form find_pattern_form(const struct expr *term)
-{
-    if (term->op != EXPR_FUNC || (term->func != FN_TEXTLIKE && term->func != FN_STARTS_WITH))
-        return PLAN_BOUND_VALUE;
-    return term->func == FN_TEXTLIKE ? PLAN_BOUND_LIKE_PATTERN : PLAN_BOUND_PREFIX;
-}
-
-static struct expr *text_const(struct planner *p, const struct buf *text)
-{
-    struct datum d =
-        datum_bytes(arena_memdup(p->arena, text->data, text->len), (uint32_t)text->len);
-    return expr_const(p->arena, TYPE_TEXT, -1, &d);
-}
-
-/* A prefix corresponds to one contiguous range of an index, because text keys are stored in
- * bytewise order. */
-uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2])
-{
-    if (find_pattern_form(term) == PLAN_BOUND_VALUE)
-        return 0;
-    const struct expr *pattern = expr_bare(term->args[1]);
-    struct buf text = {0};
-    uint32_t n = 0;
-    if (pattern->op != EXPR_CONST || pattern->value.null)
-        return 0;
-    struct datum range[2];
-    like_prefix_range(&pattern->value.u.bytes, term->func == FN_TEXTLIKE, p->arena, range);
-    buf_put(&text, view_data(&range[0].u.bytes), range[0].u.bytes.len);
-    if (text.len)
-        ends[n++] = text_const(p, &text);
-    /* Drop trailing characters whose last byte cannot be incremented within valid UTF-8. */
-    while (text.len && (text.data[text.len - 1] == 0x7f || text.data[text.len - 1] == 0xbf))
-        text.len = utf8_cut(text.data, text.len, text.len - 1);
-    if (text.len) {
-        text.data[text.len - 1]++;
-        ends[n++] = text_const(p, &text);
-    }
-    buf_done(&text);
-    return n;
-}
-
-/* Reads a LIKE or starts_with whose prefix only the execution knows. */
-static uint32_t read_pattern_bounds(const struct reader *r, const struct expr *term,
-                                    struct bound out[2])
+/* Reads a pattern whose prefix only the execution knows. */
+static uint32_t read_unknown_pattern(const struct reader *r, const struct expr *term,
+                                     struct bound out[2])
 {
     out[0] =
         (struct bound){.op = STRATEGY_GE, .loose = true, .form = (uint8_t)find_pattern_form(term)};
     if (out->form == PLAN_BOUND_VALUE || !OPTIMIZATION(pattern_spans) ||
         expr_bare(term->args[1])->op == EXPR_CONST || !is_known_before(r->p, term->args[1]) ||
-        !read_subject(r, term->args[0], out) || out->collation ||
-        (out->subject->type != TYPE_TEXT && out->subject->type != TYPE_VARCHAR))
+        !read_subject(r, term->args[0], out) || out->collation)
         return 0;
+
+    uint32_t type = out->subject->type;
     out[0].value = term->args[1];
     out[0].may_fail = may_fail(r->p, out->value);
     out[1] = out[0];
     out[1].op = STRATEGY_LE;
+    return type == TYPE_TEXT || type == TYPE_VARCHAR || type == TYPE_NAME ? 2 : 0;
+}
+
+static uint32_t read_range(const struct reader *r, const struct pattern_range *range,
+                           struct bound out[2])
+{
+    out[0] = (struct bound){
+        .op = range->is_whole ? STRATEGY_EQ : STRATEGY_GE, .value = range->low, .loose = true};
+    if (!read_subject(r, range->subject, out))
+        return 0;
+
+    out[1] = out[0];
+    out[1].op = STRATEGY_LT;
+    out[1].value = range->high;
+    return range->is_whole || !range->high ? 1 : 2;
+}
+
+static uint32_t read_pattern(const struct reader *r, const struct expr *term, struct bound out[2])
+{
+    struct pattern_range range;
+    return find_pattern_range(r->p, term, &range) ? read_range(r, &range, out)
+                                                  : read_unknown_pattern(r, term, out);
+}
+
+/* The addresses in a network sort between the network itself and its last host. */
+static uint32_t read_subnet(const struct reader *r, const struct expr *term, struct bound out[2])
+{
+    struct arena *arena = r->p->arena;
+    bool is_commuted = term->func == FN_NETWORK_SUP || term->func == FN_NETWORK_SUPEQ;
+    bool is_subnet = is_commuted || term->func == FN_NETWORK_SUB || term->func == FN_NETWORK_SUBEQ;
+    if (term->op != EXPR_FUNC || !is_subnet || !is_known_before(r->p, term->args[!is_commuted]))
+        return 0;
+
+    struct expr *network = term->args[!is_commuted];
+    struct expr *last_host[] = {expr_call(arena, FN_BROADCAST, TYPE_INET, &network, 1),
+                                expr_const_int(arena, TYPE_INT4, -1)};
+    struct expr *ends[] = {expr_call(arena, FN_NETWORK, TYPE_CIDR, &network, 1),
+                           expr_call(arena, FN_SET_MASKLEN_INET_INT4, TYPE_INET, last_host, 2)};
+    for (int i = 0; i < 2; i++) {
+        struct err ignored;
+        if (expr_fold(arena, ends[i], r->p->opt->env, false, &ends[i], &ignored) ||
+            !read_pair(r, term->args[is_commuted], i ? STRATEGY_LE : STRATEGY_GE, ends[i], &out[i]))
+            return 0;
+        out[i].loose = true;
+    }
     return 2;
 }
 
-static uint32_t read_prefix_bounds(const struct reader *r, const struct expr *term,
-                                   struct bound out[2])
+/* Reads `subject < ANY (constant)` as a comparison with the greatest element, and so on. */
+static uint32_t read_any_inequality(const struct reader *r, const struct expr *term,
+                                    struct bound out[2])
 {
-    struct expr *ends[2];
-    uint32_t n = find_text_range(r->p, term, ends);
-    if (!n)
-        return read_pattern_bounds(r, term, out);
-    out[0] = (struct bound){.op = STRATEGY_GE, .loose = true};
-    if (!read_subject(r, term->args[0], out) ||
-        (out->subject->type != TYPE_TEXT && out->subject->type != TYPE_VARCHAR))
+    enum opclass_strategy op =
+        term->op == EXPR_ANY_ARRAY && !term->sub ? comparison_strategy(term) : STRATEGY_NONE;
+    const struct expr *array = op == STRATEGY_NONE || op == STRATEGY_EQ ? NULL : term->args[1];
+    struct array items;
+    if (!array || array->op != EXPR_CONST || array->value.null ||
+        !array_open(&array->value.u.bytes, &items))
         return 0;
-    out[0].value = ends[0];
-    if (n == 2) {
-        out[1] = out[0];
-        out[1].op = STRATEGY_LT;
-        out[1].value = ends[1];
+
+    struct datum item, extreme = {.null = true};
+    int sign = op < STRATEGY_EQ ? 1 : -1;
+    while (array_next(&items, &item))
+        if (!item.null && (extreme.null || sign * type_compare(items.elem, &item, &extreme) > 0))
+            extreme = item;
+
+    bool is_read =
+        !extreme.null && items.elem != TYPE_COLLATED &&
+        read_pair(r, term->args[0], op, expr_const(r->p->arena, items.elem, -1, &extreme), out);
+    out->loose = true;
+    return is_read;
+}
+
+/* IS NOT NULL is worth a bound only if most values are null. */
+static uint32_t read_not_null(const struct reader *r, const struct expr *term, struct bound out[2])
+{
+    *out = (struct bound){.op = STRATEGY_GE, .loose = true, .form = PLAN_BOUND_NOT_NULL};
+    return term->op == EXPR_IS_NULL && term->sub && read_subject(r, term->args[0], out) &&
+           !type_is_unsigned(out->subject->type) &&
+           OPTIMIZATION_CHOOSES(derived_bounds, term_selectivity(r->p, (struct expr *)term) < 0.5);
+}
+
+/* Reads a condition that may itself be the key of an expression index. */
+static uint32_t read_boolean_key(const struct reader *r, const struct expr *term,
+                                 struct bound out[2])
+{
+    bool is_test = term->op == EXPR_BOOL_TEST;
+    bool is_false = term->op == EXPR_NOT || (is_test && term->sub == EXPR_IS_FALSE);
+    bool is_wrapped = is_false || (is_test && term->sub == EXPR_IS_TRUE);
+    *out = (struct bound){
+        .op = STRATEGY_EQ, .value = expr_const_bool(r->p->arena, !is_false), .loose = true};
+    return read_subject(r, is_wrapped ? term->args[0] : term, out) && !out->column;
+}
+
+/* ---- negations ---- */
+
+/* Returns `NOT e` without the NOT, or NULL if there is no such form. */
+static struct expr *negate(struct planner *p, struct expr *e)
+{
+    if (e->op == EXPR_NOT)
+        return e->args[0];
+
+    struct expr *out = expr_clone(p->arena, e);
+    if (e->op == EXPR_AND || e->op == EXPR_OR) {
+        out->op = e->op == EXPR_AND ? EXPR_OR : EXPR_AND;
+        for (uint32_t i = 0; i < e->n_args; i++)
+            out->args[i] = expr_not(p->arena, e->args[i]);
+        return out;
     }
-    return n;
+    if (e->op == EXPR_IN || (e->op == EXPR_IS_NULL && !type_is_record(e->args[0]->type))) {
+        out->sub = !e->sub;
+        return out;
+    }
+
+    bool is_call = (e->op == EXPR_FUNC || e->op == EXPR_ANY_ARRAY) && e->oper;
+    const struct oper_info *oper = is_call ? oper_info(e->oper) : NULL;
+    const struct oper_info *negator =
+        oper && e->func == oper->func ? oper_info(oper->negator) : NULL;
+    if (!negator)
+        return NULL;
+    out->oper = negator->oid;
+    out->func = negator->func;
+    out->sub = e->op == EXPR_ANY_ARRAY ? !e->sub : e->sub;
+    return out;
+}
+
+/* Returns a condition that is simpler to read and passes the same rows as `term`, or NULL. */
+static struct expr *simplify(struct planner *p, const struct expr *term)
+{
+    if (term->op == EXPR_NOT)
+        return negate(p, term->args[0]);
+
+    bool differs_from_constant = term->op == EXPR_FUNC && term->func == FN_BOOLNE &&
+                                 term->args[1]->op == EXPR_CONST && !term->args[1]->value.null;
+    if (!differs_from_constant)
+        return NULL;
+    return term->args[1]->value.u.b ? expr_not(p->arena, term->args[0]) : term->args[0];
 }
 
 /* ---- ctid ---- */
@@ -445,23 +576,76 @@ int find_ctid_side(const struct planner *p, const struct rel *rel, const struct 
 
 /* ---- all terms ---- */
 
+static void add_bounds(struct reader *r, struct expr *condition, const struct bound *found,
+                       uint32_t count)
+{
+    struct search *s = r->s;
+    for (uint32_t i = 0; i < count; i++) {
+        s->bounds = bind_grow(r->p->b, s->bounds, s->n_bounds, &r->capacity, sizeof *s->bounds);
+        struct bound *b = &s->bounds[s->n_bounds++];
+        *b = found[i];
+        b->term = r->term;
+        b->condition = condition;
+        b->loose |= condition != s->terms[r->term];
+    }
+}
+
+/* Returns the number of bounds that it stores in `out`. */
+static uint32_t read_condition(const struct reader *r, const struct expr *e, struct bound out[2])
+{
+    if (read_bound(r, e, out) || read_or_bound(r, e, out))
+        return 1;
+
+    uint32_t count = read_pattern(r, e, out);
+    count = count ? count : read_near(r, e, out);
+    if (count || !OPTIMIZATION(derived_bounds))
+        return count;
+
+    count = read_subnet(r, e, out);
+    count = count ? count : read_any_inequality(r, e, out);
+    return count ? count : read_not_null(r, e, out);
+}
+
+/* Adds the bounds of `e`, which is the current term or is implied by it. */
+static void add_condition(struct reader *r, struct expr *e, uint32_t depth)
+{
+    struct bound found[2];
+    struct pattern_range range;
+    uint32_t count = read_condition(r, e, found);
+    add_bounds(r, e, found, count);
+    if (find_caseless_range(r->p, e, &range))
+        add_bounds(r, e, found, read_range(r, &range, found));
+    if (r->has_boolean_key)
+        add_bounds(r, e, found, read_boolean_key(r, e, found));
+    if (count || depth == DEPTH_MAX || !OPTIMIZATION(derived_bounds))
+        return;
+
+    struct expr *simpler = simplify(r->p, e);
+    if (simpler)
+        add_condition(r, simpler, depth + 1);
+    for (uint32_t i = 0; e->op == EXPR_AND && i < e->n_args; i++)
+        add_condition(r, e->args[i], depth + 1);
+}
+
 static void read_terms(struct planner *p, struct search *s, const struct relset *left)
 {
     const struct cat_relation *table = s->rel->object->relation;
     struct reader r = {.p = p, .s = s, .left = left, .has_expressions = p->opt->advice != NULL};
-    for (uint32_t i = 0; i < table->n_indexes; i++)
-        r.has_expressions |= index_has_expressions(&table->indexes[i]);
-    s->bounds = arena_array(p->arena, struct bound, 2 * s->n_terms + 1);
-    for (uint32_t t = 0; t < s->n_terms; t++) {
-        struct bound *b = &s->bounds[s->n_bounds];
-        bool is_one = read_bound(&r, s->terms[t], b) || read_or_bound(&r, s->terms[t], b);
-        uint32_t n = is_one ? 1 : read_prefix_bounds(&r, s->terms[t], b);
-        if (n == 0 && !left)
-            n = read_near(&r, s->terms[t], b);
-        if (left && (b->op != STRATEGY_EQ || b->values || b->each))
-            continue;
-        for (uint32_t i = 0; i < n; i++)
-            s->bounds[s->n_bounds++].term = t;
+    for (const struct cat_index *x = table->indexes; x < table->indexes + table->n_indexes; x++) {
+        r.has_expressions |= index_has_expressions(x);
+        for (uint32_t k = 0; OPTIMIZATION(derived_bounds) && k < x->n_keys; k++)
+            r.has_boolean_key |= !x->keys[k].attnum && x->keys[k].type_oid == TYPE_BOOL;
+    }
+
+    r.capacity = s->n_terms + 1;
+    s->bounds = arena_array(p->arena, struct bound, r.capacity);
+    for (; r.term < s->n_terms; r.term++) {
+        struct expr *term = s->terms[r.term];
+        struct bound b;
+        if (!left)
+            add_condition(&r, term, 0);
+        else if (read_bound(&r, term, &b) && b.op == STRATEGY_EQ && !b.values && !b.each)
+            add_bounds(&r, term, &b, 1);
     }
 }
 

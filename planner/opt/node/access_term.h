@@ -12,7 +12,8 @@ struct bound {
     const struct expr *subject; /* A column of the relation, or an expression over its columns. */
     const struct rel_column *column; /* NULL if the subject is an expression. */
     enum opclass_strategy op;
-    /* If this and `values` are both NULL, the bound is IS NULL and `op` is STRATEGY_EQ. */
+    /* If this and `values` are both NULL, the bound is IS NULL and `op` is STRATEGY_EQ, or its form
+     * is PLAN_BOUND_NOT_NULL. */
     struct expr *value;
     /* The length of `values`, the list of an IN condition. `op` is then STRATEGY_EQ. */
     uint32_t n_values;
@@ -26,6 +27,7 @@ struct bound {
     bool loose;
     uint8_t form; /* enum plan_bound_form */
     uint32_t term;
+    struct expr *condition; /* The term, or the condition implied by it that gives this bound. */
     /* The next bound of a row comparison, or NULL. For (subject, b, c) < (value, y, z), this is the
      * bound on b, which applies to the rows where subject = value. Its own `then` is the bound on
      * c. */
@@ -49,6 +51,11 @@ bool is_known_before(const struct planner *p, const struct expr *e);
 /* Works like is_known_before, but also accepts a volatile subquery that does not read the row. Such
  * a subquery runs once for the key, the filter and the recheck. */
 bool is_scan_key(const struct planner *p, const struct expr *e);
+/* Returns how `call` compares its two arguments, or STRATEGY_NONE if it is no such comparison. */
+enum opclass_strategy comparison_strategy(const struct expr *call);
+/* Returns the column if `e` is its implicit cast to a wider type with which it can also be compared
+ * directly, and otherwise `e`. The binder adds such casts to lists and to the fields of rows. */
+struct expr *peel_widening(struct expr *e);
 /* Returns the hidden key column from which `e` is computed if `e` is a ctid, and otherwise NULL. */
 struct expr *find_ctid_key(const struct planner *p, const struct expr *e);
 /* Returns which argument of `term` is the ctid of `rel` if `term` is =, IN or = ANY, or else -1. */
@@ -57,14 +64,28 @@ int find_ctid_side(const struct planner *p, const struct rel *rel, const struct 
 void read_bounds(struct planner *p, struct search *s);
 /* Fills in s->bounds from the equalities whose values come from the relations in `left`. */
 void read_join_bounds(struct planner *p, struct search *s, const struct relset *left);
-/* Computes the range of strings that can match a LIKE with a constant prefix, or a starts_with
- * call. ends[0] is the inclusive lower bound and ends[1] is the exclusive upper bound. Returns how
- * many of the two were set, which is 0 for any other condition. */
-uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2]);
-/* Returns the form of the second argument of `term`, or PLAN_BOUND_VALUE if it is no pattern. */
+
+/* ---- access_pattern.c ---- */
+
+/* The strings that a constant pattern can match, in bytewise order. */
+struct pattern_range {
+    const struct expr *subject;
+    struct expr *low;  /* The inclusive lower bound. */
+    struct expr *high; /* The exclusive upper bound, or NULL. */
+    bool is_whole;     /* Only strings that equal `low` can match. */
+};
+
+/* Returns whether `term` is a LIKE, an ILIKE, a regular expression or a starts_with call whose
+ * pattern is a constant with a fixed prefix, and sets *out if so. */
+bool find_pattern_range(struct planner *p, const struct expr *term, struct pattern_range *out);
+/* Works like find_pattern_range for x in `lower(x) LIKE pattern`, which an ILIKE becomes under a
+ * locale. The prefix ends before the first letter. */
+bool find_caseless_range(struct planner *p, const struct expr *term, struct pattern_range *out);
+/* Returns the form of the second argument of `term`, or PLAN_BOUND_VALUE unless it is a pattern
+ * from which a scan can compute its bounds. */
 enum plan_bound_form find_pattern_form(const struct expr *term);
 
-/* ---- access_value.c: both functions return NULL if the conversion is not possible ---- */
+/* ---- access_value.c: these functions return NULL if the conversion is not possible ---- */
 
 /* Converts `value` to the type of `subject` without changing the result of their comparison.
  * `equal` is true if the comparison is an equality. */
@@ -74,6 +95,9 @@ struct expr *fit_exactly(struct planner *p, struct expr *value, const struct exp
  * `subject`. The bound may admit more rows than the original comparison. */
 struct expr *fit_loosely(struct planner *p, struct expr *value, const struct expr *subject,
                          bool is_high);
+/* Converts the array of `subject = ANY (array)` to elements of the subject's type. The result has
+ * all values of the subject that equal an element, and possibly more. */
+struct expr *fit_array(struct planner *p, struct expr *array, const struct expr *subject);
 /* Returns a >= b for NOT (a < b), a = b for (a = b) = true, and so on. Returns NULL if `term` has
  * another form, or if the comparison could not bound an index. */
 struct expr *unwrap_comparison(struct planner *p, const struct expr *term);

@@ -9,11 +9,31 @@
 #include "types/func/type_family.h"
 
 #include "types/func/func_oid.h"
+#include "types/type/array.h"
 #include "types/type/numeric/numeric.h"
 
 static bool is_text_type(uint32_t t)
 {
     return t == TYPE_TEXT || t == TYPE_VARCHAR;
+}
+
+static bool is_network_type(uint32_t t)
+{
+    return t == TYPE_INET || t == TYPE_CIDR;
+}
+
+static bool is_string_type(uint32_t t)
+{
+    return is_text_type(t) || t == TYPE_NAME;
+}
+
+static struct expr *relabel(struct planner *p, struct expr *value, uint32_t type)
+{
+    if (value->op == EXPR_CONST)
+        return expr_const(p->arena, type, -1, &value->value);
+    struct expr *relabeled = expr_new(p->arena, EXPR_RELABEL, type, -1, 1);
+    relabeled->args[0] = value;
+    return relabeled;
 }
 
 struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
@@ -24,13 +44,9 @@ struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
         return NULL;
     if (value->type == type || (is_text_type(value->type) && is_text_type(type)))
         return value;
-    if (type_family_shares_values(value->type, type)) {
-        if (value->op == EXPR_CONST)
-            return expr_const(p->arena, type, -1, &value->value);
-        struct expr *relabeled = expr_new(p->arena, EXPR_RELABEL, type, -1, 1);
-        relabeled->args[0] = value;
-        return relabeled;
-    }
+    if (type_family_shares_values(value->type, type) ||
+        (is_network_type(value->type) && is_network_type(type)))
+        return relabel(p, value, type);
     if (!type_is_integer(value->type) || !type_is_integer(type))
         return NULL;
     if (value->op == EXPR_CONST && !value->value.null) {
@@ -119,6 +135,10 @@ struct expr *fit_exactly(struct planner *p, struct expr *value, const struct exp
     struct expr *fitted = fit_value(p, value, to);
     if (fitted)
         return fitted;
+    /* A cast to name would truncate a long text, but the comparison does not. */
+    if ((is_string_type(from) && is_string_type(to)) ||
+        (!array_element_type(to) && to != TYPE_NUMERIC && type_compares_alike(from, to)))
+        return relabel(p, value, to);
     if (type_is_integer(from) && type_is_integer(to))
         return equal && !(expr_traits(value) & EXPR_HAS_SUBQUERY) ? narrow_or_null(p, value, to)
                                                                   : cast(p, value, to, -1);
@@ -168,4 +188,23 @@ struct expr *fit_loosely(struct planner *p, struct expr *value, const struct exp
     bool narrows =
         (from == TYPE_TIMESTAMP && to == TYPE_DATE) || (from == TYPE_FLOAT8 && to == TYPE_FLOAT4);
     return narrows ? cast(p, value, to, -1) : NULL;
+}
+
+static bool is_float_type(uint32_t t)
+{
+    return t == TYPE_FLOAT4 || t == TYPE_FLOAT8;
+}
+
+struct expr *fit_array(struct planner *p, struct expr *array, const struct expr *subject)
+{
+    uint32_t from = array_element_type(array->type), to = subject->type;
+    /* Two local times can equal one timestamptz, so its cast could miss one of them. */
+    bool are_times = (from == TYPE_DATE || from == TYPE_TIMESTAMP) &&
+                     (to == TYPE_DATE || to == TYPE_TIMESTAMP || to == TYPE_TIMESTAMPTZ);
+    bool are_related = are_times || (is_float_type(from) && is_float_type(to)) ||
+                       (is_string_type(from) && is_string_type(to)) ||
+                       (is_network_type(from) && is_network_type(to));
+    struct expr *fitted = are_related ? cast(p, array, array_type_of(to), -1) : NULL;
+    struct expr *folded = fold(p, fitted);
+    return folded ? folded : fitted;
 }

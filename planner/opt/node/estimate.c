@@ -281,7 +281,7 @@ bool read_comparison(struct planner *p, const struct expr *e, struct comparison 
 {
     if (e->op != EXPR_FUNC || !e->oper || e->n_args != 2)
         return false;
-    *out = (struct comparison){.op = oper_strategy(e->oper)};
+    *out = (struct comparison){.op = comparison_strategy(e)};
     const struct oper_info *o = oper_info(e->oper);
     if (out->op == STRATEGY_NONE && o && o->negator && oper_strategy(o->negator) == STRATEGY_EQ) {
         out->op = STRATEGY_EQ;
@@ -381,12 +381,12 @@ static double comparison_share(struct planner *p, const struct comparison *c)
 static double unseen_share(struct planner *p, const struct expr *e, const struct stat_column *s,
                            double rest, double rows)
 {
-    struct expr *ends[2];
+    struct pattern_range ends;
     double quarter = rest / s->n_bounds / 4;
-    if ((s->type != TYPE_TEXT && s->type != TYPE_VARCHAR) || find_text_range(p, e, ends) < 2 ||
-        strip(e->args[0])->op != EXPR_COLUMN)
+    if ((s->type != TYPE_TEXT && s->type != TYPE_VARCHAR) || !find_pattern_range(p, e, &ends) ||
+        !ends.high || strip(e->args[0])->op != EXPR_COLUMN)
         return quarter;
-    double range = stat_less(s, &ends[1]->value, false) - stat_less(s, &ends[0]->value, false);
+    double range = stat_less(s, &ends.high->value, false) - stat_less(s, &ends.low->value, false);
     return fmin(sqrt(quarter * fmax(range, 1 / stat_distinct(s, rows, rows))), quarter);
 }
 
@@ -424,7 +424,7 @@ static double either_share(struct planner *p, const struct expr *e)
 static double in_share(struct planner *p, struct expr *e)
 {
     const struct rel *rel;
-    const struct rel_column *c = described_column(p, e->args[0], &rel);
+    const struct rel_column *c = described_column(p, peel_widening(e->args[0]), &rel);
     double share = 0, nulls = 0;
     if (!c || rel->object->relation->system) {
         share = e->n_args <= TRIED_VALUES_MAX ? probe_share(p, e) : -1;
@@ -520,9 +520,41 @@ static double function_share(struct planner *p, struct expr *e)
     return s == STRATEGY_NONE && e->oper ? STAT_DEFAULT_MATCH * 10 : STAT_DEFAULT_RANGE;
 }
 
+/* A comparison of rows passes at most the rows that the inclusive one of their first fields
+ * does. */
+static double row_comparison_share(struct planner *p, const struct expr *e)
+{
+    struct expr *first;
+    struct comparison c;
+    struct err ignored;
+    const char *name = e->sub < STRATEGY_EQ ? "<=" : ">=";
+    bool is_known = !resolve_oper_name(p->b, name, peel_widening(e->args[0]),
+                                       e->args[e->n_args / 2], NULL, &first, &ignored) &&
+                    read_comparison(p, first, &c) && c.known;
+    return is_known ? fmin(comparison_share(p, &c), 0.5) : 0.5;
+}
+
+/* Returns the share of a condition that has its own statistics, as an index key does, or else
+ * -1. */
+static double analyzed_share(struct planner *p, const struct expr *e)
+{
+    bool is_test = e->op == EXPR_BOOL_TEST && (e->sub == EXPR_IS_TRUE || e->sub == EXPR_IS_FALSE);
+    const struct rel *rel;
+    const struct rel_column *c = expression_column(p, is_test ? e->args[0] : e, &rel);
+    if (!c)
+        return -1;
+
+    struct stat_column room;
+    const struct expr *wanted = expr_const_bool(p->arena, !is_test || e->sub == EXPR_IS_TRUE);
+    return stat_equal(column_stats(p, rel, c, &room), rel_known(p, rel)->rows, &wanted->value);
+}
+
 double term_selectivity(struct planner *p, struct expr *e)
 {
-    double share;
+    double share = analyzed_share(p, e);
+    if (share >= 0)
+        return share;
+
     struct expr *comparison = unwrap_comparison(p, e);
     e = comparison ? comparison : e;
     switch (e->op) {
@@ -544,6 +576,9 @@ double term_selectivity(struct planner *p, struct expr *e)
         break;
     case EXPR_ANY_ARRAY:
         share = any_share(p, e);
+        break;
+    case EXPR_ROW_COMPARE:
+        share = row_comparison_share(p, e);
         break;
     case EXPR_FUNC:
         share = function_share(p, e);

@@ -75,7 +75,8 @@ double param_prefix_share(struct planner *p, const struct expr *term)
 {
     enum plan_bound_form form = find_pattern_form(term);
     struct column_facts f;
-    if (form == PLAN_BOUND_VALUE || !column_facts_of(p, term->args[0], &f) ||
+    if (form == PLAN_BOUND_VALUE || form == PLAN_BOUND_REGEX ||
+        !column_facts_of(p, term->args[0], &f) ||
         (f.stats.type != TYPE_TEXT && f.stats.type != TYPE_VARCHAR))
         return 0;
     struct param_probe probe = {form == PLAN_BOUND_PREFIX ? PROBE_PREFIX : PROBE_LIKE,

@@ -182,7 +182,7 @@ bool plan_shape_is_one_range(const struct catalog_view *view, const struct cache
     }
 
     /* No plan can read less than the rows that it returns. */
-    bool has_only_equalities = !span->low && !span->high;
+    bool has_only_equalities = !span->low && !span->high && !span->low_form;
     if (!has_lookups)
         return has_limit || has_only_equalities;
 
