@@ -94,16 +94,28 @@ static bool match_pieces(const struct like_state *st, const uint8_t *p, uint32_t
     return true;
 }
 
-/* General matcher. chars: _ takes a character (else a byte). */
+static size_t count_plain_bytes(const uint8_t *p, const uint8_t *p_end)
+{
+    const uint8_t *q = p;
+    while (q < p_end && *q != '%' && *q != '_' && *q != '\\')
+        q++;
+    return (size_t)(q - p);
+}
+
+/* General matcher. chars: _ takes a character (else a byte). It searches for the plain bytes that
+ * follow a %, so a pattern that differs from row to row needs no preparation. */
 static int match_general(const uint8_t *s, const uint8_t *s_end, const uint8_t *p,
                          const uint8_t *p_end, bool chars, bool *out, struct err *err)
 {
     const uint8_t *back_p = NULL, *back_s = NULL;
+    size_t plain_len = 0, steps = 0;
     *out = false;
-    for (uint32_t steps = 1;; steps++) {
-        int late = steps % 8192 == 0 ? compute_check(300, err) : 0;
-        if (late)
-            return late;
+    for (;; steps++) {
+        if (steps >= 8192) {
+            steps = 0;
+            if (compute_check(300, err))
+                return err->code;
+        }
         if (p < p_end && *p == '%') {
             while (p < p_end && *p == '%')
                 p++;
@@ -113,6 +125,15 @@ static int match_general(const uint8_t *s, const uint8_t *s_end, const uint8_t *
             }
             back_p = p;
             back_s = s;
+            plain_len = count_plain_bytes(p, p_end);
+        }
+        if (p == back_p && plain_len) {
+            back_s = kern_find(s, s_end, p, plain_len);
+            if (!back_s)
+                return 0;
+            steps += plain_len + (size_t)(back_s - s) / 8;
+            s = back_s + plain_len;
+            p += plain_len;
             continue;
         }
         if (s == s_end && p == p_end) {

@@ -1,81 +1,15 @@
 /* kern_regex.c: ~ and the regexp_ functions over types/regex.
  *
- * Compiled patterns are kept at the call site, the latest first, so that a column or an array of
+ * Compiled patterns are kept at the call site (regex_cache.h), so that a column or an array of
  * patterns is compiled once too.
  */
 #include "base/config/optimization.h"
 #include "base/mem_budget.h"
 #include "types/func/kern.h"
+#include "types/func/string/regex_cache.h"
 #include "types/func/string/regex_matches.h"
 #include "types/type/array.h"
 #include "types/type/scalar/text.h"
-
-enum { PATTERNS_KEPT = 32 };
-
-struct kept_regex {
-    struct regex *re;
-    uint32_t flags;
-    struct buf pattern;
-};
-
-struct regex_state {
-    struct func_state base;
-    struct kept_regex kept[PATTERNS_KEPT];
-    uint32_t n;
-};
-
-static void drop_state(struct func_state *state)
-{
-    struct regex_state *st = (struct regex_state *)state;
-    for (uint32_t i = 0; i < st->n; i++) {
-        regex_close(st->kept[i].re);
-        buf_done(&st->kept[i].pattern);
-    }
-    st->n = 0;
-}
-
-static bool is_kept(const struct kept_regex *k, const struct bytes_view *pattern, uint32_t flags)
-{
-    return k->flags == flags && k->pattern.len == pattern->len &&
-           (pattern->len == 0 || memcmp(k->pattern.data, view_data(pattern), pattern->len) == 0);
-}
-
-static int get_regex(struct func_call *call, const struct bytes_view *pattern, uint32_t flags,
-                     struct regex **out, struct err *err)
-{
-    struct regex_state *st = (struct regex_state *)*call->state;
-    if (!st) {
-        st = arena_new(call->keep, struct regex_state);
-        st->base.done = drop_state;
-        *call->state = &st->base;
-    }
-    uint32_t at = 0;
-    while (at < st->n && !is_kept(&st->kept[at], pattern, flags))
-        at++;
-    struct kept_regex found;
-    if (at < st->n) {
-        found = st->kept[at];
-    } else {
-        found = (struct kept_regex){.flags = flags};
-        int rc = regex_open(view_data(pattern), pattern->len, flags, call->keep->account, &found.re,
-                            err);
-        if (rc)
-            return rc;
-        buf_put(&found.pattern, view_data(pattern), pattern->len);
-        if (st->n < PATTERNS_KEPT) {
-            at = st->n++;
-        } else {
-            at = st->n - 1;
-            regex_close(st->kept[at].re);
-            buf_done(&st->kept[at].pattern);
-        }
-    }
-    if (at > 0)
-        memmove(st->kept + 1, st->kept, at * sizeof *st->kept);
-    st->kept[0] = found;
-    *out = found.re;
-    return 0;
-}
 
 /* ---- ~ ------------------------------------------------------------------------------------- */
 
@@ -86,7 +20,7 @@ static int match_rows(struct func_call *call, uint32_t flags, bool negate, struc
         const struct bytes_view *text = arg_bytes(call, 0, row);
         struct regex *re;
         bool found;
-        int rc = get_regex(call, arg_bytes(call, 1, row), flags, &re, err);
+        int rc = regex_cache_get(call, arg_bytes(call, 1, row), flags, &re, err);
         if (rc == 0)
             rc = regex_find(re, view_data(text), text->len, 0, NULL, 0, &found, err);
         if (rc)
@@ -184,7 +118,7 @@ static int open_matches(struct func_call *call, uint32_t row, const struct reque
 {
     const struct bytes_view *text = arg_bytes(call, 0, row);
     struct regex *re;
-    int rc = get_regex(call, arg_bytes(call, 1, row), r->options.flags, &re, err);
+    int rc = regex_cache_get(call, arg_bytes(call, 1, row), r->options.flags, &re, err);
     if (rc)
         return rc;
     uint32_t from = 0;
@@ -475,7 +409,7 @@ KERNEL(textsimilarsubstr)
         rc = regex_of_similar(arg_bytes(call, 1, row), arg_bytes(call, 2, row), &pattern, err);
         struct datum d = datum_bytes(pattern.data, (uint32_t)pattern.len);
         if (rc == 0)
-            rc = get_regex(call, &d.u.bytes, REGEX_ARE, &re, err);
+            rc = regex_cache_get(call, &d.u.bytes, REGEX_ARE, &re, err);
         if (rc == 0) {
             regex_matches_open(&m, re, arg_bytes(call, 0, row), 0, true, &scratch);
             rc = use_substring(call, row, NULL, &m, err);
