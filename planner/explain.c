@@ -74,6 +74,10 @@ static void put_counters(struct explain *x, const struct plan_op *op, const stru
         put_detail_indent(x, x->depth);
         buf_printf(x->out, "Pairs Tested: %llu\n", (unsigned long long)a->asked);
     }
+    if (explain_tests_pairs(op) && a->values_decoded) {
+        put_detail_indent(x, x->depth);
+        buf_printf(x->out, "Operands Kept: %llu\n", (unsigned long long)a->values_decoded);
+    }
     if (op->kind == PLAN_OP_LOOKUP_JOIN && a->memory_bytes) {
         put_detail_indent(x, x->depth);
         buf_printf(x->out, "Method: hashed the whole table after %llu look-ups\n",

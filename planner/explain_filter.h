@@ -15,7 +15,8 @@ static inline bool explain_input_feeds_sort(const struct plan_op *op, bool feeds
            (feeds_sort && (op->kind == PLAN_OP_PROJECT || op->kind == PLAN_OP_EXCHANGE));
 }
 
-/* Returns whether plan_actual.asked of the operator counts the pairs that its filter has tested. */
+/* Returns whether the operator counts in plan_actual.asked the pairs that its filter has tested,
+ * and in plan_actual.values_decoded the values of operands that it has computed and kept. */
 static inline bool explain_tests_pairs(const struct plan_op *op)
 {
     return op->kind == PLAN_OP_HASH_JOIN || op->kind == PLAN_OP_NESTED_JOIN ||

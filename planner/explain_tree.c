@@ -246,6 +246,8 @@ static void put_actual(struct tree *t, struct group *g, const struct plan_op *op
         put_number(t, g, explain_filter_label(feeds_sort), 0, (double)a->key_filtered);
     if (explain_tests_pairs(op) && a->asked)
         put_number(t, g, "Pairs Tested", 0, (double)a->asked);
+    if (explain_tests_pairs(op) && a->values_decoded)
+        put_number(t, g, "Operands Kept", 0, (double)a->values_decoded);
     if (a->lanes)
         put_number(t, g, "Lanes", 0, a->lanes);
     if (a->memory_bytes)

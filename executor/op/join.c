@@ -10,6 +10,7 @@
  * (key_filter.h), and with none it does not read its left side.
  *
  * A range join takes its candidates from an index (join_range.h) instead of a chain.
+ * join_condition.c tests the pairs.
  * join_read_ahead.c reads a cheap left side first.
  * join_spill.c handles a right side that does not fit into memory.
  */
@@ -24,6 +25,7 @@
 #include "base/simd/simd.h"
 #include "executor/exec_int.h"
 #include "executor/fragment.h"
+#include "executor/op/join_condition.h"
 #include "executor/op/join_range.h"
 #include "executor/op/scan.h"
 #include "executor/parallel.h"
@@ -209,19 +211,13 @@ static int build(struct join_op *j, struct err *err)
     return 0;
 }
 
-/* Parallel workers cannot add an index to the table that they share, so it is built beforehand. */
-static int prepare_range_for_lanes(struct join_op *j, struct err *err)
-{
-    return j->range ? join_range_prepare(j->range, UINT32_MAX, err) : 0;
-}
-
 static int build_for_lanes(struct op *op, bool *shared, struct err *err)
 {
     struct join_op *j = (struct join_op *)op;
     int rc = j->built ? 0 : build(j, err);
     op->actual.executed = true;
     *shared = !rc && !j->left_done && !j->right_file;
-    return *shared ? prepare_range_for_lanes(j, err) : rc;
+    return *shared && j->range ? join_range_share(j->range, err) : rc;
 }
 
 /* ---- left batches ---- */
@@ -245,6 +241,14 @@ static void drop_lonely(struct join_op *j)
     b->n_sel = n;
 }
 
+int join_start_range(struct join_op *j, uint32_t from, struct err *err)
+{
+    bool is_used = false;
+    int rc = j->range ? join_range_find(j->range, j->left, from, j->cursors, &is_used, err) : 0;
+    j->range_at = is_used ? from : NO_ROW;
+    return rc;
+}
+
 static int begin_left(struct join_op *j, struct batch *take_batch, struct err *err)
 {
     uint32_t live = batch_count(take_batch);
@@ -255,7 +259,8 @@ static int begin_left(struct join_op *j, struct batch *take_batch, struct err *e
     j->pairs = (struct pairs){0};
     j->at = 0;
     j->tries = 1;
-    j->uses_range = false;
+    join_condition_forget(j, LEFT);
+    join_condition_count(j, live, 0);
     if (j->range)
         join_range_forget_left(j->range);
     if (j->right_file) {
@@ -266,7 +271,7 @@ static int begin_left(struct join_op *j, struct batch *take_batch, struct err *e
     }
     if (join_table_find(j->table, j->left, j->cols[LEFT], j->cursors, err))
         return err->code;
-    if (j->range && join_range_find(j->range, j->left, j->cursors, &j->uses_range, err))
+    if (join_start_range(j, 0, err))
         return err->code;
     if (j->blocks.index)
         join_recall_matches(j);
@@ -331,14 +336,14 @@ static void warm_chains(const struct join_table *table, const uint32_t *cursors,
 
 static inline uint32_t next_candidate(const struct join_op *j, uint32_t left, uint32_t row)
 {
-    return j->uses_range ? join_range_next(j->range, batch_row(j->left, left), row)
-                         : join_table_next(j->table, row);
+    return left >= j->range_at ? join_range_next(j->range, batch_row(j->left, left), row)
+                               : join_table_next(j->table, row);
 }
 
 static inline uint32_t next_unmarked(const struct join_op *j, uint32_t left, uint32_t row)
 {
-    return j->uses_range ? join_range_next_unmarked(j->range, batch_row(j->left, left), row)
-                         : join_table_next_unmarked(j->table, row);
+    return left >= j->range_at ? join_range_next_unmarked(j->range, batch_row(j->left, left), row)
+                               : join_table_next_unmarked(j->table, row);
 }
 
 /* Up to `max` candidates, row after row. A right row that is only to be marked is tried until it
@@ -348,7 +353,7 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
     const struct join_table *table = j->table;
     uint32_t live = batch_count(j->left), at = j->at, n = 0, steps = 0;
     bool once = gives_right(j);
-    bool warms = !once && j->hash && table->next && !j->uses_range &&
+    bool warms = !once && j->hash && table->next && j->range_at == NO_ROW &&
                  table->rows.n >= OPTIMIZATION(hash_join_prefetch_rows) && max >= BATCH_ROWS / 2;
     for (; at < live; at++) {
         uint32_t row = j->cursors[at];
@@ -394,18 +399,17 @@ static void collect_some(struct join_op *j, struct pairs *p)
     p->n = n;
 }
 
-static void put_nulls(struct join_op *j, int side, uint32_t c, uint32_t n, struct vec *out,
+static void put_nulls(const struct join_op *j, int side, uint32_t c, uint32_t n, struct vec *out,
                       struct arena *arena)
 {
     struct datum null = datum_null((enum phys_kind)j->declared[side][c].kind);
     vec_const(out, &null, n, arena);
 }
 
-/* The rows as codes, if the whole right side makes a dictionary shorter than they are. */
-static const uint16_t *find_codes(const struct row_store *store, const uint32_t *rows, uint32_t n,
-                                  struct arena *arena)
+const uint16_t *join_find_codes(const struct join_op *j, const uint32_t *rows, uint32_t n,
+                                struct arena *arena)
 {
-    if (store->n > n / 2)
+    if (j->table->rows.n > n / 2)
         return NULL;
     uint16_t *codes = arena_alloc(arena, n * sizeof *codes);
     for (uint32_t i = 0; i < n; i++) {
@@ -416,25 +420,30 @@ static const uint16_t *find_codes(const struct row_store *store, const uint32_t 
     return codes;
 }
 
+void join_gather_right(const struct join_op *j, uint32_t column, const uint32_t *rows,
+                       const uint16_t *codes, uint32_t n, struct vec *out, struct arena *arena)
+{
+    const struct row_store *store = &j->table->rows;
+    const struct vec *all = store->n ? &store->cols[column].values : NULL;
+    if (!all)
+        put_nulls(j, RIGHT, column, n, out, arena);
+    else if (codes && all->kind == PHYS_BYTES && !all->valid)
+        *out = (struct vec){.kind = PHYS_BYTES,
+                            .form = VEC_DICT,
+                            .dec_scale = all->dec_scale,
+                            .n = n,
+                            .dict = all,
+                            .codes = codes};
+    else
+        vec_gather(out, all, rows, n, false, arena);
+}
+
 static void gather_right(struct join_op *j, const uint32_t *rows, uint32_t n, struct vec *out,
                          struct arena *arena)
 {
-    const struct row_store *store = &j->table->rows;
-    const uint16_t *codes = find_codes(store, rows, n, arena);
-    for (uint32_t c = 0; c < j->n_cols[RIGHT]; c++) {
-        const struct vec *all = store->n ? &store->cols[c].values : NULL;
-        if (!all || !j->needed[j->n_cols[LEFT] + c])
-            put_nulls(j, RIGHT, c, n, &out[c], arena);
-        else if (codes && all->kind == PHYS_BYTES && !all->valid)
-            out[c] = (struct vec){.kind = PHYS_BYTES,
-                                  .form = VEC_DICT,
-                                  .dec_scale = all->dec_scale,
-                                  .n = n,
-                                  .dict = all,
-                                  .codes = codes};
-        else
-            vec_gather(&out[c], all, rows, n, false, arena);
-    }
+    const uint16_t *codes = join_find_codes(j, rows, n, arena);
+    for (uint32_t c = 0; c < j->n_cols[RIGHT]; c++)
+        join_gather_right(j, c, rows, codes, n, &out[c], arena);
 }
 
 /* Without a left batch its columns are null. */
@@ -443,56 +452,29 @@ static struct batch *make_batch(struct join_op *j, const struct pairs *p)
     uint32_t n_cols = j->n_cols[LEFT] + j->n_cols[RIGHT];
     struct batch *b = batch_for(j->op.x, n_cols + join_is_numbered(j)), *left = j->left;
     uint32_t *rows = arena_alloc(b->arena, p->n * sizeof *rows);
-    bool leaves = !gives_left(j) && !gives_right(j); /* and so outlives the left batch */
     b->n_rows = p->n;
     for (uint32_t i = 0; left && i < p->n; i++)
         rows[i] = batch_row(left, p->left[i]);
     for (uint32_t c = 0; c < j->n_cols[LEFT]; c++) {
-        if (!left || !j->needed[c]) {
+        if (!left) {
             put_nulls(j, LEFT, c, p->n, &b->cols[c], b->arena);
             continue;
         }
         vec_flatten(&left->cols[c], left->sel, left->n_sel, left->arena);
-        vec_gather(&b->cols[c], &left->cols[c], rows, p->n, leaves, b->arena);
+        vec_gather(&b->cols[c], &left->cols[c], rows, p->n, true, b->arena);
     }
     gather_right(j, p->right, p->n, b->cols + j->n_cols[LEFT], b->arena);
     if (left && join_is_numbered(j))
-        vec_gather(&b->cols[n_cols], &left->cols[j->n_cols[LEFT]], rows, p->n, leaves, b->arena);
+        vec_gather(&b->cols[n_cols], &left->cols[j->n_cols[LEFT]], rows, p->n, true, b->arena);
     return b;
 }
 
-/* NOT IN's nested form: a null condition counts as a match. */
-static int keep_not_false(struct join_op *j, struct batch *b, struct err *err)
+/* Of pairs that have passed the condition. */
+static int note_matches(struct join_op *j, const struct pairs *p, struct err *err)
 {
-    struct vec v;
-    uint32_t n_ok, kept = 0;
-    uint16_t *sel = arena_alloc(b->arena, b->n_rows * sizeof *sel);
-    int rc = expr_eval(j->op.x->env.task, j->residual.exec, b, b->n_rows, &v, b->arena, &n_ok, err);
-    for (uint32_t i = 0; !rc && i < b->n_rows; i++) {
-        struct datum d = vec_datum(&v, i);
-        if (d.null || d.u.b)
-            sel[kept++] = (uint16_t)i;
-    }
-    b->sel = sel;
-    b->n_sel = kept;
-    return rc;
-}
-
-/* Keeps in p and b the pairs that pass, and notes the matches. */
-static int check_pairs(struct join_op *j, struct pairs *p, struct batch *b, struct err *err)
-{
-    uint32_t seen;
-    j->op.actual.asked += j->residual.exec ? p->n : 0;
-    int rc = !j->residual.exec ? 0
-             : j->null_aware && !j->hash
-                 ? keep_not_false(j, b, err)
-                 : program_filter(j->op.x, &j->residual, b, p->n, &seen, err);
-    if (rc)
-        return rc;
     if (j->type == PLAN_JOIN_INNER)
         return 0;
-    for (uint32_t i = 0; i < batch_count(b); i++) {
-        uint32_t pair = batch_row(b, i);
+    for (uint32_t pair = 0; pair < p->n; pair++) {
         if (j->type == PLAN_JOIN_SINGLE && j->matched[p->left[pair]])
             return err_set(err, ERR_CARDINALITY_VIOLATION,
                            "more than one row returned by a subquery used as an expression");
@@ -527,7 +509,7 @@ static bool may_extend(const struct join_op *j, uint32_t rows_max)
 {
     uint32_t live = batch_count(j->left);
     if (j->table->next || j->at || join_is_numbered(j) || live < j->left->n_rows / 2 ||
-        j->blocks.index || j->blocks.has_more)
+        j->blocks.index || j->blocks.has_more || join_condition_keeps_operands(j))
         return false;
     if (j->type == PLAN_JOIN_INNER)
         return !j->residual.exec || j->op.pure || live <= rows_max;
@@ -548,7 +530,7 @@ static int extend_left(struct join_op *j, struct batch **out, struct err *err)
     gather_right(j, rows, b->n_rows, cols + j->n_cols[LEFT], b->arena);
     b->cols = cols;
     b->n_cols = j->n_cols[LEFT] + j->n_cols[RIGHT];
-    j->op.actual.asked += j->residual.exec ? batch_count(b) : 0;
+    join_condition_count(j, 0, batch_count(b));
     return j->residual.exec ? program_filter(j->op.x, &j->residual, b, BATCH_ROWS, &seen, err) : 0;
 }
 
@@ -562,6 +544,17 @@ static void compact_left(struct join_op *j)
         batch_close_gaps(j->left);
 }
 
+/* Switches to the index within a left batch. The row at hand finishes its chain. A semi join or
+ * anti join has begun all its rows, and tests some pairs again unless that could be observed. */
+static int switch_to_range(struct join_op *j, struct err *err)
+{
+    if (!j->range || j->range_at != NO_ROW || !join_range_is_due(j->range))
+        return 0;
+    if (!gives_left(j))
+        return join_start_range(j, j->at + 1, err);
+    return j->residual.traits & (EXPR_HAS_VOLATILE | EXPR_WAITS) ? 0 : join_start_range(j, 0, err);
+}
+
 /* A step through the left batch's candidates. */
 static int match_left(struct join_op *j, uint32_t rows_max, struct batch **out, struct err *err)
 {
@@ -573,6 +566,8 @@ static int match_left(struct join_op *j, uint32_t rows_max, struct batch **out, 
     compact_left(j);
     if (may_extend(j, rows_max))
         return extend_left(j, out, err);
+    if (switch_to_range(j, err))
+        return err->code;
     struct pairs *p = start_pairs(j);
     if (gives_left(j))
         collect_some(j, p);
@@ -581,13 +576,14 @@ static int match_left(struct join_op *j, uint32_t rows_max, struct batch **out, 
     int rc = compute_check(50 + p->n / 16, err);
     if (rc || !p->n)
         return rc;
-    struct batch *b = make_batch(j, p);
-    rc = check_pairs(j, p, b, err);
-    if (rc || !gives_pairs || !batch_count(b))
-        batch_destroy(b);
-    else
-        *out = b;
-    return rc;
+    uint32_t tested = p->n;
+    if ((j->condition && join_condition_test(j, err)) || note_matches(j, p, err))
+        return err->code;
+    if (j->range)
+        join_range_count_pairs(j->range, tested, p->n);
+    if (gives_pairs && p->n)
+        *out = make_batch(j, p);
+    return 0;
 }
 
 /* ---- marking in lanes ---- */
@@ -613,7 +609,7 @@ static int mark_in_lanes(struct join_op *j, struct err *err)
         return rc;
     uint32_t n = parallel_worker_count(left->lanes);
     struct op **twins = arena_array(&j->probe, struct op *, n);
-    rc = prepare_range_for_lanes(j, err);
+    rc = j->range ? join_range_share(j->range, err) : 0;
     for (uint32_t i = 0; !rc && i < n; i++)
         rc = parallel_open_instance(left->lanes, i, &j->op, &twins[i], err);
     for (bool ended = false; !rc && !ended;)
@@ -689,6 +685,7 @@ static void clear_table(struct join_op *j)
     batch_destroy(take_left(j));
     join_table_clear(j->table);
     join_range_clear(j->range);
+    join_condition_forget(j, RIGHT);
     arena_reset(&j->probe);
     j->pairs = (struct pairs){0};
     j->built = j->left_done = false;
@@ -819,6 +816,9 @@ static void close_join(struct op *op)
 {
     struct join_op *j = (struct join_op *)op;
     rewind_join(op);
+    join_range_clear(j->range);
+    join_condition_forget(j, LEFT);
+    join_condition_forget(j, RIGHT);
     arena_done(&j->probe);
 }
 
@@ -827,20 +827,6 @@ static const struct op_vtable join_vtable = {next_join, rewind_join, close_join,
 static const struct op_vtable partitioned_vtable = {next_join, rewind_join, close_join,
                                                     .cut = join_count_partitions,
                                                     .set_part = join_take_partition};
-
-static void find_needed(struct join_op *j, plan_off residual)
-{
-    uint32_t n = j->n_cols[LEFT] + j->n_cols[RIGHT], len;
-    struct expr_program_info info;
-    j->needed = op_alloc(j->op.x, n + 1);
-    memset(j->needed, !gives_left(j) && !gives_right(j), n);
-    const void *code = residual ? plan_program_code(&j->op.x->plan->plan, residual, &len) : NULL;
-    if (!code || !expr_program_info(code, len, &info))
-        return;
-    for (uint32_t i = 0; i < info.n_columns; i++)
-        if (info.columns[i] < n)
-            j->needed[info.columns[i]] = true;
-}
 
 static void open_table(struct join_op *j)
 {
@@ -893,8 +879,7 @@ static int open_join(struct exec *x, const struct plan_op *plan, const struct pl
     }
     open_table(j);
     arena_init(&j->probe, x->env.account);
-    find_needed(j, as->residual);
-    rc = program_open(x, as->residual, &j->residual, err);
+    rc = join_condition_open(j, as, err);
     op_runs(&j->op, &j->residual);
     const struct join_op *original =
         j->reads_partitions ? NULL : (const struct join_op *)op_original(&j->op);
@@ -916,6 +901,7 @@ int op_plan_nested_join(struct exec *x, const struct plan_nested_join *plan, str
                                 .null_aware = plan->null_aware,
                                 .keeps_order = plan->keeps_order,
                                 .residual = plan->condition,
-                                .range = plan->range};
+                                .range = plan->range,
+                                .operands = plan->operands};
     return open_join(x, &plan->op, &as, out, err);
 }

@@ -1,4 +1,4 @@
-/* join_int.h: the state of a hash join or a nested loop, which join.c and join_spill.c share. */
+/* join_int.h: the state of a hash join or a nested loop, which the files join*.c share. */
 #ifndef CAIRN_EXECUTOR_OP_JOIN_INT_H
 #define CAIRN_EXECUTOR_OP_JOIN_INT_H
 
@@ -10,7 +10,7 @@ enum { LEFT = 0, RIGHT = 1 };
 #define NO_ROW KEY_NONE
 
 struct pairs {
-    uint32_t *left;  /* Positions among the live rows of the left batch. */
+    uint32_t *left;  /* Ascending positions among the live rows of the left batch. */
     uint32_t *right; /* Rows of the table, or NO_ROW for a null-extended row. */
     uint32_t n;
 };
@@ -31,7 +31,7 @@ struct join_op {
     const uint32_t *cols[2];
     const struct plan_col *declared[2];
     struct program residual;
-    bool *needed; /* For each column of a pair, whether the residual or the consumer reads it. */
+    struct join_condition *condition; /* NULL if there is no residual condition. */
 
     /* The build side. */
     bool built, has_right_failed;
@@ -60,7 +60,7 @@ struct join_op {
     bool *matched;     /* Whether each live left row has a match. */
     uint32_t at;       /* The live rows before this one have no candidates left. */
     uint32_t tries;    /* The candidates of a row that a semi join or anti join tests together. */
-    bool uses_range;   /* Whether the candidates of the left batch come from `range`. */
+    uint32_t range_at; /* The live rows from this one on get their candidates from `range`. */
     bool left_done;
     struct pairs pairs;
     struct arena probe;
@@ -71,6 +71,17 @@ static inline bool join_is_numbered(const struct join_op *j)
 {
     return j->keeps_order && j->parts[LEFT].now.level;
 }
+
+/* Returns the `n` rows of the table as dictionary codes, or NULL unless it is much shorter. */
+const uint16_t *join_find_codes(const struct join_op *j, const uint32_t *rows, uint32_t n,
+                                struct arena *arena);
+/* Gathers one column for `n` rows of the table. `codes` is their result from join_find_codes. */
+void join_gather_right(const struct join_op *j, uint32_t column, const uint32_t *rows,
+                       const uint16_t *codes, uint32_t n, struct vec *out, struct arena *arena);
+
+/* Lets the live left rows from the `from`-th on start again with the candidates of j->range, if the
+ * join has bounds and an index for their keys. */
+MUST_CHECK int join_start_range(struct join_op *j, uint32_t from, struct err *err);
 
 /* Reads the next batch of a side from its operator or from the current partition. */
 MUST_CHECK int join_pull(struct join_op *j, int side, uint32_t rows_max, struct batch **out,

@@ -41,8 +41,11 @@ struct join_range {
     struct program programs[2][2]; /* By bound and side. */
     struct range_index index;
     struct arena arena;
-    uint64_t left_count;
-    uint64_t due_left_count;        /* The index is considered when left_count reaches this. */
+    /* Without keys, the number of left rows. With keys, by how much the rejected pairs have
+     * outnumbered the others. */
+    uint64_t demand;
+    uint64_t
+        demand_min; /* A further threshold for the index. UINT64_MAX if there is none to build. */
     int64_t *limits[2];             /* The ranks of the last left batch. */
     const struct grid_space *space; /* It is NULL unless this is a join by boxes. */
     struct tree_box *boxes;         /* Those of the last left batch. */
@@ -67,7 +70,7 @@ int join_range_open(struct exec *x, const struct plan_join_range *plan,
         return err->code;
     if (original) {
         range->index = original->index;
-        range->due_left_count = UINT64_MAX;
+        range->demand_min = original->demand_min;
     }
 
     arena_init(&range->arena, x->env.account);
@@ -85,7 +88,7 @@ void join_range_clear(struct join_range *range)
         return;
     arena_done(&range->arena);
     range->index.is_built = false;
-    range->left_count = range->due_left_count = 0;
+    range->demand = range->demand_min = 0;
 }
 
 /* ---- ranks ---- */
@@ -231,7 +234,6 @@ struct key_census {
     uint32_t *keys;         /* The key of each row. */
     uint32_t *sizes;        /* The number of rows of each key. */
     uint32_t size_min;      /* A key with fewer rows is not indexed. */
-    uint32_t size_max;      /* The size of the largest key. */
     uint32_t indexed_count; /* The number of rows of the indexed keys. */
 };
 
@@ -251,10 +253,8 @@ static void count_keys(const struct join_table *table, struct key_census *census
             compute_tick(100);
     }
 
-    for (uint32_t key = 0; key < table->rows.n; key++) {
+    for (uint32_t key = 0; key < table->rows.n; key++)
         census->indexed_count += sizes[key] >= census->size_min ? sizes[key] : 0;
-        census->size_max = sizes[key] > census->size_max ? sizes[key] : census->size_max;
-    }
 }
 
 /* The indexed rows, in the order of the table. */
@@ -360,8 +360,8 @@ static int build_index(struct join_range *range, const struct key_census *census
     return rc;
 }
 
-/* Builds the index if the left rows so far may have had range_join_rows candidates for each row
- * that it would hold. Otherwise notes from how many left rows that is so. */
+/* Builds the index, unless the join has keys and has rejected fewer than range_join_rows pairs for
+ * each row that the index would hold. */
 static int consider_index(struct join_range *range, struct err *err)
 {
     struct mem_account *account = range->x->env.account;
@@ -375,29 +375,56 @@ static int consider_index(struct join_range *range, struct err *err)
     count_keys(range->table, &census, &scratch);
 
     uint64_t count = census.indexed_count;
-    uint64_t due_count = (uint64_t)OPTIMIZATION(range_join_rows) * count / census.size_max;
-    if (range->left_count < due_count)
-        range->due_left_count = due_count;
+    uint64_t demand_min = (uint64_t)OPTIMIZATION(range_join_rows) * count;
+    if (range->table->codec.n_keys && range->demand < demand_min)
+        range->demand_min = demand_min;
     else if (count && mem_has_room(account, table_bytes + count * INDEXED_ROW_BYTES))
         rc = build_index(range, &census, &scratch, err);
     arena_done(&scratch);
     return rc;
 }
 
-int join_range_prepare(struct join_range *range, uint64_t left_count, struct err *err)
+static bool is_due(const struct join_range *range)
 {
-    uint64_t rows_min = (uint64_t)OPTIMIZATION(range_join_rows), right_count = range->table->rows.n;
-    range->left_count += left_count;
-    if (range->left_count < range->due_left_count || range->left_count < rows_min ||
-        right_count < rows_min || !range->table->next)
-        return 0;
+    enum { CENSUS_SHARE = 4 }; /* Counting the keys costs at most this fraction of an index. */
+    const struct join_table *table = range->table;
+    uint64_t rows_min = (uint64_t)OPTIMIZATION(range_join_rows);
+    uint64_t demand_min = table->codec.n_keys ? rows_min * table->rows.n / CENSUS_SHARE : rows_min;
+    return table->next && table->rows.n >= rows_min && range->demand >= demand_min &&
+           range->demand >= range->demand_min;
+}
 
-    range->due_left_count = UINT64_MAX;
+static int prepare(struct join_range *range, struct err *err)
+{
+    uint64_t right_count = range->table->rows.n;
+    if (!is_due(range))
+        return 0;
+    range->demand_min = UINT64_MAX;
     if (!range->space)
         return ignore_value_error(consider_index(range, err), err);
     if (!mem_has_room(range->x->env.account, right_count * BOX_TREE_ROW_BYTES))
         return 0;
     return ignore_value_error(build_tree(range, err), err);
+}
+
+/* A single bound often rejects few pairs. A worker that needs the index then builds its own. */
+int join_range_share(struct join_range *range, struct err *err)
+{
+    if (range->space || (range->bounds[START].type_oid && range->bounds[END].type_oid))
+        range->demand = INT64_MAX;
+    return prepare(range, err);
+}
+
+void join_range_count_pairs(struct join_range *range, uint32_t tested, uint32_t passed)
+{
+    uint64_t rejected = range->demand + (tested - passed);
+    if (range->table->codec.n_keys)
+        range->demand = rejected > passed ? rejected - passed : 0;
+}
+
+bool join_range_is_due(const struct join_range *range)
+{
+    return range->table->codec.n_keys && is_due(range);
 }
 
 /* ---- searching ---- */
@@ -452,13 +479,14 @@ void join_range_forget_left(struct join_range *range)
     range->limits_state = LIMITS_UNKNOWN;
 }
 
-int join_range_find(struct join_range *range, struct batch *left, uint32_t *firsts, bool *is_used,
-                    struct err *err)
+int join_range_find(struct join_range *range, struct batch *left, uint32_t from, uint32_t *cursors,
+                    bool *is_used, struct err *err)
 {
     uint32_t live = batch_count(left);
-    int rc = join_range_prepare(range, live, err);
+    range->demand += range->table->codec.n_keys ? 0 : live;
+    int rc = prepare(range, err);
     *is_used = false;
-    if (rc || !has_indexed_key(range, firsts, live))
+    if (rc || !has_indexed_key(range, cursors + from, live - from))
         return rc;
 
     if (range->limits_state == LIMITS_UNKNOWN) {
@@ -466,8 +494,8 @@ int join_range_find(struct join_range *range, struct batch *left, uint32_t *firs
         range->limits_state = rc ? LIMITS_FAILED : LIMITS_KNOWN;
     }
     *is_used = range->limits_state == LIMITS_KNOWN;
-    for (uint32_t i = 0; *is_used && i < live; i++)
-        firsts[i] = find_first(range, batch_row(left, i), firsts[i]);
+    for (uint32_t i = from; *is_used && i < live; i++)
+        cursors[i] = find_first(range, batch_row(left, i), cursors[i]);
     return ignore_value_error(rc, err);
 }
 

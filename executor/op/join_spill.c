@@ -20,7 +20,7 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
-#include "executor/op/join_int.h"
+#include "executor/op/join_condition.h"
 #include "executor/op/join_range.h"
 #include "executor/parallel.h"
 #include "executor/parallel_spill.h"
@@ -343,8 +343,9 @@ int join_read_right_file(struct join_op *j, struct err *err)
     batch_destroy(b);
     j->at = 0;
     join_range_clear(j->range);
+    join_condition_forget(j, RIGHT);
     if (join_table_link(j->table, false, 0, err) ||
         join_table_find(j->table, j->left, NULL, j->cursors, err))
         return err->code;
-    return j->range ? join_range_find(j->range, j->left, j->cursors, &j->uses_range, err) : 0;
+    return join_start_range(j, 0, err);
 }

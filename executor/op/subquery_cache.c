@@ -139,7 +139,7 @@ static int find_first(struct kept_op *k, struct err *err)
     if (rc || !k->range)
         return rc;
     join_range_forget_left(k->range);
-    return join_range_find(k->range, &key, &k->cursor, &k->uses_range, err);
+    return join_range_find(k->range, &key, 0, &k->cursor, &k->uses_range, err);
 }
 
 /* Returns the next batch of cached rows for the current key. Batches start small and grow, because
@@ -165,6 +165,8 @@ static int next_of_all(struct kept_op *k, uint32_t rows_max, struct batch **out,
     k->op.actual.asked += k->filter.exec ? n : 0;
     if (k->filter.exec && program_filter(k->op.x, &k->filter, b, BATCH_ROWS, &seen, err))
         op_fail_later(&k->op, err);
+    if (k->range)
+        join_range_count_pairs(k->range, n, batch_count(b));
     return 0;
 }
 

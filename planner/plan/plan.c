@@ -285,6 +285,12 @@ static bool check_join_range(struct check *c, const struct plan_join_range *rang
     return true;
 }
 
+static bool check_join_operands(struct check *c, const struct plan_join_operands *operands)
+{
+    return has_program(c, operands->condition) && has_programs(c, operands->programs) &&
+           operands->programs.n <= PLAN_JOIN_OPERANDS_MAX;
+}
+
 /* What an operator refers to beside its children. left, right: their column counts. Fragments never
  * hold the writing operators, and a root's come from this node's own planner: their inner
  * structures are covered by the range checks here. */
@@ -330,10 +336,13 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
         const struct plan_hash_join *j = (const struct plan_hash_join *)op;
         return has_columns(c, j->left_keys, left) && has_columns(c, j->right_keys, right) &&
                j->left_keys.n == j->right_keys.n && has_program(c, j->residual) &&
-               check_join_range(c, &j->range);
+               check_join_range(c, &j->range) && check_join_operands(c, &j->operands);
     }
-    case PLAN_OP_NESTED_JOIN:
-        return check_join_range(c, &((const struct plan_nested_join *)op)->range);
+    case PLAN_OP_NESTED_JOIN: {
+        const struct plan_nested_join *j = (const struct plan_nested_join *)op;
+        return has_program(c, j->condition) && check_join_range(c, &j->range) &&
+               check_join_operands(c, &j->operands);
+    }
     case PLAN_OP_EITHER:
         return op->n_children == 2 && left == op->n_cols && right == op->n_cols &&
                has_program(c, ((const struct plan_either *)op)->switch_program);

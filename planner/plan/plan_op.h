@@ -274,6 +274,17 @@ struct plan_join_range {
     bool keeps_order; /* The rows of a key must stay in their order. */
 };
 
+enum { PLAN_JOIN_OPERANDS_MAX = 32 };
+
+/* The parts of a join's condition that read only one side (executor/op/join_condition.h). */
+struct plan_join_operands {
+    /* The condition with operand i replaced by a call of subplan i that has one unused argument. It
+     * is 0 if there are no operands. */
+    plan_off condition;
+    struct plan_list programs; /* Each reads the columns of its own child. */
+    uint32_t right_mask;       /* Bit i is set if operand i belongs to children[1]. */
+};
+
 /* children[0] probes, children[1] is built. LEFT: rows of children[0] are kept. FULL: both.
  * SEMI/ANTI: output is children[0]'s columns only. null_aware: NOT IN's rule for nulls. SINGLE: at
  * most one match, else 21000, when the row is consumed. */
@@ -287,6 +298,7 @@ struct plan_hash_join {
     struct plan_list right_keys; /* of children[1]; equal types pairwise */
     plan_off residual; /* program over left ++ right columns; part of the join condition */
     struct plan_join_range range;
+    struct plan_join_operands operands;
 };
 
 /* Any condition; children[1] is spooled and rescanned. Cross join: condition 0. */
@@ -297,6 +309,7 @@ struct plan_nested_join {
     bool keeps_order; /* Whether an inner range join must keep the order of children[0]. */
     plan_off condition;
     struct plan_join_range range;
+    struct plan_join_operands operands;
 };
 
 /* children[0]'s rows in batches -> point or prefix look-ups in a storage -> output left ++ right

@@ -11,7 +11,7 @@
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_fragment.h"
 #include "planner/opt/emit/emit_index.h"
-#include "planner/opt/emit/range_join.h"
+#include "planner/opt/emit/emit_join.h"
 #include "planner/opt/emit/slots.h"
 #include "planner/opt/emit/span_array.h"
 #include "planner/opt/emit/subquery_batch.h"
@@ -592,7 +592,9 @@ static int emit_hash_join(struct planner *p, struct pnode *n, const plan_off *ki
     if (rc == 0)
         rc = emit_filter_terms(p, n->child[0], n->child[1], n, &j.residual, err);
     if (rc == 0)
-        rc = range_join_emit(p, n, &j.range, err);
+        rc = emit_join_range(p, n, &j.range, err);
+    if (rc == 0)
+        rc = emit_join_operands(p, n, &j.operands, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &j, sizeof j);
     return rc;
@@ -603,7 +605,7 @@ static int emit_nested_join(struct planner *p, struct pnode *n, const plan_off *
 {
     struct plan_nested_join j = {.join_type = n->join_type, .null_aware = n->null_aware};
     emit_base(p, n, kids, &j.op);
-    int rc = range_join_emit(p, n, &j.range, err);
+    int rc = emit_join_range(p, n, &j.range, err);
     if (rc)
         return rc;
     j.keeps_order =
@@ -615,6 +617,8 @@ static int emit_nested_join(struct planner *p, struct pnode *n, const plan_off *
     } else {
         rc = emit_filter_terms(p, n->child[0], n->child[1], n, &j.condition, err);
     }
+    if (rc == 0)
+        rc = emit_join_operands(p, n, &j.operands, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &j, sizeof j);
     return rc;
@@ -731,7 +735,7 @@ static int emit_kept(struct planner *p, struct pnode *n, const plan_off *kids, p
     if (rc == 0)
         rc = emit_filter_terms(p, n->child[1], NULL, n, &k.filter, err);
     if (rc == 0)
-        rc = range_join_emit(p, n, &k.range, err);
+        rc = emit_join_range(p, n, &k.range, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &k, sizeof k);
     return rc;

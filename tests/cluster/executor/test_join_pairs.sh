@@ -1,5 +1,6 @@
 #!/bin/sh
-# Counts the pairs that joins and cached subqueries test when one key has half of all rows.
+# Counts the pairs that joins and cached subqueries test when one key has half of all rows, and the
+# operands that joins compute.
 . "$(dirname "$0")/../support/common.sh"
 export FIXED_LEADERS=1 CORES=2
 use_ram_disk
@@ -24,8 +25,9 @@ counts() {
     check "$1 of $3" "1 to $2" "$total"
 }
 
-# The large key has 100 million pairs, and the others together have 100,000.
-tests_few() { counts 'Pairs Tested' 300000 "$@"; }
+# The large key has 100 million pairs, and the others together have 100,000. A join rejects
+# 16 pairs for each row of that key before it builds the index.
+tests_few() { counts 'Pairs Tested' 1000000 "$@"; }
 near='b.device = a.device AND b.at BETWEEN a.at - 10 AND a.at - 1'
 for type in INNER LEFT FULL; do
     tests_few "SELECT count(*) FROM event a $type JOIN event b ON $near"
@@ -40,4 +42,15 @@ for condition in "$near" 'b.device = a.device AND b.day > a.day' \
 done
 tests_few "SELECT sum((SELECT count(*) FROM event b WHERE $near)) FROM event a"
 tests_few "SELECT sum((SELECT count(*) FROM indexed b WHERE kind LIKE '%1' AND $near)) FROM event a"
+
+# Each side has 500 rows and one operand.
+for condition in "lower(a.kind) LIKE '%' || b.at" "a.kind ILIKE '%' || b.at" \
+    "upper(a.kind) ~ (b.at || '$')" 'a.device = b.device AND md5(a.kind) < b.at::text'; do
+    counts 'Operands Kept' 1000 "SELECT count(*) FROM event a LEFT JOIN event b
+        ON b.id <= 500 AND $condition WHERE a.id <= 500"
+done
+# The first term lets only the first ten rows of each side reach their operands.
+counts 'Operands Kept' 20 "SELECT count(*) FROM event a LEFT JOIN event b
+    ON b.id <= 500 AND CASE WHEN (a.id + b.id) % 1000 < 11 THEN md5(a.kind) < md5(b.kind) END
+    WHERE a.id < 500"
 end_rounds
