@@ -30,6 +30,7 @@
 #include "executor/spill.h"
 #include "planner/plan/plan_fragment.h"
 #include "storage/kv_deferred_snapshot.h"
+#include "types/func/library_version.h"
 #include "types/type/collator.h"
 
 enum {
@@ -125,12 +126,23 @@ static uint64_t known_key(uint64_t hash, node_id node)
     return hash_combine(hash, node);
 }
 
+/* Appends this node's versions of the libraries that the plan's fragments call. */
+static void put_libraries(const struct exec_plan *plan, struct buf *out)
+{
+    struct arena arena;
+    arena_init(&arena, NULL);
+    const char *versions = library_stamp_make(plan->head->flags / PLAN_FIRST_LIBRARY, &arena);
+    buf_put_sized(out, versions, versions ? strlen(versions) : 0);
+    arena_done(&arena);
+}
+
 static void encode_start(struct remote_stream *s, struct buf *out)
 {
     struct exec *x = s->x;
     const struct plan *plan = &x->plan->plan;
     buf_put_le64(out, plan->hash);
     buf_put_sized(out, plan->data, s->with_plan ? plan->size : 0);
+    put_libraries(x->plan, out);
     struct fragment_instance instance = *s->instance;
     instance.budget_ns = exec_limit_left_ns(x);
     s->start_ns = exec_limit_used_ns(x);
@@ -539,13 +551,24 @@ static int serve_instance(struct task *task, struct exec_remote *r, struct exec_
     return rc;
 }
 
+/* A statement must not compare the results of different versions of a library. */
+static bool has_libraries(const uint8_t *versions, size_t len)
+{
+    struct arena arena;
+    arena_init(&arena, NULL);
+    const char *stamp = arena_strndup(&arena, (const char *)versions, len);
+    bool has_same = library_stamp_fit(stamp, &arena) == LIBRARY_FIT_CURRENT;
+    arena_done(&arena);
+    return has_same;
+}
+
 static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
                           struct rpc_stream *stream, struct err *err)
 {
     struct exec_remote *r = ctx;
     struct start s = {.rest = buf_reader_of(in->msg, in->msg_len)};
     struct exec_plan *plan = NULL;
-    size_t plan_len = 0;
+    size_t plan_len = 0, libraries_len = 0;
     if (!atomic_load(&r->is_serving))
         return err_set(err, ERR_CONNECTION_FAILURE, "the node is starting up");
     if (!same_build(r, in->from))
@@ -556,9 +579,12 @@ static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
     s.hash = buf_take_le64(&s.rest);
     s.plan = buf_take_sized(&s.rest, &plan_len);
     s.plan_len = (uint32_t)plan_len;
+    const uint8_t *libraries = buf_take_sized(&s.rest, &libraries_len);
     if (s.rest.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed fragment start from node %u",
                        in->from);
+    if (libraries_len && !s.is_local && !has_libraries(libraries, libraries_len))
+        return err_set(err, ERR_CONNECTION_FAILURE, "the node has another version of a library");
     if (find_plan(task, core_of(r, task), &s, &plan, err))
         return err->code;
     if (!plan)

@@ -1,6 +1,7 @@
 #include "planner/backfill_plan.h"
 
 #include "planner/opt/node/opt.h"
+#include "types/func/library_version.h"
 
 /* Returns a copy of `table` whose only indexes are its primary key and `x`. */
 static const struct cat_object *copy_with_only_index(const struct cat_object *table,
@@ -32,6 +33,17 @@ static const struct cat_object *copy_with_only_key(const struct cat_object *tabl
     return copy;
 }
 
+/* Fails unless this node's libraries may compute the entries of the table's indexes. */
+static int check_stamps(const struct cat_relation *r, struct arena *arena, struct err *err)
+{
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        if (library_stamp_check(x->keys->libraries, LIBRARY_FIT_WRITABLE, x->name, arena, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int plan_fill(const struct fill_request *wish, const struct planner_options *options,
               struct arena *arena, struct plan *out, struct err *err)
 {
@@ -46,6 +58,10 @@ int plan_fill(const struct fill_request *wish, const struct planner_options *opt
         &b, wish->index ? copy_with_only_index(wish->table, wish->index, arena) : wish->table);
     if (wish->foreign_key)
         rel->object = copy_with_only_key(wish->table, wish->foreign_key, arena);
+    bool computes_entries = wish->index || !(wish->foreign_key || wish->only_checks);
+    if (computes_entries && check_stamps(rel->object->relation, arena, err))
+        return err->code;
+
     struct pnode *source = node_new(&p, PLAN_OP_SOURCE, NULL, NULL);
     struct pnode *fill = node_new(&p, PLAN_OP_FILL, source, NULL);
     source->n_outs = row_width(wish->table->relation) + wish->has_row_ids;

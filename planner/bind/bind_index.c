@@ -8,7 +8,6 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/relation_part.h"
 #include "types/expr/imply.h"
-#include "types/func/library_version.h"
 
 static int bind_folded(struct binder *b, const struct rel *rel, const char *bound, bool condition,
                        struct expr **out, struct err *err)
@@ -34,8 +33,6 @@ int bind_index(struct binder *b, const struct rel *rel, const struct cat_index *
                struct bound_index *out, struct err *err)
 {
     struct bound_index x = {.keys = arena_array(b->arena, struct expr *, index->n_keys + 1)};
-    if (library_stamp_check(index->keys->libraries, index->name, b->arena, err))
-        return err->code;
     int rc = index->predicate ? bind_folded(b, rel, index->predicate, true, &x.predicate, err) : 0;
     for (uint32_t k = 0; k < index->n_keys && !rc; k++) {
         if (index->keys[k].attnum)

@@ -272,6 +272,8 @@ static void change_relation_traits(const struct change *c)
         const struct cat_index *index = &r->indexes[i];
         if (index->form == INDEX_VECTOR)
             change_trait(c, TRAIT_VECTOR_INDEX, table->oid);
+        if (index->n_keys && index->keys->libraries)
+            change_trait(c, TRAIT_LIBRARY, table->oid);
         for (uint32_t k = 0; k < index->n_keys; k++) {
             uint64_t id = catalog_sort_key_id(table, index, &index->keys[k]);
             if (id)

@@ -95,6 +95,8 @@ enum plan_flags {
     PLAN_PLAIN_INSERT = 128,
     PLAN_AVOIDS_LOCK_WAITS = 256, /* It has SKIP LOCKED or NOWAIT. */
     PLAN_CURRENT_OF = 512,        /* It has WHERE CURRENT OF. */
+    /* This is multiplied by the library_set of the functions that fragments call. */
+    PLAN_FIRST_LIBRARY = 1 << 16,
 };
 
 /* What the time of an operator hangs on, and by how much the machine that has made a plan takes

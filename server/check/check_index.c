@@ -168,7 +168,8 @@ static bool admit_index(struct check *c, const struct cat_index *x)
         return false;
     }
     struct err stale;
-    if (library_stamp_check(x->keys->libraries, x->name, c->d.arena, &stale)) {
+    if (!library_stamp_lacks_only_data(x->keys->libraries, c->d.arena) &&
+        library_stamp_check(x->keys->libraries, LIBRARY_FIT_CURRENT, x->name, c->d.arena, &stale)) {
         check_add_finding(c, (struct finding){"index", x->name,
                                               arena_strdup(c->d.arena, stale.message),
                                               reindex_command(c, x)});

@@ -78,9 +78,10 @@ static void put_subjects(struct check *c, struct buf *plan)
     put_subject(plan, SWEEP_ROWS, 0);
     for (uint32_t i = phys_primary(r) ? 1 : 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        struct err ignored;
-        if (!x->valid || ddl_compare_stamps(c->d.view, x) == KEY_STAMP_OTHER ||
-            library_stamp_check(x->keys->libraries, x->name, c->d.arena, &ignored))
+        bool has_other_libraries =
+            library_stamp_fit(x->keys->libraries, c->d.arena) != LIBRARY_FIT_CURRENT &&
+            !library_stamp_lacks_only_data(x->keys->libraries, c->d.arena);
+        if (!x->valid || ddl_compare_stamps(c->d.view, x) == KEY_STAMP_OTHER || has_other_libraries)
             continue;
         put_subject(plan, SWEEP_ENTRIES, i);
         if (check_index_needs_own_scan(c, x))

@@ -34,6 +34,21 @@ void icu_watch_start(struct task *task, struct icu_watch *watch);
 void icu_watch_stop(struct task *task, struct icu_watch *watch);
 void icu_watch_destroy(struct icu_watch *watch);
 
+/* ---- the libraries of extensions ---- */
+
+/* stamp_watch.c: rebuilds the indexes that other libraries have built or written, once all running
+ * nodes have the same ones (library-stamps.md). A NULL watch does nothing. */
+
+struct stamp_watch;
+
+/* Must be called before the node listens for other nodes. */
+struct stamp_watch *stamp_watch_create(struct sql_node *node);
+/* Is called once a second, on the node's main fiber. */
+void stamp_watch_tick(struct task *task, struct stamp_watch *watch);
+void stamp_watch_cancel(struct stamp_watch *watch);
+/* Waits for the canceled work, and frees `watch`. */
+void stamp_watch_destroy(struct task *task, struct stamp_watch *watch);
+
 /* ---- reference tables ---- */
 
 /* Makes this node's replicas hold the leases of the catalog's reference tables. It is called once a

@@ -330,8 +330,10 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     rc = rc ? rc : job_crash_open(task, &node->sql, node->config.store, err);
     node->sql.replication = &replication_hooks;
     slot_watch_open(&node->sql, node->config.accept_loss);
-    if (node->config.local) /* A simulated machine has no libraries. */
+    if (node->config.local) { /* A simulated machine has no libraries. */
         node->icu_watch = icu_watch_create(&node->sql);
+        node->stamp_watch = stamp_watch_create(&node->sql);
+    }
     if (node->config.local)
         node->backups = backup_scheduler_create(
             &node->sql, *node->local_path ? node->local_path : node->config.sql);
@@ -724,6 +726,17 @@ static void free_parts(struct node *node)
     free(node->listeners);
 }
 
+static void cancel_background_work(struct node *node)
+{
+    if (node->grower)
+        task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
+    if (node->workers)
+        leader_workers_cancel(node->workers);
+    stamp_watch_cancel(node->stamp_watch);
+    vector_watch_cancel(node->vector_watch);
+    slot_watch_cancel(&node->sql);
+}
+
 /* Ends the background work that had to outlast the sessions. */
 static void stop_watches(struct task *task, struct node *node)
 {
@@ -741,12 +754,7 @@ static void stop_all(struct task *task, struct node *node)
     task_cancel_clear(task);
     atomic_store(&node->sql.accepting, false);
     atomic_store(&node->sql.stopping, true);
-    if (node->grower)
-        task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-    if (node->workers)
-        leader_workers_cancel(node->workers);
-    vector_watch_cancel(node->vector_watch);
-    slot_watch_cancel(&node->sql);
+    cancel_background_work(node);
     backup_scheduler_stop(task, node->backups);
     if (node->http)
         http_stop(task, node->http);
@@ -778,6 +786,7 @@ static void stop_all(struct task *task, struct node *node)
         leader_workers_destroy(task, node->workers);
         replication_status_close(task, &node->sql);
     }
+    stamp_watch_destroy(task, node->stamp_watch);
     vector_watch_destroy(task, node->vector_watch);
     slot_watch_close(task, &node->sql);
     if (node->ddl_ready)
@@ -872,6 +881,7 @@ static void serve(struct task *task, struct node *node)
         slot_watch_tick(task, &node->sql);
         leader_workers_tick(task, node->workers);
         replication_status_tick(task, &node->sql);
+        stamp_watch_tick(task, node->stamp_watch);
         vector_watch_tick(task, node->vector_watch);
         reference_watch_tick(task, &node->sql);
         if (node->vector_cache)

@@ -12,6 +12,7 @@
 #include "server/schema/ddl_rewrite.h"
 #include "server/schema/event/event_collect.h"
 #include "server/schema/index_refresh.h"
+#include "server/schema/index_stamp.h"
 #include "server/schema/partition/ddl_partition.h"
 #include "server/schema/privilege/ddl_large_object.h"
 #include "server/schema/table/ddl_matview.h"
@@ -92,6 +93,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = ddl_access_begin(&d, stmt, err);
     if (!rc && !s->is_background)
         rc = ddl_memory_check(result->tag, err);
+    if (!rc)
+        rc = index_stamp_prepare_refresh(&d, stmt, err);
     /* Binding modifies names in the syntax tree. Run the command on a copy, so that the statement
      * can be executed again. */
     if (!rc && ddl_rewrite_handles(stmt))

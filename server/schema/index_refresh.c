@@ -55,8 +55,27 @@ static int compare(const struct refresh *r, bool *differs, struct err *err)
     int rc = ddl_verify_indexes(r->d, r->table, wanted, &found, err);
     txn->read_only = was_read_only;
 
-    *differs = !rc && index_has_mismatch(&found.indexes[position]);
+    const struct index_verification *entries = rc ? NULL : &found.indexes[position];
+    *differs = entries && (r->index->valid ? index_has_mismatch(entries) : entries->surplus > 0);
     return rc;
+}
+
+int index_refresh_compare(struct ddl *d, const struct cat_object *table,
+                          const struct cat_index *index, bool *differs, struct err *err)
+{
+    struct refresh r = {d, .table = table, .index = index};
+    struct writer_settings settings;
+    writer_settings_init(&settings, d, table, likely_schemas_part_of(index));
+
+    for (uint32_t path = 0;; path++) {
+        int rc = writer_settings_enter(&settings, d, path, err);
+        if (!rc)
+            rc = compare(&r, differs, err);
+        rc = writer_settings_leave(&settings, d, rc, err);
+        if (!rc || ddl_verify_is_fatal(rc) || path + 1 >= settings.path_count)
+            return rc;
+        err_clear(err);
+    }
 }
 
 /* A move of the table releases its locks if it is the one to find a deadlock, for which it looks a

@@ -6,6 +6,7 @@
 #include "executor/exec.h"
 #include "types/expr/host.h"
 
+struct cached_plan;
 struct host_answer;
 struct routine_above;
 struct index_question;
@@ -78,6 +79,9 @@ struct session_above {
     void (*set_cursor_name_count)(struct session *s, uint64_t count);
     /* Discards the deferred checks and triggers of a transaction that begins again. */
     void (*discard_deferred)(struct task *task, struct session *s);
+    /* Lets this node write the indexes of a plan (see statement/index_admission.c). */
+    int (*admit_libraries)(struct task *task, struct session *s, const struct cached_plan *plan,
+                           struct err *err);
 };
 
 #endif

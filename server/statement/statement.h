@@ -135,6 +135,21 @@ int internal_session_advise(struct task *task, struct sql_node *node,
 int txn_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 void txn_abort(struct task *task, struct session *s);
 
+/* ---- indexes that other libraries have built (library-stamps.md) ---- */
+
+/* Admits or refuses this node's libraries in a session of its own. Fails with lock_not_available
+ * (55P03) or deadlock_detected (40P01) if another transaction keeps the table's definition locked.
+ */
+int index_admission_run(struct task *task, struct sql_node *node, uint32_t db_oid,
+                        uint32_t index_oid, struct err *err) MUST_CHECK;
+/* Returns once this node may write all indexes that the plan writes. The plan stays usable. Fails
+ * with object_not_in_prerequisite_state (55000) if an index refuses the libraries. */
+int index_admission_for_plan(struct task *task, struct session *s, const struct cached_plan *plan,
+                             struct err *err) MUST_CHECK;
+/* Takes the step STAMP_REBUILD in a session of its own, and waits for its job. */
+int index_admission_rebuild(struct task *task, struct sql_node *node, uint32_t db_oid,
+                            uint32_t index_oid, uint32_t attempt, struct err *err) MUST_CHECK;
+
 /* ---- statements that other nodes forward (forward.h) ---- */
 
 /* Registers the RPC handler of proxies. Call it before rpc_listen. */

@@ -10,6 +10,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/security/login.h"
 #include "server/status/backup_status.h"
+#include "server/status/index_status.h"
 #include "server/status/link_status.h"
 #include "server/status/region_status.h"
 #include "server/status/replication_status.h"
@@ -31,7 +32,7 @@ const char *trouble_name(enum trouble_kind kind)
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
         "draining", "claimed",  "disk_stall", "icu", "unreachable", "disk_low", "clock_drift",
         "lag", "link", "certificate", "backup", "write_stall", "replication", "standby",
-        "placement"};
+        "placement", "stale_index"};
     return names[kind];
 }
 
@@ -298,6 +299,12 @@ static void add_placement(void *troubles, const char *text)
     snprintf(one->text, sizeof one->text, "%s", text);
 }
 
+static void add_stale_index(void *troubles, const char *text)
+{
+    struct trouble *one = add(troubles, TROUBLE_STALE_INDEX);
+    snprintf(one->text, sizeof one->text, "%s", text);
+}
+
 size_t trouble_list(struct task *task, struct sql_node *node, struct arena *arena,
                     struct trouble **out)
 {
@@ -326,6 +333,7 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
             list_backups(node, &t);
             list_replication(node, &t);
             region_status_list_problems(task, node, add_placement, &t);
+            index_status_list_problems(task, node, add_stale_index, &t);
         }
     }
     *out = t.list;

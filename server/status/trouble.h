@@ -28,6 +28,7 @@
  *     replication a subscription or a replication slot has stopped or is far behind
  *     standby     the standby has stopped or is far behind, or the cluster is demoted
  *     placement   the replicas of a tablespace are not where its policy demands
+ *     stale_index the node does not read an index, because other libraries have computed its keys
  */
 #ifndef CAIRN_SERVER_STATUS_TROUBLE_H
 #define CAIRN_SERVER_STATUS_TROUBLE_H
@@ -57,6 +58,7 @@ enum trouble_kind {
     TROUBLE_REPLICATION,
     TROUBLE_STANDBY,
     TROUBLE_PLACEMENT,
+    TROUBLE_STALE_INDEX,
     TROUBLE_KINDS
 };
 

@@ -20,7 +20,7 @@ static const struct library {
 #include "types/builtin/library.def"
 #undef LIBRARY
     {0}};
-_Static_assert(sizeof libraries / sizeof *libraries <= 32, "a library_set has 32 bits");
+_Static_assert(sizeof libraries / sizeof *libraries <= 16, "a plan has 16 bits for a set");
 
 library_set library_set_of_function(uint32_t func)
 {
@@ -74,18 +74,97 @@ const char *library_stamp_make(library_set set, struct arena *arena)
     return stamp;
 }
 
-int library_stamp_check(const char *stamp, const char *index_name, struct arena *arena,
-                        struct err *err)
+const char *library_stamp_without_data(const char *versions, struct arena *arena)
+{
+    for (const char *start, *end; (start = strstr(versions, " [")) && (end = strchr(start, ']'));)
+        versions = arena_printf(arena, "%.*s%s", (int)(start - versions), versions, end + 1);
+    return versions;
+}
+
+int library_stamp_own(const char *stamp, struct arena *arena, const char **out, struct err *err)
+{
+    int rc = describe(find_named(stamp), arena, out, err);
+    if (*out)
+        return rc;
+    *out = "none";
+    return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                   "this node does not know the library %s", stamp);
+}
+
+static bool starts_with_line(const char *text, const char *line)
+{
+    size_t len = strcspn(text, "\n");
+    return len == strlen(line) && memcmp(text, line, len) == 0;
+}
+
+bool library_stamp_has_note(const char *stamp, enum library_note note, const char *versions)
+{
+    for (const char *at = strchr(stamp, '\n'); at; at = strchr(at + 1, '\n'))
+        if (at[1] == (char)note && (!versions || starts_with_line(at + 2, versions)))
+            return true;
+    return false;
+}
+
+const char *library_stamp_add_note(const char *stamp, enum library_note note, const char *versions,
+                                   struct arena *arena)
+{
+    return library_stamp_has_note(stamp, note, versions)
+               ? arena_strdup(arena, stamp)
+               : arena_printf(arena, "%s\n%c%s", stamp, (char)note, versions);
+}
+
+const char *library_stamp_builder(const char *stamp, struct arena *arena)
+{
+    return arena_strndup(arena, stamp, strcspn(stamp, "\n"));
+}
+
+bool library_stamp_is_stale(const char *stamp)
+{
+    return stamp && library_stamp_has_note(stamp, LIBRARY_ANNOUNCED, NULL);
+}
+
+enum library_fit library_stamp_fit(const char *stamp, struct arena *arena)
 {
     const char *own;
+    struct err ignored; /* library_stamp_check reports it. */
     if (!stamp)
+        return LIBRARY_FIT_CURRENT;
+    if (library_stamp_own(stamp, arena, &own, &ignored))
+        return LIBRARY_FIT_UNTRIED;
+
+    if (starts_with_line(stamp, own))
+        return library_stamp_is_stale(stamp) ? LIBRARY_FIT_WRITABLE : LIBRARY_FIT_CURRENT;
+    if (library_stamp_has_note(stamp, LIBRARY_ADMITTED, own))
+        return LIBRARY_FIT_WRITABLE;
+    return library_stamp_has_note(stamp, LIBRARY_REFUSED, own) ? LIBRARY_FIT_REFUSED
+                                                               : LIBRARY_FIT_UNTRIED;
+}
+
+bool library_stamp_lacks_only_data(const char *stamp, struct arena *arena)
+{
+    const char *own;
+    struct err ignored; /* library_stamp_check reports it. */
+    return stamp && !library_stamp_own(stamp, arena, &own, &ignored) &&
+           !starts_with_line(stamp, own) &&
+           starts_with_line(stamp, library_stamp_without_data(own, arena));
+}
+
+int library_stamp_check(const char *stamp, enum library_fit needed, const char *index_name,
+                        struct arena *arena, struct err *err)
+{
+    const char *own;
+    enum library_fit fit = library_stamp_fit(stamp, arena);
+    if (fit <= needed)
         return 0;
-    if (describe(find_named(stamp), arena, &own, err))
+    if (library_stamp_own(stamp, arena, &own, err))
         return err->code;
-    if (own && strcmp(own, stamp) == 0)
-        return 0;
+
+    const char *builder = library_stamp_builder(stamp, arena);
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "index \"%s\" was built with another version of a library", index_name);
-    err_detail(err, "It was built with %s, and this node has %s.", stamp, own ? own : "none");
-    return err_hint(err, "Install the same version on all nodes, and then run REINDEX INDEX.");
+            "index \"%s\" was %s with another version of a library", index_name,
+            strcmp(builder, own) == 0 ? "written" : "built");
+    err_detail(err, "It was built with %s, and this node has %s%s.", builder, own,
+               fit == LIBRARY_FIT_REFUSED ? ", which computes other keys for it" : "");
+    return err_hint(err, "Install the same version on all nodes. The cluster then rebuilds the "
+                         "index.");
 }

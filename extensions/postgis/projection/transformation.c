@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/os/directory_hash.h"
 #include "extensions/postgis/projection/proj_library.h"
 #include "extensions/postgis/projection/reference_system.h"
 #include "types/func/func_oid.h"
@@ -27,7 +28,7 @@ static struct {
     struct isolated_version version;
     const struct proj_library *library;
     PJ_CONTEXT *context;           /* It is NULL until the library is loaded. */
-    char full_version[TEXT_BYTES]; /* It includes the version of the EPSG data. */
+    char full_version[TEXT_BYTES]; /* It also identifies the EPSG data and the grids. */
     char directory[TEXT_BYTES];    /* It contains proj.db, and ends with a slash. */
     struct transformation *kept;   /* The most recently used one comes first. */
 } proj = {{"PROJ", FN_POSTGIS_PROJ_VERSION}};
@@ -109,9 +110,15 @@ static bool find_database(PJ_CONTEXT *context)
         return false;
     (void)snprintf(proj.directory, TEXT_BYTES, "%.*s", (int)(slash + 1 - path), path);
 
+    /* PROJ chooses a transformation by the grids that it finds. */
+    uint64_t grids;
+    if (!directory_hash(proj.directory, slash + 1, &grids))
+        return false;
+
     const char *version = proj.library->proj_info().version;
     const char *data = proj.library->proj_context_get_database_metadata(context, "EPSG.VERSION");
-    (void)snprintf(proj.full_version, TEXT_BYTES, "%s EPSG %s", version, data ? data : "unknown");
+    (void)snprintf(proj.full_version, TEXT_BYTES, "%s EPSG %s [grids %016llx]", version,
+                   data ? data : "unknown", (unsigned long long)grids);
     return true;
 }
 
@@ -132,7 +139,7 @@ static int open_context(struct err *err)
     proj.library->proj_context_set_enable_network(context, false);
     if (!find_database(context) || !confine_files(context)) {
         proj.library->proj_context_destroy(context);
-        return proj_library_refuse("The file proj.db was not found.", err);
+        return proj_library_refuse("The file proj.db or its directory could not be read.", err);
     }
 
     proj.context = context;

@@ -13,6 +13,7 @@
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat.h"
+#include "types/func/library_version.h"
 
 typedef Cairn__CatColumn pb_column;
 typedef Cairn__CatKeyPart pb_key_part;
@@ -144,6 +145,17 @@ static void column_in(struct arena *arena, const pb_column *c, struct cat_column
     }
 }
 
+static void stamp_out(struct arena *arena, const char *stamp, pb_key_part *out)
+{
+    out->libraries = text_out(stamp ? library_stamp_builder(stamp, arena) : NULL);
+    out->library_notes = text_out(stamp ? strchr(stamp, '\n') : NULL);
+}
+
+static const char *stamp_in(struct arena *arena, const pb_key_part *key)
+{
+    return *key->libraries ? arena_printf(arena, "%s%s", key->libraries, key->library_notes) : NULL;
+}
+
 static void index_out(struct arena *arena, const struct cat_index *x, pb_index *out)
 {
     cairn__cat_index__init(out);
@@ -154,7 +166,10 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
     out->primary = x->primary;
     out->unique = x->unique;
     out->nulls_not_distinct = x->nulls_not_distinct;
-    out->valid = x->valid;
+    /* The index of a constraint must stay valid for ON CONFLICT. */
+    out->is_hidden = x->valid && x->n_keys && library_stamp_is_stale(x->keys->libraries) &&
+                     !x->unique && !x->keys->oper;
+    out->valid = x->valid && !out->is_hidden;
     out->retired = x->retired && !x->valid;
     out->clustered = x->clustered;
     out->identifies = x->identifies;
@@ -173,7 +188,7 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
         k->collation = x->keys[i].collation;
         k->sort_version = (uint32_t)x->keys[i].sort_version;
         k->sort_hash = (uint32_t)(x->keys[i].sort_version >> 32);
-        k->libraries = text_out(x->keys[i].libraries);
+        stamp_out(arena, x->keys[i].libraries, k);
         k->opclass = x->keys[i].opclass;
         k->options = text_out(x->keys[i].options);
         k->oper = x->keys[i].oper;
@@ -198,7 +213,7 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
         .primary = x->primary,
         .unique = x->unique,
         .nulls_not_distinct = x->nulls_not_distinct,
-        .valid = x->valid,
+        .valid = x->valid || x->is_hidden,
         .retired = x->retired,
         .clustered = x->clustered,
         .identifies = x->identifies,
@@ -223,7 +238,7 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
             .typmod = x->keys[i]->typmod,
             .collation = x->keys[i]->collation,
             .sort_version = (uint64_t)x->keys[i]->sort_hash << 32 | x->keys[i]->sort_version,
-            .libraries = text_in(arena, x->keys[i]->libraries),
+            .libraries = stamp_in(arena, x->keys[i]),
             .opclass = x->keys[i]->opclass,
             .options = text_in(arena, x->keys[i]->options),
             .oper = x->keys[i]->oper,

@@ -8,6 +8,7 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
+#include "types/func/library_version.h"
 
 /* Returns whether a key or the predicate of the index depends on session settings. The query might
  * then compute a different value than the one stored in the index. */
@@ -29,7 +30,8 @@ const struct bound_index *index_trees(struct planner *p, const struct rel *rel,
     if (!known->indexes)
         known->indexes = arena_array(p->arena, struct bound_index, r->n_indexes);
     struct bound_index *trees = &known->indexes[x - r->indexes];
-    if (!trees->keys && bind_index(p->b, rel, x, trees, &ignored))
+    if (!trees->keys && (library_stamp_fit(x->keys->libraries, p->arena) != LIBRARY_FIT_CURRENT ||
+                         bind_index(p->b, rel, x, trees, &ignored)))
         return NULL;
     return depends_on_settings(x, trees) ? NULL : trees;
 }

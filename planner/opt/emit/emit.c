@@ -955,7 +955,7 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
     bool dml = q->command != PLAN_SELECT;
     struct plan_header h = {.command = q->command,
                             .catalog_version = catalog_version(p->opt->view->catalog)};
-    h.flags = (p->writes || dml ? 0 : PLAN_READ_ONLY) |
+    h.flags = (p->writes || dml ? 0 : PLAN_READ_ONLY) | (p->libraries * PLAN_FIRST_LIBRARY) |
               (!dml || q->n_returning ? PLAN_RETURNS_ROWS : 0) |
               (p->is_volatile ? PLAN_VOLATILE : 0) | (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) |
               (p->b->avoids_lock_waits ? PLAN_AVOIDS_LOCK_WAITS : 0) |

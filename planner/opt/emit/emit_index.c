@@ -9,6 +9,7 @@
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/access/access_nearest.h"
 #include "planner/plan/plan_index.h"
+#include "types/func/library_version.h"
 
 /* ---- index entries ---- */
 
@@ -196,9 +197,11 @@ static int emit_index(struct planner *p, const struct rel *rel, const struct pno
     const struct cat_relation *r = rel->object->relation;
     bool table = !x || x->primary;
     const struct kv_schema *schema = table ? r->schema : x->schema;
+    bool may_lack_entries =
+        x && (!x->valid || library_stamp_fit(x->keys->libraries, p->arena) != LIBRARY_FIT_CURRENT);
     struct plan_target_index t = {.unique = table || x->unique,
                                   .nulls_not_distinct = x && x->nulls_not_distinct,
-                                  .partial = x && !x->valid,
+                                  .partial = may_lack_entries,
                                   .form = table ? INDEX_ORDERED : x->form,
                                   .oid = x ? x->oid : 0};
     t.schema = (uint16_t)emit_schema(p, schema);

@@ -20,6 +20,7 @@
 #include "planner/plan/plan_subplan.h"
 #include "types/expr/expr.h"
 #include "types/func/func_oid.h"
+#include "types/func/library_version.h"
 
 enum { SLOT_REL = 0xfffffff0 };
 
@@ -385,6 +386,12 @@ static bool find_session_call(const struct expr *e, void *found, bool *stop)
     return true;
 }
 
+static bool add_libraries(const struct expr *e, void *set, bool *stop)
+{
+    *(library_set *)set |= library_set_of_function(e->func);
+    return true;
+}
+
 int emit_program(struct planner *p, const struct pnode *left, const struct pnode *right,
                  struct expr *const *outs, uint32_t n, bool filter, plan_off *out, struct err *err)
 {
@@ -405,6 +412,8 @@ int emit_program(struct planner *p, const struct pnode *left, const struct pnode
             p->is_volatile = true;
         if (traits & EXPR_HAS_HOST && !p->uses_session)
             expr_walk(mapped[i], find_session_call, &p->uses_session);
+        if (p->draft)
+            expr_walk(mapped[i], add_libraries, &p->libraries);
     }
     /* Policies read settings in filters, which stay vectorized beside a volatile routine. */
     struct expr_compile_options options = {

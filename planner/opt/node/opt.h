@@ -204,6 +204,7 @@ struct planner {
     uint32_t pipeline;
     uint64_t inputs_read; /* The inputs of the subplan that is being written (plan_subplan.h). */
     uint32_t recursion_depth; /* The number of RECURSIVE operators around the current operator. */
+    uint32_t libraries;       /* The library_set of the functions that fragments call. */
     struct fragment_draft *draft; /* The fragment that is being written (emit/emit_fragment.c). */
     int (*judge_decorrelation)(struct planner *p, const struct decorrelation_offer *offer,
                                bool *is_refused, struct err *err);

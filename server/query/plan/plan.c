@@ -8,6 +8,7 @@
 #include "planner/plan/plan_unread.h"
 #include "server/query/plan/plan_guard.h"
 #include "server/query/plan/plan_partitions.h"
+#include "server/query/plan/plan_stamps.h"
 #include "server/query/plan/planning.h"
 #include "storage/kv_statement_snapshot.h"
 #include "storage/tablet/store_regions.h"
@@ -128,6 +129,7 @@ int plan_load(struct session *s, const struct plan *plan, struct cached_plan **o
     p->publication_stamp = p->flags & PLAN_READ_ONLY ? 0 : publication_stamp(&s->view);
     fill_shape(plan, p);
     fill_locks(s, plan, p);
+    plan_stamps_classify(&s->view, p);
     if (store_has_regions(s->node->store))
         p->partition_uses = plan_partitions_classify(&s->view, exec, &p->arena);
     *out = p;

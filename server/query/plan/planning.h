@@ -66,6 +66,7 @@ struct cached_plan {
     uint64_t cluster_stamp;
     uint64_t fingerprint, verified_number;
     const uint8_t *partition_uses; /* See plan_partitions.h. It is NULL without regions. */
+    bool needs_admission, uses_stamped_index; /* See plan_stamps.h. */
 };
 
 /* Returns the size of a cache of one core: `most`, or less on a node with little memory. */

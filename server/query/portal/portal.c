@@ -462,7 +462,9 @@ static int settle_plan(struct task *task, struct session *s, struct portal *p, s
                      "SELECT%s is not allowed in a non-volatile function", name_lock(p->plan));
     if (!rc)
         rc = portal_check_read_only(s, p->plan, err);
-    return rc ? rc : portal_admit(s, p, err);
+    if (!rc)
+        rc = portal_admit(s, p, err);
+    return rc || !p->plan->needs_admission ? rc : s->above->admit_libraries(task, s, p->plan, err);
 }
 
 static struct exec_lanes allowed_lanes(const struct session *s)

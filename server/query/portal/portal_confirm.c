@@ -3,6 +3,7 @@
 
 #include "server/catalog/catalog_lease.h"
 #include "server/catalog/session_catalog.h"
+#include "server/query/plan/plan_stamps.h"
 #include "server/query/portal/portal_snapshot.h"
 #include "server/session/session_locks.h"
 #include "storage/tablet/store.h"
@@ -26,7 +27,8 @@ static int confirm(struct task *task, struct session *s, const struct portal *p,
                    const struct catalog *planned, bool *is_outdated, struct err *err)
 {
     const struct object_locks *locks = s->txn.locks;
-    if (!locks || catalog_lease_held_since(s->node, locks->since_us))
+    *is_outdated = p->plan->uses_stamped_index && plan_stamps_are_outdated(s, p->plan, planned);
+    if (*is_outdated || !locks || catalog_lease_held_since(s->node, locks->since_us))
         return 0;
 
     /* A stale read must work on a node that is cut off. */
@@ -64,7 +66,7 @@ int portal_confirm_batch(struct task *task, struct session *s, struct portal *p,
     p->snapshot.is_unconfirmed = false;
     int rc = confirm(task, s, p, p->view.catalog, &is_outdated, err);
     if (!rc && is_outdated)
-        rc = portal_request_restart(s, "the schema changed while this node was cut off", err);
+        rc = portal_request_restart(s, "the schema changed while the statement was starting", err);
     if (rc) {
         batch_destroy(*batch);
         *batch = NULL;

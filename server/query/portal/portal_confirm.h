@@ -3,6 +3,7 @@
  *
  * A schema change does not wait for the statements of a node that has lost its catalog lease. A
  * snapshot that such a statement takes afterward is newer than the change, while its plan is older.
+ * The change that makes an index stale waits for no statement at all (library-stamps.md).
  */
 #ifndef CAIRN_SERVER_QUERY_PORTAL_PORTAL_CONFIRM_H
 #define CAIRN_SERVER_QUERY_PORTAL_PORTAL_CONFIRM_H

@@ -96,6 +96,35 @@ void ddl_temp_end(struct session *s);
  * It is the callback session_above.follow_shared, and is defined in ddl_temp_propagate.c. */
 int ddl_temp_follow(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
+/* ---- indexes that other libraries have built (library-stamps.md) ---- */
+
+/* Each step locks the table and looks the index up again. It does nothing if the index is gone or
+ * no longer needs it. */
+struct ddl_stamp_step {
+    enum {
+        /* Announces this node's versions. If it compares the keys, it may instead refuse the
+         * versions, or admit them at once. */
+        STAMP_ANNOUNCE,
+        /* Admits the announced versions. All nodes must have learned of the announcement. */
+        STAMP_ADMIT,
+        /* Takes both steps for all indexes of a table, which it locks against readers. Fails with
+         * object_not_in_prerequisite_state (55000) if an index refuses the versions. */
+        STAMP_ADMIT_TABLE,
+        /* Waits until the steps could lock a table, and keeps no lock. */
+        STAMP_AWAIT_TABLE,
+        /* Creates the job of REINDEX INDEX CONCURRENTLY, unless the table has a job already. An
+         * index that no job can build is rebuilt at once. The session keeps the settings of the
+         * table's writers, with a search path that depends on `attempt`. */
+        STAMP_REBUILD,
+    } kind;
+    uint32_t oid, attempt;
+    uint64_t job_id; /* The step sets it to the job that it has created, or to 0. */
+};
+
+/* Takes a step in the session's transaction. It is defined in index_stamp.c. */
+int ddl_stamp_run(struct task *task, struct session *s, struct ddl_stamp_step *step,
+                  struct err *err) MUST_CHECK;
+
 /* ---- event triggers ---- */
 
 /* Returns whether a DDL statement fires event triggers. Maintenance commands do not, nor do

@@ -143,9 +143,21 @@ static bool search_index(struct library_search *search, const struct cat_object 
 static void stamp_libraries(struct ddl *d, struct cat_object *table, const struct cat_index *index)
 {
     struct library_search search = {d};
-    if (d->s->node->store && store_level(d->s->node->store) >= LIBRARY_STAMP_LEVEL &&
-        search_index(&search, table, index))
-        index->keys->libraries = library_stamp_make(search.found, table->arena);
+    struct store *store = d->s->node->store;
+    if (!store || store_level(store) < LIBRARY_STAMP_LEVEL || !search_index(&search, table, index))
+        return;
+
+    const char *own = library_stamp_make(search.found, table->arena);
+    index->keys->libraries = own;
+    if (!own || store_level(store) >= LIBRARY_DATA_LEVEL || table->namespace_oid == d->s->temp.oid)
+        return;
+
+    /* A node of the previous release may write with other data files, and leaves no note. */
+    const char *stamp = library_stamp_without_data(own, table->arena);
+    if (strcmp(stamp, own) == 0)
+        return;
+    stamp = library_stamp_add_note(stamp, LIBRARY_ANNOUNCED, own, table->arena);
+    index->keys->libraries = library_stamp_add_note(stamp, LIBRARY_ADMITTED, own, table->arena);
 }
 
 int ddl_lock_index_routines(struct ddl *d, const struct cat_object *table,

@@ -131,10 +131,9 @@ static bool is_for_job(const struct ddl *d, const struct cat_object *table,
 static bool is_doubtful(const struct ddl *d, const struct cat_index *x, bool concurrently)
 {
     enum key_stamp stamp = ddl_compare_stamps(d->view, x);
-    struct err ignored;
     if (concurrently)
         return x->valid && (stamp >= KEY_STAMP_EARLIER ||
-                            library_stamp_check(x->keys->libraries, x->name, d->arena, &ignored));
+                            library_stamp_fit(x->keys->libraries, d->arena) != LIBRARY_FIT_CURRENT);
     if (index_choose_rebuilt_form(x) == INDEX_VECTOR) /* It gets new centroids. */
         return true;
     for (uint32_t k = 0; k < x->n_keys; k++)

@@ -9,7 +9,8 @@
 
 enum { ATTEMPTS_MAX = 100 };
 
-/* Returns the table as if it had only its primary key and the wanted indexes. */
+/* Returns the table as if it had only its primary key and the wanted indexes. They lose their
+ * library stamps, because any library may compare entries. */
 static const struct cat_object *narrow_table(struct ddl *d, const struct cat_object *table,
                                              const bool *wanted)
 {
@@ -18,9 +19,14 @@ static const struct cat_object *narrow_table(struct ddl *d, const struct cat_obj
     struct cat_relation *r = copy->relation = arena_memdup(d->arena, all, sizeof *r);
     r->indexes = arena_array(d->arena, struct cat_index, all->n_indexes + 1);
     r->n_indexes = 0;
-    for (uint32_t i = 0; i < all->n_indexes; i++)
-        if (wanted[i] || all->indexes[i].primary)
-            r->indexes[r->n_indexes++] = all->indexes[i];
+    for (uint32_t i = 0; i < all->n_indexes; i++) {
+        if (!wanted[i] && !all->indexes[i].primary)
+            continue;
+        struct cat_index *x = &r->indexes[r->n_indexes++];
+        *x = all->indexes[i];
+        x->keys = arena_memdup(d->arena, x->keys, x->n_keys * sizeof *x->keys);
+        x->keys->libraries = NULL;
+    }
     return copy;
 }
 

@@ -6,9 +6,9 @@
 #include "server/schema/common/ddl_int.h"
 
 /* Verifies the table's own key, and the secondary indexes for which wanted[i] is true, against the
- * latest committed rows and the transaction's own writes. These indexes must be valid. They and the
- * primary key must have been built with an ICU version that this node accepts. Index expressions
- * run as the table's owner.
+ * latest committed rows and the transaction's own writes. An invalid index may lack entries. The
+ * indexes and the primary key must have been built with an ICU version that this node accepts.
+ * Index expressions run as the table's owner.
  *
  * The caller must have locked the table and set the progress callback of `result`, if it wants one.
  * The arrays of `result` are allocated in the statement's arena. Unlike in executor/write/verify.h,

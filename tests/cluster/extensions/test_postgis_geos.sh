@@ -1,6 +1,6 @@
 #!/bin/sh
 # Calls of GEOS can be canceled, are bounded in memory and never hold a core, and their crashes end no
-# node. An index on their results is refused by a node with another version, and a node without GEOS
+# node. An index on their results is not read by a node with another version, and a node without GEOS
 # says so.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/findings.sh"
@@ -126,10 +126,10 @@ search='SELECT id FROM place WHERE round(ST_X(ST_Centroid(g))) = 7'
 uses_index() { AT=$1 q "EXPLAIN $search" | grep -c by_center; }
 check 'only a node with the same version reads the index' '1 0 7' \
     "$(uses_index 1) $(uses_index 3) $(AT=3 q "$search")"
-check 'or writes it' 'ERROR:  55000' "$(AT=3 state_of 'DELETE FROM place WHERE id = 2')"
+check 'until the other one writes it' '4 0' "$(AT=3 q 'DELETE FROM place WHERE id = 4 RETURNING id') $(uses_index 1)"
 AT=3 q 'REINDEX INDEX by_center'
-check 'a call in a function counts too' 1 \
-    "$(AT=3 q 'DELETE FROM place WHERE id = 2' | grep -c 'index "fine" was built with another')"
+check 'a call in a function counts too' 'index fine' \
+    "$(AT=3 q 'SELECT cairn_status()' | grep -o 'index [a-z_]* of database' | cut -d ' ' -f 1,2 | sort -u)"
 AT=3 q 'REINDEX INDEX CONCURRENTLY fine'
 check 'REINDEX moves the indexes to the new version' '2 1 0' \
     "$(AT=3 q 'DELETE FROM place WHERE id = 2 RETURNING id') $(uses_index 3) $(uses_index 1)"

@@ -85,6 +85,8 @@ LC_ALL=C sed 's/EPSG.VERSIONv/EPSG.VERSIONw/' /usr/share/proj/proj.db >"$DIR/pro
 stop_node 1
 PROJ_DATA=$DIR/proj start_node 1
 eventually sql "$(node_url 1)" -c 'SELECT count(*) FROM place'
-check 'another version of PROJ' 'ERROR:  55000' "$(q 1 'DELETE FROM place WHERE i = 1')"
-check 'after REINDEX' 1 "$(q 1 'REINDEX TABLE place; DELETE FROM place WHERE i = 1 RETURNING i')"
+check 'another version of PROJ' 1 "$(q 1 'DELETE FROM place WHERE i = 1 RETURNING i')"
+is_rebuilt() { q 1 "SELECT 'rebuilt' FROM cairn_jobs WHERE kind = 'index' AND state = 'succeeded'" | grep -x rebuilt; }
+eventually is_rebuilt
+ends 0 'findings: 0, skipped: 0' check
 end_rounds
