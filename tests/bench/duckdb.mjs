@@ -4,6 +4,7 @@
 //   DUCKDB_HOME=DIR node duckdb.mjs DATABASE_FILE THREADS <SCRIPT
 //
 // DIR is where `npm install @duckdb/node-api` was run. A statement ends with a line that ends in a semicolon.
+// A line `--timeout MS` makes each later statement fail after that time.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
@@ -13,6 +14,7 @@ const { DuckDBInstance } = require('@duckdb/node-api');
 const [file, threads] = process.argv.slice(2);
 const instance = await DuckDBInstance.create(file, { threads, autoinstall_known_extensions: 'false' });
 const connection = await instance.connect();
+let timeoutMs = 0;
 
 /**
  * The time is that until all rows are there; making JavaScript's values of them is not counted.
@@ -20,6 +22,7 @@ const connection = await instance.connect();
  * @returns {Promise<void>}
  */
 async function run(sql) {
+  const timer = timeoutMs ? setTimeout(() => connection.interrupt(), timeoutMs) : undefined;
   try {
     const begun = process.hrtime.bigint();
     const result = await connection.run(sql);
@@ -30,11 +33,13 @@ async function run(sql) {
   } catch (error) {
     console.log(`ERROR: ${String(error).split('\n')[0]}`);
   }
+  clearTimeout(timer);
 }
 
 let statement = '';
 for (const line of readFileSync(0, 'utf8').split('\n')) {
   if (line.startsWith('--: ')) console.log(line.slice(4));
+  if (line.startsWith('--timeout ')) timeoutMs = Number(line.slice('--timeout '.length));
   if (line.startsWith('--')) continue;
   statement += `${line}\n`;
   if (!line.trimEnd().endsWith(';')) continue;

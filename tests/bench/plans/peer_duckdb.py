@@ -23,12 +23,13 @@ def copy_tables(s: Session, folder: Path) -> list[str]:
     return script
 
 
-def time_all(home: Path, s: Session, folder: Path, statements: list[str]) -> list[float]:
-    """Microseconds, the less of two runs, by the clock; NaN for a statement that it refuses."""
+def time_all(home: Path, s: Session, folder: Path, statements: list[str],
+             timeouts_ms: list[int] | None = None) -> list[float]:
+    """Microseconds, the less of two runs, by the clock; NaN for a statement that it refuses or that times out."""
     s.ask("SET statement_timeout = 0")
     script = copy_tables(s, folder) + ["CHECKPOINT;"]
-    for sql in statements:
-        script += ["--: @@"] + [sql.rstrip(";") + ";"] * 2
+    for sql, timeout_ms in zip(statements, timeouts_ms or [0] * len(statements)):
+        script += ["--: @@", f"--timeout {timeout_ms}"] + [sql.rstrip(";") + ";"] * 2
     played = subprocess.run(["node", PLAYER, ":memory:", "1"], input="\n".join(script), env=os.environ | {"DUCKDB_HOME": str(home)},
                             check=True, capture_output=True, text=True).stdout.split("@@\n")
     if "ERROR: " in played[0]:
