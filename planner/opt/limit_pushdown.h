@@ -37,6 +37,9 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
  * `page` for a part of the time that `all` needs (executor/op/page_trial.h). */
 struct pnode *limit_choose_plan(struct planner *p, const struct query *q, struct pnode *page,
                                 struct pnode *all, const struct limit_fallback *fallback);
+/* `firsts` is the result of plan_extremes, with one row for each min or max. Gives a budget to each
+ * search that may fetch many rows before one passes its filter. Its fallback returns `all` rows. */
+struct pnode *limit_try_extremes(struct planner *p, struct pnode *firsts, const struct pnode *all);
 /* Returns whether `q` may order its rows for its LIMIT before it expands the set-returning
  * functions in its select list. */
 bool may_order_before_sets(const struct query *q);

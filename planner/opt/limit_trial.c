@@ -90,3 +90,40 @@ struct pnode *limit_choose_plan(struct planner *p, const struct query *q, struct
     trial->startup = trial->cost = fallback->least_cost + FAILURE_SHARE * all->cost;
     return trial;
 }
+
+static bool may_search_far(const struct pnode *first)
+{
+    while (first->kind == PLAN_OP_PROJECT || first->kind == PLAN_OP_LIMIT)
+        first = first->child[0];
+
+    /* One of the filter's conditions only excludes the nulls. */
+    return first->kind == PLAN_OP_FILTER && first->n_terms > 1 &&
+           first->child[0]->kind == PLAN_OP_LOOKUP_JOIN;
+}
+
+static struct pnode *copy_plan(struct planner *p, const struct pnode *n)
+{
+    if (!n)
+        return NULL;
+
+    struct pnode *copy = arena_memdup(p->arena, n, sizeof *n);
+    copy->child[0] = copy_plan(p, n->child[0]);
+    copy->child[1] = copy_plan(p, n->child[1]);
+    return copy;
+}
+
+struct pnode *limit_try_extremes(struct planner *p, struct pnode *firsts, const struct pnode *all)
+{
+    if (firsts->kind == PLAN_OP_APPEND) {
+        for (int i = 0; i < 2; i++)
+            firsts->child[i] = limit_try_extremes(p, firsts->child[i], all);
+        return firsts;
+    }
+    if (!OPTIMIZATION(page_trial) || !may_search_far(firsts) || !may_repeat(all))
+        return firsts;
+
+    struct limit_fallback fallback = {.least_cost = firsts->cost};
+    struct pnode *rows = node_project(p, copy_plan(p, all), firsts->outs, firsts->n_outs);
+    struct pnode *chosen = limit_choose_plan(p, &(struct query){0}, firsts, rows, &fallback);
+    return chosen == rows ? firsts : chosen;
+}

@@ -3,13 +3,15 @@
  *
  * A condition goes in when it has the same answer there: it reads only columns that are the same
  * for all rows it could tell apart (a group's keys, a window's partition, what DISTINCT ON goes
- * by), and nothing counts the rows behind it (LIMIT, EXCEPT).
+ * by), and nothing counts the rows behind it (LIMIT). PostgreSQL moves nothing into EXCEPT, so a
+ * condition goes in there only if that cannot show.
  */
 
 #include "base/config/optimization.h"
 #include "planner/bind/collate.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/node/opt.h"
+#include "planner/opt/node/speculation.h"
 #include "types/func/func_oid.h"
 #include "types/func/func_trait.h"
 
@@ -58,17 +60,32 @@ static bool splits_groups(const struct query *q, const struct expr *term)
     return compares_rows && expr_contains(term, is_image_comparison);
 }
 
-static bool term_goes_in(const struct query *q, uint32_t rel, const struct expr *term,
-                         bool is_hidden)
+static bool lacks_exact_equality(const struct expr *e)
+{
+    return e->op == EXPR_COLUMN && !has_exact_equality(e);
+}
+
+/* The condition then sees rows that EXCEPT removes, and the arms compute fewer rows. */
+static bool may_enter_except(const struct planner *p, const struct query *q,
+                             const struct expr *term)
+{
+    uint32_t traits = expr_traits(term) | query_traits(p->b, (struct query *)q);
+    return OPTIMIZATION(except_pushdown) && !(traits & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE)) &&
+           !(expr_traits(term) & EXPR_HAS_SUBQUERY) && !expr_contains(term, lacks_exact_equality);
+}
+
+static bool term_goes_in(const struct planner *p, const struct query *q, uint32_t rel,
+                         const struct expr *term, bool is_hidden)
 {
     is_hidden |= q->is_barrier;
     if (is_hidden && !term_is_leakproof(term))
         return false;
-    if (q->command != PLAN_SELECT || q->limit || q->offset || q->set == SET_EXCEPT ||
-        q->set == SET_EXCEPT_ALL || splits_groups(q, term))
+    if (q->command != PLAN_SELECT || q->limit || q->offset || splits_groups(q, term))
+        return false;
+    if ((q->set == SET_EXCEPT || q->set == SET_EXCEPT_ALL) && !may_enter_except(p, q, term))
         return false;
     for (uint32_t i = 0; i < q->n_arms; i++)
-        if (!term_goes_in(q->arms[i], rel, term, is_hidden))
+        if (!term_goes_in(p, q->arms[i], rel, term, is_hidden))
             return false;
     struct columns columns = {q, rel, true, is_hidden};
     if (!q->set)
@@ -161,7 +178,7 @@ int push_terms(struct planner *p, const struct rel *rel, struct expr ***terms, u
         struct relset s = relset_of(term);
         bool moves = is_enabled && !relset_empty(&s) && !(expr_traits(term) & EXPR_HAS_VOLATILE) &&
                      may_copy_expr(term) && !reads_spelling(p, term) &&
-                     term_goes_in(rel->query, rel->number, term, false);
+                     term_goes_in(p, rel->query, rel->number, term, false);
         int rc = moves ? push_term(p, rel->query, rel->number, term, err) : 0;
         if (rc)
             return rc;

@@ -314,9 +314,12 @@ static int plan_grouping(struct planner *p, struct query *q, const struct limit_
         return rc;
     struct collect calls = {.p = p, .op = EXPR_AGG};
     collect_all(q, &calls);
+    struct pnode *all_rows = *node;
     if (!q->has_srf &&
         (rc = plan_extremes(p, q, calls.items, calls.n, plan_partitioned_scan, node, err)))
         return rc;
+    if (*node != all_rows && !q->n_params)
+        *node = limit_try_extremes(p, *node, all_rows);
     struct pnode *groups = aggregate_rows(p, q, calls, bitmap, *node);
 
     /* Even the first groups can be huge if several joins multiply their rows. */

@@ -44,7 +44,7 @@ static bool gains(const struct planner *p, const struct expr *e)
 {
     const struct rel *rel =
         e->op == EXPR_COLUMN && e->rel < p->b->n_rels ? p->b->rels[e->rel] : NULL;
-    return rel && (rel->kind == REL_SUBQUERY || rel->partitioned);
+    return rel && (rel->kind == REL_SUBQUERY || rel->kind == REL_CTE || rel->partitioned);
 }
 
 /* Returns the condition that follows from the equality `term` and one of the known `column = value`

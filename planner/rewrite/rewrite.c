@@ -13,8 +13,10 @@
 #include "planner/rewrite/constant_propagation.h"
 #include "planner/rewrite/decorrelation.h"
 #include "planner/rewrite/join_width.h"
+#include "planner/rewrite/null_rules.h"
 #include "planner/rewrite/outer_join_reorder.h"
 #include "planner/rewrite/param_conditions.h"
+#include "planner/rewrite/quantifier.h"
 #include "planner/rewrite/recheck.h"
 #include "planner/rewrite/single_row_pullup.h"
 #include "planner/rewrite/subquery_sharing.h"
@@ -795,9 +797,10 @@ static int unnest(struct planner *p, struct query *q, struct err *err)
     q->where = NULL;
     for (uint32_t i = 0; i < n; i++) {
         bool done;
-        int rc = unnest_term(p, q, terms[i], &done, err);
-        if (rc)
-            return rc;
+        bool is_plain_read = q->command == PLAN_SELECT && !is_rechecked(q) && !q->recheck;
+        if ((is_plain_read && !p->b->has_guards && rewrite_quantifier(p, &terms[i], err)) ||
+            unnest_term(p, q, terms[i], &done, err))
+            return err->code;
         if (done)
             ask_before(p, q);
         anti[i] = done && q->from->type == PLAN_JOIN_ANTI && !q->from->null_aware &&
@@ -964,8 +967,10 @@ static int simplify_query(struct planner *p, struct query *q, struct err *err)
         /* Whether a FULL JOIN or a locking clause is accepted depends on the reduction. */
         if (OPTIMIZATION(outer_join_reduction) || q->locks || q->may_lock || has_full_join(q->from))
             reduce_outer(p, q->from, &needed);
+        rewrite_null_equalities(p, q);
         propagate_constants(p, q);
         put_left_joins_last(p, q);
+        rc = rewrite_key_counts(p, q, err);
     }
     return rc || !q->locks ? rc : check_locked(p, q->from, err);
 }

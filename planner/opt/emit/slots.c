@@ -44,9 +44,12 @@ static int32_t find_slot(const struct pnode *left, const struct pnode *right, co
 }
 
 /* Returns the tested value of an IN in its caller's terms, or NULL unless `e` is one of the
- * parameters of `q` or a conversion of one. */
+ * parameters of `q`, a constant in a row, or a conversion of one. */
 static struct expr *in_caller(struct planner *p, struct expr *e, const struct query *q)
 {
+    bool tests_rows = q->n_params && q->targets[0].expr->op == EXPR_AND;
+    if (tests_rows && (e->op == EXPR_CONST || e->op == EXPR_PARAM))
+        return e;
     for (uint32_t i = 0; e->op == EXPR_OUTER && i < q->n_params; i++)
         if (q->params[i].slot == e->index)
             return q->params[i].from;
@@ -121,6 +124,37 @@ static struct sub_link *make_set(struct planner *p, const struct sub_link *link,
             return NULL;
     }
     return is_reusable_list(p, set->query) ? set : NULL;
+}
+
+/* Returns `x IN (subquery)` for `x <> ALL (subquery)`, which is its negation, or NULL. A set has
+ * all rows of the subquery, whereas ALL stops at the first equal one, so no row may fail. */
+static const struct sub_link *negate_all(struct planner *p, const struct sub_link *link,
+                                         double asked)
+{
+    struct query *q = link->query;
+    if (link->kind != PLAN_SUB_ALL || q->n_arms || q->n_targets != 1 ||
+        !OPTIMIZATION_CHOOSES(hashed_all, asked >= OPTIMIZATION(subquery_set_rows)) ||
+        (query_traits(p->b, q) & EXPR_FALLIBLE))
+        return NULL;
+
+    struct expr *test = q->targets[0].expr;
+    uint32_t n = test->op == EXPR_OR ? test->n_args : 1;
+    struct expr **equalities = arena_array(p->arena, struct expr *, n);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct expr *e = n > 1 ? test->args[i] : test;
+        const struct oper_info *oper = e->op == EXPR_FUNC && e->oper ? oper_info(e->oper) : NULL;
+        if (!oper || !oper->negator || oper_strategy(oper->negator) != STRATEGY_EQ)
+            return NULL;
+        equalities[i] = expr_oper(p->arena, oper_info(oper->negator), e->args[0], e->args[1]);
+    }
+
+    struct sub_link *in = arena_memdup(p->arena, link, sizeof *link);
+    in->kind = PLAN_SUB_ANY;
+    in->is_in = true;
+    in->query = arena_memdup(p->arena, q, sizeof *q);
+    in->query->targets = arena_memdup(p->arena, q->targets, sizeof *q->targets);
+    in->query->targets->expr = expr_and(p->arena, equalities, n);
+    return in;
 }
 
 /* Completes the inputs of a subplan whose operators have just been written. A constant argument
@@ -309,10 +343,14 @@ static int map_subquery(struct map_args *a)
     /* The forms below read the parameters, and a rewrite may have replaced only the arguments. */
     for (uint32_t i = 0; i < link->query->n_params && i < a->e->n_args; i++)
         link->query->params[i].from = a->e->args[i];
-    struct sub_link *set = make_set(a->p, link, &tests);
-    if (set)
-        return map_subplan(a, set, tests, a->out);
     double asked = count_asking(a);
+    const struct sub_link *negated = negate_all(a->p, link, asked);
+    struct sub_link *set = make_set(a->p, negated ? negated : link, &tests);
+    if (set) {
+        int rc = map_subplan(a, set, tests, a->out);
+        *a->out = negated ? expr_not(a->p->arena, *a->out) : *a->out;
+        return rc;
+    }
     struct expr *decided = rewrite_subquery_minmax(a->p, link, asked);
     if (decided)
         return map_expr(a->p, a->left, a->right, decided, a->out, a->err);
