@@ -14,17 +14,27 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/os/ldap_exchange.h"
 #include "base/runtime/env.h"
 
 enum { POLL_US_MIN = 200, POLL_US_MAX = 20000, STACK_BYTES = 1 << 20, MILLION = 1000000 };
+enum { FAILURES_MAX = 16 };
+
+#define FAILURE_KEPT_NS UINT64_C(60000000000)
+
+struct failure {
+    uint64_t server_hash;
+    mono_ns kept_until;
+};
 
 struct ldap_client {
     _Atomic uint32_t references;
     pthread_mutex_t lock; /* It protects `checks` and their shared members, and is held briefly. */
     struct list checks;   /* The checks that have a running thread. */
-    pthread_mutex_t loading; /* It protects `library`. Cores never take it. */
+    struct failure failures[FAILURES_MAX]; /* `lock` protects them too. */
+    pthread_mutex_t loading;               /* It protects `library`. Cores never take it. */
     struct ldap_library *library;
 };
 
@@ -65,6 +75,52 @@ void ldap_client_unref(struct ldap_client *client)
     pthread_mutex_destroy(&client->loading);
     free(client->library);
     free(client);
+}
+
+static uint64_t hash_server(const struct ldap_address *server)
+{
+    return hash_bytes(server->host, strlen(server->host), server->port);
+}
+
+/* Returns the server's entry, or else the oldest one. The caller holds the lock. */
+static struct failure *find_failure(struct ldap_client *client, uint64_t server_hash)
+{
+    struct failure *oldest = client->failures;
+    for (struct failure *f = client->failures; f < client->failures + FAILURES_MAX; f++) {
+        if (f->server_hash == server_hash)
+            return f;
+        oldest = f->kept_until < oldest->kept_until ? f : oldest;
+    }
+    return oldest;
+}
+
+void ldap_client_note_failure(struct ldap_client *client, const struct ldap_address *server,
+                              mono_ns now)
+{
+    uint64_t hash = hash_server(server);
+    pthread_mutex_lock(&client->lock);
+    *find_failure(client, hash) = (struct failure){hash, now + FAILURE_KEPT_NS};
+    pthread_mutex_unlock(&client->lock);
+}
+
+void ldap_client_note_answer(struct ldap_client *client, const struct ldap_address *server)
+{
+    uint64_t hash = hash_server(server);
+    pthread_mutex_lock(&client->lock);
+    struct failure *failure = find_failure(client, hash);
+    if (failure->server_hash == hash)
+        failure->kept_until = 0;
+    pthread_mutex_unlock(&client->lock);
+}
+
+bool ldap_client_has_failed_lately(struct ldap_client *client, const struct ldap_address *server,
+                                   mono_ns now)
+{
+    uint64_t hash = hash_server(server);
+    pthread_mutex_lock(&client->lock);
+    struct failure failure = *find_failure(client, hash);
+    pthread_mutex_unlock(&client->lock);
+    return failure.server_hash == hash && now < failure.kept_until;
 }
 
 static struct check *create_check(struct ldap_client *client, const struct ldap_address *server,

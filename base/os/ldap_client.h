@@ -64,5 +64,13 @@ MUST_CHECK int ldap_client_check(struct task *task, struct ldap_client *client,
                                  const struct ldap_address *server,
                                  const struct ldap_request *request, struct arena *arena,
                                  struct ldap_reply *out, struct err *err);
+/* Notes that the server has failed at the time `now`. Only the latest failures are kept. */
+void ldap_client_note_failure(struct ldap_client *client, const struct ldap_address *server,
+                              mono_ns now);
+/* Forgets the server's failure. */
+void ldap_client_note_answer(struct ldap_client *client, const struct ldap_address *server);
+/* Returns whether the server has failed less than a minute before `now`, and not answered since. */
+bool ldap_client_has_failed_lately(struct ldap_client *client, const struct ldap_address *server,
+                                   mono_ns now);
 
 #endif

@@ -7,16 +7,37 @@
 #include "base/runtime/log.h"
 #include "server/security/auth/ldap_rule.h"
 
+/* Lists the rule's servers in their order, but those that have failed lately after the others. */
+static void order_servers(struct ldap_client *client, const struct ldap_rule *rule, mono_ns now,
+                          struct ldap_address *out)
+{
+    struct ldap_address failed[LDAP_SERVERS_MAX];
+    uint32_t failed_count = 0;
+    for (uint32_t i = 0; i < rule->n_servers; i++) {
+        if (ldap_client_has_failed_lately(client, &rule->servers[i], now))
+            failed[failed_count++] = rule->servers[i];
+        else
+            *out++ = rule->servers[i];
+    }
+    for (uint32_t i = 0; i < failed_count; i++)
+        out[i] = failed[i];
+}
+
 static int ask_servers(struct task *task, struct sql_node *node, struct login *login,
                        const struct ldap_rule *rule, const struct ldap_request *request,
                        struct ldap_reply *out, struct err *err)
 {
+    struct ldap_address servers[LDAP_SERVERS_MAX] = {0};
+    order_servers(node->login->ldap, rule, env_mono_ns(task->env), servers);
+
     for (uint32_t i = 0; i < rule->n_servers; i++) {
-        const struct ldap_address *server = &rule->servers[i];
+        const struct ldap_address *server = &servers[i];
         struct err reason;
         if (!ldap_client_check(task, node->login->ldap, server, request, &login->arena, out,
-                               &reason))
+                               &reason)) {
+            ldap_client_note_answer(node->login->ldap, server);
             return 0;
+        }
         bool is_over = task_check(task, err) != 0;
         if (is_over)
             err_set(&reason, err->code, "no answer before the login ended: %.200s", err->message);
@@ -25,6 +46,7 @@ static int ask_servers(struct task *task, struct sql_node *node, struct login *l
                   LOG_TEXT("reason", reason.message));
         if (is_over)
             break;
+        ldap_client_note_failure(node->login->ldap, server, env_mono_ns(task->env));
     }
     err_set(err, ERR_CANNOT_CONNECT_NOW, "could not check the login with the LDAP directory");
     return err_hint(err, "The event ldap_failed in the server log gives the reason.");

@@ -154,6 +154,9 @@ kill $guesses 2>/dev/null
 # ---- A directory that hangs ----
 trap 'kill -CONT "$(ldap_pid slow)"; finish' EXIT
 kill -STOP "$(ldap_pid slow)"
+use "ldapserver=\"127.0.0.1:$SLOW 127.0.0.1:$GOOD\" $BIND ldaptimeout=2"
+check 'only the first login waits for it' 'ada ada ada 1' \
+    "$(for _ in 1 2 3; do as ada ada-secret; done | xargs) $(grep -ac "event=ldap_failed.* port=$SLOW " "$DIR/n1.log")"
 for url in "ldap://127.0.0.1:$SLOW" "ldaps://127.0.0.1:$((SLOW + 100)) ldapcafile=$DIR/ldap.crt"; do
     use "ldapurl=$url $BIND ldaptimeout=1"
     check "$url times out" "$DOWN" "$(as ada ada-secret)"
