@@ -15,6 +15,7 @@
 #include "storage/lsm/lsm_overlay.h"
 #include "storage/lsm/lsm_purge.h"
 #include "storage/lsm/lsm_scan_pause.h"
+#include "storage/lsm/lsm_scan_summary.h"
 #include "storage/lsm/lsm_unread.h"
 #include "storage/lsm/lsm_weigh.h"
 
@@ -453,6 +454,16 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
 void lsm_scan_pause(struct lsm_scan *scan)
 {
     /* A modeled tablet has no memtables or files to give up. */
+}
+
+void lsm_scan_allow_summaries(struct lsm_scan *scan)
+{
+    /* A modeled tablet has no blocks to summarize. */
+}
+
+uint64_t lsm_scan_take_omitted_rows(struct lsm_scan *scan)
+{
+    return 0;
 }
 
 struct lsm_snapshot *lsm_scan_snapshot(const struct lsm_scan *scan)
