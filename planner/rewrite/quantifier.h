@@ -13,8 +13,8 @@
 
 #include "planner/opt/node/opt.h"
 
-/* Replaces *term, a conjunct in the WHERE of a query without row locks, if it has one of these forms
- * and nothing in it can fail. It rewrites the subquery in either case. */
+/* Replaces *term, a conjunct in the WHERE of a query without row locks, if it has one of these
+ * forms and nothing in it can fail. It rewrites the subquery in either case. */
 MUST_CHECK int rewrite_quantifier(struct planner *p, struct expr **term, struct err *err);
 
 #endif
