@@ -27,7 +27,12 @@ new_key >"$KEY"
 q 'CREATE TABLE t (k text PRIMARY KEY, v text) WITH (tablets = 3)'
 fill 1 300
 q 'EXPLAIN (PIN) SELECT k AS "MARKER" FROM t' >/dev/null
-for _ in $(seq 20); do echo 'SELECT max(a.v || b.v) AS "MARKER" FROM t a, t b WHERE a.v <> a.k;'; done | sql "$(node_url 1)" >/dev/null
+# The history has the text of a statement once its plan has changed.
+search() { for _ in 1 2 3; do q 'SELECT sum(a) AS "MARKER" FROM u WHERE b = 7' >/dev/null; done; }
+q 'CREATE TABLE u AS SELECT i AS a, i AS b FROM generate_series(1, 3000) i'
+search
+q 'CREATE INDEX ON u (b)'
+search
 has_plain_history() { [ "$(marked -s "$(node_store 1)/LEARNED")" -eq 1 ]; }
 restart 1
 eventually has_plain_history
