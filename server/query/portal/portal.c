@@ -763,6 +763,13 @@ static int run_stored(struct task *task, struct session *s, struct portal *p,
     return 0;
 }
 
+/* A query cannot run again after one of its routines has moved a cursor, for example. */
+static bool is_repeatable_query(const struct session *s, const struct portal *p)
+{
+    return p->plan->flags & PLAN_READ_ONLY && s->retry_point &&
+           retry_point_admits(s->retry_point, s, KV_RETRY_STATEMENT, NULL);
+}
+
 /* Continues a statement that has produced its first rows but may still need a read restart. It
  * delivers nothing until it has finished reading (transactions.md, R17). A query that has too many
  * rows for that runs again with a final snapshot. So does one that fails, because its receiver may
@@ -776,14 +783,15 @@ static int run_withholding(struct task *task, struct session *s, struct portal *
     int rc = store_batch(task, p, take_first, err);
     batch_destroy(take_first);
     while (!rc && p->exec && p->stored_rows < wanted) {
-        bool is_full = is_query && batch_store_bytes(p->stored) >=
-                                       (uint64_t)OPTIMIZATION(withheld_result_bytes);
+        bool is_full =
+            is_repeatable_query(s, p) &&
+            batch_store_bytes(p->stored) >= (uint64_t)OPTIMIZATION(withheld_result_bytes);
         uint64_t next = p->stored_rows + (is_full ? 1 : WITHHELD_STEP_ROWS);
         rc = portal_store_until(task, p, is_query && next < wanted ? next : wanted, err);
-        if (!rc && is_full && p->exec)
+        if (!rc && is_full && p->exec && is_repeatable_query(s, p))
             return portal_request_restart(s, "its result is too large to withhold", err);
     }
-    if (rc && is_query && rc != ERR_QUERY_CANCELED && !task_is_cancelled(task) &&
+    if (rc && is_repeatable_query(s, p) && rc != ERR_QUERY_CANCELED && !task_is_cancelled(task) &&
         kv_txn_retry(s->txn.kv) == KV_RETRY_NONE)
         return portal_request_restart(s, "it failed while its result was withheld", err);
     if (rc)
