@@ -76,6 +76,12 @@ refuse_other_data() {
     done
 }
 
+# The image's own directory is private even while it is empty. Its number of links shows another user
+# whether it has subdirectories, as a store does.
+refuse_own_data() {
+    [[ ! -d $OWN || $(stat -c %h $OWN) -le 2 ]] || refuse_other_data $OWN
+}
+
 # Prints the path of a new store in the directory.
 place_store() {
     local existing name
@@ -92,15 +98,16 @@ place_store() {
 }
 
 choose_in_pgdata() {
-    local volume others=("$OWN")
+    local path places=("${volumes[@]}" "$POSTGRES/data" "$POSTGRES"/*/docker "$POSTGRES"/[0-9]*) subdirectories=()
     find_stores "$data/cairn" "$data"
     if [ ${#stores[@]} -gt 0 ]; then echo "${stores[0]}" && return; fi
 
     # Other subdirectories of a volume may belong to other containers.
-    for volume in "${volumes[@]}"; do others+=("$volume" "$volume/cairn"); done
-    find_stores "${others[@]}"
+    for path in "${places[@]}"; do subdirectories+=("$path/cairn"); done
+    find_stores $OWN "${places[@]}" "${subdirectories[@]}"
     [ ${#stores[@]} = 0 ] || fail "PGDATA ($data) has no store, but ${stores[0]} has one. Remove PGDATA to use it."
-    refuse_other_data "$data" "$data/cairn"
+    refuse_other_data "$data" "$data/cairn" "${subdirectories[@]}"
+    refuse_own_data
     place_store "$data"
 }
 
@@ -113,6 +120,7 @@ choose_in_volumes() {
 
     if [ ${#stores[@]} = 0 ]; then
         refuse_other_data "${directories[@]}"
+        refuse_own_data
         place_store "${volumes[0]}"
         return
     fi

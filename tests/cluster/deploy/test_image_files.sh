@@ -97,6 +97,7 @@ test_postgres_volume() {
     check 'PGDATA can name the volume' prints $DATA/cairn inside cairn-store
     container a:$DATA PGDATA=$DATA/pgdata
     check 'a new PGDATA does not hide the data' is_refused "but $DATA/cairn has one"
+    USER_ID=1000 check 'neither does it for another user' is_refused 'may hold a database'
 
     USER_ID=1000
     container b:/var/lib/postgresql PGDATA=/var/lib/postgresql/18/docker
@@ -104,6 +105,9 @@ test_postgres_volume() {
     check 'psql finds that node' prints 42 inside psql -U postgres -Atc 'TABLE orders'
     container b:/var/lib/postgresql
     check 'the data is found without PGDATA' has_order
+    container b:/var/lib/postgresql PGDATA=/var/lib/postgresql/19/docker
+    check 'the PGDATA of another version does not hide it' is_refused 'but /var/lib/postgresql/18/docker/cairn has one'
+    container b:/var/lib/postgresql
     USER_ID=7432
     check 'another user does not start an empty database beside it' is_refused 'may hold a database'
 }
@@ -116,6 +120,7 @@ test_own_volume() {
     check 'its data is preferred to an empty volume' has_order
     check 'the log warns of that' grep -F "not in the volume at $DATA" "$WORK/log"
     check 'an existing cluster keeps its zone and its order' prints 'UTC|t' sql "SELECT current_setting('TimeZone'), 'Z' < 'a'"
+    USER_ID=1000 check 'another user does not start an empty database instead' is_refused 'may hold a database'
     container own:$DATA
     check "the volume can move to $DATA" has_order
     container own:/var/lib/cairn own:$DATA
