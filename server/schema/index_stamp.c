@@ -55,9 +55,18 @@ static int choose_first_note(struct ddl *d, const struct stamped *x, enum librar
     if (library_stamp_has_note(x->stamp, LIBRARY_ANNOUNCED, x->own))
         return 0;
 
-    /* Only nodes of the previous release read such an index. They can go on if the keys agree. */
+    /* Two versions that agree on all stored rows can still give a later row different keys. Only
+     * an upgrade takes that risk, because the data files of the previous release are unknown. */
     bool lacks_only_data = library_stamp_lacks_only_data(x->stamp, d->arena);
     bool is_required = index_stamp_guards_constraint(x->index);
+    bool has_other_writers =
+        !lacks_only_data || library_stamp_has_note(x->stamp, LIBRARY_ADMITTED, NULL);
+    if (is_required && has_other_writers) {
+        *note = LIBRARY_REFUSED;
+        return 0;
+    }
+
+    /* Only nodes of the previous release read such an index. They can go on if the keys agree. */
     bool is_useful = lacks_only_data && x->index->valid && x->index->form != INDEX_VECTOR &&
                      rewrite_estimate_bytes(d, x->table) <= OPTIONAL_COMPARISON_BYTES_MAX;
     if (!is_required && !is_useful)
@@ -70,7 +79,7 @@ static int choose_first_note(struct ddl *d, const struct stamped *x, enum librar
         err_clear(err); /* An announcement is right without a comparison. */
     } else if (differs && is_required) {
         *note = LIBRARY_REFUSED;
-    } else if (!differs && lacks_only_data) {
+    } else if (!differs) {
         *note = LIBRARY_ADMITTED;
     }
     return 0;

@@ -24,7 +24,7 @@ static const char *explain(struct sql_node *node, const char *stamp, enum librar
     return arena_printf(arena,
                         "%s until it is rebuilt, which starts when %s (built with %s, this "
                         "node has %s)",
-                        is_refused ? "has other keys here, and refuses writes" : "is not read",
+                        is_refused ? "refuses writes" : "is not read",
                         needs_upgrade ? "the upgrade is finalized"
                                       : "all nodes have the same libraries",
                         library_stamp_builder(stamp, arena), own);

@@ -164,7 +164,7 @@ int library_stamp_check(const char *stamp, enum library_fit needed, const char *
             "index \"%s\" was %s with another version of a library", index_name,
             strcmp(builder, own) == 0 ? "written" : "built");
     err_detail(err, "It was built with %s, and this node has %s%s.", builder, own,
-               fit == LIBRARY_FIT_REFUSED ? ", which computes other keys for it" : "");
+               fit == LIBRARY_FIT_REFUSED ? ", which may compute other keys for it" : "");
     return err_hint(err, "Install the same version on all nodes. The cluster then rebuilds the "
                          "index.");
 }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The nodes lose the datum grids of PROJ one at a time. Tables stay writable, searches stay right, and
+# The nodes lose the datum grids of PROJ one at a time. Searches and constraints stay right, and
 # the cluster rebuilds the indexes at the end (library-stamps.md). In New Zealand, the grid moves a point
 # by 2.6 m. The projection 3857 needs no grid.
 . "$(dirname "$0")/../support/common.sh"
@@ -38,7 +38,9 @@ q "GRANT ALL ON locked TO clerk; SET search_path = public, gis;
    CREATE TABLE inbox (id int); CREATE RULE pass AS ON INSERT TO inbox DO ALSO INSERT INTO ruled VALUES (new.id, spot(new.id));
    CREATE TABLE alike AS SELECT * FROM hydrant WHERE id <= 20; CREATE UNIQUE INDEX alike_at ON alike (cell(at));
    CREATE TABLE apart AS TABLE alike; CREATE UNIQUE INDEX apart_at ON apart (east(at, 27200));
-   CREATE TABLE fenced AS TABLE alike; ALTER TABLE fenced ADD CONSTRAINT fenced_at EXCLUDE (east(at, 3857) WITH =)"
+   CREATE TABLE fenced AS TABLE alike; ALTER TABLE fenced ADD CONSTRAINT fenced_at EXCLUDE (east(at, 3857) WITH =);
+   CREATE TABLE later_unique (LIKE alike); CREATE UNIQUE INDEX ON later_unique (east(at, 27200));
+   CREATE TABLE later_fenced (LIKE alike, EXCLUDE (east(at, 27200) WITH =))"
 check 'all nodes read the index' '1 1 1' "$(readers hydrant)"
 
 lose_grids 3
@@ -109,12 +111,15 @@ check_searches() {
 check_searches 'with different grids'
 
 path='SET search_path = public, gis'
-check 'a unique index with the same keys' 'ERROR:  23505' \
-    "$(state_of "$path; INSERT INTO alike VALUES (21, spot(21))" 3)$(state_of "$path; INSERT INTO alike VALUES (22, spot(21))" 1)"
-check 'is still an arbiter' 5 \
-    "$(q "$path; INSERT INTO alike VALUES (0, spot(5)) ON CONFLICT (cell(at)) DO UPDATE SET id = alike.id RETURNING id" 3)"
-check 'an exclusion constraint with the same keys' 'ERROR:  23P01' \
-    "$(state_of 'INSERT INTO fenced VALUES (21, spot(21))' 3)$(state_of 'INSERT INTO fenced VALUES (22, spot(5))' 3)"
+check 'a unique index refuses that node although the keys agree' 'ERROR:  55000' \
+    "$(state_of "$path; INSERT INTO alike VALUES (21, spot(21))" 3)$(state_of "$path; INSERT INTO alike VALUES (21, spot(21))" 1)"
+check 'and is still an arbiter on the others' 5 \
+    "$(q "$path; INSERT INTO alike VALUES (0, spot(5)) ON CONFLICT (cell(at)) DO UPDATE SET id = alike.id RETURNING id" 1)"
+for table in later_unique later_fenced; do
+    check "$table admits no duplicate of a later row" 'ERROR:  55000 1' \
+        "$(state_of "INSERT INTO $table VALUES (1, spot(1))" 3)$(state_of "INSERT INTO $table VALUES (2, spot(1))" 1) $(
+            q "SELECT count(*) FROM $table")"
+done
 check 'a unique index with other keys refuses only that node' 'ERROR:  55000' \
     "$(state_of 'INSERT INTO apart VALUES (21, spot(5))' 3)$(state_of 'INSERT INTO apart VALUES (21, spot(21))' 1)"
 
@@ -127,5 +132,9 @@ for table in hydrant untouched seen; do check "$table is rebuilt" '1 1 1' "$(rea
 check_searches 'after the rebuild'
 check 'the unique index has the new keys' 'ERROR:  23505' \
     "$(state_of 'INSERT INTO apart VALUES (22, spot(22))' 3)$(state_of 'INSERT INTO apart VALUES (23, spot(5))' 2)"
+check 'so has the one that needs a search path' 'ERROR:  23505' \
+    "$(state_of "$path; INSERT INTO alike VALUES (22, spot(22))" 3)$(state_of "$path; INSERT INTO alike VALUES (23, spot(21))" 2)"
+check 'and the exclusion constraint' 'ERROR:  23P01' \
+    "$(state_of 'INSERT INTO fenced VALUES (21, spot(21))' 3)$(state_of 'INSERT INTO fenced VALUES (22, spot(5))' 3)"
 ends 0 'findings: 0, skipped: 0' check
 end_rounds
