@@ -26,7 +26,7 @@ static bool only_reduces_rows(const struct op *op)
 {
     uint16_t kind = op->plan->kind;
     return kind == PLAN_OP_PROJECT || kind == PLAN_OP_FILTER || kind == PLAN_OP_LIMIT ||
-           kind == PLAN_OP_AGGREGATE;
+           kind == PLAN_OP_AGGREGATE || kind == PLAN_OP_DISTINCT;
 }
 
 /* Returns the input that `op` reads in step with its own rows, or NULL. */

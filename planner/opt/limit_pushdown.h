@@ -40,6 +40,11 @@ struct pnode *limit_choose_plan(struct planner *p, const struct query *q, struct
 /* `firsts` is the result of plan_extremes, with one row for each min or max. Gives a budget to each
  * search that may fetch many rows before one passes its filter. Its fallback returns `all` rows. */
 struct pnode *limit_try_extremes(struct planner *p, struct pnode *firsts, const struct pnode *all);
+/* Chooses between `distinct`, the ordinary DISTINCT of `q`, which its LIMIT may stop early, and
+ * `all`, which removes duplicates before the joins. The result may be a page trial of both. */
+struct pnode *limit_choose_distinct(struct planner *p, const struct query *q,
+                                    struct pnode *distinct, struct pnode *all,
+                                    const struct expr_order *order);
 /* Returns whether `q` may order its rows for its LIMIT before it expands the set-returning
  * functions in its select list. */
 bool may_order_before_sets(const struct query *q);

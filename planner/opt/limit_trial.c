@@ -49,7 +49,8 @@ static struct pnode *copy_without_learning(struct planner *p, const struct pnode
 static double find_affordable_share(const struct pnode *page, double budget)
 {
     while (page->kind == PLAN_OP_PROJECT || page->kind == PLAN_OP_FILTER ||
-           page->kind == PLAN_OP_LIMIT || page->kind == PLAN_OP_AGGREGATE)
+           page->kind == PLAN_OP_LIMIT || page->kind == PLAN_OP_AGGREGATE ||
+           page->kind == PLAN_OP_DISTINCT)
         page = page->child[0];
 
     double cost = page->cost - page->startup + page->rows * ROW_ABOVE;
@@ -61,7 +62,8 @@ static struct pnode *end_groups(struct planner *p, const struct query *q,
                                 const struct expr_order *order, struct pnode *groups)
 {
     struct limited l = {.p = p, .order = order, .taken = limit_count_taken(p, q)};
-    if (!q->having || !node_ordered_by(groups, l.order, q->n_sort))
+    bool has_final_rows = q->having || groups->kind == PLAN_OP_DISTINCT;
+    if (!has_final_rows || !node_ordered_by(groups, l.order, q->n_sort))
         return groups;
 
     double rows = limit_value(l.taken, NULL);
@@ -126,4 +128,20 @@ struct pnode *limit_try_extremes(struct planner *p, struct pnode *firsts, const 
     struct pnode *rows = node_project(p, copy_plan(p, all), firsts->outs, firsts->n_outs);
     struct pnode *chosen = limit_choose_plan(p, &(struct query){0}, firsts, rows, &fallback);
     return chosen == rows ? firsts : chosen;
+}
+
+struct pnode *limit_choose_distinct(struct planner *p, const struct query *q,
+                                    struct pnode *distinct, struct pnode *all,
+                                    const struct expr_order *order)
+{
+    double taken = limit_value(q->limit, q->offset);
+    if (taken >= distinct->rows || !node_ordered_by(distinct, order, q->n_sort))
+        return all;
+    if (!limit_count_taken(p, q))
+        return distinct;
+
+    /* At best, the first rows all differ. The budget limits the loss if they do not. */
+    struct limit_fallback fallback = {.least_cost = cost_of_part(distinct->child[0], taken),
+                                      .order = order};
+    return limit_choose_plan(p, q, distinct, all, &fallback);
 }

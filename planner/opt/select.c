@@ -743,12 +743,22 @@ static struct pnode *plan_distinct(struct planner *p, struct query *q, struct pn
 }
 
 /* Lets *node, which returns the targets, remove their duplicates before its joins. */
-static int remove_duplicates_early(struct planner *p, const struct query *q,
+static int remove_duplicates_early(struct planner *p, struct query *q,
                                    const struct limit_fallback *fallback, struct pnode **node,
                                    struct err *err)
 {
-    if (!fallback->rows || q->has_agg || q->has_window || !eager_may_fan_out(p, q))
-        return plan_eager_distinct(p, q, node, err);
+    if (!fallback->rows || q->has_agg || q->has_window || !eager_may_fan_out(p, q)) {
+        struct pnode *rows = *node;
+        if (plan_eager_distinct(p, q, node, err))
+            return err->code;
+
+        /* The new plan reads all rows, but the ordinary one may end after the first few. */
+        if (*node != rows && q->limit) {
+            const struct expr_order *keys = sort_keys(p, q);
+            *node = limit_choose_distinct(p, q, plan_distinct(p, q, rows, keys), *node, keys);
+        }
+        return 0;
+    }
 
     struct pnode *plain = node_project(p, fallback->rows, (*node)->outs, (*node)->n_outs);
     struct pnode *all = plain;

@@ -79,6 +79,12 @@ is_linear "a page of groups with HAVING" "1|1000 2|10" \
     "SELECT c.id, count(DISTINCT p.id) $outer GROUP BY 1 HAVING count(*) > 1 ORDER BY 1 LIMIT 2"
 rows_max=
 
+# The first rows of the join suffice, so most events are not read.
+sql "$url" -c "CREATE TABLE event AS SELECT i AS id, i % 2 + 1 AS customer FROM generate_series(1, 30000) i;
+    ANALYZE event" || exit 1
+is_linear "any few distinct rows" 3 \
+    "SELECT count(*) FROM (SELECT DISTINCT e.id FROM event e JOIN ticket USING (customer) LIMIT 3) s"
+
 # Seven tables have 10^21 combinations for customer 1.
 seven="FROM purchase a"
 for alias in b c d e f g; do
