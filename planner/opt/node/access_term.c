@@ -97,11 +97,12 @@ struct expr *peel_widening(struct expr *e)
         return e;
 
     uint32_t from = e->args[0]->type, to = e->type;
-    bool widens = (type_is_integer(from) && type_is_integer(to)) ||
-                  (is_time_type(from) && is_time_type(to)) ||
-                  (from == TYPE_FLOAT4 && to == TYPE_FLOAT8) ||
-                  (from == TYPE_NAME && to == TYPE_TEXT);
-    return widens ? e->args[0] : e;
+    bool are_comparable = (type_is_integer(from) && type_is_integer(to)) ||
+                          (is_time_type(from) && is_time_type(to)) ||
+                          (from == TYPE_FLOAT4 && to == TYPE_FLOAT8) ||
+                          (from == TYPE_NAME && to == TYPE_TEXT);
+    /* An assignment cast, as on the result of an inlined function, has the same form. */
+    return are_comparable && coerce_possible(from, to, COERCE_IMPLICIT) ? e->args[0] : e;
 }
 
 static bool is_value(const struct reader *r, const struct expr *e)
