@@ -132,6 +132,29 @@ static bool may_plan_again(const struct planner *p, const struct search *s)
     return !(p->statement_traits & EXPR_SETS_SETTING);
 }
 
+/* Returns whether the plan would test a term that can fail before one that precedes it in `s`. */
+static bool may_fail_early(struct planner *p, const struct search *s)
+{
+    enum { UNSAFE_TRAITS = EXPR_FALLIBLE | EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE };
+    struct expr **ordered = order_terms(p, s->terms, s->n_terms);
+    uint32_t latest = 0;
+    bool follows_row_term = false;
+    for (uint32_t t = 0; t < s->n_terms; t++) {
+        uint32_t position = 0;
+        while (ordered[position] != s->terms[t])
+            position++;
+
+        bool is_one_time = is_row_independent(s->terms[t]);
+        bool overtakes = position < latest || (is_one_time && follows_row_term);
+        if (overtakes && (expr_traits(s->terms[t]) & UNSAFE_TRAITS))
+            return true;
+
+        latest = position > latest ? position : latest;
+        follows_row_term |= !is_one_time;
+    }
+    return false;
+}
+
 /* Plans the search with `rest` in the place of `term`, which several policies may have added. The
  * terms keep their order, because an earlier one may protect a later one from an error, or be a
  * policy. */
@@ -143,6 +166,13 @@ static struct pnode *plan_reduced(struct planner *p, const struct search *s,
     for (uint32_t t = 0; t < s->n_terms; t++)
         split_terms(p->arena, expr_equal(s->terms[t], term) ? rest : s->terms[t], &reduced.terms,
                     &reduced.n_terms, &capacity);
+
+    /* A filter sorts its terms by cost, but not the conjuncts of one term. */
+    if (may_fail_early(p, &reduced)) {
+        struct expr *all = expr_and(p->arena, reduced.terms, reduced.n_terms);
+        reduced.terms = arena_memdup(p->arena, &all, sizeof(struct expr *));
+        reduced.n_terms = 1;
+    }
     return choose_path(p, &reduced);
 }
 
