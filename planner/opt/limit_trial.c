@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/opt/limit_int.h"
+#include "planner/opt/node/speculation.h"
 
 /* The share of the trials that are expected to fail. */
 #define FAILURE_SHARE 0.1
@@ -103,6 +104,18 @@ static bool may_search_far(const struct pnode *first)
            first->child[0]->kind == PLAN_OP_LOOKUP_JOIN;
 }
 
+/* The fallback tests rows beyond the first match, which the search would never have reached. */
+static bool may_test_all_rows(const struct pnode *n)
+{
+    if (!n)
+        return true;
+
+    for (uint32_t i = 0; i < n->n_terms; i++)
+        if (!may_speculate(n->terms[i]))
+            return false;
+    return may_test_all_rows(n->child[0]) && may_test_all_rows(n->child[1]);
+}
+
 static struct pnode *copy_plan(struct planner *p, const struct pnode *n)
 {
     if (!n)
@@ -121,7 +134,8 @@ struct pnode *limit_try_extremes(struct planner *p, struct pnode *firsts, const 
             firsts->child[i] = limit_try_extremes(p, firsts->child[i], all);
         return firsts;
     }
-    if (!OPTIMIZATION(page_trial) || !may_search_far(firsts) || !may_repeat(all))
+    if (!OPTIMIZATION(page_trial) || !may_search_far(firsts) || !may_repeat(all) ||
+        !may_test_all_rows(all))
         return firsts;
 
     struct limit_fallback fallback = {.least_cost = firsts->cost};
