@@ -191,6 +191,16 @@ static void print_test(struct planner *p, const struct expr *e, struct buf *out)
     buf_put_text(out, "))");
 }
 
+static void print_quantified(struct planner *p, const struct expr *e, struct buf *out)
+{
+    const struct oper_info *oper = e->oper ? oper_info(e->oper) : NULL;
+    buf_put_text(out, "(");
+    expr_print(p, e->args[0], out);
+    buf_printf(out, " %s %s (", oper ? oper->name : "?", e->sub ? "ALL" : "ANY");
+    expr_print(p, e->args[1], out);
+    buf_put_text(out, "))");
+}
+
 /* Forms that are their arguments between words; [1]: the negated form (expr.sub). */
 struct wrapped {
     uint8_t op;
@@ -209,7 +219,6 @@ static const struct wrapped wrapped[] = {
     {EXPR_ARRAY, "ARRAY[", {", ", ", "}, {"]", "]"}},
     {EXPR_ROW, "ROW(", {", ", ", "}, {")", ")"}},
     {EXPR_DISTINCT, "(", {" IS DISTINCT FROM ", " IS NOT DISTINCT FROM "}, {")", ")"}},
-    {EXPR_ANY_ARRAY, "(", {" = ANY ", " op ALL "}, {")", ")"}},
 };
 
 static bool print_wrapped(struct planner *p, const struct expr *e, struct buf *out)
@@ -259,6 +268,9 @@ static int print_here(void *arg)
         buf_put_text(out, e->sub ? " <> ALL (" : " = ANY (");
         print_list(p, e->args + 1, e->n_args - 1, ", ", out);
         buf_put_text(out, "))");
+        break;
+    case EXPR_ANY_ARRAY:
+        print_quantified(p, e, out);
         break;
     case EXPR_ROW_COMPARE:
     case EXPR_BOOL_TEST:
