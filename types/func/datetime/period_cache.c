@@ -4,10 +4,13 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/mem.h"
 #include "types/type/datetime/datetime.h"
 
 /* The entries cover the days of eleven years. */
 enum { ENTRY_COUNT = 4096, TEMPLATE_BYTES_MAX = 64 };
+/* The entries of one call site may take this fraction of the statement's free memory. */
+enum { MEMORY_SHARE = 32 };
 
 struct period_cache {
     struct func_state base;
@@ -15,7 +18,7 @@ struct period_cache {
     uint8_t template[TEMPLATE_BYTES_MAX];
     int64_t period_us; /* It is 0 if the template needs more than the local minute. */
     bool shows_date;
-    struct period_text *entries;
+    struct period_text *entries; /* It is NULL if there is no period, or too little memory. */
 };
 
 static int64_t period_of_token(enum token token)
@@ -71,7 +74,8 @@ struct period_cache *period_cache_open(struct func_call *call)
         cache->template_len = template->len;
         memcpy(cache->template, view_data(template), template->len);
         read_template(cache);
-        if (cache->period_us)
+        uint64_t bytes_max = mem_room(call->keep->account) / MEMORY_SHARE;
+        if (cache->period_us && ENTRY_COUNT * sizeof *cache->entries <= bytes_max)
             cache->entries = arena_array(call->keep, struct period_text, ENTRY_COUNT);
         *call->state = &cache->base;
     }
@@ -79,7 +83,7 @@ struct period_cache *period_cache_open(struct func_call *call)
     /* A template that is a parameter may change, and only the first one is cached. */
     bool is_same = cache->template_len == template->len &&
                    memcmp(cache->template, view_data(template), template->len) == 0;
-    return is_same && cache->period_us ? cache : NULL;
+    return is_same && cache->entries ? cache : NULL;
 }
 
 struct period_text *period_cache_find(struct period_cache *cache, int64_t local_us)

@@ -21,7 +21,7 @@ struct period_text {
 struct period_cache;
 
 /* Returns the cache for a call of to_char on a timestamp, or NULL if its template or the size of
- * its batch does not suit one. */
+ * its batch does not suit one, or if memory is short. */
 struct period_cache *period_cache_open(struct func_call *call);
 /* Returns the entry for a finite local time. If its text is unknown, the caller may store it. */
 struct period_text *period_cache_find(struct period_cache *cache, int64_t local_us);
