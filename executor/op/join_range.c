@@ -8,6 +8,7 @@
 #include "base/runtime/compute.h"
 #include "executor/fragment.h"
 #include "executor/op/box_tree.h"
+#include "executor/op/join_alternatives.h"
 #include "executor/op/zone_tree.h"
 #include "executor/rows/field_sort.h"
 #include "types/index/index_class.h"
@@ -30,7 +31,9 @@ struct range_index {
     uint32_t *positions; /* The position of each row of the table, or KEY_NONE. */
     struct range_entry *entries;
     struct zone_tree zones;
-    struct box_tree tree; /* In a join by boxes, it replaces the three fields above. */
+    /* In a join by boxes or alternatives, one of these replaces the three fields above. */
+    struct box_tree tree;
+    struct alternative_index hashed;
 };
 
 struct join_range {
@@ -46,9 +49,10 @@ struct join_range {
     uint64_t demand;
     uint64_t
         demand_min; /* A further threshold for the index. UINT64_MAX if there is none to build. */
-    int64_t *limits[2];             /* The ranks of the last left batch. */
-    const struct grid_space *space; /* It is NULL unless this is a join by boxes. */
-    struct tree_box *boxes;         /* Those of the last left batch. */
+    int64_t *limits[2];                     /* The ranks of the last left batch. */
+    const struct grid_space *space;         /* It is NULL unless this is a join by boxes. */
+    struct tree_box *boxes;                 /* Those of the last left batch. */
+    struct join_alternatives *alternatives; /* It is NULL unless the plan has keys. */
     enum { LIMITS_UNKNOWN, LIMITS_KNOWN, LIMITS_FAILED } limits_state;
 };
 
@@ -58,7 +62,7 @@ int join_range_open(struct exec *x, const struct plan_join_range *plan,
 {
     const struct plan_join_bound *bounds = plan->bounds;
     *out = NULL;
-    if (!bounds[START].type_oid && !bounds[END].type_oid)
+    if (!bounds[START].type_oid && !bounds[END].type_oid && !plan->keys.n)
         return 0;
     struct join_range *range = op_alloc(x, sizeof *range);
     *range = (struct join_range){.x = x,
@@ -78,6 +82,8 @@ int join_range_open(struct exec *x, const struct plan_join_range *plan,
         for (int side = LEFT; side <= RIGHT; side++)
             if (program_open(x, bounds[bound].programs[side], &range->programs[bound][side], err))
                 return err->code;
+    if (plan->keys.n && join_alternatives_open(x, plan->keys, &range->alternatives, err))
+        return err->code;
     *out = range;
     return 0;
 }
@@ -400,6 +406,11 @@ static int prepare(struct join_range *range, struct err *err)
     if (!is_due(range))
         return 0;
     range->demand_min = UINT64_MAX;
+    if (range->alternatives) {
+        int rc = join_alternatives_build(range->alternatives, &range->table->rows, &range->arena,
+                                         &range->index.hashed, &range->index.is_built, err);
+        return ignore_value_error(rc, err);
+    }
     if (!range->space)
         return ignore_value_error(consider_index(range, err), err);
     if (!mem_has_room(range->x->env.account, right_count * BOX_TREE_ROW_BYTES))
@@ -410,7 +421,8 @@ static int prepare(struct join_range *range, struct err *err)
 /* A single bound often rejects few pairs. A worker that needs the index then builds its own. */
 int join_range_share(struct join_range *range, struct err *err)
 {
-    if (range->space || (range->bounds[START].type_oid && range->bounds[END].type_oid))
+    bool has_both_bounds = range->bounds[START].type_oid && range->bounds[END].type_oid;
+    if (range->space || range->alternatives || has_both_bounds)
         range->demand = INT64_MAX;
     return prepare(range, err);
 }
@@ -444,6 +456,8 @@ static uint32_t find_first(const struct join_range *range, uint32_t left_row, ui
     const struct range_index *index = &range->index;
     if (range->space)
         return box_tree_next(&index->tree, &range->boxes[left_row], KEY_NONE);
+    if (range->alternatives)
+        return join_alternatives_first(range->alternatives, &index->hashed, left_row);
     if (chain == KEY_NONE || index->positions[chain] == KEY_NONE)
         return chain;
     const struct range_entry *entry = &index->entries[index->positions[chain]];
@@ -452,7 +466,7 @@ static uint32_t find_first(const struct join_range *range, uint32_t left_row, ui
 
 static bool has_indexed_key(const struct join_range *range, const uint32_t *firsts, uint32_t count)
 {
-    if (!range->index.is_built || range->space)
+    if (!range->index.is_built || range->space || range->alternatives)
         return range->index.is_built;
     for (uint32_t i = 0; i < count; i++)
         if (firsts[i] != KEY_NONE && range->index.positions[firsts[i]] != KEY_NONE)
@@ -460,8 +474,11 @@ static bool has_indexed_key(const struct join_range *range, const uint32_t *firs
     return false;
 }
 
-static int find_limits(struct join_range *range, struct batch *left, struct err *err)
+/* Clears *fits if the left rows must follow the chains for lack of memory. */
+static int find_limits(struct join_range *range, struct batch *left, bool *fits, struct err *err)
 {
+    if (range->alternatives)
+        return join_alternatives_read_left(range->alternatives, left, fits, err);
     if (range->space) {
         range->boxes = arena_alloc(left->arena, left->n_rows * sizeof *range->boxes);
         return find_boxes(range, LEFT, left, range->boxes, err);
@@ -490,8 +507,9 @@ int join_range_find(struct join_range *range, struct batch *left, uint32_t from,
         return rc;
 
     if (range->limits_state == LIMITS_UNKNOWN) {
-        rc = find_limits(range, left, err);
-        range->limits_state = rc ? LIMITS_FAILED : LIMITS_KNOWN;
+        bool fits = true;
+        rc = find_limits(range, left, &fits, err);
+        range->limits_state = rc || !fits ? LIMITS_FAILED : LIMITS_KNOWN;
     }
     *is_used = range->limits_state == LIMITS_KNOWN;
     for (uint32_t i = from; *is_used && i < live; i++)
@@ -503,6 +521,9 @@ uint32_t join_range_next(const struct join_range *range, uint32_t left_row, uint
 {
     if (range->space)
         return box_tree_next(&range->index.tree, &range->boxes[left_row], right_row);
+    if (range->alternatives)
+        return join_alternatives_next(range->alternatives, &range->index.hashed, left_row,
+                                      right_row);
     uint32_t position = range->index.positions[right_row];
     if (position == KEY_NONE)
         return join_table_next(range->table, right_row);

@@ -13,7 +13,8 @@
  * soon yield a match, so the index is built only after the condition has rejected enough pairs to
  * pay for it. A join can switch to the index in the middle of a left batch.
  *
- * A join by bounding boxes has a tree of boxes instead (box_tree.h).
+ * A join by bounding boxes has a tree of boxes instead (box_tree.h), and a join by alternatives has
+ * a hash index (join_alternatives.h).
  *
  * Values are reduced to 64-bit ranks that never contradict their order. The index returns
  * candidates, and the join still tests its whole condition. If a bound cannot be computed for some

@@ -272,6 +272,20 @@ static bool check_foreign_scan(struct check *c, const struct plan_foreign_scan *
            memchr(c->plan->data + s->query, 0, c->plan->size - s->query);
 }
 
+static bool check_join_keys(struct check *c, struct plan_list keys)
+{
+    if (keys.n > PLAN_JOIN_KEYS_MAX || !has_structs(c, keys, sizeof(struct plan_join_key)))
+        return false;
+    for (uint32_t i = 0; i < keys.n; i++) {
+        const struct plan_join_key *key =
+            plan_at(c->plan, plan_list_get(c->plan, keys, i), struct plan_join_key);
+        if (!key->program || !has_program(c, key->program) || key->side > 1 ||
+            key->form > PLAN_JOIN_KEY_CONDITION)
+            return false;
+    }
+    return true;
+}
+
 static bool check_join_range(struct check *c, const struct plan_join_range *range)
 {
     for (int bound = 0; bound < 2; bound++) {
@@ -282,7 +296,7 @@ static bool check_join_range(struct check *c, const struct plan_join_range *rang
                 (!b->programs[side] != !b->type_oid && !is_distance))
                 return false;
     }
-    return true;
+    return check_join_keys(c, range->keys);
 }
 
 static bool check_join_operands(struct check *c, const struct plan_join_operands *operands)

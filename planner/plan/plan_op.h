@@ -264,6 +264,22 @@ struct plan_join_bound {
     bool is_strict; /* The condition rejects equal values. */
 };
 
+enum { PLAN_JOIN_KEYS_MAX = 32 };
+enum plan_join_key_form {
+    PLAN_JOIN_KEY_VALUE,
+    PLAN_JOIN_KEY_ARRAY,     /* Each element is a key. */
+    PLAN_JOIN_KEY_CONDITION, /* The row has this key only if the value is true. */
+};
+
+/* A key of a join by alternatives (executor/op/join_alternatives.h). The join's condition implies
+ * that a key of the left row equals a key of the right row with the same `alternative`. */
+struct plan_join_key {
+    plan_off program;  /* It reads the columns of children[side]. */
+    uint32_t type_oid; /* The type of the value, or of an array's elements. */
+    uint8_t side, alternative;
+    uint16_t form; /* enum plan_join_key_form */
+};
+
 /* The bounds by which a join searches its right rows (executor/op/join_range.h). The condition
  * implies right <= left for the first bound, and right >= left for the second. */
 struct plan_join_range {
@@ -272,6 +288,8 @@ struct plan_join_range {
      * which gives the distance that they may have. */
     bool is_by_boxes;
     bool keeps_order; /* The rows of a key must stay in their order. */
+    /* The offsets of struct plan_join_key. A nested loop can have them instead of bounds. */
+    struct plan_list keys;
 };
 
 enum { PLAN_JOIN_OPERANDS_MAX = 32 };

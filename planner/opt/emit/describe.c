@@ -426,9 +426,13 @@ static const char *join_name(uint8_t type)
 static void add_range_condition(struct planner *p, const struct pnode *n, struct buf *details)
 {
     struct range_join range;
-    if (range_join_find(p, n, &range))
-        add_line(p, details, range.is_by_boxes ? "Box Cond" : "Range Cond",
-                 range.terms + !range.terms[0], !!range.terms[0] + !!range.terms[1], " AND ");
+    if (!range_join_find(p, n, &range))
+        return;
+    const char *label = range.is_by_boxes    ? "Box Cond"
+                        : range.alternatives ? "Search Cond"
+                                             : "Range Cond";
+    add_line(p, details, label, range.terms + !range.terms[0], !!range.terms[0] + !!range.terms[1],
+             " AND ");
 }
 
 static void describe_join(struct planner *p, const struct pnode *n, struct buf *title,

@@ -608,8 +608,8 @@ static int emit_nested_join(struct planner *p, struct pnode *n, const plan_off *
     int rc = emit_join_range(p, n, &j.range, err);
     if (rc)
         return rc;
-    j.keeps_order =
-        j.range.bounds->type_oid && n->join_type == PLAN_JOIN_INNER && (n->ordered || n->n_order);
+    bool searches = j.range.bounds->type_oid || j.range.keys.n;
+    j.keeps_order = searches && n->join_type == PLAN_JOIN_INNER && (n->ordered || n->n_order);
     if (n->null_aware && n->n_terms) {
         /* NOT IN: the condition's null matters, so it is a value, not a filter. */
         struct expr *all = expr_and(p->arena, n->terms, n->n_terms);

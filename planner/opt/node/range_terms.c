@@ -4,6 +4,8 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
+#include "base/mem.h"
+#include "planner/opt/node/alternative_terms.h"
 #include "planner/opt/node/box_terms.h"
 #include "planner/opt/node/join_side.h"
 
@@ -106,6 +108,22 @@ static void take_bounds(struct planner *p, const struct pnode *join, struct rang
     }
 }
 
+/* As with a bound, the earlier terms must not be able to fail. */
+static bool take_alternatives(struct planner *p, const struct pnode *join, struct range_join *out)
+{
+    struct expr **terms = order_terms(p, join->terms, join->n_terms);
+    for (uint32_t i = 0; OPTIMIZATION(join_alternatives) && i < join->n_terms; i++) {
+        struct alternative_keys *keys = alternative_terms_read(p, join, terms[i]);
+        if (keys) {
+            *out = (struct range_join){.terms = {terms[i]}, .alternatives = keys};
+            return true;
+        }
+        if (expr_traits(terms[i]) & (JOIN_SIDE_OBSERVABLE | EXPR_FALLIBLE))
+            break;
+    }
+    return false;
+}
+
 bool range_join_find(struct planner *p, const struct pnode *join, struct range_join *out)
 {
     *out = (struct range_join){0};
@@ -125,7 +143,19 @@ bool range_join_find(struct planner *p, const struct pnode *join, struct range_j
             return true;
     if (join->n_terms >= 2)
         take_bounds(p, join, out);
-    return out->terms[0] && out->terms[1];
+    return (out->terms[0] && out->terms[1]) || take_alternatives(p, join, out);
+}
+
+/* Returns whether the right side is expected to fit into memory with the index of its keys, which
+ * may be the elements of arrays. Otherwise the join would read it again for each left batch. */
+static bool keys_should_fit(const struct planner *p, const struct pnode *right,
+                            const struct alternative_keys *keys)
+{
+    enum { KEY_BYTES = 32, WIDTH_FACTOR = 4, SHARE_OF_LIMIT = 2 };
+    const struct mem_account *account = p->arena->account;
+    double row_bytes = WIDTH_FACTOR * (double)right->work.width + KEY_BYTES * keys->count;
+    return !account || !account->limit_bytes ||
+           right->rows * row_bytes * SHARE_OF_LIMIT < (double)account->limit_bytes;
 }
 
 /* An index range scan for each outer row is estimated to find the share STAT_DEFAULT_BETWEEN. A
@@ -135,9 +165,11 @@ void range_join_price(struct planner *p, struct pnode *join)
     struct range_join range;
     double left = join->child[0]->rows, right = join->child[1]->rows, rows = join->rows;
     bool is_large = fmin(left, right) >= (double)OPTIMIZATION(range_join_rows);
-    if (join->kind == PLAN_OP_NESTED_JOIN && is_large && range_join_find(p, join, &range)) {
-        double share =
-            range.is_by_boxes ? term_selectivity(p, range.terms[0]) : STAT_DEFAULT_BETWEEN;
+    bool searches =
+        join->kind == PLAN_OP_NESTED_JOIN && is_large && range_join_find(p, join, &range);
+    if (searches &&
+        (!range.alternatives || keys_should_fit(p, join->child[1], range.alternatives))) {
+        double share = range.terms[1] ? STAT_DEFAULT_BETWEEN : term_selectivity(p, range.terms[0]);
         join->scanned = fmax(left * right * share, left);
         rows = join->rows = fmin(rows, join->scanned);
     }

@@ -1,6 +1,7 @@
 /* range_terms.h: finds the inequalities by which a join or a subquery cache can search its rows
  * (executor/op/join_range.h), as in `at >= start AND at < stop` or in a test for overlap. A nested
- * loop needs two, or a condition on bounding boxes (box_terms.h). Beside a key, one suffices. */
+ * loop needs two, a condition on bounding boxes (box_terms.h), or one with alternatives
+ * (alternative_terms.h). Beside a key, one inequality suffices. */
 #ifndef CAIRN_PLANNER_OPT_NODE_RANGE_TERMS_H
 #define CAIRN_PLANNER_OPT_NODE_RANGE_TERMS_H
 
@@ -16,6 +17,7 @@ struct range_join {
     /* The only term is one on boxes. operands[0] has its shapes, and operands[1] has its distance
      * on the side that can compute it. */
     bool is_by_boxes;
+    struct alternative_keys *alternatives; /* If it is set, it belongs to the only term. */
 };
 
 /* Returns false if the node is of another kind or has no such terms. */

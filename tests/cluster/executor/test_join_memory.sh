@@ -67,6 +67,10 @@ done
 for test in EXISTS 'NOT EXISTS'; do
     fits 'Range Cond' "SELECT count(*), sum(id) FROM doc t WHERE $test (SELECT FROM doc d WHERE $near)"
 done
+for type in INNER LEFT; do
+    fits 'Search Cond' "SELECT $digest FROM doc t $type JOIN doc d
+        ON d.id + 0 IN (t.owner, t.id - 1) AND d.body <> t.body"
+done
 
 fits Aggregate "SELECT sum(length((SELECT repeat('x', 300) || g))) FROM generate_series(1, 40000) g"
 fits Aggregate 'SELECT stddev(g / 7.0), sum(1e60 * (g % 2 * 2 - 1)) FROM generate_series(1, 200000) g'

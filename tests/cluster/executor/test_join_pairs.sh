@@ -43,6 +43,15 @@ done
 tests_few "SELECT sum((SELECT count(*) FROM event b WHERE $near)) FROM event a"
 tests_few "SELECT sum((SELECT count(*) FROM indexed b WHERE kind LIKE '%1' AND $near)) FROM event a"
 
+# Each of these conditions is true for at most 40,000 of 400 million pairs.
+for condition in 'a.at IN (b.id, b.at + 1)' 'b.at = ANY (ARRAY[a.id, a.at + 1])' \
+    'a.at = b.id OR a.id = b.at' 'a.at = b.at + 1 OR b.at = 7919'; do
+    for type in INNER LEFT; do
+        counts 'Pairs Tested' 50000 "SELECT sum(a.device + b.device) FROM event a $type JOIN event b ON $condition"
+    done
+    counts 'Pairs Tested' 50000 "SELECT count(*) FROM event a WHERE NOT EXISTS (SELECT FROM event b WHERE $condition)"
+done
+
 # Each side has 500 rows and one operand.
 for condition in "lower(a.kind) LIKE '%' || b.at" "a.kind ILIKE '%' || b.at" \
     "upper(a.kind) ~ (b.at || '$')" 'a.device = b.device AND md5(a.kind) < b.at::text'; do
