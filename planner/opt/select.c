@@ -12,6 +12,7 @@
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/order_key.h"
 #include "planner/opt/partitioned.h"
+#include "planner/opt/subquery_aggregate.h"
 #include "planner/opt/sum_offsets.h"
 #include "planner/opt/window_order.h"
 #include "planner/rewrite/constant_propagation.h"
@@ -335,7 +336,7 @@ static int plan_grouping(struct planner *p, struct query *q, const struct limit_
 
     if (plan_eager_aggregation(p, q, &groups, err))
         return err->code;
-    *node = filter_groups(p, q, groups);
+    *node = filter_groups(p, q, subquery_aggregate_push_down(p, groups));
     return 0;
 }
 

@@ -37,7 +37,7 @@ static uint32_t traits_of(struct expr *const *exprs, uint32_t n)
 static bool may_copy_aggregate(const struct pnode *n)
 {
     for (uint32_t i = 0; i < n->n_calls; i++)
-        if (classify_aggregate(n->calls[i]) != PLAIN_COUNT &&
+        if (classify_aggregate(n->calls[i]) == PLAIN_NONE &&
             !func_has_trait(n->calls[i]->func, TRAIT_NULL_IF_EMPTY))
             return false;
     return !n->n_sets && !n->n_sort && n->agg_mode == PLAN_AGG_COMPLETE &&
