@@ -170,7 +170,6 @@ bool drop_unused_target(struct planner *p, struct query *q, uint32_t target)
         dropped |= drop_unused_target(p, q->arms[i], target);
     struct expr **e = &q->targets[target].expr;
     uint32_t traits = expr_traits(*e);
-    shows |= q->n_group ? 0 : EXPR_HAS_AGG;
     if (q->set || (traits & shows) || !(traits & (EXPR_HAS_SUBQUERY | EXPR_HAS_COLUMN)))
         return dropped;
     *e = expr_const_null(p->arena, (*e)->type, (*e)->typmod);
