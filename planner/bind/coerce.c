@@ -12,6 +12,7 @@
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/routine.h"
 #include "types/func/builtin_version.h"
+#include "types/func/func_oid.h"
 #include "types/stored/stored_text.h"
 #include "types/type/array.h"
 #include "types/type/module/range.h"
@@ -351,7 +352,11 @@ static int convert(struct binder *b, struct expr *e, uint32_t type, int32_t typm
         }
         break;
     case 'f':
-        rc = call_cast(b, e, func, type, typmod, is_explicit, &e, err);
+        /* A smallint becomes an OID by way of an integer, which is stored differently. */
+        if (func == FN_INT4_INT2 && type != TYPE_INT4)
+            e = make_cast(b, expr_call(b->arena, func, TYPE_INT4, &e, 1), EXPR_RELABEL, type);
+        else
+            rc = call_cast(b, e, func, type, typmod, is_explicit, &e, err);
         break;
     case 'i':
         e = make_cast(b, e, EXPR_CAST_IO, type);

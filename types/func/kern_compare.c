@@ -112,19 +112,26 @@ static inline int compare_f64(double x, double y)
 #include "types/func/kern_compare_tmpl.h"
 
 /* xid and cid know only equality. */
-#define B_NAME xideq
-#define B_X int64_t
-#define B_Y int64_t
-#define B_R uint8_t
-#define B_OP(x, y, r) (*(r) = (x) == (y), 0)
-#include "types/func/kern_binary_tmpl.h"
+static int compare_xids(struct func_call *call, bool wants_equal)
+{
+    bool has_int4 = call->args[1].kind == PHYS_INT32; /* xideqint4 shares the kernel. */
+    for (uint32_t i = 0; i < call->n; i++) {
+        uint32_t row = call->sel ? call->sel[i] : i;
+        int64_t other = has_int4 ? (uint32_t)arg_i32(call, 1, row) : arg_i64(call, 1, row);
+        out_bool(call, row, (arg_i64(call, 0, row) == other) == wants_equal);
+    }
+    return 0;
+}
 
-#define B_NAME xidneq
-#define B_X int64_t
-#define B_Y int64_t
-#define B_R uint8_t
-#define B_OP(x, y, r) (*(r) = (x) != (y), 0)
-#include "types/func/kern_binary_tmpl.h"
+KERNEL(xideq)
+{
+    return compare_xids(call, true);
+}
+
+KERNEL(xidneq)
+{
+    return compare_xids(call, false);
+}
 
 #define B_NAME cideq
 #define B_X int64_t
