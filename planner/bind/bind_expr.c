@@ -375,6 +375,9 @@ static int tell_apart(struct binder *b, const struct ast_a_expr *e, struct expr 
     x->func = test->func;
     x->oper = test->oper;
     x->sub = e->kind == AST_EXPR_NOT_DISTINCT;
+    /* The operator takes any record, but the result keeps its composite type. */
+    if (x->type == TYPE_RECORD && type_is_named_row(l->type))
+        x->type = l->type;
     *out = x;
     return 0;
 }
