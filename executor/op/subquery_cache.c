@@ -50,11 +50,25 @@ struct kept_op {
 
 /* ---- running the single-key plan ---- */
 
+/* Returns the input of `one` if that is an aggregation without groups, and otherwise `one`. Its
+ * rows show how much work the key has taken. */
+static const struct op *find_metered(const struct op *one)
+{
+    const struct op *op = one;
+    while (op->plan->kind == PLAN_OP_PROJECT && op->child[0])
+        op = op->child[0];
+    bool is_one_group =
+        op->plan->kind == PLAN_OP_AGGREGATE && !((const struct plan_aggregate *)op->plan)->groups.n;
+    return is_one_group && op->child[0] ? op->child[0] : one;
+}
+
 static int next_of_one(struct kept_op *k, uint32_t rows_max, struct batch **out, struct err *err)
 {
-    const struct plan_op *one = k->one->plan;
+    const struct op *metered = find_metered(k->one);
+    const struct plan_op *one = metered->plan;
+    uint64_t rows_before = metered->actual.rows;
     int rc = op_next(k->one, rows_max, out, err);
-    double rows = *out ? batch_count(*out) : 0;
+    double rows = (double)(metered->actual.rows - rows_before);
     k->portion += (uint32_t)rows;
     /* The single-key plan ended with fewer rows than estimated. Charge the cost of the missing rows
      * too, because the plan still had to search for them. */
@@ -182,7 +196,8 @@ static int start(struct kept_op *k, struct err *err)
         rc = keep_all(k, err);
     if (rc || k->is_kept)
         return rc ? rc : find_first(k, err);
-    k->spent_us += (double)k->one->plan->start_est + cost_constants[COST_SCAN_OPEN].us;
+    k->spent_us +=
+        (double)find_metered(k->one)->plan->start_est + cost_constants[COST_SCAN_OPEN].us;
     return 0;
 }
 
