@@ -102,10 +102,12 @@ static int compute_keys(struct join_alternatives *a, int side, struct batch *b, 
             return err->code;
         vec_flatten(&h->values[k], b->sel, b->n_sel, b->arena);
 
-        for (uint32_t i = 0; i < live; i++) {
+        bool is_array = a->keys[k].form == PLAN_JOIN_KEY_ARRAY;
+        *count += is_array ? 0 : live;
+        for (uint32_t i = 0; is_array && i < live; i++) {
             struct datum value = vec_datum(&h->values[k], batch_row(b, i));
-            struct array array = {.n = 1};
-            if (a->keys[k].form == PLAN_JOIN_KEY_ARRAY && open_array(&value, &array, err))
+            struct array array;
+            if (open_array(&value, &array, err))
                 return err->code;
             *count += array.n;
         }

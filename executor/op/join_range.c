@@ -44,8 +44,8 @@ struct join_range {
     struct program programs[2][2]; /* By bound and side. */
     struct range_index index;
     struct arena arena;
-    /* Without keys, the number of left rows. With keys, by how much the rejected pairs have
-     * outnumbered the others. */
+    /* With keys or alternatives, by how much the rejected pairs have outnumbered the others.
+     * Otherwise, the number of left rows. */
     uint64_t demand;
     uint64_t
         demand_min; /* A further threshold for the index. UINT64_MAX if there is none to build. */
@@ -390,12 +390,17 @@ static int consider_index(struct join_range *range, struct err *err)
     return rc;
 }
 
+static bool counts_pairs(const struct join_range *range)
+{
+    return range->table->codec.n_keys || range->alternatives;
+}
+
 static bool is_due(const struct join_range *range)
 {
     enum { CENSUS_SHARE = 4 }; /* Counting the keys costs at most this fraction of an index. */
     const struct join_table *table = range->table;
     uint64_t rows_min = (uint64_t)OPTIMIZATION(range_join_rows);
-    uint64_t demand_min = table->codec.n_keys ? rows_min * table->rows.n / CENSUS_SHARE : rows_min;
+    uint64_t demand_min = counts_pairs(range) ? rows_min * table->rows.n / CENSUS_SHARE : rows_min;
     return table->next && table->rows.n >= rows_min && range->demand >= demand_min &&
            range->demand >= range->demand_min;
 }
@@ -430,13 +435,13 @@ int join_range_share(struct join_range *range, struct err *err)
 void join_range_count_pairs(struct join_range *range, uint32_t tested, uint32_t passed)
 {
     uint64_t rejected = range->demand + (tested - passed);
-    if (range->table->codec.n_keys)
+    if (counts_pairs(range))
         range->demand = rejected > passed ? rejected - passed : 0;
 }
 
 bool join_range_is_due(const struct join_range *range)
 {
-    return range->table->codec.n_keys && is_due(range);
+    return counts_pairs(range) && is_due(range);
 }
 
 /* ---- searching ---- */
@@ -456,7 +461,7 @@ static uint32_t find_first(const struct join_range *range, uint32_t left_row, ui
     const struct range_index *index = &range->index;
     if (range->space)
         return box_tree_next(&index->tree, &range->boxes[left_row], KEY_NONE);
-    if (range->alternatives)
+    if (range->alternatives && chain != KEY_NONE)
         return join_alternatives_first(range->alternatives, &index->hashed, left_row);
     if (chain == KEY_NONE || index->positions[chain] == KEY_NONE)
         return chain;
@@ -496,11 +501,20 @@ void join_range_forget_left(struct join_range *range)
     range->limits_state = LIMITS_UNKNOWN;
 }
 
+/* Returns the demand that `count` left rows add before any of their pairs is tested. */
+static uint64_t expect_demand(const struct join_range *range, uint32_t count)
+{
+    enum { TABLE_SHARE = 16 }; /* A left row is expected to reject this fraction of the table. */
+    if (range->alternatives)
+        return (uint64_t)count * range->table->rows.n / TABLE_SHARE;
+    return counts_pairs(range) ? 0 : count;
+}
+
 int join_range_find(struct join_range *range, struct batch *left, uint32_t from, uint32_t *cursors,
                     bool *is_used, struct err *err)
 {
     uint32_t live = batch_count(left);
-    range->demand += range->table->codec.n_keys ? 0 : live;
+    range->demand += expect_demand(range, live);
     int rc = prepare(range, err);
     *is_used = false;
     if (rc || !has_indexed_key(range, cursors + from, live - from))

@@ -14,7 +14,8 @@
  * pay for it. A join can switch to the index in the middle of a left batch.
  *
  * A join by bounding boxes has a tree of boxes instead (box_tree.h), and a join by alternatives has
- * a hash index (join_alternatives.h).
+ * a hash index (join_alternatives.h). The latter also waits for rejected pairs if it has only a few
+ * left rows, because a page of results may be complete long before the index would be.
  *
  * Values are reduced to 64-bit ranks that never contradict their order. The index returns
  * candidates, and the join still tests its whole condition. If a bound cannot be computed for some

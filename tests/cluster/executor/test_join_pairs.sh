@@ -52,6 +52,14 @@ for condition in 'a.at IN (b.id, b.at + 1)' 'b.at = ANY (ARRAY[a.id, a.at + 1])'
     counts 'Pairs Tested' 50000 "SELECT count(*) FROM event a WHERE NOT EXISTS (SELECT FROM event b WHERE $condition)"
 done
 
+# A page of 20 rows finds its partners among the first rows, and so builds no index.
+page="SELECT id FROM event a WHERE EXISTS (SELECT FROM event b WHERE b.id = a.id OR b.at = a.device)
+    ORDER BY id LIMIT 20"
+if [ -z "${OPTIMIZATIONS:-}" ]; then
+    pairs=$(sql "$url" -c "EXPLAIN ANALYZE $page" | awk '/Pairs Tested/ { print $NF }')
+    check "a page tests more pairs than an index would find" 1 "$((pairs > 100))"
+fi
+
 # Each side has 500 rows and one operand.
 for condition in "lower(a.kind) LIKE '%' || b.at" "a.kind ILIKE '%' || b.at" \
     "upper(a.kind) ~ (b.at || '$')" 'a.device = b.device AND md5(a.kind) < b.at::text'; do
