@@ -577,12 +577,19 @@ static int match_left(struct join_op *j, uint32_t rows_max, struct batch **out, 
     if (rc || !p->n)
         return rc;
     uint32_t tested = p->n;
-    if ((j->condition && join_condition_test(j, err)) || note_matches(j, p, err))
+    bool may_be_sparse = !join_condition_passes_most(j);
+    bool tests_first = OPTIMIZATION_CHOOSES(sparse_batch_compaction, may_be_sparse);
+    struct batch *joined = gives_pairs && !tests_first ? make_batch(j, p) : NULL;
+    if ((j->condition && join_condition_test(j, joined, err)) || note_matches(j, p, err)) {
+        batch_destroy(joined);
         return err->code;
+    }
     if (j->range)
         join_range_count_pairs(j->range, tested, p->n);
     if (gives_pairs && p->n)
-        *out = make_batch(j, p);
+        *out = joined ? joined : make_batch(j, p);
+    else
+        batch_destroy(joined);
     return 0;
 }
 

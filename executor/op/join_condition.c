@@ -33,7 +33,7 @@ struct join_condition {
     struct operand *operands; /* NULL until they are first used. */
     uint64_t left_count;
     uint64_t pair_counts[2]; /* The pairs of the left_count rows, and those of the current table. */
-    bool is_too_large;
+    bool is_too_large, has_passed_most;
 };
 
 static int open_reader(struct exec *x, plan_off at, struct reader *out, struct err *err)
@@ -308,8 +308,14 @@ static int keep_not_false(struct join_op *j, struct batch *b, struct err *err)
     return rc;
 }
 
-int join_condition_test(struct join_op *j, struct err *err)
+bool join_condition_passes_most(const struct join_op *j)
 {
+    return j->condition && j->condition->has_passed_most;
+}
+
+int join_condition_test(struct join_op *j, struct batch *joined, struct err *err)
+{
+    enum { REJECTED_SHARE = 8 }; /* Most pairs pass if at most this fraction of them fails. */
     struct join_condition *c = j->condition;
     struct pairs *p = &j->pairs;
     join_condition_count(j, 0, p->n);
@@ -320,20 +326,26 @@ int join_condition_test(struct join_op *j, struct err *err)
     }
     struct reader *reader = join_condition_keeps_operands(j) ? &c->with_operands : &c->plain;
 
-    struct batch *b = batch_for(j->op.x, j->n_cols[LEFT] + j->n_cols[RIGHT]);
+    struct batch *b = joined;
+    if (!joined) {
+        b = batch_for(j->op.x, j->n_cols[LEFT] + j->n_cols[RIGHT]);
+        b->n_rows = p->n;
+        gather_left(j, reader, p->left, b);
+        gather_right(j, reader, j->n_cols[LEFT], p->right, b);
+    }
     uint32_t seen;
-    b->n_rows = p->n;
-    gather_left(j, reader, p->left, b);
-    gather_right(j, reader, j->n_cols[LEFT], p->right, b);
     int rc = j->null_aware && !j->hash
                  ? keep_not_false(j, b, err)
                  : program_filter(j->op.x, &reader->program, b, p->n, &seen, err);
 
-    for (uint32_t i = 0; b->n_sel < p->n && i < b->n_sel; i++) {
+    c->has_passed_most = b->n_sel >= p->n - p->n / REJECTED_SHARE;
+    bool needs_pairs = !joined || j->type != PLAN_JOIN_INNER;
+    for (uint32_t i = 0; needs_pairs && b->n_sel < p->n && i < b->n_sel; i++) {
         p->left[i] = p->left[b->sel[i]];
         p->right[i] = p->right[b->sel[i]];
     }
     p->n = b->n_sel;
-    batch_destroy(b);
+    if (!joined)
+        batch_destroy(b);
     return rc;
 }

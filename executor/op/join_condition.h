@@ -1,6 +1,7 @@
 /* join_condition.h: tests the pairs of a hash join or a nested loop by the join's condition.
  *
- * Only the columns that the condition reads are gathered, and no string is copied.
+ * Only the columns that the condition reads are gathered, and no string is copied. While nearly all
+ * pairs pass, the join tests its output instead, so that it gathers those columns only once.
  *
  * Once the rows of a side occur in several pairs, the join keeps the values of the operands that
  * read only one side (struct plan_join_operands). An operand is computed when the condition first
@@ -22,7 +23,11 @@ void join_condition_forget(struct join_op *j, int side);
 bool join_condition_keeps_operands(const struct join_op *j);
 /* Counts left rows that the join is about to match, and pairs that it tests without this module. */
 void join_condition_count(struct join_op *j, uint32_t left_count, uint32_t pair_count);
-/* Removes the pairs that fail the condition from j->pairs, which must not be empty. */
-MUST_CHECK int join_condition_test(struct join_op *j, struct err *err);
+/* Returns whether nearly all pairs have passed the last test. */
+bool join_condition_passes_most(const struct join_op *j);
+/* Removes the pairs that fail the condition from j->pairs, which must not be empty. If `joined` is
+ * not NULL, it has the columns of all pairs, and its selection is set to those that pass. For an
+ * inner join, j->pairs then keeps only their number. */
+MUST_CHECK int join_condition_test(struct join_op *j, struct batch *joined, struct err *err);
 
 #endif
