@@ -39,13 +39,16 @@ struct access {
     bool unique; /* at most one row a span */
     double spans;
     bool covers, ordered, reverse;
+    /* A plan without secondary indexes verifies tables, so it must not need an earlier ICU. */
+    bool avoids_old_keys;
     struct expr **fixed; /* The result of find_fixed_columns, if the index covers only with them. */
 };
 
 static void init_access(struct planner *p, const struct rel *rel, const struct cat_index *index,
                         struct access *a)
 {
-    *a = (struct access){.view = p->b->view, .index = index, .spans = 1};
+    *a = (struct access){
+        .view = p->b->view, .index = index, .spans = 1, .avoids_old_keys = p->opt->tables_only};
     a->n_parts = phys_key(rel->object->relation, index, p->arena, &a->parts);
     if (index && index_has_expressions(index))
         a->trees = index_trees(p, rel, index);
@@ -79,6 +82,7 @@ static bool bounds_part(const struct rel *rel, const struct access *a, uint32_t 
     return is_part(rel, a, k, b->subject) &&
            (has_collation(a, k, b->collation) ||
             (!b->collation && b->op == STRATEGY_EQ &&
+             (!a->avoids_old_keys || has_collation(a, k, a->parts[k].collation)) &&
              (!collation_is_nondeterministic(a->view, a->parts[k].collation) ||
               !(b->value || b->values))));
 }
