@@ -861,7 +861,7 @@ static void offer_order_preserving(struct choice *c, const struct unit *l, const
     const struct join_request *a = c->ask;
     if (!a->null_aware)
         offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
-    if (!a->null_aware && (r->again || r->tree) && OPTIMIZATION(lookup_join))
+    if (!a->null_aware && (r->again || r->tree || !t->n_hash) && OPTIMIZATION(lookup_join))
         offer(c, range_join(c->p, l, r, a, t->rows), l, NULL);
     /* A left join with non-key conditions emits its null-extended rows late, which breaks the
      * order. */

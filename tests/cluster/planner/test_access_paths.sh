@@ -41,6 +41,8 @@ for order in 'id DESC' 'id DESC, project'; do
     shows 1 issue_project_idx "EXPLAIN SELECT name FROM issue WHERE project = 1 ORDER BY $order LIMIT 1"
 done
 shows 1 'Seq Scan' 'EXPLAIN SELECT name FROM issue WHERE serial = 9 ORDER BY id LIMIT 5'
+shows 1 'Seq Scan' 'EXPLAIN SELECT name FROM issue WHERE serial % 50 = 9 ORDER BY id'
+shows 1 Apply 'EXPLAIN SELECT o.name FROM issue i JOIN issue o ON o.id = ANY (i.tags) ORDER BY i.rank LIMIT 5'
 reads 250 'n396 n395' 'PREPARE q(int, int) AS SELECT name FROM issue WHERE project = $1
     ORDER BY id DESC LIMIT $2 OFFSET 3' 'EXECUTE q(1, 2)'
 reads 450 'n376 n329' 'SELECT name FROM issue WHERE project = 1 AND gone IS NOT NULL ORDER BY id DESC LIMIT 2'
@@ -93,7 +95,7 @@ reads $ALL '2|4' 'CREATE INDEX ON issue (lower(name) DESC)' "$like lower(name) L
 
 pairs='5 < (SELECT count(*) FROM issue a JOIN issue b USING (tenant) WHERE a.serial = o.serial)'
 reads 65000 n77 "SELECT name FROM issue o WHERE id = 77 AND $pairs"
-shows 0 'Group Key' "EXPLAIN SELECT name FROM issue o WHERE id = 77 AND $pairs"
+shows 0 'HashAggregate.*actual' "EXPLAIN ANALYZE SELECT name FROM issue o WHERE id = 77 AND $pairs"
 shows 0 SubPlan "EXPLAIN SELECT name FROM issue o WHERE $pairs"
 sql "$url" -c "CREATE TABLE tenant (id int PRIMARY KEY, label text);
     INSERT INTO tenant SELECT g, 't' || g FROM generate_series(0, 599) g" -c 'ANALYZE tenant' || exit 1
