@@ -423,6 +423,7 @@ static int plan_as_executed(struct task *task, struct utility_run *u, const stru
     struct param_probes *probes = guard->options->probes;
     bool has_values = x->prepared ? ast_count(x->args) : u->s->params && u->s->params->n;
     if (has_values) {
+        probes->session = NULL; /* The probes must be those of the generic plan. */
         if (session_plan(task, u->s, x->query, guard->options, guard->arena, out, err) ||
             (probes->count && take_values(task, u, x, p, err)))
             return err->code;
@@ -512,6 +513,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
         options.param_types = x->prepared->types;
     }
     struct param_probes probes = {.arena = &arena};
+    probes.session = o->pin || o->generic_plan ? NULL : &host.host;
     options.probes = &probes;
     struct portal *p;
     portal_create_internal(s, NULL, &p);

@@ -308,17 +308,21 @@ bool read_comparison(struct planner *p, const struct expr *e, struct comparison 
     return false;
 }
 
-/* Returns how much more common than average the parameter of an equality is in its column. */
+/* Returns how much more common than average a parameter or setting is in the compared column. */
 static double param_frequency(struct planner *p, const struct comparison *c,
                               const struct stat_column *s, double rows)
 {
     struct expr subject = {.type = c->column->type, .typmod = -1};
-    if (!p->opt->probes || c->known || !s || !s->n_common || !param_probe_accepts(c->value))
+    if (!p->opt->probes || c->known || !s || !s->n_common || !param_probe_may_estimate(c->value))
         return 1;
     struct expr *value = fit_exactly(p, (struct expr *)c->value, &subject, true);
-    return value && type_compares_alike(value->type, s->type)
-               ? param_probe_frequency(p->opt->probes, value, s, rows)
-               : 1;
+    if (!value || !type_compares_alike(value->type, s->type))
+        return 1;
+
+    const struct cat_object *table = c->rel->object;
+    struct param_probe probe = {PROBE_FREQUENCY, value, s, rows};
+    probe.table_oid = table->relation->partition_bound.n ? 0 : table->oid;
+    return param_probe_frequency(p->opt->probes, probe);
 }
 
 /* Returns 1 if only the locale puts `item` below `value`, -1 if only their bytes do, or 0. */
@@ -437,8 +441,8 @@ static double in_share(struct planner *p, struct expr *e)
         nulls = s ? s->null_frac : 0;
         for (uint32_t i = 1; i < e->n_args; i++) {
             enum { PROBED_ITEMS_MAX = 3 }; /* Each item multiplies the possible plan variants. */
-            struct comparison item = {
-                .column = c, .value = e->args[i], .known = known_value(p, e->args[i], c->type)};
+            struct comparison item = {.rel = rel, .column = c, .value = e->args[i]};
+            item.known = known_value(p, item.value, c->type);
             double rows = rel_known(p, rel)->rows;
             share += stat_equal(s, rows, item.known) *
                      (e->n_args - 1 <= PROBED_ITEMS_MAX ? param_frequency(p, &item, s, rows) : 1);

@@ -40,6 +40,7 @@ static bool describe_column(struct planner *p, const struct rel *rel, int32_t at
     if (!p->opt->probes || known->rows < (double)OPTIMIZATION(range_variant_rows) ||
         rel->object->relation->partition_bound.n || !matters)
         return false;
+    probe->table_oid = rel->object->oid;
     probe->table_rows = known->rows;
     probe->column = stat_column_of(known->stats, attnum);
     return probe->column && probe->column->type == type &&

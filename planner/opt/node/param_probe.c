@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
+#include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/like_prefix.h"
 #include "types/type/user_type.h"
@@ -16,6 +17,7 @@ enum {
     RANGE_STEP = 8,
     RANGE_CLASS_GENERIC = 3, /* The class nearest to the generic estimate for two bounds. */
     RANGE_CLASS_MAX = 5,
+    SESSION_TRAITS = EXPR_HAS_STABLE | EXPR_HAS_HOST | EXPR_HAS_SETTING,
 };
 
 /* The fields of a row can change with the catalog, and its value cannot be read without it. */
@@ -37,6 +39,25 @@ bool param_probe_accepts(const struct expr *e)
     return (expr_traits(e) & EXPR_HAS_PARAM) && is_computable(e, 0);
 }
 
+static bool is_setting_call(const struct expr *e)
+{
+    return e->op == EXPR_FUNC &&
+           (e->func == FN_CURRENT_SETTING_TEXT || e->func == FN_CURRENT_SETTING_TEXT_BOOL);
+}
+
+static bool reads_setting(const struct expr *e)
+{
+    return expr_contains(e, is_setting_call);
+}
+
+bool param_probe_may_estimate(const struct expr *e)
+{
+    uint32_t traits = expr_traits(e);
+    if (traits & EXPR_HAS_HOST)
+        return reads_setting(e) && is_computable(e, SESSION_TRAITS);
+    return (traits & EXPR_HAS_PARAM) && is_computable(e, 0);
+}
+
 static bool is_range(const struct param_probe *probe)
 {
     return probe->kind >= PROBE_BELOW;
@@ -44,12 +65,16 @@ static bool is_range(const struct param_probe *probe)
 
 static bool is_acceptable(const struct param_probe *probe)
 {
-    enum { CLOCK_TRAITS = EXPR_HAS_STABLE | EXPR_HAS_HOST | EXPR_HAS_SETTING };
     const struct expr *high = probe->high ? probe->high : probe->expr;
+    if (probe->kind == PROBE_FREQUENCY)
+        return param_probe_may_estimate(probe->expr);
     if (!is_range(probe))
         return param_probe_accepts(probe->expr);
-    return ((expr_traits(probe->expr) | expr_traits(high)) & EXPR_HAS_PARAM) &&
-           is_computable(probe->expr, CLOCK_TRAITS) && is_computable(high, CLOCK_TRAITS);
+
+    bool varies = ((expr_traits(probe->expr) | expr_traits(high)) & EXPR_HAS_PARAM) ||
+                  reads_setting(probe->expr) || reads_setting(high);
+    return varies && is_computable(probe->expr, SESSION_TRAITS) &&
+           is_computable(high, SESSION_TRAITS);
 }
 
 /* ---- recording ---- */
@@ -92,7 +117,16 @@ void param_probes_copy(struct param_probes *out, const struct param_probes *from
         record(out, from->items[i]);
 }
 
-/* A column is identified by its number alone, so that the partitions of a table share a probe. */
+/* A column is identified by its number, so that the partitions of a table share a probe. The
+ * policies of many tables read the same setting, so its probes also tell those tables apart. */
+static bool has_same_column(const struct param_probe *a, const struct param_probe *b)
+{
+    return a->column->attnum == b->column->attnum &&
+           (a->table_oid == b->table_oid || !reads_setting(a->expr));
+}
+
+static int classify_by_settings(struct param_probes *all, uint32_t index);
+
 static int find_class(struct param_probes *all, struct param_probe probe)
 {
     if (!all || !OPTIMIZATION(plan_variants) || !is_acceptable(&probe))
@@ -102,12 +136,14 @@ static int find_class(struct param_probes *all, struct param_probe probe)
         if (other->kind == probe.kind && expr_equal(other->expr, probe.expr) &&
             (other->high && probe.high ? expr_equal(other->high, probe.high)
                                        : other->high == probe.high) &&
-            (!probe.column || other->column->attnum == probe.column->attnum))
+            (!probe.column || has_same_column(other, &probe)))
             return all->classes[i];
     }
-    if (!all->is_classified && all->count < PARAM_PROBES_MAX)
-        record(all, probe);
-    return 0;
+    if (all->is_classified || all->count == PARAM_PROBES_MAX)
+        return 0;
+
+    record(all, probe);
+    return all->session ? classify_by_settings(all, all->count - 1) : 0;
 }
 
 enum probe_truth param_probe_truth(struct param_probes *all, struct expr *e)
@@ -155,11 +191,10 @@ static bool is_skewed(const struct stat_column *column, double table_rows)
            most >= least * FREQUENCY_STEP;
 }
 
-double param_probe_frequency(struct param_probes *all, struct expr *e,
-                             const struct stat_column *column, double table_rows)
+double param_probe_frequency(struct param_probes *all, struct param_probe probe)
 {
-    struct param_probe probe = {PROBE_FREQUENCY, e, column, table_rows};
-    return is_skewed(column, table_rows) ? pow(FREQUENCY_STEP, find_class(all, probe)) : 1;
+    return is_skewed(probe.column, probe.table_rows) ? pow(FREQUENCY_STEP, find_class(all, probe))
+                                                     : 1;
 }
 
 double param_probe_range(struct param_probes *all, struct param_probe probe)
@@ -173,13 +208,34 @@ double param_probe_range(struct param_probes *all, struct param_probe probe)
 struct evaluation {
     const struct datum *values;
     uint32_t value_count;
-    const struct type_env *env;
+    struct expr_host *host;
     struct arena *arena;
 };
+
+/* Returns the value of a call of current_setting, or the call itself if that fails. */
+static struct expr *read_setting(const struct evaluation *v, struct expr *call)
+{
+    struct datum args[2];
+    for (uint32_t i = 0; i < call->n_args; i++) {
+        if (call->args[i]->op != EXPR_CONST || call->args[i]->value.null)
+            return call;
+        args[i] = call->args[i]->value;
+    }
+
+    enum host_func func =
+        call->n_args == 1 ? HOST_CURRENT_SETTING : HOST_CURRENT_SETTING_MISSING_OK;
+    struct datum text = datum_bytes("", 0);
+    struct err ignored;
+    if (v->host->call(v->host, func, args, call->n_args, v->arena, &text, &ignored))
+        return call;
+    return expr_const(v->arena, call->type, call->typmod, &text);
+}
 
 static struct expr *put_value(struct expr *e, void *arg, struct err *err)
 {
     const struct evaluation *v = arg;
+    if (is_setting_call(e))
+        return read_setting(v, e);
     return e->op == EXPR_PARAM && e->index < v->value_count
                ? expr_const(v->arena, e->type, e->typmod, &v->values[e->index])
                : e;
@@ -192,7 +248,7 @@ static const struct datum *evaluate(struct evaluation *v, struct expr *e)
     if (e->op == EXPR_PARAM && e->index < v->value_count)
         return &v->values[e->index];
     if (expr_rewrite(v->arena, e, put_value, v, &e, &ignored) ||
-        expr_fold(v->arena, e, v->env, true, &e, &ignored))
+        expr_fold(v->arena, e, &v->host->env, true, &e, &ignored))
         return NULL;
     return e->op == EXPR_CONST ? &e->value : NULL;
 }
@@ -262,10 +318,18 @@ static int classify(struct evaluation *v, const struct param_probe *probe,
                : 0;
 }
 
-bool param_probes_classify(struct param_probes *all, const struct datum *values,
-                           uint32_t value_count, const struct type_env *env, struct arena *scratch)
+static int classify_by_settings(struct param_probes *all, uint32_t index)
 {
-    struct evaluation v = {values, value_count, env, scratch};
+    struct evaluation v = {.host = all->session, .arena = all->arena};
+    const struct datum *value = evaluate(&v, all->items[index].expr);
+    all->classes[index] = (int8_t)(value ? classify(&v, &all->items[index], value) : 0);
+    return all->classes[index];
+}
+
+bool param_probes_classify(struct param_probes *all, const struct datum *values,
+                           uint32_t value_count, struct expr_host *host, struct arena *scratch)
+{
+    struct evaluation v = {values, value_count, host, scratch};
     bool is_known = false;
     for (uint32_t i = 0; i < all->count; i++) {
         const struct datum *value = evaluate(&v, all->items[i].expr);

@@ -73,28 +73,32 @@ static enum access classify_scan(const struct catalog_view *view, const struct p
     return ACCESS_OTHER;
 }
 
-static bool uses_only_plain_tables(const struct catalog_view *view, const struct cached_plan *plan)
+static bool uses_only_plain_tables(const struct catalog_view *view, const struct cached_plan *plan,
+                                   bool allows_policies)
 {
     for (uint32_t i = 0; i < plan->n_depends; i++) {
         const struct cat_object *object = catalog_view_object(view, plan->depends[i]);
         const struct cat_relation *r = object ? object->relation : NULL;
         if (r && !r->sequence &&
-            (!r->schema || r->row_security || r->partition_key.n || r->had_heirs))
+            (!r->schema || (r->row_security && !allows_policies) || r->partition_key.n ||
+             r->had_heirs))
             return false;
     }
     return true;
 }
 
-static bool is_plain(const struct catalog_view *view, const struct cached_plan *plan)
+static bool is_plain(const struct catalog_view *view, const struct cached_plan *plan,
+                     bool allows_policies)
 {
     return !plan->refusal && !plan->momentary && !plan->needs_values &&
-           uses_only_plain_tables(view, plan);
+           uses_only_plain_tables(view, plan, allows_policies);
 }
 
-bool plan_shape_is_stable(const struct catalog_view *view, const struct cached_plan *plan)
+static bool has_fixed_access(const struct catalog_view *view, const struct cached_plan *plan,
+                             bool allows_policies)
 {
     struct operators list;
-    if (!is_plain(view, plan) || !list_operators(plan, &list))
+    if (!is_plain(view, plan, allows_policies) || !list_operators(plan, &list))
         return false;
     bool has_join = false, has_range = false;
     for (uint32_t i = 0; i < list.count; i++) {
@@ -137,6 +141,16 @@ bool plan_shape_is_stable(const struct catalog_view *view, const struct cached_p
     return !(has_join && has_range);
 }
 
+bool plan_shape_is_stable(const struct catalog_view *view, const struct cached_plan *plan)
+{
+    return has_fixed_access(view, plan, false);
+}
+
+bool plan_shape_ignores_estimates(const struct catalog_view *view, const struct cached_plan *plan)
+{
+    return has_fixed_access(view, plan, true);
+}
+
 /* Returns the span of a scan that has only one and tests nothing else, or NULL. */
 static const struct plan_span *find_exact_span(const struct plan *plan,
                                                const struct plan_scan *scan)
@@ -159,7 +173,7 @@ static bool fetches_rows_of(const struct plan_op *op, const struct plan_scan *sc
 bool plan_shape_is_one_range(const struct catalog_view *view, const struct cached_plan *plan)
 {
     struct operators list;
-    if (!is_plain(view, plan) || !list_operators(plan, &list))
+    if (!is_plain(view, plan, false) || !list_operators(plan, &list))
         return false;
 
     const struct plan_scan *scan = NULL;

@@ -11,6 +11,8 @@
  * subqueries, views, partitions, inheritance, row-level security, a missing privilege or a constant
  * that was read from the clock never qualify. */
 bool plan_shape_is_stable(const struct catalog_view *view, const struct cached_plan *plan);
+/* Works like plan_shape_is_stable, but also accepts tables with row security. */
+bool plan_shape_ignores_estimates(const struct catalog_view *view, const struct cached_plan *plan);
 
 /* Returns true if the plan is a query that returns one range of an index and has no other
  * condition. The range must be given by equalities, or be read under a LIMIT without lookups in the

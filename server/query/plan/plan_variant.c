@@ -24,8 +24,8 @@ void plan_variant_attach(const struct session *s, struct cached_plan *generic,
         has_optional_filters |= probes->items[i].kind == PROBE_TRUTH;
     /* A variant would read a constant such as 'now' at another time. */
     if (!probes->count || generic->momentary ||
-        !OPTIMIZATION_CHOOSES(plan_variants,
-                              has_optional_filters || !plan_shape_is_stable(&s->view, generic)))
+        !OPTIMIZATION_CHOOSES(plan_variants, has_optional_filters ||
+                                                 !plan_shape_ignores_estimates(&s->view, generic)))
         return;
     generic->variants = arena_new(&generic->arena, struct plan_variants);
     generic->variants->number = number;
@@ -42,7 +42,7 @@ bool plan_variant_classify(struct session *s, struct param_probes *probes,
     struct session_host host;
     session_host_init(&host, s, &s->view, session_clock(s));
     bool computes = compute_open(s->task);
-    bool is_known = param_probes_classify(probes, values, value_count, &host.host.env, &scratch);
+    bool is_known = param_probes_classify(probes, values, value_count, &host.host, &scratch);
     compute_close(s->task, computes);
     arena_done(&scratch);
     return is_known;
