@@ -4,10 +4,15 @@
  * If the subquery refers to the outer row only in equalities, its keys are collected into a hash
  * set once. If it has other correlated conditions, a small set still lets most outer rows skip the
  * subquery.
+ *
+ * The subquery may read a table whose policies have subqueries. The set is then built above the
+ * barrier that applies them, so it holds only the keys of visible rows.
  */
 #include "planner/opt/hashed_exists.h"
 
 #include "base/config/optimization.h"
+#include "planner/catalog/relkind.h"
+#include "planner/opt/node/speculation.h"
 
 enum {
     /* A set of this many rows takes a few hundred megabytes and cannot spill to disk. */
@@ -15,6 +20,11 @@ enum {
     /* A subquery run that costs more microseconds than this is assumed to scan the whole table
      * instead of using an index. */
     BY_INDEX_US_MAX = 1000,
+    /* This bounds the relations of a subquery with barriers, which is planned three times. */
+    RELATIONS_MAX = 12,
+    /* A set behind a barrier must pay within this many runs. Its rows are expensive, and a LIMIT
+     * may end the query long before the estimated number of outer rows. */
+    BARRIER_RUNS_MAX = 500,
 };
 
 /* The cost in microseconds of inserting a row into the set or of probing the set for a row. */
@@ -77,13 +87,107 @@ static bool read_keys(struct planner *p, const struct query *q, struct keys *k)
     return k->n && k->n <= q->n_params;
 }
 
+static bool has_plain_shape(const struct planner *p, const struct query *q, double asked)
+{
+    return asked >= OPTIMIZATION(subquery_set_rows) && p->opt->unnest && q->n_params && !q->set &&
+           !q->has_agg && !q->has_window && !q->has_srf && !q->limit && !q->offset && !q->n_ctes &&
+           !q->locks && !q->reads_varying && q->from;
+}
+
 bool subquery_may_run_once(const struct planner *p, const struct query *q, double asked)
 {
     uint32_t n_tables = 0;
-    return asked >= OPTIMIZATION(subquery_set_rows) && p->opt->unnest && q->n_params && !q->set &&
-           !q->has_agg && !q->has_window && !q->has_srf && !q->limit && !q->offset && !q->n_ctes &&
-           !q->locks && !q->reads_varying && q->from && has_tables_only(p, q->from, &n_tables);
+    return has_plain_shape(p, q, asked) && has_tables_only(p, q->from, &n_tables);
 }
+
+/* ---- tables behind policies ---- */
+
+struct barriers {
+    uint32_t count, relation_count;
+    struct rel *rels[RELATIONS_MAX];
+};
+
+/* Returns whether the condition `e`, which may be NULL, may be tested for any row. */
+static bool is_safe_condition(const struct expr *e)
+{
+    if (!e)
+        return true;
+    if (e->op != EXPR_AND && e->op != EXPR_OR)
+        return may_speculate(e) || compares_with_setting(e);
+
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (!is_safe_condition(e->args[i]))
+            return false;
+    return true;
+}
+
+/* Returns whether `rel` applies a table's policies, and can do so for all rows without an error. */
+static bool is_safe_barrier(const struct rel *rel)
+{
+    const struct query *q = rel->query;
+    if (rel->kind != REL_SUBQUERY || !rel->object || rel->object->relation->kind == RELKIND_VIEW)
+        return false;
+    if (!q->is_barrier || q->n_params || q->n_ctes || q->may_lock || q->reads_varying)
+        return false;
+
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        if (!may_speculate(q->targets[i].expr))
+            return false;
+    return is_safe_condition(q->where);
+}
+
+/* Collects the barriers in `j`, and returns whether it joins only tables and safe barriers. */
+static bool find_barriers(const struct planner *p, const struct join_node *j, struct barriers *out)
+{
+    if (!j)
+        return true;
+    if (!j->is_leaf)
+        return is_safe_condition(j->on) && find_barriers(p, j->left, out) &&
+               find_barriers(p, j->right, out);
+
+    struct rel *rel = p->b->rels[j->rel];
+    if (++out->relation_count > RELATIONS_MAX)
+        return false;
+    if (rel->kind == REL_TABLE)
+        return true;
+    out->rels[out->count++] = rel;
+    return is_safe_barrier(rel) && find_barriers(p, rel->query->from, out);
+}
+
+static bool has_suitable_relations(const struct planner *p, const struct query *q,
+                                   struct barriers *out)
+{
+    uint32_t table_count = 0;
+    if (has_tables_only(p, q->from, &table_count))
+        return true;
+
+    /* A policy that reads a setting must see the changes that the statement makes to it. */
+    bool may_change_settings = p->statement_traits & (EXPR_SETS_SETTING | EXPR_SEES_WRITES);
+    return p->b->has_guards && !may_change_settings && find_barriers(p, q->from, out);
+}
+
+/* Plans `q` only for its cost. Planning pushes conditions into barriers, so it works on copies. */
+static int plan_trial(struct planner *p, struct query *q, const struct barriers *barriers,
+                      struct pnode **out, struct err *err)
+{
+    struct query *originals[RELATIONS_MAX];
+    struct known *known = arena_array(p->arena, struct known, barriers->count);
+    for (uint32_t i = 0; i < barriers->count; i++) {
+        struct rel *rel = barriers->rels[i];
+        known[i] = p->known[rel->number];
+        originals[i] = rel->query;
+        rel->query = arena_memdup(p->arena, rel->query, sizeof *rel->query);
+    }
+
+    int rc = plan_query(p, q, false, out, err);
+    for (uint32_t i = 0; i < barriers->count; i++) {
+        barriers->rels[i]->query = originals[i];
+        p->known[barriers->rels[i]->number] = known[i];
+    }
+    return rc;
+}
+
+/* ---- the set ---- */
 
 double subquery_cost_per_row(const struct pnode *each)
 {
@@ -95,8 +199,9 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
 {
     struct query *q = link->query;
     struct keys k;
-    if (link->kind != PLAN_SUB_EXISTS || !subquery_may_run_once(p, q, asked) ||
-        !read_keys(p, q, &k))
+    struct barriers barriers = {0};
+    if (link->kind != PLAN_SUB_EXISTS || !has_plain_shape(p, q, asked) ||
+        !has_suitable_relations(p, q, &barriers) || !read_keys(p, q, &k))
         return NULL;
     struct sub_link *set = arena_memdup(p->arena, link, sizeof *link);
     set->kind = PLAN_SUB_IN;
@@ -117,12 +222,14 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
     struct err ignored;
     if ((query_traits(p->b, set->query) &
          (EXPR_HAS_OUTER | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) ||
-        plan_query(p, q, false, &each, &ignored) ||
-        plan_query(p, set->query, false, &all, &ignored))
+        plan_trial(p, q, &barriers, &each, &ignored) ||
+        plan_trial(p, set->query, &barriers, &all, &ignored))
         return NULL;
     if (all->rows > SET_ROWS_MAX && each->cost < BY_INDEX_US_MAX)
         return NULL;
     double runs = exprs_distinct(p, k.tests, k.n, asked);
+    if (barriers.count && runs > BARRIER_RUNS_MAX)
+        runs = BARRIER_RUNS_MAX;
     *tests = k.tests;
     if (k.needs_recheck && all->rows > runs / 4 && !OPTIMIZATION_IS_FORCED(hashed_exists))
         return NULL;

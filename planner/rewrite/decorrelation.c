@@ -36,23 +36,6 @@ static bool is_one_aggregate_row(const struct query *q)
            !q->reads_varying;
 }
 
-/* Returns whether `term` compares a column with a value that depends only on the session, as in
- * `org = current_setting('app.org')::int`. Such a value may fail, but PostgreSQL computes it for
- * its estimate, so the statement fails there even if the subquery never runs. */
-static bool compares_with_setting(const struct expr *term)
-{
-    const uint32_t allowed = EXPR_HAS_STABLE | EXPR_HAS_HOST | EXPR_HAS_SETTING | EXPR_FALLIBLE;
-    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
-        oper_strategy(term->oper) == STRATEGY_NONE)
-        return false;
-    int side = expr_bare(term->args[1])->op == EXPR_COLUMN;
-    uint32_t traits = expr_traits(term->args[!side]);
-    struct expr alone = *term;
-    alone.n_args = 0;
-    return expr_bare(term->args[side])->op == EXPR_COLUMN && (traits & EXPR_HAS_STABLE) &&
-           !(traits & ~allowed) && !(expr_traits(&alone) & EXPR_FALLIBLE);
-}
-
 /* Returns whether the condition `e` may be tested for rows that the subquery would not read. */
 static bool may_test_early(const struct planner *p, const struct expr *e)
 {

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "planner/opt/node/cost_inputs.h"
+#include "types/expr/imply.h"
 #include "types/func/func_oid.h"
 #include "types/type/array.h"
 #include "types/type/numeric/numeric.h"
@@ -127,6 +128,20 @@ bool may_speculate(const struct expr *e)
     struct verdict v = {0};
     expr_walk(e, check_node, &v);
     return !v.may_fail;
+}
+
+bool compares_with_setting(const struct expr *term)
+{
+    const uint32_t allowed = EXPR_HAS_STABLE | EXPR_HAS_HOST | EXPR_HAS_SETTING | EXPR_FALLIBLE;
+    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
+        oper_strategy(term->oper) == STRATEGY_NONE)
+        return false;
+    int side = expr_bare(term->args[1])->op == EXPR_COLUMN;
+    uint32_t traits = expr_traits(term->args[!side]);
+    struct expr alone = *term;
+    alone.n_args = 0;
+    return expr_bare(term->args[side])->op == EXPR_COLUMN && (traits & EXPR_HAS_STABLE) &&
+           !(traits & ~allowed) && !(expr_traits(&alone) & EXPR_FALLIBLE);
 }
 
 bool may_speculate_distinct(const struct expr *call)

@@ -9,6 +9,10 @@
  * for example, the product of two numeric(7, 2) columns cannot overflow. An aggregate call passes
  * if classify_aggregate knows it, and if its comparisons cannot fail. */
 bool may_speculate(const struct expr *e);
+/* Returns whether `term` compares a column with a value that depends only on the session, as in
+ * `org = current_setting('app.org')::int`. Such a value may fail, but PostgreSQL computes it for
+ * its estimate, so the statement fails there even if the subquery never runs. */
+bool compares_with_setting(const struct expr *term);
 
 enum plain_aggregate {
     PLAIN_NONE,

@@ -59,4 +59,22 @@ if [ -z "${OPTIMIZATIONS:-}${REFERENCE:-}" ]; then
     done
 fi
 
+# ---- EXISTS over a table whose policy has a subquery ----
+
+noted='EXISTS (SELECT FROM note n WHERE n.ticket = t.id AND n.author = $1)'
+reads 12000 '7|96774' "$customer" "$large" \
+    "PREPARE q(int) AS SELECT count(*), sum(id) FROM ticket t WHERE requester = \$1 OR $noted" \
+    'EXECUTE q(51)'
+reads $ALL '9|10' "$customer" "$small" \
+    "PREPARE q(int) AS SELECT count(*) FILTER (WHERE NOT $noted), count(*) FROM ticket t" 'EXECUTE q(9)'
+reads $ALL 4 "$customer" "$large" 'SELECT count(*) FROM ticket t WHERE id = 3
+    OR EXISTS (SELECT FROM note n WHERE n.ticket = t.id AND n.author = 51 AND n.id > t.requester)'
+# The note 50 is hidden.
+reads $ALL 5 "$customer" "$large" 'SELECT count(*) FROM ticket t WHERE id = 3
+    OR EXISTS (SELECT FROM note n WHERE n.ticket = t.id AND n.author = 50 AND 0 / (n.id - 50) = 0)'
+reads $ALL 13 "$customer" "$large" 'SELECT count(*) FROM ticket t WHERE id = 3
+    OR EXISTS (SELECT FROM flag f WHERE f.id = t.id AND f.note < 100)'
+reads 1000 '30000 29997' "$customer" "$large" 'SELECT id FROM ticket t WHERE id = 3
+    OR EXISTS (SELECT FROM note n WHERE n.ticket = t.id) ORDER BY created DESC LIMIT 2'
+
 end_rounds
