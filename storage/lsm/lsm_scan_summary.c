@@ -32,10 +32,12 @@ static bool read_bounds(const struct scan_source *s, const struct scan_column *c
 {
     uint32_t null_count = 0;
     bool has_bounds = false;
-    out->min = out->max = datum_null((enum phys_kind)column->kind);
+    struct datum null = datum_null((enum phys_kind)column->kind);
+    *out = (struct bounds){null, null};
     if (!sst_zones_get(s->zones, column->id, s->index->first_block + s->block_at, &null_count,
                        &has_bounds, &out->min, &out->max)) {
-        out->min = out->max = column->absent; /* The column is newer than the file. */
+        /* The column is newer than the file. */
+        *out = (struct bounds){column->absent, column->absent};
         return true;
     }
     return has_bounds ? out->min.kind == column->kind : null_count == rows;
