@@ -19,7 +19,7 @@ enum { LEFT, RIGHT };
 enum { START, END };
 enum { SHAPE, DISTANCE };
 /* The most memory while the index is built, for each row of the table and for each indexed row. */
-enum { TABLE_ROW_BYTES = 28, INDEXED_ROW_BYTES = 72 };
+enum { TABLE_ROW_BYTES = 28, INDEXED_ROW_BYTES = 88 };
 
 struct range_entry {
     uint32_t row;
@@ -30,8 +30,11 @@ struct range_index {
     bool is_built;
     uint32_t *positions; /* The position of each row of the table, or KEY_NONE. */
     struct range_entry *entries;
+    /* For each position, the greatest end of its key up to there, and the least start from there
+     * on. They decide most searches of sorted rows without the zones. */
+    int64_t *earlier_ends, *later_starts;
     struct zone_tree zones;
-    /* In a join by boxes or alternatives, one of these replaces the three fields above. */
+    /* In a join by boxes or alternatives, one of these replaces the fields above. */
     struct box_tree tree;
     struct alternative_index hashed;
 };
@@ -319,6 +322,21 @@ static int sort_rows(const struct join_range *range, const struct ranked_rows *r
     return field_sort(fields, count, ranked->count, NULL, order, err);
 }
 
+/* Turns the ends and starts of the positions into their running extremes within each key. */
+static void accumulate_bounds(struct range_index *index, uint32_t count)
+{
+    int64_t *ends = index->earlier_ends, *starts = index->later_starts;
+    for (uint32_t up = 1; up < count; up++) {
+        uint32_t down = count - 1 - up;
+        if (up > index->entries[up].key_first && ends[up - 1] > ends[up])
+            ends[up] = ends[up - 1];
+        if (down + 1 < index->entries[down].key_end && starts[down + 1] < starts[down])
+            starts[down] = starts[down + 1];
+        if (up % 4096 == 0)
+            compute_tick(100);
+    }
+}
+
 static void fill_index(struct join_range *range, const struct key_census *census,
                        const struct ranked_rows *ranked, const struct row_order *order)
 {
@@ -326,6 +344,8 @@ static void fill_index(struct join_range *range, const struct key_census *census
     size_t position_bytes = range->table->rows.n * sizeof *index->positions;
     index->positions = memset(arena_alloc(&range->arena, position_bytes), 0xff, position_bytes);
     index->entries = arena_alloc(&range->arena, ranked->count * sizeof *index->entries);
+    index->earlier_ends = arena_alloc(&range->arena, ranked->count * sizeof(int64_t));
+    index->later_starts = arena_alloc(&range->arena, ranked->count * sizeof(int64_t));
     zone_tree_init(&index->zones, ranked->count, &range->arena);
 
     struct range_entry entry = {0};
@@ -338,10 +358,13 @@ static void fill_index(struct join_range *range, const struct key_census *census
         entry.row = ranked->rows[at];
         index->entries[position] = entry;
         index->positions[entry.row] = position;
+        index->earlier_ends[position] = ranked->ranks[END][at];
+        index->later_starts[position] = ranked->ranks[START][at];
         zone_tree_set(&index->zones, position, ranked->ranks[START][at], ranked->ranks[END][at]);
         if (position % 1024 == 1023)
             compute_tick(100);
     }
+    accumulate_bounds(index, ranked->count);
     zone_tree_finish(&index->zones);
     index->is_built = true;
 }
@@ -450,10 +473,24 @@ bool join_range_is_due(const struct join_range *range)
 static uint32_t search(const struct join_range *range, uint32_t left_row, uint32_t from,
                        uint32_t key_end)
 {
+    int64_t start_max = range->limits[START][left_row];
+    if (from == key_end || range->index.later_starts[from] > start_max)
+        return KEY_NONE;
+
     uint32_t position =
-        zone_tree_find(&range->index.zones, from, key_end, range->limits[START][left_row],
-                       range->limits[END][left_row]);
+        zone_tree_find(&range->index.zones, from, key_end, start_max, range->limits[END][left_row]);
     return position < key_end ? range->index.entries[position].row : KEY_NONE;
+}
+
+/* Returns the first position of a key whose row ends at or after `end_min`, or the key's end. The
+ * search has no branch on the values, because their order is unpredictable. */
+static uint32_t skip_early_ends(const struct range_index *index, const struct range_entry *key,
+                                int64_t end_min)
+{
+    uint32_t at = key->key_first;
+    for (uint32_t count = key->key_end - at; count > 1; count -= count / 2)
+        at += (index->earlier_ends[at + count / 2 - 1] < end_min) * (count / 2);
+    return at + (index->earlier_ends[at] < end_min);
 }
 
 static uint32_t find_first(const struct join_range *range, uint32_t left_row, uint32_t chain)
@@ -466,7 +503,8 @@ static uint32_t find_first(const struct join_range *range, uint32_t left_row, ui
     if (chain == KEY_NONE || index->positions[chain] == KEY_NONE)
         return chain;
     const struct range_entry *entry = &index->entries[index->positions[chain]];
-    return search(range, left_row, entry->key_first, entry->key_end);
+    uint32_t from = skip_early_ends(index, entry, range->limits[END][left_row]);
+    return search(range, left_row, from, entry->key_end);
 }
 
 static bool has_indexed_key(const struct join_range *range, const uint32_t *firsts, uint32_t count)
