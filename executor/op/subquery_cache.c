@@ -186,6 +186,16 @@ static int next_of_all(struct kept_op *k, uint32_t rows_max, struct batch **out,
 
 /* ---- the operator ---- */
 
+/* The estimates for a single key are too high, so a cache of results is charged for all the rows
+ * that it aggregates. It would otherwise be built for a few dozen outer rows. */
+static double estimate_switch_cost(const struct kept_op *k)
+{
+    const struct plan_op *all = k->op.child[ALL]->plan;
+    const struct op *metered = find_metered(k->one);
+    double rows_per_result = metered == k->one ? 1 : (double)metered->plan->rows_est;
+    return (double)all->cost_est + (double)all->rows_est * rows_per_result * ROW_KEPT;
+}
+
 static int start(struct kept_op *k, struct err *err)
 {
     int rc = 0;
@@ -248,7 +258,7 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
     k->plan = plan;
     arena_init(&k->scratch, x->env.account);
     k->one = k->op.child[ONE];
-    k->switch_cost_us = (double)all->cost_est + (double)all->rows_est * ROW_KEPT;
+    k->switch_cost_us = estimate_switch_cost(k);
     k->op.keeps_first = k->op.child[ALL]->drained = true;
     k->keys = op_alloc(x, n * sizeof *k->keys);
     k->key_types = op_alloc(x, n * sizeof *k->key_types);
