@@ -8,6 +8,12 @@ NODES=5 OPTIMIZATIONS=online_rewrite_bytes=0 SETTINGS='rebalance_delay = -1' sta
 URL=$(node_url 1)
 outcome() { sql "$URL" -v VERBOSITY=sqlstate -c "$1" 2>&1 && echo 'done'; }
 has_plan() { status group recover 3 | grep -e '--confirm'; }
+# The ID of a plan covers the last log entry of each survivor. A leader that has lost its followers
+# can append entries until it steps down, which makes the ID invalid.
+plan_is_settled() {
+    plan=$(status group recover | grep -e '--confirm') && sleep 3 &&
+        [ "$plan" = "$(status group recover | grep -e '--confirm')" ]
+}
 system_group_is_everywhere() { status status | grep '^ *1 .*| 1 2 3 4 5 *| ok'; }
 
 # Group 3 has its replicas on the nodes 3, 4 and 5.
@@ -31,6 +37,7 @@ kill_node 4
 kill_node 5
 start_node 3
 eventually has_plan
+eventually plan_is_settled
 ends 0 'rewritten or resharded' group recover
 ends 0 'every group has a quorum' group recover --wait \
     --confirm "$(sed -n 's/.*--confirm \([0-9a-f]*\).*/\1/p' "$DIR/said")"
