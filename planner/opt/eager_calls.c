@@ -71,19 +71,6 @@ struct step {
 
 /* ---- expressions ---- */
 
-static struct expr *make_call(struct arena *arena, uint32_t func, uint32_t type, struct expr *arg,
-                              struct expr *filter)
-{
-    struct expr *call = expr_new(arena, EXPR_AGG, type, -1, arg != NULL);
-    call->func = func;
-    call->agg = arena_new(arena, struct expr_agg);
-    call->agg->star = !arg;
-    call->agg->filter = filter;
-    if (arg)
-        call->args[0] = arg;
-    return call;
-}
-
 static bool is_narrow(const struct expr *e)
 {
     return e->type == TYPE_INT2 || e->type == TYPE_INT4;
@@ -92,10 +79,10 @@ static bool is_narrow(const struct expr *e)
 static struct expr *make_sum(struct arena *arena, struct expr *arg, struct expr *filter)
 {
     if (is_narrow(arg))
-        return make_call(arena, arg->type == TYPE_INT2 ? FN_SUM_INT2 : FN_SUM_INT4, TYPE_INT8, arg,
-                         filter);
-    return make_call(arena, arg->type == TYPE_INT8 ? FN_SUM_INT8 : FN_SUM_NUMERIC, TYPE_NUMERIC,
-                     arg, filter);
+        return make_plain_aggregate(arena, arg->type == TYPE_INT2 ? FN_SUM_INT2 : FN_SUM_INT4,
+                                    TYPE_INT8, arg, filter);
+    return make_plain_aggregate(arena, arg->type == TYPE_INT8 ? FN_SUM_INT8 : FN_SUM_NUMERIC,
+                                TYPE_NUMERIC, arg, filter);
 }
 
 static struct expr *make_cast(struct arena *arena, uint32_t func, uint32_t type, struct expr *e)
@@ -179,7 +166,7 @@ static void find_arms(struct eager_query *q, struct eager_measure *m)
         } else if (values[i]->op != EXPR_CONST || !values[i]->value.null) {
             struct expr *value =
                 has_case(m) ? order_key_move(q->p, call->args[0], values[i], true) : values[i];
-            m->arms[i] = make_call(q->p->arena, call->func, call->type, value, NULL);
+            m->arms[i] = make_plain_aggregate(q->p->arena, call->func, call->type, value, NULL);
             if (i >= CALLS_MAX || !may_speculate(m->arms[i]))
                 return;
             inputs |= eager_inputs_of(q, eager_add_columns(q, values[i]));
@@ -284,7 +271,8 @@ static bool add_call(struct eager_query *q, const struct expr *written)
     call->agg->distinct &= kind != PLAIN_EXTREME;
     if (is_divided_average(call)) {
         add_measure(q, make_sum(arena, call->args[0], call->agg->filter));
-        call = make_call(arena, FN_COUNT_ANY, TYPE_INT8, call->args[0], call->agg->filter);
+        call =
+            make_plain_aggregate(arena, FN_COUNT_ANY, TYPE_INT8, call->args[0], call->agg->filter);
     }
     add_measure(q, call);
     return !q->is_refused;
@@ -476,11 +464,14 @@ static struct expr *combine(struct step *s, const struct eager_measure *m, struc
 {
     bool has_disjoint_parts = s->q->anchor && !s->set;
     if (is_distinct(m) && !counts_distinct_column(m))
-        return add_partial(s, make_call(s->arena, FN_ANY_VALUE, m->call->type, value, filter));
+        return add_partial(
+            s, make_plain_aggregate(s->arena, FN_ANY_VALUE, m->call->type, value, filter));
     if (is_distinct(m) && !has_disjoint_parts)
-        return add_partial(s, make_call(s->arena, FN_MAX_INT8, TYPE_INT8, value, filter));
+        return add_partial(s,
+                           make_plain_aggregate(s->arena, FN_MAX_INT8, TYPE_INT8, value, filter));
     if (m->kind == PLAIN_EXTREME)
-        return add_partial(s, make_call(s->arena, m->call->func, m->call->type, value, filter));
+        return add_partial(
+            s, make_plain_aggregate(s->arena, m->call->func, m->call->type, value, filter));
     return add_partial(s, make_sum(s->arena, value, filter));
 }
 
@@ -523,7 +514,7 @@ static struct expr *make_column_null(struct expr *e, void *arena, struct err *er
 
 static struct expr *count_rows(struct step *s)
 {
-    return start_call(s, make_call(s->arena, FN_COUNT, TYPE_INT8, NULL, NULL));
+    return start_call(s, make_plain_aggregate(s->arena, FN_COUNT, TYPE_INT8, NULL, NULL));
 }
 
 /* Returns the partial result of `call` as it is read above the next join. If a LEFT JOIN finds no

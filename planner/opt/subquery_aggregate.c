@@ -5,6 +5,7 @@
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/join_side.h"
 #include "planner/opt/node/speculation.h"
+#include "planner/opt/subquery_cache.h"
 #include "types/func/builtin_version.h"
 #include "types/func/func_oid.h"
 
@@ -69,22 +70,6 @@ static struct pnode *copy_aggregate(struct planner *p, const struct pnode *whole
     return n;
 }
 
-/* Returns a cache with the keys of `cache` and these plans, which have the same columns. */
-static struct pnode *replace_plans(struct planner *p, const struct pnode *cache, struct pnode *all,
-                                   struct pnode *one)
-{
-    struct pnode *n = node_new(p, PLAN_OP_KEPT, one, NULL);
-    n->child[0] = all;
-    n->child[1] = one;
-    n->left_keys = cache->left_keys;
-    n->right_keys = cache->right_keys;
-    n->n_keys = cache->n_keys;
-    node_work(p, n);
-    n->cost = one->cost;
-    n->startup = one->startup;
-    return n;
-}
-
 /* Returns the cache of the results. Its columns are the keys, and then the outputs of `whole`. */
 static struct pnode *cache_results(struct planner *p, const struct pnode *whole,
                                    const struct pnode *cache, double key_count)
@@ -115,7 +100,7 @@ static struct pnode *cache_results(struct planner *p, const struct pnode *whole,
     one->defs = defs;
     node_price(p, one);
 
-    return replace_plans(p, cache, all, one);
+    return cache_node_new(p, all, one, cache->left_keys, cache->right_keys, cache->n_keys);
 }
 
 /* Returns the one row of `results`, or what `whole` returns for no rows. */
@@ -125,10 +110,9 @@ static struct pnode *complete_results(struct planner *p, const struct pnode *who
     struct expr **calls = arena_array(p->arena, struct expr *, whole->n_calls);
     struct expr **defs = arena_array(p->arena, struct expr *, whole->n_calls);
     for (uint32_t i = 0; i < whole->n_calls; i++) {
-        calls[i] = expr_new(p->arena, EXPR_AGG, whole->outs[i]->type, whole->outs[i]->typmod, 1);
-        calls[i]->func = FN_ANY_VALUE;
-        calls[i]->agg = arena_new(p->arena, struct expr_agg);
-        calls[i]->args[0] = whole->outs[i];
+        struct expr *result = whole->outs[i];
+        calls[i] = make_plain_aggregate(p->arena, FN_ANY_VALUE, result->type, result, NULL);
+        calls[i]->typmod = result->typmod;
         bool is_count = classify_aggregate(whole->calls[i]) == PLAIN_COUNT;
         defs[i] = is_count ? expr_int8_or(p->arena, calls[i], 0) : calls[i];
     }

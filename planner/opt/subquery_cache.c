@@ -139,6 +139,22 @@ static bool is_order_safe(const struct pnode *n)
     return !(traits & (EXPR_FALLIBLE | EXPR_HAS_OUTER | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
 }
 
+struct pnode *cache_node_new(struct planner *p, struct pnode *all, struct pnode *one,
+                             struct expr *const *keys, struct expr *const *values, uint32_t count)
+{
+    struct pnode *n = node_new(p, PLAN_OP_KEPT, one, NULL);
+    n->child[0] = all;
+    n->child[1] = one;
+    n->left_keys = arena_memdup(p->arena, keys, count * sizeof *keys);
+    n->right_keys = arena_memdup(p->arena, values, count * sizeof *values);
+    n->n_keys = count;
+
+    node_work(p, n);
+    n->cost = one->cost;
+    n->startup = one->startup;
+    return n;
+}
+
 /* Combines the plan for all keys and the per-row plan into a cache node. It outputs the columns
  * common to both plans, which include all relation columns that the query reads. */
 static struct pnode *make_cache_node(struct split *s, struct pnode *all, struct pnode *one)
@@ -149,17 +165,13 @@ static struct pnode *make_cache_node(struct split *s, struct pnode *all, struct 
     for (uint32_t i = 0; i < one->n_outs; i++)
         if (node_find(all, one->outs[i]) >= 0)
             outs[n_outs++] = one->outs[i];
-    struct pnode *n = node_new(p, PLAN_OP_KEPT, node_project(p, one, outs, n_outs), NULL);
-    n->child[1] = n->child[0];
-    n->child[0] = node_with(p, node_project(p, all, outs, n_outs), s->keys, s->n_keys);
-    n->left_keys = arena_memdup(p->arena, s->keys, sizeof s->keys);
-    n->right_keys = arena_memdup(p->arena, s->values, sizeof s->values);
-    n->n_keys = s->n_keys;
+    one = node_project(p, one, outs, n_outs);
+    all = node_with(p, node_project(p, all, outs, n_outs), s->keys, s->n_keys);
+
+    struct pnode *n = cache_node_new(p, all, one, s->keys, s->values, s->n_keys);
     n->terms = s->late.items;
     n->n_terms = s->late.n;
     node_work(p, n);
-    n->cost = n->child[1]->cost;
-    n->startup = n->child[1]->startup;
     return n;
 }
 

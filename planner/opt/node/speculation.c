@@ -55,6 +55,19 @@ enum plain_aggregate classify_aggregate(const struct expr *call)
     return info && info->sort_oper && call->n_args == 1 ? PLAIN_EXTREME : PLAIN_NONE;
 }
 
+struct expr *make_plain_aggregate(struct arena *arena, uint32_t func, uint32_t type,
+                                  struct expr *arg, struct expr *filter)
+{
+    struct expr *call = expr_new(arena, EXPR_AGG, type, -1, arg != NULL);
+    call->func = func;
+    call->agg = arena_new(arena, struct expr_agg);
+    call->agg->star = !arg;
+    call->agg->filter = filter;
+    if (arg)
+        call->args[0] = arg;
+    return call;
+}
+
 static bool is_arithmetic(const struct expr *e)
 {
     return e->op == EXPR_FUNC && e->func >= FN_NUMERIC_ADD && e->func <= FN_NUMERIC_DIV;

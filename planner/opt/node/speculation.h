@@ -26,6 +26,9 @@ enum plain_aggregate {
 /* Classifies a built-in aggregate call without ORDER BY. The order of its input decides at most
  * which of several equally valid values it returns. */
 enum plain_aggregate classify_aggregate(const struct expr *call);
+/* Returns a call without ORDER BY or DISTINCT. `arg` is NULL for count(*), and `filter` may be. */
+struct expr *make_plain_aggregate(struct arena *arena, uint32_t func, uint32_t type,
+                                  struct expr *arg, struct expr *filter);
 /* Returns whether values of `e` that are equal are also identical, which 1.0 and 1.00 are not. */
 bool has_exact_equality(const struct expr *e);
 /* Returns whether the type of `e` is known to have an equality that grouping and the operator =
