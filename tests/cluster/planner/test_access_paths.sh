@@ -95,7 +95,11 @@ reads $ALL '2|4' 'CREATE INDEX ON issue (lower(name) DESC)' "$like lower(name) L
 
 pairs='5 < (SELECT count(*) FROM issue a JOIN issue b USING (tenant) WHERE a.serial = o.serial)'
 reads 65000 n77 "SELECT name FROM issue o WHERE id = 77 AND $pairs"
-shows 0 'HashAggregate.*actual' "EXPLAIN ANALYZE SELECT name FROM issue o WHERE id = 77 AND $pairs"
+# The subquery runs for the one row. The only groupings are the two steps of its unused cache.
+one_row="SELECT name FROM issue o WHERE id = 77 AND $pairs"
+shows 1 'Filter.*SubPlan' "EXPLAIN $one_row"
+shows 2 'Group Key' "EXPLAIN $one_row"
+shows 2 'HashAggregate.*never executed' "EXPLAIN ANALYZE $one_row"
 shows 0 SubPlan "EXPLAIN SELECT name FROM issue o WHERE $pairs"
 sql "$url" -c "CREATE TABLE tenant (id int PRIMARY KEY, label text);
     INSERT INTO tenant SELECT g, 't' || g FROM generate_series(0, 599) g" -c 'ANALYZE tenant' || exit 1
