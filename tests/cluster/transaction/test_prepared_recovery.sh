@@ -4,6 +4,7 @@
 # No earlier snapshot can read the group, not even a table whose row versions a job keeps.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/jobs.sh"
+. "$(dirname "$0")/../support/metrics.sh"
 NODES=5 OPTIMIZATIONS=online_rewrite_bytes=0 SETTINGS='rebalance_delay = -1' start_cluster "$1"
 URL=$(node_url 1)
 outcome() { sql "$URL" -v VERBOSITY=sqlstate -c "$1" 2>&1 && echo 'done'; }
@@ -11,12 +12,13 @@ has_plan() { status group recover 3 | grep -e '--confirm'; }
 # The ID of a plan covers the last log entry of each survivor. A leader that has lost its followers
 # can append entries until it steps down, which makes the ID invalid.
 plan_is_settled() {
-    plan=$(status group recover | grep -e '--confirm') && sleep 3 &&
-        [ "$plan" = "$(status group recover | grep -e '--confirm')" ]
+    lost=$(status group recover | sed -n 's/^group \([0-9]*\) has lost.*/\1/p' | xargs)
+    [ "$lost" = '3 4' ] || return 1
+    [ "$(metric_sum 3 'group_leads{group="3"}')$(metric_sum 1 'group_leads{group="4"}')" = 00 ]
 }
 system_group_is_everywhere() { status status | grep '^ *1 .*| 1 2 3 4 5 *| ok'; }
 
-# Group 3 has its replicas on the nodes 3, 4 and 5.
+# Group 3 has its replicas on the nodes 3, 4 and 5, and group 4 on the nodes 4, 5 and 1.
 sql "$URL" -c 'CREATE TABLE stock (id int PRIMARY KEY, n int) WITH (tablets = 3)' \
     -c 'INSERT INTO stock SELECT g, 0 FROM generate_series(1, 60) g' \
     -c "BEGIN; UPDATE stock SET n = 1 WHERE id <= 30; PREPARE TRANSACTION 'whole'" || exit 1
