@@ -2,10 +2,10 @@
 #include "planner/opt/subquery_aggregate.h"
 
 #include "base/config/optimization.h"
+#include "planner/opt/node/cache_node.h"
 #include "planner/opt/node/estimate.h"
 #include "planner/opt/node/join_side.h"
 #include "planner/opt/node/speculation.h"
-#include "planner/opt/subquery_cache.h"
 #include "types/func/builtin_version.h"
 #include "types/func/func_oid.h"
 

@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/cache_node.h"
 
 enum { KEYS_MAX = 8, BYTES_MAX = 1 << 30 };
 
@@ -137,22 +138,6 @@ static bool is_order_safe(const struct pnode *n)
     for (uint32_t i = 0; i < n->n_order; i++)
         traits |= expr_traits(n->order[i].expr);
     return !(traits & (EXPR_FALLIBLE | EXPR_HAS_OUTER | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
-}
-
-struct pnode *cache_node_new(struct planner *p, struct pnode *all, struct pnode *one,
-                             struct expr *const *keys, struct expr *const *values, uint32_t count)
-{
-    struct pnode *n = node_new(p, PLAN_OP_KEPT, one, NULL);
-    n->child[0] = all;
-    n->child[1] = one;
-    n->left_keys = arena_memdup(p->arena, keys, count * sizeof *keys);
-    n->right_keys = arena_memdup(p->arena, values, count * sizeof *values);
-    n->n_keys = count;
-
-    node_work(p, n);
-    n->cost = one->cost;
-    n->startup = one->startup;
-    return n;
 }
 
 /* Combines the plan for all keys and the per-row plan into a cache node. It outputs the columns

@@ -14,10 +14,6 @@
 
 #include "planner/opt/node/opt.h"
 
-/* Returns a cache that runs `one` for each outer row, or finds the outer `values` among the `keys`
- * of the rows of `all`. It has the columns and the cost of `one`. */
-struct pnode *cache_node_new(struct planner *p, struct pnode *all, struct pnode *one,
-                             struct expr *const *keys, struct expr *const *values, uint32_t count);
 /* Adds the cached alternative to a subquery's plan. On entry, *rows is the per-row plan for the
  * FROM clause of `q` and the conditions `terms`. It is replaced by a node with both plans if
  * caching is possible and worthwhile. Returns 0 or an error code. */
