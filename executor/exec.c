@@ -430,7 +430,7 @@ static void reset_tree(struct op *op, bool counts_loop)
     op->pending = NULL;
     parallel_close(op);
     op->ended = op->failed = op->started = op->lanes_tried = false;
-    op->actual.loops += counts_loop;
+    op->actual.loops += counts_loop && op->actual.executed; /* exec_actuals adds the first run. */
     op->has_returned_all &= !counts_loop;
     if (op->vt->rewind)
         op->vt->rewind(op);

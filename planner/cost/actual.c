@@ -220,8 +220,7 @@ void cost_log_add(struct cost_log *log, const struct plan *plan, const struct pl
     for (uint32_t i = 0; i < head->subplans.n && i < SUBPLANS_MAX; i++) {
         const struct plan_subplan *sub = subplan_at(plan, i);
         const struct plan_actual *root = &actual[plan_at(plan, sub->root, struct plan_op)->id];
-        /* A subplan is rewound before its first run too, which counts as a loop. */
-        if (root->cpu_ns >= UINT64_C(1000) * MODEL_LEAST_US && root->loops <= 2)
+        if (root->cpu_ns >= UINT64_C(1000) * MODEL_LEAST_US && root->loops <= 1)
             add_pipelines(log, plan, sub->root, actual, now_us);
     }
 }

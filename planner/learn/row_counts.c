@@ -241,8 +241,7 @@ struct row_counts row_counts_of(const struct plan *plan, const struct op_relatio
             plan_at(plan, plan_list_get(plan, head->subplans, i), struct plan_subplan);
         const struct plan_op *root = plan_at(plan, sub->root, struct plan_op);
         bool is_drained = sub->kind == PLAN_SUB_IN || sub->kind == PLAN_SUB_ARRAY;
-        /* A subplan is rewound before its first run too, which counts as a loop. */
-        if (!sub->outer.n && sub->kind != PLAN_SUB_MANY && w.actual[root->id].loops <= 2)
+        if (!sub->outer.n && sub->kind != PLAN_SUB_MANY && w.actual[root->id].loops <= 1)
             visit(&w, root, (struct demand){.is_drained = is_drained && is_complete});
     }
     return w.counts;

@@ -110,7 +110,7 @@ static void add_to_relation(double *values, const struct outline_node *node,
     values[RELATION_BLOCKS_READ] += (double)work->blocks_read;
     if (node->access == OUTLINE_FETCH)
         return;
-    uint64_t scans = node->access == OUTLINE_LOOKUP ? a->asked : plan_outline_count_runs(node, a);
+    uint64_t scans = node->access == OUTLINE_LOOKUP ? a->asked : plan_outline_count_runs(a);
     values[RELATION_SCANS] += (double)scans;
     values[RELATION_ROWS_READ] += (double)work->rows_read;
     values[RELATION_ROWS_RETURNED] += (double)a->rows;

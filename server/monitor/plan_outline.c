@@ -60,7 +60,6 @@ _Static_assert(PLAN_OP_COUNT == PLAN_OP_FOREIGN_SCAN + 1, "a new operator needs 
 struct visit {
     plan_off at;
     uint32_t depth;
-    bool is_rewound_first;
     bool is_subplan;
     bool is_routed; /* It belongs to a writer of a Route operator. */
     const struct plan_op
@@ -206,8 +205,7 @@ static void describe_key_scan(struct builder *b, const struct plan_key_scan *sca
     node->access = OUTLINE_FETCH;
     find_owner(b, scan->schema, node);
     if (scan->search)
-        push(b, (struct visit){scan->search, node->depth + 1, node->is_rewound_first,
-                               .searcher = &scan->op});
+        push(b, (struct visit){scan->search, node->depth + 1, .searcher = &scan->op});
 }
 
 static void describe_write(struct builder *b, plan_off target, const char *operation,
@@ -269,7 +267,7 @@ static void describe_operator(struct builder *b, struct outline_node *node)
         break;
     case PLAN_OP_EXCHANGE:
         push(b, (struct visit){find_fragment(b->plan, ((const struct plan_exchange *)op)->fragment),
-                               node->depth + 1, node->is_rewound_first});
+                               node->depth + 1});
         break;
     default:
         break;
@@ -308,7 +306,6 @@ static void visit_search(struct builder *b, struct visit visit)
         return;
     struct outline_node node = {.op = visit.searcher,
                                 .depth = visit.depth,
-                                .is_rewound_first = visit.is_rewound_first,
                                 .access = OUTLINE_SEARCH,
                                 .type = "Index Search"};
     find_owner(b, search->schema, &node);
@@ -327,15 +324,11 @@ static void push_writers(struct builder *b, struct visit visit)
 static void visit_operator(struct builder *b, struct visit visit)
 {
     const struct plan_op *op = plan_at(b->plan, visit.at, struct plan_op);
-    struct outline_node node = {.op = op,
-                                .depth = visit.depth,
-                                .is_rewound_first = visit.is_rewound_first,
-                                .is_subplan = visit.is_subplan};
+    struct outline_node node = {.op = op, .depth = visit.depth, .is_subplan = visit.is_subplan};
     if (op->kind == PLAN_OP_ROUTE)
         push_writers(b, visit);
     for (uint32_t i = op->n_children; i-- > 0;)
-        push(b, (struct visit){op->children[i], visit.depth + 1,
-                               visit.is_rewound_first || (op->kind == PLAN_OP_APPLY && i == 1)});
+        push(b, (struct visit){op->children[i], visit.depth + 1});
     describe_operator(b, &node);
     add_node(b, &node);
 }
@@ -351,8 +344,8 @@ struct plan_outline *plan_outline_create(const struct catalog_view *view,
     struct plan_list subplans = plan_head(b.plan)->subplans;
     for (uint32_t i = subplans.n; i-- > 0;) {
         plan_off at = plan_list_get(b.plan, subplans, i);
-        push(&b, (struct visit){plan_at(b.plan, at, struct plan_subplan)->root, 1,
-                                .is_rewound_first = true, .is_subplan = true});
+        push(&b,
+             (struct visit){plan_at(b.plan, at, struct plan_subplan)->root, 1, .is_subplan = true});
     }
     visit_operator(&b, (struct visit){.at = find_fragment(b.plan, 0)});
     while (b.pending.len) {
@@ -378,11 +371,9 @@ struct plan_outline *plan_outline_create(const struct catalog_view *view,
     return outline;
 }
 
-uint64_t plan_outline_count_runs(const struct outline_node *node, const struct plan_actual *actual)
+uint64_t plan_outline_count_runs(const struct plan_actual *actual)
 {
-    if (!actual->executed || actual->elsewhere)
-        return actual->executed;
-    return actual->loops - (node->is_rewound_first && actual->loops > 1);
+    return actual->executed && !actual->elsewhere ? actual->loops : actual->executed;
 }
 
 /* ---- printing ---- */
@@ -407,7 +398,7 @@ static void put_node(const struct outline_node *node, const struct plan_actual *
                 (double)fminf(node->op->rows_est, FLT_MAX));
     json_printf(out, ",\"Actual Rows\":%llu,\"Actual Loops\":%llu",
                 (unsigned long long)actual->rows,
-                (unsigned long long)plan_outline_count_runs(node, actual));
+                (unsigned long long)plan_outline_count_runs(actual));
     if (node->access != OUTLINE_NO_TABLE && node->access != OUTLINE_WRITE)
         json_printf(out, ",\"Rows Read\":%llu", (unsigned long long)actual->scanned);
     if (actual->time_ns)

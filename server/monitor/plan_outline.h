@@ -27,7 +27,6 @@ struct outline_node {
     const char *filter_columns;                        /* A JSON array, or NULL. */
     bool has_filter_expression; /* The filter computes a value from a column. */
     bool is_subplan;
-    bool is_rewound_first; /* It is rewound before its first run, which its loops include. */
 };
 
 struct plan_outline {
@@ -41,7 +40,7 @@ struct plan_outline {
 struct plan_outline *plan_outline_create(const struct catalog_view *view,
                                          const struct exec_plan *plan, struct arena *arena);
 /* Returns how often the operator ran. Its parts on several nodes count as one run. */
-uint64_t plan_outline_count_runs(const struct outline_node *node, const struct plan_actual *actual);
+uint64_t plan_outline_count_runs(const struct plan_actual *actual);
 /* Appends the tree in the form of EXPLAIN (ANALYZE, FORMAT JSON). It is cut off after 32 kB. */
 void plan_outline_put_json(const struct plan_outline *outline, const struct plan_actual *actuals,
                            struct buf *out);
