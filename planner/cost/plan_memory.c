@@ -93,6 +93,21 @@ static enum candidate_kind compare_times(const struct known_call *call)
     return CANDIDATE_KINDS;
 }
 
+float plan_trial_reported_us(const struct plan_trial *trial, enum candidate_kind kind)
+{
+    float typical_us = plan_trial_us(trial, kind);
+    if (!trial->is_judged)
+        return typical_us;
+
+    for (const struct known_call *c = trial->calls; c < trial->calls + trial->call_count; c++) {
+        bool has_both_times = c->times[CANDIDATE_FIRST].kind == TIME_EXACT &&
+                              c->times[CANDIDATE_FALLBACK].kind == TIME_EXACT;
+        if (has_both_times && compare_times(c) == trial->winner)
+            return c->times[kind].us;
+    }
+    return typical_us < plan_trial_us(trial, trial->winner) ? 0 : typical_us;
+}
+
 /* ---- before a call ---- */
 
 /* Returns whether the fallback is usually faster, and never much slower than the first plan. */

@@ -166,6 +166,10 @@ void plan_memory_list_rescue(struct plan_memory *rescues, const struct plan_atte
 
 /* Returns the candidate's typical time, or 0 if it has none. */
 float plan_trial_us(const struct plan_trial *trial, enum candidate_kind kind);
+/* Returns the time to report for the candidate, or 0 if it has none. Once there is a verdict, it
+ * comes from the latest values for which both plans have finished in that order. Without such
+ * values it is the typical time, which the loser gets only if it supports the verdict. */
+float plan_trial_reported_us(const struct plan_trial *trial, enum candidate_kind kind);
 /* Returns the longest recent time of the first plan, whether or not it finished. */
 float plan_trial_longest_us(const struct plan_trial *trial);
 /* Returns whether a trained model has lost so many trials that it should be discarded. */

@@ -23,7 +23,7 @@ static struct plan_change describe_change(const struct plan_trial *trial)
         enum candidate_kind rival = has_won ? CANDIDATE_FIRST : CANDIDATE_FALLBACK;
         const char *verdict = has_won && trial->origin != FALLBACK_EARLIER ? "learned" : "reverted";
         return (struct plan_change){trial->is_judged ? verdict : "testing", all[rival].plan_id,
-                                    plan_trial_us(trial, rival), !trial->has_saving};
+                                    plan_trial_reported_us(trial, rival), !trial->has_saving};
     }
     bool has_changed = trial->former_plan_id && trial->former_plan_id != all[trial->winner].plan_id;
     return (struct plan_change){has_changed || trial->saved_us ? "replanned" : NULL,
@@ -55,7 +55,7 @@ static void add_row(struct view *v, const struct plan_memory *memory,
     view_set_text(v, "status", change.status);
     view_set_time(v, "changed_at", (double)trial->changed_at_us);
     set_milliseconds(v, "time_before", change.us_before);
-    set_milliseconds(v, "time_after", plan_trial_us(trial, trial->winner));
+    set_milliseconds(v, "time_after", plan_trial_reported_us(trial, trial->winner));
     if (!change.has_unknown_saving)
         view_set_number(v, "total_time_saved", (double)trial->saved_us / 1e3);
     if (memory->role_oid != v->session->role_oid &&

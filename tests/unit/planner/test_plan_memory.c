@@ -194,6 +194,23 @@ static void test_saving_needs_a_finished_run(void **state)
     assert_int_equal(s->memory.trials->saved_us, 10 * 39000);
 }
 
+static void test_reported_times_belong_to_the_same_values(void **state)
+{
+    struct statement *s = start(false);
+    const struct plan_trial *trial = s->memory.trials;
+    assert_int_equal(count_starts(s, 2, make_value(1, 100000, 30000), FALLBACK), 1);
+    for (uint32_t id = 2; id <= TRIAL_CALLS_MAX; id++)
+        execute(s, make_value(id, 2000, 30000));
+    assert_int_equal(trial->winner, FALLBACK);
+    assert_int_equal(plan_trial_reported_us(trial, CANDIDATE_FIRST), 100000);
+    assert_int_equal(plan_trial_reported_us(trial, CANDIDATE_FALLBACK), 30000);
+
+    /* One more value displaces the only one that was compared. */
+    execute(s, make_value(TRIAL_CALLS_MAX + 1, 2000, 30000));
+    assert_int_equal(plan_trial_reported_us(trial, CANDIDATE_FIRST), 0);
+    assert_int_equal(plan_trial_reported_us(trial, CANDIDATE_FALLBACK), 30000);
+}
+
 static void test_slow_fallback_runs_once(void **state)
 {
     for (int may_restart = 0; may_restart < 2; may_restart++) {
@@ -346,6 +363,7 @@ int main(void)
         cmocka_unit_test(test_rescue_gives_no_verdict),
         cmocka_unit_test(test_comparisons_are_repeated),
         cmocka_unit_test(test_saving_needs_a_finished_run),
+        cmocka_unit_test(test_reported_times_belong_to_the_same_values),
         cmocka_unit_test(test_slow_fallback_runs_once),
         cmocka_unit_test(test_cold_run_does_not_decide),
         cmocka_unit_test(test_write_uses_the_fallback_for_new_values_unless_it_stops_early),
