@@ -6,6 +6,7 @@
 #include "planner/bind/leakproof.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/node/cache_node.h"
+#include "planner/opt/node/speculation.h"
 
 enum { KEYS_MAX = 8, BYTES_MAX = 1 << 30 };
 
@@ -42,7 +43,7 @@ static bool read_key(struct split *s, struct expr *term)
         key = fitted ? key : fit_value(s->p, key, value->type);
         value = fitted ? fitted : value;
     }
-    if (!key || (expr_traits(key) & EXPR_FALLIBLE))
+    if (!key || !may_speculate(key))
         return false;
     s->values[s->n_keys] = value;
     s->keys[s->n_keys++] = key;

@@ -111,6 +111,16 @@ static bool is_safe_call(const struct expr *e)
     return !is_unbounded && (e->func != FN_NUMERIC_DIV || constant_magnitude(e->args[1]) > 0);
 }
 
+/* Every integer and UUID has a text, and it is short. */
+static bool is_safe_text_cast(const struct expr *e)
+{
+    if (e->op != EXPR_CAST_IO || (e->type != TYPE_TEXT && e->type != TYPE_VARCHAR))
+        return false;
+
+    uint32_t from = e->args[0]->type;
+    return from == TYPE_INT2 || from == TYPE_INT4 || from == TYPE_INT8 || from == TYPE_UUID;
+}
+
 static bool is_safe_aggregate(const struct expr *call)
 {
     enum plain_aggregate kind = classify_aggregate(call);
@@ -130,7 +140,8 @@ static bool check_node(const struct expr *e, void *arg, bool *stop)
     alone.n_args = e->op == EXPR_ARRAY ? e->n_args : 0;
     if (e->op == EXPR_AGG)
         v->may_fail = !is_safe_aggregate(e);
-    else if (expr_traits(&alone) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_WAITS))
+    else if (!is_safe_text_cast(e) &&
+             (expr_traits(&alone) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_WAITS)))
         v->may_fail = e->op != EXPR_FUNC || ++v->n_operations > OPERATIONS_MAX || !is_safe_call(e);
     *stop = v->may_fail;
     return true;
