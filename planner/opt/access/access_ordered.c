@@ -32,13 +32,14 @@ bool is_bounded_path(const struct pnode *path)
            (n->kind == PLAN_OP_KEY_SCAN || n->n_spans || (n->index && n->index->predicate));
 }
 
-/* The rows beyond a LIMIT would be filtered too, which must have no visible effect. */
+/* A sort filters even the rows that a LIMIT, a cursor or an EXISTS would not have asked for, which
+ * must have no visible effect. */
 bool may_sort_instead(const struct planner *p, const struct pnode *path)
 {
     if (path->kind != PLAN_OP_SCAN || !path->ordered || path->work.tablets < 2 ||
         path->rows * SELECTIVE_RATIO > path->scanned || !OPTIMIZATION(ordered_scan_risk))
         return false;
-    for (uint32_t i = 0; p->limit && i < path->n_terms; i++)
+    for (uint32_t i = 0; i < path->n_terms; i++)
         if (!may_speculate(path->terms[i]))
             return false;
     return true;

@@ -41,7 +41,11 @@ for order in 'id DESC' 'id DESC, project'; do
     shows 1 issue_project_idx "EXPLAIN SELECT name FROM issue WHERE project = 1 ORDER BY $order LIMIT 1"
 done
 shows 1 'Seq Scan' 'EXPLAIN SELECT name FROM issue WHERE serial = 9 ORDER BY id LIMIT 5'
-shows 1 'Seq Scan' 'EXPLAIN SELECT name FROM issue WHERE serial % 50 = 9 ORDER BY id'
+shows 1 'Seq Scan' 'EXPLAIN SELECT name FROM issue WHERE serial IN (9, 59, 109) ORDER BY id'
+fallible='SELECT id FROM issue WHERE serial % 500 / (29000 - serial) + serial % 500 = 0 ORDER BY id'
+reads $ALL '500 1000' "DECLARE c CURSOR FOR $fallible" 'FETCH 2 FROM c'
+reads $ALL '500 1000' "SELECT * FROM ($fallible OFFSET 0) q LIMIT 2"
+reads $ALL t "SELECT EXISTS (SELECT FROM ($fallible OFFSET 1) q)"
 shows 1 Apply 'EXPLAIN SELECT o.name FROM issue i JOIN issue o ON o.id = ANY (i.tags) ORDER BY i.rank LIMIT 5'
 reads 250 'n396 n395' 'PREPARE q(int, int) AS SELECT name FROM issue WHERE project = $1
     ORDER BY id DESC LIMIT $2 OFFSET 3' 'EXECUTE q(1, 2)'
@@ -95,11 +99,12 @@ reads $ALL '2|4' 'CREATE INDEX ON issue (lower(name) DESC)' "$like lower(name) L
 
 pairs='5 < (SELECT count(*) FROM issue a JOIN issue b USING (tenant) WHERE a.serial = o.serial)'
 reads 65000 n77 "SELECT name FROM issue o WHERE id = 77 AND $pairs"
-# The subquery runs for the one row. The only groupings are the two steps of its unused cache.
+# The subquery runs for the one row. Only its cache has a grouping, and that stays unused.
 one_row="SELECT name FROM issue o WHERE id = 77 AND $pairs"
 shows 1 'Filter.*SubPlan' "EXPLAIN $one_row"
-shows 2 'Group Key' "EXPLAIN $one_row"
-shows 2 'HashAggregate.*never executed' "EXPLAIN ANALYZE $one_row"
+shows 0 '(Hash|Group)Aggregate.*actual' "EXPLAIN ANALYZE $one_row"
+[ -n "${OPTIMIZATIONS:-}${REFERENCE:-}" ] || check 'the cache comes before every grouping' 'Keep by Key' \
+    "$(sql "$url" -c "EXPLAIN $one_row" | grep -oE 'Keep by Key|Group Key' | head -n 1)"
 shows 0 SubPlan "EXPLAIN SELECT name FROM issue o WHERE $pairs"
 sql "$url" -c "CREATE TABLE tenant (id int PRIMARY KEY, label text);
     INSERT INTO tenant SELECT g, 't' || g FROM generate_series(0, 599) g" -c 'ANALYZE tenant' || exit 1
