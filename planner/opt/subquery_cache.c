@@ -103,13 +103,19 @@ static struct join_node *split_join(struct split *s, const struct join_node *j, 
     return copy;
 }
 
+bool subquery_sees_changed_setting(const struct planner *p, const struct query *q)
+{
+    return q->n_params && (p->statement_traits & EXPR_SETS_SETTING) &&
+           (query_traits(p->b, q) & (EXPR_HAS_STABLE | EXPR_HAS_SETTING));
+}
+
 /* Returns whether the rows of `q` may be cached. Under SERIALIZABLE the rows of all keys count as
  * read, which is acceptable only if the per-row plan `one` scans the whole table too. */
 static bool may_cache(const struct planner *p, const struct query *q, const struct pnode *one)
 {
     return q->n_params && q->from && !q->locks && !q->reads_varying && p->opt->unnest &&
            (!p->opt->serializable || (one->kind == PLAN_OP_SCAN && !one->n_spans)) &&
-           p->b->n_rels <= SEARCH_MAX;
+           p->b->n_rels <= SEARCH_MAX && !subquery_sees_changed_setting(p, q);
 }
 
 /* Plans the read of the rows for all keys. The rows of each key come in the same order as in the

@@ -14,6 +14,9 @@
 
 #include "planner/opt/node/opt.h"
 
+/* Returns whether `q` is correlated and may depend on a setting that its statement changes. It must
+ * then run for each outer row, and keep nothing from one run to the next. */
+bool subquery_sees_changed_setting(const struct planner *p, const struct query *q);
 /* Adds the cached alternative to a subquery's plan. On entry, *rows is the per-row plan for the
  * FROM clause of `q` and the conditions `terms`. It is replaced by a node with both plans if
  * caching is possible and worthwhile. Returns 0 or an error code. */

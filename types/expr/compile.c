@@ -211,13 +211,13 @@ static int compile_column(struct compiler *c, const struct expr *e, struct err *
 }
 
 /* A stable call is computed once for a whole batch, unless its statement may change a setting from
- * row to row. Any of them may depend on what set_config sets. A volatile routine rarely sets
- * anything, so only current_setting is computed row by row beside it. */
+ * row to row. Any of them, and any subquery, may depend on what set_config sets. A volatile routine
+ * rarely sets anything, so only current_setting is computed row by row beside it. */
 static bool sees_changed_setting(const struct compiler *c, const struct expr *e, uint32_t traits)
 {
     uint32_t statement = c->options ? c->options->statement_traits : 0;
     if (statement & EXPR_SETS_SETTING)
-        return traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING);
+        return traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING | EXPR_HAS_SUBPLAN);
     return (statement & EXPR_SEES_WRITES) && setting_reader_is_call(e);
 }
 

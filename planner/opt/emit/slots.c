@@ -16,6 +16,7 @@
 #include "planner/opt/emit/subquery_group.h"
 #include "planner/opt/hashed_exists.h"
 #include "planner/opt/node/advice.h"
+#include "planner/opt/subquery_cache.h"
 #include "planner/opt/subquery_minmax.h"
 #include "planner/plan/plan_subplan.h"
 #include "types/expr/expr.h"
@@ -264,9 +265,11 @@ static int add_subplan(struct planner *p, const struct sub_link *link, double as
 {
     struct query *q = link->query;
     struct pnode *root;
+    /* The parameters of a set include the tested values, so they do not show a correlation. */
+    bool may_change = link->kind != PLAN_SUB_IN && subquery_sees_changed_setting(p, q);
     struct plan_subplan sub = {.kind = link->kind,
                                .memoise = !(query_traits(p->b, q) & EXPR_HAS_VOLATILE) &&
-                                          !q->reads_varying};
+                                          !q->reads_varying && !may_change};
     int rc = plan_query(p, q, false, &root, err);
     if (!rc && (link->kind == PLAN_SUB_SCALAR || link->kind == PLAN_SUB_EXISTS))
         rc = emit_subquery_batch(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, NULL, err);
@@ -343,6 +346,8 @@ static int map_subquery(struct map_args *a)
     /* The forms below read the parameters, and a rewrite may have replaced only the arguments. */
     for (uint32_t i = 0; i < link->query->n_params && i < a->e->n_args; i++)
         link->query->params[i].from = a->e->args[i];
+    if (link->kind == PLAN_SUB_EXISTS && subquery_sees_changed_setting(a->p, link->query))
+        return map_subplan(a, for_one_row(a->p, link), a->e->args, a->out);
     double asked = count_asking(a);
     const struct sub_link *negated = negate_all(a->p, link, asked);
     struct sub_link *set = make_set(a->p, negated ? negated : link, &tests);
