@@ -24,6 +24,7 @@
 #include "types/expr/plain.h"
 
 struct group_answers;
+struct group_demand;
 struct op;
 
 struct op_vtable {
@@ -46,9 +47,9 @@ struct op_vtable {
      * key column of `scan`, whose rows stream into it. */
     bool (*follows_key)(struct op *op, const struct op *scan);
     /* KEPT: subquery_group_is_ready and subquery_group_run (op/subquery_group.h). */
-    bool (*may_group)(const struct op *op, uint32_t many, uint32_t memo_rows);
-    int (*run_group)(struct op *op, uint32_t many, const struct batch *args, uint32_t from,
-                     struct group_answers *out, struct err *err);
+    bool (*may_group)(const struct op *op, const struct group_demand *demand);
+    int (*run_group)(struct op *op, const struct group_demand *demand, const struct batch *args,
+                     uint32_t from, struct group_answers *out, struct err *err);
 };
 
 struct program {

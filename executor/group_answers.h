@@ -17,18 +17,26 @@ struct group_answers {
     struct arena arena;
 };
 
-/* Returns the operator whose run_group can answer outer rows now, or NULL. `inner` is the root of
- * the ordinary plan, and `many` is the field of plan_subplan or plan_apply. Returns NULL if most
- * arguments have occurred before, and an outer row has `memo_rows` or more rows on average. */
-static inline struct op *group_answers_source(struct op *inner, uint32_t many, uint32_t memo_rows)
+/* What the caller of a subquery is going to ask for. */
+struct group_demand {
+    uint32_t many; /* The field of plan_subplan or plan_apply. */
+    /* If most arguments have occurred before, the caller's own cache is cheaper from this average
+     * number of rows for an outer row. */
+    uint32_t memo_rows;
+    bool needs_all_rows; /* Unless one fails, it will need a result for each row of its batch. */
+};
+
+/* Returns the operator whose run_group should get the next outer rows, or NULL. `inner` is the root
+ * of the ordinary plan. */
+static inline struct op *group_answers_source(struct op *inner, const struct group_demand *demand)
 {
     const struct exec *x = inner->x;
-    if (!many || many > x->plan->head->subplans.n ||
-        x->subplans[many - 1].plan->kind != PLAN_SUB_GROUPED)
+    if (!demand->many || demand->many > x->plan->head->subplans.n ||
+        x->subplans[demand->many - 1].plan->kind != PLAN_SUB_GROUPED)
         return NULL;
     while (inner && !inner->vt->may_group)
         inner = inner->child[0];
-    return inner && inner->vt->may_group(inner, many, memo_rows) ? inner : NULL;
+    return inner && inner->vt->may_group(inner, demand) ? inner : NULL;
 }
 
 /* Frees the results and leaves the struct empty. */

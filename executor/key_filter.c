@@ -142,6 +142,17 @@ struct datum key_filter_bound(const struct key_filter *filter, bool upper)
 
 /* ---- testing rows against a filter ---- */
 
+bool key_filter_admits(const struct key_filter *filter, const struct datum *key)
+{
+    if (key->null || key->kind != filter->kind)
+        return false;
+
+    uint32_t bits;
+    int64_t value = value_at(&key->u, 0, phys_width[key->kind]);
+    uint32_t at = find_word(filter, value, filter->exact, &bits);
+    return value >= filter->min && value <= filter->max && (filter->words[at].bits & bits) == bits;
+}
+
 /* Writes the rows that pass the filter to `out` and returns their number. The loop does not branch
  * on the values, because the processor cannot predict which rows pass. */
 INLINED uint32_t select_rows(struct key_filter filter, const void *data, const uint16_t *sel,

@@ -50,6 +50,9 @@ void key_filter_done(struct key_filter *filter, struct mem_account *account);
 /* Returns the filter's maximum key as a datum if `upper` is true, and otherwise its minimum key. */
 struct datum key_filter_bound(const struct key_filter *filter, bool upper);
 
+/* Returns whether `key` lies within the bounds and passes the bitmap. A scan that has the filter
+ * then keeps all rows with that key. */
+bool key_filter_admits(const struct key_filter *filter, const struct datum *key);
 /* Removes the rows that fail the filter from the batch's selection. Flattens the tested column. */
 void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t column);
 /* Maps `n` keys of a flat vector to their ranks in an exact filter. A rank is less than

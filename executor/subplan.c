@@ -512,14 +512,21 @@ static bool take_grouped(const struct exec_subplan *s, const struct group_answer
     return true;
 }
 
-/* Returns the operator that should answer the next `row_count` input rows together, or NULL.
- * Arguments that mostly repeat are answered more cheaply by the cache of results. */
+/* Arguments that mostly repeat are answered more cheaply by the cache of results. */
+static struct group_demand describe_demand(const struct exec_subplan *s)
+{
+    bool has_memo = OPTIMIZATION(subquery_memo) && s->plan->memoise && !is_useless(s->memo);
+    return (struct group_demand){
+        .many = s->plan->many, .memo_rows = has_memo ? 0 : UINT32_MAX, .needs_all_rows = true};
+}
+
+/* Returns the operator that should answer the next `row_count` input rows together, or NULL. */
 static struct op *find_group_source(const struct exec_subplan *s, uint32_t row_count)
 {
     if (!s->plan->many || row_count < OPTIMIZATION(subquery_batch_rows))
         return NULL;
-    bool has_memo = OPTIMIZATION(subquery_memo) && s->plan->memoise && !is_useless(s->memo);
-    return group_answers_source(s->root, s->plan->many, has_memo ? 0 : UINT32_MAX);
+    struct group_demand demand = describe_demand(s);
+    return group_answers_source(s->root, &demand);
 }
 
 /* Evaluates the input rows from *at on, as many as one run of the grouped plan covers, and advances
@@ -534,7 +541,8 @@ static int eval_grouped(struct op *source, struct exec_subplan *s, const struct 
                          .cols = (struct vec *)a->args,
                          .sel = a->sel,
                          .n_sel = a->sel ? a->n : 0};
-    int rc = source->vt->run_group(source, s->plan->many, &args, *at, &answers, err);
+    struct group_demand demand = describe_demand(s);
+    int rc = source->vt->run_group(source, &demand, &args, *at, &answers, err);
     for (uint32_t row = 0; !rc && row < answers.count; row++) {
         struct datum value;
         if (!take_grouped(s, &answers, row, arena, &value))

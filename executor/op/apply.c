@@ -235,8 +235,10 @@ static int run_grouped(struct apply_op *a, struct err *err)
         a->at < a->grouped_from + a->grouped.count ||
         batch_count(a->left) - a->at < OPTIMIZATION(subquery_batch_rows))
         return 0;
-    uint32_t memo_rows = a->plan->memoise ? MEMO_HIT_ROWS : UINT32_MAX;
-    struct op *source = group_answers_source(a->op.child[1], a->plan->many, memo_rows);
+    struct group_demand demand = {.many = a->plan->many,
+                                  .memo_rows = a->plan->memoise ? MEMO_HIT_ROWS : UINT32_MAX,
+                                  .needs_all_rows = a->op.drained};
+    struct op *source = group_answers_source(a->op.child[1], &demand);
     if (!source)
         return 0;
     struct batch args = *a->left;
@@ -246,7 +248,7 @@ static int run_grouped(struct apply_op *a, struct err *err)
         args.cols[k] = a->left->cols[plan_list_get(&x->plan->plan, a->plan->outer_from, k)];
     group_answers_clear(&a->grouped);
     a->grouped_from = a->at;
-    return source->vt->run_group(source, a->plan->many, &args, a->at, &a->grouped, err);
+    return source->vt->run_group(source, &demand, &args, a->at, &a->grouped, err);
 }
 
 static bool is_grouped(const struct apply_op *a)

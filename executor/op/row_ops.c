@@ -11,6 +11,7 @@
 #include "executor/expected_rows.h"
 #include "executor/op/append_prefetch.h"
 #include "executor/op/group_limit.h"
+#include "executor/op/short_batch.h"
 #include "executor/op/topn_collated.h"
 #include "executor/rows/row_key.h"
 #include "types/expr/collated.h"
@@ -112,6 +113,7 @@ struct project_op {
     uint32_t *types;
     bool in_turn; /* calls here and below mind their turn among each other: a row at a time */
     bool singly;  /* also up to who writes them: a source goes on once its last rows are written */
+    bool has_subquery;
     struct batch_list returned; /* of a write by row: all of it, before its first row */
     uint32_t at;
     struct topn_collated_spec top_spec;
@@ -225,6 +227,9 @@ static int next_project(struct op *op, uint32_t rows_max, struct batch **out, st
     int rc = op_next(op->child[0], max, &b, err);
     if (rc || !b)
         return rc;
+    /* A subquery may read the rows for a whole batch at once (subquery_cache.h). */
+    if (p->has_subquery && op->drained && !op->in_turn && !op->x->sees_writes)
+        b = short_batch_extend(op->child[0], b);
     if (p->top && ((rc = topn_collated_apply(p->top, b, err)) || !batch_count(b))) {
         *out = b;
         return rc;
@@ -271,6 +276,7 @@ int op_plan_project(struct exec *x, const struct plan_project *plan, struct op *
         op_runs(&p->op, &p->programs[i]);
         p->types[i] = cols[i].type_oid;
         here |= (p->programs[i].traits & EXPR_IN_TURN) != 0;
+        p->has_subquery |= (p->programs[i].traits & EXPR_HAS_SUBPLAN) != 0;
     }
     struct op *child = p->op.child[0];
     p->singly = here && child->in_turn && is_over_source(child);

@@ -7,9 +7,16 @@
  * plans. If the rows do not fit in memory, or if computing one fails, the operator continues with
  * the single-key plan.
  *
+ * A caller that has a batch of outer rows announces their keys. The operator then counts those runs
+ * before they happen, and has a third choice: to read the rows of only these keys, with one
+ * filtered scan (subquery_keys.h). A later key that this read did not cover is treated as if there
+ * were no cache.
+ *
  * A key with many cached rows is searched by the inequalities of the filter (join_range.h).
  */
 #include "executor/op/subquery_cache.h"
+
+#include <math.h>
 
 #include "base/config/optimization.h"
 #include "base/mem.h"
@@ -17,6 +24,7 @@
 #include "executor/fragment.h"
 #include "executor/op/join_range.h"
 #include "executor/op/subquery_group.h"
+#include "executor/op/subquery_keys.h"
 #include "planner/cost/cost.h"
 #include "storage/kv_regions.h"
 
@@ -25,6 +33,17 @@ enum { ALL = 0, ONE = 1 };
 /* The cost of caching one row, in microseconds. It errs on the high side, as the estimate for the
  * single-key plan does. */
 #define ROW_KEPT 0.1
+/* The estimates for scans lack that error, so a filtered read is charged this many times. */
+#define FILTERED_READ_FACTOR 4.0
+
+/* The first runs show what a key costs, and spare a subquery with few runs all further work. */
+enum { TRIAL_RUNS = 2 };
+
+/* A run follows a single chain, and waits for each link. A row then costs as much as this many
+ * pairs of a join, which follows many chains at once. */
+enum { PAIR_WEIGHT = 8 };
+
+enum cache_content { CACHE_EMPTY, CACHE_SOME_KEYS, CACHE_ALL_KEYS };
 
 struct kept_op {
     struct op op;
@@ -36,11 +55,14 @@ struct kept_op {
     /* The plan that runs the subquery for a single key. Once the rows of all keys are cached, it is
      * no longer listed as a child operator, so that it is rewound only when it actually runs. */
     struct op *one;
-    bool is_tried, is_kept;
-    /* The estimated cost of the single-key runs so far, and the cost at which to build the cache.
-     */
-    double spent_us, switch_cost_us;
-    uint32_t n_starts;
+    enum cache_content content;
+    struct subquery_keys covered;
+    bool may_read_all, may_read_some; /* Each kind of read is given up after its first failure. */
+    /* The estimated costs of the single-key runs and of the filtered reads so far. Once their sum
+     * reaches switch_cost_us, the rows of all keys are read. */
+    double runs_us, reads_us, switch_cost_us;
+    uint64_t run_count, read_count;
+    bool has_new_runs; /* The single-key plan has run since keys were last announced. */
     /* The remaining fields describe the current run of the subquery. */
     bool is_started, is_by_one, uses_range;
     struct arena scratch; /* It holds the key and its bounds. */
@@ -74,7 +96,7 @@ static int next_of_one(struct kept_op *k, uint32_t rows_max, struct batch **out,
      * too, because the plan still had to search for them. */
     if (!rc && !*out && (double)one->rows_est > k->portion)
         rows = (double)one->rows_est - k->portion;
-    k->spent_us += (double)(one->cost_est - one->start_est) * rows / (double)one->rows_est;
+    k->runs_us += (double)(one->cost_est - one->start_est) * rows / (double)one->rows_est;
     return rc;
 }
 
@@ -96,44 +118,150 @@ static bool has_lost_table(const struct exec *x)
     return false;
 }
 
-static int keep_all(struct kept_op *k, struct err *err)
+static void empty_cache(struct kept_op *k)
 {
-    struct op *all = k->op.child[ALL];
+    join_table_clear(&k->table);
+    join_range_clear(k->range);
+    subquery_keys_clear(&k->covered);
+    k->content = CACHE_EMPTY;
+}
+
+/* Adds the rows of the plan for all keys to the table. Clears *is_complete if they do not fit, or
+ * if computing one fails. */
+static int read_rows(struct kept_op *k, bool *is_complete, struct err *err)
+{
     /* The keys that the query asks for may never lead to a partition in a lost region. */
-    bool fits = !has_lost_table(k->op.x);
-    k->is_tried = true;
-    while (fits) {
+    *is_complete = !has_lost_table(k->op.x);
+    while (*is_complete) {
         struct batch *b;
-        int rc = op_next(all, BATCH_ROWS, &b, err);
+        int rc = op_next(k->op.child[ALL], BATCH_ROWS, &b, err);
         /* The error may be in the rows of a key that the query never asks for. */
         if (rc && rc != ERR_OUT_OF_MEMORY && !fragment_may_defer_error(rc))
             return rc;
         if (rc)
             err_clear(err);
-        fits = !rc;
+        *is_complete = !rc;
         if (!b)
             break;
+
         row_store_add(&k->table.rows, b, NULL);
         batch_destroy(b);
-        fits = !is_too_much(k);
+        *is_complete = !is_too_much(k);
     }
-    op_close(all);
-    k->op.child[ALL] = NULL;
-    if (!fits) {
-        join_table_clear(&k->table);
-        return 0;
-    }
-    int rc = join_table_link(&k->table, false, k->table.rows.n, err);
-    if (rc)
-        return rc;
-    k->op.child[ONE] = NULL;
-    k->op.actual.memory_bytes = join_table_bytes(&k->table);
-    k->is_kept = true;
     return 0;
 }
 
-/* Computes the current key and positions the cursor at its first cached row. If computing the key
- * fails, falls back to the single-key plan, which raises the error only if a row needs the key. */
+/* Replaces the cached rows by those of `keys`, or by those of all keys if it is NULL. The cache
+ * stays empty if the read is incomplete. */
+static int fill_cache(struct kept_op *k, const struct batch *keys, struct err *err)
+{
+    struct op *all = k->op.child[ALL];
+    empty_cache(k);
+    op_rewind(all);
+    if (keys)
+        subquery_keys_filter(&k->covered, all, keys);
+
+    bool is_complete;
+    int rc = read_rows(k, &is_complete, err);
+    op_release(all);
+    if (!rc && is_complete)
+        rc = join_table_link(&k->table, false, k->table.rows.n, err);
+    if (rc || !is_complete) {
+        empty_cache(k);
+        return rc;
+    }
+
+    k->op.actual.memory_bytes = join_table_bytes(&k->table);
+    k->content = keys ? CACHE_SOME_KEYS : CACHE_ALL_KEYS;
+    return 0;
+}
+
+static int keep_all(struct kept_op *k, struct err *err)
+{
+    k->may_read_all = false;
+    int rc = fill_cache(k, NULL, err);
+    if (k->content == CACHE_ALL_KEYS) {
+        op_close(k->op.child[ALL]);
+        k->op.child[ALL] = k->op.child[ONE] = NULL;
+    }
+    return rc;
+}
+
+/* ---- caching the rows for the keys of a batch ---- */
+
+/* Returns the cost of the scans below `op`, which a key filter does not reduce. */
+static double sum_scan_costs(const struct plan *plan, const struct plan_op *op)
+{
+    double cost = 0;
+    for (; op->n_children; op = plan_at(plan, op->children[0], struct plan_op))
+        if (op->n_children > 1)
+            cost += sum_scan_costs(plan, plan_at(plan, op->children[1], struct plan_op));
+    return cost + (double)op->cost_est;
+}
+
+static double estimate_filtered_read(const struct kept_op *k, uint32_t key_count)
+{
+    const struct plan_op *all = k->op.child[ALL]->plan;
+    double scans_us = fmin(sum_scan_costs(&k->op.x->plan->plan, all), k->switch_cost_us);
+    double rows = key_count * (double)k->one->plan->rows_est;
+    double share = fmin(rows / fmax((double)all->rows_est, 1), 1);
+    return FILTERED_READ_FACTOR * scans_us + share * (k->switch_cost_us - scans_us);
+}
+
+bool subquery_cache_wants_keys(const struct op *op)
+{
+    const struct kept_op *k = (const struct kept_op *)op;
+    bool may_read = k->content != CACHE_ALL_KEYS && (k->may_read_all || k->may_read_some);
+    /* Without new runs, the caller has been answering its rows from earlier results. */
+    bool is_in_use = k->has_new_runs || k->content == CACHE_SOME_KEYS;
+    return may_read && is_in_use && k->run_count >= TRIAL_RUNS &&
+           OPTIMIZATION(subquery_cache_look_ahead);
+}
+
+int subquery_cache_expect(struct op *op, const struct batch *keys, struct err *err)
+{
+    enum { FORCED_READS_MAX = 2 };
+    struct kept_op *k = (struct kept_op *)op;
+    assert(subquery_cache_wants_keys(op));
+    k->has_new_runs = false;
+
+    struct subquery_key_counts counts = subquery_keys_count(&k->covered, keys);
+    uint32_t missing_count = k->content == CACHE_EMPTY ? counts.all : counts.uncovered;
+    if (!missing_count)
+        return 0;
+
+    double runs_us = missing_count * k->runs_us / (double)k->run_count;
+    double read_us = estimate_filtered_read(k, counts.all);
+    bool is_forced =
+        OPTIMIZATION_IS_FORCED(subquery_cache_look_ahead) && k->read_count < FORCED_READS_MAX;
+    bool prefers_read = k->may_read_some && (is_forced || read_us < runs_us);
+    if (prefers_read)
+        prefers_read = k->may_read_some = subquery_keys_may_filter(&k->covered, k->op.child[ALL]);
+
+    double spent_us = k->runs_us + k->reads_us + (prefers_read ? read_us : runs_us);
+    if (k->may_read_all && !(is_forced && prefers_read) &&
+        OPTIMIZATION_CHOOSES(subquery_cache_switch, spent_us >= k->switch_cost_us)) {
+        if (keep_all(k, err))
+            return err->code;
+        prefers_read &= k->content != CACHE_ALL_KEYS;
+    }
+    if (!prefers_read)
+        return 0;
+
+    k->reads_us += read_us;
+    k->read_count++;
+    int rc = fill_cache(k, keys, err);
+    /* The rows of all keys would not fit, or would fail, too. */
+    if (k->content == CACHE_EMPTY)
+        k->may_read_some = k->may_read_all = false;
+    return rc;
+}
+
+/* ---- reading the cache ---- */
+
+/* Computes the current key and positions the cursor at its first cached row. Leaves the run to the
+ * single-key plan if the key is not covered, or if computing it fails. That plan raises the error
+ * only if a row needs the key. */
 static int find_first(struct kept_op *k, struct err *err)
 {
     struct batch key = {.n_rows = 1, .n_cols = k->plan->keys.n, .arena = &k->scratch};
@@ -142,11 +270,15 @@ static int find_first(struct kept_op *k, struct err *err)
     for (uint32_t i = 0; i < key.n_cols; i++) {
         struct datum value;
         if (program_scalar(k->op.x, &k->keys[i], key.arena, &value, err)) {
-            op_rewind(k->one);
+            if (k->content == CACHE_ALL_KEYS)
+                op_rewind(k->one);
             return task_check(k->op.x->env.task, err);
         }
         vec_const(&key.cols[i], &value, 1, key.arena);
     }
+
+    if (!subquery_keys_cover(&k->covered, &key, 0))
+        return 0;
 
     k->is_by_one = false;
     int rc = join_table_find(&k->table, &key, k->key_places, &k->cursor, err);
@@ -180,7 +312,7 @@ static int next_of_all(struct kept_op *k, uint32_t rows_max, struct batch **out,
     if (k->filter.exec && program_filter(k->op.x, &k->filter, b, BATCH_ROWS, &seen, err))
         op_fail_later(&k->op, err);
     if (k->range)
-        join_range_count_pairs(k->range, n, batch_count(b));
+        join_range_count_pairs(k->range, PAIR_WEIGHT * n, PAIR_WEIGHT * batch_count(b));
     return 0;
 }
 
@@ -198,16 +330,22 @@ static double estimate_switch_cost(const struct kept_op *k)
 
 static int start(struct kept_op *k, struct err *err)
 {
-    int rc = 0;
     k->is_started = k->is_by_one = true;
     k->portion = 0;
-    if (!k->is_tried && k->n_starts++ > 1 &&
-        OPTIMIZATION_CHOOSES(subquery_cache_switch, k->spent_us >= k->switch_cost_us))
+    int rc = k->content == CACHE_EMPTY ? 0 : find_first(k, err);
+    if (rc || !k->is_by_one || k->content == CACHE_ALL_KEYS)
+        return rc;
+
+    bool has_paid = k->runs_us + k->reads_us >= k->switch_cost_us;
+    if (k->may_read_all && k->run_count >= TRIAL_RUNS &&
+        OPTIMIZATION_CHOOSES(subquery_cache_switch, has_paid))
         rc = keep_all(k, err);
-    if (rc || k->is_kept)
+    if (rc || k->content == CACHE_ALL_KEYS)
         return rc ? rc : find_first(k, err);
-    k->spent_us +=
-        (double)find_metered(k->one)->plan->start_est + cost_constants[COST_SCAN_OPEN].us;
+
+    k->run_count++;
+    k->has_new_runs = true;
+    k->runs_us += (double)find_metered(k->one)->plan->start_est + cost_constants[COST_SCAN_OPEN].us;
     return 0;
 }
 
@@ -228,17 +366,23 @@ static void rewind_kept(struct op *op)
 static void close_kept(struct op *op)
 {
     struct kept_op *k = (struct kept_op *)op;
-    join_table_clear(&k->table);
-    join_range_clear(k->range);
-    arena_done(&k->scratch);
-    if (k->is_kept)
+    if (k->content == CACHE_ALL_KEYS)
         op_close(k->one);
+    empty_cache(k);
+    arena_done(&k->scratch);
 }
 
 const struct join_table *subquery_cache_table(const struct op *op)
 {
     const struct kept_op *k = (const struct kept_op *)op;
-    return k->is_kept ? &k->table : NULL;
+    return k->content == CACHE_EMPTY ? NULL : &k->table;
+}
+
+bool subquery_cache_covers(const struct op *op, const struct batch *keys, uint32_t row)
+{
+    const struct kept_op *k = (const struct kept_op *)op;
+    return k->content == CACHE_ALL_KEYS ||
+           (k->content == CACHE_SOME_KEYS && subquery_keys_cover(&k->covered, keys, row));
 }
 
 static const struct op_vtable kept_vtable = {next_kept, rewind_kept, close_kept,
@@ -258,6 +402,7 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
     k->plan = plan;
     arena_init(&k->scratch, x->env.account);
     k->one = k->op.child[ONE];
+    k->may_read_all = k->may_read_some = true;
     k->switch_cost_us = estimate_switch_cost(k);
     k->op.keeps_first = k->op.child[ALL]->drained = true;
     k->keys = op_alloc(x, n * sizeof *k->keys);
@@ -268,6 +413,7 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
         k->key_places[i] = i;
     }
     join_table_init(&k->table, all->n_cols, columns, k->key_types, n, &x->arena);
+    subquery_keys_init(&k->covered, x, columns, k->key_types, n);
     for (uint32_t i = 0; !rc && i < n; i++) {
         rc = program_open(x, plan_list_get(bytes, plan->keys, i), &k->keys[i], err);
         op_runs(&k->op, &k->keys[i]);

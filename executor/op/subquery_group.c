@@ -22,21 +22,36 @@ struct subquery_group {
 
 struct run {
     struct exec *x;
+    struct op *cache;
+    const struct group_demand *demand;
     struct exec_subplan *s;
     const struct plan_subplan_grouped *plan;
     const struct join_table *table;
     struct group_answers *out;
     struct batch *outer; /* The arguments and numbers of the outer rows. */
+    struct batch keys;   /* Their keys, in the arena of `outer`. */
     struct batch_list pairs;
 };
 
-bool subquery_group_is_ready(const struct op *cache, uint32_t many, uint32_t memo_rows)
+static bool should_look_ahead(const struct op *cache, const struct group_demand *demand)
 {
-    const struct subquery_group *g = cache->x->subplans[many - 1].group;
-    if (!g)
-        return subquery_cache_table(cache) != NULL;
+    return demand->needs_all_rows && subquery_cache_wants_keys(cache);
+}
+
+/* Returns whether the caller's cache of results answers the outer rows more cheaply. */
+static bool prefers_memo(const struct subquery_group *g, const struct group_demand *demand)
+{
     bool is_repetitive = g->sample_count >= SAMPLES_MIN && 2 * g->repeat_count > g->sample_count;
-    return !g->has_failed && !(is_repetitive && g->pair_count / g->outer_count >= memo_rows);
+    return is_repetitive && g->pair_count / g->outer_count >= demand->memo_rows;
+}
+
+bool subquery_group_is_ready(const struct op *cache, const struct group_demand *demand)
+{
+    const struct subquery_group *g = cache->x->subplans[demand->many - 1].group;
+    if (g && g->has_failed)
+        return false;
+    return should_look_ahead(cache, demand) ||
+           (subquery_cache_table(cache) && !(g && prefers_memo(g, demand)));
 }
 
 /* A full sort costs more for each row than the top-N sort that it replaces. */
@@ -50,17 +65,19 @@ static uint32_t limit_key_rows(const struct op *root)
     return rows < KEY_ROWS_MAX ? (uint32_t)rows : KEY_ROWS_MAX;
 }
 
-static int open_group(struct run *r, const struct op *cache, struct err *err)
+static int open_group(struct run *r, struct err *err)
 {
     const struct plan *bytes = &r->x->plan->plan;
     struct subquery_group *g = op_alloc(r->x, sizeof *g);
     uint32_t n = r->plan->keys.n;
-    const struct plan_op *all = plan_at(bytes, cache->plan->children[0], struct plan_op);
+    const struct plan_kept *kept = (const struct plan_kept *)r->cache->plan;
+    const struct plan_op *all = plan_at(bytes, kept->op.children[0], struct plan_op);
     g->keys = op_alloc(r->x, n * sizeof *g->keys);
     g->key_types = op_alloc(r->x, n * sizeof *g->key_types);
     g->key_columns = op_alloc(r->x, n * sizeof *g->key_columns);
     for (uint32_t i = 0; i < n; i++) {
-        g->key_types[i] = plan_at(bytes, all->cols, struct plan_col)[r->table->cols[i]].type_oid;
+        uint32_t column = plan_list_get(bytes, kept->columns, i);
+        g->key_types[i] = plan_at(bytes, all->cols, struct plan_col)[column].type_oid;
         g->key_columns[i] = i;
         if (program_open(r->x, plan_list_get(bytes, r->plan->keys, i), &g->keys[i], err))
             return err->code;
@@ -74,13 +91,17 @@ static int open_group(struct run *r, const struct op *cache, struct err *err)
 
 /* ---- the input ---- */
 
-/* Copies the next outer rows. Earlier runs tell how many of them one run can take. */
+/* Copies the next outer rows. Earlier runs tell how many of them one run can take, but the cache
+ * needs to see all. */
 static void copy_outer_rows(struct run *r, const struct batch *args, uint32_t from)
 {
     const struct subquery_group *g = r->s->group;
     uint64_t fitting = 1 + (uint64_t)OPTIMIZATION(subquery_group_rows) * (g->outer_count + 1) /
                                (g->pair_count + 1);
-    uint32_t n = batch_count(args) - from < fitting ? batch_count(args) - from : (uint32_t)fitting;
+    uint32_t n = batch_count(args) - from;
+    if (n > fitting && !should_look_ahead(r->cache, r->demand))
+        n = (uint32_t)fitting;
+
     struct batch *b = r->outer = batch_for(r->x, args->n_cols + 1);
     uint32_t *rows = arena_alloc(b->arena, n * sizeof *rows);
     b->n_rows = n;
@@ -93,16 +114,20 @@ static void copy_outer_rows(struct run *r, const struct batch *args, uint32_t fr
         vec_gather(&b->cols[c], &args->cols[c], rows, n, false, b->arena);
 }
 
-static int find_first_rows(struct run *r, uint32_t *firsts, struct err *err)
+static int compute_keys(struct run *r, struct err *err)
 {
     const struct subquery_group *g = r->s->group;
-    struct batch keys = *r->outer;
+    struct batch *keys = &r->keys;
     uint32_t n_ok;
-    keys.n_cols = r->plan->keys.n;
-    keys.cols = arena_array(keys.arena, struct vec, keys.n_cols);
-    if (programs_eval(r->x, g->keys, keys.n_cols, g->key_types, r->outer, keys.cols, &n_ok, err))
+    *keys = *r->outer;
+    keys->n_cols = r->plan->keys.n;
+    keys->cols = arena_array(keys->arena, struct vec, keys->n_cols);
+    if (programs_eval(r->x, g->keys, keys->n_cols, g->key_types, r->outer, keys->cols, &n_ok, err))
         return err->code;
-    return join_table_find(r->table, &keys, g->key_columns, firsts, err);
+
+    for (uint32_t k = 0; k < keys->n_cols; k++)
+        vec_flatten(&keys->cols[k], NULL, 0, keys->arena);
+    return 0;
 }
 
 static void sample_arguments(struct run *r)
@@ -145,8 +170,13 @@ static void join_rows(struct run *r, const uint32_t *firsts)
     uint32_t *outer = arena_alloc(&out->arena, (pairs_max + key_max) * sizeof *outer);
     uint32_t *cached = arena_alloc(&out->arena, (pairs_max + key_max) * sizeof *cached);
     uint16_t *sel = arena_alloc(&out->arena, r->outer->n_rows * sizeof *sel);
-    uint32_t n = 0, i = 0, known = 0;
+    uint32_t n = 0, i = 0, known = 0, uncovered = 0;
     for (; i < r->outer->n_rows && (!i || n < pairs_max); i++) {
+        if (!subquery_cache_covers(r->cache, &r->keys, i)) {
+            uncovered++;
+            continue;
+        }
+
         uint32_t row = firsts[i], end = n;
         for (; row != KEY_NONE && end - n < key_max; row = join_table_next(r->table, row)) {
             outer[end] = i;
@@ -159,7 +189,7 @@ static void join_rows(struct run *r, const uint32_t *firsts)
     }
     out->count = i;
     r->s->group->outer_count += i;
-    r->s->group->pair_count += n + (i - known) * key_max;
+    r->s->group->pair_count += n + (i - known - uncovered) * key_max;
     r->pairs.batches = arena_array(&out->arena, struct batch *, n / BATCH_ROWS + 1);
     for (uint32_t at = 0; at < n; at += BATCH_ROWS)
         add_pairs(r, outer + at, cached + at, n - at < BATCH_ROWS ? n - at : BATCH_ROWS);
@@ -214,22 +244,31 @@ static void order_rows(struct group_answers *out)
 
 static int answer_rows(struct run *r, struct err *err)
 {
+    if (compute_keys(r, err))
+        return err->code;
+    if (should_look_ahead(r->cache, r->demand) && subquery_cache_expect(r->cache, &r->keys, err))
+        return err->code;
+    r->table = subquery_cache_table(r->cache);
+    if (!r->table || prefers_memo(r->s->group, r->demand))
+        return 0;
+
     uint32_t *firsts = arena_alloc(&r->out->arena, r->outer->n_rows * sizeof *firsts);
-    if (find_first_rows(r, firsts, err))
+    if (join_table_find(r->table, &r->keys, r->s->group->key_columns, firsts, err))
         return err->code;
     join_rows(r, firsts);
     sample_arguments(r);
     return r->outer->n_sel ? run_plan(r, err) : 0;
 }
 
-int subquery_group_run(struct op *cache, uint32_t many, const struct batch *args, uint32_t from,
-                       struct group_answers *out, struct err *err)
+int subquery_group_run(struct op *cache, const struct group_demand *demand,
+                       const struct batch *args, uint32_t from, struct group_answers *out,
+                       struct err *err)
 {
     struct exec *x = cache->x;
-    struct exec_subplan *s = &x->subplans[many - 1];
-    struct run r = {x, s, (const void *)s->plan, subquery_cache_table(cache), out};
+    struct exec_subplan *s = &x->subplans[demand->many - 1];
+    struct run r = {x, cache, demand, s, (const void *)s->plan, .out = out};
     *out = (struct group_answers){0};
-    if (bug_if(!r.table, err) || (!s->group && open_group(&r, cache, err)))
+    if (!s->group && open_group(&r, err))
         return err->code;
     arena_init(&out->arena, x->env.account);
     row_store_init(&out->rows, s->root->plan->n_cols, x->env.account);
