@@ -813,8 +813,8 @@ static int plan_union_extreme(struct limited *l, const struct expr *call, struct
 
 /* Replaces *plan, which is the ordinary plan of `from`, by one that stops earlier if that is
  * cheaper. If `from` is only the part of FROM that decides the first rows, joins the rest to it. */
-static int try_reading_less(struct limited *l, struct join_node *from, struct pnode **plan,
-                            struct err *err)
+static int try_reading_less(struct limited *l, struct join_node *from,
+                            const struct cached_view *view, struct pnode **plan, struct err *err)
 {
     struct pnode *all = *plan;
     int rc = 0;
@@ -835,7 +835,7 @@ static int try_reading_less(struct limited *l, struct join_node *from, struct pn
     if (rc || nearest_is_approximate(*plan))
         return rc;
     if (*plan == all)
-        return plan_kept(l->p, l->q, l->terms, l->n_terms, plan, err);
+        return plan_kept(l->p, l->q, view, l->terms, l->n_terms, plan, err);
 
     if (!l->q->having)
         l->fallback.least_cost = price_with_rest(l, *plan);
@@ -876,9 +876,10 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
     if (rc || *out)
         return rc;
 
+    struct cached_view view = l.taken ? (struct cached_view){0} : subquery_cache_save_view(p, q);
     rc = plan_nearest(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
                       plain ? q->n_sort : 0, out, err);
-    if (rc || try_reading_less(&l, from, out, err))
+    if (rc || try_reading_less(&l, from, &view, out, err))
         return err->code;
 
     *fallback = l.fallback;

@@ -7,6 +7,7 @@
 #include "planner/opt/join_int.h"
 #include "planner/opt/node/cache_node.h"
 #include "planner/opt/node/speculation.h"
+#include "planner/opt/parameterized_path.h"
 
 enum { KEYS_MAX = 8, BYTES_MAX = 1 << 30 };
 
@@ -20,6 +21,7 @@ struct terms {
 
 struct split {
     struct planner *p;
+    const struct cached_view *view;
     struct terms all;  /* The conditions that are applied when the rows for all keys are read. */
     struct terms late; /* The conditions that are applied later, to the cached rows of one key. */
     struct expr *values[KEYS_MAX], *keys[KEYS_MAX];
@@ -88,9 +90,12 @@ static struct join_node *split_join(struct split *s, const struct join_node *j, 
     if (!j)
         return NULL;
     struct join_node *copy = arena_memdup(s->p->arena, j, sizeof *j);
-    s->is_refused |= j->is_leaf && !is_constant(s->p, s->p->b->rels[j->rel]);
-    if (j->is_leaf)
+    if (j->is_leaf) {
+        const struct rel *rel = s->p->b->rels[j->rel];
+        s->is_refused |= rel != s->view->rel && !is_constant(s->p, rel);
         return copy;
+    }
+
     bool is_inner = j->type == PLAN_JOIN_INNER;
     copy->left = split_join(s, j->left, fixed || j->type == PLAN_JOIN_FULL);
     copy->right = split_join(s, j->right, fixed || !is_inner);
@@ -118,6 +123,44 @@ static bool may_cache(const struct planner *p, const struct query *q, const stru
            p->b->n_rels <= SEARCH_MAX && !subquery_sees_changed_setting(p, q);
 }
 
+static bool reads_constant_tables(const struct planner *p, const struct join_node *j)
+{
+    if (j && j->is_leaf)
+        return is_constant(p, p->b->rels[j->rel]);
+    return !j || (reads_constant_tables(p, j->left) && reads_constant_tables(p, j->right));
+}
+
+struct cached_view subquery_cache_save_view(struct planner *p, const struct query *q)
+{
+    enum { VARYING = EXPR_HAS_OUTER | EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE | EXPR_WAITS };
+    struct rel *rel = q->n_params && q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
+    if (!rel || rel->kind != REL_SUBQUERY || !OPTIMIZATION(subquery_view_cache))
+        return (struct cached_view){0};
+
+    struct query *view = rel->query;
+    bool is_grouped = (view->has_agg || view->distinct) && !view->has_window && !view->set;
+    if (!is_grouped || view->is_barrier || !count_parameterized_tables(p, rel) ||
+        (query_traits(p->b, view) & VARYING) || !reads_constant_tables(p, view->from))
+        return (struct cached_view){0};
+    return (struct cached_view){rel, arena_memdup(p->arena, view, sizeof *view)};
+}
+
+/* Plans `from` for all keys. A view is planned without the conditions that the per-row plan has
+ * pushed into it. */
+static int plan_unkeyed(struct split *s, struct join_node *from, const struct expr_order *order,
+                        uint32_t n_order, struct pnode **out, struct err *err)
+{
+    struct rel *rel = s->view->rel;
+    if (!rel)
+        return plan_from(s->p, from, s->all.items, s->all.n, order, n_order, out, err);
+
+    struct query *keyed = rel->query;
+    rel->query = s->view->query;
+    int rc = plan_parameterized(s->p, rel, s->all.items, s->all.n, out, err);
+    rel->query = keyed;
+    return rc;
+}
+
 /* Plans the read of the rows for all keys. The rows of each key come in the same order as in the
  * per-row plan `one`. The order between keys does not matter. */
 static int plan_all(struct split *s, struct join_node *from, const struct pnode *one,
@@ -131,7 +174,7 @@ static int plan_all(struct split *s, struct join_node *from, const struct pnode 
             i < s->n_keys ? (struct expr_order){.expr = s->keys[i]} : one->order[i - s->n_keys];
     struct expr *limit = p->limit, *offset = p->offset;
     p->limit = p->offset = NULL;
-    int rc = plan_from(p, from, s->all.items, s->all.n, order, n, out, err);
+    int rc = plan_unkeyed(s, from, order, n, out, err);
     p->limit = limit;
     p->offset = offset;
     if (!rc && !node_ordered_by(*out, order, n))
@@ -152,13 +195,22 @@ static bool is_order_safe(const struct pnode *n)
 static struct pnode *make_cache_node(struct split *s, struct pnode *all, struct pnode *one)
 {
     struct planner *p = s->p;
-    struct expr **outs = arena_array(p->arena, struct expr *, one->n_outs + 1);
+    struct expr **outs = arena_array(p->arena, struct expr *, one->n_outs + s->n_keys);
     uint32_t n_outs = 0;
     for (uint32_t i = 0; i < one->n_outs; i++)
         if (node_find(all, one->outs[i]) >= 0)
             outs[n_outs++] = one->outs[i];
     one = node_project(p, one, outs, n_outs);
-    all = node_with(p, node_project(p, all, outs, n_outs), s->keys, s->n_keys);
+
+    /* A key that `all` has already computed must not be projected away and computed again. */
+    for (uint32_t i = 0; i < s->n_keys; i++) {
+        bool is_listed = false;
+        for (uint32_t k = 0; k < n_outs; k++)
+            is_listed |= expr_equal(outs[k], s->keys[i]);
+        if (!is_listed)
+            outs[n_outs++] = s->keys[i];
+    }
+    all = node_project(p, all, outs, n_outs);
 
     struct pnode *n = cache_node_new(p, all, one, s->keys, s->values, s->n_keys);
     n->terms = s->late.items;
@@ -174,10 +226,10 @@ static bool is_worth_it(struct split *s, const struct pnode *all, const struct p
            OPTIMIZATION_CHOOSES(subquery_cache, rows_a_key * ROW_GIVEN < one->cost);
 }
 
-int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uint32_t n_terms,
-              struct pnode **rows, struct err *err)
+int plan_kept(struct planner *p, const struct query *q, const struct cached_view *view,
+              struct expr **terms, uint32_t n_terms, struct pnode **rows, struct err *err)
 {
-    struct split s = {.p = p};
+    struct split s = {.p = p, .view = view};
     struct pnode *all;
     if (!may_cache(p, q, *rows) || !is_order_safe(*rows))
         return 0;

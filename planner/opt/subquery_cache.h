@@ -17,11 +17,21 @@
 /* Returns whether `q` is correlated and may depend on a setting that its statement changes. It must
  * then run for each outer row, and keep nothing from one run to the next. */
 bool subquery_sees_changed_setting(const struct planner *p, const struct query *q);
+
+/* A grouped view or subquery that is the whole FROM of a correlated subquery. */
+struct cached_view {
+    struct rel *rel;     /* NULL if there is none whose rows may be cached. */
+    struct query *query; /* Its query, before any condition of the subquery was pushed into it. */
+};
+/* Must be called before the FROM of `q` is planned, and only if `q` needs all of its rows. */
+struct cached_view subquery_cache_save_view(struct planner *p, const struct query *q);
+
 /* Adds the cached alternative to a subquery's plan. On entry, *rows is the per-row plan for the
  * FROM clause of `q` and the conditions `terms`. It is replaced by a node with both plans if
  * caching is possible and worthwhile. Returns 0 or an error code. */
-int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uint32_t n_terms,
-              struct pnode **rows, struct err *err) MUST_CHECK;
+int plan_kept(struct planner *p, const struct query *q, const struct cached_view *view,
+              struct expr **terms, uint32_t n_terms, struct pnode **rows,
+              struct err *err) MUST_CHECK;
 /* Adds the cached alternative to `one`, the plan of a join input from parameterized_path.h.
  * `terms` are the join conditions with parameters in place of the outer columns. `all` is the
  * input's ordinary plan, which must read no outer value. Returns NULL if no term is a key. */
