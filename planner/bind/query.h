@@ -226,6 +226,7 @@ struct query {
      * for. NULL: WHERE has no subqueries, which rewriting could turn into joins */
     struct expr *recheck;
     bool rewritten;
+    bool is_in_exists; /* Only its first row is needed. It is set before the rewrites. */
     bool is_barrier; /* its conditions hide rows from those of the query around it (leakproof.h) */
     bool reads_varying;  /* a WITH outside of it that changes with an enclosing query's row */
     bool reads_volatile; /* It reads a WITH query outside of it that is volatile or writes. */

@@ -5,7 +5,6 @@
 
 #include "planner/rewrite/used.h"
 
-#define INDEXED_SHARE_MAX 0.1
 #define INDEXED_RUNS_MIN 100
 /* Unlike the runs, a scan with a selective key filter uses all cores and decodes one column. */
 #define FILTERED_SCAN_SHARE 0.5
@@ -28,13 +27,12 @@ static int plan_trial(struct planner *trial, struct join_node *from, struct expr
 }
 
 /* Estimates for how many outer values the subquery would run in the scans of the tables that it
- * refers to. *share is the fraction of their rows that pass those scans. */
+ * refers to. */
 static int estimate_runs(struct planner *trial, const struct decorrelation_offer *d, double *out,
-                         double *share, struct err *err)
+                         struct err *err)
 {
     struct relset outer = relset_of(d->subquery);
     double rows = 1;
-    *share = 1;
     for (uint32_t i = 0; i < trial->b->n_rels; i++) {
         struct pnode *scan = NULL;
         if (!relset_has(&outer, i))
@@ -44,7 +42,6 @@ static int estimate_runs(struct planner *trial, const struct decorrelation_offer
             plan_trial(trial, bind_leaf(trial->b, rel), d->condition, &scan, err))
             return err->code;
         rows *= scan ? scan->rows : STAT_DEFAULT_DISTINCT;
-        *share *= scan ? scan->rows / fmax(rel_known(trial, rel)->rows, 1) : 1;
     }
     *out = exprs_distinct(trial, d->subquery->args, d->subquery->n_args, rows);
     return 0;
@@ -64,12 +61,12 @@ int judge_decorrelation(struct planner *p, const struct decorrelation_offer *d, 
     reset_used(&trial);
     mark_used(&trial, inner);
     struct pnode *one, *all;
-    double runs = 0, share;
-    if (estimate_runs(&trial, d, &runs, &share, err))
+    double runs = 0;
+    if (estimate_runs(&trial, d, &runs, err))
         return err->code;
-    /* If the scans are not selective, joins may leave far fewer runs than estimated. An index is
-     * then the safe start, and subquery_cache.h takes over if the runs are many. */
-    *is_refused = d->has_index && (share > INDEXED_SHARE_MAX || runs < INDEXED_RUNS_MIN);
+    /* Other joins may leave far fewer runs than this. The grouped subquery is then joined by its
+     * index too (parameterized_path.h). */
+    *is_refused = d->has_index && runs < INDEXED_RUNS_MIN;
     if (*is_refused)
         return 0;
     if (plan_trial(&trial, inner->from, inner->where, &one, err) ||

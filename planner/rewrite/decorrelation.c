@@ -211,15 +211,16 @@ static bool scans_for_each_key(const struct decorrelation *d)
     return !has_indexed_key(d) && has_large_table(d, OPTIMIZATION(decorrelation_rows));
 }
 
-/* Returns whether the join may be cheaper. An index is kept if a LIMIT may stop `q` early, which is
- * unlikely if its first sort key is not in the table that the subquery refers to. */
+/* Returns whether the join may be cheaper. An index is kept if a LIMIT or an EXISTS may stop `q`
+ * early, which is unlikely if its first sort key is not in the table that the subquery refers to.
+ */
 static bool is_worth_costing(const struct decorrelation *d, const struct query *q)
 {
     if (!has_indexed_key(d))
         return scans_for_each_key(d);
     struct relset outer = relset_of(d->subquery);
     struct relset sorted = q->n_sort ? relset_of(q->targets[q->sort->target].expr) : outer;
-    bool may_stop = q->limit && !q->has_agg && relset_subset(&sorted, &outer);
+    bool may_stop = (q->limit || q->is_in_exists) && !q->has_agg && relset_subset(&sorted, &outer);
     return !may_stop && !q->n_params &&
            has_large_table(d, OPTIMIZATION(indexed_decorrelation_rows));
 }

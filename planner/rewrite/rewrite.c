@@ -623,8 +623,9 @@ static int substitute_params(struct planner *p, struct query *sub, struct err *e
 static int rewrite_link(struct planner *p, const struct sub_link *link, struct err *err)
 {
     struct query *q = link->query;
+    q->is_in_exists = link->kind == PLAN_SUB_EXISTS;
     int rc = rewrite_query(p, q, err);
-    if (!rc && link->kind == PLAN_SUB_EXISTS && q->limit && !q->offset && !q->locks &&
+    if (!rc && q->is_in_exists && q->limit && !q->offset && !q->locks &&
         is_known_positive(p, q->limit))
         q->limit = NULL;
     return rc;
