@@ -460,12 +460,13 @@ static uint32_t read_subnet(const struct reader *r, const struct expr *term, str
     return 2;
 }
 
-/* Reads `subject < ANY (constant)` as a comparison with the greatest element, and so on. */
+/* Reads `subject < ANY (constant)` as a comparison with the greatest element, `subject < ALL
+ * (constant)` as one with the least, and so on. */
 static uint32_t read_any_inequality(const struct reader *r, const struct expr *term,
                                     struct bound out[2])
 {
     enum opclass_strategy op =
-        term->op == EXPR_ANY_ARRAY && !term->sub ? comparison_strategy(term) : STRATEGY_NONE;
+        term->op == EXPR_ANY_ARRAY ? comparison_strategy(term) : STRATEGY_NONE;
     const struct expr *array = op == STRATEGY_NONE || op == STRATEGY_EQ ? NULL : term->args[1];
     struct array items;
     if (!array || array->op != EXPR_CONST || array->value.null ||
@@ -473,7 +474,8 @@ static uint32_t read_any_inequality(const struct reader *r, const struct expr *t
         return 0;
 
     struct datum item, extreme = {.null = true};
-    int sign = op < STRATEGY_EQ ? 1 : -1;
+    bool is_all = term->sub;
+    int sign = (op < STRATEGY_EQ) != is_all ? 1 : -1;
     while (array_next(&items, &item))
         if (!item.null && (extreme.null || sign * type_compare(items.elem, &item, &extreme) > 0))
             extreme = item;
