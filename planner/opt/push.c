@@ -65,13 +65,31 @@ static bool lacks_exact_equality(const struct expr *e)
     return e->op == EXPR_COLUMN && !has_exact_equality(e);
 }
 
-/* The condition then sees rows that EXCEPT removes, and the arms compute fewer rows. */
+/* As in PostgreSQL, a condition that is pushed down keeps rows away from expressions that would
+ * fail on them. Such a pushdown is not optional, and none is allowed into EXCEPT. */
+static bool is_pushdown_visible(const struct planner *p, const struct query *q)
+{
+    return query_traits(p->b, q) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE);
+}
+
+static bool is_except(const struct query *q)
+{
+    return q->set == SET_EXCEPT || q->set == SET_EXCEPT_ALL;
+}
+
+/* The condition then sees rows that EXCEPT removes, and the first arm computes fewer rows. */
 static bool may_enter_except(const struct planner *p, const struct query *q,
                              const struct expr *term)
 {
-    uint32_t traits = expr_traits(term) | query_traits(p->b, (struct query *)q);
-    return OPTIMIZATION(except_pushdown) && !(traits & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE)) &&
-           !(expr_traits(term) & EXPR_HAS_SUBQUERY) && !expr_contains(term, lacks_exact_equality);
+    enum { VISIBLE_TRAITS = EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY };
+    return OPTIMIZATION(except_pushdown) && !(expr_traits(term) & VISIBLE_TRAITS) &&
+           !is_pushdown_visible(p, q->arms[0]) && !expr_contains(term, lacks_exact_equality);
+}
+
+/* The later arms of an EXCEPT only remove rows, so they can do without the condition. */
+static bool arm_gets_terms(const struct planner *p, const struct query *q, uint32_t arm)
+{
+    return !arm || !is_except(q) || !is_pushdown_visible(p, q->arms[arm]);
 }
 
 static bool term_goes_in(const struct planner *p, const struct query *q, uint32_t rel,
@@ -82,10 +100,10 @@ static bool term_goes_in(const struct planner *p, const struct query *q, uint32_
         return false;
     if (q->command != PLAN_SELECT || q->limit || q->offset || splits_groups(q, term))
         return false;
-    if ((q->set == SET_EXCEPT || q->set == SET_EXCEPT_ALL) && !may_enter_except(p, q, term))
+    if (is_except(q) && !may_enter_except(p, q, term))
         return false;
     for (uint32_t i = 0; i < q->n_arms; i++)
-        if (!term_goes_in(p, q->arms[i], rel, term, is_hidden))
+        if (arm_gets_terms(p, q, i) && !term_goes_in(p, q->arms[i], rel, term, is_hidden))
             return false;
     struct columns columns = {q, rel, true, is_hidden};
     if (!q->set)
@@ -104,7 +122,8 @@ static int push_term(struct planner *p, struct query *q, uint32_t rel, struct ex
 {
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < q->n_arms; i++)
-        rc = push_term(p, q->arms[i], rel, term, err);
+        if (arm_gets_terms(p, q, i))
+            rc = push_term(p, q->arms[i], rel, term, err);
     if (rc || q->set)
         return rc;
     struct columns columns = {q, rel, true};
@@ -127,13 +146,6 @@ static int push_term(struct planner *p, struct query *q, uint32_t rel, struct ex
     if (q->recheck)
         q->recheck = expr_and(p->arena, (struct expr *[]){q->recheck, inside}, 2);
     return 0;
-}
-
-/* As in PostgreSQL, a condition that is pushed down keeps rows away from expressions that would
- * fail on them. Such a pushdown is not optional. */
-static bool is_pushdown_visible(const struct planner *p, const struct query *q)
-{
-    return query_traits(p->b, q) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE);
 }
 
 struct spelling_search {
