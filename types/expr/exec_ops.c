@@ -52,8 +52,68 @@ static bool all_const(struct expr_exec *x, const struct program_instr *in)
 
 /* ---- GREATEST, LEAST ----------------------------------------------------------------------- */
 
+/* Returns whether all operands are integers of one width and scale, in the order of the type. */
+static bool has_integer_operands(struct expr_exec *x, const struct program_instr *in)
+{
+    const struct type_info *t = type_info(in->type);
+    const struct vec *first = exec_arg(x, in, 0);
+    bool is_ordered = t && (t->flags & TYPE_PHYS_ORDER) && t->phys == first->kind;
+    bool is_fixed_point = in->type == TYPE_NUMERIC && first->dec_scale >= 0;
+    if ((!is_ordered && !is_fixed_point) ||
+        (first->kind != PHYS_INT32 && first->kind != PHYS_INT64))
+        return false;
+
+    for (uint32_t k = 1; k < in->n_operands; k++) {
+        const struct vec *other = exec_arg(x, in, k);
+        if (other->kind != first->kind || other->dec_scale != first->dec_scale)
+            return false;
+    }
+    return true;
+}
+
+static int64_t load_integer(const struct vec *v, uint32_t row)
+{
+    uint32_t at = v->form == VEC_CONST ? 0 : row;
+    return v->kind == PHYS_INT32 ? ((const int32_t *)v->data)[at] : ((const int64_t *)v->data)[at];
+}
+
+static void find_integer_extremes(struct expr_exec *x, const struct program_instr *in)
+{
+    const struct exec_scope *s = exec_scope(x);
+    struct vec *args = x->args;
+    for (uint32_t k = 0; k < in->n_operands; k++)
+        args[k] = exec_flat_arg(x, in, k);
+    struct vec *out = exec_result(x, in, (enum phys_kind)args->kind);
+    out->dec_scale = args->dec_scale;
+
+    for (uint32_t i = 0; i < s->n; i++) {
+        uint32_t row = scope_row(s, i);
+        int64_t least = INT64_MAX, greatest = INT64_MIN;
+        for (uint32_t k = 0; k < in->n_operands; k++) {
+            if (vec_is_null(&args[k], row))
+                continue;
+            int64_t value = load_integer(&args[k], row);
+            least = value < least ? value : least;
+            greatest = value > greatest ? value : greatest;
+        }
+
+        int64_t best = in->sub ? greatest : least;
+        if (least > greatest)
+            exec_set_null(x, in, out, row);
+        else if (out->kind == PHYS_INT32)
+            ((int32_t *)out->data)[row] = (int32_t)best;
+        else
+            ((int64_t *)out->data)[row] = best;
+    }
+}
+
 int exec_minmax(struct expr_exec *x, const struct program_instr *in)
 {
+    if (OPTIMIZATION(integer_extremes) && has_integer_operands(x, in)) {
+        find_integer_extremes(x, in);
+        return 0;
+    }
+
     const struct exec_scope *s = exec_scope(x);
     struct fill f = start_fill(x, in, in->type);
     for (uint32_t i = 0; i < s->n; i++) {
