@@ -373,20 +373,27 @@ static void clear_range(uint64_t *mask, uint32_t from, uint32_t to)
     }
 }
 
+/* Consecutive runs that fail the test are cleared together. */
 static void filter_rle(const struct enc_test *t, const struct enc_chunk *c, uint64_t *mask)
 {
-    uint32_t from = 0;
+    bool is_range = is_integer_range(t);
+    uint32_t failed_from = 0, from = 0;
     for (uint32_t r = 0; r < c->count; from = c->ends[r++]) {
-        if (is_integer_range(t)) {
+        bool passes;
+        if (is_range) {
             int64_t value = (int64_t)load_le64(c->values + (size_t)r * 8);
-            if (value < t->lo || value > t->hi)
-                clear_range(mask, from, c->ends[r]);
-            continue;
+            passes = (value >= t->lo) & (value <= t->hi); /* Neither half is predictable. */
+        } else {
+            struct datum d = enc_entry(c, r); /* Runs store their values as dictionaries do. */
+            passes = enc_test_match(t, &d);
         }
-        struct datum d = enc_entry(c, r); /* Runs store their values as dictionaries do. */
-        if (!enc_test_match(t, &d))
-            clear_range(mask, from, c->ends[r]);
+
+        if (passes) {
+            clear_range(mask, failed_from, from);
+            failed_from = c->ends[r];
+        }
     }
+    clear_range(mask, failed_from, from);
 }
 
 static void filter_float64(const struct enc_test *t, const struct enc_chunk *c, uint64_t *mask)
