@@ -671,9 +671,68 @@ static uint16_t *combine_codes(const struct key_codec *codec, struct batch *b, c
     return combined;
 }
 
+/* Turns a flat vector of 64-bit values without nulls into a dictionary, unless the live rows of `b`
+ * have many different values. */
+static void encode_few_values(struct vec *v, struct batch *b)
+{
+    enum { VALUES_MAX = 128, SLOTS = 8 * VALUES_MAX };
+    uint8_t slots[SLOTS] = {0}; /* Each has a code plus one, or 0 if it is free. */
+    const int64_t *rows = v->data;
+    int64_t *values = arena_alloc(b->arena, VALUES_MAX * sizeof *values);
+    uint16_t *codes = arena_array(b->arena, uint16_t, b->n_rows);
+    uint32_t count = 0;
+    for (uint32_t i = 0, n = batch_count(b); i < n; i++) {
+        uint32_t row = batch_row(b, i), at = (uint32_t)(hash_u64((uint64_t)rows[row], 0) % SLOTS);
+        while (slots[at] && values[slots[at] - 1] != rows[row])
+            at = (at + 1) % SLOTS;
+        if (!slots[at]) {
+            if (count == VALUES_MAX)
+                return;
+            values[count++] = rows[row];
+            slots[at] = (uint8_t)count;
+        }
+        codes[row] = slots[at] - 1;
+    }
+
+    struct vec *dict = arena_memdup(b->arena, v, sizeof *v);
+    dict->data = values;
+    dict->n = count;
+    v->form = VEC_DICT;
+    v->dict = dict;
+    v->codes = codes;
+    v->data = NULL;
+}
+
+/* The canonical form of a numeric costs far more than finding it among a few fixed-point numbers.
+ * Returns a view of `b` in which such key columns are dictionaries, or `b` if it has none. */
+static struct batch *encode_numerics(const struct key_codec *codec, struct batch *b,
+                                     const uint32_t *cols)
+{
+    struct batch *view = b;
+    for (uint32_t k = 0; k < codec->n_keys; k++) {
+        struct vec *v = &view->cols[cols[k]];
+        bool is_fixed_point = codec->places[k].type == TYPE_NUMERIC && v->kind == PHYS_INT64 &&
+                              v->dec_scale >= 0 && v->form != VEC_CONST && v->form != VEC_DICT;
+        if (!is_fixed_point || batch_count(b) < OPTIMIZATION(numeric_dictionary_rows))
+            continue;
+
+        vec_flatten(&b->cols[cols[k]], b->sel, b->n_sel, b->arena);
+        if (view == b) {
+            view = arena_new(b->arena, struct batch);
+            *view = batch_view(b, b->sel, b->n_sel);
+        }
+        v = &view->cols[cols[k]];
+        *v = b->cols[cols[k]];
+        if (!v->valid)
+            encode_few_values(v, view);
+    }
+    return view;
+}
+
 int key_table_add_batch(struct key_table *table, struct batch *b, const uint32_t *cols,
                         uint32_t *entries, struct err *err)
 {
+    b = encode_numerics(table->codec, b, cols);
     uint32_t n = batch_count(b), count = count_combinations(table->codec, b, cols), n_firsts = 0;
     if (!count)
         return add_rows(table, b, cols, entries, err);
