@@ -54,10 +54,16 @@ double present_share(struct planner *p, const struct expr *key)
     return (1 - f.stats.null_frac) / f.kept;
 }
 
-/* If `referring` covers only a part of the range of `key`, assumes that the `rows` rows which the
- * query selects lie in that part as far as possible, because queries ask for data that exists. */
-static void narrow_key(struct column_facts *key, const struct column_facts *referring, double rows)
+/* If `referring` covers only a part of the range of `key`, assumes that the rows which the query
+ * selects lie in that part as far as possible, because queries ask for data that exists. The join
+ * input that has `key` has `rows` rows, which may repeat the selected rows of its table. */
+static void narrow_key(const struct planner *p, struct column_facts *key,
+                       const struct column_facts *referring, double rows)
 {
+    double selected = p->known[key->rel->number].rows_kept;
+    if (selected > 0)
+        rows = fmin(rows, selected);
+
     double share = referenced_share(key, referring);
     if (key->rel->object == referring->rel->object && key->stats.attnum == referring->stats.attnum)
         share = referring->distinct / key->distinct; /* A subquery has restricted the column. */
@@ -77,8 +83,8 @@ static double key_share(struct planner *p, const struct join_size *j, uint32_t k
     if (knows_r)
         restrict_key_facts(p, j->right_keys[k], &r);
     if (knows_l && knows_r) {
-        narrow_key(&l, &r, j->left);
-        narrow_key(&r, &l, j->right);
+        narrow_key(p, &l, &r, j->left);
+        narrow_key(p, &r, &l, j->right);
         return columns_share(&l, &r) / (l.kept * r.kept);
     }
     if (knows_l || knows_r)

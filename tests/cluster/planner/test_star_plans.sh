@@ -36,6 +36,9 @@ check "a long statement, which a worker thread plans, knows the table's size" ro
 rows=$(estimate 52)
 check "a year keeps about 12000 sales, estimated as $rows" 1 $((rows > 8000 && rows < 16000))
 check "a year without sales keeps few" 1 $(($(estimate 72) < 2000))
+rows=$(sql "$url" -c "EXPLAIN SELECT price FROM day CROSS JOIN (SELECT FROM day LIMIT 200) copies
+    LEFT JOIN sale ON day.id = day_id WHERE year = 52" | sed -n '1s/.* rows=\([0-9]*\) .*/\1/p')
+check "200 copies of its days keep about 2400000, estimated as $rows" 1 $((rows > 1600000 && rows < 3200000))
 check "a role under a policy cannot tell these years apart" "$(estimate 52 clerk)" "$(estimate 72 clerk)"
 
 check "sales are aggregated before the join" 2 \
