@@ -347,11 +347,39 @@ struct op *key_filter_target(struct op *op, uint32_t *column)
     return op && !op->in_turn ? op : NULL;
 }
 
+/* If *column of `op` is a key of an inner hash join, returns the input that does not supply it, and
+ * sets *column to the equal key of that input. Returns NULL otherwise. */
+static struct op *trace_equal_key(struct op *op, uint32_t *column)
+{
+    const struct plan_hash_join *join = (const struct plan_hash_join *)op->plan;
+    if (op->plan->kind != PLAN_OP_HASH_JOIN || join->join_type != PLAN_JOIN_INNER ||
+        !OPTIMIZATION(join_filter_equal_keys))
+        return NULL;
+
+    const struct plan *plan = &op->x->plan->plan;
+    uint32_t left_count = op->child[0]->plan->n_cols;
+    for (uint32_t k = 0; k < join->left_keys.n; k++) {
+        uint32_t left = plan_list_get(plan, join->left_keys, k);
+        uint32_t right = plan_list_get(plan, join->right_keys, k);
+        if (*column != left && *column != left_count + right)
+            continue;
+        bool is_left = *column == left;
+        *column = is_left ? right : left;
+        return op->child[is_left];
+    }
+    return NULL;
+}
+
 static void visit_branches(struct op *op, uint32_t column, uint32_t depth,
                            key_filter_visit_fn *visit, void *ctx)
 {
     enum { DEPTH_MAX = 64 };
     while (op && !op->in_turn && !takes_filters(op)) {
+        uint32_t equal_column = column;
+        struct op *other = depth < DEPTH_MAX ? trace_equal_key(op, &equal_column) : NULL;
+        if (other)
+            visit_branches(other, equal_column, depth + 1, visit, ctx);
+
         if (op->plan->kind == PLAN_OP_APPEND && depth < DEPTH_MAX) {
             visit_branches(op->child[1], column, depth + 1, visit, ctx);
             op = op->child[0];

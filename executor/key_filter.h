@@ -66,8 +66,8 @@ void key_filter_rank(const struct key_filter *filter, const struct vec *keys, ui
  * only the rows of `op` with those values. Returns the scan and sets *column to the scan's column
  * number, or returns NULL if there is no such scan. */
 struct op *key_filter_target(struct op *op, uint32_t *column);
-/* Like key_filter_target, but also follows every branch of an APPEND, and calls `visit` for each
- * scan that it finds. */
+/* Like key_filter_target, but also follows every branch of an APPEND, and both inputs of an inner
+ * hash join on the column. Calls `visit` for each scan that it finds. */
 typedef void key_filter_visit_fn(void *ctx, struct op *scan, uint32_t column);
 void key_filter_visit_targets(struct op *op, uint32_t column, key_filter_visit_fn *visit,
                               void *ctx);
