@@ -234,6 +234,26 @@ void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t
     b->sel = sel;
 }
 
+void key_filter_keep_admitted(const struct key_filter *filter, struct batch *b, uint32_t column)
+{
+    key_filter_apply(filter, b, column);
+    const struct vec *v = &b->cols[column];
+    if (filter->exact || v->kind != filter->kind)
+        return;
+
+    /* A hashed bitmap passes some keys that the storage layer has rejected by the bounds. */
+    uint16_t *sel = arena_alloc(b->arena, batch_count(b) * sizeof *sel);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < batch_count(b); i++) {
+        uint32_t row = batch_row(b, i);
+        int64_t value = value_at(v->data, row, phys_width[v->kind]);
+        sel[kept] = (uint16_t)row;
+        kept += value >= filter->min && value <= filter->max;
+    }
+    b->sel = sel;
+    b->n_sel = kept;
+}
+
 INLINED void rank_rows(struct key_filter filter, const void *data, const uint16_t *sel, uint32_t n,
                        uint32_t *ranks, size_t width)
 {
@@ -380,6 +400,9 @@ static void visit_branches(struct op *op, uint32_t column, uint32_t depth,
         if (other)
             visit_branches(other, equal_column, depth + 1, visit, ctx);
 
+        if (op->plan->kind == PLAN_OP_AGGREGATE && trace_groups(op, &(uint32_t){column}))
+            visit(ctx, op, column);
+
         if (op->plan->kind == PLAN_OP_APPEND && depth < DEPTH_MAX) {
             visit_branches(op->child[1], column, depth + 1, visit, ctx);
             op = op->child[0];
@@ -394,4 +417,17 @@ static void visit_branches(struct op *op, uint32_t column, uint32_t depth,
 void key_filter_visit_targets(struct op *op, uint32_t column, key_filter_visit_fn *visit, void *ctx)
 {
     visit_branches(op, column, 0, visit, ctx);
+}
+
+static void add_scanned_rows(void *total, struct op *op, uint32_t column)
+{
+    if (takes_filters(op))
+        *(double *)total += 1 + (double)op->plan->work.scanned;
+}
+
+double key_filter_estimate_tests(struct op *op, uint32_t column)
+{
+    double rows = 0;
+    visit_branches(op, column, 0, add_scanned_rows, &rows);
+    return rows;
 }

@@ -55,6 +55,8 @@ struct datum key_filter_bound(const struct key_filter *filter, bool upper);
 bool key_filter_admits(const struct key_filter *filter, const struct datum *key);
 /* Removes the rows that fail the filter from the batch's selection. Flattens the tested column. */
 void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t column);
+/* Acts as key_filter_apply, but also removes the rows outside the bounds. */
+void key_filter_keep_admitted(const struct key_filter *filter, struct batch *b, uint32_t column);
 /* Maps `n` keys of a flat vector to their ranks in an exact filter. A rank is less than
  * filter->n_keys, or is KEY_NONE for a null or absent key. The i-th key is in row first + sel[i],
  * or in row first + i if `sel` is NULL. */
@@ -67,9 +69,12 @@ void key_filter_rank(const struct key_filter *filter, const struct vec *keys, ui
  * number, or returns NULL if there is no such scan. */
 struct op *key_filter_target(struct op *op, uint32_t *column);
 /* Like key_filter_target, but also follows every branch of an APPEND, and both inputs of an inner
- * hash join on the column. Calls `visit` for each scan that it finds. */
+ * hash join on the column. Calls `visit` for each scan that it finds, and for each aggregation on
+ * the way (op/aggregate.h). */
 typedef void key_filter_visit_fn(void *ctx, struct op *scan, uint32_t column);
 void key_filter_visit_targets(struct op *op, uint32_t column, key_filter_visit_fn *visit,
                               void *ctx);
+/* Returns about how many rows those scans would test, or 0 if there is no such scan. */
+double key_filter_estimate_tests(struct op *op, uint32_t column);
 
 #endif

@@ -12,6 +12,8 @@
  * is divided between morsels, each morsel has complete groups. A worker then aggregates one morsel
  * at a time in a small table and passes the results on. Nothing is merged or kept.
  */
+#include "executor/op/aggregate.h"
+
 #include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/admit_queue.h"
@@ -23,6 +25,11 @@
 #include "executor/parallel_tasks.h"
 
 enum { GRANT_BYTES_FIRST = 4 * 1024 * 1024, STAGE_BATCHES_MAX = 64 };
+
+struct group_filter {
+    const struct key_filter *keys;
+    uint32_t column;
+};
 
 struct aggregate_op {
     struct op op;
@@ -36,6 +43,7 @@ struct aggregate_op {
     uint64_t pause_bytes; /* The worker pauses when its memory demand exceeds this. */
     bool has_input_ended;
     struct agg_stage *current; /* The stage that is being read. Those before it are empty. */
+    struct buf filters;        /* An array of struct group_filter. */
 };
 
 /* ---- passing rows to stages ---- */
@@ -444,6 +452,22 @@ static int read_stage(struct aggregate_op *a, uint32_t rows_max, struct batch **
     return 0;
 }
 
+void aggregate_add_filter(struct op *op, uint32_t column, const struct key_filter *filter)
+{
+    struct group_filter added = {filter, column};
+    buf_put(&((struct aggregate_op *)op)->filters, &added, sizeof added);
+}
+
+/* A parallel worker uses the filters of the statement's own operator. */
+static void drop_filtered_groups(const struct op *op, struct batch *groups)
+{
+    const struct op *original = op_original(op);
+    const struct buf *list = &((const struct aggregate_op *)(original ? original : op))->filters;
+    const struct group_filter *filters = (const struct group_filter *)list->data;
+    for (size_t i = 0; i < list->len / sizeof *filters && batch_count(groups); i++)
+        key_filter_keep_admitted(filters[i].keys, groups, filters[i].column);
+}
+
 static int next_aggregate(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct aggregate_op *a = (struct aggregate_op *)op;
@@ -456,6 +480,8 @@ static int next_aggregate(struct op *op, uint32_t rows_max, struct batch **out, 
         else
             break;
     }
+    if (*out)
+        drop_filtered_groups(op, *out);
     return rc;
 }
 
@@ -465,6 +491,7 @@ static void rewind_aggregate(struct op *op)
     for (; a->current; a->current = a->current->next)
         hash_agg_clear(&a->current->agg);
     agg_runs_clear(&a->runs);
+    buf_done(&a->filters);
     a->summary.omitted_rows = 0;
     a->instances = NULL;
     a->has_input_ended = false;

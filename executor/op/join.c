@@ -126,18 +126,12 @@ static void pass_on_filters(struct join_op *j)
                                      &j->table->filters[k]);
 }
 
-static void add_scanned_rows(void *total, struct op *scan, uint32_t column)
-{
-    *(double *)total += (double)scan->plan->work.scanned;
-}
-
 /* The plan's rows are those that the filters leave; they are asked of all that a scan reads. */
 static double estimate_rows_probed(const struct join_op *j)
 {
     double rows = (double)j->op.child[LEFT]->plan->rows_est;
     for (uint32_t k = 0; k < j->n_keys && drops_left(j); k++) {
-        double scanned = 0;
-        key_filter_visit_targets(j->op.child[LEFT], j->cols[LEFT][k], add_scanned_rows, &scanned);
+        double scanned = key_filter_estimate_tests(j->op.child[LEFT], j->cols[LEFT][k]);
         rows = scanned > rows ? scanned : rows;
     }
     return rows;

@@ -12,6 +12,7 @@
 #include "executor/exec_int.h"
 #include "executor/fragment.h"
 #include "executor/op/append_prefetch.h"
+#include "executor/op/aggregate.h"
 #include "executor/op/exchange.h"
 #include "executor/op/topn_threshold.h"
 #include "storage/kv_lock_ahead.h"
@@ -565,6 +566,10 @@ void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *fi
 {
     if (op->plan->kind == PLAN_OP_EXCHANGE) {
         exchange_add_filter(op, column, filter);
+        return;
+    }
+    if (op->plan->kind == PLAN_OP_AGGREGATE) {
+        aggregate_add_filter(op, column, filter);
         return;
     }
     struct scan_op *s = (struct scan_op *)op;

@@ -20,18 +20,10 @@ void subquery_keys_clear(struct subquery_keys *keys)
         key_filter_done(&keys->filters[k], keys->account);
 }
 
-static void add_scanned_rows(void *total, struct op *scan, uint32_t column)
-{
-    *(double *)total += 1 + (double)scan->plan->work.scanned;
-}
-
 /* Returns about how many rows a filter on the key column `k` would test, or 0 if there is none. */
 static double estimate_tested_rows(const struct subquery_keys *keys, struct op *all, uint32_t k)
 {
-    double rows = 0;
-    if (key_filter_suits(keys->types[k]))
-        key_filter_visit_targets(all, keys->columns[k], add_scanned_rows, &rows);
-    return rows;
+    return key_filter_suits(keys->types[k]) ? key_filter_estimate_tests(all, keys->columns[k]) : 0;
 }
 
 bool subquery_keys_may_filter(const struct subquery_keys *keys, struct op *all)
