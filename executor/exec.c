@@ -130,6 +130,11 @@ int op_new(struct exec *x, const struct plan_op *plan, size_t bytes, const struc
         op->pure &= op->child[i]->pure;
         op->in_turn |= op->child[i]->in_turn;
     }
+    const struct op *original = op_original(op);
+    if (original) { /* Each parallel worker gets the whole budget. */
+        op->is_metered = original->is_metered;
+        op->rows_left = original->rows_left;
+    }
     x->ops[plan->id] = op;
     *out = op;
     return 0;
@@ -364,14 +369,14 @@ static uint64_t limit_batch_rows(const struct op *op)
     return fitting >= 1 && fitting < (double)rows ? (uint64_t)fitting : rows;
 }
 
-/* Fails if a metered operator has no rows left. Its page trial catches the error. */
+/* Fails if a metered operator has no rows left. The operator that set the meter catches the error. */
 static int check_meter(struct op *op, struct err *err)
 {
     if (op->rows_left > 0)
         return 0;
 
     op->is_over_budget = true;
-    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the plan for a page has exceeded its budget");
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a plan on trial has exceeded its budget");
 }
 
 int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)

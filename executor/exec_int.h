@@ -78,7 +78,7 @@ struct op {
     bool rows_suffice;      /* and surely */
     struct batch *pending;  /* overproduced: the rest of it */
     bool failed;            /* stop is raised at the next call */
-    bool is_metered;        /* A page trial has set rows_left (op/page_trial.h). */
+    bool is_metered;        /* A page trial or a subquery's cache has set rows_left. */
     bool is_over_budget;    /* It was asked for rows when none were left. */
     int32_t rows_left;
     struct err *stop;

@@ -7,6 +7,9 @@
  * plans. If the rows do not fit in memory, or if computing one fails, the operator continues with
  * the single-key plan.
  *
+ * A join can return far more rows than estimated for a key that the query never asks for. The read
+ * is then given up, and repeated with a larger budget once the single runs have paid for that.
+ *
  * A caller that has a batch of outer rows announces their keys. The operator then counts those runs
  * before they happen, and has a third choice: to read the rows of only these keys, with one
  * filtered scan (subquery_keys.h). A later key that this read did not cover is treated as if there
@@ -43,6 +46,9 @@ enum { TRIAL_RUNS = 2 };
  * pairs of a join, which follows many chains at once. */
 enum { PAIR_WEIGHT = 8 };
 
+/* A join may return this many times its estimated rows. Budgets also grow by this factor. */
+enum { BUDGET_FACTOR = 4 };
+
 enum cache_content { CACHE_EMPTY, CACHE_SOME_KEYS, CACHE_ALL_KEYS };
 
 struct kept_op {
@@ -57,11 +63,13 @@ struct kept_op {
     struct op *one;
     enum cache_content content;
     struct subquery_keys covered;
-    bool may_read_all, may_read_some; /* Each kind of read is given up after its first failure. */
+    bool may_read_all, may_read_some; /* A kind of read is given up after a failure. */
     /* The estimated costs of the single-key runs and of the filtered reads so far. Once their sum
      * reaches switch_cost_us, the rows of all keys are read. */
     double runs_us, reads_us, switch_cost_us;
+    double budget_factor;
     uint64_t run_count, read_count;
+    bool was_over_budget; /* It describes the last read. */
     bool has_new_runs; /* The single-key plan has run since keys were last announced. */
     /* The remaining fields describe the current run of the subquery. */
     bool is_started, is_by_one, uses_range;
@@ -126,6 +134,23 @@ static void empty_cache(struct kept_op *k)
     k->content = CACHE_EMPTY;
 }
 
+/* Limits the rows of each join below `op` that runs once. */
+static void meter_joins(struct op *op, double factor)
+{
+    for (; op; op = op->child[0]) {
+        uint16_t kind = op->plan->kind;
+        if (kind == PLAN_OP_HASH_JOIN || kind == PLAN_OP_NESTED_JOIN ||
+            kind == PLAN_OP_LOOKUP_JOIN) {
+            double rows = factor * ((double)op->plan->rows_est +
+                                    (double)OPTIMIZATION(subquery_cache_spare_rows));
+            op->is_metered = rows < INT32_MAX;
+            op->rows_left = op->is_metered ? (int32_t)rows : 0;
+        }
+        if (kind != PLAN_OP_APPLY)
+            meter_joins(op->child[1], factor);
+    }
+}
+
 /* Adds the rows of the plan for all keys to the table. Clears *is_complete if they do not fit, or
  * if computing one fails. */
 static int read_rows(struct kept_op *k, bool *is_complete, struct err *err)
@@ -140,6 +165,7 @@ static int read_rows(struct kept_op *k, bool *is_complete, struct err *err)
             return rc;
         if (rc)
             err_clear(err);
+        k->was_over_budget = rc == ERR_PROGRAM_LIMIT_EXCEEDED;
         *is_complete = !rc;
         if (!b)
             break;
@@ -158,6 +184,8 @@ static int fill_cache(struct kept_op *k, const struct batch *keys, struct err *e
     struct op *all = k->op.child[ALL];
     empty_cache(k);
     op_rewind(all);
+    meter_joins(all, k->budget_factor);
+    k->was_over_budget = false;
     if (keys)
         subquery_keys_filter(&k->covered, all, keys);
 
@@ -178,8 +206,13 @@ static int fill_cache(struct kept_op *k, const struct batch *keys, struct err *e
 
 static int keep_all(struct kept_op *k, struct err *err)
 {
-    k->may_read_all = false;
     int rc = fill_cache(k, NULL, err);
+    /* Another limit than the budget ends the attempts too, once the budget is unlimited. */
+    k->may_read_all = k->was_over_budget && k->budget_factor < INT32_MAX;
+    if (k->may_read_all) {
+        k->budget_factor *= BUDGET_FACTOR;
+        k->switch_cost_us *= BUDGET_FACTOR;
+    }
     if (k->content == CACHE_ALL_KEYS) {
         op_close(k->op.child[ALL]);
         k->op.child[ALL] = k->op.child[ONE] = NULL;
@@ -252,8 +285,10 @@ int subquery_cache_expect(struct op *op, const struct batch *keys, struct err *e
     k->read_count++;
     int rc = fill_cache(k, keys, err);
     /* The rows of all keys would not fit, or would fail, too. */
-    if (k->content == CACHE_EMPTY)
-        k->may_read_some = k->may_read_all = false;
+    if (k->content == CACHE_EMPTY) {
+        k->may_read_some = false;
+        k->may_read_all &= k->was_over_budget;
+    }
     return rc;
 }
 
@@ -403,6 +438,7 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
     arena_init(&k->scratch, x->env.account);
     k->one = k->op.child[ONE];
     k->may_read_all = k->may_read_some = true;
+    k->budget_factor = BUDGET_FACTOR;
     k->switch_cost_us = estimate_switch_cost(k);
     k->op.keeps_first = k->op.child[ALL]->drained = true;
     k->keys = op_alloc(x, n * sizeof *k->keys);

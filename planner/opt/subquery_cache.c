@@ -139,7 +139,8 @@ struct cached_view subquery_cache_save_view(struct planner *p, const struct quer
 
     struct query *view = rel->query;
     bool is_grouped = (view->has_agg || view->distinct) && !view->has_window && !view->set;
-    if (!is_grouped || view->is_barrier || !count_parameterized_tables(p, rel) ||
+    /* A set-returning function could produce any number of rows for a key that is never used. */
+    if (!is_grouped || view->has_srf || view->is_barrier || !count_parameterized_tables(p, rel) ||
         (query_traits(p->b, view) & VARYING) || !reads_constant_tables(p, view->from))
         return (struct cached_view){0};
     return (struct cached_view){rel, arena_memdup(p->arena, view, sizeof *view)};
