@@ -369,7 +369,7 @@ static uint64_t limit_batch_rows(const struct op *op)
     return fitting >= 1 && fitting < (double)rows ? (uint64_t)fitting : rows;
 }
 
-/* Fails if a metered operator has no rows left. The operator that set the meter catches the error. */
+/* Fails if a metered operator has no rows left. Whoever set the meter catches the error. */
 static int check_meter(struct op *op, struct err *err)
 {
     if (op->rows_left > 0)

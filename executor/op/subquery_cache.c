@@ -70,7 +70,7 @@ struct kept_op {
     double budget_factor;
     uint64_t run_count, read_count;
     bool was_over_budget; /* It describes the last read. */
-    bool has_new_runs; /* The single-key plan has run since keys were last announced. */
+    bool has_new_runs;    /* The single-key plan has run since keys were last announced. */
     /* The remaining fields describe the current run of the subquery. */
     bool is_started, is_by_one, uses_range;
     struct arena scratch; /* It holds the key and its bounds. */
