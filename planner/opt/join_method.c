@@ -115,6 +115,22 @@ static bool has_fixed_part(const struct lookup_way *w)
     return false;
 }
 
+/* Estimates the rows of one lookup whose keys are the same for all outer rows. Such a key may be
+ * far more frequent than the average. Returns 0 if a key comes from the outer row. */
+static double rows_of_fixed_key(struct planner *p, const struct unit *r, const struct lookup_way *w)
+{
+    for (uint32_t k = 0; k < w->n_keys; k++)
+        if (expr_traits(w->keys[k]) & EXPR_HAS_COLUMN)
+            return 0;
+
+    struct expr **used = arena_array(p->arena, struct expr *, r->n_terms + 1);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < r->n_terms; i++)
+        if (w->consumed[i])
+            used[count++] = r->terms[i];
+    return count == w->n_keys ? rel_known(p, r->rel)->rows * terms_selectivity(p, used, count) : 0;
+}
+
 static struct pnode *lookup_join(struct planner *p, const struct unit *l, const struct unit *r,
                                  struct expr **terms, uint32_t n_terms, double rows, uint8_t type)
 {
@@ -144,6 +160,8 @@ static struct pnode *lookup_join(struct planner *p, const struct unit *l, const 
         if (type == PLAN_JOIN_INNER && !w->unique)
             node->scanned = fmax(node->scanned, rows * rel_known(p, r->rel)->rows / r->node->rows *
                                                     !has_fixed_part(w));
+        if (!w->unique)
+            node->scanned = fmax(node->scanned, l->node->rows * rows_of_fixed_key(p, r, w));
         /* A LEFT JOIN that multiplies its rows must have found at least the additional ones. */
         if (type == PLAN_JOIN_LEFT && !w->unique)
             node->scanned = fmax(node->scanned, rows - l->node->rows);
