@@ -14,6 +14,7 @@ enum {
     REPEAT_TIME_FACTOR = 50, /* Repeated comparisons lose about one part in this many. */
     PLANNING_US = 2000,      /* About what the search for a fallback may take. */
     LOST_TRIALS_MIN = 4,
+    COLD_FACTOR_MAX = 4, /* Reads from disk explain at most this factor of the CPU time. */
 };
 
 #define SLOWER 1.2f
@@ -137,10 +138,14 @@ static enum candidate_kind choose_start(const struct plan_trial *trial,
     if (better != CANDIDATE_KINDS)
         return better;
 
-    /* The fallback is tried for values for which the first plan is known to be slow. */
+    /* The fallback is tried for values for which the first plan is known to be slow. A call that
+     * cannot restart has no limit, so it must reckon with the fallback's longest recent time. */
     const struct trial_candidate *fallback = &trial->candidates[CANDIDATE_FALLBACK];
-    float hoped_us = fallback->run_count ? fastest_us(fallback) : trial->expected_us;
-    bool is_promising = other.kind == TIME_COLD || SLOWER * fmaxf(hoped_us, other.us) < first.us;
+    float hoped_us =
+        call->may_restart && fallback->run_count ? fastest_us(fallback) : find_fallback_us(trial);
+    bool may_warm_up =
+        other.kind == TIME_COLD && (call->may_restart || other.us < COLD_FACTOR_MAX * first.us);
+    bool is_promising = may_warm_up || SLOWER * fmaxf(hoped_us, other.us) < first.us;
     if (first.kind > TIME_COLD && is_promising)
         return CANDIDATE_FALLBACK;
     return first.kind != TIME_EXACT && suits_all_values(trial, call) ? CANDIDATE_FALLBACK

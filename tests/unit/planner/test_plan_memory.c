@@ -222,6 +222,23 @@ static void test_slow_fallback_runs_once(void **state)
     }
 }
 
+static void test_call_without_restart_remembers_the_slow_run(void **state)
+{
+    for (int is_cold = 0; is_cold < 2; is_cold++) {
+        struct statement *s = start(false);
+        for (uint32_t id = 1; id <= 4; id++)
+            assert_in_range(count_starts(s, 3, make_value(id, 10000, 2000), FALLBACK), 1, 3);
+
+        uint32_t slow_count = 0;
+        for (uint32_t id = 11; id <= 16; id++) {
+            struct value common = make_value(id, 10000, 250000);
+            common.ends[FALLBACK] = is_cold ? TIME_COLD : TIME_EXACT;
+            slow_count += count_starts(s, 3, common, FALLBACK);
+        }
+        assert_int_equal(slow_count, 1);
+    }
+}
+
 static void test_cold_run_does_not_decide(void **state)
 {
     struct statement *s = start(false);
@@ -365,6 +382,7 @@ int main(void)
         cmocka_unit_test(test_saving_needs_a_finished_run),
         cmocka_unit_test(test_reported_times_belong_to_the_same_values),
         cmocka_unit_test(test_slow_fallback_runs_once),
+        cmocka_unit_test(test_call_without_restart_remembers_the_slow_run),
         cmocka_unit_test(test_cold_run_does_not_decide),
         cmocka_unit_test(test_write_uses_the_fallback_for_new_values_unless_it_stops_early),
         cmocka_unit_test(test_fallback_near_the_best_case_suits_all_values),
