@@ -79,7 +79,8 @@ static bool read_keys(struct planner *p, const struct query *q, struct keys *k)
         uint32_t traits = expr_traits(terms[i]);
         if (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
             return false;
-        if (!(traits & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
+        bool is_safe = !(traits & EXPR_FALLIBLE) || may_speculate(terms[i]);
+        if (is_safe && !(traits & EXPR_HAS_OUTER))
             k->rest[k->n_rest++] = terms[i];
         else if ((traits & EXPR_FALLIBLE) || !read_key(p, q, terms[i], k))
             k->needs_recheck = true;

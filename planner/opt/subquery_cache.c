@@ -5,6 +5,7 @@
 #include "base/config/optimization.h"
 #include "planner/bind/leakproof.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/access_term.h"
 #include "planner/opt/node/cache_node.h"
 #include "planner/opt/node/speculation.h"
 #include "planner/opt/parameterized_path.h"
@@ -52,6 +53,13 @@ static bool read_key(struct split *s, struct expr *term)
     return true;
 }
 
+/* An invalid pattern fails for any key, and the single-key plan then decides about the error. */
+static bool may_fail_for_one_key(const struct expr *term)
+{
+    const struct expr *tested = matches_fixed_pattern(term) ? term->args[0] : term;
+    return (expr_traits(tested) & EXPR_FALLIBLE) && !may_speculate(tested);
+}
+
 /* Returns true if the condition `term` can be applied while the subquery's rows for all keys are
  * read into the cache. Otherwise records it as a key equality, or as a condition for the cached
  * rows of one key (`late`), and returns false. The cache includes rows that the query might never
@@ -60,7 +68,7 @@ static bool split_term(struct split *s, struct expr *term)
 {
     uint32_t traits = expr_traits(term);
     s->is_refused |= (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) != 0;
-    bool is_for_all_keys = !(traits & (EXPR_HAS_OUTER | EXPR_FALLIBLE));
+    bool is_for_all_keys = !(traits & EXPR_HAS_OUTER) && !may_fail_for_one_key(term);
     if (!is_for_all_keys && !(traits & (EXPR_WAITS | EXPR_HAS_HOST)) && read_key(s, term))
         return false;
     /* A policy that is applied late must not be overtaken by a condition that can reveal rows. */

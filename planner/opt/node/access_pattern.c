@@ -47,6 +47,11 @@ static enum pattern_kind classify(const struct expr *term)
     }
 }
 
+bool matches_fixed_pattern(const struct expr *term)
+{
+    return classify(term) != NO_PATTERN && !(expr_traits(term->args[1]) & EXPR_HAS_COLUMN);
+}
+
 enum plan_bound_form find_pattern_form(const struct expr *term)
 {
     static const uint8_t forms[REGEX_IGNORING_CASE + 1] = {

@@ -81,6 +81,8 @@ bool find_pattern_range(struct planner *p, const struct expr *term, struct patte
 /* Works like find_pattern_range for x in `lower(x) LIKE pattern`, which an ILIKE becomes under a
  * locale. The prefix ends before the first letter. */
 bool find_caseless_range(struct planner *p, const struct expr *term, struct pattern_range *out);
+/* Returns whether `term` matches its first argument with the same pattern for all rows. */
+bool matches_fixed_pattern(const struct expr *term);
 /* Returns the form of the second argument of `term`, or PLAN_BOUND_VALUE unless it is a pattern
  * from which a scan can compute its bounds. */
 enum plan_bound_form find_pattern_form(const struct expr *term);

@@ -97,11 +97,26 @@ static bool find_unbounded(const struct expr *e, void *found, bool *stop)
     return true;
 }
 
+/* A LIKE fails only if its pattern ends with the escape character. */
+static bool is_safe_like(const struct expr *e)
+{
+    const struct expr *pattern = expr_bare(e->args[1]);
+    bool is_like = e->func == FN_TEXTLIKE || e->func == FN_TEXTNLIKE || e->func == FN_TEXTICLIKE ||
+                   e->func == FN_TEXTICNLIKE;
+    if (!is_like || pattern->op != EXPR_CONST || pattern->value.null)
+        return false;
+
+    const struct bytes_view *text = &pattern->value.u.bytes;
+    return !text->len || view_data(text)[text->len - 1] != '\\';
+}
+
 static bool is_safe_call(const struct expr *e)
 {
     bool is_unbounded = false;
     if (e->n_args != 2)
         return false;
+    if (is_safe_like(e))
+        return true;
     if (!is_arithmetic(e)) {
         uint32_t a = e->args[0]->type, b = e->args[1]->type;
         return e->oper && oper_strategy(e->oper) != STRATEGY_NONE &&
