@@ -19,6 +19,7 @@
  */
 #include "executor/op/subquery_cache.h"
 
+#include <assert.h>
 #include <math.h>
 
 #include "base/config/optimization.h"

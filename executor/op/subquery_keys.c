@@ -1,6 +1,8 @@
 /* subquery_keys.c: restricts the read of a subquery's cache to the keys of some outer rows. */
 #include "executor/op/subquery_keys.h"
 
+#include <assert.h>
+
 #include "base/runtime/compute.h"
 #include "executor/op/scan.h"
 
