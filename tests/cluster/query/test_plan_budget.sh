@@ -2,7 +2,8 @@
 # A query that overruns its predicted time is planned again within the same execution. The budget is
 # a millisecond here, and the slow plans take about 50 times as long.
 . "$(dirname "$0")/../support/common.sh"
-export NODES=1 CORES=2 OPTIMIZATIONS=plan_budget_us=eager,plan_budget_percent=0
+# A lookup join that hashes its table would let them finish between two reviews on a fast machine.
+export NODES=1 CORES=2 OPTIMIZATIONS=plan_budget_us=eager,plan_budget_percent=0,lookup_join_switch=off
 start_cluster "$1"
 q() { sql "$(node_url 1)" -c "$1" 2>&1 | xargs; }
 has() { sql "$(node_url 1)" -c "$2" | grep -c "$1"; }

@@ -23,6 +23,8 @@ answer=$(run 8)
 sql "$URL" -c 'CREATE INDEX misleading ON t (k)'
 shows 'the planner prefers the new index' misleading
 check 'the answer stays' "$answer" "$(run 8)"
+# On a fast machine, new values start with the earlier plan, so only repeated ones compare the two.
+check 'also for repeated values' "$answer" "$(run 8)"
 shows 'the statement goes back' 'Plan Choice: an earlier plan'
 slow=$(reverted planid_before)
 check 'the slow plan ran at most five times' 1 "$(($(index_calls) <= 5))"
