@@ -274,6 +274,13 @@ bool plan_trial_wants_proposal(const struct plan_trial *trial, float turn_us)
            trial->call_count && plan_trial_longest_us(trial) > 0 && trial->age_us >= turn_us;
 }
 
+bool plan_trial_wants_formulas(const struct plan_trial *trial, float turn_us)
+{
+    return trial && !has_fallback(trial) && !(trial->offered >> FALLBACK_FORMULAS & 1) &&
+           trial->call_count && trial->candidates[CANDIDATE_FIRST].run_count &&
+           trial->age_us >= turn_us;
+}
+
 void plan_trial_drop_fallback(struct plan_trial *trial)
 {
     trial->candidates[CANDIDATE_FALLBACK] = (struct trial_candidate){0};
@@ -471,6 +478,16 @@ static bool is_uneventful(const struct plan_trial *trial, const struct plan_run 
            locate_call(trial, run->call_id) == trial->call_count;
 }
 
+/* The plan of the formulas stays only if it clearly wins its first comparison. It would otherwise
+ * take the place of the first plan's budget, and of a better fallback. */
+static bool has_formulas_lost(const struct plan_trial *trial, enum candidate_kind better)
+{
+    const struct run_time *times = trial->calls->times;
+    bool is_clear = SLOWER * times[CANDIDATE_FALLBACK].us < times[CANDIDATE_FIRST].us;
+    return trial->origin == FALLBACK_FORMULAS && !trial->is_judged &&
+           (better == CANDIDATE_FIRST || !is_clear);
+}
+
 enum memory_change plan_memory_note(struct plan_memory *memory, const struct plan_run *run)
 {
     const struct plan_attempt *first = &run->attempts[CANDIDATE_FIRST];
@@ -501,6 +518,13 @@ enum memory_change plan_memory_note(struct plan_memory *memory, const struct pla
         better = compare_typical(trial);
     if (better == CANDIDATE_KINDS || !has_fallback(trial))
         return MEMORY_CHANGED;
+
+    if (has_formulas_lost(trial, better)) {
+        plan_trial_drop_fallback(trial);
+        trial->saved_us = 0;
+        trial->has_saving = false;
+        return MEMORY_CHANGED;
+    }
 
     bool was_judged = trial->is_judged;
     if (better != trial->winner)

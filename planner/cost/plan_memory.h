@@ -23,7 +23,13 @@ enum { TRIAL_RUNS_MAX = 5, TRIAL_CALLS_MAX = 16, TRIALS_MAX = 6, MEMORY_TEXT_BYT
 
 /* The numbers of these enums are stored. */
 enum candidate_kind { CANDIDATE_FALLBACK, CANDIDATE_FIRST, CANDIDATE_KINDS };
-enum fallback_origin { FALLBACK_RESCUE, FALLBACK_PROPOSAL, FALLBACK_EARLIER, FALLBACK_ORIGINS };
+enum fallback_origin {
+    FALLBACK_RESCUE,
+    FALLBACK_PROPOSAL,
+    FALLBACK_EARLIER,
+    FALLBACK_FORMULAS, /* The plan of `cost_model = analytic`. */
+    FALLBACK_ORIGINS
+};
 enum time_kind {
     TIME_UNKNOWN,
     TIME_COLD,     /* The run read from disk, so a second run may be much faster. */
@@ -121,6 +127,8 @@ const struct plan_trial *plan_memory_find_earlier(const struct plan_memory *memo
                                                   const struct plan_trial *trial);
 /* Returns whether the model should be asked for a plan once the calls have taken `turn_us`. */
 bool plan_trial_wants_proposal(const struct plan_trial *trial, float turn_us);
+/* Returns the same for the plan of the untrained formulas, which replaces no other fallback. */
+bool plan_trial_wants_formulas(const struct plan_trial *trial, float turn_us);
 
 struct plan_offer {
     enum fallback_origin origin;

@@ -21,7 +21,8 @@ static struct plan_change describe_change(const struct plan_trial *trial)
     if (all[CANDIDATE_FALLBACK].run_count && !is_unjudged_rescue) {
         bool has_won = trial->winner == CANDIDATE_FALLBACK;
         enum candidate_kind rival = has_won ? CANDIDATE_FIRST : CANDIDATE_FALLBACK;
-        const char *verdict = has_won && trial->origin != FALLBACK_EARLIER ? "learned" : "reverted";
+        bool is_learned = trial->origin == FALLBACK_RESCUE || trial->origin == FALLBACK_PROPOSAL;
+        const char *verdict = has_won && is_learned ? "learned" : "reverted";
         return (struct plan_change){trial->is_judged ? verdict : "testing", all[rival].plan_id,
                                     plan_trial_reported_us(trial, rival), !trial->has_saving};
     }

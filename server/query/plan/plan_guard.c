@@ -19,6 +19,8 @@ enum {
 
 _Static_assert(sizeof(struct plan_memory) <= LEARNED_VALUE_BYTES_MAX, "its encoding is no larger");
 
+#define FORMULAS_REMARK "the plan of the cost formulas, which was measured to be faster"
+
 /* ---- the store ---- */
 
 uint64_t plan_guard_store_version(const struct sql_node *node, enum learned_kind kind)
@@ -286,13 +288,16 @@ static int explain_choice(struct task *task, struct guarded_planning *g,
         return rc;
 
     if (is_fallback) {
+        if (trial && trial->origin == FALLBACK_FORMULAS)
+            g->remark = FORMULAS_REMARK;
         g->result.kind = CANDIDATE_FALLBACK;
         if (trial && trial->origin == FALLBACK_EARLIER)
             g->remark = "an earlier plan, which was measured to be faster";
         return 0;
     }
-    if (trial && trial->is_judged && trial->winner == CANDIDATE_FIRST)
-        g->remark = "the plan of the cost formulas, which was measured to be faster";
+    if (trial && trial->is_judged && trial->winner == CANDIDATE_FIRST &&
+        trial->origin != FALLBACK_FORMULAS)
+        g->remark = FORMULAS_REMARK;
     return explain_first(task, g, &first, out, err);
 }
 
@@ -365,7 +370,8 @@ static int plan_for_goal(struct task *task, struct guarded_planning *g, struct p
                               how->first_us};
         rc = plan_proposal(task, g, first, out, &is_accepted, err);
     } else {
-        j->learning.only_observes = how->goal == REPLAN_OBSERVED;
+        j->learning.ignores_scales = how->goal == REPLAN_FORMULAS;
+        j->learning.only_observes = how->goal == REPLAN_OBSERVED || how->goal == REPLAN_FORMULAS;
         j->judge.guide = how->guide;
         rc = run_planner(task, g, out, err);
     }

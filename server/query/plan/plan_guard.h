@@ -33,6 +33,7 @@ enum replanning_goal {
     REPLAN_OBSERVED, /* The first plan, with a record of its estimates. */
     REPLAN_EXACT,    /* A plan with exactly the steps of the guide. */
     REPLAN_PROPOSAL, /* A learned plan that is predicted to be clearly faster than `first`. */
+    REPLAN_FORMULAS, /* The plan of the untrained formulas. */
 };
 
 /* Asks for another plan of a statement that is running. */

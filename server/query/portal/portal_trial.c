@@ -140,6 +140,29 @@ static int offer_proposal(struct chooser *c, struct err *err)
     return 0;
 }
 
+/* Trained costs can break a near tie the wrong way, and no prediction shows that. Only a query that
+ * can restart tries the other plan, because its trial is then bounded by the first plan's time. */
+static int offer_formulas(struct chooser *c, struct err *err)
+{
+    float turn_us = c->first->planning_us * (float)OPTIMIZATION(plan_turn_factor);
+    if (!c->may_restart || !OPTIMIZATION(formula_plan_trial) ||
+        OPTIMIZATION(plan_turn_factor) == OPTIMIZATION_NEVER ||
+        !plan_trial_wants_formulas(c->trial, turn_us))
+        return 0;
+
+    struct cached_plan *plan;
+    if (plan_rival(c, (struct replanning){REPLAN_FORMULAS}, &plan, err))
+        return err->code;
+    /* A guide must be able to tell the plan from the first one. */
+    if (plan && plan->guarded->guide.id == c->first->baseline) {
+        cached_plan_unref(plan);
+        plan = NULL;
+    }
+
+    offer(c, FALLBACK_FORMULAS, plan, plan ? plan_time_predict_us(exec_plan_bytes(plan->exec)) : 0);
+    return 0;
+}
+
 /* Returns whether the calls so far have taken long enough to repay asking the model. */
 static bool is_turn_of_model(const struct chooser *c)
 {
@@ -165,6 +188,8 @@ static int decide(struct chooser *c, struct plan_choice *choice, struct err *err
     if (earlier && offer_earlier(c, earlier, err))
         return err->code;
     if ((c->trial ? is_turn_of_model(c) : is_refuted) && offer_proposal(c, err))
+        return err->code;
+    if (offer_formulas(c, err))
         return err->code;
 
     struct plan_call call = {.id = identify_call(p),
@@ -336,16 +361,19 @@ static void report_decision(struct task *task, struct session *s,
     uint64_t first_us = (uint64_t)plan_trial_longest_us(trial);
     uint64_t fallback_us = (uint64_t)plan_trial_us(trial, CANDIDATE_FALLBACK);
     bool has_won = trial->winner == CANDIDATE_FALLBACK;
-    if (trial->origin != FALLBACK_EARLIER && !has_won)
+    bool is_learned = trial->origin == FALLBACK_RESCUE || trial->origin == FALLBACK_PROPOSAL;
+    if (is_learned && !has_won)
         log_event(s->node->log, LOG_INFO, "plan_pinned",
                   LOG_U64("dispute", all[CANDIDATE_FALLBACK].guide.id),
                   LOG_I64("queryid", (int64_t)guarded->query_id),
                   LOG_TEXT("why", "the learned plan was slower than the first plan"),
                   LOG_U64("learned_us", fallback_us), LOG_U64("analytic_us", first_us));
-    if (trial->origin == FALLBACK_EARLIER && has_won)
+    if (!is_learned && has_won)
         log_event(s->node->log, LOG_INFO, "plan_reverted",
                   LOG_I64("queryid", (int64_t)guarded->query_id),
-                  LOG_TEXT("why", "the new plan was slower than an earlier one"),
+                  LOG_TEXT("why", trial->origin == FALLBACK_EARLIER
+                                      ? "the new plan was slower than an earlier one"
+                                      : "the first plan was slower than that of the formulas"),
                   LOG_I64("new_planid", (int64_t)all[CANDIDATE_FIRST].plan_id),
                   LOG_I64("earlier_planid", (int64_t)all[CANDIDATE_FALLBACK].plan_id),
                   LOG_U64("new_us", first_us), LOG_U64("earlier_us", fallback_us));

@@ -239,6 +239,27 @@ static void test_call_without_restart_remembers_the_slow_run(void **state)
     }
 }
 
+static void test_plan_of_the_formulas_stays_only_if_it_wins(void **state)
+{
+    static const float times_us[] = {2000, 8500, 200000};
+    for (int i = 0; i < 3; i++) {
+        struct statement *s = start(true);
+        struct value v = make_value(1, 9000, times_us[i]);
+        execute(s, v);
+        assert_false(plan_trial_wants_formulas(s->memory.trials, 30000));
+        assert_true(plan_trial_wants_formulas(s->memory.trials, 9000));
+
+        struct plan_offer none = {FALLBACK_PROPOSAL};
+        struct plan_offer offer = {FALLBACK_FORMULAS, &(struct plan_guide){.id = OTHER}, OTHER,
+                                   30000};
+        plan_memory_offer(&s->memory, BASELINE, &none, 0);
+        plan_memory_offer(&s->memory, BASELINE, &offer, 0);
+        assert_int_equal(count_starts(s, 30, v, FALLBACK), i == 0 ? 30 : 1);
+        assert_int_equal(s->memory.trials->candidates[FALLBACK].guide.id, i == 0 ? OTHER : 0);
+        assert_false(plan_trial_wants_formulas(s->memory.trials, 0));
+    }
+}
+
 static void test_cold_run_does_not_decide(void **state)
 {
     struct statement *s = start(false);
@@ -383,6 +404,7 @@ int main(void)
         cmocka_unit_test(test_reported_times_belong_to_the_same_values),
         cmocka_unit_test(test_slow_fallback_runs_once),
         cmocka_unit_test(test_call_without_restart_remembers_the_slow_run),
+        cmocka_unit_test(test_plan_of_the_formulas_stays_only_if_it_wins),
         cmocka_unit_test(test_cold_run_does_not_decide),
         cmocka_unit_test(test_write_uses_the_fallback_for_new_values_unless_it_stops_early),
         cmocka_unit_test(test_fallback_near_the_best_case_suits_all_values),
