@@ -67,15 +67,14 @@ function bar(label, speed,    size, color) {
     text(axis + larger(size, 0) + 5, top, sprintf("%.2f×", speed), "start", color)
 }
 
-function draw_queries(    odd, even) {
-    odd = "TPC-DS at scale 1"; even = "The same, even-numbered"
+function draw_queries() {
     start_column(12, 240)
     heading("Analytics against DuckDB, by CPU time")
     bar("TPC-H, scale 10", 1 / cell("TPC-H at scale 10 ", 2))
     bar("TPC-H, scale 1", 1 / cell("TPC-H at scale 1 ", 2))
     bar("The same, 1% of the rows updated", 1 / check(after_updates, "changed rows"))
-    bar("TPC-DS, scale 1", 1 / larger(cell(odd, 2), cell(even, 2)))
-    bar("Its worst query", 1 / larger(cell(odd, 3), cell(even, 3)))
+    bar("TPC-DS, scale 1", 1 / cell("TPC-DS at scale 1", 2))
+    bar("Its worst query", 1 / cell("TPC-DS at scale 1", 3))
     heading("10 to 24 times as much data as memory,/against PostgreSQL, by CPU time")
     bar("Sum of a column", 1 / cell("The sum of one column", 2))
     bar("Update by key", 1 / cell("An update by key", 2))
