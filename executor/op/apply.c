@@ -334,8 +334,7 @@ static int next_pairs(struct op *op, uint32_t rows_max, struct batch **out, stru
     while (!*out) {
         if (!a->left) {
             /* The inner side must not see the effects of later outer rows, such as a setting. */
-            bool is_by_row = op->child[0]->in_turn && op->child[1]->in_turn;
-            uint32_t wanted = is_by_row ? 1 : op_want(op->child[0], rows_max);
+            uint32_t wanted = op->child[0]->in_turn ? 1 : op_want(op->child[0], rows_max);
             int rc = op_next(op->child[0], wanted, &a->left, err);
             if (rc || !a->left)
                 return rc;
