@@ -3,7 +3,9 @@
 # without holding the others, and changes each row once (transactions.md, W15).
 . "$(dirname "$0")/../support/common.sh"
 use_ram_disk
-FIXED_LEADERS=1 OPTIMIZATIONS=normal,parallel_lock_groups=2,read_leases=off,run_at_leader=off start_cluster "$1"
+# A replica that has lagged during a change of leaders would pause closed snapshots, at the cost of a round trip.
+FIXED_LEADERS=1 OPTIMIZATIONS=normal,parallel_lock_groups=2,read_leases=off,run_at_leader=off,closed_snapshots=eager \
+    start_cluster "$1"
 URL=$(node_url 2)
 
 sql "$URL" -c 'ALTER SYSTEM SET preferred_leader_node = 1' \
