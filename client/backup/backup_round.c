@@ -116,6 +116,11 @@ int backup_round_ask(struct backup_round *r, struct err *err)
         }
     }
     buf_done(&request);
+
+    /* A group that is lost during a round can be left out only by a new round. */
+    r->must_restart |= rc == ERR_SYSTEM_ERROR && r->job->allows_partial && r->opened.len &&
+                       !r->file.is_partial && !r->has_lost_group;
+    r->has_lost_group |= r->must_restart && rc == ERR_SYSTEM_ERROR;
     return rc;
 }
 
@@ -449,7 +454,7 @@ static int wait_while_paused(struct backup_round *r, struct err *err)
 int backup_round_run(struct backup_round *r, struct err *err)
 {
     r->pace_percent = r->job->pace_percent;
-    const struct backup_round fresh = *r;
+    struct backup_round fresh = *r;
     for (;;) {
         int rc = open_round(r, err);
         if (!rc && !r->job->dry_run)
@@ -461,6 +466,7 @@ int backup_round_run(struct backup_round *r, struct err *err)
         if (r->is_paused && wait_while_paused(r, err))
             return err->code;
         buf_done(&r->opened);
+        fresh.has_lost_group = r->has_lost_group;
         *r = fresh;
     }
 }

@@ -28,7 +28,8 @@ struct backup_round {
     bool tolerates_groups;
     bool is_held, is_resumed;
     bool has_begun_file;
-    bool must_restart; /* The round has failed, and is to continue from its last checkpoint. */
+    bool must_restart;   /* The round has failed, and is to continue from its last checkpoint. */
+    bool has_lost_group; /* A group has failed during an attempt. Only one more attempt follows. */
     bool is_paused;
     hlc_time boot_ts; /* When the node started that opened the round. */
     uint32_t lane_count;
