@@ -145,7 +145,9 @@ static void check_silent_reader(struct forward_scene *f, bool is_copied)
 
 static void check_read_committed_query(struct forward_scene *f)
 {
+    /* A snapshot also keeps the versions that were current within the clocks' offset of it. */
     run(f, "UPDATE t SET n = 1");
+    forward_scene_pause(f, SIM_SECOND);
     forward_scene_must(f, &f->far, "BEGIN; DECLARE c CURSOR FOR SELECT sum(n) FROM t");
     forward_scene_pause(f, 2 * SIM_SECOND);
     update_rows(f);
