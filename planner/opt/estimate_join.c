@@ -54,9 +54,9 @@ double present_share(struct planner *p, const struct expr *key)
     return (1 - f.stats.null_frac) / f.kept;
 }
 
-/* If `referring` covers only a part of the range of `key`, assumes that the rows which the query
- * selects lie in that part as far as possible, because queries ask for data that exists. The join
- * input that has `key` has `rows` rows, which may repeat the selected rows of its table. */
+/* Narrows the range of `key` if `referring` covers only a part of it. Queries usually select keys
+ * that have matches, so the selected rows are assumed to lie in that part. `rows` is the row count
+ * of the join input that contains `key`, in which a selected row may occur more than once. */
 static void narrow_key(const struct planner *p, struct column_facts *key,
                        const struct column_facts *referring, double rows)
 {
