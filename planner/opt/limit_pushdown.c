@@ -247,8 +247,8 @@ static bool may_plan_again(const struct planner *p, const struct join_node *j, u
     const struct query *q = rel->query;
     if (!q->n_params)
         return !q->has_agg && !q->distinct && count_parameterized_tables(p, rel);
-    return !q->set && !q->n_ctes && !q->n_sets && !q->locks && !q->has_window &&
-           !q->reads_varying && q->from && q->from->is_leaf && may_plan_again(p, q->from, count);
+    return !q->set && !q->n_ctes && !q->n_sets && !q->locks && !q->reads_varying && q->from &&
+           q->from->is_leaf && may_plan_again(p, q->from, count);
 }
 
 /* Returns how many leading sort keys can cut off *parents, which it sets to the left side of the

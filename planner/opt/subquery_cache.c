@@ -148,10 +148,18 @@ struct cached_view subquery_cache_save_view(struct planner *p, const struct quer
     struct query *view = rel->query;
     bool is_grouped = (view->has_agg || view->distinct) && !view->has_window && !view->set;
     /* A set-returning function could produce any number of rows for a key that is never used. */
-    if (!is_grouped || view->has_srf || view->is_barrier || !count_parameterized_tables(p, rel) ||
-        (query_traits(p->b, view) & VARYING) || !reads_constant_tables(p, view->from))
+    if (!is_grouped || view->has_srf || view->is_barrier || (query_traits(p->b, view) & VARYING) ||
+        !reads_constant_tables(p, view->from))
         return (struct cached_view){0};
     return (struct cached_view){rel, arena_memdup(p->arena, view, sizeof *view)};
+}
+
+/* A table's partitions are known only once the per-row plan has been made. */
+static bool may_plan_view_again(const struct planner *p, const struct cached_view *view)
+{
+    struct rel unkeyed = *view->rel;
+    unkeyed.query = view->query;
+    return count_parameterized_tables(p, &unkeyed);
 }
 
 /* Plans `from` for all keys. A view is planned without the conditions that the per-row plan has
@@ -240,7 +248,8 @@ int plan_kept(struct planner *p, const struct query *q, const struct cached_view
 {
     struct split s = {.p = p, .view = view};
     struct pnode *all;
-    if (!may_cache(p, q, *rows) || !is_order_safe(*rows))
+    if (!may_cache(p, q, *rows) || !is_order_safe(*rows) ||
+        (view->rel && !may_plan_view_again(p, view)))
         return 0;
     struct join_node *from = split_join(&s, q->from, false);
     for (uint32_t i = 0; i < n_terms; i++)
