@@ -141,6 +141,10 @@ static uint64_t count_wanted(const struct op *op, const struct op *target, uint6
 static int64_t count_read_ahead(const struct lock_op *l, uint32_t rows_max)
 {
     const struct exec *x = l->op.x;
+    /* A function in the select list may change the next row, which must then be skipped. */
+    if (x->sees_writes && x->plan->head->command == PLAN_SELECT)
+        return 1;
+
     /* A short request means that its sender may stop, but a cursor stores its rows in steps. */
     if (!l->keeps_order || rows_max < (x->promised_rows ? 2 : BATCH_ROWS))
         return rows_max;
