@@ -52,6 +52,11 @@ float plan_trial_longest_us(const struct plan_trial *trial)
     return fmaxf(slowest_us(&trial->candidates[CANDIDATE_FIRST]), trial->unfinished_us);
 }
 
+bool plan_trial_is_learned(const struct plan_trial *trial)
+{
+    return trial->origin == FALLBACK_RESCUE || trial->origin == FALLBACK_PROPOSAL;
+}
+
 static bool has_fallback(const struct plan_trial *trial)
 {
     return trial && trial->candidates[CANDIDATE_FALLBACK].guide.id;
@@ -521,8 +526,6 @@ enum memory_change plan_memory_note(struct plan_memory *memory, const struct pla
 
     if (has_formulas_lost(trial, better)) {
         plan_trial_drop_fallback(trial);
-        trial->saved_us = 0;
-        trial->has_saving = false;
         return MEMORY_CHANGED;
     }
 

@@ -180,6 +180,8 @@ float plan_trial_us(const struct plan_trial *trial, enum candidate_kind kind);
 float plan_trial_reported_us(const struct plan_trial *trial, enum candidate_kind kind);
 /* Returns the longest recent time of the first plan, whether or not it finished. */
 float plan_trial_longest_us(const struct plan_trial *trial);
+/* Returns whether the fallback was made from learned row counts. */
+bool plan_trial_is_learned(const struct plan_trial *trial);
 /* Returns whether a trained model has lost so many trials that it should be discarded. */
 bool plan_trials_reject_model(uint32_t won_count, uint32_t lost_count);
 

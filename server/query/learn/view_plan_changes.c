@@ -21,12 +21,13 @@ static struct plan_change describe_change(const struct plan_trial *trial)
     if (all[CANDIDATE_FALLBACK].run_count && !is_unjudged_rescue) {
         bool has_won = trial->winner == CANDIDATE_FALLBACK;
         enum candidate_kind rival = has_won ? CANDIDATE_FIRST : CANDIDATE_FALLBACK;
-        bool is_learned = trial->origin == FALLBACK_RESCUE || trial->origin == FALLBACK_PROPOSAL;
-        const char *verdict = has_won && is_learned ? "learned" : "reverted";
+        const char *verdict = has_won && plan_trial_is_learned(trial) ? "learned" : "reverted";
         return (struct plan_change){trial->is_judged ? verdict : "testing", all[rival].plan_id,
                                     plan_trial_reported_us(trial, rival), !trial->has_saving};
     }
     bool has_changed = trial->former_plan_id && trial->former_plan_id != all[trial->winner].plan_id;
+    if (!has_changed && trial->has_saving && trial->origin == FALLBACK_FORMULAS)
+        return (struct plan_change){"kept"};
     return (struct plan_change){has_changed || trial->saved_us ? "replanned" : NULL,
                                 trial->former_plan_id, trial->former_us};
 }

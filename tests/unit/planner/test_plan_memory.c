@@ -257,6 +257,8 @@ static void test_plan_of_the_formulas_stays_only_if_it_wins(void **state)
         assert_int_equal(count_starts(s, 30, v, FALLBACK), i == 0 ? 30 : 1);
         assert_int_equal(s->memory.trials->candidates[FALLBACK].guide.id, i == 0 ? OTHER : 0);
         assert_false(plan_trial_wants_formulas(s->memory.trials, 0));
+        assert_true(s->memory.trials->has_saving);
+        assert_int_equal(s->memory.trials->saved_us < 0, i == 2);
     }
 }
 
