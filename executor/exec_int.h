@@ -69,6 +69,7 @@ struct op {
     bool by_row;      /* a writer: RETURNING wants each row before the next one is computed */
     bool keeps_first; /* children[0] answers the same again: not started over with its parent */
     bool stays;       /* one of its own programs needs the session: it runs in no lane */
+    bool reads_settings; /* One of its own programs may depend on the session's settings. */
     bool drained;     /* its consumer will take all its rows */
     bool lanes_tried;
     struct lanes *lanes; /* they run it, and what streams into it */

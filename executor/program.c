@@ -81,6 +81,7 @@ void op_runs(struct op *op, const struct program *p)
     op->pure &= program_pure(p);
     op->stays |= program_stays(p);
     op->in_turn |= p->exec && (p->traits & EXPR_IN_TURN);
+    op->reads_settings |= p->exec && (p->traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING));
 }
 
 bool program_stays(const struct program *p)

@@ -494,24 +494,13 @@ static int plan_and_begin(struct task *task, struct session *s, struct portal *p
     return 0;
 }
 
-int portal_open(struct task *task, struct session *s, struct portal *p, bool defers,
-                struct err *err)
+static int open_exec(struct task *task, struct session *s, struct portal *p, bool defers,
+                     struct err *err)
 {
-    int rc = plan_and_begin(task, s, p, &defers, err);
-    if (rc)
-        return rc;
-    take_view(s, p);
-    session_host_init(&p->host, s, &p->view, p->statement_us ? p->statement_us : session_clock(s));
-    struct kv_read *read = &p->read;
-    if (p->read_seq) {
-        read = arena_memdup(&p->arena, read, sizeof *read);
-        read->read_seq = p->read_seq;
-    }
-    p->host.read = read;
     struct exec_env env = {.task = task,
                            .kv = s->node->kv,
                            .txn = session_kv(s),
-                           .read = read,
+                           .read = p->host.read,
                            .params = p->params,
                            .n_params = p->n_params,
                            .host = &p->host.host,
@@ -536,7 +525,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
                            .write_foreign = foreign_wrapper_write,
                            .foreign_ctx = s,
                            .triggers = session_triggers(s)};
-    rc = exec_open(p->plan->exec, &env, &p->exec, err);
+    int rc = exec_open(p->plan->exec, &env, &p->exec, err);
     if (rc) {
         portal_release_run(task, p);
         return rc;
@@ -552,6 +541,35 @@ int portal_open(struct task *task, struct session *s, struct portal *p, bool def
     return 0;
 }
 
+int portal_open(struct task *task, struct session *s, struct portal *p, bool defers,
+                struct err *err)
+{
+    if (plan_and_begin(task, s, p, &defers, err))
+        return err->code;
+
+    take_view(s, p);
+    p->opened_stamp = s->view_state.stamp;
+    session_host_init(&p->host, s, &p->view, p->statement_us ? p->statement_us : session_clock(s));
+    struct kv_read *read = &p->read;
+    if (p->read_seq) {
+        read = arena_memdup(&p->arena, read, sizeof *read);
+        read->read_seq = p->read_seq;
+    }
+    p->host.read = read;
+    return open_exec(task, s, p, defers, err);
+}
+
+int portal_replace_plan(struct task *task, struct portal *p, struct cached_plan *take_plan,
+                        struct err *err)
+{
+    close_run(task, p);
+    portal_drop_stored(task, p);
+    cached_plan_unref(p->plan);
+    p->plan = take_plan;
+    portal_measure_plan(p->host.session, p);
+    return open_exec(task, p->host.session, p, false, err);
+}
+
 /* ---- pulling ---- */
 
 enum { WITHHELD_STEP_ROWS = 256 };
@@ -560,8 +578,10 @@ enum { WITHHELD_STEP_ROWS = 256 };
 static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, struct batch **out,
                         struct err *err)
 {
-    /* A portal that a later statement resumes takes the timeouts of that statement. */
+    /* A portal that a later statement resumes takes the settings and timeouts of that statement. */
     bool is_resumed = p->is_cursor || p->position > 0;
+    if (is_resumed)
+        session_host_refresh(&p->host);
     struct kv_txn *txn = is_resumed && s->txn.kv ? session_kv(s) : s->txn.kv;
     if (!txn || !s->retry_point || s->retry_point->portal != p)
         return auto_explain_next(p, rows_max, out, err);

@@ -83,6 +83,7 @@ struct portal {
     uint64_t affected;
     /* The session's when it was made: its parameters are no older. */
     uint64_t view_number, view_changes;
+    uint64_t opened_stamp; /* The session's view stamp when the portal was opened. */
     uint64_t number;     /* in order of creation */
     uint64_t created_us; /* wall clock; 0: made by a command */
     const char *query;
@@ -153,6 +154,9 @@ int portal_open_waiting(struct task *task, struct session *s, struct portal *p,
  * failed: that comes again. */
 int portal_open_made(struct task *task, struct session *s, struct portal *p,
                      struct cached_plan *take_plan, struct err *err) MUST_CHECK;
+/* Starts a cursor again with another plan of its query, at the same snapshot. */
+int portal_replace_plan(struct task *task, struct portal *p, struct cached_plan *take_plan,
+                        struct err *err) MUST_CHECK;
 /* Acts as retry_point_restore for work that runs a plan, which may then have to avoid an index. */
 int portal_prepare_retry(struct task *task, struct retry_point *point, struct session *s,
                          enum kv_retry retry, struct err *err) MUST_CHECK;

@@ -213,11 +213,29 @@ static void prepare_restart(struct review *r, struct cached_plan *next, double t
     budget->view_stamp = p->host.session->view_state.stamp;
 }
 
+/* Returns whether a cursor can continue with the plan `next` (invariant 4). */
+static bool suits_cursor(const struct portal *p, const struct cached_plan *next)
+{
+    uint32_t known_count, count;
+    const struct kv_schema *const *known = exec_plan_schemas(p->plan->exec, &known_count);
+    const struct kv_schema *const *schemas = exec_plan_schemas(next->exec, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t k = 0;
+        while (k < known_count && known[k]->id != schemas[i]->id)
+            k++;
+        if (k == known_count)
+            return false;
+    }
+    return p->opened_stamp == p->host.session->view_state.stamp && next->n_keys == p->plan->n_keys;
+}
+
 /* Both plans are compared by their predictions, so that an error in the price of work that they
  * have in common, such as a slow function, does not favor the new plan. */
 static int weigh(struct review *r, struct cached_plan *next)
 {
     double running_us = r->used_us;
+    if (r->portal->is_cursor && !suits_cursor(r->portal, next))
+        return 0;
     if (!r->is_forced && has_running_steps(r->portal, next))
         return 0;
     if (!r->is_forced && predict_running(r, &running_us))
@@ -338,9 +356,12 @@ static bool start_limit(struct portal *p)
 
 void portal_budget_start(struct portal *p)
 {
-    if (start_limit(p))
-        return;
+    if (!start_limit(p))
+        portal_budget_start_review(p);
+}
 
+void portal_budget_start_review(struct portal *p)
+{
     const struct cached_plan *plan = p->plan;
     uint32_t restart_count = p->budget ? p->budget->restart_count : 0;
     if (plan->budget_us <= 0 || plan->literal_typmods || restart_count == PLAN_RESTARTS_MAX)

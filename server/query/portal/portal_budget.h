@@ -11,7 +11,9 @@
  * Invariants:
  * 1. Only a query that may be abandoned (portal_may_abandon) is reviewed.
  * 2. A query restarts at most PLAN_RESTARTS_MAX times for its budget, and once for each limit.
- * 3. A query that stays within its budget is planned and executed as if it had none. */
+ * 3. A query that stays within its budget is planned and executed as if it had none.
+ * 4. A cursor keeps its snapshot, which is valid only for the tables and indexes that it was taken
+ *    for. Its new plan therefore reads no others. */
 #ifndef CAIRN_SERVER_QUERY_PORTAL_PORTAL_BUDGET_H
 #define CAIRN_SERVER_QUERY_PORTAL_PORTAL_BUDGET_H
 
@@ -56,6 +58,8 @@ uint64_t portal_budget_identify(const struct catalog_view *view, struct cached_p
 bool portal_may_abandon(const struct portal *p, const struct catalog_view *view);
 /* Sets the budget or the limit of a portal that was just opened, if its plan has one. */
 void portal_budget_start(struct portal *p);
+/* Works like portal_budget_start, but ignores the limit. */
+void portal_budget_start_review(struct portal *p);
 /* Returns whether the execution has failed because its budget or limit asks for a restart. */
 bool portal_budget_wants_restart(const struct portal *p);
 /* Returns a reference to the plan that a review has chosen. Returns NULL if there is none, or if it

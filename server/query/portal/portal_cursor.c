@@ -2,18 +2,12 @@
 #include "executor/exec_first_rows.h"
 #include "server/query/portal/portal_key.h"
 #include "server/query/portal/portal_store.h"
+#include "server/query/portal/portal_trial.h"
 #include "server/query/portal/retry_point.h"
 
 /* A cursor without SCROLL always stores its first rows. The size of its file is limited, so that a
  * long export neither pays for a copy of all rows nor competes with the log for the disk. */
 enum { FIRST_BYTES_MAX = 1 << 20, FILE_BYTES_MAX = 256 << 20 };
-
-/* A cursor computes its rows with the settings that are in effect when the first one is needed. */
-static void adopt_settings(struct portal *p)
-{
-    if (p->exec && !p->computes && !p->position && !p->stored_rows)
-        session_host_refresh(&p->host);
-}
 
 /* Before the commit that a held cursor outlives: everything it has left is stored. */
 static int hold(struct task *task, struct session *s, struct portal *p, struct err *err)
@@ -21,14 +15,16 @@ static int hold(struct task *task, struct session *s, struct portal *p, struct e
     int rc = 0;
     if (p->exec)
         exec_set_task(p->exec, task);
-    adopt_settings(p);
+    bool has_budget = portal_trial_start_cursor(s, p);
     if (!p->stores && p->position) {
         /* Rows already given can never be fetched again: the store starts behind them. */
         p->position = 0;
         p->no_scroll = true;
     }
     p->stores = true;
-    rc = portal_store_until(task, p, UINT64_MAX, err);
+    do
+        rc = portal_store_until(task, p, UINT64_MAX, err);
+    while (has_budget && portal_trial_restart_cursor(task, p, &rc, err));
     if (!rc) {
         portal_release_run(task, p);
         p->state = PORTAL_DONE;
@@ -269,8 +265,11 @@ int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t
                  struct row_target *target, struct err *err)
 {
     retry_point_note_cursor(s, p);
-    adopt_settings(p);
-    int rc = move(task, s, p, dir, count, target, err);
+    bool has_budget = portal_trial_start_cursor(s, p);
+    int rc;
+    do
+        rc = move(task, s, p, dir, count, target, err);
+    while (has_budget && portal_trial_restart_cursor(task, p, &rc, err));
     if (rc || !is_on_row(p))
         portal_key_forget(p);
     return rc;

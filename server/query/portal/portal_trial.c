@@ -37,8 +37,8 @@ static void save_memory(const struct portal *p, enum learned_kind kind, struct p
     const struct guarded_plan *guarded = p->plan->guarded;
     size_t len;
     const char *text = find_text(p, &len);
-    bool may_be_listed =
-        memory->trial_count > 1 || memory->trials->candidates[CANDIDATE_FALLBACK].guide.id;
+    bool may_be_listed = memory->trial_count > 1 || memory->trials->has_saving ||
+                         memory->trials->candidates[CANDIDATE_FALLBACK].guide.id;
     memory->query_id = guarded->query_id;
     plan_guard_save(p->host.session, kind, guarded->key, memory, may_be_listed ? text : NULL, len);
 }
@@ -295,6 +295,37 @@ int portal_trial_run(struct task *task, struct session *s, struct portal *p,
     return portal_request_restart(s, "its plan has overrun the expected time", err);
 }
 
+/* A cursor is planned again only if that gives its text the same meaning as at its declaration. The
+ * variables of a routine may have changed, or may no longer exist. */
+bool portal_trial_start_cursor(const struct session *s, struct portal *p)
+{
+    bool is_fresh = p->exec && p->state == PORTAL_OPEN && !p->position && !p->stored_rows;
+    bool has_same_meaning =
+        p->prepared && !p->prepared->composed && p->opened_stamp == s->view_state.stamp &&
+        s->view_state.settings == s->settings && s->view_state.role_oid == s->role_oid;
+    if (!is_fresh || !p->is_cursor || p->computes || !has_same_meaning)
+        return false;
+
+    portal_budget_start_review(p);
+    return true;
+}
+
+bool portal_trial_restart_cursor(struct task *task, struct portal *p, int *rc, struct err *err)
+{
+    if (!p->exec)
+        return false;
+    exec_limit_lift(p->exec);
+    if (!*rc || !exec_limit_is_exceeded(p->exec))
+        return false;
+
+    struct cached_plan *next = portal_budget_take_plan(p);
+    err_clear(err);
+    *rc = portal_replace_plan(task, p, next ? next : cached_plan_ref(p->plan), err);
+    if (!*rc)
+        portal_budget_start_review(p);
+    return !*rc;
+}
+
 /* ---- measuring ---- */
 
 static double waited_ns(const struct plan_actual *actual)
@@ -361,7 +392,7 @@ static void report_decision(struct task *task, struct session *s,
     uint64_t first_us = (uint64_t)plan_trial_longest_us(trial);
     uint64_t fallback_us = (uint64_t)plan_trial_us(trial, CANDIDATE_FALLBACK);
     bool has_won = trial->winner == CANDIDATE_FALLBACK;
-    bool is_learned = trial->origin == FALLBACK_RESCUE || trial->origin == FALLBACK_PROPOSAL;
+    bool is_learned = plan_trial_is_learned(trial);
     if (is_learned && !has_won)
         log_event(s->node->log, LOG_INFO, "plan_pinned",
                   LOG_U64("dispute", all[CANDIDATE_FALLBACK].guide.id),

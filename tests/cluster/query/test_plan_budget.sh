@@ -56,9 +56,17 @@ check 'a query under row security is rescued' '7 90000 5' "$(q "SET ROLE tenant;
 check 'and needs no rescue next time' '7 90000 5' "$(q "SET ROLE tenant; $HIDDEN") $(rescues)"
 check 'but its row counts are forgotten' 1 "$(has 'Seq Scan on parcels .* rows=30000 ' "SET ROLE tenant; EXPLAIN $HIDDEN")"
 
+cursor() { echo "DECLARE c $1 FOR SELECT sent FROM parcels WHERE $2 ORDER BY sent LIMIT 10"; }
+check 'a cursor is rescued, and keeps its snapshot' "$LATE 6" \
+    "$(q "BEGIN; $(cursor CURSOR 'arrived > promised + 1'); DELETE FROM parcels WHERE sent = 60000; FETCH ALL c") $(rescues)"
+check 'so is one that outlives its transaction' "$LATE 7" \
+    "$(sql "$(node_url 1)" -c "$(cursor 'NO SCROLL CURSOR WITH HOLD' 'arrived > 1 + promised')" -c 'FETCH ALL c' | xargs) $(rescues)"
+check 'but none after a setting has changed' "$LATE 7" \
+    "$(q "BEGIN; $(cursor CURSOR 'arrived >= promised + 1'); SET search_path = pg_catalog; FETCH ALL c") $(rescues)"
+
 stop_cluster
 OPTIMIZATIONS=plan_budget_us=off,learning_table_rows=1000,plan_trial_rows=off start_cluster "$BUILD"
-check 'rescues survive a restart' 5 "$(rescues)"
+check 'rescues survive a restart' 7 "$(rescues)"
 estimate() { sql "$(node_url 1)" -c "EXPLAIN $1" | sed -n '1s/.* rows=\([0-9]*\).*/\1/p'; }
 RARE='SELECT sent FROM parcels WHERE arrived * 4 > promised * 4'
 q "$RARE LIMIT 10" >/dev/null
