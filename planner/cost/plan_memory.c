@@ -272,18 +272,28 @@ const struct plan_trial *plan_memory_find_earlier(const struct plan_memory *memo
     return NULL;
 }
 
+static bool has_fallback_lost(const struct plan_trial *trial)
+{
+    return trial->is_judged && trial->winner == CANDIDATE_FIRST;
+}
+
 bool plan_trial_wants_proposal(const struct plan_trial *trial, float turn_us)
 {
-    bool has_lost = trial->is_judged && trial->winner == CANDIDATE_FIRST;
-    return (!has_fallback(trial) || has_lost) && !(trial->offered >> FALLBACK_PROPOSAL & 1) &&
-           trial->call_count && plan_trial_longest_us(trial) > 0 && trial->age_us >= turn_us;
+    return (!has_fallback(trial) || has_fallback_lost(trial)) &&
+           !(trial->offered >> FALLBACK_PROPOSAL & 1) && trial->call_count &&
+           plan_trial_longest_us(trial) > 0 && trial->age_us >= turn_us;
 }
 
 bool plan_trial_wants_formulas(const struct plan_trial *trial, float turn_us)
 {
-    return trial && !has_fallback(trial) && !(trial->offered >> FALLBACK_FORMULAS & 1) &&
-           trial->call_count && trial->candidates[CANDIDATE_FIRST].run_count &&
-           trial->age_us >= turn_us;
+    if (!trial)
+        return false;
+
+    /* A rescue has won for some values, so it stays even if it has lost for the latest ones. */
+    bool has_room =
+        !has_fallback(trial) || (trial->origin == FALLBACK_PROPOSAL && has_fallback_lost(trial));
+    return has_room && !(trial->offered >> FALLBACK_FORMULAS & 1) && trial->call_count &&
+           trial->candidates[CANDIDATE_FIRST].run_count && trial->age_us >= turn_us;
 }
 
 void plan_trial_drop_fallback(struct plan_trial *trial)

@@ -127,7 +127,8 @@ const struct plan_trial *plan_memory_find_earlier(const struct plan_memory *memo
                                                   const struct plan_trial *trial);
 /* Returns whether the model should be asked for a plan once the calls have taken `turn_us`. */
 bool plan_trial_wants_proposal(const struct plan_trial *trial, float turn_us);
-/* Returns the same for the plan of the untrained formulas, which replaces no other fallback. */
+/* Returns the same for the plan of the untrained formulas, which replaces no other fallback
+ * than a proposal that has lost. */
 bool plan_trial_wants_formulas(const struct plan_trial *trial, float turn_us);
 
 struct plan_offer {

@@ -262,6 +262,19 @@ static void test_plan_of_the_formulas_stays_only_if_it_wins(void **state)
     }
 }
 
+static void test_plan_of_the_formulas_follows_a_lost_proposal(void **state)
+{
+    struct statement *s = start(true);
+    struct value v = make_value(1, 9000, 200000);
+    struct plan_offer offer = {FALLBACK_PROPOSAL, &(struct plan_guide){.id = OTHER}, OTHER, 3000};
+    execute(s, v);
+    plan_memory_offer(&s->memory, BASELINE, &offer, 0);
+    assert_false(plan_trial_wants_formulas(s->memory.trials, 0));
+
+    assert_int_equal(count_starts(s, 3, v, FALLBACK), 1);
+    assert_true(plan_trial_wants_formulas(s->memory.trials, 0));
+}
+
 static void test_cold_run_does_not_decide(void **state)
 {
     struct statement *s = start(false);
@@ -407,6 +420,7 @@ int main(void)
         cmocka_unit_test(test_slow_fallback_runs_once),
         cmocka_unit_test(test_call_without_restart_remembers_the_slow_run),
         cmocka_unit_test(test_plan_of_the_formulas_stays_only_if_it_wins),
+        cmocka_unit_test(test_plan_of_the_formulas_follows_a_lost_proposal),
         cmocka_unit_test(test_cold_run_does_not_decide),
         cmocka_unit_test(test_write_uses_the_fallback_for_new_values_unless_it_stops_early),
         cmocka_unit_test(test_fallback_near_the_best_case_suits_all_values),
