@@ -10,6 +10,7 @@
 #include "executor/exec_int.h"
 #include "executor/expected_rows.h"
 #include "executor/op/append_prefetch.h"
+#include "executor/op/filter_input.h"
 #include "executor/op/group_limit.h"
 #include "executor/op/short_batch.h"
 #include "executor/op/topn_collated.h"
@@ -21,7 +22,7 @@
 struct filter_op {
     struct op op;
     struct program program;
-    struct batch *held;
+    struct filter_input input;
     bool once, passed; /* once: it is asked before the first row is */
 };
 
@@ -57,36 +58,19 @@ static int next_filter(struct op *op, uint32_t rows_max, struct batch **out, str
     }
     if (f->once)
         return op_next(op->child[0], op_want(op->child[0], rows_max), out, err);
-    if (!f->held) {
-        int rc = op_next(op->child[0], op_want(op->child[0], rows_max), &f->held, err);
-        if (rc || !f->held)
+    if (filter_input_is_empty(&f->input)) {
+        int rc = op_next(op->child[0], op_want(op->child[0], rows_max), &f->input.next, err);
+        if (rc || !f->input.next)
             return rc;
     }
-    struct batch *b = f->held;
-    uint32_t live = batch_count(b), seen;
-    const uint16_t *sel = b->sel;
-    uint32_t n_sel = b->n_sel;
-    if (program_filter(op->x, &f->program, b, op->pure ? BATCH_ROWS : rows_max, &seen, err)) {
-        op_fail_later(op, err);
-        seen = live;
-    }
-    *out = b;
-    f->held = NULL;
-    if (seen < live) {
-        *out = batch_slice(op->x, b, 0, b->n_sel);
-        b->sel = sel;
-        b->n_sel = n_sel;
-        f->held = batch_slice(op->x, b, seen, live - seen);
-        batch_destroy(b);
-    }
+    *out = filter_input_test(op, &f->program, &f->input, rows_max, err);
     return 0;
 }
 
 static void rewind_filter(struct op *op)
 {
     struct filter_op *f = (struct filter_op *)op;
-    batch_destroy(f->held);
-    f->held = NULL;
+    filter_input_clear(&f->input);
     f->passed = false;
 }
 

@@ -14,6 +14,7 @@
 #include "executor/op/aggregate.h"
 #include "executor/op/append_prefetch.h"
 #include "executor/op/exchange.h"
+#include "executor/op/filter_input.h"
 #include "executor/op/topn_threshold.h"
 #include "storage/kv_lock_ahead.h"
 #include "storage/kv_scan_narrow.h"
@@ -62,7 +63,7 @@ struct scan_op {
     struct buf bytes;
     bool empty, may_fail;
     uint32_t page_rows; /* of the next batch, while they grow under a LIMIT; 0 = all it holds */
-    struct batch *held; /* filtered up to some row only */
+    struct filter_input input;
     struct scan_filter filters[KEY_FILTERS_MAX];
     uint32_t n_filters;
     const struct kv_scan_parts *cut; /* of its own scan; in a lane, of its original's */
@@ -609,38 +610,6 @@ static void apply_filters(struct scan_op *s, struct batch *b)
     }
 }
 
-static int filter_held(struct scan_op *s, uint32_t rows_max, struct batch **out, struct err *err)
-{
-    struct batch *b = s->held;
-    uint32_t live = batch_count(b), seen;
-    if (!s->filter.exec || !live) {
-        s->held = NULL;
-        *out = b;
-        return 0;
-    }
-    const uint16_t *sel = b->sel;
-    uint32_t n_sel = b->n_sel;
-    int rc = program_filter(s->op.x, &s->filter, b, rows_max, &seen, err);
-    if (rc) {
-        op_fail_later(&s->op, err);
-        s->held = NULL;
-        *out = b;
-        return 0;
-    }
-    if (seen >= live) {
-        s->held = NULL;
-        *out = b;
-        return 0;
-    }
-    /* The rest is offered again when more is asked for. */
-    *out = batch_slice(s->op.x, b, 0, b->n_sel);
-    b->sel = sel;
-    b->n_sel = n_sel;
-    s->held = batch_slice(s->op.x, b, seen, live - seen);
-    batch_destroy(b);
-    return 0;
-}
-
 static void add_counts(struct plan_actual *a, const struct kv_scan *scan)
 {
     struct kv_scan_stats stats;
@@ -682,7 +651,7 @@ static void close_scan(struct scan_op *s)
 static int next_scan(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct scan_op *s = (struct scan_op *)op;
-    if (!s->held) {
+    if (filter_input_is_empty(&s->input)) {
         if (!s->scan) {
             int rc = open_scan(s, err);
             if (rc || s->empty)
@@ -692,39 +661,38 @@ static int next_scan(struct op *op, uint32_t rows_max, struct batch **out, struc
         s->page_rows = 4 * want + 16;
         if (s->omitted_rows && !s->n_filters)
             kv_scan_allow_summaries(s->scan);
-        int rc = kv_scan_next(op->x->env.task, s->scan, want, &s->held, err);
+        int rc = kv_scan_next(op->x->env.task, s->scan, want, &s->input.next, err);
         if (rc)
             return rc;
-        if (!s->held) {
+        if (!s->input.next) {
             if (s->omitted_rows)
                 *s->omitted_rows += kv_scan_omitted_rows(s->scan);
             close_scan(s);
             op->ended = true;
             return 0;
         }
-        apply_filters(s, s->held);
-        op->actual.asked += batch_count(s->held);
-        s->held = batch_charged(op->x, s->held);
+        apply_filters(s, s->input.next);
+        op->actual.asked += batch_count(s->input.next);
+        s->input.next = batch_charged(op->x, s->input.next);
     }
-    int rc = filter_held(s, op->pure ? BATCH_ROWS : rows_max, out, err);
-    if (!rc && s->top.heap && batch_count(*out)) {
+    *out = filter_input_test(op, &s->filter, &s->input, rows_max, err);
+    if (s->top.heap && batch_count(*out)) {
         uint32_t before = batch_count(*out);
         topn_threshold_apply(&s->top, *out);
         op->actual.key_filtered += before - batch_count(*out);
     }
-    for (uint32_t c = 0; !rc && c < (*out)->n_cols; c++)
+    for (uint32_t c = 0; c < (*out)->n_cols; c++)
         vec_decode_dictionary(&(*out)->cols[c], batch_count(*out), (*out)->arena);
-    if (!rc && OPTIMIZATION_CHOOSES(sparse_batch_compaction,
+    if (OPTIMIZATION_CHOOSES(sparse_batch_compaction,
                                     batch_count(*out) < (*out)->n_rows / SPARSE_SHARE))
         batch_close_gaps(*out);
-    return rc;
+    return 0;
 }
 
 static void rewind_scan(struct op *op)
 {
     struct scan_op *s = (struct scan_op *)op;
-    batch_destroy(s->held);
-    s->held = NULL;
+    filter_input_clear(&s->input);
     if (!op->x->env.lane_of)
         s->n_filters = s->top.keep = 0;
     close_scan(s);
