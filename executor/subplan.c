@@ -123,6 +123,8 @@ static int eval_quantified(struct op *root, bool all, struct datum *out, struct 
             out->null = seen_null;
             return rc;
         }
+
+        vec_flatten(&b->cols[0], b->sel, b->n_sel, b->arena);
         for (uint32_t i = 0; i < batch_count(b); i++) {
             struct datum d = vec_datum(&b->cols[0], batch_row(b, i));
             seen_null |= d.null;
@@ -154,6 +156,8 @@ static int eval_array(struct op *root, struct arena *arena, struct datum *out, s
         }
         if (!b)
             break;
+
+        vec_flatten(&b->cols[0], b->sel, b->n_sel, b->arena);
         for (uint32_t i = 0; rc == 0 && i < batch_count(b); i++) {
             struct datum d = vec_datum(&b->cols[0], batch_row(b, i));
             if (elem)
