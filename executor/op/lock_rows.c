@@ -142,7 +142,7 @@ static int64_t count_read_ahead(const struct lock_op *l, uint32_t rows_max)
 {
     const struct exec *x = l->op.x;
     /* A function in the select list may change the next row, which must then be skipped. */
-    if (x->sees_writes && x->plan->head->command == PLAN_SELECT)
+    if (x->sees_writes && l->n_rels && relock_skips_rewritten(l->rels))
         return 1;
 
     /* A short request means that its sender may stop, but a cursor stores its rows in steps. */

@@ -46,10 +46,11 @@ void relock_restore(const struct relock *l, struct batch *rows, uint32_t i,
         replace_value(rows, l->ctid_suffix, i, datum_bytes("", 0));
 }
 
-/* As in PostgreSQL, FOR UPDATE does not return a version that its own transaction has replaced. */
-static bool is_query(const struct relock *l)
+bool relock_skips_rewritten(const struct relock *l)
 {
-    return l->is_locking_clause && l->x->plan->head->command == PLAN_SELECT;
+    uint8_t command = l->x->plan->head->command;
+    return l->is_locking_clause &&
+           (command == PLAN_SELECT || (command == PLAN_INSERT && l->x->sees_writes));
 }
 
 static int fail_left_partition(struct err *err)
@@ -237,7 +238,7 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
                                       .mode = l->mode,
                                       .wait = l->wait,
                                       .same_row = !l->has_locked_input,
-                                      .skips_rewritten = is_query(l),
+                                      .skips_rewritten = relock_skips_rewritten(l),
                                       .n_rows = m,
                                       .keys = keys,
                                       .column_ids = l->ids,

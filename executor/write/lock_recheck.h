@@ -55,5 +55,8 @@ MUST_CHECK int relock_open_steps(struct exec *x, plan_off first, struct relock_s
 /* Runs the steps on the changed rows, and clears live[i] for those that are dropped. */
 MUST_CHECK int relock_recheck(struct exec *x, struct relock_step *steps, struct batch *rows,
                               bool *live, const bool *changed, struct err *err);
+/* Returns whether a row is skipped if its own transaction has replaced the version that was read.
+ * FOR UPDATE does that in PostgreSQL. */
+bool relock_skips_rewritten(const struct relock *l);
 
 #endif
