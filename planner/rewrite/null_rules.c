@@ -149,9 +149,29 @@ static struct expr *compare_arrays(struct planner *p, struct expr *a, struct exp
                      make_array(p, a, a->type), make_array(p, b, a->type));
 }
 
-/* `left` and `right` supply the rows that the term tests. Either may be NULL. */
-static struct expr *rewrite_term(struct planner *p, struct expr *term, const struct join_node *left,
-                                 const struct join_node *right)
+/* The origins of the values that a condition tests. Each field may be NULL. */
+struct tested_rows {
+    const struct join_node *left, *right;
+    const struct expr *subquery;   /* The subquery that has the condition. */
+    const struct join_node *outer; /* The rows that supply its arguments. */
+};
+
+static bool excludes_null(const struct planner *p, const struct tested_rows *rows,
+                          const struct expr *value)
+{
+    const struct expr *bare = expr_bare(value);
+    if (bare->op != EXPR_OUTER || !rows->subquery)
+        return is_never_null(p, rows->left, value) || is_never_null(p, rows->right, value);
+
+    const struct query *q = ((const struct sub_link *)rows->subquery->extra)->query;
+    for (uint32_t i = 0; i < q->n_params && i < rows->subquery->n_args; i++)
+        if (q->params[i].slot == bare->index)
+            return is_never_null(p, rows->outer, rows->subquery->args[i]);
+    return false;
+}
+
+static struct expr *rewrite_term(struct planner *p, struct expr *term,
+                                 const struct tested_rows *rows)
 {
     enum { KEPT_TRAITS = EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_FALLIBLE };
     const struct expr *comparison = find_comparison(p, term);
@@ -161,8 +181,7 @@ static struct expr *rewrite_term(struct planner *p, struct expr *term, const str
     if (!joins_rows(a, b) || type_is_record(a->type))
         return term;
 
-    if (is_never_null(p, left, a) || is_never_null(p, left, b) || is_never_null(p, right, a) ||
-        is_never_null(p, right, b)) {
+    if (excludes_null(p, rows, a) || excludes_null(p, rows, b)) {
         struct expr *equality = expr_oper(p->arena, oper_info(comparison->oper), a, b);
         equality->collation = comparison->collation;
         return equality;
@@ -174,8 +193,7 @@ static struct expr *rewrite_term(struct planner *p, struct expr *term, const str
     return arrays && !(expr_traits(arrays) & EXPR_FALLIBLE) ? arrays : term;
 }
 
-static void rewrite_condition(struct planner *p, struct expr **condition,
-                              const struct join_node *left, const struct join_node *right)
+static void rewrite_condition(struct planner *p, struct expr **condition, struct tested_rows rows)
 {
     struct expr **terms = NULL;
     uint32_t n = 0, cap = 0;
@@ -183,7 +201,7 @@ static void rewrite_condition(struct planner *p, struct expr **condition,
     split_terms(p->arena, *condition, &terms, &n, &cap);
     for (uint32_t i = 0; i < n; i++) {
         struct expr *written = terms[i];
-        terms[i] = rewrite_term(p, written, left, right);
+        terms[i] = rewrite_term(p, written, &rows);
         has_changed |= terms[i] != written;
     }
     if (has_changed)
@@ -197,9 +215,25 @@ static void rewrite_joins(struct planner *p, struct join_node *j)
 
     /* As in PostgreSQL, a FULL JOIN needs an equality as it is written. */
     if (j->type != PLAN_JOIN_FULL && !j->null_aware)
-        rewrite_condition(p, &j->on, j->left, j->right);
+        rewrite_condition(p, &j->on, (struct tested_rows){j->left, j->right});
     rewrite_joins(p, j->left);
     rewrite_joins(p, j->right);
+}
+
+struct query_rows {
+    struct planner *p;
+    const struct join_node *from;
+};
+
+/* A subquery was rewritten before it was known which of its arguments are never null. */
+static bool rewrite_subquery(const struct expr *e, void *arg, bool *stop)
+{
+    const struct query_rows *outer = arg;
+    const struct sub_link *link = e->op == EXPR_SUBQUERY ? e->extra : NULL;
+    if (link && !link->is_shared && link->query->from && !link->query->set)
+        rewrite_condition(outer->p, &link->query->where,
+                          (struct tested_rows){link->query->from, NULL, e, outer->from});
+    return true;
 }
 
 void rewrite_null_equalities(struct planner *p, struct query *q)
@@ -209,19 +243,21 @@ void rewrite_null_equalities(struct planner *p, struct query *q)
 
     rewrite_joins(p, q->from);
     if (q->n_params || !q->from->is_leaf)
-        rewrite_condition(p, &q->where, q->from, NULL);
+        rewrite_condition(p, &q->where, (struct tested_rows){q->from});
+
+    /* Grouping can make a column null, and the source of a write has rows without a target. */
+    struct query_rows rows = {p, q->from};
+    if (q->command == PLAN_SELECT && q->where)
+        expr_walk(q->where, rewrite_subquery, &rows);
+    for (uint32_t i = 0; q->command == PLAN_SELECT && !q->has_agg && i < q->n_targets; i++)
+        expr_walk(q->targets[i].expr, rewrite_subquery, &rows);
 }
 
 /* ---- counts ---- */
 
-struct counted_rows {
-    struct planner *p;
-    const struct join_node *from;
-};
-
 static struct expr *count_rows(struct expr *e, void *arg, struct err *err)
 {
-    const struct counted_rows *rows = arg;
+    const struct query_rows *rows = arg;
     if (e->op != EXPR_AGG || e->func != FN_COUNT_ANY || e->agg->distinct || e->agg->n_order ||
         !is_never_null(rows->p, rows->from, e->args[0]))
         return e;
@@ -235,7 +271,7 @@ static struct expr *count_rows(struct expr *e, void *arg, struct err *err)
 }
 
 /* A subquery keeps its own copies of its arguments, so an expression with one stays as it is. */
-static int rewrite_counts_in(struct counted_rows *rows, struct expr **e, struct err *err)
+static int rewrite_counts_in(struct query_rows *rows, struct expr **e, struct err *err)
 {
     bool has_only_aggregates =
         *e && (expr_traits(*e) & (EXPR_HAS_AGG | EXPR_HAS_SUBQUERY)) == EXPR_HAS_AGG;
@@ -244,7 +280,7 @@ static int rewrite_counts_in(struct counted_rows *rows, struct expr **e, struct 
 
 int rewrite_key_counts(struct planner *p, struct query *q, struct err *err)
 {
-    struct counted_rows rows = {p, q->from};
+    struct query_rows rows = {p, q->from};
     if (!q->has_agg || q->has_window || q->has_srf || !OPTIMIZATION(key_count_as_rows))
         return 0;
 
