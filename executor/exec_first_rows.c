@@ -1,4 +1,4 @@
-/* exec_first_rows.c: finds the fragments that would delay the first rows of a plan. */
+/* exec_first_rows.c: prepares an execution whose rows are fetched in portions. */
 #include "executor/exec_first_rows.h"
 
 #include "base/config/optimization.h"
@@ -26,11 +26,11 @@ static bool delays_rows(const struct exec_plan *plan, const struct plan_op *op, 
     return is_collected && !op->n_children;
 }
 
-/* A setting can change between two fetches, so a select list that reads one must not be computed
- * ahead. Returns whether the rows of `op` stream from such a list. */
+/* A setting can change between two fetches, so an expression that reads one must not be computed
+ * ahead. Returns whether the rows of `op` stream from such an expression. */
 static bool forbid_computing_ahead(struct op *op, uint32_t depth)
 {
-    bool reads_settings = op->plan->kind == PLAN_OP_PROJECT && op->reads_settings;
+    bool reads_settings = op->reads_settings;
     for (int i = 0; i < 2 && depth < DEPTH_MAX; i++)
         if (op->child[i] && !cost_is_breaker(op->plan->kind, i))
             reads_settings |= forbid_computing_ahead(op->child[i], depth + 1);
@@ -39,10 +39,13 @@ static bool forbid_computing_ahead(struct op *op, uint32_t depth)
     return reads_settings;
 }
 
+void exec_follow_settings(struct exec *x)
+{
+    forbid_computing_ahead(x->root, 0);
+}
+
 void exec_prefer_first_rows(struct exec *x)
 {
-    if (!x->is_cursor)
-        forbid_computing_ahead(x->root, 0);
     x->is_cursor = true;
     if (x->env.remote && x->plan->head->fragments.n > 1 && !x->root->actual.executed &&
         x->plan->head->command == PLAN_SELECT &&

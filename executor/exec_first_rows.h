@@ -10,6 +10,8 @@ struct exec;
  * rows that this node can return as it finds them, the plan runs on this node alone. The call does
  * nothing once rows have been requested. */
 void exec_prefer_first_rows(struct exec *x);
+/* Declares that settings may change between two requests for rows. */
+void exec_follow_settings(struct exec *x);
 /* Declares that a cursor is going to be read until it has returned `count` rows in total. */
 void exec_promise_rows(struct exec *x, uint64_t count);
 

@@ -534,8 +534,10 @@ static int open_exec(struct task *task, struct session *s, struct portal *p, boo
         exec_measure_total(p->exec);
     if (defers)
         exec_defer_snapshot(p->exec);
-    if (p->is_cursor)
+    if (p->is_cursor) {
         exec_prefer_first_rows(p->exec);
+        exec_follow_settings(p->exec);
+    }
     portal_key_watch(s, p);
     p->state = PORTAL_OPEN;
     return 0;
@@ -840,6 +842,9 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
         return run_stored(task, s, p, target, err);
     if (p->exec && target->rows_max)
         exec_prefer_first_rows(p->exec);
+    /* Only a portal with a name survives the statement that changes a setting. */
+    if (p->exec && target->rows_max && !p->position && p->name && *p->name)
+        exec_follow_settings(p->exec);
     while (p->exec) {
         uint64_t want = target->rows_max ? target->rows_max - target->rows : BATCH_ROWS;
         if (!want) {
