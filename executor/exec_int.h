@@ -70,7 +70,7 @@ struct op {
     bool keeps_first; /* children[0] answers the same again: not started over with its parent */
     bool stays;       /* one of its own programs needs the session: it runs in no lane */
     bool reads_settings; /* One of its own programs may depend on the session's settings. */
-    bool drained;     /* its consumer will take all its rows */
+    bool drained;        /* its consumer will take all its rows */
     bool lanes_tried;
     struct lanes *lanes; /* they run it, and what streams into it */
     bool ended;
@@ -162,7 +162,7 @@ struct exec {
     enum kv_retry retry;
     struct exec_limit *limit; /* See exec_limit.h. It is usually NULL, and workers share it. */
     struct cpu_clock limit_clock;
-    struct plan_progress *reported; /* The latest reports (fragment_report.h), or NULL. */
+    struct plan_progress *reported;    /* The latest reports (fragment_report.h), or NULL. */
     const struct key_watch *key_watch; /* See key_watch.h. It is usually NULL. */
 };
 

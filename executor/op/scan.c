@@ -684,7 +684,7 @@ static int next_scan(struct op *op, uint32_t rows_max, struct batch **out, struc
     for (uint32_t c = 0; c < (*out)->n_cols; c++)
         vec_decode_dictionary(&(*out)->cols[c], batch_count(*out), (*out)->arena);
     if (OPTIMIZATION_CHOOSES(sparse_batch_compaction,
-                                    batch_count(*out) < (*out)->n_rows / SPARSE_SHARE))
+                             batch_count(*out) < (*out)->n_rows / SPARSE_SHARE))
         batch_close_gaps(*out);
     return 0;
 }

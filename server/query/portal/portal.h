@@ -44,11 +44,11 @@ struct portal {
     bool pinned;         /* its statement runs: the end of its transaction does not drop it */
     struct mem_account account;
     struct session_host host;
-    struct catalog_view view;           /* counted catalog; search path copied */
-    struct kv_stale_snapshot stale;     /* See portal_follower.h. */
-    bool may_be_stale;                  /* max_read_staleness applies to the statement. */
-    bool reads_locally;                 /* No part of the plan is sent to the leaders. */
-    uint8_t read_strategy;              /* The enum read_strategy of the last attempt. */
+    struct catalog_view view;       /* counted catalog; search path copied */
+    struct kv_stale_snapshot stale; /* See portal_follower.h. */
+    bool may_be_stale;              /* max_read_staleness applies to the statement. */
+    bool reads_locally;             /* No part of the plan is sent to the leaders. */
+    uint8_t read_strategy;          /* The enum read_strategy of the last attempt. */
     struct kv_read read;
     /* Of a routine's: the read_seq of the statement whose writes it must not see, and the clock of
      * the client's statement. 0: its own. */
@@ -60,8 +60,8 @@ struct portal {
     struct portal_budget *budget;
     struct portal_planner *planner;
     bool is_sent_to_client;
-    uint64_t output_mark;   /* The client's output is rewound to this mark for a retry. */
-    bool is_retried;        /* this is not its first attempt */
+    uint64_t output_mark; /* The client's output is rewound to this mark for a retry. */
+    bool is_retried;      /* this is not its first attempt */
     bool computes;
     bool is_read_only;     /* The statement belongs to a routine that is not volatile. */
     struct portal *caller; /* while it is among session.running: the one around it */
@@ -84,8 +84,8 @@ struct portal {
     /* The session's when it was made: its parameters are no older. */
     uint64_t view_number, view_changes;
     uint64_t opened_stamp; /* The session's view stamp when the portal was opened. */
-    uint64_t number;     /* in order of creation */
-    uint64_t created_us; /* wall clock; 0: made by a command */
+    uint64_t number;       /* in order of creation */
+    uint64_t created_us;   /* wall clock; 0: made by a command */
     const char *query;
     const char *tag; /* of a command that has run */
     struct measurement measurement;
