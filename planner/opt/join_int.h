@@ -133,9 +133,6 @@ double semi_join_selectivity(struct planner *p, const struct unit *left, const s
 
 /* ---- join_method.c ---- */
 
-/* Builds a join that runs `r` for each row of `l`, with r->params set from that row. */
-struct pnode *apply_join(struct planner *p, const struct unit *l, const struct unit *r,
-                         struct expr **terms, uint32_t n_terms, uint8_t type);
 /* Returns whether the join input `u` reads columns of other inputs. */
 bool is_lateral(const struct unit *u);
 /* Returns the fraction of the work of plan `n` that a LIMIT saves. It is at most p->unread, the
