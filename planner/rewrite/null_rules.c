@@ -208,16 +208,18 @@ static void rewrite_condition(struct planner *p, struct expr **condition, struct
         *condition = expr_and(p->arena, terms, n);
 }
 
-static void rewrite_joins(struct planner *p, struct join_node *j)
+static void rewrite_joins(struct planner *p, struct join_node *j, struct tested_rows rows)
 {
     if (!j || j->is_leaf)
         return;
 
     /* As in PostgreSQL, a FULL JOIN needs an equality as it is written. */
+    rows.left = j->left;
+    rows.right = j->right;
     if (j->type != PLAN_JOIN_FULL && !j->null_aware)
-        rewrite_condition(p, &j->on, (struct tested_rows){j->left, j->right});
-    rewrite_joins(p, j->left);
-    rewrite_joins(p, j->right);
+        rewrite_condition(p, &j->on, rows);
+    rewrite_joins(p, j->left, rows);
+    rewrite_joins(p, j->right, rows);
 }
 
 struct query_rows {
@@ -230,9 +232,12 @@ static bool rewrite_subquery(const struct expr *e, void *arg, bool *stop)
 {
     const struct query_rows *outer = arg;
     const struct sub_link *link = e->op == EXPR_SUBQUERY ? e->extra : NULL;
-    if (link && !link->is_shared && link->query->from && !link->query->set)
-        rewrite_condition(outer->p, &link->query->where,
-                          (struct tested_rows){link->query->from, NULL, e, outer->from});
+    if (!link || link->is_shared || !link->query->from || link->query->set)
+        return true;
+
+    struct tested_rows rows = {link->query->from, NULL, e, outer->from};
+    rewrite_joins(outer->p, link->query->from, rows);
+    rewrite_condition(outer->p, &link->query->where, rows);
     return true;
 }
 
@@ -241,7 +246,7 @@ void rewrite_null_equalities(struct planner *p, struct query *q)
     if (!q->from || !OPTIMIZATION(null_equality_keys))
         return;
 
-    rewrite_joins(p, q->from);
+    rewrite_joins(p, q->from, (struct tested_rows){0});
     if (q->n_params || !q->from->is_leaf)
         rewrite_condition(p, &q->where, (struct tested_rows){q->from});
 
