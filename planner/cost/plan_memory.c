@@ -402,6 +402,21 @@ static void update_time(struct run_time *known, struct run_time seen)
         known->kind = TIME_EXACT;
 }
 
+/* One run that takes far longer than the last may have been disturbed by other load. It counts as
+ * a cold run, so the fallback stays until a second run has finished or proved slow. */
+static void update_fallback_time(struct run_time *times, struct run_time seen)
+{
+    struct run_time *known = &times[CANDIDATE_FALLBACK];
+    bool is_outlier = known->kind == TIME_EXACT && seen.kind >= TIME_AT_LEAST &&
+                      seen.us > COLD_FACTOR_MAX * known->us;
+    bool proves_nothing = known->kind == TIME_COLD && seen.kind == TIME_AT_LEAST &&
+                          SLOWER * seen.us < times[CANDIDATE_FIRST].us;
+    if (is_outlier)
+        *known = (struct run_time){TIME_COLD, seen.us};
+    else if (!proves_nothing)
+        update_time(known, seen);
+}
+
 static void note_first(struct plan_trial *trial, const struct plan_attempt *attempt)
 {
     struct trial_candidate *first = &trial->candidates[CANDIDATE_FIRST];
@@ -453,7 +468,7 @@ static enum candidate_kind note_call(struct plan_trial *trial, const struct plan
     bool is_new_value = first.kind && !times[CANDIDATE_FIRST].kind && run->is_expensive;
     trial->value_count += is_new_value && trial->value_count < VALUES_MIN;
     update_time(&times[CANDIDATE_FIRST], first);
-    update_time(&times[CANDIDATE_FALLBACK], other);
+    update_fallback_time(times, other);
 
     if (other.kind && times[CANDIDATE_FIRST].kind == TIME_EXACT &&
         (has_finished(first) || has_finished(other))) {

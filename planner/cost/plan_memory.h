@@ -32,7 +32,7 @@ enum fallback_origin {
 };
 enum time_kind {
     TIME_UNKNOWN,
-    TIME_COLD,     /* The run read from disk, so a second run may be much faster. */
+    TIME_COLD,     /* It read from disk or was disturbed, so a second run may be much faster. */
     TIME_FAILED,   /* The run raised an error that another plan might avoid. */
     TIME_AT_LEAST, /* The run was abandoned or canceled. */
     TIME_EXACT,

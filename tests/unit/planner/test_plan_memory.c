@@ -275,6 +275,25 @@ static void test_plan_of_the_formulas_follows_a_lost_proposal(void **state)
     assert_true(plan_trial_wants_formulas(s->memory.trials, 0));
 }
 
+/* On a busy machine, the clock can charge a call for time in which its thread did not run. */
+static void test_one_disturbed_run_bans_no_plan(void **state)
+{
+    for (int i = 0; i < 4; i++) {
+        struct statement *s = start(i % 2);
+        struct value usual = make_value(1, 9000, 400), blocked = usual,
+                     disturbed = make_value(1, 9000, 12000);
+        blocked.ends[FALLBACK] = TIME_AT_LEAST;
+        disturbed.ends[FALLBACK] = i / 2 ? TIME_AT_LEAST : TIME_EXACT;
+        count_starts(s, 5, usual, FIRST);
+        execute(s, disturbed);
+        execute(s, blocked);
+        assert_int_equal(count_starts(s, 20, usual, FIRST), 0);
+
+        /* A plan that stays slow gets only one more run. */
+        assert_int_equal(count_starts(s, 20, make_value(1, 9000, 30000), FALLBACK), 2);
+    }
+}
+
 static void test_cold_run_does_not_decide(void **state)
 {
     struct statement *s = start(false);
@@ -421,6 +440,7 @@ int main(void)
         cmocka_unit_test(test_call_without_restart_remembers_the_slow_run),
         cmocka_unit_test(test_plan_of_the_formulas_stays_only_if_it_wins),
         cmocka_unit_test(test_plan_of_the_formulas_follows_a_lost_proposal),
+        cmocka_unit_test(test_one_disturbed_run_bans_no_plan),
         cmocka_unit_test(test_cold_run_does_not_decide),
         cmocka_unit_test(test_write_uses_the_fallback_for_new_values_unless_it_stops_early),
         cmocka_unit_test(test_fallback_near_the_best_case_suits_all_values),
