@@ -54,16 +54,15 @@ static int lock_partition(struct lock_op *l, uint32_t r, struct batch *rows, boo
                           bool *changed, struct err *err)
 {
     const struct vec *oids = &rows->cols[l->plans[r]->oid];
-    uint32_t count = rows->n_rows;
-    bool own[BATCH_ROWS], kept[BATCH_ROWS];
-    for (uint32_t i = 0; i < count; i++)
+    bool own[BATCH_ROWS] = {0}, kept[BATCH_ROWS];
+    for (uint32_t i = 0; i < rows->n_rows; i++)
         own[i] = kept[i] = live[i] && !vec_is_null(oids, i) &&
                            ((const int64_t *)oids->data)[i] == l->plans[r]->partition;
-    if (!memchr(own, true, count))
+    if (!memchr(own, true, rows->n_rows))
         return 0;
-    kv_yield_count_rows(l->op.x->env.txn, count);
+    kv_yield_count_rows(l->op.x->env.txn, rows->n_rows);
     int rc = relock_rows(&l->rels[r], rows, kept, changed, err);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < rows->n_rows; i++)
         live[i] &= !own[i] || kept[i];
     return rc;
 }
