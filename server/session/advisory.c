@@ -28,7 +28,7 @@ struct advisory_lock {
 struct advisory_held {
     const struct advisory_held *next;
     struct advisory_wish lock;
-    bool is_borrowed; /* The session's lock on the key stands for it in storage. */
+    bool is_borrowed;    /* The session's lock on the key stands for it in storage. */
     uint64_t txn_number; /* Otherwise, the storage transaction that has it. */
 };
 
@@ -390,6 +390,23 @@ int advisory_lock_txn(struct task *task, struct session *s, const struct advisor
         rc = advisory_lease_add(task, s, asked_us, err);
     }
     return rc;
+}
+
+int advisory_outlast_commit(struct task *task, struct session *s, struct err *err)
+{
+    for (const struct advisory_held *held = s->txn.advisory; held && has_families(s);
+         held = held->next) {
+        if (held->is_borrowed || *find_mode(s, held->lock.key, held->lock.shared))
+            continue;
+
+        /* The attempt fails only if the transaction has lost the lock, which its commit notices. */
+        struct advisory_wish wish = held->lock;
+        bool taken;
+        wish.try = true;
+        if (add_lock(task, s, &wish, &taken, err))
+            return err->code;
+    }
+    return 0;
 }
 
 struct kv_txn **advisory_list_txns(const struct session *s, uint32_t *count)

@@ -44,7 +44,7 @@ void advisory_put_span(uint32_t db_oid, struct buf *start, struct buf *end);
 struct advisory_wish {
     struct advisory_key key;
     bool shared, try;
-    uint64_t since_us; /* wall clock: it is waited for; 0: it is held */
+    uint64_t since_us;               /* wall clock: it is waited for; 0: it is held */
     advisory_find_homes *find_homes; /* Only taking a lock needs it. */
 };
 
@@ -63,6 +63,9 @@ typedef void advisory_visit(void *arg, const struct advisory_wish *lock);
 void advisory_each(const struct session *s, advisory_visit *visit, void *arg);
 /* Returns the storage transactions whose locks need renewal. The caller frees the array. */
 struct kv_txn **advisory_list_txns(const struct session *s, uint32_t *count) MUST_CHECK;
+/* Keeps the transaction's locks beyond its commit, until advisory_release_unused. Other nodes are
+ * told of a schema change only after the commit, and the next holder of a lock must find it. */
+int advisory_outlast_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 /* All of the session's own locks: pg_advisory_unlock_all, DISCARD ALL, the end of the session. */
 void advisory_release_all(struct task *task, struct session *s);
 /* Releases the session's locks that were kept only for a transaction or a savepoint that has ended.

@@ -27,6 +27,23 @@ say() {
 try() { sql "$(node_url "$1")" -c 'SELECT pg_try_advisory_lock(42)'; }
 take() { sql "$(node_url "$1")" -c "SET lock_timeout = '60s'" -c 'SELECT 1 FROM pg_advisory_lock(42)'; }
 
+# Migration tools look at the schema as soon as they have the lock.
+is_waiting() { [ "$(sql "$(node_url "$1")" -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'")" != 0 ]; }
+for holder in 1 2 3; do
+    waiter=$((holder % 3 + 1))
+    open_session "$holder"
+    say "BEGIN; CREATE VIEW step_$holder AS SELECT 1;
+        SELECT 1 FROM pg_advisory_xact_lock_shared(43), pg_advisory_xact_lock(43);" >/dev/null
+    sql "$(node_url "$waiter")" >"$DIR/waiter" 2>&1 \
+        -c "DO \$\$ BEGIN PERFORM pg_advisory_xact_lock(43); EXECUTE 'TABLE step_$holder'; END \$\$" &
+    waiting=$!
+    eventually is_waiting "$waiter"
+    kept=$(say "COMMIT; SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid();")
+    wait "$waiting"
+    check "the next holder finds the view of node $holder" 0 "$kept$(cat "$DIR/waiter")"
+    close_session
+done
+
 # The pause outlasts a renewal, which must not take the constraint's lock for an advisory one.
 check 'a transaction keeps its lock beside an exclusion constraint' 1 "$(sql "$(node_url 1)" \
     -c 'CREATE TABLE booking (during int4range, EXCLUDE USING gist (during WITH &&))' \
