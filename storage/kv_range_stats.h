@@ -37,6 +37,9 @@ int kv_range_report_local(struct task *task, struct kv *kv, uint32_t group, bool
  * *job is the ID of its job, or 0 if it belongs to a transaction. */
 bool kv_range_is_filling(struct task *task, struct kv *kv, uint32_t group, storage_id storage,
                          uint64_t *job);
+/* Returns whether this node's replica of the group has taken part in a move of the table. Its
+ * report then has all its tablets of that table, however small they are. */
+bool kv_range_is_reported(struct kv *kv, uint32_t group, storage_id storage);
 /* Returns for how long this node's replica has owned the same keys. The result is 0 while keys that
  * it has released are in transit, and UINT64_MAX if it has seen no move. */
 uint64_t kv_range_settled_ms(struct kv *kv, uint32_t group);

@@ -205,7 +205,7 @@ static int compare_tree(const void *key, const void *item)
     return x->shard - y->shard;
 }
 
-/* The ranges replace their trees. The tree of a table that has moved may have no range here. */
+/* The ranges replace their trees. A tree whose keys have all moved away has no range here. */
 static struct kv_range_report list_tablets(struct kv *kv, const struct store_group_status *g,
                                            struct kv_range_report ranges, struct arena *arena)
 {
@@ -214,7 +214,7 @@ static struct kv_range_report list_tablets(struct kv *kv, const struct store_gro
     for (const struct store_tablet_status *t = g->tablets; t < g->tablets + g->n_tablets; t++) {
         struct kv_range_stats tree = {
             {t->storage, t->shard, .group = g->group_id}, .bytes = t->bytes, .rows = t->rows};
-        bool is_replaced = ranges.items && (kv_range_has_moved(kv, t->storage) ||
+        bool is_replaced = ranges.items && (kv_range_is_reported(kv, g->group_id, t->storage) ||
                                             bsearch(&tree.range, ranges.items, ranges.count,
                                                     sizeof tree, compare_tree));
         if (!is_replaced)

@@ -154,6 +154,12 @@ bool kv_range_is_filling(struct task *task, struct kv *kv, uint32_t group, stora
     return check.is_filling;
 }
 
+bool kv_range_is_reported(struct kv *kv, uint32_t group, storage_id storage)
+{
+    struct txn_group *g = txn_local_group(kv, group);
+    return g && range_directory_has_members(&g->ranges.served, storage);
+}
+
 uint64_t kv_range_settled_ms(struct kv *kv, uint32_t group)
 {
     const struct txn_group *g = txn_local_group(kv, group);
