@@ -1,5 +1,6 @@
 #include "planner/backfill_plan.h"
 
+#include "planner/catalog/object_borrow.h"
 #include "planner/opt/node/opt.h"
 #include "types/func/library_version.h"
 
@@ -7,7 +8,8 @@
 static const struct cat_object *copy_with_only_index(const struct cat_object *table,
                                                      const struct cat_index *x, struct arena *arena)
 {
-    struct cat_object *copy = arena_memdup(arena, table, sizeof *table);
+    struct cat_object *copy = arena_new(arena, struct cat_object);
+    *copy = cat_object_borrow(table);
     struct cat_relation *r = copy->relation = arena_memdup(arena, table->relation, sizeof *r);
     const struct cat_index *primary = phys_primary(r);
     r->indexes = arena_array(arena, struct cat_index, 2);
@@ -23,7 +25,8 @@ static const struct cat_object *copy_with_only_key(const struct cat_object *tabl
                                                    const struct cat_constraint *key,
                                                    struct arena *arena)
 {
-    struct cat_object *copy = arena_memdup(arena, table, sizeof *table);
+    struct cat_object *copy = arena_new(arena, struct cat_object);
+    *copy = cat_object_borrow(table);
     struct cat_relation *r = copy->relation = arena_memdup(arena, table->relation, sizeof *r);
     r->schema = NULL;
     r->distribution_column = 0;

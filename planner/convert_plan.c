@@ -8,6 +8,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_virtual.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/catalog/object_borrow.h"
 #include "planner/catalog/relation_part.h"
 #include "planner/opt/node/opt.h"
 
@@ -67,7 +68,8 @@ bool conversion_needs_check(const struct conversion *c, const struct cat_constra
 /* Returns a shallow copy of `table` that is in no partition tree. */
 static struct cat_object *copy_alone(const struct cat_object *table, struct arena *arena)
 {
-    struct cat_object *copy = arena_memdup(arena, table, sizeof *table);
+    struct cat_object *copy = arena_new(arena, struct cat_object);
+    *copy = cat_object_borrow(table);
     copy->relation = arena_memdup(arena, table->relation, sizeof *table->relation);
     copy->relation->partition_key.n = copy->relation->partition_bound.n = 0;
     return copy;

@@ -9,6 +9,7 @@
  *     checkpoint   0 u64 checksum of the table's definition, 8 u32 finished steps, 12 totals
  */
 #include "base/config/optimization.h"
+#include "planner/catalog/object_borrow.h"
 #include "server/check/check.h"
 #include "server/check/check_sweep.h"
 #include "server/lock/object_lock.h"
@@ -74,7 +75,7 @@ int check_job_fail_malformed(struct err *err)
 
 uint64_t check_definition_sum(const struct cat_object *table)
 {
-    struct cat_object lean = *table;
+    struct cat_object lean = cat_object_borrow(table);
     struct cat_relation relation = *table->relation;
     struct buf bytes = {0};
     relation.statistics = NULL;

@@ -3,6 +3,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/backfill_plan.h"
+#include "planner/catalog/object_borrow.h"
 #include "planner/catalog/physical.h"
 #include "server/session/run_as_owner.h"
 #include "server/session/session_role.h"
@@ -15,7 +16,8 @@ static const struct cat_object *narrow_table(struct ddl *d, const struct cat_obj
                                              const bool *wanted)
 {
     const struct cat_relation *all = table->relation;
-    struct cat_object *copy = arena_memdup(d->arena, table, sizeof *table);
+    struct cat_object *copy = arena_new(d->arena, struct cat_object);
+    *copy = cat_object_borrow(table);
     struct cat_relation *r = copy->relation = arena_memdup(d->arena, all, sizeof *r);
     r->indexes = arena_array(d->arena, struct cat_index, all->n_indexes + 1);
     r->n_indexes = 0;
