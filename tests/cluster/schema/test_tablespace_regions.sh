@@ -149,6 +149,7 @@ run 'CREATE TABLE visit (k int PRIMARY KEY) PARTITION BY LIST (k) TABLESPACE eu;
 # The leader survives, so node 1 still takes it for the leader after it has resigned.
 run 'INSERT INTO visit VALUES (2)'
 survivor=$(sql "$A" -c "SELECT leader FROM cairn_tablets WHERE relation = 'visit_us'::regclass LIMIT 1")
+group=$(groups_of visit_us | tr -d '{}')
 lost=$(printf '%s\n' 4 5 6 | grep -vx "$survivor")
 for node in $lost; do
     kill_node "$node"
@@ -163,6 +164,11 @@ has_noticed() { grep -aE "event=node_(lost|alive) peer=$1" "$(node_store 1).log"
 for node in $lost; do
     eventually has_noticed "$node"
 done
+has_resigned() {
+    curl -s --noproxy '*' "http://$(node_http "$survivor")/status" |
+        grep -qE "\"id\":$group,\"core\":[0-9]+,\"role\":\"(follower|pre-candidate|candidate)\""
+}
+eventually has_resigned
 check 'cairn_tablets' 'visit_us||' \
     "$(state_of "SELECT DISTINCT relation, leader, bytes FROM cairn_tablets WHERE relation = 'visit_us'::regclass")"
 
