@@ -31,6 +31,9 @@ check 'the views need a privilege' '1 1' "$(has_denial cairn_insights) $(has_den
 query="SELECT id FROM orders WHERE md5(note) = 'none'"
 look_up() { as_app 2 5 "$query"; }
 of_app="FROM cairn_statement_history WHERE userid = 'app'::regrole"
+# Scans of the table in the first calls would hide the later surge of reads.
+uses_index() { q "EXPLAIN $query" 2 | grep -q by_hash; }
+eventually uses_index
 # A role has habits after 30 samples that span 60 intervals. Each round waits for its sample.
 for round in $(seq 32); do
     yes "$query;" | head -n 10
