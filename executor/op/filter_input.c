@@ -1,5 +1,7 @@
 #include "executor/op/filter_input.h"
 
+#include "base/config/optimization.h"
+
 /* A piece is expected to serve this many requests. */
 enum { PIECE_REQUESTS = 16 };
 
@@ -29,7 +31,7 @@ static void keep_untested(struct exec *x, struct filter_input *input, struct bat
         batch_slice(x, take_batch, tested_count, batch_count(take_batch) - tested_count);
     batch_destroy(take_batch);
     input->piece_rows = PIECE_REQUESTS * (tested_count ? tested_count : 1);
-    if (input->rest || b->n_rows <= input->piece_rows) {
+    if (input->rest || b->n_rows <= input->piece_rows || !OPTIMIZATION(filter_pieces)) {
         input->next = b;
         return;
     }
