@@ -465,6 +465,8 @@ int backup_round_run(struct backup_round *r, struct err *err)
             return rc;
         if (r->is_paused && wait_while_paused(r, err))
             return err->code;
+        if (r->has_lost_group && !fresh.has_lost_group)
+            fprintf(stderr, "cairnctl: a Raft group does not answer; the backup starts again\n");
         buf_done(&r->opened);
         fresh.has_lost_group = r->has_lost_group;
         *r = fresh;
