@@ -2,13 +2,16 @@
 #ifndef CAIRN_PLANNER_CATALOG_OBJECT_BORROW_H
 #define CAIRN_PLANNER_CATALOG_OBJECT_BORROW_H
 
+#include <assert.h>
 #include <stddef.h>
 #include <string.h>
 
 #include "planner/catalog/catalog.h"
 
-/* The reference count is not read, because other threads may be changing it. It is the last field.
- */
+static_assert(sizeof(struct cat_object) - offsetof(struct cat_object, refs) <= sizeof(void *),
+              "the reference count must be the last field");
+
+/* The reference count is not read, because other threads may be changing it. */
 static inline struct cat_object cat_object_borrow(const struct cat_object *object)
 {
     struct cat_object copy = {.refs = 1};
