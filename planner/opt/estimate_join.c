@@ -54,9 +54,9 @@ double present_share(struct planner *p, const struct expr *key)
     return (1 - f.stats.null_frac) / f.kept;
 }
 
-/* Narrows the range of `key` if `referring` covers only a part of it. Queries usually select keys
- * that have matches, so the selected rows are assumed to lie in that part. `rows` is the row count
- * of the join input that contains `key`, in which a selected row may occur more than once. */
+/* Reduces the distinct count of `key` if the values of `referring` span only a part of its range.
+ * The estimate assumes that the query's conditions select rows from that part, because queries
+ * usually ask for rows that join. `rows` is the row count of the join input that contains `key`. */
 static void narrow_key(const struct planner *p, struct column_facts *key,
                        const struct column_facts *referring, double rows)
 {

@@ -213,9 +213,10 @@ static void rewrite_joins(struct planner *p, struct join_node *j, struct tested_
     if (!j || j->is_leaf)
         return;
 
-    /* As in PostgreSQL, a FULL JOIN needs an equality as it is written. */
     rows.left = j->left;
     rows.right = j->right;
+
+    /* As in PostgreSQL, a FULL JOIN needs an equality as it is written. */
     if (j->type != PLAN_JOIN_FULL && !j->null_aware)
         rewrite_condition(p, &j->on, rows);
     rewrite_joins(p, j->left, rows);
