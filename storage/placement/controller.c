@@ -98,6 +98,7 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
             node_set_add(&sight->in_place, node);
         if (report.leads || !is_current)
             node_set_add(&sight->leading, node);
+        sight->has_older_commits |= is_current && report.has_outdated_pins;
         sight->epochs[node] = store_node_epoch(store, node);
         sight->levels[node] = rpc_version_of(s->rpc, node).level;
     }
@@ -108,6 +109,10 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
     if (!s->spread_at && node_set_is_majority(current, store_identity_counted(&s->dir->identity)))
         s->spread_at = now;
     sight->has_propagated = s->spread_at && now - s->spread_at >= PROPAGATION_MS * MS;
+
+    /* A node that cannot install the record must not hold up the moves for good. */
+    bool awaits_reports = !sight->has_propagated && !node_set_equal(current, sight->alive);
+    sight->has_older_commits |= awaits_reports && store_has_regions(store);
 }
 
 static bool is_recovery(uint8_t verb)
@@ -347,6 +352,9 @@ static int rebalance_once(struct task *task, struct placement_controller *s, str
     /* No replica may move to an unaware node, or away from a survivor (membership.md, M17, M18). */
     if (is_recovering(s) || !node_set_is_empty(s->dir->identity.roster.recovery.unaware))
         return 0;
+    if (sight.has_older_commits)
+        return 0;
+
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
     balancer_change_record(s->balancer, next, &outcome);

@@ -48,6 +48,8 @@ struct cluster_observation {
     /* Whether the current membership record has propagated, so that no node holds a lease under an
      * older one (membership.md, M4). */
     bool has_propagated;
+    /* Whether a live node may be running a commit that relies on an older record (C13). */
+    bool has_older_commits;
     bool joined_lately;
     /* Whether a node has only just been lost, so that others in `alive` may have failed with it. */
     bool lost_lately;

@@ -206,8 +206,9 @@ static void plan_slot(struct planner *p, uint32_t slot)
     begin_slot(p, slot);
     /* While nodes are still being given their regions, moves of other groups would be wasted.
      * Within a single region, the balancer spreads them at its own pace. */
-    if (entry->policy.survive ||
-        (region_has_several(p->id) && node_set_is_subset(lasting, region_find_labeled(p->id))))
+    bool is_labeled =
+        region_has_several(p->id) && node_set_is_subset(lasting, region_find_labeled(p->id));
+    if ((entry->policy.survive || is_labeled) && !p->sight->has_older_commits)
         improve_groups(p, slot);
     if (entry->tablespace > TABLESPACE_DROPPED)
         add_groups(p, slot);

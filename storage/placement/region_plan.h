@@ -2,7 +2,7 @@
  * tablespaces. The functions do no I/O.
  *
  * These steps do not wait for `rebalance_delay`. They move one replica of each group at a time, and
- * only while all its replicas are in place.
+ * only while all its replicas are in place and no commit relies on an older record.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_REGION_PLAN_H
 #define CAIRN_STORAGE_PLACEMENT_REGION_PLAN_H

@@ -210,6 +210,7 @@ struct store_report {
     uint32_t roster_version;
     bool in_place; /* by that roster none of its groups is moving */
     bool leads;    /* some group */
+    bool has_outdated_pins; /* A commit there relies on an earlier roster (placement_pin.h). */
     bool disk_full;
 };
 /* These on core 0. */

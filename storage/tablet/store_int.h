@@ -142,6 +142,7 @@ struct store_membership {
     struct shared_node_set nonvoting; /* They hold replicas but should not vote (zone_map.h). */
     struct shared_node_set unaware;   /* See struct recovery_record. */
     _Atomic bool has_recovered_group, has_regions;
+    _Atomic uint64_t pins;  /* See placement_pin.c. Any core changes it. */
     struct buf record;      /* It is sent to nodes that have an older one. */
     struct buf received;    /* A newer record, which the task has not installed yet. */
     struct wait_queue news; /* The task waits here. */

@@ -3,7 +3,7 @@
  *     u8 version = 2 | u8 kind (1 ping, 2 pong) | u8 disk full | u32 boot epoch
  *     u64 sent (the sender's boot clock, us; a pong repeats the ping's) | u64 wall clock sent
  *     u64 wall clock of the writer | u64 hlc
- *     u32 version of its roster | u8 in place | u8 leads  (older programs neither say nor read it)
+ *     u32 version of its roster | u8 in place | u8 flags  (older programs neither say nor read it)
  *     u32 patience asked for, ms | u32 revocations of support for the receiver  (likewise)
  *     the sender's suspects, by node_set_put, if it has any or more follows (store_sparse.h)
  *     u8 write pressure, if it has any, from cluster version 13 on (store_stall.h)
@@ -34,11 +34,14 @@
  */
 #include "base/runtime/periodic.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/placement_pin.h"
 #include "storage/tablet/store_link.h"
 #include "storage/tablet/store_sparse.h"
 #include "storage/tablet/store_stall.h"
 
 enum { HEARTBEAT_VERSION = 2, PING = 1, PONG = 2 };
+/* Before cluster version 15, a node takes any flag for REPORT_LEADS, which only delays a drain. */
+enum { REPORT_LEADS = 1, REPORT_OUTDATED_PINS = 2 };
 enum { IDLE_TICK_EVERY = 2, SUPPORT_US = STORE_SUPPORT_MS * 1000 };
 
 struct heartbeat {
@@ -68,7 +71,8 @@ static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
     buf_put_le64(out, hb->hlc);
     buf_put_le32(out, hb->report.roster_version);
     buf_put_u8(out, hb->report.in_place);
-    buf_put_u8(out, hb->report.leads);
+    buf_put_u8(out, (hb->report.leads ? REPORT_LEADS : 0) |
+                        (hb->report.has_outdated_pins ? REPORT_OUTDATED_PINS : 0));
     buf_put_le32(out, hb->patience_ms);
     buf_put_le32(out, hb->revocations);
     if (!node_set_is_empty(hb->suspects) || hb->pressure)
@@ -91,7 +95,9 @@ static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
     if (buf_reader_left(&msg)) {
         hb->report.roster_version = buf_take_le32(&msg);
         hb->report.in_place = buf_take_u8(&msg);
-        hb->report.leads = buf_take_u8(&msg);
+        uint8_t flags = buf_take_u8(&msg);
+        hb->report.leads = flags & REPORT_LEADS;
+        hb->report.has_outdated_pins = flags & REPORT_OUTDATED_PINS;
     }
     hb->has_revocations = buf_reader_left(&msg) != 0;
     if (hb->has_revocations) {
@@ -504,6 +510,7 @@ struct store_report store_report_of(const struct store *store, uint32_t node)
     return (struct store_report){.roster_version = version,
                                  .in_place = !summary.moving_count,
                                  .leads = summary.is_leading,
+                                 .has_outdated_pins = placement_pins_are_outdated(store),
                                  .disk_full = store_disk_is_full(store)};
 }
 

@@ -18,6 +18,7 @@
 #include "base/runtime/periodic.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/group_recovery.h"
+#include "storage/tablet/placement_pin.h"
 #include "storage/tablet/store_sparse.h"
 #include "storage/tablet/zone_map.h"
 
@@ -34,6 +35,7 @@ void store_roster_publish(struct store *store)
     for (uint32_t i = 0; i < id->n_nodes; i++)
         atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
     store_regions_publish(store);
+    placement_pins_outdate(store);
     route_summary_invalidate(store);
     atomic_store(&store->membership.open_group_count, store->n_routes - 1 - roster->n_closed);
     atomic_store(&store->n_nodes, id->n_nodes);

@@ -1,6 +1,7 @@
 /* kv_sim_link.c: the store of kv_sim sends no heartbeats, so it measures no round trips. It has
  * neither regions nor quiescent groups. */
 #include "storage/tablet/group_follower.h"
+#include "storage/tablet/placement_pin.h"
 #include "storage/tablet/store_link.h"
 #include "storage/tablet/store_regions.h"
 
@@ -22,6 +23,15 @@ bool store_node_is_appearing(const struct store *store, uint32_t node)
 bool store_has_regions(const struct store *store)
 {
     return false;
+}
+
+struct placement_pin placement_pin_take(struct store *store)
+{
+    return (struct placement_pin){0};
+}
+
+void placement_pin_release(struct store *store, struct placement_pin pin)
+{
 }
 
 struct node_set store_group_home_region(const struct store *store, uint32_t group_id)

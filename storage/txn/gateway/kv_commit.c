@@ -367,6 +367,7 @@ static bool is_listed(const struct commit *c, uint32_t group)
 static int order_parts(struct task *task, struct commit *c, struct err *err)
 {
     struct kv_txn *txn = c->txn;
+    txn->commit.pin = kv_deciders_pin(txn, c->groups, c->n);
     uint32_t early_count = kv_deciders_sort(txn, c->groups, c->n);
     if (!early_count)
         return 0;
@@ -685,6 +686,7 @@ int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct
         kv_abort(task, txn);
     } else {
         code = commit(task, txn, &ts, err);
+        placement_pin_release(txn->kv->store, txn->commit.pin);
         if (txn->ssi.serial &&
             code != ERR_STATEMENT_COMPLETION_UNKNOWN) /* else upkeep ends it (V6) */
             kv_serial_end(task, txn, !code, ts);

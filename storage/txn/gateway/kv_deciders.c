@@ -81,6 +81,14 @@ static bool has_several_tablespaces(const struct kv *kv, const uint32_t *groups,
     return false;
 }
 
+struct placement_pin kv_deciders_pin(const struct kv_txn *txn, const uint32_t *groups,
+                                     uint32_t count)
+{
+    struct store *store = txn->kv->store;
+    bool needs_pin = store_has_regions(store) && has_several_tablespaces(txn->kv, groups, count);
+    return needs_pin ? placement_pin_take(store) : (struct placement_pin){0};
+}
+
 uint32_t kv_deciders_sort(const struct kv_txn *txn, uint32_t *groups, uint32_t count)
 {
     if (store_level(txn->kv->store) < EARLY_PREPARE_LEVEL)

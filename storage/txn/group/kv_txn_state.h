@@ -5,6 +5,7 @@
 
 #include "base/hashmap.h"
 #include "base/list.h"
+#include "storage/tablet/placement_pin.h"
 #include "storage/txn/group/kv_part.h"
 
 enum { TXN_RECENT_PROBES = 8 };
@@ -198,6 +199,7 @@ struct kv_txn_commit {
     /* Set if a bulk load request with an unknown outcome may still reach a leader. The transaction
      * can then only abort. */
     bool doomed;
+    struct placement_pin pin;
     uint64_t lease_since_us;       /* From kv_txn_require_lease, or 0. */
     struct kv_commit_guard *guard; /* It must confirm the commit (kv_commit_ticket.h), or NULL. */
 };

@@ -144,6 +144,7 @@ static void run_client(struct task *task, void *arg)
     regions_check_late(&client);
     regions_check_cuts(&client);
     regions_check_commits(&client);
+    regions_check_stalled_commit(&client);
     client.w->is_done = true;
 }
 

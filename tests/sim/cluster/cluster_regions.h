@@ -83,5 +83,6 @@ void regions_check_keys(struct region_client *client);
 void regions_check_late(struct region_client *client);
 void regions_check_cuts(struct region_client *client);
 void regions_check_commits(struct region_client *client);
+void regions_check_stalled_commit(struct region_client *client);
 
 #endif

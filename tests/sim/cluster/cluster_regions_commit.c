@@ -1,8 +1,10 @@
 /* cluster_regions_commit.c: cuts off fra while commits that also write elsewhere are at all their
  * stages. The other tables must stay in use, and each commit must be atomic (transactions.md, C11
- * and C12). */
+ * to C13). */
 #include <string.h>
 
+#include "server/node/node.h"
+#include "storage/kv_fence.h"
 #include "tests/sim/cluster/cluster_regions.h"
 
 enum {
@@ -91,4 +93,60 @@ void regions_check_commits(struct region_client *client)
     if (!committed_count || committed_count == WRITER_COUNT)
         regions_fail(client->w, "the cut has missed the commits");
     printf("%u of %d transactions commit while fra is lost\n", committed_count, WRITER_COUNT);
+}
+
+/* ---- a commit that would outlast a move ---- */
+
+enum { AMS_MACHINE = REGION_NODES, SETTLED_MS = 15000, MOVED_MS = 15000 };
+
+/* Without this lease, a commit waits after it has chosen the groups that decide it. */
+static void set_write_lease(struct region_world *w, uint64_t until_ns)
+{
+    kv_fence_set_lease(w->machines[IAD_MACHINE].node->sql.kv, until_ns);
+}
+
+static void commit_without_lease(struct task *task, void *arg)
+{
+    struct writer *writer = arg;
+    struct region_client client = {.w = writer->w, .task = task};
+    regions_connect(&client, IAD_MACHINE);
+    regions_must(&client, "BEGIN; INSERT INTO staying VALUES (1); INSERT INTO moving VALUES (1)");
+    set_write_lease(client.w, KV_LEASE_EXPIRED);
+    writer->has_committed = sql_run(task, &client.c, "COMMIT") == SQL_DONE;
+    writer->has_ended = true;
+    sql_done(&client.c);
+}
+
+void regions_check_stalled_commit(struct region_client *client)
+{
+    regions_connect(client, AMS_MACHINE);
+    regions_must(client, "CREATE TABLESPACE entering LOCATION '' "
+                         "WITH (regions = 'fra,ams,iad', survive = 'region')");
+    regions_must(client, "CREATE TABLE moving (id int PRIMARY KEY) TABLESPACE entering; "
+                         "CREATE TABLE staying (id int PRIMARY KEY) TABLESPACE region_ams");
+    regions_pause(client, SETTLED_MS);
+
+    struct writer writer = {.w = client->w};
+    writer.fiber = task_spawn_joinable(task_core(client->task), TASK_TXN, "writer",
+                                       commit_without_lease, &writer);
+    regions_pause(client, FIRST_COMMIT_MS);
+    regions_must(client, "ALTER TABLESPACE entering SET (regions = 'fra', survive = 'zone')");
+    regions_pause(client, MOVED_MS);
+    if (writer.has_ended)
+        regions_fail(client->w, "the commit has not stalled");
+
+    regions_cut(client->w, 0);
+    set_write_lease(client->w, KV_LEASE_NOT_NEEDED);
+    regions_pause(client, NOTICED_MS);
+    bool has_row = read_ids(client, "DELETE FROM staying RETURNING id");
+    sim_net_heal(client->w->sim);
+    task_join(client->task, writer.fiber);
+    if (has_row != writer.has_committed)
+        regions_fail(client->w, "the stalled commit has reported the wrong outcome");
+
+    regions_pause(client, SETTLED_MS + MOVED_MS);
+    regions_must(client, "SELECT count(*) FROM cairn_table_placement "
+                         "WHERE relation = 'moving'::regclass AND regions = '{fra}'");
+    if (sql_number(&client->c, 0) != 1)
+        regions_fail(client->w, "the move does not follow the commit");
 }
