@@ -8,7 +8,7 @@
 /* The caller zeroes it, and frees `names`. */
 struct ctl_carried_slots {
     bool is_known;    /* It is false if an earlier command has promoted the standby. */
-    bool has_streams; /* The old primary has passed on a slot or a subscription. */
+    bool has_streams; /* The old primary has passed on a list, which may be empty. */
     struct buf names; /* Each is sized. */
 };
 

@@ -116,8 +116,7 @@ static int put_response(const struct stream_list *streams, struct buf *out, stru
 {
     struct buf_reader in = streams->entries, value;
     size_t begun = buf_begin_sized(out);
-    if (buf_reader_left(&in))
-        stream_list_encode(streams, out);
+    stream_list_encode(streams, out);
     buf_end_sized(out, begun);
 
     for (uint32_t tag; stream_list_take_entry(&in, &tag, &value);) {
@@ -304,6 +303,19 @@ static int adopt_subscription(struct job_txn *t, uint32_t oid, struct buf_reader
     return rc;
 }
 
+/* These slots are from this cluster's last time as a primary, and may have been dropped since. */
+static int drop_former_slots(struct job_txn *t, struct err *err)
+{
+    struct slot_list slots;
+    int rc = slot_store_lock_list(t, &slots, err);
+    for (size_t i = 0; !rc && i < slots.count; i++) {
+        slots.items[i].id = 0;
+        rc = slot_store_put(t, &slots.items[i], err);
+    }
+    free(slots.items);
+    return rc;
+}
+
 static int adopt_staged(struct adoption *a, struct ddl *d, struct buf_reader in, struct err *err)
 {
     uint64_t expiry_us = buf_take_le64(&in);
@@ -318,6 +330,8 @@ static int adopt_staged(struct adoption *a, struct ddl *d, struct buf_reader in,
         return err->code;
     if (env_wall_us(a->txn.node->env) > expiry_us || !can_continue(a->txn.node, &streams))
         return 0;
+    if (drop_former_slots(&a->txn, err))
+        return err->code;
 
     struct buf_reader value;
     for (uint32_t oid; stream_list_take_entry(&streams.entries, &oid, &value);)

@@ -21,7 +21,8 @@ int stream_handover_list(struct task *task, struct sql_node *node, struct buf *o
  * Fails with 55000 unless this cluster is a standby that has all writes of that primary. */
 int stream_handover_stage(struct task *task, struct sql_node *node, struct buf_reader streams,
                           struct err *err) MUST_CHECK;
-/* Starts the staged streams, if any, in the transaction that promotes to `generation`. */
+/* Starts the staged streams, if any, in the transaction that promotes to `generation`. Their slots
+ * replace all slots of this cluster. */
 int stream_handover_adopt(struct session *s, struct ddl *d, uint64_t generation,
                           struct err *err) MUST_CHECK;
 

@@ -71,6 +71,7 @@ on 5 "SELECT pg_drop_replication_slot('behind')"
 
 on 5 "SELECT count(*) FROM pg_logical_slot_get_changes('slow', NULL, 45)" shop
 switch 4 5 'the old primary now follows the new one'
+check 'a dropped slot does not return' 'outward polled slow' "$(on 4 'SELECT slot_name FROM pg_replication_slots ORDER BY 1' | xargs)"
 
 changes=$(unread 4)
 on 4 "SELECT pg_copy_logical_replication_slot('slow', 'twin')" shop
