@@ -39,9 +39,9 @@ static bool forbid_computing_ahead(struct op *op, uint32_t depth)
     return reads_settings;
 }
 
-void exec_follow_settings(struct exec *x)
+bool exec_follow_settings(struct exec *x)
 {
-    forbid_computing_ahead(x->root, 0);
+    return forbid_computing_ahead(x->root, 0);
 }
 
 void exec_prefer_first_rows(struct exec *x)

@@ -2,6 +2,7 @@
 #ifndef CAIRN_EXECUTOR_EXEC_FIRST_ROWS_H
 #define CAIRN_EXECUTOR_EXEC_FIRST_ROWS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct exec;
@@ -10,8 +11,9 @@ struct exec;
  * rows that this node can return as it finds them, the plan runs on this node alone. The call does
  * nothing once rows have been requested. */
 void exec_prefer_first_rows(struct exec *x);
-/* Declares that settings may change between two requests for rows. */
-void exec_follow_settings(struct exec *x);
+/* Declares that settings may change between two requests for rows. Returns whether that would
+ * affect the rows. */
+bool exec_follow_settings(struct exec *x);
 /* Declares that a cursor is going to be read until it has returned `count` rows in total. */
 void exec_promise_rows(struct exec *x, uint64_t count);
 

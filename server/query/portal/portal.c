@@ -843,8 +843,8 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
     if (p->exec && target->rows_max)
         exec_prefer_first_rows(p->exec);
     /* Only a portal with a name survives the statement that changes a setting. */
-    if (p->exec && target->rows_max && !p->position && p->name && *p->name)
-        exec_follow_settings(p->exec);
+    bool may_see_changes = p->exec && target->rows_max && !p->position && p->name && *p->name;
+    bool follows_settings = may_see_changes && exec_follow_settings(p->exec);
     while (p->exec) {
         uint64_t want = target->rows_max ? target->rows_max - target->rows : BATCH_ROWS;
         if (!want) {
@@ -859,8 +859,12 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
             return rc;
         if (!batch)
             break;
-        if (p->snapshot.may_restart && portal_must_withhold(p))
-            return run_withholding(task, s, p, target, batch, err);
+        if (p->snapshot.may_restart && portal_must_withhold(p)) {
+            if (!follows_settings || !is_repeatable_query(s, p))
+                return run_withholding(task, s, p, target, batch, err);
+            batch_destroy(batch);
+            return portal_request_restart(s, "its rows cannot be computed ahead", err);
+        }
         target->rows += batch_count(batch);
         p->position += batch_count(batch);
         rc = deliver(task, s, p, target, batch, err);
