@@ -123,7 +123,7 @@ static int prepare_commit(struct task *task, struct session *s, struct err *err)
         rc = ddl_temp_commit(task, s, err);
     if (!rc)
         rc = sequence_settle(task, s, err);
-    if (!rc && t->advisory && !catalog_overlay_empty(t->overlay))
+    if (!rc && t->advisory && ddl_has_shared_changes(s))
         rc = advisory_outlast_commit(task, s, err);
     if (!rc && s->advisory_lease)
         rc = advisory_lease_check(task, s, err);

@@ -473,6 +473,22 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
 
 /* ---- the transaction's end ---- */
 
+bool ddl_has_shared_changes(const struct session *s)
+{
+    if (catalog_overlay_empty(s->txn.overlay))
+        return false;
+
+    struct arena arena;
+    struct catalog_change *changes;
+    arena_init(&arena, NULL);
+    uint32_t count = catalog_overlay_changes(s->txn.overlay, &arena, &changes);
+    bool is_shared = false;
+    for (uint32_t i = 0; i < count && !is_shared; i++)
+        is_shared = !session_catalog_find(s, changes[i].oid);
+    arena_done(&arena);
+    return is_shared;
+}
+
 int ddl_after_commit(struct task *task, struct session *s, hlc_time commit_ts, struct err *err)
 {
     struct arena arena;

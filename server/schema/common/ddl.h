@@ -61,6 +61,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
 int ddl_go_on(struct task *task, struct session *s, struct command_result *result,
               struct err *err) MUST_CHECK;
 
+/* Returns whether the transaction has changed an object that other sessions can see. */
+bool ddl_has_shared_changes(const struct session *s);
 /* After kv_commit of one whose overlay is not empty. 40003: committed, but not every node knows. */
 int ddl_after_commit(struct task *task, struct session *s, hlc_time commit_ts,
                      struct err *err) MUST_CHECK;
