@@ -103,22 +103,38 @@ static void forget_undone_scan(struct foreign_op *f)
         close_foreign(&f->op);
 }
 
+/* Computes output column `c`. If the server sends a value for it, that is `text`. */
+static int read_value(const struct foreign_op *f, uint32_t c, const struct foreign_value *text,
+                      struct arena *arena, struct datum *out, struct err *err)
+{
+    const struct plan_col *col =
+        &plan_at(&f->op.x->plan->plan, f->op.plan->cols, struct plan_col)[c];
+    int32_t attnum = f->attnums[c];
+    if (attnum == PLAN_FOREIGN_AGGREGATE) {
+        const struct cat_column result = {
+            .name = "?column?", .type_oid = col->type_oid, .typmod = -1};
+        return foreign_value_parse(&f->env, f->table, &result, *text, arena, out, err);
+    }
+    if (attnum > 0 && attnum != CATALOG_ROWID)
+        return foreign_value_parse(&f->env, f->table, cat_column_at(f->table->relation, attnum),
+                                   *text, arena, out, err);
+
+    *out = datum_null((enum phys_kind)col->kind);
+    if (attnum < 0 && text->data) /* The identity of the row is kept as its text. */
+        *out = datum_bytes(text->data, text->len);
+    if (attnum == CATALOG_ROWID) /* It only tells a row from the nulls of an outer join. */
+        *out = datum_i64(0);
+    return 0;
+}
+
 /* Appends a row to `b`, and adds the size of its text to *bytes. */
 static int add_row(struct foreign_op *f, const struct foreign_value *text, struct batch *b,
                    size_t *bytes, struct err *err)
 {
     const struct plan_col *cols = plan_at(&f->op.x->plan->plan, f->op.plan->cols, struct plan_col);
     for (uint32_t c = 0; c < f->plan->attnums.n; c++) {
-        struct datum value = datum_null((enum phys_kind)cols[c].kind);
-        if (f->attnums[c] < 0 && text->data) /* The identity of the row is kept as its text. */
-            value = datum_bytes(text->data, text->len);
-        if (f->attnums[c] ==
-            CATALOG_ROWID) /* It only tells a row from the nulls of an outer join. */
-            value = datum_i64(0);
-        else if (f->attnums[c] > 0 &&
-                 foreign_value_parse(&f->env, f->table,
-                                     cat_column_at(f->table->relation, f->attnums[c]), *text,
-                                     b->arena, &value, err))
+        struct datum value;
+        if (read_value(f, c, text, b->arena, &value, err))
             return err->code;
         if (is_remote(f->attnums[c]))
             *bytes += text++->len;

@@ -4,8 +4,8 @@
  * remote write, check options of views, and the events of AFTER triggers. The last two see the row
  * that the server returns. As in PostgreSQL, the table's own constraints are not checked.
  *
- * An UPDATE or DELETE reads all its input first, so that no remote scan meets its writes. That scan
- * has locked the rows, so there is no recheck.
+ * An UPDATE or DELETE reads all its input first, so that no remote scan meets its writes. The
+ * server refuses to write a row that has changed since that scan, so there is no recheck.
  */
 #include "executor/op/foreign_writer.h"
 

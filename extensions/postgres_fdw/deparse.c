@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "extensions/postgres_fdw/write.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/foreign.h"
+#include "types/func/func_trait.h"
 #include "types/type/array.h"
 #include "types/type/scalar/text.h"
 
@@ -92,14 +94,53 @@ static bool is_immutable(uint32_t func)
     return f && f->volatility == 'i' && !(f->flags & FUNC_HOST);
 }
 
+static bool is_listed(const char *name, const char *const *names)
+{
+    while (*names && strcmp(name, *names) != 0)
+        names++;
+    return *names;
+}
+
 static bool ignores_collation(const char *name)
 {
-    static const char *const names[] = {"=",  "<>",  "~~", "!~~", "@>", "<@", "&&",
-                                        "->", "->>", "#>", "#>>", "?",  "?|", "?&"};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcmp(name, names[i]) == 0)
-            return true;
-    return false;
+    static const char *const names[] = {"=",  "<>",  "~~", "!~~", "@>", "<@", "&&", "||",
+                                        "->", "->>", "#>", "#>>", "?",  "?|", "?&", NULL};
+    return is_listed(name, names);
+}
+
+static bool classifies_letters(const char *name)
+{
+    static const char *const names[] = {"~~*", "!~~*", "~", "!~", "~*", "!~*", NULL};
+    return is_listed(name, names);
+}
+
+/* The server's version is unknown while a query is planned, so only old functions are sent. */
+static bool is_old_function(const struct func_info *f, const struct expr *e)
+{
+    static const char *const names[] = {
+        "abs",    "array_length", "btrim",   "cardinality", "ceil",  "char_length", "date_trunc",
+        "floor",  "jsonb_typeof", "left",    "length",      "lower", "ltrim",       "md5",
+        "mod",    "octet_length", "replace", "right",       "round", "rtrim",       "strpos",
+        "substr", "substring",    "trunc",   "upper",       NULL};
+    /* Some forms for bytea, and date_trunc with a time zone, are recent. */
+    bool may_be_recent = (e->n_args > 1 && e->args[0]->type == TYPE_BYTEA) ||
+                         (e->n_args > 2 && e->type == TYPE_TIMESTAMPTZ);
+    return is_listed(f->name, names) && !may_be_recent;
+}
+
+static bool find_collation(const struct expr *e, void *is_found, bool *stop)
+{
+    if (e->collation && e->collation != COLLATION_DEFAULT)
+        *(bool *)is_found = *stop = true;
+    return true;
+}
+
+/* The server would not know of a collation that the query or the foreign table has chosen. */
+static bool has_default_collation(const struct expr *e)
+{
+    bool is_found = false;
+    expr_walk(e, find_collation, &is_found);
+    return !is_found;
 }
 
 static bool is_ordering(const char *name)
@@ -184,6 +225,15 @@ static bool write_compared(struct writer *w, const struct expr *other, struct ex
     return is_untyped ? write_literal(w, e) : write_expr(w, e);
 }
 
+/* A column that is declared as text may be an enum, which only its own operators accept. */
+static bool write_operand(struct writer *w, struct expr *e)
+{
+    while (e->op == EXPR_RELABEL && e->args[0]->type == e->type)
+        e = e->args[0];
+    bool may_be_enum = e->op == EXPR_COLUMN && e->type == TYPE_TEXT;
+    return write_expr(w, e) && (!may_be_enum || write_cast(w, TYPE_TEXT));
+}
+
 static bool write_list(struct writer *w, struct expr *const *items, uint32_t count,
                        const char *separator)
 {
@@ -205,15 +255,19 @@ static bool write_operator(struct writer *w, const struct expr *e)
     bool is_plain = kind_of(left->type) == PLAIN && kind_of(right->type) == PLAIN;
     bool is_bytewise = !is_plain && e->op == EXPR_FUNC && is_ordering(oper->name) &&
                        kind_of(left->type) == STRING && kind_of(right->type) == STRING;
-    if (!is_plain && !is_bytewise && !ignores_collation(oper->name))
+    bool is_match = e->op == EXPR_FUNC && classifies_letters(oper->name) &&
+                    kind_of(left->type) == STRING && has_default_collation(e);
+    if (!is_plain && !is_bytewise && !is_match && !ignores_collation(oper->name))
         return false;
-    if (oper->left && !(write_expr(w, left) && put(w, " ")))
+
+    bool needs_text = is_bytewise || is_match || strcmp(oper->name, "||") == 0;
+    if (oper->left && !((needs_text ? write_operand : write_expr)(w, left) && put(w, " ")))
         return false;
     buf_printf(w->sql, "%s ", oper->name);
     if (e->op == EXPR_ANY_ARRAY)
         return put(w, e->sub ? "ALL (" : "ANY (") && write_expr(w, right) && put(w, ")");
-    if (is_bytewise)
-        return write_expr(w, right) && put(w, " COLLATE \"C\"");
+    if (needs_text)
+        return write_operand(w, right) && put(w, is_bytewise ? " COLLATE \"C\"" : "");
     return write_compared(w, left, right);
 }
 
@@ -230,11 +284,33 @@ static bool write_in(struct writer *w, const struct expr *e)
     return put(w, ")");
 }
 
-static bool write_conversion(struct writer *w, const struct expr *e)
+static bool write_call(struct writer *w, const struct expr *e)
 {
+    if (!is_immutable(e->func) || e->sub)
+        return false;
     const struct cast_info *cast = e->n_args == 1 ? cast_find(e->args[0]->type, e->type) : NULL;
-    return cast && cast->func == e->func && is_immutable(e->func) && write_expr(w, e->args[0]) &&
-           write_cast(w, e->type);
+    if (cast && cast->func == e->func)
+        return write_expr(w, e->args[0]) && write_cast(w, e->type);
+
+    const struct func_info *f = func_info(e->func);
+    if (!is_old_function(f, e) || f->traits & TRAIT_BINDER_ONLY || !has_default_collation(e))
+        return false;
+    fdw_deparse_name(w->sql, f->name);
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (!put(w, i ? ", " : "(") || !write_operand(w, e->args[i]))
+            return false;
+    return put(w, ")");
+}
+
+static bool write_case(struct writer *w, const struct expr *e)
+{
+    put(w, "CASE");
+    for (uint32_t i = 0; i < e->n_args; i++) {
+        const char *keyword = i % 2 ? " THEN " : i + 1 < e->n_args ? " WHEN " : " ELSE ";
+        if (!put(w, keyword) || !write_operand(w, e->args[i]))
+            return false;
+    }
+    return put(w, " END");
 }
 
 static bool write_compound(struct writer *w, const struct expr *e)
@@ -243,7 +319,9 @@ static bool write_compound(struct writer *w, const struct expr *e)
                                         " IS NOT FALSE", " IS UNKNOWN",  " IS NOT UNKNOWN"};
     switch (e->op) {
     case EXPR_FUNC:
-        return e->oper ? write_operator(w, e) : write_conversion(w, e);
+        return e->oper ? write_operator(w, e) : write_call(w, e);
+    case EXPR_CASE:
+        return !e->sub && write_case(w, e);
     case EXPR_ANY_ARRAY:
         return write_operator(w, e);
     case EXPR_IN:
@@ -312,6 +390,18 @@ static bool accepts_sort_key(uint32_t type)
     return kind_of(type) == PLAIN || kind_of(type) == STRING;
 }
 
+/* The order of strings depends on a collation, and a sum of floats on the order of the rows. */
+static bool accepts_aggregate(uint32_t func, uint32_t type)
+{
+    bool is_exact =
+        type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8 || type == TYPE_NUMERIC;
+    bool is_time = type == TYPE_DATE || type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ;
+    uint32_t traits = TRAIT_COUNT | (is_exact ? TRAIT_SUM | TRAIT_AVG : 0) |
+                      (is_exact || is_time ? TRAIT_MIN | TRAIT_MAX : 0);
+    return func < FIRST_EXTENSION_OID && func_has_trait(func, traits) &&
+           (!type || kind_of(type) != UNSAFE);
+}
+
 static bool is_small_count(const struct expr *e)
 {
     return !e || (e->op == EXPR_CONST && !e->value.null && e->value.u.i64 >= 0 &&
@@ -332,18 +422,33 @@ static void write_limit(struct writer *w, struct expr *limit, struct expr *offse
                put(w, " + LEAST(") && write_value(w, offset) && put(w, end));
 }
 
+static void write_select_list(struct writer *w)
+{
+    const struct foreign_query *q = w->query;
+    const struct cat_relation *relation = q->rel->object->relation;
+    put(w, q->attnum_count || q->aggregate_count ? "SELECT " : "SELECT NULL");
+    for (uint32_t i = 0; i < q->attnum_count; i++) {
+        put(w, i ? ", " : "");
+        if (q->attnums[i] == REL_KEY)
+            put(w, FDW_ROW_IDENTITY);
+        else
+            fdw_deparse_column(w->sql, cat_column_at(relation, q->attnums[i]));
+    }
+
+    for (uint32_t i = 0; i < q->aggregate_count; i++) {
+        const struct foreign_aggregate *call = &q->aggregates[i];
+        buf_printf(w->sql, "%s%s(", i ? ", " : "", func_info(call->func)->name);
+        if (call->attnum)
+            fdw_deparse_column(w->sql, cat_column_at(relation, call->attnum));
+        put(w, call->attnum ? ")" : "*)");
+    }
+}
+
 static void write_query(const struct foreign_query *q, struct foreign_text *out)
 {
     struct writer w = {q, out, &out->sql};
     const struct cat_relation *relation = q->rel->object->relation;
-    put(&w, q->attnum_count ? "SELECT " : "SELECT NULL");
-    for (uint32_t i = 0; i < q->attnum_count; i++) {
-        put(&w, i ? ", " : "");
-        if (q->attnums[i] == REL_KEY)
-            put(&w, FDW_ROW_IDENTITY);
-        else
-            fdw_deparse_column(w.sql, cat_column_at(relation, q->attnums[i]));
-    }
+    write_select_list(&w);
     put(&w, " FROM ");
     fdw_deparse_table(w.sql, q->view, q->rel->object);
     put(&w, q->term_count ? " WHERE " : "");
@@ -351,14 +456,17 @@ static void write_query(const struct foreign_query *q, struct foreign_text *out)
     for (const struct foreign_sort_key *key = q->keys; key < q->keys + q->key_count; key++) {
         put(&w, key == q->keys ? " ORDER BY " : ", ");
         fdw_deparse_column(w.sql, cat_column_at(relation, key->attnum));
+        put(&w, key->type == TYPE_TEXT ? "::text" : ""); /* See write_operand. */
         buf_printf(w.sql, "%s %s NULLS %s", kind_of(key->type) == STRING ? " COLLATE \"C\"" : "",
                    key->is_descending ? "DESC" : "ASC", key->has_nulls_first ? "FIRST" : "LAST");
     }
     if (q->limit)
         write_limit(&w, q->limit, q->offset);
-    if (q->rel->lock)
-        put(&w, q->rel->lock <= KV_LOCK_SHARE ? " FOR SHARE" : " FOR UPDATE");
-    if (q->rel->lock && q->rel->wait != KV_WAIT)
+    if (!q->rel->lock || q->is_target)
+        return;
+
+    put(&w, q->rel->lock <= KV_LOCK_SHARE ? " FOR SHARE" : " FOR UPDATE");
+    if (q->rel->wait != KV_WAIT)
         put(&w, q->rel->wait == KV_SKIP_LOCKED ? " SKIP LOCKED" : " NOWAIT");
 }
 
@@ -387,5 +495,5 @@ static bool write_change(const struct foreign_query *query, struct expr *const *
     return true;
 }
 
-const struct foreign_planner fdw_planner = {accepts_term, accepts_sort_key, write_query,
-                                            write_change};
+const struct foreign_planner fdw_planner = {accepts_term, accepts_sort_key, accepts_aggregate,
+                                            write_query, write_change};

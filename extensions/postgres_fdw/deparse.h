@@ -1,8 +1,9 @@
 /* deparse.h: writes SQL for the foreign server.
  *
- * A condition is sent only if the server gives the same answer whatever its settings and
- * collations are. It consists of immutable built-in operators over common types. Any part that
- * reads no column is computed locally and sent as a parameter.
+ * A condition is sent only if the server gives the same answer whatever its settings are. It
+ * consists of immutable built-in operators and functions over common types. As in PostgreSQL, the
+ * server's default collation decides the case and the classes of letters. Any part that reads no
+ * column is computed locally and sent as a parameter.
  */
 #ifndef CAIRN_EXTENSIONS_POSTGRES_FDW_DEPARSE_H
 #define CAIRN_EXTENSIONS_POSTGRES_FDW_DEPARSE_H

@@ -14,6 +14,12 @@ struct foreign_sort_key {
     bool is_descending, has_nulls_first;
 };
 
+/* An aggregate over all rows of a scan. */
+struct foreign_aggregate {
+    uint32_t func;
+    int32_t attnum; /* It is 0 for count(*). */
+};
+
 /* One scan of a foreign table. Every column in an expression belongs to `rel`. */
 struct foreign_query {
     const struct catalog_view *view;
@@ -27,10 +33,13 @@ struct foreign_query {
     const int32_t *attnums; /* The result's columns. REL_KEY is the identity of a row. */
     struct expr *const *terms;
     const struct foreign_sort_key *keys;
-    uint32_t attnum_count, term_count, key_count;
+    const struct foreign_aggregate *aggregates; /* If there are any, they replace `attnums`. */
+    uint32_t attnum_count, term_count, key_count, aggregate_count;
     /* If `limit` is set, only the first limit + offset rows are needed. Either value may be null at
      * run time. The offset is applied locally. */
     struct expr *limit, *offset;
+    /* The statement updates or deletes some of the rows, and only that needs to lock them. */
+    bool is_target;
 };
 
 /* A query for the server, and the values that are computed for each run of it. */
@@ -45,7 +54,10 @@ struct foreign_planner {
     bool (*accepts_term)(const struct foreign_query *query, struct expr *term);
     /* Returns whether the server can sort values of the type in their default order. */
     bool (*accepts_sort_key)(uint32_t type);
-    /* Writes a query whose terms and keys were accepted. */
+    /* Returns whether the server can compute the aggregate for a column of the type, which is 0
+     * for count(*). */
+    bool (*accepts_aggregate)(uint32_t func, uint32_t type);
+    /* Writes a query whose terms, keys and aggregates were accepted. */
     void (*write_query)(const struct foreign_query *query, struct foreign_text *out);
     /* Writes a whole UPDATE with the assignments `set`, or a DELETE if that is NULL. It reads only
      * the query's terms, and returns false if a part cannot be sent. */

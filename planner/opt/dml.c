@@ -540,7 +540,7 @@ static int plan_by_rows(struct planner *p, struct query *q, struct pnode **out, 
     int rc = 0;
     struct rel *target = p->b->rels[q->target_rel];
     if (is_foreign_table(target->object) && !target->partitioned)
-        target->lock = KV_LOCK_UPDATE; /* The server locks the rows that it sends. */
+        target->lock = KV_LOCK_UPDATE; /* The server locks the rows that it changes. */
     if (q->command != PLAN_INSERT && !is_written_elsewhere(target))
         rc = recheck_plan(p, q, &recheck, err);
     propagate_partition_keys(p, q);

@@ -163,7 +163,7 @@ static int scan_partition(struct scan *s, struct rel *part, struct pnode **out, 
     const struct query *q = s->known.query;
     if (part->object->relation->is_foreign && q && q->command != PLAN_SELECT &&
         q->target_rel == part->number)
-        part->lock = KV_LOCK_UPDATE; /* The server locks the rows that it sends. */
+        part->lock = KV_LOCK_UPDATE; /* The server locks the rows that it changes. */
     stand_in_swap(p, &stand_in);
     int rc = plan_rel(p, part, s->terms, s->n_terms, s->order, s->n_order, out, err);
     s->known.rows += rel_known(p, part)->rows;

@@ -4,6 +4,9 @@
 
 #include "planner/plan/plan.h"
 
+/* This attnum stands for an aggregate that the server computes. */
+enum { PLAN_FOREIGN_AGGREGATE = INT32_MIN };
+
 struct plan_foreign_scan {
     struct plan_op op;
     uint32_t table_oid;

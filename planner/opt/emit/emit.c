@@ -821,6 +821,7 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
     plan_off kids[2] = {0, 0};
     uint64_t inputs[2] = {0, 0};
     n = foreign_scan_push_limit(p, row_hints_block_key_filter(p, n));
+    n = foreign_scan_push_aggregate(p, n);
     n = lift_lateral_filter(p, n);
     int rc = emit_children(p, n, kids, inputs, err);
     if (rc)

@@ -887,7 +887,7 @@ struct lock_rels {
 static void emit_lock_table(struct lock_rels *l, const struct rel *rel, uint32_t partition)
 {
     struct planner *p = l->p;
-    if (is_foreign_table(rel->object)) /* Its scan has locked the rows. */
+    if (is_foreign_table(rel->object)) /* Its server locks the rows. */
         return;
     struct plan_lock_rel x = {.mode = rel->lock, .wait = rel->wait, .partition = partition};
     uint32_t *columns = arena_array(p->arena, uint32_t, rel->n_columns + 1),

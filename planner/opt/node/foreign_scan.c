@@ -7,6 +7,7 @@
 #include "base/config/optimization.h"
 #include "planner/catalog/foreign.h"
 #include "planner/opt/node/access_term.h"
+#include "planner/plan/plan_foreign.h"
 
 #define WRAPPER(handler, planner, wrapper) extern const struct foreign_planner planner;
 #include "types/builtin/wrapper.def"
@@ -145,6 +146,77 @@ struct pnode *foreign_scan_push_limit(struct planner *p, struct pnode *n)
     return !sort || push_sort(p, sort, scan) ? top : n;
 }
 
+/* ---- aggregates ---- */
+
+/* Returns `call` with a column of `scan` as its argument, or NULL if it cannot be sent. */
+static struct expr *push_call(struct planner *p, const struct pnode *input,
+                              const struct pnode *scan, struct expr *call)
+{
+    const struct foreign_planner *wrapper = find_planner(p, scan->rel);
+    if (call->agg->distinct || call->agg->filter || call->agg->n_order || call->n_args > 1)
+        return NULL;
+    if (!call->n_args)
+        return wrapper->accepts_aggregate(call->func, 0) ? call : NULL;
+
+    int32_t at = trace_column(input, call->args[0]);
+    if (at < 0 || !scan->ids[at] || scan->ids[at] >= CATALOG_ROWID)
+        return NULL;
+
+    /* The values of a domain are checked as they arrive. */
+    const struct cat_column *column =
+        cat_column_at(scan->rel->object->relation, (int32_t)scan->ids[at]);
+    if (column->domain_oid || !wrapper->accepts_aggregate(call->func, column->type_oid))
+        return NULL;
+
+    struct expr *sent = arena_memdup(p->arena, call, sizeof *call);
+    sent->args = &scan->outs[at];
+    return sent;
+}
+
+struct pnode *foreign_scan_push_aggregate(struct planner *p, struct pnode *n)
+{
+    if (n->kind != PLAN_OP_AGGREGATE || n->agg_mode != PLAN_AGG_COMPLETE || n->n_group ||
+        n->n_sets || !n->n_calls || n->n_outs != n->n_calls)
+        return n;
+    const struct pnode *below = n->child[0];
+    while (keeps_every_row(below))
+        below = below->child[0];
+    if (below->kind != PLAN_OP_FOREIGN_SCAN || below->limit || below->rel->lock ||
+        !OPTIMIZATION(foreign_aggregates))
+        return n;
+
+    struct pnode *scan = node_new(p, PLAN_OP_FOREIGN_SCAN, NULL, NULL);
+    scan->calls = arena_array(p->arena, struct expr *, n->n_calls);
+    scan->ids = arena_array(p->arena, uint32_t, n->n_calls);
+    for (uint32_t i = 0; i < n->n_calls; i++) {
+        scan->ids[i] = (uint32_t)PLAN_FOREIGN_AGGREGATE;
+        scan->calls[i] = push_call(p, n->child[0], below, n->calls[i]);
+        if (!scan->calls[i])
+            return n;
+    }
+
+    scan->rel = below->rel;
+    scan->terms = below->terms;
+    scan->n_terms = below->n_terms;
+    scan->outs = n->outs;
+    scan->n_outs = scan->n_ids = scan->n_calls = n->n_calls;
+    scan->rows = 1;
+    node_price(p, scan);
+    return scan;
+}
+
+static const struct foreign_aggregate *list_aggregates(struct planner *p, const struct pnode *scan)
+{
+    struct foreign_aggregate *all =
+        arena_array(p->arena, struct foreign_aggregate, scan->n_calls + 1);
+    for (uint32_t i = 0; i < scan->n_calls; i++) {
+        const struct expr *call = scan->calls[i];
+        int32_t attnum = call->n_args ? scan->rel->columns[call->args[0]->index].attnum : 0;
+        all[i] = (struct foreign_aggregate){call->func, attnum};
+    }
+    return all;
+}
+
 /* ---- the query ---- */
 
 void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign_text *out)
@@ -152,18 +224,23 @@ void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign
     struct foreign_query query = begin_query(p, n->rel);
     struct foreign_sort_key *keys = arena_array(p->arena, struct foreign_sort_key, n->n_sort + 1);
     int32_t *attnums = arena_array(p->arena, int32_t, n->n_ids + 1);
-    for (uint32_t i = 0; i < n->n_ids; i++)
+    for (uint32_t i = 0; i < n->n_ids && !n->n_calls; i++)
         if (n->ids[i] && n->ids[i] != CATALOG_ROWID)
             attnums[query.attnum_count++] = (int32_t)n->ids[i];
     for (const struct expr_order *key = n->sort; query.key_count < n->n_sort; key++)
         keys[query.key_count++] = (struct foreign_sort_key){
             (int32_t)n->ids[node_find(n, key->expr)], key->expr->type, key->desc, key->nulls_first};
     query.attnums = attnums;
+    query.aggregates = list_aggregates(p, n);
+    query.aggregate_count = n->n_calls;
     query.keys = keys;
     query.terms = n->terms;
     query.term_count = n->n_terms;
     query.limit = n->limit;
     query.offset = n->offset;
+
+    const struct query *owner = p->known[n->rel->number].query;
+    query.is_target = owner && owner->command != PLAN_SELECT && owner->target_rel == n->rel->number;
     find_planner(p, n->rel)->write_query(&query, out);
 }
 

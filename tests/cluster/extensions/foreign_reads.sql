@@ -42,6 +42,10 @@ SELECT count(*) FROM t WHERE ratio = 1::float8 / 3 OR amount BETWEEN 1.5 AND 3;
 SELECT count(*) FROM t WHERE doc ->> 'k' = '1' AND tags @> '{a}' AND id <> ALL ('{1,4}');
 SELECT count(*) FROM t WHERE flag IS NOT TRUE AND coalesce(amount, 0) IS DISTINCT FROM 0 AND id NOT IN (1, 3);
 SELECT count(*) FROM t WHERE code IN ('c1', 'c2') AND code = ANY ('{c2}') AND name COLLATE "C" <= 'j';
+SELECT count(*) FROM t WHERE name ILIKE 'IT%1_' OR name || code ~ '7c[12]$' OR code !~* '^C';
+SELECT count(*) FROM t WHERE CASE WHEN flag THEN left(code, 2) WHEN id < 9 THEN name END = 'c0' OR CASE id WHEN 5 THEN true END;
+SELECT count(*) FROM t WHERE substring(name FROM 8 FOR 2) = '12' OR trim(code, 'c') = '2' AND round(amount, 0) = abs(-2);
+SELECT count(*) FROM t WHERE cardinality(tags || 'x'::text) = 4 AND length(raw) = 2 AND jsonb_typeof(doc -> 'k') = 'number';
 SELECT id FROM t WHERE id = (SELECT max(id) - 1 FROM t);
 RESET ALL;
 SET search_path = near, public;
@@ -51,6 +55,17 @@ EXECUTE p(297, NULL, NULL, 1);
 EXECUTE p(5, 'x', 2, NULL);
 EXECUTE p(298, 'x', 9223372036854775807, 1);
 EXECUTE p(1, 'x', -1, 0);
+
+\echo Aggregates
+SELECT count(*), count(flag), count(id), sum(amount), avg(amount), avg(id), min(amount), max(amount), min(at) < max(at) FROM t;
+SELECT count(*), sum(id), avg(id), max(amount), sum(amount) + 1, sum(id + 1) FROM t WHERE id < 0;
+SELECT sum(amount) * 2, max(amount) - 1 FROM t WHERE id < 99 HAVING count(*) > 1;
+SELECT count(DISTINCT code), count(*) FILTER (WHERE flag), max(name), count(t) FROM t;
+SELECT i, (SELECT max(id) FROM t WHERE id < i), (SELECT count(*) FROM t WHERE id = i) FROM generate_series(1, 3) i ORDER BY 1;
+SELECT count(*), sum(n) FROM (SELECT id AS n FROM t ORDER BY id LIMIT 7) x;
+SELECT count(*), sum(n) FROM (SELECT id AS n FROM t WHERE id < 4 FOR SHARE) x;
+SELECT max(id) FROM t UNION ALL SELECT min(id) FROM t ORDER BY 1 LIMIT 1;
+SELECT count(*) FROM t GROUP BY GROUPING SETS ((), ());
 
 \echo Limits
 SELECT id, amount FROM t ORDER BY amount DESC, id LIMIT 2 OFFSET 29;

@@ -49,7 +49,10 @@ sql "$(node_url 1)" -c "CREATE EXTENSION postgres_fdw;
 sent() { sql "$(node_url 1)" -c "EXPLAIN $1" | sed -n 's/.*Remote SQL: //p'; }
 check 'conditions, columns and limits are sent' 'SELECT id, name FROM far.t WHERE (id > 5) ORDER BY id DESC NULLS FIRST LIMIT 5' \
     "$(sent 'SELECT name FROM t WHERE id > 5 ORDER BY id DESC LIMIT 3 OFFSET 2')"
-check 'a local condition keeps the limit here' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE name ~ 'x' LIMIT 1")"
+check 'a local condition keeps the limit here' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE initcap(name) = 'x' LIMIT 1")"
+check 'aggregates are sent' 'SELECT count(*), max(at) FROM far.t WHERE (id > 5)' "$(sent 'SELECT count(*), max(at) FROM t WHERE id > 5')"
+check 'a function is sent' "SELECT id, name FROM far.t WHERE ((lower(name::text)) = 'x'::text)" "$(sent "SELECT id FROM t WHERE lower(name) = 'x'")"
+check 'but not under a collation' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE lower(name COLLATE \"C\") = 'x'")"
 check 'a collation stays here' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE name COLLATE \"en-x-icu\" < 'x'")"
 # shellcheck disable=SC2016
 check 'a few rows are looked up' 'SELECT id FROM far.t WHERE (id = $1::integer)' "$(sent 'SELECT FROM few JOIN t ON t.id = few.id')"
@@ -83,7 +86,7 @@ check 'a cancel request reaches the server' '300 ERROR:  57014 300' "$(cat "$DIR
 check 'a timeout' 'ERROR:  57014' "$(near -c 'SET statement_timeout = 200' -c 'SELECT * FROM slow')"
 eventually holds "count(*) = 0 $OURS"
 stop_node 2
-start_node 2 -c debug_optimizations=foreign_conditions=off,foreign_limit=off
+start_node 2 -c debug_optimizations=foreign_conditions=off,foreign_limit=off,foreign_aggregates=off
 eventually sql "$(node_url 2)" -c 'SELECT count(*) FROM few'
 check 'the switches keep conditions and limits here' 'SELECT id FROM far.t' \
     "$(sql "$(node_url 2)" -c 'EXPLAIN SELECT id FROM t WHERE id > 5 LIMIT 3' | sed -n 's/.*Remote SQL: //p')"

@@ -38,6 +38,31 @@ check 'a simple UPDATE is sent whole' 1 "$(near 'EXPLAIN UPDATE log SET n = n + 
 check 'FOR UPDATE locks the remote row' 55P03 "$(far 'INSERT INTO far.log VALUES (0)'
     sql "$(node_url 1)" -c BEGIN -c 'SELECT FROM log FOR UPDATE' \
         -c "\\! psql -Xq -v VERBOSITY=sqlstate $SOURCE -c 'SELECT FROM far.log FOR UPDATE NOWAIT'" 2>&1 | sed -n 's/^ERROR: *//p')"
+check_locks() { # REMOTE_URL USER
+    address=${1##*:}
+    sql "$1" -c "CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE TABLE people (id int PRIMARY KEY, name text, mood mood);
+        INSERT INTO people SELECT i, 'P' || i, 'sad' FROM generate_series(1, 100) i; CREATE VIEW names AS SELECT id, name FROM people"
+    near "CREATE SCHEMA via_$2; SET search_path = via_$2; CREATE TABLE picked AS SELECT 7 AS id;
+        CREATE SERVER via_$2 FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '${address%/*}', dbname '${1##*/}');
+        CREATE USER MAPPING FOR cairn SERVER via_$2 OPTIONS (user '$2');
+        CREATE FOREIGN TABLE people (id int, name text, mood text) SERVER via_$2 OPTIONS (schema_name 'public');
+        CREATE FOREIGN TABLE names (id int, name text) SERVER via_$2 OPTIONS (schema_name 'public')"
+    begin="SET search_path = via_$2; BEGIN"
+    joined="UPDATE people p SET name = name || '!' FROM picked WHERE p.id = picked.id"
+
+    for write in "$joined" "DELETE FROM people WHERE initcap(name) = 'P7'"; do
+        check "$2 locks one row for $write" 99 "$(sql "$(node_url 1)" -c "$begin; $write" \
+            -c "\\! psql -XAt $1 -c 'SELECT count(*) FROM (SELECT FROM people FOR UPDATE SKIP LOCKED) free'")"
+    done
+    for change in "UPDATE people SET name = 'changed' WHERE id = 7" 'DELETE FROM people WHERE id = 7'; do
+        check "$2 refuses a write after $change" 'ERROR:  40001' "$(psql -XAtq -v VERBOSITY=sqlstate "$(node_url 1)" \
+            -c "$begin; SELECT FROM people WHERE id < 0" -c "\\! psql -Xq $1 -c \"$change\"" -c "$joined" 2>&1 | grep .)"
+    done
+    check "$2 has an enum for a text" 1 "$(near "$begin; SELECT id FROM people WHERE upper(mood) = 'SAD' AND mood > 'glad' ORDER BY mood, id LIMIT 1")"
+    check "$2 updates a view" 'P1!' "$(near "$begin; UPDATE names SET name = CASE WHEN id = 1 THEN name || '!' END WHERE id = 1 RETURNING name")"
+}
+check_locks "$SOURCE" postgres
+check_locks "$(node_url 2)" cairn
 check 'RETURNING has the old row' '0|9' "$(near 'UPDATE log SET n = 9 RETURNING old.n, new.n')"
 check 'a row leaves a foreign partition' 'near.whole_here|1|0' "$(near "INSERT INTO near.whole VALUES (2, 'v'); UPDATE near.whole SET k = 1;
     SELECT tableoid::regclass, k, (SELECT count(*) FROM near.part) FROM near.whole")"
