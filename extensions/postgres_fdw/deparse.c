@@ -20,6 +20,8 @@ struct writer {
     struct foreign_text *out;
     struct buf *sql;
     uint32_t depth;
+    bool casts_text; /* See write_operand. */
+    bool is_guarded; /* See write_branch. */
 };
 
 /* ---- names ---- */
@@ -203,6 +205,8 @@ static bool write_value(struct writer *w, struct expr *e)
     }
     if (e->op == EXPR_CONST)
         return write_literal(w, e) && write_cast(w, e->type);
+    if (w->is_guarded && expr_traits(e) & (EXPR_FALLIBLE | EXPR_HAS_HOST | EXPR_HAS_SUBPLAN))
+        return false;
     return write_param(w, e) && write_cast(w, e->type);
 }
 
@@ -213,7 +217,7 @@ static bool write_column(struct writer *w, const struct expr *e)
     if (attnum <= 0 || attnum >= CATALOG_ROWID)
         return false;
     fdw_deparse_column(w->sql, cat_column_at(rel->object->relation, attnum));
-    return true;
+    return !w->casts_text || e->type != TYPE_TEXT || write_cast(w, TYPE_TEXT);
 }
 
 /* As in PostgreSQL, a text that is compared with a column has no type. The remote column may then
@@ -225,13 +229,21 @@ static bool write_compared(struct writer *w, const struct expr *other, struct ex
     return is_untyped ? write_literal(w, e) : write_expr(w, e);
 }
 
-/* A column that is declared as text may be an enum, which only its own operators accept. */
-static bool write_operand(struct writer *w, struct expr *e)
+/* Casts the text columns in `e`. Each may be an enum, which only its own operators accept. */
+static bool write_operand(const struct writer *w, struct expr *e)
 {
-    while (e->op == EXPR_RELABEL && e->args[0]->type == e->type)
-        e = e->args[0];
-    bool may_be_enum = e->op == EXPR_COLUMN && e->type == TYPE_TEXT;
-    return write_expr(w, e) && (!may_be_enum || write_cast(w, TYPE_TEXT));
+    struct writer inner = *w;
+    inner.casts_text = true;
+    return write_expr(&inner, e);
+}
+
+/* Writes argument `i` of CASE or COALESCE. A parameter is computed before the scan, so it must not
+ * raise an error that an earlier argument would have avoided. */
+static bool write_branch(const struct writer *w, const struct expr *e, uint32_t i)
+{
+    struct writer inner = *w;
+    inner.is_guarded |= i > 0;
+    return write_operand(&inner, e->args[i]);
 }
 
 static bool write_list(struct writer *w, struct expr *const *items, uint32_t count,
@@ -261,7 +273,7 @@ static bool write_operator(struct writer *w, const struct expr *e)
         return false;
 
     bool needs_text = is_bytewise || is_match || strcmp(oper->name, "||") == 0;
-    if (oper->left && !((needs_text ? write_operand : write_expr)(w, left) && put(w, " ")))
+    if (oper->left && !((needs_text ? write_operand(w, left) : write_expr(w, left)) && put(w, " ")))
         return false;
     buf_printf(w->sql, "%s ", oper->name);
     if (e->op == EXPR_ANY_ARRAY)
@@ -307,10 +319,18 @@ static bool write_case(struct writer *w, const struct expr *e)
     put(w, "CASE");
     for (uint32_t i = 0; i < e->n_args; i++) {
         const char *keyword = i % 2 ? " THEN " : i + 1 < e->n_args ? " WHEN " : " ELSE ";
-        if (!put(w, keyword) || !write_operand(w, e->args[i]))
+        if (!put(w, keyword) || !write_branch(w, e, i))
             return false;
     }
     return put(w, " END");
+}
+
+static bool write_coalesce(struct writer *w, const struct expr *e)
+{
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (!put(w, i ? ", " : "COALESCE(") || !write_branch(w, e, i))
+            return false;
+    return put(w, ")");
 }
 
 static bool write_compound(struct writer *w, const struct expr *e)
@@ -339,7 +359,7 @@ static bool write_compound(struct writer *w, const struct expr *e)
         return is_immutable(e->func) &&
                write_list(w, e->args, 2, e->sub ? " IS NOT DISTINCT FROM " : " IS DISTINCT FROM ");
     case EXPR_COALESCE:
-        return put(w, "COALESCE(") && write_list(w, e->args, e->n_args, ", ") && put(w, ")");
+        return write_coalesce(w, e);
     case EXPR_RELABEL:
         return write_expr(w, e->args[0]) && write_cast(w, e->type);
     default:
@@ -462,7 +482,7 @@ static void write_query(const struct foreign_query *q, struct foreign_text *out)
     }
     if (q->limit)
         write_limit(&w, q->limit, q->offset);
-    if (!q->rel->lock || q->is_target)
+    if (!q->rel->lock || q->is_locked_by_write)
         return;
 
     put(&w, q->rel->lock <= KV_LOCK_SHARE ? " FOR SHARE" : " FOR UPDATE");

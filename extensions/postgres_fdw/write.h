@@ -1,7 +1,7 @@
 /* write.h: INSERT, UPDATE, DELETE and TRUNCATE on the foreign server.
  *
  * A remote row is identified by its tableoid and its ctid, because the partitions of a remote table
- * can have equal ctids. On Cairn, the ctid is the row's key. The scan takes no lock. The remote
+ * can have equal ctids. On Cairn, the ctid is the row's key. Most scans take no lock. The remote
  * transaction keeps its snapshot, so the write of a row that has changed since fails with 40001.
  */
 #ifndef CAIRN_EXTENSIONS_POSTGRES_FDW_WRITE_H

@@ -38,8 +38,7 @@ struct foreign_query {
     /* If `limit` is set, only the first limit + offset rows are needed. Either value may be null at
      * run time. The offset is applied locally. */
     struct expr *limit, *offset;
-    /* The statement updates or deletes some of the rows, and only that needs to lock them. */
-    bool is_target;
+    bool is_locked_by_write; /* The scan takes no lock, although `rel` has a lock mode. */
 };
 
 /* A query for the server, and the values that are computed for each run of it. */

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/foreign.h"
+#include "planner/catalog/routine.h"
 #include "planner/opt/node/access_term.h"
 #include "planner/plan/plan_foreign.h"
 
@@ -219,6 +221,32 @@ static const struct foreign_aggregate *list_aggregates(struct planner *p, const 
 
 /* ---- the query ---- */
 
+static bool has_before_row_trigger(struct planner *p, const struct cat_object *table)
+{
+    const uint32_t kind = TRIGGER_ROW | TRIGGER_BEFORE;
+    const struct cat_object **all;
+    uint32_t count =
+        catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &all);
+    for (uint32_t i = 0; i < count; i++)
+        if ((all[i]->trigger->type & kind) == kind)
+            return true;
+    return false;
+}
+
+/* Returns whether the rows of `rel` have no effect here unless the server then changes them. A
+ * trigger and a move to another partition need FOR UPDATE, which also applies the server's policies
+ * for UPDATE. A view may have a locking clause of its own. */
+static bool is_locked_by_write(struct planner *p, const struct rel *rel)
+{
+    const struct query *q = p->known[rel->number].query;
+    if (!q || q->command == PLAN_SELECT || q->target_rel != rel->number)
+        return false;
+
+    const struct rel *target = p->b->rels[q->target_rel];
+    bool may_move = q->command == PLAN_UPDATE && target->partitioned;
+    return !may_move && !target->through && !has_before_row_trigger(p, rel->object);
+}
+
 void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign_text *out)
 {
     struct foreign_query query = begin_query(p, n->rel);
@@ -238,9 +266,7 @@ void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign
     query.term_count = n->n_terms;
     query.limit = n->limit;
     query.offset = n->offset;
-
-    const struct query *owner = p->known[n->rel->number].query;
-    query.is_target = owner && owner->command != PLAN_SELECT && owner->target_rel == n->rel->number;
+    query.is_locked_by_write = is_locked_by_write(p, n->rel);
     find_planner(p, n->rel)->write_query(&query, out);
 }
 

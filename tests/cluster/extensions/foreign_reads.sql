@@ -46,6 +46,9 @@ SELECT count(*) FROM t WHERE name ILIKE 'IT%1_' OR name || code ~ '7c[12]$' OR c
 SELECT count(*) FROM t WHERE CASE WHEN flag THEN left(code, 2) WHEN id < 9 THEN name END = 'c0' OR CASE id WHEN 5 THEN true END;
 SELECT count(*) FROM t WHERE substring(name FROM 8 FOR 2) = '12' OR trim(code, 'c') = '2' AND round(amount, 0) = abs(-2);
 SELECT count(*) FROM t WHERE cardinality(tags || 'x'::text) = 4 AND length(raw) = 2 AND jsonb_typeof(doc -> 'k') = 'number';
+SELECT g, (SELECT count(*) FROM t WHERE CASE WHEN g = 0 THEN true ELSE id > 10 / g END) FROM generate_series(0, 1) g ORDER BY 1;
+SELECT g, (SELECT count(*) FROM t WHERE coalesce(id, 10 / g) = 1) FROM generate_series(0, 1) g ORDER BY 1;
+SELECT count(*) FROM t WHERE CASE WHEN current_setting('app.unset', true) IS NULL THEN true ELSE name = current_setting('app.unset') END;
 SELECT id FROM t WHERE id = (SELECT max(id) - 1 FROM t);
 RESET ALL;
 SET search_path = near, public;

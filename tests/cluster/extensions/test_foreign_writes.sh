@@ -58,11 +58,15 @@ check_locks() { # REMOTE_URL USER
         check "$2 refuses a write after $change" 'ERROR:  40001' "$(psql -XAtq -v VERBOSITY=sqlstate "$(node_url 1)" \
             -c "$begin; SELECT FROM people WHERE id < 0" -c "\\! psql -Xq $1 -c \"$change\"" -c "$joined" 2>&1 | grep .)"
     done
-    check "$2 has an enum for a text" 1 "$(near "$begin; SELECT id FROM people WHERE upper(mood) = 'SAD' AND mood > 'glad' ORDER BY mood, id LIMIT 1")"
+    check "$2 has an enum for a text" 1 "$(near "$begin; SELECT id FROM people WHERE upper(coalesce(mood, 'glad')) = 'SAD' AND mood > 'glad'
+        AND CASE WHEN mood LIKE 's%' THEN true END ORDER BY mood, id LIMIT 1")"
     check "$2 updates a view" 'P1!' "$(near "$begin; UPDATE names SET name = CASE WHEN id = 1 THEN name || '!' END WHERE id = 1 RETURNING name")"
 }
 check_locks "$SOURCE" postgres
 check_locks "$(node_url 2)" cairn
+check 'a BEFORE trigger gets locked rows' 1 "$(near "BEGIN; CREATE TRIGGER first BEFORE UPDATE ON log FOR EACH ROW EXECUTE FUNCTION audit();
+    EXPLAIN UPDATE log SET n = 1; ROLLBACK" | grep -c 'FOR UPDATE')"
+check 'and so does a move' 1 "$(near 'EXPLAIN UPDATE near.whole SET k = 1' | grep -c 'FOR UPDATE')"
 check 'RETURNING has the old row' '0|9' "$(near 'UPDATE log SET n = 9 RETURNING old.n, new.n')"
 check 'a row leaves a foreign partition' 'near.whole_here|1|0' "$(near "INSERT INTO near.whole VALUES (2, 'v'); UPDATE near.whole SET k = 1;
     SELECT tableoid::regclass, k, (SELECT count(*) FROM near.part) FROM near.whole")"
