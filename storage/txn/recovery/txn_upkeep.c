@@ -75,12 +75,15 @@ static bool has_lease(struct kv *kv, const struct lock_txn *txn, uint64_t now)
 static bool is_silent_long(struct kv *kv, struct lock_txn *txn, uint64_t now)
 {
     uint32_t epoch = store_node_epoch(kv->store, txn->id.gateway);
-    if (!txn->heard_ns)
+    bool is_new = !txn->heard_ns;
+    if (is_new)
         txn->heard_ns = now;
     if (has_lease(kv, txn, now))
         return false;
-    bool has_fallen_silent =
-        epoch == txn->id.boot_epoch && !store_node_is_appearing(kv->store, txn->id.gateway);
+
+    /* The first requests of a node that returns from a pause can overtake its heartbeats. */
+    bool has_fallen_silent = epoch == txn->id.boot_epoch && !is_new &&
+                             !store_node_is_appearing(kv->store, txn->id.gateway);
     return (!txn->kept && has_fallen_silent) || epoch > txn->id.boot_epoch ||
            now - txn->heard_ns >= SILENT_NS;
 }
