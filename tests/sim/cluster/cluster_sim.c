@@ -22,7 +22,7 @@
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/store_invariants.h"
 
-enum { SLOW_DISK_FACTOR = 200, STALL_MS = 4000, GAP_MS_MAX = 1500 };
+enum { SLOW_DISK_FACTOR = 200, STALL_MS = 4000, GAP_MS_MAX = 1500, DEADLOCK_TIMEOUT_MS = 1000 };
 
 void world_say(struct world *w, const char *fmt, ...)
 {
@@ -440,10 +440,18 @@ static void stall_leader(struct world *w)
     sim_disk_stall(w->sim, i, STALL_MS * SIM_MS);
     /* Statements on that node wait for its disk, so it would soon collect all clients. */
     w->work->avoided_node = i + 1;
-    for (uint32_t ms = 0; ms < STALL_MS && gap_ms <= GAP_MS_MAX; ms += 10) {
+    /* Transfers that have deadlocked can block all clients until the new leader detects that. */
+    uint32_t deadlock_count = w->work->deadlock_count;
+    for (uint32_t ms = 0; ms < STALL_MS; ms += 10) {
         sim_run_for(w->sim, 10 * SIM_MS);
-        gap_ms = committed == w->result->committed ? gap_ms + 10 : 0;
+        if (deadlock_count != w->work->deadlock_count)
+            gap_ms -= gap_ms < DEADLOCK_TIMEOUT_MS ? gap_ms : DEADLOCK_TIMEOUT_MS;
+        bool has_committed = committed != w->result->committed;
+        if (has_committed && gap_ms > GAP_MS_MAX)
+            break;
+        gap_ms = has_committed ? 0 : gap_ms + 10;
         committed = w->result->committed;
+        deadlock_count = w->work->deadlock_count;
     }
     w->work->avoided_node = 0;
     if (gap_ms > GAP_MS_MAX)

@@ -57,6 +57,7 @@ void work_judge(struct cluster_work *w, const struct sql_client *c, const char *
 {
     static const char *const known[] = {"40001", "40P01", "40003", "57014",
                                         "57P01", "57P03", "55P03", "58000"};
+    w->deadlock_count += strcmp(c->sqlstate, "40P01") == 0;
     if (w->keeps_locks && (strstr(c->message, "lost") || strstr(c->message, "cut off") ||
                            !strcmp(c->sqlstate, "58000")))
         cluster_work_fail(w, "%s: under CPU starvation: %s %s", where, c->sqlstate, c->message);

@@ -59,6 +59,7 @@ struct cluster_work {
     bool is_leisurely;      /* Clients pause after every transaction, and use only that node. */
     uint32_t avoided_node;  /* Clients open no new connection to this node, counted from 1. */
     /* progress */
+    uint32_t deadlock_count;
     bool ready;
     uint32_t running, checked;
     /* what was asked and answered */
