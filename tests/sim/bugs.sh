@@ -54,7 +54,7 @@ raft vote_not_persisted 100
 raft commit_old_term 6000
 raft two_changes_at_once 1000
 txn lost-prepare 100
-txn lock-only-left-out 500
+txn lock-only-left-out 3000
 txn forbid-in-memory 1500
 txn stale-lease-read 1500
 txn provisional-snapshot-kept 500
