@@ -43,7 +43,9 @@ has_applied() {
     on "$1" 'SELECT * FROM cairn_stat_standby'
     holds "$1" "SELECT applied >= '$2' FROM cairn_stat_standby"
 }
+# A file can end between the time in the row and its commit, so the row itself must arrive too.
+has_tick() { has_applied "$1" "$2" && holds "$1" "SELECT at >= '$2' FROM ticks"; }
 # The write makes the archive add a file at once.
 await_applied() {
-    eventually has_applied "$1" "$(on "$2" 'UPDATE ticks SET at = clock_timestamp() RETURNING at')"
+    eventually has_tick "$1" "$(on "$2" 'UPDATE ticks SET at = clock_timestamp() RETURNING at')"
 }
