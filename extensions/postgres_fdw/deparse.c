@@ -197,6 +197,11 @@ static bool write_param(struct writer *w, struct expr *e)
     return true;
 }
 
+static bool may_fail_early(const struct expr *e)
+{
+    return expr_traits(e) & (EXPR_FALLIBLE | EXPR_HAS_HOST | EXPR_HAS_SUBPLAN);
+}
+
 static bool write_value(struct writer *w, struct expr *e)
 {
     if (e->op == EXPR_CONST && e->type == TYPE_INT4 && !e->value.null && e->value.u.i64 >= 0) {
@@ -205,7 +210,7 @@ static bool write_value(struct writer *w, struct expr *e)
     }
     if (e->op == EXPR_CONST)
         return write_literal(w, e) && write_cast(w, e->type);
-    if (w->is_guarded && expr_traits(e) & (EXPR_FALLIBLE | EXPR_HAS_HOST | EXPR_HAS_SUBPLAN))
+    if (w->is_guarded && may_fail_early(e))
         return false;
     return write_param(w, e) && write_cast(w, e->type);
 }
@@ -314,14 +319,17 @@ static bool write_call(struct writer *w, const struct expr *e)
     return put(w, ")");
 }
 
+static const char *case_keyword(const struct expr *e, uint32_t i)
+{
+    return i % 2 ? " THEN " : i + 1 < e->n_args ? " WHEN " : " ELSE ";
+}
+
 static bool write_case(struct writer *w, const struct expr *e)
 {
     put(w, "CASE");
-    for (uint32_t i = 0; i < e->n_args; i++) {
-        const char *keyword = i % 2 ? " THEN " : i + 1 < e->n_args ? " WHEN " : " ELSE ";
-        if (!put(w, keyword) || !write_branch(w, e, i))
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (!put(w, case_keyword(e, i)) || !write_branch(w, e, i))
             return false;
-    }
     return put(w, " END");
 }
 
@@ -388,11 +396,70 @@ bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct 
     return write_expr(&(struct writer){query, out, &out->sql}, e);
 }
 
-bool fdw_deparse_assigned(const struct foreign_query *query, struct expr *e,
-                          struct foreign_text *out)
+/* ---- assignments ---- */
+
+static bool is_column(const struct expr *e, uint32_t index)
 {
-    struct writer w = {query, out, &out->sql};
-    return query->is_value(query->ctx, e) ? write_param(&w, e) : write_expr(&w, e);
+    return e->op == EXPR_COLUMN && e->index == index;
+}
+
+static bool is_case_result(const struct expr *e, uint32_t i)
+{
+    return i % 2 || i + 1 == e->n_args;
+}
+
+/* Returns whether `e` computes a new string from the column, which is then hardly an enum. */
+static bool edits_column(const struct expr *e, uint32_t index)
+{
+    return e->op == EXPR_FUNC && e->n_args && is_column(e->args[0], index);
+}
+
+/* Writes a result of CASE without a type. Only a value and the assigned column can do without. */
+static bool write_untyped(struct writer *w, struct expr *e, uint32_t index)
+{
+    if (is_column(e, index))
+        return write_column(w, e);
+    if (e->op == EXPR_CONST)
+        return write_literal(w, e);
+    return w->query->is_value(w->query->ctx, e) && !may_fail_early(e) && write_param(w, e);
+}
+
+/* The first branch gives the results the type of the remote column, without reading that. */
+static bool write_assigned_case(struct writer *w, const struct expr *e, uint32_t index)
+{
+    const struct rel *rel = w->query->rel;
+    put(w, "CASE WHEN false THEN (NULL::");
+    fdw_deparse_table(w->sql, w->query->view, rel->object);
+    put(w, ").");
+    fdw_deparse_column(w->sql, cat_column_at(rel->object->relation, rel->columns[index].attnum));
+
+    for (uint32_t i = 0; i < e->n_args; i++) {
+        put(w, case_keyword(e, i));
+        if (!(is_case_result(e, i) ? write_untyped(w, e->args[i], index) : write_branch(w, e, i)))
+            return false;
+    }
+    return put(w, " END");
+}
+
+/* Writes the new value of column `index`. A parameter takes the type of the remote column. That may
+ * be an enum, which accepts no computed text, so most such values are left to the executor. */
+static bool write_assigned(struct writer *w, struct expr *e, uint32_t index)
+{
+    if (w->query->is_value(w->query->ctx, e))
+        return write_param(w, e);
+    if (e->type != TYPE_TEXT)
+        return write_expr(w, e);
+
+    if (e->op == EXPR_CASE && !e->sub) {
+        for (uint32_t i = 0; i < e->n_args; i++)
+            if (is_case_result(e, i) && edits_column(e->args[i], index))
+                return write_expr(w, e);
+        return write_assigned_case(w, e, index);
+    }
+
+    bool is_call = e->op == EXPR_FUNC && !e->oper && is_immutable(e->func) &&
+                   is_old_function(func_info(e->func), e);
+    return (!is_call || edits_column(e, index)) && write_expr(w, e);
 }
 
 /* ---- queries ---- */
@@ -504,7 +571,7 @@ static bool write_change(const struct foreign_query *query, struct expr *const *
         separator = ", ";
         fdw_deparse_column(&out->sql, cat_column_at(rel->object->relation, rel->columns[i].attnum));
         buf_put_text(&out->sql, " = ");
-        if (!fdw_deparse_assigned(query, set[i], out))
+        if (!write_assigned(&(struct writer){query, out, &out->sql}, set[i], i))
             return false;
     }
     for (uint32_t i = 0; i < query->term_count; i++) {

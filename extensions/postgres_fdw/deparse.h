@@ -18,9 +18,5 @@ void fdw_deparse_table(struct buf *out, const struct catalog_view *view,
 void fdw_deparse_column(struct buf *out, const struct cat_column *column);
 /* Appends an expression. Returns false if it cannot be sent, and `out` is then undefined. */
 bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out);
-/* Works like fdw_deparse_expr for the new value of a column. A parameter may then have any type,
- * because it takes that of the remote column. */
-bool fdw_deparse_assigned(const struct foreign_query *query, struct expr *e,
-                          struct foreign_text *out);
 
 #endif

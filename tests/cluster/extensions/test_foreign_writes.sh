@@ -60,6 +60,10 @@ check_locks() { # REMOTE_URL USER
     done
     check "$2 has an enum for a text" 1 "$(near "$begin; SELECT id FROM people WHERE upper(coalesce(mood, 'glad')) = 'SAD' AND mood > 'glad'
         AND CASE WHEN mood LIKE 's%' THEN true END ORDER BY mood, id LIMIT 1")"
+    for value in "CASE WHEN id = 2 THEN 'glad' ELSE mood END" "CASE id WHEN 2 THEN (SELECT 'glad') END" "replace(name, 'P2', 'glad')"; do
+        check "$2 assigns $value to an enum" glad "$(near "$begin; UPDATE people SET mood = $value WHERE id = 2 RETURNING mood")"
+    done
+    check "$2 assigns a choice to a view" x "$(near "$begin; UPDATE names SET name = CASE WHEN id = 1 THEN 'x' END WHERE id = 1 RETURNING name")"
     check "$2 updates a view" 'P1!' "$(near "$begin; UPDATE names SET name = CASE WHEN id = 1 THEN name || '!' END WHERE id = 1 RETURNING name")"
 }
 check_locks "$SOURCE" postgres
