@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_lookup.h"
 #include "types/expr/tree.h"
 #include "types/type/array.h"
 
@@ -90,6 +91,17 @@ const char *trigger_builtin_name(uint32_t function)
         if (builtin_triggers[i].oid == function)
             return builtin_triggers[i].name;
     return NULL;
+}
+
+bool trigger_exists(const struct catalog_view *view, uint32_t table_oid, uint32_t wanted,
+                    uint32_t unwanted)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, table_oid, &at));)
+        if (obj->class_oid == CLASS_TRIGGER && obj->parent_oid == table_oid &&
+            (obj->trigger->type & (wanted | unwanted)) == wanted)
+            return true;
+    return false;
 }
 
 uint32_t trigger_builtin_named(const char *name)

@@ -104,6 +104,11 @@ struct cat_trigger {
     const char *old_table, *new_table;
 };
 
+/* Returns whether the table has a trigger, even a disabled one, whose type has all bits of `wanted`
+ * and none of `unwanted`. */
+bool trigger_exists(const struct catalog_view *view, uint32_t table_oid, uint32_t wanted,
+                    uint32_t unwanted);
+
 static inline bool cat_param_is_input(const struct cat_param *p)
 {
     return p->mode != 'o' && p->mode != 't';

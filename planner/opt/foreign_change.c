@@ -3,7 +3,6 @@
 
 #include "base/config/optimization.h"
 #include "planner/bind/bind_returning.h"
-#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/foreign.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/node/foreign_scan.h"
@@ -12,12 +11,9 @@
 static bool needs_rows(struct planner *p, const struct cat_object *table, uint8_t command)
 {
     uint32_t kind = TRIGGER_ROW | (command == PLAN_UPDATE ? TRIGGER_UPDATE : TRIGGER_DELETE);
-    const struct cat_object **all;
-    for (uint32_t n =
-             catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &all);
-         n-- > 0;)
-        if ((all[n]->trigger->type & kind) == kind)
-            return true;
+    if (trigger_exists(p->b->view, table->oid, kind, 0))
+        return true;
+
     for (uint32_t i = 0; command == PLAN_UPDATE && i < table->relation->n_columns; i++)
         if (table->relation->columns[i].generated_expr)
             return true;

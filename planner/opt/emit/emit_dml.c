@@ -486,18 +486,6 @@ static uint32_t list_checks(struct planner *p, const struct cat_relation *r,
     return count;
 }
 
-static bool has_trigger_before_update(struct planner *p, const struct cat_object *table)
-{
-    enum { WANTED = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
-    const struct cat_object **triggers;
-    uint32_t count =
-        catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &triggers);
-    for (uint32_t i = 0; i < count; i++)
-        if ((triggers[i]->trigger->type & WANTED) == WANTED)
-            return true;
-    return false;
-}
-
 /* Binds the constraint of `partition`. A misplaced row (partition.h) passes if the assignments
  * `set` leave its key alone. `set` is NULL for new rows. */
 static int bind_bound_check(struct planner *p, const struct rel *rel,
@@ -507,7 +495,8 @@ static int bind_bound_check(struct planner *p, const struct rel *rel,
     const struct cat_object *parent = partition_parent(p->b->view, partition);
     const struct cat_texts *bound = &partition->relation->partition_bound;
     bool is_lenient = set && parent && partition_may_have_misplaced(parent, bound) &&
-                      !has_trigger_before_update(p, rel->object);
+                      !trigger_exists(p->b->view, rel->object->oid,
+                                      TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE, 0);
     for (uint32_t i = 0; is_lenient && i < rel->n_visible; i++) {
         const struct cat_texts *key = &parent->relation->partition_key;
         const char *name = cat_column_at(rel->object->relation, rel->columns[i].attnum)->name;

@@ -3,7 +3,6 @@
 
 #include "planner/bind/bind_access.h"
 #include "planner/bind/write_view.h"
-#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/routine.h"
 #include "planner/plan/plan_foreign_write.h"
 #include "types/stored/stored_text.h"
@@ -21,23 +20,13 @@ static bool note_column(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
-static bool has_after_row_trigger(struct planner *p, const struct cat_object *table)
-{
-    const struct cat_object **all;
-    for (uint32_t n =
-             catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &all);
-         n-- > 0;)
-        if ((all[n]->trigger->type & (TRIGGER_ROW | TRIGGER_BEFORE)) == TRIGGER_ROW)
-            return true;
-    return false;
-}
-
 /* The remote user needs the SELECT privilege on these columns, so no others are asked for. */
 static struct plan_list emit_returned(struct planner *p, const struct pnode *n)
 {
     const struct rel *rel = n->rel;
     const struct view_check *checks = rel->through ? rel->through->checks : NULL;
-    bool needs_all = rel->whole || has_after_row_trigger(p, rel->object) ||
+    bool needs_all = rel->whole ||
+                     trigger_exists(p->b->view, rel->object->oid, TRIGGER_ROW, TRIGGER_BEFORE) ||
                      (checks && n->query->command != PLAN_DELETE);
     struct column_search search = {rel, arena_array(p->arena, bool, rel->n_visible + 1)};
     for (uint32_t i = 0; i < n->query->n_returning; i++)

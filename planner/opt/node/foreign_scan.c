@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
-#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/foreign.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/node/access_term.h"
@@ -221,18 +220,6 @@ static const struct foreign_aggregate *list_aggregates(struct planner *p, const 
 
 /* ---- the query ---- */
 
-static bool has_before_row_trigger(struct planner *p, const struct cat_object *table)
-{
-    const uint32_t kind = TRIGGER_ROW | TRIGGER_BEFORE;
-    const struct cat_object **all;
-    uint32_t count =
-        catalog_view_list_attached(p->b->view, CLASS_TRIGGER, table->oid, p->arena, &all);
-    for (uint32_t i = 0; i < count; i++)
-        if ((all[i]->trigger->type & kind) == kind)
-            return true;
-    return false;
-}
-
 /* Returns whether the rows of `rel` have no effect here unless the server then changes them. A
  * trigger and a move to another partition need FOR UPDATE, which also applies the server's policies
  * for UPDATE. A view may have a locking clause of its own. */
@@ -244,7 +231,9 @@ static bool is_locked_by_write(struct planner *p, const struct rel *rel)
 
     const struct rel *target = p->b->rels[q->target_rel];
     bool may_move = q->command == PLAN_UPDATE && target->partitioned;
-    return !may_move && !target->through && !has_before_row_trigger(p, rel->object);
+    return !may_move && !target->through &&
+           !trigger_exists(p->b->view, rel->object->oid, TRIGGER_ROW | TRIGGER_BEFORE, 0) &&
+           OPTIMIZATION(foreign_unlocked_scan);
 }
 
 void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign_text *out)

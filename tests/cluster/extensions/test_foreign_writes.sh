@@ -194,7 +194,7 @@ node=0
 for retry in statement_retry statement_retry_after_lock transaction_retry; do
     node=$((node + 1))
     stop_node "$node"
-    start_node "$node" -c "debug_optimizations=$retry=retry,foreign_direct_write=off"
+    start_node "$node" -c "debug_optimizations=$retry=retry,foreign_direct_write=off,foreign_unlocked_scan=off"
     wait_healthy
     far 'TRUNCATE far.log RESTART IDENTITY'
     near 'INSERT INTO audited VALUES (1), (2), (3)' "$node"
@@ -203,4 +203,5 @@ for retry in statement_retry statement_retry_after_lock transaction_retry; do
     near 'WITH far AS (UPDATE log SET n = n + 100) INSERT INTO audited VALUES (5)' "$node"
     check "$retry: later statements" '5,112,113,114' "$(far "SELECT string_agg(n::text, ',' ORDER BY n) FROM far.log")"
 done
+check 'the switch locks the rows that are read' 1 "$(near 'EXPLAIN DELETE FROM log' | grep -c 'FOR UPDATE')"
 end_rounds
