@@ -111,6 +111,11 @@ static int choose_source(const struct profile *p, bool prefers_identity, struct 
 {
     bool has_identity =
         find_setting(p, "AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file", out->token_path);
+
+    /* The keys of a profile with a role only serve to assume that role. */
+    if (!has_identity && find_setting(p, NULL, "role_arn", out->role))
+        return check_supported(p, err);
+
     out->kind = SOURCE_FILE;
     if (!(has_identity && prefers_identity) &&
         s3_credentials_parse(read_all(&p->credentials), p->name, &out->credentials))

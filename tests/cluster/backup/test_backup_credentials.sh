@@ -58,6 +58,10 @@ curl -s -H "Authorization: \$(cat '$DIR/token')" $ENDPOINT/_container | sed 's/{
 END
 printf '[profile command]\ncredential_process = sh "%s"\n' "$DIR/keys.sh" >"$DIR/config"
 AWS_PROFILE='command' AWS_CONTAINER_CREDENTIALS_FULL_URI='' at 4 0 'every byte' backup verify s3://vault/manual
+printf '[profile role]\nrole_arn = arn:aws:iam::1:role/backups\nsource_profile = role\n' >>"$DIR/config"
+printf '[role]\naws_access_key_id = bare\naws_secret_access_key = x\n' >"$DIR/role_keys"
+check 'the keys of a profile with a role are not used' 1 "$(AWS_PROFILE=role AWS_SHARED_CREDENTIALS_FILE="$DIR/role_keys" \
+    "$BUILD/cairnctl" backup ls s3://vault/manual --endpoint "$ENDPOINT" --url "$(node_http 4)" 2>&1 | grep -c 'role_arn .* not supported')"
 printf '[profile hung]\ncredential_process = flock "%s" sh -c "echo >%s; exec sleep 900"\n' "$DIR/held" "$DIR/began" >>"$DIR/config"
 AWS_PROFILE=hung "$BUILD/cairnctl" backup ls s3://vault/manual --url "$(node_http 4)" &
 eventually test -s "$DIR/began"
