@@ -66,6 +66,7 @@ struct exchange {
     LDAP *ld;
     const struct ldap_request *request;
     struct ldap_outcome *out;
+    const char *entry; /* The DN of the user's entry, once the groups are looked up. */
 };
 
 static int fail(const struct exchange *x, const char *action, int status, struct err *err)
@@ -161,9 +162,9 @@ static int find_user(const struct exchange *x, struct err *err)
 }
 
 /* Directories refuse unknown, locked and expired accounts with various codes. */
-static int bind_user(const struct exchange *x, struct err *err)
+static int bind_user(const struct exchange *x, const char *name, struct err *err)
 {
-    int status = bind_as(x, buf_text(&x->out->dn), x->request->password);
+    int status = bind_as(x, name, x->request->password);
     if (LDAP_API_ERROR(status) || status == LDAP_BUSY || status == LDAP_UNAVAILABLE)
         return fail(x, "bind as the user", status, err);
     x->out->refusal = status ? x->lib->ldap_err2string(status) : NULL;
@@ -188,8 +189,7 @@ static int read_group_attribute(const struct exchange *x, struct err *err)
 {
     const char *attribute = x->request->group_attribute;
     LDAPMessage *found = NULL;
-    int status =
-        search(x, buf_text(&x->out->dn), LDAP_SCOPE_BASE, "(objectClass=*)", attribute, 1, &found);
+    int status = search(x, x->entry, LDAP_SCOPE_BASE, "(objectClass=*)", attribute, 1, &found);
     LDAPMessage *entry = status ? NULL : x->lib->ldap_first_entry(x->ld, found);
     struct berval **values = entry ? x->lib->ldap_get_values_len(x->ld, entry, attribute) : NULL;
     for (size_t i = 0; !status && values && values[i]; i++)
@@ -214,7 +214,7 @@ static int search_groups(const struct exchange *x, struct err *err)
 {
     struct buf filter = {0};
     LDAPMessage *found = NULL;
-    fill_filter(x->request->group_filter, buf_text(&x->out->dn), &filter);
+    fill_filter(x->request->group_filter, x->entry, &filter);
     int status = search(x, x->request->group_base, LDAP_SCOPE_SUBTREE, buf_text(&filter),
                         LDAP_NO_ATTRS, LDAP_NO_LIMIT, &found);
     for (LDAPMessage *entry = status ? NULL : x->lib->ldap_first_entry(x->ld, found);
@@ -228,17 +228,93 @@ static int search_groups(const struct exchange *x, struct err *err)
     return status ? fail(x, "search for the user's groups", status, err) : 0;
 }
 
-static int find_groups(const struct exchange *x, struct err *err)
+/* ---- the account names of Active Directory ---- */
+
+/* Leaves `out` empty unless the directory names its domain. */
+static void read_domain(const struct exchange *x, struct buf *out)
+{
+    static const char attribute[] = "defaultNamingContext";
+    LDAPMessage *found = NULL;
+    int status = search(x, "", LDAP_SCOPE_BASE, "(objectClass=*)", attribute, 1, &found);
+    LDAPMessage *entry = status ? NULL : x->lib->ldap_first_entry(x->ld, found);
+    struct berval **values = entry ? x->lib->ldap_get_values_len(x->ld, entry, attribute) : NULL;
+    if (values && values[0])
+        buf_put(out, values[0]->bv_val, values[0]->bv_len);
+    x->lib->ldap_value_free_len(values);
+    x->lib->ldap_msgfree(found);
+}
+
+/* Leaves `out` empty unless exactly one entry matches the filter with `name` filled in. */
+static void search_account(const struct exchange *x, const char *domain, const char *pattern,
+                           const char *name, struct buf *out)
+{
+    struct buf filter = {0};
+    LDAPMessage *found = NULL;
+    fill_filter(pattern, name, &filter);
+    int status = search(x, domain, LDAP_SCOPE_SUBTREE, buf_text(&filter), LDAP_NO_ATTRS, 2, &found);
+    bool is_unique = !status && x->lib->ldap_count_entries(x->ld, found) == 1;
+    char *dn =
+        is_unique ? x->lib->ldap_get_dn(x->ld, x->lib->ldap_first_entry(x->ld, found)) : NULL;
+    buf_put_text(out, dn ? dn : "");
+    x->lib->ldap_memfree(dn);
+    x->lib->ldap_msgfree(found);
+    buf_done(&filter);
+}
+
+/* Looks up the DN for NAME@DOMAIN or DOMAIN\NAME, and leaves `out` empty if there is none. */
+static void find_account(const struct exchange *x, const char *name, struct buf *out)
+{
+    struct buf domain = {0}, account = {0};
+    const char *backslash = strchr(name, '\\'), *at = strrchr(name, '@');
+    if (backslash)
+        buf_put_text(&account, backslash + 1);
+    else
+        buf_put(&account, name, at ? (size_t)(at - name) : strlen(name));
+
+    read_domain(x, &domain);
+    if (domain.len && at)
+        search_account(x, buf_text(&domain), "(userPrincipalName=" LDAP_USER_DN ")", name, out);
+    if (domain.len && !out->len)
+        search_account(x, buf_text(&domain), "(sAMAccountName=" LDAP_USER_DN ")",
+                       buf_text(&account), out);
+    buf_done(&domain);
+    buf_done(&account);
+}
+
+/* ---- the exchange ---- */
+
+static int read_groups(const struct exchange *x, struct err *err)
 {
     const struct ldap_request *r = x->request;
-    if (!r->group_attribute && !r->group_base)
-        return 0;
     if (bind_for_search(x, err) || (r->group_attribute && read_group_attribute(x, err)))
         return err->code;
     return r->group_base ? search_groups(x, err) : 0;
 }
 
-/* ---- the exchange ---- */
+static int find_groups(const struct exchange *x, struct err *err)
+{
+    const struct ldap_request *r = x->request;
+    if (!r->group_attribute && !r->group_base)
+        return 0;
+
+    struct exchange named = *x;
+    struct buf account = {0};
+    named.entry = buf_text(&x->out->dn);
+    bool needs_dn = r->group_attribute || strstr(r->group_filter, LDAP_USER_DN);
+    if (needs_dn && !strchr(named.entry, '='))
+        find_account(x, named.entry, &account);
+
+    /* The password proves that the entry is not that of a namesake in another domain. */
+    int rc = 0;
+    if (account.len) {
+        named.entry = buf_text(&account);
+        rc = bind_user(x, named.entry, err);
+    }
+    if (!rc && !x->out->refusal)
+        rc = read_groups(&named, err);
+    buf_done(&account);
+    return rc;
+}
 
 static int converse(const struct exchange *x, struct err *err)
 {
@@ -252,7 +328,7 @@ static int converse(const struct exchange *x, struct err *err)
         buf_put_text(&x->out->dn, x->request->user_dn);
     else if (find_user(x, err))
         return err->code;
-    if (!x->out->refusal && bind_user(x, err))
+    if (!x->out->refusal && bind_user(x, buf_text(&x->out->dn), err))
         return err->code;
     return x->out->refusal ? 0 : find_groups(x, err);
 }

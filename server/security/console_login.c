@@ -195,7 +195,8 @@ static int verify_id_token(const struct console_login *step, const struct rule *
     struct arena *arena = step->arena;
     struct oidc_issuer issuer = token_rule_issuer(client);
     struct oidc_check check = {.token = step->id_token,
-                               .audience = client->options[RULE_OPTION_client_id]};
+                               .audience = client->options[RULE_OPTION_client_id],
+                               .is_id_token = true};
     uint32_t audience_count;
     if (oidc_verify(step->task, step->node->login->oidc, &issuer, &check, arena, claims, err))
         return explain_refusal(message, err);

@@ -125,6 +125,12 @@ void token_login_guess_role(struct sql_node *node, const char *token, char *out,
     for (const struct rule *rule = rules; issuer && rule && !name; rule = rule->next)
         if (token_rule_applies(rule) && oidc_is_issuer(token_rule_issuer(rule).url, issuer, &arena))
             name = jwt_string(jwt.claims, token_rule_user_claim(rule), &arena);
+
+    /* The tokens of some providers name another issuer than the rule does. */
+    for (const struct rule *rule = rules; issuer && rule && !name; rule = rule->next)
+        if (token_rule_applies(rule))
+            name = jwt_string(jwt.claims, token_rule_user_claim(rule), &arena);
+
     snprintf(out, size, "%s", name && strlen(name) < size ? name : "");
     arena_done(&arena);
     catalog_unref(catalog);

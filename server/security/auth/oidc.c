@@ -132,7 +132,8 @@ static int fetch_documents(struct task *task, const struct provider *provider, s
     if (request_object(task, provider, request, arena, &out->discovery, err))
         return err->code;
     const char *identifier = jwt_string(out->discovery, "issuer", arena);
-    if (!identifier || !oidc_is_issuer(issuer->url, identifier, arena))
+    bool is_chosen = strstr(issuer->url, WELL_KNOWN); /* The rule names the document itself. */
+    if (!identifier || !(is_chosen || oidc_is_issuer(issuer->url, identifier, arena)))
         return err_set(err, ERR_CONNECTION_FAILURE,
                        "the discovery document %.150s describes another issuer, \"%.150s\"",
                        request.url, identifier ? identifier : "");
@@ -320,22 +321,48 @@ int oidc_endpoint(struct task *task, struct oidc *oidc, const struct oidc_issuer
     return rc ? rc : read_endpoint(issuer, call.documents.discovery, name, arena, out, err);
 }
 
+/* Returns the issuer that the token must name. AD FS gives its access tokens another one than its
+ * ID tokens. */
+static const char *expect_issuer(struct jsonb discovery, const struct oidc_check *check,
+                                 const char *claimed, struct arena *arena)
+{
+    const char *other = jwt_string(discovery, "access_token_issuer", arena);
+    bool names_other = other && !check->is_id_token && strcmp(other, claimed) == 0;
+    return names_other ? other : jwt_string(discovery, "issuer", arena);
+}
+
+static int refuse_issuer(const char *claimed, const char *expected, struct err *err)
+{
+    return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                   "the token's issuer is \"%.150s\" instead of \"%.150s\"", claimed, expected);
+}
+
 int oidc_verify(struct task *task, struct oidc *oidc, const struct oidc_issuer *issuer,
                 const struct oidc_check *check, struct arena *arena, struct jsonb *claims,
                 struct err *err)
 {
     struct jwt jwt;
-    struct call call = {.oidc = oidc, .issuer = issuer, .jwt = &jwt, .arena = arena, .err = err};
+    struct call call = {.oidc = oidc, .issuer = issuer, .arena = arena, .err = err};
     if (jwt_parse(check->token, arena, &jwt, err))
         return err->code;
     const char *claimed = jwt_string(jwt.claims, "iss", arena);
-    if (!claimed || !oidc_is_issuer(issuer->url, claimed, arena)) /* It is not worth a fetch. */
-        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                       "the token's issuer is \"%.150s\" instead of \"%.150s\"",
-                       claimed ? claimed : "", issuer->url);
+    if (!claimed)
+        return refuse_issuer("", issuer->url, err);
+
+    /* The unknown key of another provider's token must not cause a fetch. */
+    if (!oidc_is_issuer(issuer->url, claimed, arena)) {
+        if (run_call(task, &call))
+            return err->code;
+        const char *expected = expect_issuer(call.documents.discovery, check, claimed, arena);
+        if (strcmp(expected, claimed) != 0)
+            return refuse_issuer(claimed, expected, err);
+    }
+
+    call.jwt = &jwt;
     if (run_call(task, &call))
         return err->code;
-    struct jwt_policy policy = {.issuer = jwt_string(call.documents.discovery, "issuer", arena),
+    struct jwt_policy policy = {.issuer =
+                                    expect_issuer(call.documents.discovery, check, claimed, arena),
                                 .audience = check->audience,
                                 .scope = check->scope,
                                 .now_s = (int64_t)(env_wall_us(task->env) / 1000000)};

@@ -54,6 +54,7 @@ MUST_CHECK int oidc_endpoint(struct task *task, struct oidc *oidc, const struct 
 struct oidc_check {
     const char *token, *audience;
     const char *scope; /* The required scopes, separated by spaces, or NULL. */
+    bool is_id_token;
 };
 
 /* Verifies a token of the issuer as jwt_verify does, and sets *claims. */

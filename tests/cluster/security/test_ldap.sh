@@ -82,6 +82,19 @@ use "ldapscheme=ldaps ldapserver=127.0.0.2 ldapport=$((GOOD + 100)) $BIND ldapca
 check 'a certificate for another name' "$DOWN" "$(as ada ada-secret)"
 has 'in the log' 'could not start TLS' "$(reason failed)"
 
+# ---- The account names of Active Directory ----
+node tests/cluster/support/active_directory.mjs "$(free_port 4)" >"$DIR/domain.out" 2>&1 &
+STARTED="$STARTED $!"
+eventually grep -q '^ready' "$DIR/domain.out"
+DOMAIN="ldapserver=127.0.0.1 ldapport=$(free_port 4) map=corp"
+echo 'corp group:"CN=Analysts,DC=corp,DC=test" analyst' | at 1 maps set - >/dev/null
+use "$DOMAIN" 'ldapsuffix="@corp.test" ldapgroupattribute=memberOf'
+check 'NAME@DOMAIN' 'analyst|ldap:ada@corp.test' "$(as ada/analyst secret 'SELECT user, system_user')"
+use "$DOMAIN" 'ldapprefix="CORP\" ldapgroupbasedn="DC=corp,DC=test"'
+check 'a name after its domain' analyst "$(as ada/analyst secret)"
+use "$DOMAIN" 'ldapprefix="OTHER\" ldapgroupattribute=memberOf'
+check 'a namesake does not get the groups' "$(refused ada)" "$(as ada/analyst other)"
+
 # ---- Groups ----
 MAPS='corp bob bob
 corp group:"cn=admins,dc=example" dba

@@ -23,6 +23,8 @@ struct server {
     char url[40];
     EVP_PKEY *key;
     const char *key_id, *extra_members;
+    const char *rule_url, *claimed_issuer; /* If they are NULL, `url` is used. */
+    bool is_id_token;
     int status, padding;
     bool is_hanging;
     uint32_t fetch_count, waiter_count, valid_count;
@@ -125,11 +127,13 @@ static int log_in(struct task *task, struct server *s, const char *key_id)
     struct jsonb claims;
     arena_init(&arena, NULL);
     signer_sign(s->key, "EdDSA", arena_printf(&arena, "{\"alg\":\"EdDSA\",\"kid\":\"%s\"}", key_id),
-                arena_printf(&arena, "{\"iss\":\"%s\",\"aud\":\"db\",\"exp\":1e11}", s->url),
+                arena_printf(&arena, "{\"iss\":\"%s\",\"aud\":\"db\",\"exp\":1e11}",
+                             s->claimed_issuer ? s->claimed_issuer : s->url),
                 &token);
-    struct oidc_check check = {.token = buf_text(&token), .audience = "db"};
-    int rc = oidc_verify(task, s->oidc, &(struct oidc_issuer){.url = s->url}, &check, &arena,
-                         &claims, &s->err);
+    struct oidc_check check = {
+        .token = buf_text(&token), .audience = "db", .is_id_token = s->is_id_token};
+    struct oidc_issuer issuer = {.url = s->rule_url ? s->rule_url : s->url};
+    int rc = oidc_verify(task, s->oidc, &issuer, &check, &arena, &claims, &s->err);
     buf_done(&token);
     arena_done(&arena);
     return rc;
@@ -236,6 +240,37 @@ static void run_bad_answers(struct task *task, void *arg)
     server_close(task, &s);
 }
 
+static void run_other_issuers(struct task *task, void *arg)
+{
+    struct server s;
+    server_open(task, &s, create_client(task, HOUR_MS));
+    s.extra_members = ",\"access_token_issuer\":\"urn:trust\"";
+    s.claimed_issuer = "urn:trust";
+    rt_check(!log_in(task, &s, "a"));
+    s.is_id_token = true;
+    rt_check(log_in(task, &s, "a") == ERR_INVALID_AUTHORIZATION_SPECIFICATION);
+    s.is_id_token = false;
+    s.claimed_issuer = "urn:stranger";
+    rt_check(log_in(task, &s, "b") == ERR_INVALID_AUTHORIZATION_SPECIFICATION);
+    rt_check(s.fetch_count == 1);
+
+    char document[100];
+    snprintf(document, sizeof document, "%s/.well-known/openid-configuration", s.url);
+    s.rule_url = document;
+    s.extra_members = ",\"issuer\":\"urn:tenant\"";
+    s.claimed_issuer = "urn:tenant";
+    rt_check(!log_in(task, &s, "a"));
+    s.claimed_issuer = NULL;
+    rt_check(log_in(task, &s, "a") == ERR_INVALID_AUTHORIZATION_SPECIFICATION);
+    oidc_destroy(task, s.oidc);
+    server_close(task, &s);
+}
+
+static void test_document_names_the_issuers(void **state)
+{
+    rt_test_run_env(shift_clock, 1, run_other_issuers, NULL);
+}
+
 static void test_hanging_provider_delays_only_its_logins(void **state)
 {
     rt_test_run_env(shift_clock, 1, run_hanging, NULL);
@@ -281,6 +316,7 @@ int main(void)
         cmocka_unit_test(test_hanging_provider_delays_only_its_logins),
         cmocka_unit_test(test_keys_rotate_and_expire),
         cmocka_unit_test(test_bad_answers),
+        cmocka_unit_test(test_document_names_the_issuers),
         cmocka_unit_test(test_urls),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
