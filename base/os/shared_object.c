@@ -2,6 +2,7 @@
 #include "base/os/shared_object.h"
 
 #include <dlfcn.h>
+#include <sys/statvfs.h>
 
 struct shared_object *shared_object_find(const char *name)
 {
@@ -27,6 +28,12 @@ int shared_object_open(const char *const *names, size_t count, bool is_isolated,
     }
     *out = last;
     return 0;
+}
+
+bool shared_object_is_forbidden_in(const char *directory)
+{
+    struct statvfs volume;
+    return statvfs(directory, &volume) == 0 && (volume.f_flag & ST_NOEXEC);
 }
 
 void shared_object_close(struct shared_object *object)

@@ -16,6 +16,8 @@ struct shared_object *shared_object_find(const char *name);
  * sonames. It blocks the thread, and fails with io_error (58030). */
 MUST_CHECK int shared_object_open(const char *const *names, size_t count, bool is_isolated,
                                   struct shared_object **out, struct err *err);
+/* Returns whether the directory is on a file system mounted with noexec. It blocks the thread. */
+bool shared_object_is_forbidden_in(const char *directory);
 void shared_object_close(struct shared_object *object);
 /* Looks up a symbol in the library and in those that it needs. Returns NULL if there is none. */
 void *shared_object_symbol(struct shared_object *object, const char *name);

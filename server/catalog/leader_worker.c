@@ -111,6 +111,11 @@ void leader_workers_tick(struct task *task, struct leader_workers *workers)
     for (size_t i = 0; is_leader && extension_kinds[i]; i++)
         start_workers(task, workers, catalog, extension_kinds[i]);
     catalog_unref(catalog);
+
+    bool outlasts_leadership = false;
+    for (const struct entry *e = workers->entries; e; e = e->next)
+        outlasts_leadership |= e->kind->ends_itself;
+    store_set_condition(workers->node->store, NODE_RUNS_WORKERS, outlasts_leadership);
 }
 
 void leader_workers_cancel(struct leader_workers *workers)

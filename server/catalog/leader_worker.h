@@ -22,7 +22,8 @@ struct leader_worker_kind {
                                      uint64_t *at);
     void (*run)(struct task *task, struct sql_node *node, const struct cat_object *object);
     /* If true, the worker is canceled only when the node stops, and is started again whenever it
-     * has ended. Otherwise it runs once for each version of its object and each leadership. */
+     * has ended. A drain of the node waits for it. Otherwise it runs once for each version of its
+     * object and each leadership. */
     bool ends_itself;
 };
 

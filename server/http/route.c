@@ -1,9 +1,33 @@
 /* route.c: the table of routes, and the handlers of the health and status pages. */
+#include "base/cluster_version.h"
 #include "server/http/http_int.h"
 #include "server/http/metrics.h"
 #include "server/security/auth/proxy_protocol.h"
 #include "server/status/status.h"
 #include "server/status/trouble.h"
+#include "storage/tablet/store.h"
+
+static bool has_better_node(const struct store *store)
+{
+    struct node_set others = node_set_without(store_nodes_serving(store), store_node_id(store));
+    for (uint32_t id = 0; (id = node_set_next(others, id));) {
+        struct store_report report = store_report_of(store, id);
+        if (store_node_alive(store, id) && !store_node_drains(store, id) && !report.disk_full &&
+            !report.lacks_library)
+            return true;
+    }
+    return false;
+}
+
+/* Full disks and missing libraries tend to hit all nodes, which can then still serve some work. */
+static bool repels_clients(const struct sql_node *node, enum trouble_kind kind)
+{
+    if (kind == TROUBLE_ICU)
+        return store_level(node->store) >= NODE_CONDITION_LEVEL && has_better_node(node->store);
+    if (kind == TROUBLE_DISK_FULL)
+        return has_better_node(node->store);
+    return kind != TROUBLE_DAMAGE && !trouble_is_warning(kind);
+}
 
 /* Writes the page of /ready, and returns whether the node is ready. */
 static bool put_ready(struct task *task, struct sql_node *node, struct buf *out)
@@ -13,8 +37,7 @@ static bool put_ready(struct task *task, struct sql_node *node, struct buf *out)
     arena_init(&arena, NULL);
     size_t n = trouble_list(task, node, &arena, &list), in_the_way = 0;
     for (size_t i = 0; i < n; i++)
-        in_the_way += list[i].kind != TROUBLE_DAMAGE && list[i].kind != TROUBLE_ICU &&
-                      !trouble_is_warning(list[i].kind);
+        in_the_way += repels_clients(node, list[i].kind);
     buf_put_text(out, in_the_way ? "not ready\n" : "ready\n");
     for (size_t i = 0; i < n; i++)
         buf_printf(out, "%s: %s\n", trouble_name(list[i].kind), list[i].text);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/os/shared_object.h"
 #include "server/catalog/icu/icu_service.h"
 #include "server/catalog/node_catalog.h"
 #include "server/maintenance/maintenance.h"
@@ -125,6 +126,8 @@ static void follow_catalog(struct task *task, struct icu_watch *watch)
     if (env_mono_ns(task->env) >= watch->retry_at)
         meet_all(task, watch, catalog);
     choose_for_ranges(icu_need_list(task, catalog));
+    store_set_condition(watch->service.node->store, NODE_LACKS_LIBRARY,
+                        icu_need_find_unmet(task, catalog) != NULL);
     catalog_unref(catalog);
 }
 
@@ -157,10 +160,17 @@ static void choose_default(struct task *task, struct icu_watch *watch)
     catalog_unref(catalog);
 }
 
+static void examine_store(struct task *task, void *arg)
+{
+    struct sql_node *node = arg;
+    atomic_store(&node->is_store_noexec, shared_object_is_forbidden_in(node->store_path));
+}
+
 void icu_watch_start(struct task *task, struct icu_watch *watch)
 {
     if (!watch)
         return;
+    job_run(task, examine_store, watch->service.node);
     choose_default(task, watch);
     follow_catalog(task, watch);
     watch->may_copy = true;

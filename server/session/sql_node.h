@@ -63,8 +63,9 @@ struct sql_node {
      * initializing, it accepts only its own operating system user, whom `local` identifies. */
     _Atomic bool is_initializing, is_about_to_stop;
     const struct env_local *local;
-    _Atomic bool reload_asked; /* the settings file is to be read again */
-    char sql_address[120];     /* inet_server_addr, /status */
+    _Atomic bool is_store_noexec; /* The node could not load its copies of ICU libraries. */
+    _Atomic bool reload_asked;    /* the settings file is to be read again */
+    char sql_address[120];        /* inet_server_addr, /status */
     const char *store_path;
     struct job_node *jobs;                       /* job/job_node.c */
     const struct replication_hooks *replication; /* replication_hooks.h */

@@ -32,7 +32,7 @@ const char *trouble_name(enum trouble_kind kind)
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
         "draining", "claimed",  "disk_stall", "icu", "unreachable", "disk_low", "clock_drift",
         "lag", "link", "certificate", "backup", "write_stall", "replication", "standby",
-        "placement", "stale_index"};
+        "placement", "stale_index", "icu_copy"};
     return names[kind];
 }
 
@@ -262,6 +262,11 @@ static void list_icu(struct task *task, struct sql_node *node, struct troubles *
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     if (icu_need_describe_unmet(task, catalog, text, sizeof text))
         snprintf(add(t, TROUBLE_ICU)->text, sizeof text, "%s", text);
+    if (atomic_load(&node->is_store_noexec) && icu_need_list(task, catalog))
+        snprintf(add(t, TROUBLE_ICU_COPY)->text, sizeof text,
+                 "%s is mounted with noexec, so this node cannot load its copy of the ICU library "
+                 "after an update of ICU; remove that mount option before such an update",
+                 node->store_path);
     catalog_unref(catalog);
 }
 

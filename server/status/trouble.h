@@ -29,6 +29,7 @@
  *     standby     the standby has stopped or is far behind, or the cluster is demoted
  *     placement   the replicas of a tablespace are not where its policy demands
  *     stale_index the node does not read an index, because other libraries have computed its keys
+ *     icu_copy    the store is mounted with noexec, so its copy of an ICU library is useless
  */
 #ifndef CAIRN_SERVER_STATUS_TROUBLE_H
 #define CAIRN_SERVER_STATUS_TROUBLE_H
@@ -59,6 +60,7 @@ enum trouble_kind {
     TROUBLE_STANDBY,
     TROUBLE_PLACEMENT,
     TROUBLE_STALE_INDEX,
+    TROUBLE_ICU_COPY,
     TROUBLE_KINDS
 };
 

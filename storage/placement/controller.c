@@ -98,6 +98,8 @@ static void observe_nodes(struct placement_controller *s, struct store *store,
             node_set_add(&sight->in_place, node);
         if (report.leads || !is_current)
             node_set_add(&sight->leading, node);
+        if (report.runs_workers)
+            node_set_add(&sight->working, node);
         sight->has_older_commits |= is_current && report.has_outdated_pins;
         sight->epochs[node] = store_node_epoch(store, node);
         sight->levels[node] = rpc_version_of(s->rpc, node).level;

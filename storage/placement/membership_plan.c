@@ -463,9 +463,17 @@ static int drain(struct store_identity *id, const struct cluster_observation *si
         return err->code;
     out->changed = id->nodes[node - 1].drained_epoch != sight->epochs[node];
     id->nodes[node - 1].drained_epoch = sight->epochs[node];
-    out->done = !out->changed && !node_set_has(sight->leading, node) && is_settled(id, sight);
+
+    bool leads_nothing =
+        !out->changed && !node_set_has(sight->leading, node) && is_settled(id, sight);
+    out->done = leads_nothing && !node_set_has(sight->working, node);
     if (out->done)
         append_text(out, "node %u leads nothing and may be stopped", node);
+    else if (leads_nothing)
+        append_text(out,
+                    "draining node %u: waiting for its scheduled jobs, which cron.job_run_details "
+                    "lists as running",
+                    node);
     else
         append_text(out,
                     "draining node %u: its leaderships move to other nodes once no replicas are "

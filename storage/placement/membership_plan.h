@@ -45,6 +45,7 @@ struct cluster_observation {
     struct node_set in_place;
     /* Nodes that lead some Raft group, or might because they have an older membership record. */
     struct node_set leading;
+    struct node_set working; /* Nodes that may be running scheduled jobs. */
     /* Whether the current membership record has propagated, so that no node holds a lease under an
      * older one (membership.md, M4). */
     bool has_propagated;

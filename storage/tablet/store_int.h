@@ -252,6 +252,7 @@ struct store {
     _Atomic uint32_t n_nodes, level; /* They are published with the membership. */
     _Atomic uint32_t n_routes;       /* Core 0 raises it once the next group is open. */
     _Atomic bool stopping, failed, disk_full;
+    _Atomic bool conditions[NODE_CONDITION_COUNT];
     mono_ns handover_until;     /* A closing store transfers its leaderships until then. */
     _Atomic mono_ns save_until; /* A closing store writes checkpoints until then, if it is not 0. */
 

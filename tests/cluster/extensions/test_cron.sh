@@ -123,6 +123,18 @@ find_runner() {
     runner=$(on "$NODE" "SELECT job_pid / 10000000 FROM cron.job_run_details WHERE runid = $run")
 }
 eventually find_runner
+
+# ---- a drain waits for the run ----
+drain_says() { ask "SELECT cairn_node_drain($runner)" | grep -q "$1"; }
+eventually drain_says 'waiting for its scheduled jobs'
+check 'the run goes on' running "$(ask "SELECT status FROM cron.job_run_details WHERE runid = $run")"
+ask "SELECT pg_cancel_backend(job_pid) FROM cron.job_run_details WHERE runid = $run" >/dev/null
+eventually drain_says 'may be stopped'
+drained=$runner
+eventually find_runner
+check 'the next run is on another node' yes "$([ "$runner" != "$drained" ] && echo yes)"
+ask "SELECT cairn_node_recommission($drained)" >/dev/null
+
 NODE=$((runner % 3 + 1))
 kill_node "$runner"
 await "status = 'failed' FROM cron.job_run_details WHERE runid = $run"

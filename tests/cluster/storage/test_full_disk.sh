@@ -48,6 +48,8 @@ sql "$(node_url 1)" -c 'CREATE TABLE keep (id int PRIMARY KEY)' -c 'INSERT INTO 
 fill
 check 'the others go on' '' "$(write 2 12)"
 written=$(cat "$DIR/written")
+readiness() { curl -s --noproxy '*' "http://$1/ready" | sed -n '1p;s/^\(disk_full\):.*/\1/p' | xargs; }
+check 'clients are sent to the others' 'not ready disk_full' "$(readiness "$(node_http 1)")"
 check 'reads through the node with the full disk' 5050 "$(sql "$(node_url 1)" -c 'SELECT sum(id) FROM keep')"
 rm "$small/filler"
 wait_healthy || failed=$((failed + 1))
@@ -86,6 +88,7 @@ write_until_full() {
 write_until_full
 check 'the only disk is full' 53100 "$large"
 check 'a small write' 53100 "$tiny"
+check 'no node is better' 'ready disk_full' "$(readiness "127.0.0.1:$((PORT + 200))")"
 check 'its status says why' 1 "$("$BUILD/cairnctl" status --url "127.0.0.1:$((PORT + 200))" |
     grep -c '^node 1: the disk of .* is full')"
 check 'a job can be canceled' 'canceling|canceled' "$(job_sql "SELECT cairn_job_cancel($JOB), cairn_job_wait($JOB)")"

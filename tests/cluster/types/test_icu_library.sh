@@ -71,6 +71,8 @@ done
 check 'other statements work' 520 "$(AT=2 q 'SELECT count(*) FROM person')"
 check 'the status tells' 1 "$(status status | grep -c -m 1 'lacks the ICU library')"
 check 'so does a check' 1 "$(AT=2 q 'SELECT cairn_check()' | without_progress | grep -c 'shop REFRESH COLLATION VERSION')"
+readiness() { curl -s --noproxy '*' "http://$(node_http "$1")/ready" | head -n 1; }
+check 'clients are sent to the other nodes' 'ready|not ready' "$(readiness 1)|$(readiness 2)"
 unchanged 'beside the node without the library' 1
 check 'a new database warns' 1 "$(q "CREATE DATABASE odd LOCALE 'de_DE.UTF-8'" | grep -c 'some nodes lack')$(q 'DROP DATABASE odd')"
 check 'a move needs the library on all nodes' 1 "$(AT=3 q 'ALTER DATABASE shop REFRESH COLLATION VERSION' | grep -c 'node 1 lacks')"
