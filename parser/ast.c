@@ -223,35 +223,48 @@ static void reverse_work(struct work_stack *stack, size_t from)
     }
 }
 
-struct push_context {
-    struct work_stack *stack;
-    uint32_t depth;
-};
-
-static int push_child(struct ast_node *child, void *context)
+/* A list is one item, from `a` to `b`, so the stack does not grow with the length of a list. */
+static void push_places(struct work_stack *stack, struct ast_node *const *first, uint32_t count,
+                        uint32_t depth)
 {
-    struct push_context *push = context;
-    push_work(push->stack, (struct work){.a = child, .depth = push->depth});
-    return 0;
+    if (count)
+        push_work(stack, (struct work){.a = first, .b = first + count, .depth = depth});
+}
+
+/* Removes the first place of the top item, which push_places has made. */
+static struct ast_node **pop_place(struct work_stack *stack)
+{
+    struct work *top = &stack->items[stack->count - 1];
+    struct ast_node **place = (struct ast_node **)top->a;
+    top->a = place + 1;
+    stack->count -= top->a == top->b;
+    return place;
+}
+
+static void push_children(struct work_stack *stack, const struct ast_node *node, uint32_t depth)
+{
+    const struct ast_node_info *info = ast_info((enum ast_tag)node->tag);
+    for (uint16_t f = info->field_count; f-- > 0;) {
+        const struct ast_field *field = &info->fields[f];
+        if (field->kind == AST_FIELD_NODE && node_of(node, field))
+            push_places(stack, field_of(node, field), 1, depth);
+        else if (field->kind == AST_FIELD_LIST && list_of(node, field))
+            push_places(stack, list_of(node, field)->items, list_of(node, field)->count, depth);
+    }
 }
 
 int ast_walk(struct ast_node *root, struct arena *scratch,
              int (*visit)(struct ast_node *node, void *context), void *context)
 {
     struct work_stack stack = {.arena = scratch};
-    struct push_context push = {.stack = &stack};
-    if (root)
-        push_work(&stack, (struct work){.a = root});
+    push_places(&stack, &root, root != NULL, 0);
     while (stack.count) {
-        struct ast_node *node = (struct ast_node *)stack.items[--stack.count].a;
-        int rc = visit(node, context);
+        struct ast_node *node = *pop_place(&stack);
+        int rc = node ? visit(node, context) : 1;
         if (rc < 0)
             return rc;
-        if (rc > 0)
-            continue;
-        size_t from = stack.count;
-        (void)ast_children(node, push_child, &push);
-        reverse_work(&stack, from);
+        if (rc == 0)
+            push_children(&stack, node, 0);
     }
     return 0;
 }
@@ -260,13 +273,14 @@ uint32_t ast_depth(struct ast_node *root, struct arena *scratch)
 {
     struct work_stack stack = {.arena = scratch};
     uint32_t deepest = 0;
-    if (root)
-        push_work(&stack, (struct work){.a = root, .depth = 1});
+    push_places(&stack, &root, root != NULL, 1);
     while (stack.count) {
-        struct work work = stack.items[--stack.count];
-        deepest = work.depth > deepest ? work.depth : deepest;
-        struct push_context push = {.stack = &stack, .depth = work.depth + 1};
-        (void)ast_children(work.a, push_child, &push);
+        uint32_t depth = stack.items[stack.count - 1].depth;
+        const struct ast_node *node = *pop_place(&stack);
+        if (!node)
+            continue;
+        deepest = depth > deepest ? depth : deepest;
+        push_children(&stack, node, depth + 1);
     }
     return deepest;
 }
@@ -276,8 +290,7 @@ static struct ast_list *copy_list(struct work_stack *stack, const struct ast_lis
     struct ast_list *copy = arena_memdup(stack->arena, list, sizeof *copy);
     copy->items = arena_memdup(stack->arena, list->items, list->count * sizeof *list->items);
     copy->capacity = list->count;
-    for (uint32_t i = 0; i < copy->count; i++)
-        push_work(stack, (struct work){.a = &copy->items[i]});
+    push_places(stack, copy->items, copy->count, 0);
     return copy;
 }
 
@@ -285,9 +298,9 @@ struct ast_node *ast_copy(struct arena *arena, const struct ast_node *root)
 {
     struct ast_node *copy = (struct ast_node *)root;
     struct work_stack stack = {.arena = arena};
-    push_work(&stack, (struct work){.a = &copy});
+    push_places(&stack, &copy, 1, 0);
     while (stack.count) { /* each place still holds the original */
-        struct ast_node **place = (struct ast_node **)stack.items[--stack.count].a;
+        struct ast_node **place = pop_place(&stack);
         if (!*place)
             continue;
         const struct ast_node_info *info = ast_info((enum ast_tag)(*place)->tag);
@@ -295,7 +308,7 @@ struct ast_node *ast_copy(struct arena *arena, const struct ast_node *root)
         for (uint16_t f = 0; f < info->field_count; f++) {
             void *field = (char *)*place + info->fields[f].offset;
             if (info->fields[f].kind == AST_FIELD_NODE)
-                push_work(&stack, (struct work){.a = field});
+                push_places(&stack, field, 1, 0);
             else if (info->fields[f].kind == AST_FIELD_LIST && *(struct ast_list **)field)
                 *(struct ast_list **)field = copy_list(&stack, *(struct ast_list **)field);
         }
@@ -306,9 +319,9 @@ struct ast_node *ast_copy(struct arena *arena, const struct ast_node *root)
 struct ast_node *ast_fill(struct arena *arena, struct ast_node *root, struct ast_node *const *parts)
 {
     struct work_stack stack = {.arena = arena};
-    push_work(&stack, (struct work){.a = &root});
+    push_places(&stack, &root, 1, 0);
     while (stack.count) {
-        struct ast_node **place = (struct ast_node **)stack.items[--stack.count].a;
+        struct ast_node **place = pop_place(&stack);
         if (!*place)
             continue;
         if (ast_is(param_ref, *place)) {
@@ -316,15 +329,7 @@ struct ast_node *ast_fill(struct arena *arena, struct ast_node *root, struct ast
             assert(*place);
             continue; /* what it holds is not the server's */
         }
-        const struct ast_node_info *info = ast_info((enum ast_tag)(*place)->tag);
-        for (uint16_t f = 0; f < info->field_count; f++) {
-            void *field = (char *)*place + info->fields[f].offset;
-            struct ast_list *list = info->fields[f].kind == AST_FIELD_LIST ? *(void **)field : NULL;
-            if (info->fields[f].kind == AST_FIELD_NODE)
-                push_work(&stack, (struct work){.a = field});
-            for (uint32_t i = 0; i < ast_count(list); i++)
-                push_work(&stack, (struct work){.a = &list->items[i]});
-        }
+        push_children(&stack, *place, 0);
     }
     return root;
 }

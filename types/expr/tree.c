@@ -177,15 +177,18 @@ void expr_walk(const struct expr *e, expr_visit visit, void *ctx)
     arena_init(&scratch, NULL);
     struct expr_stack s = {.arena = &scratch, .entries = few, .cap = EXPR_STACK_FEW};
     bool stop = false;
-    expr_stack_push(&s, e, NULL);
-    for (uint32_t seen = 1; s.n && !stop; seen++) {
+    for (uint32_t seen = 1; !stop; seen++) {
         if (seen % 512 == 0)
             compute_tick(100);
-        const struct expr *at = s.entries[--s.n].a;
-        if (!visit(at, ctx, &stop))
-            continue;
-        for (uint32_t i = expr_child_count(at); i-- > 0;)
-            expr_stack_push(&s, read_child(at, i), NULL);
+        if (visit(e, ctx, &stop) && expr_child_count(e))
+            expr_stack_push(&s, e, NULL);
+        if (!s.n)
+            break;
+
+        /* The stack holds the parents, so it does not grow with the length of a list. */
+        struct expr_stack_entry *parent = &s.entries[s.n - 1];
+        e = read_child(parent->a, parent->next_child++);
+        s.n -= parent->next_child == expr_child_count(parent->a);
     }
     arena_done(&scratch);
 }

@@ -10,6 +10,7 @@ struct expr **expr_child(struct expr *e, uint32_t i);
 
 struct expr_stack_entry {
     const void *a, *b;
+    uint32_t next_child; /* Only expr_walk uses it. */
 };
 enum { EXPR_STACK_FEW = 32 }; /* the first entries may lie in the caller's frame */
 struct expr_stack {

@@ -307,6 +307,24 @@ static int count_node(struct ast_node *node, void *context)
     return ast_is(sub_link, node) ? 1 : 0;
 }
 
+static void test_long_list_needs_no_stack(void **state)
+{
+    struct arena arena, scratch;
+    struct count count = {0};
+    arena_init(&arena, NULL);
+    arena_init(&scratch, NULL);
+    struct ast_select_stmt *select = ast_to(select_stmt, parse_one(&arena, "select a"));
+    for (int i = 1; i < 100000; i++)
+        select->targets = ast_list_add(&arena, select->targets, select->targets->items[0]);
+
+    assert_int_equal(ast_walk(&select->node, &scratch, count_node, &count), 0);
+    assert_int_equal(count.columns, 100000);
+    assert_int_equal(ast_depth(&select->node, &scratch), 4);
+    assert_true(scratch.total_bytes < 65536);
+    arena_done(&scratch);
+    arena_done(&arena);
+}
+
 static void test_walk(void **state)
 {
     (void)state;
@@ -342,6 +360,7 @@ int main(void)
         cmocka_unit_test(test_positions),     cmocka_unit_test(test_whole_text_is_read),
         cmocka_unit_test(test_entry_points),  cmocka_unit_test(test_names),
         cmocka_unit_test(test_every_keyword), cmocka_unit_test(test_walk),
+        cmocka_unit_test(test_long_list_needs_no_stack),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
