@@ -11,6 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/os/mem_trim.h"
+
 /* Returns 0 or an errno value. The child gets its own process group, so that Ctrl-C reaches only
  * the parent, which then ends the child in order. */
 static int spawn(const char *path, const char *const *argv, int input_fd, int output_fd, pid_t *pid)
@@ -38,6 +40,32 @@ static int spawn(const char *path, const char *const *argv, int input_fd, int ou
     return failure;
 }
 
+static int open_proc_file(int pid, const char *name, int flags)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+    return open(path, flags | O_CLOEXEC);
+}
+
+void child_process_attract_oom_killer(int pid)
+{
+    int fd = open_proc_file(pid, "oom_score_adj", O_WRONLY);
+    if (fd < 0)
+        return;
+    (void)!write(fd, "1000", strlen("1000"));
+    close(fd);
+}
+
+static uint64_t measure_child(int pid)
+{
+    int fd = open_proc_file(pid, "statm", O_RDONLY);
+    if (fd < 0)
+        return 0;
+    uint64_t bytes = mem_trim_read_resident(fd);
+    close(fd);
+    return bytes;
+}
+
 static int start(const char *path, const char *const *argv, int input_fd, struct child_process *out,
                  struct err *err)
 {
@@ -53,6 +81,8 @@ static int start(const char *path, const char *const *argv, int input_fd, struct
     }
     out->output_fd = fds[0];
     out->lifeline_fd = -1;
+    out->resident_bytes = 0;
+    child_process_attract_oom_killer(out->pid);
     return 0;
 }
 
@@ -108,8 +138,13 @@ bool child_process_poll(struct child_process *child, struct buf *output, int *st
     pid_t ended = waitpid(child->pid, &state, WNOHANG);
     for (int i = 0; i < BLOCKS_MAX && (got = read(child->output_fd, block, sizeof block)) > 0; i++)
         buf_put(output, block, (size_t)got);
+
+    uint64_t resident_bytes = ended ? 0 : measure_child(child->pid);
+    mem_trim_count_children((int64_t)(resident_bytes - child->resident_bytes));
+    child->resident_bytes = resident_bytes;
     if (!ended)
         return false;
+
     close(child->output_fd);
     if (child->lifeline_fd >= 0)
         close(child->lifeline_fd);

@@ -38,15 +38,19 @@ static struct trim *get_trim(void)
     return &trim;
 }
 
-/* Returns the resident memory that is not backed by files, or 0 if it cannot be read. */
-static uint64_t read_resident_bytes(void)
+uint64_t mem_trim_read_resident(int statm_fd)
 {
     char text[128] = "";
-    char *at = pread(get_trim()->statm_fd, text, sizeof text - 1, 0) > 0 ? strchr(text, ' ') : NULL;
+    char *at = pread(statm_fd, text, sizeof text - 1, 0) > 0 ? strchr(text, ' ') : NULL;
     if (!at)
         return 0;
     uint64_t pages = strtoull(at, &at, 10);
     return (pages - strtoull(at, NULL, 10)) * (uint64_t)getpagesize();
+}
+
+static uint64_t read_resident_bytes(void)
+{
+    return mem_trim_read_resident(get_trim()->statm_fd);
 }
 
 static uint64_t read_statistic(const char *name)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/config/optimization.h"
+#include "base/os/child_process.h"
 #include "base/os/helper_int.h"
 
 enum {
@@ -138,16 +139,6 @@ _Noreturn static int serve(void *unused)
     }
 }
 
-/* If the machine runs out of memory, the kernel should kill a helper and not the node. */
-static void attract_oom_killer(void)
-{
-    int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    (void)!write(fd, "1000", strlen("1000"));
-    close(fd);
-}
-
 /* It runs before main, so every program that can call a helper can also be one. */
 __attribute__((constructor)) static void become_helper(int argc, char **argv)
 {
@@ -157,7 +148,7 @@ __attribute__((constructor)) static void become_helper(int argc, char **argv)
     prctl(PR_SET_NAME, HELPER_NAME);
     prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     setrlimit(RLIMIT_CORE, &(struct rlimit){0}); /* A user could fill the disk with core files. */
-    attract_oom_killer();
+    child_process_attract_oom_killer(getpid());
 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     bool has_node_gone = poll(&(struct pollfd){STDIN_FILENO}, 1, 0) > 0;

@@ -31,6 +31,9 @@ int64_t mem_trim_before(size_t bytes);
  * allocate. */
 struct task;
 void mem_trim_set_exemption(bool (*is_exempt)(struct task *task));
+/* Reads the file statm of a process. Returns its resident memory that is not backed by files, or 0
+ * if that cannot be read. */
+uint64_t mem_trim_read_resident(int statm_fd);
 /* Notes a change in the memory of child processes, which share the limit of the node. */
 void mem_trim_count_children(int64_t change_bytes);
 
