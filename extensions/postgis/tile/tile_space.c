@@ -82,51 +82,107 @@ static int keep_kind(struct geom *g, enum geom_kind kind, struct arena *arena, s
     return planar_extract(&whole, kind, arena, g, err);
 }
 
-/* Makes the polygons valid with integer coordinates. `clip` may be NULL. */
-static int repair_polygons(struct geom *g, const struct geom_bounds *clip, struct arena *arena,
-                           struct err *err)
+/* One call of ST_AsMVTGeom. */
+struct placement {
+    struct kern_row *row;
+    enum geom_kind kind;       /* Only the parts of this kind are kept. */
+    double matrix[3][4];       /* It converts to the coordinates of the tile. */
+    struct geom_bounds square; /* The tile with its buffer. It is infinite if nothing is clipped. */
+};
+
+static bool is_outside(const struct geom *g, struct geom_bounds square)
 {
-    const char *fault;
-    struct geom rectangle;
-    if (planar_force(g, false, false, 0, 0, arena, err) ||
-        geos_check_valid(g, 0, arena, &fault, err))
-        return err->code;
-    if (fault && (geos_compute(&(struct geos_request){GEOS_MAKE_VALID, g}, arena, g, err) ||
-                  keep_kind(g, GEOM_POLYGON, arena, err)))
-        return err->code;
-    if (geom_is_empty(g) || (!fault && !clip))
-        return 0;
-    if (!clip)
-        return geos_compute(&(struct geos_request){GEOS_REDUCE_PRECISION, g, .number = 1}, arena, g,
-                            err);
-    if (make_rectangle(*clip, g->srid, arena, &rectangle, err))
-        return err->code;
-    return geos_compute(&(struct geos_request){GEOS_INTERSECTION, g, &rectangle, 1}, arena, g, err);
+    struct geom_bounds b;
+    return !geom_find_bounds(g, &b) || b.x_min > square.x_max || b.y_min > square.y_max ||
+           b.x_max < square.x_min || b.y_max < square.y_min;
 }
 
-/* Clips a shape in the tile's grid to the square from `low` to `high`. It may become empty. */
-static int clip_shape(struct geom *g, enum geom_kind kind, double low, double high,
-                      struct arena *arena, struct err *err)
+static bool is_inside(const struct geom *g, struct geom_bounds square)
 {
-    struct geom_bounds b, square = {low, low, high, high};
-    if (!geom_find_bounds(g, &b) || b.x_min > high || b.y_min > high || b.x_max < low ||
-        b.y_max < low) {
+    struct geom_bounds b;
+    return geom_find_bounds(g, &b) && b.x_min >= square.x_min && b.y_min >= square.y_min &&
+           b.x_max <= square.x_max && b.y_max <= square.y_max;
+}
+
+/* Moves a shape into the tile's coordinates, without rounding them. Distant polygons are dropped,
+ * so that GEOS need not examine them. */
+static int move_shape(const struct placement *p, struct geom *g, struct err *err)
+{
+    if (keep_kind(g, p->kind, p->row->arena, err))
+        return err->code;
+    planar_affine(g, p->matrix);
+    if (p->kind != GEOM_POLYGON)
+        return 0;
+
+    struct geom_bounds s = p->square, near = {s.x_min - 1, s.y_min - 1, s.x_max + 1, s.y_max + 1};
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < g->count; i++)
+        if (!is_outside(&g->parts[i], near))
+            g->parts[kept++] = g->parts[i];
+    g->count = kept;
+    return planar_force(g, false, false, 0, 0, p->row->arena, err);
+}
+
+/* Replaces invalid polygons by valid ones, whose coordinates need not be integers. Usually only the
+ * rounding has made them invalid, and starting again is then much cheaper than a repair. */
+static int replace_invalid(const struct placement *p, struct geom *g, struct err *err)
+{
+    struct arena *arena = p->row->arena;
+    struct geom exact;
+    const char *fault;
+    if (geom_argument(p->row, 0, &exact, err) || move_shape(p, &exact, err) ||
+        geos_check_valid(&exact, 0, arena, &fault, err))
+        return err->code;
+    if (!fault) {
+        *g = exact;
+        return 0;
+    }
+
+    if (geos_compute(&(struct geos_request){GEOS_MAKE_VALID, g}, arena, g, err))
+        return err->code;
+    return keep_kind(g, GEOM_POLYGON, arena, err);
+}
+
+/* Clips the polygons, and makes them valid with integer coordinates. */
+static int clip_polygons(const struct placement *p, struct geom *g, struct err *err)
+{
+    struct arena *arena = p->row->arena;
+    bool needs_clip = !is_inside(g, p->square);
+    const char *fault;
+    if (geos_check_valid(g, 0, arena, &fault, err) || (fault && replace_invalid(p, g, err)))
+        return err->code;
+    if (geom_is_empty(g) || (!fault && !needs_clip))
+        return 0;
+
+    struct geom rectangle;
+    if (needs_clip && make_rectangle(p->square, g->srid, arena, &rectangle, err))
+        return err->code;
+    struct geos_request request = {needs_clip ? GEOS_INTERSECTION : GEOS_REDUCE_PRECISION, g,
+                                   &rectangle, 1};
+    return geos_compute(&request, arena, g, err);
+}
+
+/* Clips a shape in the tile's grid. It may become empty. */
+static int clip_shape(const struct placement *p, struct geom *g, struct err *err)
+{
+    struct arena *arena = p->row->arena;
+    if (is_outside(g, p->square)) {
         g->count = 0;
         return 0;
     }
-    bool is_inside = b.x_min >= low && b.y_min >= low && b.x_max <= high && b.y_max <= high;
-    if (kind == GEOM_POLYGON) {
-        if (repair_polygons(g, is_inside ? NULL : &square, arena, err))
+
+    if (p->kind == GEOM_POLYGON) {
+        if (clip_polygons(p, g, err))
             return err->code;
         planar_orient(g, false);
-    } else if (!is_inside) {
+    } else if (!is_inside(g, p->square)) {
         /* GEOS would give the new ends of a line a Z that is NaN. */
-        if ((kind == GEOM_LINESTRING && planar_force(g, false, false, 0, 0, arena, err)) ||
-            geos_compute(&(struct geos_request){GEOS_CLIP, g, .box = square}, arena, g, err))
+        if ((p->kind == GEOM_LINESTRING && planar_force(g, false, false, 0, 0, arena, err)) ||
+            geos_compute(&(struct geos_request){GEOS_CLIP, g, .box = p->square}, arena, g, err))
             return err->code;
         snap(g);
     }
-    return keep_kind(g, kind, arena, err);
+    return keep_kind(g, p->kind, arena, err);
 }
 
 static int32_t integer_or(const struct datum *d, int32_t otherwise)
@@ -157,14 +213,18 @@ ROW_KERNEL(st_asmvtgeom)
         (kind != GEOM_POINT && g.kind != GEOM_COLLECTION && (own.x_max - own.x_min) * fx < 0.5 &&
          (own.y_max - own.y_min) * fy < 0.5))
         return give_null(r);
-    if (keep_kind(&g, kind, r->arena, err))
+
+    const struct placement p = {
+        r,
+        kind,
+        {{fx, 0, 0, -b.x_min * fx}, {0, -fy, 0, b.y_max * fy}, {0, 0, 1, 0}},
+        {-buffer, -buffer, extent + buffer, extent + buffer}};
+    if (move_shape(&p, &g, err))
         return err->code;
-    planar_affine(&g, (const double[3][4]){
-                          {fx, 0, 0, -b.x_min * fx}, {0, -fy, 0, b.y_max * fy}, {0, 0, 1, 0}});
     snap(&g);
     if (planar_simplify(&g, 0, false, r->arena, err) ||
         (kind == GEOM_POINT && planar_remove_repeated(&g, 0, r->arena, err)) ||
-        clip_shape(&g, kind, -buffer, extent + buffer, r->arena, err))
+        clip_shape(&p, &g, err))
         return err->code;
     if (geom_is_empty(&g))
         return give_null(r);
