@@ -37,6 +37,44 @@ static void require(bool is_true, const char *what)
     exit(1);
 }
 
+/* Returns whether a system that is bound to WGS 84 has the parameter. `take_bound` may be NULL. */
+static bool read_shift(struct extractor *x, PJ *take_bound, struct shift *out)
+{
+    const char *text =
+        take_bound ? proj_as_proj_string(x->context, take_bound, PJ_PROJ_4, NULL) : NULL;
+    const char *at = text ? strstr(text, " +towgs84=") : NULL;
+    if (at)
+        (void)snprintf(out->parameter, NAME_BYTES, "%.*s", (int)strcspn(at + 1, " ") + 1, at);
+    proj_destroy(take_bound);
+    return *out->parameter;
+}
+
+/* PROJ binds no datum that has several shifts. It lists the one for the largest area first. */
+static void choose_shift(struct extractor *x, const PJ *geodetic, struct shift *out)
+{
+    PJ_CONTEXT *c = x->context;
+    PJ *wgs84 = proj_create_from_database(c, "EPSG", "4326", PJ_CATEGORY_CRS, 0, NULL);
+    PJ_OPERATION_FACTORY_CONTEXT *factory = proj_create_operation_factory_context(c, "EPSG");
+    require(wgs84 && factory, "search for transformations");
+    proj_operation_factory_context_set_spatial_criterion(
+        c, factory, PROJ_SPATIAL_CRITERION_PARTIAL_INTERSECTION);
+    proj_operation_factory_context_set_allow_use_intermediate_crs(c, factory,
+                                                                  PROJ_INTERMEDIATE_CRS_USE_NEVER);
+    proj_operation_factory_context_set_allow_ballpark_transformations(c, factory, 0);
+
+    PJ_OBJ_LIST *all = proj_create_operations(c, geodetic, wgs84, factory);
+    bool is_found = false;
+    for (int i = 0; all && i < proj_list_get_count(all) && !is_found; i++) {
+        PJ *operation = proj_list_get(c, all, i);
+        is_found = read_shift(x, proj_crs_create_bound_crs(c, geodetic, wgs84, operation), out);
+        proj_destroy(operation);
+    }
+
+    proj_list_destroy(all);
+    proj_operation_factory_context_destroy(factory);
+    proj_destroy(wgs84);
+}
+
 static const char *find_shift(struct extractor *x, const PJ *geodetic)
 {
     const char *name = proj_get_name(geodetic);
@@ -46,12 +84,8 @@ static const char *find_shift(struct extractor *x, const PJ *geodetic)
     require(x->shift_count < DATUMS_MAX, "hold all datums");
     struct shift *shift = &x->shifts[x->shift_count++];
     (void)snprintf(shift->name, NAME_BYTES, "%s", name);
-    PJ *bound = proj_crs_create_bound_crs_to_WGS84(x->context, geodetic, NULL);
-    const char *text = bound ? proj_as_proj_string(x->context, bound, PJ_PROJ_4, NULL) : NULL;
-    const char *at = text ? strstr(text, " +towgs84=") : NULL;
-    if (at)
-        (void)snprintf(shift->parameter, NAME_BYTES, "%.*s", (int)strcspn(at + 1, " ") + 1, at);
-    proj_destroy(bound);
+    if (!read_shift(x, proj_crs_create_bound_crs_to_WGS84(x->context, geodetic, NULL), shift))
+        choose_shift(x, geodetic, shift);
     return shift->parameter;
 }
 

@@ -144,6 +144,9 @@ static void close_window(struct op *op)
 {
     struct window_op *w = (struct window_op *)op;
     clear_window(op);
+    for (uint32_t i = 0; i < w->call_count; i++)
+        if (w->calls[i].kernel)
+            arena_done(&w->calls[i].results_arena);
     arena_done(&w->arena);
     arena_done(&w->step_arena);
 }
@@ -162,11 +165,15 @@ static int open_call(struct window_op *w, struct window_call *call, struct err *
     struct exec *x = w->op.x;
     const struct plan_window_call *plan = call->plan;
     bool is_known = plan->func_oid >= WIN_ROW_NUMBER && plan->func_oid <= WIN_NTH_VALUE;
-    if (plan->is_aggregate ? !agg_info(plan->func_oid) : !is_known) {
-        const struct func_info *f = func_info(plan->func_oid);
+    const struct func_info *f = func_info(plan->func_oid);
+    if (f && f->kind == PROKIND_WINDOW && f->row) {
+        call->kernel = f;
+        arena_init(&call->results_arena, x->env.account);
+    } else if (plan->is_aggregate ? !agg_info(plan->func_oid) : !is_known) {
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "window function %s is not supported",
                        f ? f->name : "?");
     }
+
     call->args = op_alloc(x, sizeof *call->args * (plan->args.n + 1));
     for (uint32_t k = 0; k < plan->args.n; k++)
         call->args[k] = plan_list_get(&x->plan->plan, plan->args, k);

@@ -189,6 +189,8 @@ int window_function_compute(struct window_op *w, struct window_call *call, struc
                             struct err *err)
 {
     uint32_t func = call->plan->func_oid;
+    if (call->kernel)
+        return window_kernel_compute(w, call, out, err);
     if (func <= WIN_DENSE_RANK) {
         vec_alloc(out, PHYS_INT64, w->count, w->batch->arena);
         compute_ranks(w, call, out->data);

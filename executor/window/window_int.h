@@ -3,6 +3,7 @@
 #define CAIRN_EXECUTOR_WINDOW_WINDOW_INT_H
 
 #include "executor/window/window_input.h"
+#include "types/func/kern_row.h"
 
 /* The pg_proc OIDs of the window functions. */
 enum {
@@ -57,6 +58,10 @@ struct window_call {
     struct window_aggregate *aggregate; /* NULL for a window function. */
     int64_t rank;                       /* The last result of dense_rank or ntile. */
     int64_t bucket_count, bucket_rows_left;
+
+    const struct func_info *kernel; /* It is set only for the function of an extension. */
+    struct array results;           /* Those of the partition's remaining rows. */
+    struct arena results_arena;
 };
 
 struct window_op {
@@ -118,6 +123,8 @@ uint32_t window_frame_spans(const struct window_op *w, const struct window_call 
 /* These compute a call's column for the step, in the arena of the step's batch. */
 MUST_CHECK int window_function_compute(struct window_op *w, struct window_call *call,
                                        struct vec *out, struct err *err);
+MUST_CHECK int window_kernel_compute(struct window_op *w, struct window_call *call, struct vec *out,
+                                     struct err *err);
 MUST_CHECK int window_aggregate_compute(struct window_op *w, struct window_call *call,
                                         struct vec *out, struct err *err);
 

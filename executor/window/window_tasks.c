@@ -33,11 +33,13 @@ struct window_tasks {
     struct window_task items[TASKS_MAX];
 };
 
-/* Tasks run no programs, and no aggregates that may need the session to format values. */
+/* Tasks run no programs or kernels, and no aggregates that may format values for the session. */
 static bool may_run_in_tasks(const struct window_op *w)
 {
     for (uint32_t i = 0; i < w->call_count; i++) {
         const struct plan_window_call *call = w->calls[i].plan;
+        if (w->calls[i].kernel)
+            return false;
         if (call->filter || (call->is_aggregate && agg_info(call->func_oid)->order_matters))
             return false;
     }

@@ -186,6 +186,7 @@ CALLS += shapes(
     "ST_SnapToGrid({g}, {x})", "ST_SnapToGrid({g}, {x}, {x}, {size}, {size})",
     "ST_SnapToGrid({g}, {vertex}, {size}, {size}, {size}, {size})",
     "ST_Simplify({g}, {size})", "ST_Simplify({g}, {x}, {bool})",
+    "ST_SimplifyVW({g}, {size} * 4)", "ST_CurveToLine({g})",
     "ST_RemoveRepeatedPoints({full})", "ST_RemoveRepeatedPoints({full}, {x})",
     "ST_LineFromMultiPoint({full})", "ST_Segmentize({full}, {size})",
     "ST_AddPoint({line}, {vertex}, {n})", "ST_SetPoint({line}, {n}, {vertex})",
@@ -206,6 +207,7 @@ def whole_shape(source: Shapes) -> str:
 
 
 VALUES["whole"] = whole_shape
+CALLS += ["SELECT ST_NumGeometries(g) || ' ' || ST_Length(g) FROM ST_Node({whole}) g"]
 CALLS += [f"ST_{name}({arguments})"
           for name in ["Intersects", "Contains", "ContainsProperly", "Within", "Covers",
                        "CoveredBy", "Equals", "Disjoint", "Touches", "Crosses", "Overlaps"]
@@ -221,7 +223,8 @@ CALLS += shapes(
     "ST_Union({whole}, {whole})", "ST_Union(ARRAY[{whole}, {whole}, {whole}])",
     "(SELECT ST_Union(g) FROM unnest(ARRAY[{whole}, {whole}]) g)", "ST_UnaryUnion({whole})",
     "ST_Difference({whole}, {whole})", "ST_SymDifference({whole}, {whole})",
-    "ST_Buffer({whole}, {x}, {n})",
+    "ST_Buffer({whole}, {x}, {n})", "ST_OffsetCurve({whole}, {x})",
+    "ST_OffsetCurve({line}, {x}, 'join=mitre quad_segs=2')",
     "ST_Buffer({whole}, {size}, 'endcap=flat join=mitre mitre_limit=2')",
     "ST_Buffer({line}, {size}, 'side=right quad_segs=2')", "ST_Centroid({whole})",
     "ST_PointOnSurface({whole})", "ST_ConvexHull({whole})", "ST_OrientedEnvelope({whole})",

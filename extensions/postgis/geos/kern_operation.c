@@ -4,6 +4,8 @@
 #include "base/config/optimization.h"
 #include "extensions/postgis/geos/operation.h"
 #include "extensions/postgis/geos/small_shape.h"
+#include "extensions/postgis/planar/edit.h"
+#include "extensions/postgis/planar/measure.h"
 #include "types/func/aggregate/agg_int.h"
 #include "types/func/isolated_batch.h"
 #include "types/type/type_module.h"
@@ -148,6 +150,65 @@ ROW_KERNEL(st_clipbybox2d)
         return err->code;
     memcpy(&q.box, row_data(r, 1), sizeof q.box);
     return give_result(r, q, err);
+}
+
+/* ---- lines ---- */
+
+ROW_KERNEL(st_node)
+{
+    struct geom g, made = {0};
+    if (geom_argument(r, 0, &g, err))
+        return err->code;
+    if (planar_dimension(&g) != 1)
+        return err_set(err, ERR_INTERNAL_ERROR,
+                       "Noding geometries of dimension != 1 is unsupported");
+    if (geom_is_empty(&g))
+        return give_geom(r, &(struct geom){GEOM_COLLECTION, g.has_z, .srid = g.srid}, err);
+
+    if (geos_compute(&(struct geos_request){GEOS_NODE, &g}, r->arena, &made, err))
+        return err->code;
+    struct geom result = geom_has_parts(&made) && made.count == 1 ? made.parts[0] : made;
+    result.srid = g.srid;
+    return give_geom(r, &result, err);
+}
+
+/* Replaces each line string in `g` by its offset, which may have several parts. */
+static int offset_lines(struct geom *g, struct geos_request q, struct arena *arena, struct err *err)
+{
+    if (g->kind == GEOM_LINESTRING) {
+        q.a = g;
+        return geos_compute(&q, arena, g, err);
+    }
+    if (g->kind != GEOM_MULTILINESTRING && g->kind != GEOM_COLLECTION)
+        return err_set(err, ERR_INTERNAL_ERROR, "ST_OffsetCurve: input is not linear");
+
+    for (uint32_t i = 0; i < g->count; i++)
+        if (offset_lines(&g->parts[i], q, arena, err))
+            return err->code;
+    return 0;
+}
+
+ROW_KERNEL(st_offsetcurve)
+{
+    struct geos_request q = {GEOS_OFFSET_CURVE, .number = r->arg[1].u.f64};
+    struct geom g, lines;
+    const char *options = kern_row_options(r, 2, err);
+    if (!options || geos_parse_style(options, &q.style, err) || geom_argument(r, 0, &g, err))
+        return err->code;
+    if (q.number == 0 || geom_is_empty(&g))
+        return give(r, r->arg[0]);
+    if (strstr(options, "endcap=") || strstr(options, "side="))
+        return err_set(
+            err, ERR_INTERNAL_ERROR,
+            "ST_OffsetCurve accepts only the parameters quad_segs, join and mitre_limit");
+
+    int32_t srid = g.srid;
+    if (planar_force(&g, false, false, 0, 0, r->arena, err) || offset_lines(&g, q, r->arena, err) ||
+        planar_extract(&g, GEOM_LINESTRING, r->arena, &lines, err))
+        return err->code;
+    struct geom result = lines.count == 1 ? lines.parts[0] : lines.count ? lines : g;
+    result.srid = srid;
+    return give_geom(r, &result, err);
 }
 
 /* ---- circles ---- */

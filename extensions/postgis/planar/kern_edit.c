@@ -319,3 +319,15 @@ ROW_KERNEL(st_snaptogrid_at_point)
     double size[4] = {r->arg[2].u.f64, r->arg[3].u.f64, r->arg[4].u.f64, r->arg[5].u.f64};
     return give_snapped(r, origin.at, size, err);
 }
+
+/* ---- curves, which no shape has ---- */
+
+ROW_KERNEL(st_curvetoline)
+{
+    return give(r, r->arg[0]);
+}
+
+ROW_KERNEL(st_hasarc)
+{
+    return give_bool(r, false);
+}
