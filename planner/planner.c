@@ -13,6 +13,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/relkind.h"
+#include "planner/catalog/routine.h"
 #include "planner/cost/choice.h"
 #include "planner/opt/decorrelation_cost.h"
 #include "planner/opt/index_advisor.h"
@@ -53,6 +54,17 @@ static void describe_result(const struct binder *b, struct query *q)
     }
 }
 
+/* Returns whether the statement writes to an ordinary table that has no triggers. Its referential
+ * actions may fire some, but only after the last row was read. */
+static bool has_plain_target(const struct binder *b, const struct query *q)
+{
+    if (q->command == PLAN_SELECT)
+        return false;
+    const struct rel *target = b->rels[q->target_rel];
+    return target->object->relation->kind == 'r' && !target->object->relation->is_foreign &&
+           !target->partitioned && !trigger_exists(b->view, target->object->oid, 0, 0);
+}
+
 struct plan_args {
     struct binder *b;
     struct query *q;
@@ -88,9 +100,10 @@ static int plan_here(void *arg)
     if (rc)
         return rc;
     p.statement_traits = query_traits(b, q);
-    p.writes = q->command != PLAN_SELECT;
     for (uint32_t i = 0; i < q->n_ctes; i++)
         p.writes |= q->ctes[i]->query->command != PLAN_SELECT;
+    p.writes_only_locally = !p.writes && has_plain_target(b, q);
+    p.writes |= q->command != PLAN_SELECT;
     prune(&p, q);
     while (p.shared_ctes) {
         if (reduce_shared_cte(&p, q, err))

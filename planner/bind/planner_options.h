@@ -49,6 +49,7 @@ struct planner_options {
     /* Adds result columns that identify the locked rows, for WHERE CURRENT OF
      * (bind/bind_current.h). */
     bool for_cursor;
+    bool for_loop;        /* A routine runs other statements between the rows. */
     bool explain;         /* Fills in the titles and details that EXPLAIN shows. */
     bool hides_constants; /* Those details show a question mark for each constant. */
     bool unnest;          /* The unnest_subqueries setting, which enables decorrelation. */

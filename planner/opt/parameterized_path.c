@@ -80,8 +80,9 @@ static bool has_foreign_table(const struct rel *rel)
  * once if the statement, a function, a cursor's reader or a routine's loop may write. */
 static bool may_meet_remote_writes(const struct planner *p)
 {
-    bool may_write = p->writes || (p->statement_traits & EXPR_SEES_WRITES) || p->opt->for_cursor ||
-                     p->opt->variables;
+    bool may_write = (p->writes && !p->writes_only_locally) ||
+                     (p->statement_traits & EXPR_SEES_WRITES) || p->opt->for_cursor ||
+                     p->opt->for_loop;
     for (uint32_t i = 0; may_write && i < p->b->n_rels; i++)
         if (p->b->rels[i] && has_foreign_table(p->b->rels[i]))
             return true;

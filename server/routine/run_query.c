@@ -309,6 +309,12 @@ static int run_in_steps(struct frame *f, struct prepared *pr, const struct datum
 static int run_planned(struct frame *f, struct prepared *pr, const struct datum *values,
                        struct sink *sink, struct err *err)
 {
+    if (sink->row && !pr->for_loop) {
+        pr->for_loop = true;
+        cached_plan_unref(pr->plan);
+        pr->plan = NULL;
+    }
+
     bool selects = ast_is(select_stmt, pr->node) && !bind_writes_in_with(pr->node);
     if (sink->is_loop && selects && has_effects(f, pr))
         return run_in_steps(f, pr, values, sink, err);

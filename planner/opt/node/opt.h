@@ -189,6 +189,7 @@ struct planner {
     uint64_t shared_ctes;
     struct trial_cache *trials; /* The conditions that were evaluated on statistics, or NULL. */
     /* emission */
+    bool writes_only_locally;  /* No write can reach a foreign server while rows are read. */
     uint32_t statement_traits; /* enum expr_traits of all that the statement computes */
     struct plan_builder pb;
     struct buf code;

@@ -248,6 +248,7 @@ static int plan_and_load(struct task *task, struct session *s, struct prepared *
     options.params_extend = !pr->settled;
     options.variables = pr->variables;
     options.for_cursor = pr->for_cursor;
+    options.for_loop = pr->for_loop;
     options.pruning = pruning;
     struct param_probes recorded = {.arena = &arena};
     options.probes = classified ? classified : &recorded;
@@ -640,6 +641,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
         buf_put(&key, "", 1);
     if (pr->for_cursor)
         buf_put(&key, "\0c", 2);
+    if (pr->for_loop)
+        buf_put(&key, "\0l", 2);
     if (pr->variables)
         put_variables(pr->variables, &key);
     struct cached_plan *p = look_up(s, &key);

@@ -116,6 +116,7 @@ static int make_fingerprint(struct task *task, struct session *s, const struct p
     options.params_extend = options.explain = true;
     options.variables = statement->variables;
     options.for_cursor = statement->for_cursor;
+    options.for_loop = statement->for_loop;
     options.pruning = &pruning;
     options.size_est = estimate_fixed_size;
     options.unflushed_est = NULL;

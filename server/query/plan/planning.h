@@ -144,6 +144,7 @@ struct prepared {
     bool parsed, empty, plannable, from_sql;
     bool is_trusted; /* the server's own: catalog_view.is_trusted */
     bool for_cursor; /* planner_options.for_cursor */
+    bool for_loop;   /* planner_options.for_loop */
     bool composed; /* a tree put together by a command, not by its text alone: no plan is shared */
     const char *source; /* the query string with its PREPARE; NULL: as `whole` */
     const char *whole;  /* the query string the node's offsets count in */

@@ -56,6 +56,22 @@ check 'but not under a collation' 'SELECT name FROM far.t' "$(sent "SELECT name 
 check 'a collation stays here' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE name COLLATE \"en-x-icu\" < 'x'")"
 # shellcheck disable=SC2016
 check 'a few rows are looked up' 'SELECT id FROM far.t WHERE (id = $1::integer)' "$(sent 'SELECT FROM few JOIN t ON t.id = few.id')"
+
+# A query that reads all of this view fails.
+far 'CREATE VIEW far.mined AS SELECT id, 1 / (id - 200) AS quotient FROM far.t'
+near -c "CREATE FOREIGN TABLE mined (id int, quotient int) SERVER s OPTIONS (schema_name 'far');
+    CREATE TABLE copied (quotient int)"
+JOINED='SELECT quotient FROM few JOIN mined USING (id)'
+check 'also in a routine' '' "$(near -c "DO \$\$ DECLARE n int; BEGIN n := (SELECT sum(quotient) FROM ($JOINED) j); END \$\$")"
+check 'and for a local write' '' "$(near -c "INSERT INTO copied $JOINED")"
+for query in "$JOINED" "EXECUTE '$JOINED'"; do
+    check "but not for a loop over $query" 'ERROR:  22012' \
+        "$(near -c "DO \$\$ DECLARE n int; BEGIN FOR n IN $query LOOP END LOOP; END \$\$")"
+done
+check 'or beside a trigger' 'ERROR:  22012' "$(near -c "CREATE TRIGGER first BEFORE UPDATE ON copied FOR EACH ROW
+    EXECUTE FUNCTION suppress_redundant_updates_trigger()" -c "INSERT INTO copied $JOINED")"
+far 'DROP VIEW far.mined'
+
 check 'an option that is not implemented' 'ERROR:  0A000' "$(near -c "ALTER SERVER s OPTIONS (passfile 'x')")"
 check 'a file of the node' 'ERROR:  42501' "$(near -c 'SET ROLE guest' \
     -c "CREATE SERVER own FOREIGN DATA WRAPPER postgres_fdw OPTIONS (sslcert 'certs/node.crt')")"
