@@ -126,8 +126,6 @@ static void follow_catalog(struct task *task, struct icu_watch *watch)
     if (env_mono_ns(task->env) >= watch->retry_at)
         meet_all(task, watch, catalog);
     choose_for_ranges(icu_need_list(task, catalog));
-    store_set_condition(watch->service.node->store, NODE_LACKS_LIBRARY,
-                        icu_need_find_unmet(task, catalog) != NULL);
     catalog_unref(catalog);
 }
 

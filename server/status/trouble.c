@@ -349,7 +349,7 @@ void trouble_watch(struct task *task, struct sql_node *node, bool seen[TROUBLE_K
 {
     struct arena arena;
     struct trouble *list;
-    bool here[TROUBLE_KINDS] = {false};
+    bool here[TROUBLE_KINDS] = {false}, serves_all = true;
     arena_init(&arena, NULL);
     size_t n = trouble_list(task, node, &arena, &list);
     for (size_t i = 0; i < n; i++) {
@@ -364,6 +364,8 @@ void trouble_watch(struct task *task, struct sql_node *node, bool seen[TROUBLE_K
         if (seen[kind] && !here[kind])
             log_event(node->log, LOG_WARN, "trouble_ended", LOG_TEXT("kind", trouble_name(kind)));
         seen[kind] = here[kind];
+        serves_all &= !here[kind] || !trouble_hinders_clients((enum trouble_kind)kind);
     }
+    store_set_condition(node->store, NODE_SERVES_ALL, serves_all);
     arena_done(&arena);
 }

@@ -74,12 +74,17 @@ static inline bool trouble_is_warning(enum trouble_kind kind)
 {
     return kind >= TROUBLE_DISK_LOW;
 }
+static inline bool trouble_hinders_clients(enum trouble_kind kind)
+{
+    return kind != TROUBLE_DAMAGE && !trouble_is_warning(kind);
+}
 /* How far this machine's clock is ahead: the median of what the others' say. */
 int64_t trouble_clock_offset_us(const struct sql_node *node);
 /* On core 0. The list lies in the arena; 0 = all is well. */
 size_t trouble_list(struct task *task, struct sql_node *node, struct arena *arena,
                     struct trouble **out);
-/* Logs what came and went since the last call. seen: kept by the caller, zero at first. */
+/* Logs what came and went since the last call. seen: kept by the caller, zero at first. It also
+ * tells the other nodes whether any trouble hinders clients here. */
 void trouble_watch(struct task *task, struct sql_node *node, bool seen[TROUBLE_KINDS]);
 
 #endif

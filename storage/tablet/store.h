@@ -208,7 +208,7 @@ bool store_leads_roster(const struct store *store);
 /* What the layers above the store tell the other nodes about this one. */
 enum node_condition {
     NODE_RUNS_WORKERS,  /* Stopping it would cancel scheduled work, so a drain waits. */
-    NODE_LACKS_LIBRARY, /* Some statements fail on it. Only NODE_CONDITION_LEVEL reports this. */
+    NODE_SERVES_ALL, /* Nothing speaks against sending clients to it (NODE_CONDITION_LEVEL). */
     NODE_CONDITION_COUNT
 };
 void store_set_condition(struct store *store, enum node_condition condition, bool holds);
@@ -220,7 +220,7 @@ struct store_report {
     bool leads;    /* some group */
     bool has_outdated_pins; /* A commit there relies on an earlier roster (placement_pin.h). */
     bool disk_full;
-    bool runs_workers, lacks_library; /* See enum node_condition. */
+    bool runs_workers, serves_all; /* See enum node_condition. */
 };
 /* These on core 0. */
 struct store_report store_report_of(const struct store *store, uint32_t node);

@@ -41,7 +41,7 @@
 
 enum { HEARTBEAT_VERSION = 2, PING = 1, PONG = 2 };
 /* Before cluster version 15, a node takes any flag for REPORT_LEADS, which only delays a drain. */
-enum { REPORT_LEADS = 1, REPORT_OUTDATED_PINS = 2, REPORT_WORKERS = 4, REPORT_NO_LIBRARY = 8 };
+enum { REPORT_LEADS = 1, REPORT_OUTDATED_PINS = 2, REPORT_WORKERS = 4, REPORT_SERVES_ALL = 8 };
 enum { IDLE_TICK_EVERY = 2, SUPPORT_US = STORE_SUPPORT_MS * 1000 };
 
 struct heartbeat {
@@ -74,7 +74,7 @@ static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
     buf_put_u8(out, (hb->report.leads ? REPORT_LEADS : 0) |
                         (hb->report.has_outdated_pins ? REPORT_OUTDATED_PINS : 0) |
                         (hb->report.runs_workers ? REPORT_WORKERS : 0) |
-                        (hb->report.lacks_library ? REPORT_NO_LIBRARY : 0));
+                        (hb->report.serves_all ? REPORT_SERVES_ALL : 0));
     buf_put_le32(out, hb->patience_ms);
     buf_put_le32(out, hb->revocations);
     if (!node_set_is_empty(hb->suspects) || hb->pressure)
@@ -101,7 +101,7 @@ static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
         hb->report.leads = flags & REPORT_LEADS;
         hb->report.has_outdated_pins = flags & REPORT_OUTDATED_PINS;
         hb->report.runs_workers = flags & REPORT_WORKERS;
-        hb->report.lacks_library = flags & REPORT_NO_LIBRARY;
+        hb->report.serves_all = flags & REPORT_SERVES_ALL;
     }
     hb->has_revocations = buf_reader_left(&msg) != 0;
     if (hb->has_revocations) {
@@ -516,15 +516,15 @@ struct store_report store_report_of(const struct store *store, uint32_t node)
     /* The routes must be at least as new as the reported version (membership.md, M3). */
     uint32_t version = store_roster_version(store);
     struct route_summary summary = route_summary_get(store);
-    bool lacks_library = atomic_load(&store->conditions[NODE_LACKS_LIBRARY]) &&
-                         store_level(store) >= NODE_CONDITION_LEVEL;
+    bool serves_all = atomic_load(&store->conditions[NODE_SERVES_ALL]) &&
+                      store_level(store) >= NODE_CONDITION_LEVEL;
     return (struct store_report){.roster_version = version,
                                  .in_place = !summary.moving_count,
                                  .leads = summary.is_leading,
                                  .has_outdated_pins = placement_pins_are_outdated(store),
                                  .disk_full = store_disk_is_full(store),
                                  .runs_workers = atomic_load(&store->conditions[NODE_RUNS_WORKERS]),
-                                 .lacks_library = lacks_library};
+                                 .serves_all = serves_all};
 }
 
 bool store_node_alive(const struct store *store, uint32_t node)

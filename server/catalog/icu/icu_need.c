@@ -113,17 +113,11 @@ const struct icu_library *icu_need_find_library(const struct icu_need *need)
     return need->library ? icu_library_find(need->library) : icu_library_default();
 }
 
-const struct icu_need *icu_need_find_unmet(struct task *task, struct catalog *catalog)
+bool icu_need_describe_unmet(struct task *task, struct catalog *catalog, char *text, size_t size)
 {
     const struct icu_need *need = icu_need_list(task, catalog);
     for (; need && icu_need_find_library(need); need = need->next)
         task_tick(task, 20);
-    return need;
-}
-
-bool icu_need_describe_unmet(struct task *task, struct catalog *catalog, char *text, size_t size)
-{
-    const struct icu_need *need = icu_need_find_unmet(task, catalog);
     if (need)
         snprintf(text, size,
                  "this node lacks the ICU library %s of database \"%s\", so statements that need "

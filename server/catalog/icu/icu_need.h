@@ -20,8 +20,6 @@ struct icu_need {
 const struct icu_need *icu_need_list(struct task *task, struct catalog *catalog);
 /* Returns the loaded library that meets the need, or NULL. */
 const struct icu_library *icu_need_find_library(const struct icu_need *need);
-/* Returns a need that this node does not meet, or NULL. */
-const struct icu_need *icu_need_find_unmet(struct task *task, struct catalog *catalog);
 /* Describes a need that this node does not meet. Returns false if it meets all. */
 bool icu_need_describe_unmet(struct task *task, struct catalog *catalog, char *text, size_t size);
 /* Returns the library that a database without one should record, or NULL if that of its indexes is
