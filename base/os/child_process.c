@@ -66,6 +66,13 @@ static uint64_t measure_child(int pid)
     return bytes;
 }
 
+static void set_resident(struct child_process *child, uint64_t bytes)
+{
+    if (bytes != child->resident_bytes)
+        mem_trim_count_children((int64_t)(bytes - child->resident_bytes));
+    child->resident_bytes = bytes;
+}
+
 static int start(const char *path, const char *const *argv, int input_fd, struct child_process *out,
                  struct err *err)
 {
@@ -79,9 +86,7 @@ static int start(const char *path, const char *const *argv, int input_fd, struct
         close(fds[0]);
         return err_set(err, ERR_SYSTEM_ERROR, "could not start %s: %s", path, strerror(failure));
     }
-    out->output_fd = fds[0];
-    out->lifeline_fd = -1;
-    out->resident_bytes = 0;
+    *out = (struct child_process){out->pid, fds[0], .lifeline_fd = -1};
     child_process_attract_oom_killer(out->pid);
     return 0;
 }
@@ -139,9 +144,7 @@ bool child_process_poll(struct child_process *child, struct buf *output, int *st
     for (int i = 0; i < BLOCKS_MAX && (got = read(child->output_fd, block, sizeof block)) > 0; i++)
         buf_put(output, block, (size_t)got);
 
-    uint64_t resident_bytes = ended ? 0 : measure_child(child->pid);
-    mem_trim_count_children((int64_t)(resident_bytes - child->resident_bytes));
-    child->resident_bytes = resident_bytes;
+    set_resident(child, ended || child->is_killed ? 0 : measure_child(child->pid));
     if (!ended)
         return false;
 
@@ -152,7 +155,11 @@ bool child_process_poll(struct child_process *child, struct buf *output, int *st
     return true;
 }
 
-void child_process_kill(const struct child_process *child)
+void child_process_kill(struct child_process *child)
 {
     kill(-child->pid, SIGKILL);
+
+    /* The caller may give up on a child that is stuck, so its charge ends here. */
+    child->is_killed = true;
+    set_resident(child, 0);
 }

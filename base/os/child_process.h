@@ -9,6 +9,7 @@ struct child_process {
     int pid, output_fd;
     int lifeline_fd;         /* Closing it kills a command. It is -1 for a program. */
     uint64_t resident_bytes; /* Each poll measures it, and charges it to the memory budget. */
+    bool is_killed;
 };
 
 /* Starts the program argv[0] from the directory of the running program, with the same environment.
@@ -24,7 +25,7 @@ int child_process_start_shell(const char *line, struct child_process *out,
  * to its exit status or to the negated number of the signal that ended it, and returns true. */
 bool child_process_poll(struct child_process *child, struct buf *output, int *status);
 /* Sends SIGKILL to the child's process group. The caller continues to poll. */
-void child_process_kill(const struct child_process *child);
+void child_process_kill(struct child_process *child);
 /* Makes the kernel kill this process rather than the node if the memory runs out. That is already
  * so for the children that this module starts. */
 void child_process_attract_oom_killer(int pid);

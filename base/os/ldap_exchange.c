@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -230,12 +231,12 @@ static int search_groups(const struct exchange *x, struct err *err)
 
 /* ---- the account names of Active Directory ---- */
 
-/* Leaves `out` empty unless the directory names its domain. */
-static void read_domain(const struct exchange *x, struct buf *out)
+/* Leaves `out` empty unless the entry has the attribute. */
+static void read_value(const struct exchange *x, const char *dn, const char *attribute,
+                       struct buf *out)
 {
-    static const char attribute[] = "defaultNamingContext";
     LDAPMessage *found = NULL;
-    int status = search(x, "", LDAP_SCOPE_BASE, "(objectClass=*)", attribute, 1, &found);
+    int status = search(x, dn, LDAP_SCOPE_BASE, "(objectClass=*)", attribute, 1, &found);
     LDAPMessage *entry = status ? NULL : x->lib->ldap_first_entry(x->ld, found);
     struct berval **values = entry ? x->lib->ldap_get_values_len(x->ld, entry, attribute) : NULL;
     if (values && values[0])
@@ -261,24 +262,44 @@ static void search_account(const struct exchange *x, const char *domain, const c
     buf_done(&filter);
 }
 
-/* Looks up the DN for NAME@DOMAIN or DOMAIN\NAME, and leaves `out` empty if there is none. */
+/* Returns whether a DNS name such as corp.test has the DN `domain`, such as DC=corp,DC=test. */
+static bool is_same_domain(const char *dns_name, const char *domain)
+{
+    struct buf dn = {0};
+    buf_put_text(&dn, "DC=");
+    for (const char *c = dns_name; *c; c++)
+        buf_printf(&dn, *c == '.' ? ",DC=" : "%c", *c);
+    bool is_same = strcasecmp(buf_text(&dn), domain) == 0;
+    buf_done(&dn);
+    return is_same;
+}
+
+/* Looks up the DN for NAME@DOMAIN or DOMAIN\NAME, and leaves `out` empty if there is none. The
+ * person may belong to a trusted domain, and have a namesake in the server's own. */
 static void find_account(const struct exchange *x, const char *name, struct buf *out)
 {
-    struct buf domain = {0}, account = {0};
-    const char *backslash = strchr(name, '\\'), *at = strrchr(name, '@');
+    struct buf domain = {0}, account = {0}, principal = {0};
+    const char *backslash = strchr(name, '\\'), *at = backslash ? NULL : strrchr(name, '@');
     if (backslash)
         buf_put_text(&account, backslash + 1);
     else
         buf_put(&account, name, at ? (size_t)(at - name) : strlen(name));
 
-    read_domain(x, &domain);
+    read_value(x, "", "defaultNamingContext", &domain);
     if (domain.len && at)
         search_account(x, buf_text(&domain), "(userPrincipalName=" LDAP_USER_DN ")", name, out);
-    if (domain.len && !out->len)
+    if (domain.len && !out->len && (!at || is_same_domain(at + 1, buf_text(&domain))))
         search_account(x, buf_text(&domain), "(sAMAccountName=" LDAP_USER_DN ")",
                        buf_text(&account), out);
+
+    if (backslash && out->len)
+        read_value(x, buf_text(out), "msDS-PrincipalName", &principal);
+    if (principal.len && strcasecmp(buf_text(&principal), name) != 0)
+        buf_reset(out);
+
     buf_done(&domain);
     buf_done(&account);
+    buf_done(&principal);
 }
 
 /* ---- the exchange ---- */
@@ -304,7 +325,7 @@ static int find_groups(const struct exchange *x, struct err *err)
     if (needs_dn && !strchr(named.entry, '='))
         find_account(x, named.entry, &account);
 
-    /* The password proves that the entry is not that of a namesake in another domain. */
+    /* The password proves that the entry is the person's own. */
     int rc = 0;
     if (account.len) {
         named.entry = buf_text(&account);

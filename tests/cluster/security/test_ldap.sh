@@ -92,8 +92,8 @@ use "$DOMAIN" 'ldapsuffix="@corp.test" ldapgroupattribute=memberOf'
 check 'NAME@DOMAIN' 'analyst|ldap:ada@corp.test' "$(as ada/analyst secret 'SELECT user, system_user')"
 use "$DOMAIN" 'ldapprefix="CORP\" ldapgroupbasedn="DC=corp,DC=test"'
 check 'a name after its domain' analyst "$(as ada/analyst secret)"
-use "$DOMAIN" 'ldapprefix="OTHER\" ldapgroupattribute=memberOf'
-check 'a namesake does not get the groups' "$(refused ada)" "$(as ada/analyst other)"
+use "$DOMAIN" 'ldapprefix="OTHER\" ldapgroupbasedn="DC=corp,DC=test"'
+has 'a namesake does not get the groups' 'no match in usermap "corp"' "$(as ada/analyst other)"
 
 # ---- Groups ----
 MAPS='corp bob bob

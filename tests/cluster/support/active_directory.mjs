@@ -33,8 +33,9 @@ const result = (tag, code) => encode(tag, encode(10, [code]), encode(4), encode(
 const entry = (dn, name = "cn", value = "") =>
   encode(0x64, encode(4, dn), encode(0x30, encode(0x30, encode(4, name), encode(0x31, encode(4, value)))));
 
-function search(base, filter) {
+function search(base, filter, attributes) {
   if (!base) return [entry("", "defaultNamingContext", DOMAIN)];
+  if (attributes.includes("msDS-PrincipalName")) return [entry(ADA, "msDS-PrincipalName", "CORP\\ada")];
   if (base === ADA) return [entry(ADA, "memberOf", GROUP)];
   if (filter.includes("member") && filter.endsWith(ADA)) return [entry(GROUP)];
   return filter.includes("sAMAccountName") && filter.endsWith("ada") ? [entry(ADA)] : [];
@@ -45,7 +46,7 @@ function answer({ tag, body }) {
   if (tag === 0x60) return [result(0x61, PASSWORDS.get(fields[1]) === fields[2] ? 0 : 49)];
   if (tag !== 0x63) return [];
   if (fields[0] && !fields[0].includes("=")) return [result(0x65, 34)];
-  return [...search(fields[0], fields[6]), result(0x65, 0)];
+  return [...search(fields[0], fields[6], fields[7]), result(0x65, 0)];
 }
 
 // The client waits for each answer, and writes each request at once.
