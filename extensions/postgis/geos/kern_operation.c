@@ -206,7 +206,7 @@ ROW_KERNEL(st_offsetcurve)
     if (planar_force(&g, false, false, 0, 0, r->arena, err) || offset_lines(&g, q, r->arena, err) ||
         planar_extract(&g, GEOM_LINESTRING, r->arena, &lines, err))
         return err->code;
-    struct geom result = lines.count == 1 ? lines.parts[0] : lines.count ? lines : g;
+    struct geom result = lines.count == 1 ? lines.parts[0] : geom_has_parts(&g) ? lines : g;
     result.srid = srid;
     return give_geom(r, &result, err);
 }

@@ -15,7 +15,8 @@ struct member {
     struct geom shape;
     struct geom_bounds bounds;
     int32_t cluster;
-    bool is_empty, is_core;
+    bool is_isolated; /* It is null, empty or not finite, and so has no neighbors. */
+    bool is_core;
 };
 
 /* The node `number` covers tree.members[from] to [to - 1]. Its children have half of them each. */
@@ -29,7 +30,7 @@ struct node {
 };
 
 struct search {
-    struct member **members; /* Those that are not empty. */
+    struct member **members; /* Those that are not isolated. */
     struct node *nodes;
     struct subtree root;
     double radius;
@@ -58,7 +59,7 @@ static int compare_members(const void *left, const void *right, void *is_wide)
     double x = *(bool *)is_wide ? a->bounds.x_min : a->bounds.y_min;
     double y = *(bool *)is_wide ? b->bounds.x_min : b->bounds.y_min;
     compute_tick(1);
-    return isnan(x) || isnan(y) ? !isnan(y) - !isnan(x) : (x > y) - (x < y);
+    return (x > y) - (x < y);
 }
 
 static void build_tree(struct search *s, struct subtree t)
@@ -157,7 +158,7 @@ static int find_clusters(struct search *s, struct member *all, uint32_t count, s
             continue;
 
         first->cluster = cluster_count++;
-        if (!first->is_empty)
+        if (!first->is_isolated)
             s->cores[s->core_count++] = first;
         while (s->core_count) {
             s->center = s->cores[--s->core_count];
@@ -168,7 +169,12 @@ static int find_clusters(struct search *s, struct member *all, uint32_t count, s
     return 0;
 }
 
-/* As in PostGIS, an empty shape forms a cluster if one shape is enough for that. */
+static bool is_finite(struct geom_bounds b)
+{
+    return isfinite(b.x_min) && isfinite(b.y_min) && isfinite(b.x_max) && isfinite(b.y_max);
+}
+
+/* As in PostGIS, an isolated shape forms a cluster if one shape is enough for that. */
 static int load_members(struct kern_row *r, struct array *shapes, struct member *all,
                         struct search *s, struct err *err)
 {
@@ -178,9 +184,10 @@ static int load_members(struct kern_row *r, struct array *shapes, struct member 
             (!value.null && geom_load(&value.u.bytes, r->arena, &m->shape, err)))
             return err->code;
         m->cluster = NO_CLUSTER;
-        m->is_empty = value.null || !geom_find_bounds(&m->shape, &m->bounds);
-        m->is_core = m->is_empty && !value.null && r->arg[2].u.i32 <= 1;
-        if (!m->is_empty)
+        m->is_isolated =
+            value.null || !geom_find_bounds(&m->shape, &m->bounds) || !is_finite(m->bounds);
+        m->is_core = m->is_isolated && !value.null && r->arg[2].u.i32 <= 1;
+        if (!m->is_isolated)
             s->members[s->root.to++] = m;
     }
     return 0;

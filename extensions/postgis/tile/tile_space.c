@@ -147,10 +147,10 @@ static int replace_invalid(const struct placement *p, struct geom *g, struct err
 static int clip_polygons(const struct placement *p, struct geom *g, struct err *err)
 {
     struct arena *arena = p->row->arena;
-    bool needs_clip = !is_inside(g, p->square);
     const char *fault;
     if (geos_check_valid(g, 0, arena, &fault, err) || (fault && replace_invalid(p, g, err)))
         return err->code;
+    bool needs_clip = !is_inside(g, p->square);
     if (geom_is_empty(g) || (!fault && !needs_clip))
         return 0;
 
