@@ -54,15 +54,22 @@ static void describe_result(const struct binder *b, struct query *q)
     }
 }
 
-/* Returns whether the statement writes to an ordinary table that has no triggers. Its referential
- * actions may fire some, but only after the last row was read. */
+/* Returns whether the statement writes to an ordinary table that runs no code of its own for a row.
+ * Referential actions may fire triggers, but only after the last row was read. */
 static bool has_plain_target(const struct binder *b, const struct query *q)
 {
     if (q->command == PLAN_SELECT)
         return false;
+
     const struct rel *target = b->rels[q->target_rel];
-    return target->object->relation->kind == 'r' && !target->object->relation->is_foreign &&
-           !target->partitioned && !trigger_exists(b->view, target->object->oid, 0, 0);
+    const struct cat_relation *table = target->object->relation;
+    if (table->kind != 'r' || table->is_foreign || target->partitioned || target->through ||
+        table->row_security)
+        return false;
+    for (uint32_t i = 0; i < table->n_constraints; i++)
+        if (table->constraints[i].kind == 'c')
+            return false;
+    return !trigger_exists(b->view, target->object->oid, 0, 0);
 }
 
 struct plan_args {

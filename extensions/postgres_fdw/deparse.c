@@ -408,10 +408,26 @@ static bool is_case_result(const struct expr *e, uint32_t i)
     return i % 2 || i + 1 == e->n_args;
 }
 
+struct edit_search {
+    uint32_t index;
+    bool is_found;
+};
+
+static bool find_edit(const struct expr *e, void *arg, bool *stop)
+{
+    struct edit_search *search = arg;
+    for (uint32_t i = 0; e->op == EXPR_FUNC && e->type == TYPE_TEXT && i < e->n_args; i++)
+        search->is_found |= is_column(e->args[i], search->index);
+    *stop = search->is_found;
+    return true;
+}
+
 /* Returns whether `e` computes a new string from the column, which is then hardly an enum. */
 static bool edits_column(const struct expr *e, uint32_t index)
 {
-    return e->op == EXPR_FUNC && e->n_args && is_column(e->args[0], index);
+    struct edit_search search = {index};
+    expr_walk(e, find_edit, &search);
+    return search.is_found;
 }
 
 /* Writes a result of CASE without a type. Only a value and the assigned column can do without. */

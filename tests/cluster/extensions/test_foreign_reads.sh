@@ -68,6 +68,9 @@ for query in "$JOINED" "EXECUTE '$JOINED'"; do
     check "but not for a loop over $query" 'ERROR:  22012' \
         "$(near -c "DO \$\$ DECLARE n int; BEGIN FOR n IN $query LOOP END LOOP; END \$\$")"
 done
+for guard in 'ADD CHECK (quotient < 5)' 'ENABLE ROW LEVEL SECURITY'; do
+    check "or after $guard" 'ERROR:  22012' "$(near -c "BEGIN; ALTER TABLE copied $guard; INSERT INTO copied $JOINED")"
+done
 check 'or beside a trigger' 'ERROR:  22012' "$(near -c "CREATE TRIGGER first BEFORE UPDATE ON copied FOR EACH ROW
     EXECUTE FUNCTION suppress_redundant_updates_trigger()" -c "INSERT INTO copied $JOINED")"
 far 'DROP VIEW far.mined'

@@ -64,6 +64,7 @@ check_locks() { # REMOTE_URL USER
         check "$2 assigns $value to an enum" glad "$(near "$begin; UPDATE people SET mood = $value WHERE id = 2 RETURNING mood")"
     done
     check "$2 assigns a choice to a view" x "$(near "$begin; UPDATE names SET name = CASE WHEN id = 1 THEN 'x' END WHERE id = 1 RETURNING name")"
+    check "$2 edits a text of a view" xp1 "$(near "$begin; UPDATE names SET name = lower(btrim('x' || name)) WHERE id = 1 RETURNING name")"
     check "$2 updates a view" 'P1!' "$(near "$begin; UPDATE names SET name = CASE WHEN id = 1 THEN name || '!' END WHERE id = 1 RETURNING name")"
 }
 check_locks "$SOURCE" postgres
