@@ -533,20 +533,44 @@ static bool is_audited(struct sim *sim, void *arg)
     return ((struct cluster_audit *)arg)->done;
 }
 
-static void check_all(struct world *w, const char *what)
+/* Returns the number of the first node with a fault, or 0. */
+static uint32_t audit_nodes(struct world *w, const char *what, struct cluster_audit *audit)
 {
     struct intmap sums = {0};
+    for (uint32_t i = 0; i < w->n && !w->result->failed; i++) {
+        cluster_audit_start(audit, w->machines[i].node, &sums);
+        if (!sim_run_until(w->sim, is_audited, audit, 300 * SIM_SECOND))
+            cluster_work_fail(w->work, "%s: node %u cannot be looked at", what, i + 1);
+        else if (audit->fault[0])
+            return i + 1;
+    }
+    return 0;
+}
+
+static uint64_t count_moves(const struct world *w)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < w->n; i++)
+        count += kv_range_move_count(w->machines[i].node->sql.kv);
+    return count;
+}
+
+static void check_all(struct world *w, const char *what)
+{
     w->work->checks++;
     if (!sim_run_until(w->sim, is_checked, w, 500 * SIM_SECOND))
         cluster_work_fail(w->work, "%s: the check does not end", what);
-    for (uint32_t i = 0; i < w->n && !w->result->failed; i++) {
-        struct cluster_audit audit;
-        cluster_audit_start(&audit, w->machines[i].node, &sums);
-        if (!sim_run_until(w->sim, is_audited, &audit, 300 * SIM_SECOND))
-            cluster_work_fail(w->work, "%s: node %u cannot be looked at", what, i + 1);
-        else if (audit.fault[0])
-            cluster_work_fail(w->work, "%s: node %u: %s", what, i + 1, audit.fault);
-    }
+    if (w->result->failed)
+        return;
+
+    /* Replicas are not comparable if the balancer moves a range between two audits. */
+    struct cluster_audit audit;
+    uint64_t move_count = count_moves(w);
+    uint32_t faulty = audit_nodes(w, what, &audit);
+    if (faulty && count_moves(w) != move_count)
+        faulty = audit_nodes(w, what, &audit);
+    if (faulty)
+        cluster_work_fail(w->work, "%s: node %u: %s", what, faulty, audit.fault);
 }
 
 static void restart_all(struct world *w)
