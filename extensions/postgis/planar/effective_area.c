@@ -52,8 +52,11 @@ static int simplify_chain(struct geom *g, double area_min, uint32_t least, struc
     if (!corners)
         return err->code;
 
-    struct heap queue;
-    heap_init(&queue);
+    /* The queue gets all its room from the arena, so it is charged and never grows. */
+    struct heap queue = {.cap = g->count};
+    queue.nodes = (struct heap_node **)form_zeros(arena, queue.cap * sizeof(void *), err);
+    if (!queue.nodes)
+        return err->code;
     for (uint32_t i = 0; i < g->count && !compute_over(2); i++) {
         corners[i].previous = i - 1;
         corners[i].next = i + 1;
@@ -70,7 +73,6 @@ static int simplify_chain(struct geom *g, double area_min, uint32_t least, struc
         queue_corner(g, corners, smallest->previous, &queue);
         queue_corner(g, corners, smallest->next, &queue);
     }
-    heap_done(&queue);
     if (compute_check(0, err))
         return err->code;
 
