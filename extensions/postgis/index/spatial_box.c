@@ -175,7 +175,7 @@ static const struct grid_space plane = {
     .meeting = " st_intersects st_contains st_within st_covers st_coveredby st_equals st_touches"
                " st_crosses st_overlaps st_containsproperly st_3dintersects geometry_overlaps"
                " geometry_contains geometry_within geometry_same geometry_overlaps_nd ",
-    .within = " st_dwithin st_3ddwithin st_dfullywithin ",
+    .within = " st_dwithin st_3ddwithin st_dfullywithin st_3ddfullywithin ",
     .distances = " geometry_distance_centroid geometry_distance_box ",
     .within_unit = 1,
 };

@@ -201,6 +201,25 @@ static double locate(const struct geom *line, const double *p)
     return passed == 0 ? 1 : place / passed;
 }
 
+ROW_KERNEL(st_interpolatepoint)
+{
+    struct geom line, point, points;
+    if (geom_argument(r, 0, &line, err) || geom_argument(r, 1, &point, err) ||
+        geom_check_same_srid(line.srid, point.srid, err))
+        return err->code;
+    if (line.kind != GEOM_LINESTRING || !line.has_m || !line.count)
+        return err_set(err, ERR_INTERNAL_ERROR,
+                       "the first argument of ST_InterpolatePoint must be a line with measures");
+    if (point.kind != GEOM_POINT || !point.count)
+        return err_set(err, ERR_INTERNAL_ERROR,
+                       "the second argument of ST_InterpolatePoint must be a point");
+
+    if (geom_make(GEOM_MULTIPOINT, &line, 1, r->arena, &points, err) ||
+        place_points(&line, locate(&line, point.coordinates), &points, r->arena, err))
+        return err->code;
+    return give_f64(r, points.parts->coordinates[geom_dimensions(&line) - 1]);
+}
+
 ROW_KERNEL(st_linelocatepoint)
 {
     struct geom line, point;

@@ -176,6 +176,44 @@ static int give_ends(struct kern_row *r, unsigned flags, enum geom_kind kind, st
     return give_geom(r, &g, err);
 }
 
+static void extend_heights(struct vertex *v, void *context)
+{
+    double *range = context;
+    range[0] = fmin(range[0], v->at[2]);
+    range[1] = fmax(range[1], v->at[2]);
+}
+
+/* Acts as give_ends in three dimensions. A shape without Z has every height of the other one. */
+static int give_ends_3d(struct kern_row *r, unsigned flags, enum geom_kind kind, struct err *err)
+{
+    struct geom g[2];
+    if (geom_argument(r, 0, &g[0], err) || geom_argument(r, 1, &g[1], err))
+        return err->code;
+    if (!g[0].has_z && !g[1].has_z)
+        return give_ends(r, flags, kind, err);
+
+    struct planar_gap gap = {0};
+    if (find_row_gap(r, flags | GAP_3D, -1, &gap, err))
+        return err->code;
+    if (!is_distance(gap.distance))
+        return give_null(r);
+
+    if (g[0].has_z != g[1].has_z) {
+        const double *foot = g[0].has_z ? gap.b : gap.a;
+        double range[] = {INFINITY, -INFINITY};
+        planar_each_vertex(&g[g[1].has_z], extend_heights, range);
+        double pole[] = {foot[0], foot[1], range[0], foot[0], foot[1], range[1]};
+        g[g[0].has_z] = (struct geom){GEOM_LINESTRING, true, false, g->srid, 2, pole};
+        if (flags & GAP_FARTHEST ? planar_farthest(&g[0], &g[1], true, r->arena, &gap, err)
+                                 : planar_closest(&g[0], &g[1], true, -1, r->arena, &gap, err))
+            return err->code;
+    }
+
+    double ends[] = {gap.a[0], gap.a[1], gap.a[2], gap.b[0], gap.b[1], gap.b[2]};
+    struct geom result = {kind, true, false, g->srid, kind == GEOM_POINT ? 1 : 2, ends};
+    return give_geom(r, &result, err);
+}
+
 ROW_KERNEL(st_maxdistance)
 {
     return give_distance(r, GAP_FARTHEST, err);
@@ -191,6 +229,7 @@ ROW_KERNEL(st_dfullywithin)
     return give_within(r, GAP_FARTHEST, err);
 }
 
+/* ST_3DIntersects is the form without a distance. */
 ROW_KERNEL(st_3ddwithin)
 {
     return give_within(r, GAP_3D, err);
@@ -209,4 +248,29 @@ ROW_KERNEL(st_shortestline)
 ROW_KERNEL(st_longestline)
 {
     return give_ends(r, GAP_FARTHEST, GEOM_LINESTRING, err);
+}
+
+ROW_KERNEL(st_3dmaxdistance)
+{
+    return give_distance(r, GAP_FARTHEST | GAP_3D, err);
+}
+
+ROW_KERNEL(st_3ddfullywithin)
+{
+    return give_within(r, GAP_FARTHEST | GAP_3D, err);
+}
+
+ROW_KERNEL(st_3dclosestpoint)
+{
+    return give_ends_3d(r, 0, GEOM_POINT, err);
+}
+
+ROW_KERNEL(st_3dshortestline)
+{
+    return give_ends_3d(r, 0, GEOM_LINESTRING, err);
+}
+
+ROW_KERNEL(st_3dlongestline)
+{
+    return give_ends_3d(r, GAP_FARTHEST, GEOM_LINESTRING, err);
 }
