@@ -79,6 +79,32 @@ ROW_KERNEL(st_isvalidreason)
     return give_text(r);
 }
 
+static void run_location(struct geos_call *c)
+{
+    char *reason = NULL;
+    int32_t flags = *(const int32_t *)c->arg;
+    c->answer = GEOS_CALL(c, isValidDetail, c->first, flags, &reason, &c->made) == 1;
+    keep_reason(c, reason);
+}
+
+ROW_KERNEL(st_isvaliddetail)
+{
+    struct geom g;
+    struct geos_call c = {.run = run_location, .arg = &r->arg[1].u.i32, .a = &g};
+    if (geom_argument(r, 0, &g, err) || validate(&c, r->arena, err))
+        return err->code;
+
+    struct datum values[] = {{PHYS_BOOL, .dec_scale = -1, .u.b = c.answer},
+                             datum_null(PHYS_BYTES),
+                             datum_null(PHYS_BYTES)};
+    if (!c.answer)
+        values[1] = datum_bytes(c.text, (uint32_t)strlen(c.text));
+    c.shape.srid = SRID_UNKNOWN; /* PostGIS gives the location no SRID. */
+    if (c.shape.kind && geom_store(&c.shape, r->arena, &values[2], err))
+        return err->code;
+    return geos_give_record(r, values);
+}
+
 static void run_simple(struct geos_call *c)
 {
     c->answer = GEOS_CALL(c, isSimple, c->first) == 1;

@@ -10,6 +10,7 @@
 #include "extensions/postgis/geos/operation.h"
 #include "types/func/func_oid.h"
 #include "types/func/isolated_batch.h"
+#include "types/type/record.h"
 
 enum { RING_VERTICES_MIN = 4 };
 
@@ -296,4 +297,14 @@ int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err)
     if (c->failure && c->prepared)
         geos_prepared_done(c->prepared);
     return c->failure ? err_set(err, c->failure, "%s: %s", c->name, c->text) : 0;
+}
+
+int geos_give_record(struct kern_row *r, const struct datum *values)
+{
+    const struct func_out *outs;
+    uint32_t count = func_outs(r->call->info->oid, &outs);
+    record_begin(r->text, count);
+    for (uint32_t i = 0; i < count; i++)
+        record_add(r->text, outs[i].type, outs[i].name, (uint32_t)strlen(outs[i].name), &values[i]);
+    return give_text(r);
 }

@@ -56,6 +56,8 @@ struct geos_call {
 
 /* Runs the call, and fails as operation.h describes. */
 MUST_CHECK int geos_call_run(struct geos_call *c, struct arena *arena, struct err *err);
+/* Sets the result of a kernel to the record of its OUT parameters, and returns 0. */
+int geos_give_record(struct kern_row *r, const struct datum *values);
 void geos_prepared_done(struct geos_prepared *prepared);
 
 #endif
