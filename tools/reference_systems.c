@@ -3,7 +3,8 @@
  * Printing them takes seconds, which CREATE EXTENSION cannot spend. The output is included by
  * extensions/postgis/projection/reference_system.c, and has these macros:
  *
- *     SYSTEM(srid, is_esri, semi-major axis, flattening)    the axis is 0 unless it is geographic
+ *     SYSTEM(srid, is_esri, is_north_first, semi-major axis, flattening)
+ *                             the axis is 0 unless the system is geographic
  *     TEXTS(length, bytes)    a Zstandard frame with "srtext\0proj4text\0" for each system
  */
 #include <proj.h>
@@ -107,6 +108,18 @@ static void put_texts(struct extractor *x, const PJ *system, const PJ *geodetic)
     (void)fputc(0, x->texts);
 }
 
+/* Returns whether the first coordinate is a latitude or a northing. */
+static bool is_north_first(struct extractor *x, const PJ *system)
+{
+    const char *name = NULL;
+    PJ *axes = proj_crs_get_coordinate_system(x->context, system);
+    if (axes)
+        proj_cs_get_axis_info(x->context, axes, 0, &name, NULL, NULL, NULL, NULL, NULL, NULL);
+    bool is_north = name && (strstr(name, "atitude") || strstr(name, "Northing"));
+    proj_destroy(axes);
+    return is_north;
+}
+
 static void put_system(struct extractor *x, int srid)
 {
     char code[NAME_BYTES];
@@ -121,7 +134,8 @@ static void put_system(struct extractor *x, int srid)
         PJ_TYPE type = proj_get_type(level ? level : system);
         if (type == PJ_TYPE_GEOGRAPHIC_2D_CRS || type == PJ_TYPE_GEOGRAPHIC_3D_CRS)
             proj_ellipsoid_get_parameters(x->context, ellipsoid, &axis, NULL, NULL, &inverse);
-        printf("SYSTEM(%d, %d, %.17g, %.17g)\n", srid, strcmp(x->authorities[srid], "ESRI") == 0,
+        printf("SYSTEM(%d, %d, %d, %.17g, %.17g)\n", srid,
+               strcmp(x->authorities[srid], "ESRI") == 0, is_north_first(x, level ? level : system),
                axis, inverse ? 1 / inverse : 0);
         put_texts(x, system, geodetic);
         proj_destroy(ellipsoid);

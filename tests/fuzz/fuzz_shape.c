@@ -6,7 +6,7 @@
 #include "extensions/postgis/shape/box.h"
 #include "tests/fuzz/fuzz_main.h"
 
-enum format { WKT, HEX, GEOJSON, WKB, STORED, GEOGRAPHY, BOX, GEOHASH, FORMAT_COUNT };
+enum format { WKT, HEX, GEOJSON, WKB, STORED, GEOGRAPHY, BOX, GEOHASH, GML, KML, FORMAT_COUNT };
 
 static const char *const samples[] = {
     "SRID=4326;POINT ZM (1 -2.5e1 .3 NaN)",
@@ -15,6 +15,20 @@ static const char *const samples[] = {
     "GEOMETRYCOLLECTION(MULTIPOINT(1 2,(3 4),EMPTY),POLYGON EMPTY,MULTILINESTRING((0 1,2 3)))",
     "GEOMETRYCOLLECTION Z (GEOMETRYCOLLECTION(POINT(1 2 3)),POINT EMPTY)",
 };
+
+static const char *const gml_samples[] = {
+    "<gml:Point srsName='urn:ogc:def:crs:EPSG::4326'><coord><X>1</X><Y>2</Y></coord></gml:Point>",
+    "<LineString><coordinates cs=';'>1;2 3;4</coordinates><pos>5 6</pos></LineString>",
+    "<Curve><segments><LineStringSegment><posList>1 2 3 4</posList></LineStringSegment>"
+    "<LineStringSegment><posList>3 4 5 6</posList></LineStringSegment></segments></Curve>",
+    "<MultiSurface><surfaceMember><Polygon><exterior><LinearRing><posList srsDimension='3'>"
+    "0 0 1 1 0 1 1 1 1 0 0 1</posList></LinearRing></exterior></Polygon><Polygon/></surfaceMember>"
+    "</MultiSurface>",
+};
+static const char kml_sample[] =
+    "<MultiGeometry><Point><coordinates>1,2,3</coordinates></Point><Polygon><outerBoundaryIs>"
+    "<LinearRing><coordinates>0,0 1,0 1,1 0,1</coordinates></LinearRing></outerBoundaryIs>"
+    "</Polygon></MultiGeometry>";
 
 /* Calls the first function of this name whose first parameter has the type. */
 static int call_function(const char *name, uint32_t type, const struct datum *args,
@@ -86,6 +100,10 @@ static int read_value(enum format format, const uint8_t *data, size_t size, stru
                call_function("geometry", TYPE_BOX3D, args, arena, out);
     case GEOHASH:
         return call_function("st_geomfromgeohash", TYPE_TEXT, args, arena, out);
+    case GML:
+    case KML:
+        return markup_read((const char *)data, size, format == KML, arena, &g, &err) ||
+               geom_store(&g, arena, out, &err);
     default:
         return type_in(env, format == GEOGRAPHY ? TYPE_GEOGRAPHY : TYPE_GEOMETRY, -1,
                        (const char *)data, size, arena, out, &err);
@@ -123,6 +141,10 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     } else if (format == HEX || format == WKB) {
         unsigned options = (unsigned)prng_below(prng, WKB_HEX) | (format == HEX ? WKB_HEX : 0);
         assert(wkb_write(&g, options, &arena, out, &err) == 0);
+    } else if (format == GML) {
+        buf_put_text(out, gml_samples[prng_below(prng, sizeof gml_samples / sizeof *gml_samples)]);
+    } else if (format == KML) {
+        buf_put_text(out, kml_sample);
     } else if (format == STORED) {
         buf_put(out, view_data(&stored.u.bytes), stored.u.bytes.len);
     } else {

@@ -70,4 +70,8 @@ MUST_CHECK int geojson_read(const char *text, size_t len, int32_t default_srid, 
 /* `crs` is the name of the coordinate system, or NULL to leave it out. */
 void geojson_write(struct geom_writer *w, const struct geom *g, const char *crs, bool has_box);
 
+/* Reads one geometry element of GML or KML. */
+MUST_CHECK int markup_read(const char *text, size_t len, bool is_kml, struct arena *arena,
+                           struct geom *out, struct err *err);
+
 #endif

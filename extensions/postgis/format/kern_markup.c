@@ -1,4 +1,4 @@
-/* kern_markup.c: ST_AsGML for versions 2 and 3 of GML, and ST_AsKML. */
+/* kern_markup.c: the functions that write and read KML, and versions 2 and 3 of GML. */
 #include "extensions/postgis/format/type.h"
 #include "extensions/postgis/projection/projection.h"
 #include "extensions/postgis/projection/reference_system.h"
@@ -245,4 +245,24 @@ ROW_KERNEL(st_askml)
         return err->code;
     put_shape(&m, &g);
     return m.w.rc ? m.w.rc : give_text(r);
+}
+
+/* ---- input ---- */
+
+ROW_KERNEL(st_geomfromgml)
+{
+    struct geom g;
+    if (markup_read((const char *)row_data(r, 0), row_len(r, 0), false, r->arena, &g, err))
+        return err->code;
+    if (r->n_args > 1 && r->arg[1].u.i32 != SRID_UNKNOWN)
+        g.srid = geom_clamp_srid(r->arg[1].u.i32);
+    return give_geom(r, &g, err);
+}
+
+ROW_KERNEL(st_geomfromkml)
+{
+    struct geom g;
+    if (markup_read((const char *)row_data(r, 0), row_len(r, 0), true, r->arena, &g, err))
+        return err->code;
+    return give_geom(r, &g, err);
 }

@@ -9,10 +9,11 @@
 
 static const struct system {
     int32_t srid;
-    bool is_esri;
+    bool is_esri, is_north_first;
     struct spheroid spheroid;
 } systems[] = {
-#define SYSTEM(srid, is_esri, axis, flattening) {srid, is_esri, {axis, flattening}},
+#define SYSTEM(srid, is_esri, is_north_first, axis, flattening)                                    \
+    {srid, is_esri, is_north_first, {axis, flattening}},
 #define TEXTS(length, bytes)
 #include "extensions/postgis/reference_systems.def"
 #undef SYSTEM
@@ -20,7 +21,7 @@ static const struct system {
 };
 enum { SYSTEM_COUNT = sizeof systems / sizeof *systems };
 
-#define SYSTEM(srid, is_esri, axis, flattening)
+#define SYSTEM(srid, is_esri, is_north_first, axis, flattening)
 #define TEXTS(length, bytes)                                                                       \
     enum { TEXT_BYTES = (length) };                                                                \
     static const char compressed_texts[] = bytes;
@@ -65,6 +66,14 @@ int geography_find_spheroid(int32_t srid, struct spheroid *out, struct err *err)
                        "Only lon/lat coordinate systems are supported in geography.");
     *out = system->spheroid;
     return 0;
+}
+
+bool reference_system_find_axes(int32_t srid, bool *is_north_first)
+{
+    const struct system *system = find_system(srid);
+    if (system)
+        *is_north_first = system->is_north_first;
+    return system != NULL;
 }
 
 int reference_system_define(int32_t srid, const struct bytes_view *user_systems,

@@ -17,6 +17,9 @@ struct spheroid {
  * with invalid_parameter_value (22023) for other built-in systems, and with internal_error (XX000)
  * for all other SRIDs, as PostGIS does. */
 MUST_CHECK int geography_find_spheroid(int32_t srid, struct spheroid *out, struct err *err);
+/* Finds out whether the authority of a system puts the latitude or northing first. Returns false if
+ * the system is not built in. */
+bool reference_system_find_axes(int32_t srid, bool *is_north_first);
 /* Sets *out to the definitions of a system for PROJ. `user_systems` is the result of
  * _postgis_user_systems(), or NULL. Fails with internal_error (XX000) if there is no such SRID. */
 MUST_CHECK int reference_system_define(int32_t srid, const struct bytes_view *user_systems,
