@@ -1,5 +1,10 @@
 -- The parts of postgis that are written in SQL. extension.def has the others.
 
+-- The results of the dumps and of ST_IsValidDetail. planner/bind/extension_call.h connects them.
+
+CREATE TYPE geometry_dump AS (path integer[], geom geometry);
+CREATE TYPE valid_detail AS (valid boolean, reason varchar, location geometry);
+
 -- Coordinate systems. projection/README.md explains how the rows reach ST_Transform.
 
 CREATE TABLE spatial_ref_sys (

@@ -7,6 +7,7 @@
 #include "planner/bind/bind_version.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/extension_call.h"
 #include "planner/bind/schema_helper.h"
 #include "planner/bind/sort_by.h"
 #include "planner/bind/stored_context.h"
@@ -780,6 +781,7 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
         if (stored)
             return bind_routine_call(b, stored, call, r->args, out, err);
         *out = make_expr(b, EXPR_SRF, r);
+        extension_call_adjust(b, *out);
         if (func->oid == FN_STRING_TO_TABLE_TEXT_TEXT ||
             func->oid == FN_STRING_TO_TABLE_TEXT_TEXT_TEXT)
             unnest_string(b, *out);
@@ -800,6 +802,7 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
         return refuse_call(b, call, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported",
                            call_name(call), err);
     *out = expr_call(b->arena, func->oid, r->type, r->args, r->n);
+    extension_call_adjust(b, *out);
     if (call->form == AST_FORM_SQL)
         (*out)->form = EXPR_FORM_SQL_SYNTAX;
     bool takes_row = func->n_args == 1 && func->args[0] == TYPE_RECORD;

@@ -5,7 +5,8 @@
  *
  *     .traits          A combination of enum func_trait.
  *     .collation_use   An enum collation_use.
- *     .counterpart     The function that replaces this one under a collation that needs it.
+ *     .counterpart     The function that replaces this one under a collation that needs it, or
+ *                      under TRAIT_NEEDS_CONSTANT.
  *     .case_mapping    For USE_CASE, an enum collator_case.
  */
 #ifndef CAIRN_TYPES_FUNC_FUNC_TRAIT_H
@@ -35,6 +36,8 @@ enum func_trait {
     TRAIT_AVG = 1 << 15,
     TRAIT_MIN = 1 << 16,
     TRAIT_MAX = 1 << 17,
+
+    TRAIT_NEEDS_CONSTANT = 1 << 18, /* Its counterpart takes a further text (extension_call.h). */
 };
 
 /* How the result of a function depends on the collation of its arguments. */

@@ -1,6 +1,7 @@
 /* kern_geojson.c: the functions that read and write GeoJSON. */
 #include "extensions/postgis/format/type.h"
 #include "extensions/postgis/projection/reference_system.h"
+#include "types/func/func_trait.h"
 #include "types/func/json/kern_json.h"
 #include "types/type/record.h"
 
@@ -17,15 +18,42 @@ const char *format_name_system(int32_t srid, bool is_long, struct arena *arena)
                    : name;
 }
 
-static int put_geometry(struct geom_writer *w, const struct geom *g, int32_t options)
+/* Returns the name of a row of `user_systems`, escaped for JSON, or NULL if there is none. */
+static const char *name_user_system(int32_t srid, const struct bytes_view *user_systems,
+                                    bool is_long, struct arena *arena)
+{
+    struct err ignored;
+    const char *definitions;
+    if (reference_system_define(srid, user_systems, arena, &definitions, &ignored))
+        return NULL;
+    size_t len = strcspn(definitions, REFERENCE_SYSTEM_SEPARATOR);
+    if (!len)
+        return NULL;
+
+    struct buf quoted = {0};
+    json_put_string(definitions, len, &quoted);
+    quoted.len--;
+    const char *name = arena_take_text(arena, &quoted) + 1, *code = strrchr(name, ':');
+    return is_long && code
+               ? arena_printf(arena, "urn:ogc:def:crs:%.*s:%s", (int)(code - name), name, code)
+               : name;
+}
+
+static int put_geometry(const struct kern_row *r, struct geom_writer *w, const struct geom *g,
+                        int32_t options)
 {
     bool has_crs =
         g->srid != SRID_UNKNOWN && ((options & (OPTION_SHORT_CRS | OPTION_LONG_CRS)) ||
                                     ((options & OPTION_CRS_UNLESS_WGS84) && g->srid != SRID_WGS84));
     const char *crs =
         has_crs ? format_name_system(g->srid, options & OPTION_LONG_CRS, w->arena) : NULL;
+    /* The binder calls these forms, with a further argument, if users have added systems. */
+    bool has_user_systems = r->call->info->traits & TRAIT_BINDER_ONLY;
+    if (has_crs && !crs && has_user_systems)
+        crs = name_user_system(g->srid, &r->arg[r->n_args - 1].u.bytes, options & OPTION_LONG_CRS,
+                               w->arena);
     if (has_crs && !crs) {
-        err_set(w->err, ERR_INTERNAL_ERROR, "SRID %d is not a built-in coordinate system", g->srid);
+        err_set(w->err, ERR_INTERNAL_ERROR, "SRID %d unknown in spatial_ref_sys table", g->srid);
         return err_hint(w->err,
                         "Set the argument \"options\" to 0, which leaves out the system's name.");
     }
@@ -39,7 +67,8 @@ ROW_KERNEL(st_asgeojson)
     struct geom_writer w =
         geom_writer_of(r, has_options ? r->arg[1].u.i32 : GEOJSON_DECIMALS_DEFAULT, err);
     struct geom g;
-    if (format_argument(r, 0, &g, err) || put_geometry(&w, &g, has_options ? r->arg[2].u.i32 : 0))
+    if (format_argument(r, 0, &g, err) ||
+        put_geometry(r, &w, &g, has_options ? r->arg[2].u.i32 : 0))
         return err->code;
     return give_text(r);
 }
@@ -146,7 +175,7 @@ ROW_KERNEL(st_asgeojson_record)
     if (value.null)
         buf_put_text(r->text, "{\"type\": null}");
     else if (geom_load(&value.u.bytes, r->arena, &g, err) ||
-             put_geometry(&w, &g, OPTION_CRS_UNLESS_WGS84))
+             put_geometry(r, &w, &g, OPTION_CRS_UNLESS_WGS84))
         return err->code;
     buf_put_text(r->text, ", \"properties\": {");
     if (put_properties(r, row, field, err))
