@@ -10,6 +10,8 @@ void planar_reverse(struct geom *g);
 void planar_orient(struct geom *g, bool is_clockwise);
 /* Multiplies x, y and z by the matrix, and adds its last column. */
 void planar_affine(struct geom *g, const double matrix[3][4]);
+/* Removes the empty parts of a collection, or the rings of a polygon that are too short. */
+void planar_drop_collapsed(struct geom *g);
 /* Rounds x, y, z and m to a grid, as ST_SnapToGrid does. A size of zero leaves that coordinate as
  * it is. Repeated vertices and collapsed parts are removed. */
 void planar_snap(struct geom *g, const double origin[4], const double size[4]);

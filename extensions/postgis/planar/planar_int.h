@@ -63,8 +63,6 @@ MUST_CHECK static inline int refuse_argument(const char *message, struct err *er
 typedef void planar_vertex_fn(struct vertex *v, void *context);
 /* Calls `visit` for each vertex, and stores what it changes. It may yield. */
 void planar_each_vertex(const struct geom *g, planar_vertex_fn *visit, void *context);
-/* Removes the empty parts of a collection, or the rings of a polygon that are too short. */
-void planar_drop_collapsed(struct geom *g);
 
 /* Combines at least one shape into the result of a function, and may change them. */
 typedef int planar_combine_fn(struct geom *shapes, uint32_t count, struct arena *arena,

@@ -4,11 +4,13 @@
  */
 #include <math.h>
 
-#include "extensions/postgis/geos/operation.h"
 #include "extensions/postgis/planar/edit.h"
 #include "extensions/postgis/planar/measure.h"
 #include "extensions/postgis/shape/box.h"
+#include "extensions/postgis/tile/grid_faces.h"
 #include "extensions/postgis/tile/tile.h"
+#include "extensions/postgis/tile/tile_clip.h"
+#include "types/func/kern.h"
 
 enum { ZOOM_MAX = 31, BUFFER_DEFAULT = 256 };
 
@@ -70,165 +72,217 @@ ROW_KERNEL(st_tileenvelope)
                                                                : give_geom(r, &tile, err);
 }
 
-static void snap(struct geom *g)
-{
-    planar_snap(g, (const double[4]){0}, (const double[4]){1, 1});
-}
+/* ---- ST_AsMVTGeom ---- */
 
-/* Reduces a shape to a multi shape of its parts of one kind. */
-static int keep_kind(struct geom *g, enum geom_kind kind, struct arena *arena, struct err *err)
-{
-    struct geom whole = *g;
-    return planar_extract(&whole, kind, arena, g, err);
-}
+/* Beyond this, the products that clipping needs could overflow. */
+#define CLIPPED_COORDINATE_MAX 1e100
 
-/* One call of ST_AsMVTGeom. */
 struct placement {
-    struct kern_row *row;
-    enum geom_kind kind;       /* Only the parts of this kind are kept. */
-    double matrix[3][4];       /* It converts to the coordinates of the tile. */
+    double scale[2], shift[2]; /* They convert x and y to the coordinates of the tile. */
     struct geom_bounds square; /* The tile with its buffer. It is infinite if nothing is clipped. */
 };
 
-static bool is_outside(const struct geom *g, struct geom_bounds square)
+static double place_coordinate(const struct placement *p, int axis, double value)
 {
-    struct geom_bounds b;
-    return !geom_find_bounds(g, &b) || b.x_min > square.x_max || b.y_min > square.y_max ||
-           b.x_max < square.x_min || b.y_max < square.y_min;
+    return rint(p->scale[axis] * value + p->shift[axis]) + 0.0;
 }
 
-static bool is_inside(const struct geom *g, struct geom_bounds square)
+static struct geom_bounds place_bounds(const struct placement *p, struct geom_bounds b)
 {
-    struct geom_bounds b;
-    return geom_find_bounds(g, &b) && b.x_min >= square.x_min && b.y_min >= square.y_min &&
-           b.x_max <= square.x_max && b.y_max <= square.y_max;
+    return (struct geom_bounds){place_coordinate(p, 0, b.x_min), place_coordinate(p, 1, b.y_max),
+                                place_coordinate(p, 0, b.x_max), place_coordinate(p, 1, b.y_min)};
 }
 
-/* Moves a shape into the tile's coordinates, without rounding them. Distant polygons are dropped,
- * so that GEOS need not examine them. */
-static int move_shape(const struct placement *p, struct geom *g, struct err *err)
+static bool is_outside(struct geom_bounds b, struct geom_bounds square)
 {
-    if (keep_kind(g, p->kind, p->row->arena, err))
-        return err->code;
-    planar_affine(g, p->matrix);
-    if (p->kind != GEOM_POLYGON)
-        return 0;
-
-    struct geom_bounds s = p->square, near = {s.x_min - 1, s.y_min - 1, s.x_max + 1, s.y_max + 1};
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < g->count; i++)
-        if (!is_outside(&g->parts[i], near))
-            g->parts[kept++] = g->parts[i];
-    g->count = kept;
-    return planar_force(g, false, false, 0, 0, p->row->arena, err);
+    return b.x_min > square.x_max || b.y_min > square.y_max || b.x_max < square.x_min ||
+           b.y_max < square.y_min;
 }
 
-/* Replaces invalid polygons by valid ones, whose coordinates need not be integers. Usually only the
- * rounding has made them invalid, and starting again is then much cheaper than a repair. */
-static int replace_invalid(const struct placement *p, struct geom *g, struct err *err)
+static bool is_inside(struct geom_bounds b, struct geom_bounds square)
 {
-    struct arena *arena = p->row->arena;
-    struct geom exact;
-    const char *fault;
-    if (geom_argument(p->row, 0, &exact, err) || move_shape(p, &exact, err) ||
-        geos_check_valid(&exact, 0, arena, &fault, err))
-        return err->code;
-    if (!fault) {
-        *g = exact;
-        return 0;
+    return b.x_min >= square.x_min && b.y_min >= square.y_min && b.x_max <= square.x_max &&
+           b.y_max <= square.y_max;
+}
+
+/* Moves a shape into the grid, and drops repeated vertices and the parts that collapse. Returns
+ * false if a coordinate is too large or NaN. */
+static bool place_shape(const struct placement *p, struct geom *g)
+{
+    bool is_in_range = true;
+    compute_tick(1);
+    if (geom_has_parts(g)) {
+        for (uint32_t i = 0; i < g->count; i++)
+            is_in_range &= place_shape(p, &g->parts[i]);
+        planar_drop_collapsed(g);
+        return is_in_range;
     }
 
-    if (geos_compute(&(struct geos_request){GEOS_MAKE_VALID, g}, arena, g, err))
-        return err->code;
-    return keep_kind(g, GEOM_POLYGON, arena, err);
+    size_t width = geom_dimensions(g);
+    double *out = g->coordinates;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < g->count; i++) {
+        const double *v = g->coordinates + i * width;
+        double x = place_coordinate(p, 0, v[0]), y = place_coordinate(p, 1, v[1]);
+        is_in_range &= fabs(x) <= CLIPPED_COORDINATE_MAX && fabs(y) <= CLIPPED_COORDINATE_MAX;
+        out[0] = x;
+        out[1] = y;
+        bool is_new = !kept || x != *(out - width) || y != *(out + 1 - width);
+        for (size_t k = 2; k < width; k++) {
+            out[k] = v[k];
+            is_new = is_new || out[k] != *(out + k - width);
+        }
+        kept += is_new;
+        out += is_new ? width : 0;
+        if (i % 64 == 63)
+            compute_tick(4);
+    }
+    g->count = g->kind == GEOM_LINESTRING && kept < 2 ? 0 : kept;
+    return is_in_range;
 }
 
-/* Clips the polygons, and makes them valid with integer coordinates. */
-static int clip_polygons(const struct placement *p, struct geom *g, struct err *err)
+/* Clips a multi shape in the tile's grid, and makes polygons valid. The shape may become empty. */
+static int clip_shape(struct geom *g, struct geom_bounds square, struct arena *arena,
+                      struct err *err)
 {
-    struct arena *arena = p->row->arena;
-    const char *fault;
-    if (geos_check_valid(g, 0, arena, &fault, err) || (fault && replace_invalid(p, g, err)))
-        return err->code;
-    bool needs_clip = !is_inside(g, p->square);
-    if (geom_is_empty(g) || (!fault && !needs_clip))
-        return 0;
-
-    struct geom rectangle;
-    if (needs_clip && make_rectangle(p->square, g->srid, arena, &rectangle, err))
-        return err->code;
-    struct geos_request request = {needs_clip ? GEOS_INTERSECTION : GEOS_REDUCE_PRECISION, g,
-                                   &rectangle, 1};
-    return geos_compute(&request, arena, g, err);
-}
-
-/* Clips a shape in the tile's grid. It may become empty. */
-static int clip_shape(const struct placement *p, struct geom *g, struct err *err)
-{
-    struct arena *arena = p->row->arena;
-    if (is_outside(g, p->square)) {
+    struct geom_bounds own;
+    if (!geom_find_bounds(g, &own) || is_outside(own, square)) {
         g->count = 0;
         return 0;
     }
 
-    if (p->kind == GEOM_POLYGON) {
-        if (clip_polygons(p, g, err))
+    bool needs_clip = isfinite(square.x_max) && !is_inside(own, square);
+    if (g->kind == GEOM_MULTIPOLYGON) {
+        struct grid_graph graph;
+        if ((needs_clip && tile_clip_rings(g, square, arena, err)) ||
+            grid_graph_build(g, arena, &graph, err))
             return err->code;
-        planar_orient(g, false);
-    } else if (!is_inside(g, p->square)) {
-        /* GEOS would give the new ends of a line a Z that is NaN. */
-        if ((p->kind == GEOM_LINESTRING && planar_force(g, false, false, 0, 0, arena, err)) ||
-            geos_compute(&(struct geos_request){GEOS_CLIP, g, .box = p->square}, arena, g, err))
-            return err->code;
-        snap(g);
+        return grid_faces_extract(&graph, arena, g, err);
     }
-    return keep_kind(g, p->kind, arena, err);
-}
+    if (!needs_clip)
+        return 0;
+    if (g->kind == GEOM_MULTIPOINT) {
+        tile_clip_points(g, square);
+        return planar_force(g, g->has_z, false, 0, 0, arena, err);
+    }
 
-static int32_t integer_or(const struct datum *d, int32_t otherwise)
-{
-    return d->null ? otherwise : d->u.i32;
-}
-
-ROW_KERNEL(st_asmvtgeom)
-{
-    struct geom g;
-    struct geom_bounds own;
-    if (r->arg[0].null)
-        return give_null(r);
-    if (r->arg[1].null)
-        return err_set(err, ERR_INTERNAL_ERROR, "ST_AsMVTGeom: Geometric bounds cannot be null");
-    struct geom_bounds b = geom_box_load(&r->arg[1].u.bytes).xy;
-    double extent = integer_or(&r->arg[2], TILE_EXTENT_DEFAULT);
-    double buffer = integer_or(&r->arg[3], BUFFER_DEFAULT);
-    if (buffer < 0 || (!r->arg[4].null && !r->arg[4].u.b))
-        buffer = INFINITY;
-    if (check_bounds("ST_AsMVTGeom", b, err) || geom_argument(r, 0, &g, err))
+    /* Rounding the new ends can repeat a vertex, or collapse a stretch. */
+    if (planar_force(g, false, false, 0, 0, arena, err) || tile_clip_lines(g, square, arena, err))
         return err->code;
+    planar_snap(g, (const double[4]){0}, (const double[4]){0});
+    return 0;
+}
+
+/* Sets *out to a multi shape in the tile's grid, of the parts that have the highest dimension. */
+static int make_tile_shape(const struct placement *p, const struct geom *g, struct arena *arena,
+                           struct geom *out, struct err *err)
+{
+    enum geom_kind kind = GEOM_POINT + planar_dimension(g);
+    if (planar_extract(g, kind, arena, out, err) ||
+        (kind == GEOM_POLYGON && planar_force(out, false, false, 0, 0, arena, err)))
+        return err->code;
+
+    bool may_clip = kind == GEOM_POLYGON || isfinite(p->square.x_max);
+    if (!place_shape(p, out) && may_clip)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "ST_AsMVTGeom: a coordinate is not a number between -1e100 and 1e100");
+
+    if (planar_simplify(out, 0, false, arena, err) ||
+        (kind == GEOM_POINT && out->count > 1 && planar_remove_repeated(out, 0, arena, err)))
+        return err->code;
+    return clip_shape(out, p->square, arena, err);
+}
+
+/* Returns whether a shape's header shows that it is empty, outside the tile or too small for it. */
+static bool is_invisible(const struct placement *p, const struct geom_header *h)
+{
+    struct geom_bounds own = h->bounds;
+    bool may_have_points =
+        h->kind == GEOM_POINT || h->kind == GEOM_MULTIPOINT || h->kind == GEOM_COLLECTION;
+    bool is_tiny =
+        (own.x_max - own.x_min) * p->scale[0] < 0.5 && (own.y_min - own.y_max) * p->scale[1] < 0.5;
+    return h->is_empty || (is_tiny && !may_have_points) ||
+           is_outside(place_bounds(p, own), p->square);
+}
+
+enum { ARG_SHAPE, ARG_BOUNDS, ARG_EXTENT, ARG_BUFFER, ARG_CLIP, ARG_COUNT };
+
+static int read_placement(const struct func_call *call, uint32_t row, struct placement *out,
+                          struct err *err)
+{
+    if (arg_null(call, ARG_BOUNDS, row))
+        return err_set(err, ERR_INTERNAL_ERROR, "ST_AsMVTGeom: Geometric bounds cannot be null");
+    struct geom_bounds b = geom_box_load(arg_bytes(call, ARG_BOUNDS, row)).xy;
+    if (check_bounds("ST_AsMVTGeom", b, err))
+        return err->code;
+
+    double extent =
+        arg_null(call, ARG_EXTENT, row) ? TILE_EXTENT_DEFAULT : arg_i32(call, ARG_EXTENT, row);
     if (extent <= 0)
         return err_set(err, ERR_INTERNAL_ERROR, "ST_AsMVTGeom: Extent must be greater than 0");
-    enum geom_kind kind = GEOM_POINT + planar_dimension(&g);
-    double fx = extent / (b.x_max - b.x_min), fy = extent / (b.y_max - b.y_min);
-    if (!geom_find_bounds(&g, &own) ||
-        (kind != GEOM_POINT && g.kind != GEOM_COLLECTION && (own.x_max - own.x_min) * fx < 0.5 &&
-         (own.y_max - own.y_min) * fy < 0.5))
-        return give_null(r);
+    double buffer =
+        arg_null(call, ARG_BUFFER, row) ? BUFFER_DEFAULT : arg_i32(call, ARG_BUFFER, row);
+    if (buffer < 0 || (!arg_null(call, ARG_CLIP, row) && !arg_bool(call, ARG_CLIP, row)))
+        buffer = INFINITY;
 
-    const struct placement p = {
-        r,
-        kind,
-        {{fx, 0, 0, -b.x_min * fx}, {0, -fy, 0, b.y_max * fy}, {0, 0, 1, 0}},
-        {-buffer, -buffer, extent + buffer, extent + buffer}};
-    if (move_shape(&p, &g, err))
+    double fx = extent / (b.x_max - b.x_min), fy = extent / (b.y_max - b.y_min);
+    *out = (struct placement){{fx, -fy},
+                              {-b.x_min * fx, b.y_max * fy},
+                              {-buffer, -buffer, extent + buffer, extent + buffer}};
+    return 0;
+}
+
+static int place_row(struct func_call *call, uint32_t row, const struct placement *p,
+                     struct arena *scratch, struct err *err)
+{
+    const struct bytes_view *stored = arg_bytes(call, ARG_SHAPE, row);
+    struct geom_header header;
+    if (geom_peek(stored, &header, err))
         return err->code;
-    snap(&g);
-    if (planar_simplify(&g, 0, false, r->arena, err) ||
-        (kind == GEOM_POINT && planar_remove_repeated(&g, 0, r->arena, err)) ||
-        clip_shape(&p, &g, err))
+    if (is_invisible(p, &header)) {
+        out_null(call, row);
+        return 0;
+    }
+
+    struct geom g, placed;
+    arena_reset(scratch);
+    if (geom_load(stored, scratch, &g, err) || make_tile_shape(p, &g, scratch, &placed, err))
         return err->code;
-    if (geom_is_empty(&g))
-        return give_null(r);
-    struct geom result = g.count == 1 ? g.parts[0] : g;
+    if (geom_is_empty(&placed)) {
+        out_null(call, row);
+        return 0;
+    }
+
+    struct geom result = placed.count == 1 ? placed.parts[0] : placed;
+    struct datum value;
     result.srid = g.srid;
-    return give_geom(r, &result, err);
+    if (geom_store(&result, call->arena, &value, err))
+        return err->code;
+    out_view(call, row, value.u.bytes);
+    return compute_check(1, err);
+}
+
+KERNEL(st_asmvtgeom)
+{
+    bool is_one_tile = true, has_placement = false;
+    for (uint32_t k = ARG_BOUNDS; k < ARG_COUNT; k++)
+        is_one_tile &= call->args[k].form == VEC_CONST;
+
+    struct placement p = {0};
+    struct arena scratch;
+    int rc = 0;
+    arena_init(&scratch, call->arena->account);
+    for (uint32_t i = 0; !rc && i < call->n; i++) {
+        uint32_t row = call_row(call, i);
+        if (arg_null(call, ARG_SHAPE, row)) {
+            out_null(call, row);
+            continue;
+        }
+        if ((!has_placement && read_placement(call, row, &p, err)) ||
+            place_row(call, row, &p, &scratch, err))
+            rc = fail_row(call, i, err->code);
+        has_placement = is_one_tile;
+    }
+    arena_done(&scratch);
+    return rc;
 }

@@ -85,6 +85,6 @@ check 'GDAL reads the export' 'Feature Count: 3003' "$(ogrinfo -so -al "$DIR/sha
 q "SELECT encode(ST_AsMVT(q, 'shapes', 4096, 'g', 'id'), 'base64') FROM (
          SELECT 5 AS id, '{\"k\": -1}'::jsonb, ST_AsMVTGeom(geom, 'BOX(0 0, 4096 4096)') g FROM shapes WHERE id = -3) q" |
     base64 -d >"$DIR/tile.mvt"
-check 'GDAL reads a tile' 'WKT,mvt_id,k "MULTIPOLYGON (((0 0,9 9,9 0,0 0),(5 1,8 1,8 4,5 1)))","5","-1"' \
+check 'GDAL reads a tile' 'WKT,mvt_id,k "MULTIPOLYGON (((9 9,9 0,0 0,9 9),(8 4,5 1,8 1,8 4)))","5","-1"' \
     "$(ogr2ogr -f CSV /vsistdout/ "$DIR/tile.mvt" -lco GEOMETRY=AS_WKT 2>&1 | paste -s -d ' ')"
 end_rounds
