@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "extensions/postgis/index/spatial_box.h"
+#include "types/func/kern.h"
 
 enum { X, Y, Z, M, AXES };
 
@@ -26,17 +27,22 @@ static inline void set_axis(struct float_box *box, uint32_t axis, double low, do
     box->high[axis] = round_up(high);
 }
 
+static int read_box(const struct bytes_view *stored, struct float_box *box, struct err *err)
+{
+    struct geom_header header;
+    if (geom_peek(stored, &header, err))
+        return err->code;
+    box->is_empty = header.is_empty;
+    set_axis(box, X, header.bounds.x_min, header.bounds.x_max);
+    set_axis(box, Y, header.bounds.y_min, header.bounds.y_max);
+    return 0;
+}
+
 static int read_boxes(const struct kern_row *r, struct float_box boxes[2], struct err *err)
 {
-    for (uint32_t i = 0; i < 2; i++) {
-        struct geom_header header;
-        if (geom_peek(&r->arg[i].u.bytes, &header, err))
-            return err->code;
-        boxes[i].is_empty = header.is_empty;
-        set_axis(&boxes[i], X, header.bounds.x_min, header.bounds.x_max);
-        set_axis(&boxes[i], Y, header.bounds.y_min, header.bounds.y_max);
-    }
-    return 0;
+    return read_box(&r->arg[0].u.bytes, &boxes[0], err)
+               ? (int)err->code
+               : read_box(&r->arg[1].u.bytes, &boxes[1], err);
 }
 
 static bool overlaps_on(const struct float_box *a, const struct float_box *b, uint32_t axis)
@@ -104,9 +110,21 @@ static inline int give_relation(struct kern_row *r, enum relation relation, stru
                             holds(relation, &boxes[0], &boxes[1]));
 }
 
-ROW_KERNEL(geometry_overlaps)
+/* Every tile and map window filters its rows with this operator, and one operand is constant. */
+KERNEL(geometry_overlaps)
 {
-    return give_relation(r, OVERLAPS, err);
+    struct float_box boxes[2] = {0};
+    for (uint32_t i = 0; i < call->n; i++) {
+        uint32_t row = call_row(call, i);
+        for (uint32_t k = 0; k < 2; k++) {
+            bool is_known = i && call->args[k].form == VEC_CONST;
+            if (!is_known && read_box(arg_bytes(call, k, row), &boxes[k], err))
+                return fail_row(call, i, err->code);
+        }
+        out_bool(call, row,
+                 !boxes[0].is_empty && !boxes[1].is_empty && holds(OVERLAPS, &boxes[0], &boxes[1]));
+    }
+    return 0;
 }
 
 ROW_KERNEL(geometry_contains)
@@ -203,7 +221,7 @@ ROW_KERNEL(geometry_overlaps_nd)
 {
     struct float_box boxes[2] = {0};
     struct geom shapes[2];
-    if (kernel_row_geometry_overlaps(r, err))
+    if (give_relation(r, OVERLAPS, err))
         return err->code;
     if (!r->out.u.b)
         return 0;

@@ -152,6 +152,9 @@ static int add_row(struct step *s, struct err *err)
         return 0;
     if (bug_if(!record_open(&s->args[ARG_ROW].u.bytes, &row), err) || find_columns(s, row, err))
         return err->code;
+    if (s->geometry.value.null && s->state->len)
+        return 0;
+
     buf_reset(&s->entries);
     arena_reset(&s->scratch);
     if (!s->state->len && put_layer(s, row, err))
@@ -175,11 +178,13 @@ int agg_step_st_asmvt(const struct agg_call *call, const struct vec *args, const
     struct step s = {call, .entries = compute_buf(), .content = compute_buf()};
     int rc = 0;
     arena_init(&s.scratch, call->arena->account);
+    for (uint32_t k = call->n_args; k < ARG_COUNT; k++)
+        s.args[k] = datum_null(PHYS_BYTES);
     for (uint32_t i = 0; !rc && i < n; i++) {
         s.state = one ? one : agg_state(states, at, i);
-        for (uint32_t k = 0; k < ARG_COUNT; k++)
-            s.args[k] =
-                k < call->n_args ? vec_datum(&args[k], sel ? sel[i] : i) : datum_null(PHYS_BYTES);
+        for (uint32_t k = 0; k < call->n_args; k++)
+            if (!i || args[k].form != VEC_CONST)
+                s.args[k] = vec_datum(&args[k], sel ? sel[i] : i);
         rc = add_row(&s, err);
     }
     arena_done(&s.scratch);
