@@ -115,13 +115,33 @@ ROW_KERNEL(st_linemerge)
         r, (struct geos_request){GEOS_LINE_MERGE, .number = r->n_args > 1 && r->arg[1].u.b}, err);
 }
 
+static int give_buffer(struct kern_row *r, struct geos_request q, struct err *err)
+{
+    struct geom_header h;
+    if (geom_peek(&r->arg[0].u.bytes, &h, err))
+        return err->code;
+
+    double vertices[2 * (4 * SMALL_SHAPE_SEGMENTS_MAX + 1)];
+    const double center[] = {h.bounds.x_min, h.bounds.y_min};
+    bool is_circle = h.kind == GEOM_POINT && !h.is_empty && !h.has_z &&
+                     q.style.cap == GEOS_STYLE_ROUND && !q.style.side;
+    if (!OPTIMIZATION(small_shapes) || !is_circle ||
+        !small_shape_draw_circle(center, q.number, q.style.quarter_segments, vertices))
+        return give_result(r, q, err);
+
+    struct geom ring = {GEOM_LINESTRING, .count = 4 * (uint32_t)q.style.quarter_segments + 1,
+                        .coordinates = vertices};
+    return give_geom(r, &(struct geom){GEOM_POLYGON, .srid = h.srid, .count = 1, .parts = &ring},
+                     err);
+}
+
 ROW_KERNEL(st_buffer)
 {
     struct geos_request q = {GEOS_BUFFER, .number = r->arg[1].u.f64};
     const char *options = kern_row_options(r, 2, err);
     if (!options || geos_parse_style(options, &q.style, err))
         return err->code;
-    return give_result(r, q, err);
+    return give_buffer(r, q, err);
 }
 
 ROW_KERNEL(st_buffer_segments)
@@ -130,7 +150,7 @@ ROW_KERNEL(st_buffer_segments)
     if (geos_parse_style("", &q.style, err))
         return err->code;
     q.style.quarter_segments = r->arg[2].u.i32;
-    return give_result(r, q, err);
+    return give_buffer(r, q, err);
 }
 
 ROW_KERNEL(st_buildarea)

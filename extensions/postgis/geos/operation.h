@@ -38,9 +38,11 @@ enum geos_operation {
     GEOS_BUILD_AREA,
 };
 
+enum { GEOS_STYLE_ROUND = 1 };
+
 struct geos_style {
     int32_t quarter_segments;
-    int32_t cap, join; /* The numbers of GEOS, where 1 is round. */
+    int32_t cap, join; /* The numbers of GEOS, such as GEOS_STYLE_ROUND. */
     double mitre_limit;
     int32_t side; /* 1 is left, -1 is right, and 0 is both. */
 };

@@ -1,4 +1,4 @@
-/* small_shape.c: centroids, proofs of validity, and the test of a shape against a rectangle. */
+/* small_shape.c: centroids, circles, proofs of validity, and tests against rectangles. */
 #include "extensions/postgis/geos/small_shape.h"
 
 #include <float.h>
@@ -260,5 +260,27 @@ bool small_shape_test_box(const struct geom *g, const struct geom_bounds *box, b
     if (!t.is_met && (t.is_doubtful || t.enclosing_count > 1))
         return false;
     *out = t.is_met || t.enclosing_count;
+    return true;
+}
+
+bool small_shape_draw_circle(const double center[2], double radius, int32_t quarter_segments,
+                             double *out)
+{
+    if (quarter_segments < 1 || quarter_segments > SMALL_SHAPE_SEGMENTS_MAX ||
+        !is_in_range(center) || !(radius >= 1 / GEOS_NUMBER_MAX))
+        return false;
+    /* Some versions of GEOS round tiny sines to zero, which shows only near an axis. A much smaller
+     * circle would be deformed by the rounding of its vertices. */
+    for (int k = 0; k < 2; k++)
+        if (!(fabs(center[k]) >= 8 * radius && fabs(center[k]) <= 1e9 * radius))
+            return false;
+
+    int32_t count = 4 * quarter_segments;
+    double step = 2 * M_PI / count;
+    for (int32_t i = 0; i <= count; i++) {
+        double angle = -(i % count) * step;
+        *out++ = center[0] + radius * cos(angle);
+        *out++ = center[1] + radius * sin(angle);
+    }
     return true;
 }

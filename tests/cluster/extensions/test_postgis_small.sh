@@ -1,11 +1,13 @@
 #!/bin/sh
-# The centroids, validity and tests against rectangles that a node computes itself are those of
-# GEOS, also for invalid shapes. Helpers still start after the node's program has been replaced.
+# The centroids, circles, validity and tests against rectangles that a node computes itself are
+# those of GEOS, also for invalid shapes. Helpers still start after the node's program has been replaced.
 . "$(dirname "$0")/../support/common.sh"
 export NODES=1
 count_helpers() { grep -ls "^[0-9]* (cairn-helper) [^Z] $(node_pid 1) " /proc/[0-9]*/stat | wc -l; }
 print_answers() {
     sql "$(node_url 1)" -c 'SELECT id, center(g), valid(g) FROM shape ORDER BY id' \
+        -c 'SELECT id, ST_Buffer(ST_Translate(ST_Centroid(box), 9 * unit, unit / 7), abs(unit) / (1 + (id % 500) ^ 3 / 2), id % 35)
+            FROM shape WHERE abs(unit) BETWEEN 0.01 AND 1e9 ORDER BY id' \
         -c 'SELECT id, meets(g, box), meets(box, g) FROM shape ORDER BY id' \
         -c "SELECT id, ST_Intersects(g, ST_Translate(box, n * unit, 0)) FROM (SELECT * FROM shape,
             generate_series(-5, 5) n WHERE unit < 1e99 ORDER BY id, n OFFSET 0) repeated"
@@ -48,6 +50,8 @@ SQL
 check 'plain cases' 'POINT(2 2)|t|t|f' "$(sql "$(node_url 1)" -c "
     SELECT ST_AsText(ST_Centroid(g)), ST_IsValid(g), ST_Intersects(g, ST_MakeEnvelope(1, 1, 2, 2)),
         ST_Intersects(g, ST_MakeEnvelope(4, 4, 5, 5)) FROM CAST('POLYGON((0 0,6 0,0 6,0 0))' AS geometry) g")"
+check 'a circle and a tile' '33|12.5' "$(sql "$(node_url 1)" -c "SELECT ST_NPoints(ST_Buffer(ST_Point(9, 47), 1)),
+    ST_Area(ST_AsMVTGeom('POLYGON((5 -5,-5 5,5 15,5 -5))', 'BOX(0 0,5 5)', 5, 0)) / 2")"
 check 'need no helper' 0 "$(count_helpers)"
 print_answers >"$DIR/node" || exit 1
 
