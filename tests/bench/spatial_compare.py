@@ -195,6 +195,16 @@ CALLS += shapes(
 # Shapes that intersect have many pairs of closest points. Other ties may also be broken differently.
 CALLS += [f"SELECT ST_AsEWKT(ST_{name}(a, b)) FROM (VALUES ({{full}}, {{full}})) v (a, b)"
           " WHERE ST_Distance(a, b) > 0" for name in ["ClosestPoint", "ShortestLine"]]
+VALUES["tilted"] = lambda s: f"ST_Affine(ST_Force3D({s.full('POINT', 'MULTIPOINT', 'LINESTRING')}), 1, 0, 0, 0, 1, 0, 0.3, 0.7, 1, 0, 0, 0)"
+CALLS += ["ST_3DIntersects({tilted}, {tilted})", "ST_3DMaxDistance({tilted}, {full})",
+          "ST_3DDFullyWithin({tilted}, {tilted}, 4 * {size})"]
+CALLS += shapes(*(f"ST_3D{name}({{tilted}}, {other})" for other in ["{tilted}", "{vertex}"]
+                  for name in ["ClosestPoint", "ShortestLine", "LongestLine"]))
+CALLS += shapes("ST_Hexagon({x}, {n}, {n}, {point})", "ST_Square({x}, {n}, {n}, {point})",
+                "ST_GeomFromGML(ST_AsGML(2 + {bit}, {filled}, 15, {gml}))",
+                "ST_GeomFromKML(ST_AsKML(ST_SetSRID({filled}, 4326)))")
+CALLS += [f"SELECT string_agg(concat_ws(' ', i, j, ST_AsEWKT(geom)), ' ') FROM ST_{name}Grid({{size}} + 2, {{g}})"
+          for name in ["Hexagon", "Square"]]
 
 # ---- predicates and operations of GEOS ----
 
@@ -233,7 +243,15 @@ CALLS += shapes(
     "ST_LineMerge({whole}, {bool})", "ST_Polygonize(ARRAY[{whole}, {whole}])",
     "ST_BuildArea({whole})", "ST_Snap({whole}, {whole}, {size})",
     "ST_ReducePrecision({whole}, {fraction})", "ST_ClipByBox2D({whole}, 'BOX(-3 -4,5 6)')",
-    "ST_MinimumBoundingCircle({whole}, 2)")
+    "ST_MinimumBoundingCircle({whole}, 2)", "ST_Buffer(ST_Translate({point}, 70, 90), {size}, {n})",
+    "ST_VoronoiPolygons({whole}, {fraction})", "ST_VoronoiLines({whole}, 0, {line})",
+    "ST_DelaunayTriangles({whole}, {fraction}, {bit})", "ST_ConcaveHull({whole}, {fraction}, {bool})",
+    "ST_Normalize({whole})")
+CALLS += [
+    "SELECT ST_AsEWKT(center) || ST_AsEWKT(nearest) || radius FROM ST_MaximumInscribedCircle({whole})",
+    "SELECT ST_AsEWKT(center) || radius FROM ST_MinimumBoundingRadius({whole})",
+    "SELECT concat(valid, reason, ST_AsEWKT(location)) FROM ST_IsValidDetail({whole}, {bit})",
+    "SELECT ST_NPoints(ST_GeneratePoints(g, {n} * 5)) FROM ST_MakeValid({area}) g"]
 
 # ---- geography and coordinate systems ----
 
@@ -297,6 +315,11 @@ CALLS += shapes("ST_LineSubstring({lines}, {fraction} / 2.0, 0.5 + {fraction} / 
                 "ST_TileEnvelope({n} + 2, {n} + 1, {n} + 1)",
                 "ST_TileEnvelope(2, {n}, {n}, {g}, {x} / 5.0)",
                 f"ST_AsMVTGeom(ST_Force2D({{thin}}), {TILE})")
+VALUES["route"] = lambda s: f"ST_Force4D({s.full('POINT', 'MULTIPOINT', 'LINESTRING', 'MULTILINESTRING')})"
+CALLS += shapes("ST_AddMeasure({lines}, {x}, {x})", "ST_LocateAlong({route}, {n}, {bit})",
+                "ST_LocateBetween({route}, {n}, {x})", "ST_LocateBetween({route}, {n}, {x}, 0.25)",
+                "ST_LocateBetweenElevations({route}, {n}, {x})")
+CALLS += ["ST_InterpolatePoint(ST_Force4D({line}), {vertex})", "ST_LineCrossingDirection({line}, {line})"]
 CALLS += ["SELECT ST_LineLocatePoint({line}, p) FROM (SELECT {point} p) q WHERE NOT ST_IsEmpty(p)",
           "ST_AsEncodedPolyline(ST_SetSRID({line}, 4326), {n})",
           # Rings may start at another vertex, and clipped ones may differ by a unit of the grid.
