@@ -192,12 +192,21 @@ void subscriber_lose(struct subscriber *l)
     wake_client(l);
 }
 
+/* One message is copied for every listener, by a task that the memory defense cannot cancel. Under
+ * pressure, the listeners therefore share all but a few notifications. */
+static size_t copy_bytes_max(void)
+{
+    enum { UNDER_PRESSURE_BYTES = 16 * 1024 };
+    size_t bytes = (size_t)OPTIMIZATION(listener_copy_bytes);
+    bool is_short = mem_budget_pressure() != MEM_PRESSURE_NONE;
+    return is_short && bytes > UNDER_PRESSURE_BYTES ? UNDER_PRESSURE_BYTES : bytes;
+}
+
 /* Copies the only notification of `note`. Returns false if it does not fit into l->waiting. */
 static bool add_copy(struct subscriber *l, const struct run *note)
 {
     size_t len = (size_t)(note->end - note->at), bytes = sizeof note->pid + len;
-    bool is_full =
-        l->run_count || l->waiting.len + bytes > (size_t)OPTIMIZATION(listener_copy_bytes);
+    bool is_full = l->run_count || l->waiting.len + bytes > copy_bytes_max();
     if (is_full || !mem_charge(&l->session->account, bytes))
         return false;
 
