@@ -4,6 +4,7 @@
 Each round draws a value size, a number of tablets, and some loads of loads.py with their numbers of
 clients. The run fails if a node ends or exceeds its limit, if a statement gets an internal error,
 if an administrator cannot clean up, or if more than a tenth of the limit is unexplained.
+With --standby, it also fails if the standby does not catch up at the end.
 """
 import argparse
 import asyncio
@@ -30,8 +31,9 @@ ADMIN_SECONDS = 300
 
 
 class Run:
-    def __init__(self, options: argparse.Namespace, nodes: list[Node]) -> None:
-        self.options, self.nodes = options, nodes
+    def __init__(self, options: argparse.Namespace, nodes: list[Node], standby: Node | None) -> None:
+        self.options, self.nodes, self.standby = options, nodes, standby
+        self.all_nodes = nodes + ([standby] if standby else [])
         self.limit = options.memory * MB
         self.logins = asyncio.Semaphore(80)  # A node drops slow logins if many are pending.
         self.keys = itertools.count(10_000, 10_000)
@@ -186,16 +188,39 @@ class Run:
                          in sorted(peaks.items(), key=lambda item: -item[1])
                          if value > self.limit / 64 and name != 'limit_bytes')
 
+    def start_standby(self, standby: Node) -> None:
+        archive = str(standby.folder / 'archive')
+        self.nodes[0].control('backup', 'schedule', archive, '--continuous', '--with-indexes', '--wait')
+        standby.control('standby', 'follow', archive, '--wait')
+
+    async def await_standby(self, standby: Node) -> None:
+        await self.administer('CREATE TABLE finish ()')
+        start = time.monotonic()
+        while True:
+            try:
+                with contextlib.closing(await standby.connect('cairn')) as client:
+                    await client.run('TABLE finish')
+                break
+            except Failure as failure:
+                if time.monotonic() > start + ADMIN_SECONDS:
+                    raise Failure(f'{failure} on the standby') from None
+                await asyncio.sleep(1)
+        print(f'the standby caught up after {time.monotonic() - start:.0f} s')
+
     async def run(self) -> None:
-        watchers = [asyncio.create_task(watch(node)) for node in self.nodes
+        watchers = [asyncio.create_task(watch(node)) for node in self.all_nodes
                     for watch in (self.watch, self.sample)]
         await self.administer('CREATE ROLE app LOGIN REPLICATION; CREATE EXTENSION vector; '
-                              'GRANT ALL ON SCHEMA public TO app')
+                              'CREATE EXTENSION postgis; GRANT ALL ON SCHEMA public TO app')
+        if self.standby:
+            self.start_standby(self.standby)
         deadline = time.monotonic() + self.options.seconds
         for seed in range(self.options.seed, self.options.seed + self.options.rounds):
             if time.monotonic() >= deadline:
                 break
             await self.round(seed)
+        if self.standby:
+            await self.await_standby(self.standby)
         for watcher in watchers:
             watcher.cancel()
 
@@ -206,6 +231,7 @@ class Run:
         for text, count in sorted(self.errors.items()):
             print(f'{count:8} {text}')
         print('peaks in MB:', self.describe(self.peaks))
+        print('processes that the kernel killed:', sum(n.kernel_kills() for n in self.all_nodes))
         print(f'kills: {self.kills}, steps: {self.steps.total()}, refusals:',
               f'{sum(count for text, count in self.errors.items() if text[:2] == "53")},',
               f'peak resident: {resident:.1%}, peak unexplained: {unexplained:.1%}')
@@ -222,6 +248,8 @@ def parse_options() -> argparse.Namespace:
     add('--cgroup', action='store_true', help='let the kernel enforce the limit (needs root)')
     add('--cpus', type=float, default=0, help='the CPU quota of each node (needs root)')
     add('--nodes', type=int, default=1, choices=[1, 3])
+    add('--standby', action='store_true',
+        help='archive continuously, and let one more node with the same limit follow the archive')
     add('--seed', type=int, default=1, help='the seed of the first round; each round adds 1')
     add('--seconds', type=float, default=600, help='no round starts after this time')
     add('--rounds', type=int, default=sys.maxsize // 2)
@@ -239,8 +267,10 @@ def main() -> int:
     ports = range(options.port, options.port + 3 * options.nodes, 3)
     join = ','.join(f'{HOST}:{port + 1}' for port in ports) if options.nodes > 1 else ''
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        run = Run(options, [Node(options.build, Path(folder, str(p)), p, join) for p in ports])
-        for node in run.nodes:
+        nodes = [Node(options.build, Path(folder, str(p)), p, join) for p in ports]
+        standby = Node(options.build, Path(folder, 'standby'), ports.stop, '') if options.standby else None
+        run = Run(options, nodes, standby)
+        for node in run.all_nodes:
             stack.callback(node.remove)
             node.limit(options.memory, options.cgroup, options.cpus)
             node.start()

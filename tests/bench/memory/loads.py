@@ -18,6 +18,7 @@ MINE = 'id % {clients} = {c}'
 WORDS = "md5(g::text) || ' ' || md5((g % 99)::text)"
 TABLE = ('CREATE TABLE {i} (id bigint PRIMARY KEY, code int UNIQUE, owner int, name varchar(80), '
          'created timestamptz DEFAULT now(), UNIQUE (owner, name))')
+TRACK = 'ST_MakeLine(ARRAY(SELECT ST_MakePoint(k, k * 7 % 13) FROM generate_series(1, 5000) k))'
 KB = 1024
 
 
@@ -126,6 +127,15 @@ LOADS = {
                               'SELECT g / 2, v FROM r) SELECT count(*) FROM r', step_bytes=ONCE),
     'long_expressions': Load("DO $$ BEGIN EXECUTE 'SELECT 1 FROM doc WHERE id = 0' || "
                              "repeat(' + n', 3000) || ' LIMIT 0'; END $$", step_bytes=ONCE),
+    'long_lists': Load("DO $$ BEGIN EXECUTE 'SELECT 1 FROM doc WHERE n IN (' || (SELECT "
+                       "string_agg(k::text, ',') FROM generate_series(1, 400000) k) || ')'; END $$",
+                       clients_max=20, step_bytes=ONCE),
+    'spatial_buffers': Load(f'SELECT ST_NPoints(ST_Buffer({TRACK}, 3))', clients_max=40),
+    'spatial_unions': Load('SELECT ST_NPoints(ST_Union(ST_Buffer(ST_MakePoint(g % 97, g % 89), 0.7)))'
+                           ' FROM {series}', clients_max=40),
+    'spatial_tiles': Load("SELECT length(ST_AsMVT(t)) FROM (SELECT ST_AsMVTGeom(ST_Transform("
+                          'ST_Buffer(ST_Point(g % 97, g % 59, 4326), 0.7), 3857), '
+                          'ST_TileEnvelope(0, 0, 0)), {value} FROM {series}) t', clients_max=40),
     'http': Load('SELECT length({literal}), body FROM doc LIMIT {rows}', via='http'),
     'backups': Load('', clients_max=2, step_bytes=ONCE, via='backup'),
 }

@@ -66,7 +66,7 @@ def make_cgroup(controller: str, name: str, v1: tuple[str, str], v2: tuple[str, 
 
 class Node:
     def __init__(self, build: Path, folder: Path, port: int, join: str) -> None:
-        self.folder, self.port = folder, port
+        self.build, self.folder, self.port = build, folder, port
         self.groups: set[Path] = set()
         self.process: subprocess.Popen[bytes] | None = None
         self.command = [str(build / 'cairnd'), 'start', '--store', 'store', '--insecure',
@@ -105,6 +105,18 @@ class Node:
         for group in self.groups:
             time.sleep(0.2)
             group.rmdir()
+
+    def kernel_kills(self) -> int:
+        """Returns how many processes of the node, its children included, ran out of memory."""
+        files = [group / name for group in self.groups
+                 for name in ('memory.oom_control', 'memory.events')]
+        return sum(int(line.split()[1]) for file in files if file.exists()
+                   for line in file.read_text().splitlines() if line.startswith('oom_kill '))
+
+    def control(self, *arguments: str) -> None:
+        """Runs cairnctl against the node."""
+        subprocess.run([str(self.build / 'cairnctl'), *arguments, '--url',
+                        f'http://{HOST}:{self.port + 2}'], stdout=subprocess.DEVNULL, check=True)
 
     def resident_bytes(self) -> int:
         """Returns the resident memory that is not backed by files, as the kernel reports it."""
