@@ -11,6 +11,7 @@ ACCOUNT=/var/run/secrets/kubernetes.io/serviceaccount
 NODES_MIN=3
 PROBE_SECONDS=20 # The chart's readiness probe needs three failures, each of which may take 5 seconds.
 USELESS_SECONDS=60 # A node that has not been ready for this long is of no use to its cluster.
+DRAIN_SECONDS=1800 # This is half of the default grace period.
 
 note() { echo "cairn-kubernetes: $*" >&2; }
 
@@ -106,6 +107,12 @@ try_to_drain() {
     cairnctl node drain self --url 127.0.0.1:7480
 }
 
+# A stop would roll back the scheduled jobs that the node is running.
+await_drain() {
+    cairnctl node drain self --wait --timeout $DRAIN_SECONDS --url 127.0.0.1:7480 ||
+        note "the drain has not finished, but the node stops"
+}
+
 await_turn() {
     local pods reason reported='' ready_at=$SECONDS earliest=$((SECONDS + MIN_READY_SECONDS))
     while [ $((SECONDS - ready_at)) -lt $USELESS_SECONDS ]; do
@@ -113,7 +120,10 @@ await_turn() {
         [ "$pods" -ge $NODES_MIN ] || return 0
         # Kubernetes ignores minReadySeconds under the Parallel policy.
         if [ $SECONDS -ge $earliest ]; then
-            if reason=$(try_to_drain "$pods" 2>&1); then return; fi
+            if reason=$(try_to_drain "$pods" 2>&1); then
+                await_drain
+                return
+            fi
             [ "$reason" = "$reported" ] || note "waiting until the cluster can spare this node: $reason"
             reported=$reason
         fi

@@ -4,84 +4,9 @@
 # KEEP=1 leaves Kubernetes running.
 set -u
 ARCHIVE=${1:?usage: tests/kubernetes/kubernetes_test.sh ARCHIVE}
-. deploy/checks.sh
-PATH=$PWD/build/conda/bin:$PATH
-KUBE=tests/kubernetes/kube.sh CHART=deploy/helm/cairn DOMAIN=default.svc.cluster.local LOAD=''
+. tests/kubernetes/lib.sh
 RELEASED_CHART=989bf026
-WORK=$(mktemp -d)
-export RETRY_SECONDS=2 PGCONNECT_TIMEOUT=30 PGSSLMODE=verify-full PGSSLROOTCERT=$WORK/ca.crt
-export PGPORT=7432 PGUSER=postgres PGDATABASE=postgres PGHOST PGPASSWORD
 
-kubectl() { $KUBE run kubectl "$@"; }
-helm() { $KUBE run helm "$@"; }
-sql() { $KUBE run psql -XqAtw -c "$1"; }
-ctl() { kubectl exec cairn-1 -- cairnctl "$@"; }
-secret() { kubectl get secret "$1" -o go-template="{{index .data \"$2\" | base64decode}}"; }
-install_release() { helm install "$@" -f tests/kubernetes/values.yaml --wait --wait-for-jobs --timeout 10m; }
-upgrade() { helm upgrade cairn $CHART --reuse-values --wait --timeout 10m "$@"; }
-connect_to() { PGHOST=$1.$DOMAIN PGPASSWORD=$(secret "$1-auth" password); }
-
-clean_up() {
-    stop_load
-    if [ -n "${KEEP:-}" ]; then echo "kept: $WORK"; else $KUBE down && rm -rf "$WORK"; fi
-}
-
-# A step is a check on which the later ones depend.
-step() {
-    echo "step: $1" >>"$WORK/pgbench"
-    check "$@" && return
-    kubectl get pods
-    kubectl logs --prefix --tail 15 -l app.kubernetes.io/name=cairn
-    finish
-}
-
-# settles NODES succeeds when exactly that many pods and members exist, and the cluster is healthy.
-count_pods() { kubectl get pods -o name -l app.kubernetes.io/instance=cairn,app.kubernetes.io/component=node | wc -l; }
-count_members() { ctl node ls --plain | wc -l; }
-settles() {
-    eventually prints "$1" count_pods && kubectl rollout status statefulset/cairn --timeout 10m &&
-        eventually prints "$1" count_members && ctl status --wait --timeout 300
-}
-
-# ---- the load ----
-
-# pgbench reports its totals only when its time is over, so it runs in rounds.
-run_load() {
-    until [ -e "$WORK/stop" ]; do
-        $KUBE run pgbench -n --connect -c 2 -j 2 --rate 10 --max-tries 100 -T 10 ||
-            { echo 'round failed' && sleep 1; }
-    done &>>"$WORK/pgbench"
-}
-stop_load() {
-    touch "$WORK/stop"
-    [ -z "$LOAD" ] || wait "$LOAD"
-    LOAD=''
-}
-total_of() { awk -F ': ' -v name="number of $1" '$1 == name { n += $2 } END { print n + 0 }' "$WORK/pgbench"; }
-had_no_error() {
-    grep -E '^step|error|FATAL|round failed' "$WORK/pgbench" | uniq -c
-    ! grep -qE 'error|round failed' "$WORK/pgbench" && prints 0 total_of 'failed transactions'
-}
-has_all_writes() {
-    prints "$(total_of 'transactions actually processed')|t" sql 'SELECT count(*),
-        sum(delta) = ALL (SELECT sum(abalance) FROM pgbench_accounts UNION SELECT sum(bbalance) FROM pgbench_branches)
-        FROM pgbench_history'
-}
-
-# ---- the steps ----
-
-prepare() {
-    $KUBE load "$ARCHIVE" && $KUBE run ctr -n k8s.io images tag localhost/cairn:test localhost/cairn:next &&
-        kubectl label node node topology.kubernetes.io/zone=zone-a topology.kubernetes.io/region=west &&
-        kubectl label namespace default pod-security.kubernetes.io/enforce=restricted &&
-        kubectl create secret generic key --from-literal "key=$(openssl rand -hex 32)" &&
-        kubectl create -f - <<'END'
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: {name: backups}
-spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
-END
-}
 list_zones() { ctl node ls --plain | cut -f 5 | sort -u; }
 list_regions() { ctl node ls --json | grep -o '"region":"[^"]*"' | sort -u; }
 scrape() {
@@ -157,9 +82,6 @@ make_certificate() {
         kubectl create secret generic "$1-tls" --from-file="$WORK"/{ca.crt,tls.crt,tls.key}
 }
 
-[ "$(id -u)" = 0 ] || { echo 'kubernetes_test.sh needs root.' && exit 1; }
-trap clean_up EXIT
-trap 'exit 1' INT TERM
 check 'Kubernetes starts' $KUBE up || finish
 step 'the image is loaded' prepare
 git archive "$RELEASED_CHART" $CHART | tar -x -C "$WORK"
@@ -171,8 +93,7 @@ check 'the nodes know their zone' eventually prints zone-a list_zones
 check 'the nodes know their region' eventually prints '"region":"west"' list_regions
 check 'the monitoring role reads the metrics' scrape
 
-run_load &
-LOAD=$!
+start_load
 step 'a pod is down' take_down cairn-0
 step 'helm does not begin to upgrade the chart' refuse_to_upgrade
 step 'a waiting upgrade goes on when the pod is back' upgrade_after_return
@@ -192,7 +113,7 @@ check 'no container has restarted' prints '0 0 0 0 0' kubectl get pods -l app.ku
     -o 'jsonpath={..restartCount}'
 step 'kubectl scales from 5 to 3' scale_with_kubectl 3
 stop_load
-echo "pgbench: $(total_of 'transactions actually processed') transactions and connections, $(total_of 'transactions retried') retried"
+report_load
 check 'no connection was refused, and no transaction failed' had_no_error
 check 'no acknowledged write is lost' has_all_writes
 check 'the first-start script ran once' prints 1 sql 'SELECT count(*) FROM greeting'
