@@ -244,6 +244,7 @@ help:
 	@echo 'make deb             build a Debian package in build/dist/'
 	@echo 'make dist            build a source archive and a relocatable binary archive in build/dist/'
 	@echo 'make package-test    install, use and upgrade the packages in containers with systemd'
+	@echo 'make artifacts       build and test the package, the archives, the image and the chart; needs root'
 	@echo 'make test            build and run one test of every feature; JOBS=1 runs one test at a time'
 	@echo 'make test SUBSYSTEM=backup   run all tests of one subsystem; tests/README.md lists the names'
 	@echo 'make lint            check the files that changed since the release, or since SINCE=COMMIT'

@@ -132,6 +132,7 @@ list_features() {
     background console/check tests/console/check.sh
     background tidy/words tests/tidy/words.sh
     background tidy/tables tools/source_tables.pl --check
+    background tidy/workflows tests/tidy/workflows.sh
     background tidy/build tests/tidy/build_test.sh
     shared tidy/runner env BUILD="$B" tests/tidy/runner_test.sh
     shared kubernetes/chart tests/kubernetes/chart_test.sh "$B"

@@ -22,6 +22,8 @@ load_file() {
     sql 'CREATE TABLE items (id int PRIMARY KEY, name text)'
     sql '\copy items FROM /tmp/items.csv CSV'
     check_data 'a file is loaded'
+    check 'the answers' "$(cat /files/answers.txt)" \
+        "$(as_cairn cairnsql -h 127.0.0.1 -p 7432 -qAt </files/answers.sql 2>&1)"
 }
 check_data() { check "$1" '10000|50005000' "$(sql 'SELECT count(*), sum(id) FROM items')"; }
 has_new_timeout() { [ "$(sql 'SHOW lock_timeout')" = 7s ]; }
@@ -88,6 +90,7 @@ try_cluster() {
 }
 
 try_archive() {
+    apt_get install libgeos-c1v5 libproj25 # The archive leaves these to the system.
     useradd --create-home --home-dir /srv/cairn cairn
     tar -xzf /files/cairn-*-linux-*.tar.gz -C /tmp
     previous=$(echo /tmp/cairn-*)

@@ -3,7 +3,8 @@
 # fresh Debian container with systemd and without a network. `make package-test` runs it as root.
 #
 # package_scenarios.sh has the steps inside the container. The upgrade starts from the package that
-# OLD_DEB names, or else from this build under an earlier version number.
+# OLD_DEB names, or else from this build under an earlier version number. ARTIFACTS names a directory with
+# packages and archives that are already built.
 set -eu
 export CONTAINER_ENGINE=podman CONTAINER_DIR="${CONTAINER_DIR:-$PWD/build/containers}"
 . deploy/container.sh
@@ -32,15 +33,19 @@ if [ -n "${OLD_DEB:-}" ]; then
 else
     make -s deb DIST_DIR="$files/old" PACKAGE_VERSION="$1~earlier"
 fi
-make -s deb dist DIST_DIR="$files"
+if [ -n "${ARTIFACTS:-}" ]; then
+    cp "$ARTIFACTS"/cairn_*.deb "$ARTIFACTS"/cairn-[0-9]*.tar.gz "$files"
+else
+    make -s deb dist DIST_DIR="$files"
+fi
 lintian --allow-root --fail-on error,warning "$files"/cairn_*.deb
 
 git clone --quiet "file://$PWD" "$work/clone"
-make -s -C "$work/clone" install DESTDIR="$files/from-source"
+make -s -C "$work/clone" -j"$(nproc)" PROGRAMS= install DESTDIR="$files/from-source"
 rm -rf "$work/clone"
 git show 6ea44e6d:deploy/cairnd.service >"$files/released.service"
 git rev-parse HEAD | cut -c 1-12 >"$files/commit"
-cp deploy/package/package_scenarios.sh deploy/packages.txt "$files"
+cp deploy/package/package_scenarios.sh deploy/package/answers.* deploy/packages.txt "$files"
 
 for scenario in package cluster archive source; do
     # systemd needs SYS_ADMIN to set up the unit's sandbox.

@@ -1,5 +1,5 @@
 # Installation, the Debian package and the archives. docs/start/install.md describes the targets.
-.PHONY: install install-programs install-service install-help install-docs uninstall deb dist package-test
+.PHONY: install install-programs install-service install-help install-docs uninstall deb dist package-test artifacts
 
 PREFIX ?= /usr/local
 prefix = $(PREFIX)
@@ -20,7 +20,7 @@ PACKAGE_ENV = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) RELEASE=$(RELEASE)
 
 # PROGRAMS=DIR selects the programs. By default, packages have the release build, and so does an
 # installation if that build exists or is also a goal. It is brought up to date first.
-WANTS_RELEASE := $(filter release deb dist package-test,$(MAKECMDGOALS))$(wildcard $(B)/release/cairnd)
+WANTS_RELEASE := $(filter release deb dist package-test artifacts,$(MAKECMDGOALS))$(wildcard $(B)/release/cairnd)
 PROGRAMS_DIR := $(or $(PROGRAMS),$(B)$(if $(WANTS_RELEASE),/release))
 BUILT_PROGRAMS := $(addprefix $(PROGRAMS_DIR)/,$(INSTALLED_PROGRAMS))
 PROGRAMS_GOAL := $(if $(PROGRAMS),$(BUILT_PROGRAMS),$(if $(WANTS_RELEASE),release,$(BUILT_PROGRAMS)))
@@ -87,3 +87,15 @@ chart-version:
 package-test: $(PROGRAMS_GOAL)
 	@deploy/deps.sh deb dist package-test image
 	+@deploy/package/package_test.sh '$(PACKAGE_VERSION)'
+
+# The artifacts name their commit, so they must contain nothing else. They get their final place only
+# after all tests have passed.
+UNTESTED_DIR = $(B)/artifacts.untested
+artifacts: $(PROGRAMS_GOAL)
+	@git diff --quiet HEAD || { echo 'artifacts: commit your changes first.' >&2; exit 1; }
+	@deploy/deps.sh test test-extra package-test image rootfs pg-dump kubernetes
+	@rm -rf $(B)/artifacts $(UNTESTED_DIR)
+	@$(MAKE) -s deb dist DIST_DIR=$(UNTESTED_DIR) PROGRAMS=$(PROGRAMS_DIR)
+	@$(PACKAGE_ENV) deploy/package/artifacts.sh $(PROGRAMS_DIR) $(UNTESTED_DIR)
+	+@$(PACKAGE_ENV) PROGRAMS=$(PROGRAMS_DIR) deploy/package/artifacts_test.sh $(UNTESTED_DIR) '$(PACKAGE_VERSION)'
+	@mv $(UNTESTED_DIR) $(B)/artifacts && ls -l $(B)/artifacts
