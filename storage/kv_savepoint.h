@@ -11,6 +11,8 @@ uint32_t kv_txn_seq(const struct kv_txn *txn);
  * The rolled-back ranges in a struct kv_read cannot answer this, because they omit ranges whose
  * writes have all been removed. */
 bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq);
+/* Returns the result of the latest kv_savepoint, or 0. */
+uint32_t kv_last_savepoint(const struct kv_txn *txn);
 /* Returns whether the transaction has ever waited for a lock for a tenth of a second or longer. */
 bool kv_txn_has_waited(const struct kv_txn *txn);
 

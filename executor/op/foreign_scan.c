@@ -110,9 +110,9 @@ static int read_value(const struct foreign_op *f, uint32_t c, const struct forei
     const struct plan_col *col =
         &plan_at(&f->op.x->plan->plan, f->op.plan->cols, struct plan_col)[c];
     int32_t attnum = f->attnums[c];
-    if (attnum == PLAN_FOREIGN_AGGREGATE) {
+    if (attnum == PLAN_FOREIGN_COMPUTED) {
         const struct cat_column result = {
-            .name = "?column?", .type_oid = col->type_oid, .typmod = -1};
+            .name = "?column?", .type_oid = col->type_oid, .typmod = col->typmod};
         return foreign_value_parse(&f->env, f->table, &result, *text, arena, out, err);
     }
     if (attnum > 0 && attnum != CATALOG_ROWID)

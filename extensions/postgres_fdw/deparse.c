@@ -1,4 +1,4 @@
-/* deparse.c: writes the query of a foreign scan. */
+/* deparse.c: writes the names, expressions and assignments that are sent to a server. */
 #include "extensions/postgres_fdw/deparse.h"
 
 #include <string.h>
@@ -53,6 +53,11 @@ void fdw_deparse_column(struct buf *out, const struct cat_column *column)
     fdw_deparse_name(out, name ? name : column->name);
 }
 
+void fdw_deparse_input_column(struct buf *out, uint32_t input, uint32_t position)
+{
+    buf_printf(out, "r%u.c%u", input + 1, position + 1);
+}
+
 /* ---- what is safe ---- */
 
 static enum kind kind_of(uint32_t type)
@@ -88,6 +93,16 @@ static enum kind kind_of(uint32_t type)
     default:
         return UNSAFE;
     }
+}
+
+bool fdw_deparse_is_key(uint32_t type)
+{
+    return kind_of(type) == PLAIN || kind_of(type) == STRING;
+}
+
+bool fdw_deparse_is_string(uint32_t type)
+{
+    return kind_of(type) == STRING;
 }
 
 static bool is_immutable(uint32_t func)
@@ -215,9 +230,16 @@ static bool write_value(struct writer *w, struct expr *e)
     return write_param(w, e) && write_cast(w, e->type);
 }
 
+/* The column of an input gets its declared type, because a remote type that merely has the same
+ * text may lack the operators. */
 static bool write_column(struct writer *w, const struct expr *e)
 {
     const struct rel *rel = w->query->rel;
+    if (!rel) {
+        fdw_deparse_input_column(w->sql, e->rel, e->index);
+        return write_cast(w, e->type);
+    }
+
     int32_t attnum = e->rel == rel->number ? rel->columns[e->index].attnum : 0;
     if (attnum <= 0 || attnum >= CATALOG_ROWID)
         return false;
@@ -341,6 +363,34 @@ static bool write_coalesce(struct writer *w, const struct expr *e)
     return put(w, ")");
 }
 
+/* The order of strings depends on a collation, and a sum of floats on the order of the rows. */
+static bool is_safe_aggregate(const struct expr *e)
+{
+    static const char *const names[] = {"avg", "count", "max", "min", "sum", NULL};
+    uint32_t type = e->n_args ? e->args[0]->type : 0;
+    bool is_exact =
+        type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8 || type == TYPE_NUMERIC;
+    bool is_time = type == TYPE_DATE || type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ;
+    uint32_t traits = TRAIT_COUNT | (is_exact ? TRAIT_SUM | TRAIT_AVG : 0) |
+                      (is_exact || is_time ? TRAIT_MIN | TRAIT_MAX : 0);
+
+    return e->func < FIRST_EXTENSION_OID && func_has_trait(e->func, traits) &&
+           is_listed(func_info(e->func)->name, names) && e->n_args <= 1 && !e->agg->n_order &&
+           (!e->agg->distinct || fdw_deparse_is_key(type));
+}
+
+static bool write_aggregate(struct writer *w, const struct expr *e)
+{
+    if (!w->query->is_aggregate || !is_safe_aggregate(e))
+        return false;
+
+    buf_printf(w->sql, "%s(%s", func_info(e->func)->name, e->agg->distinct ? "DISTINCT " : "");
+    if (!(e->n_args ? write_expr(w, e->args[0]) : put(w, "*")))
+        return false;
+    return put(w, ")") && (!e->agg->filter || (put(w, " FILTER (WHERE ") &&
+                                               write_expr(w, e->agg->filter) && put(w, ")")));
+}
+
 static bool write_compound(struct writer *w, const struct expr *e)
 {
     static const char *const tests[] = {" IS TRUE",      " IS NOT TRUE", " IS FALSE",
@@ -383,6 +433,8 @@ static bool write_expr(struct writer *w, struct expr *e)
         return false;
     if (e->op == EXPR_COLUMN)
         return write_column(w, e);
+    if (e->op == EXPR_AGG)
+        return write_aggregate(w, e);
     if (w->query->is_value(w->query->ctx, e))
         return write_value(w, e);
     w->depth++;
@@ -394,6 +446,11 @@ static bool write_expr(struct writer *w, struct expr *e)
 bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out)
 {
     return write_expr(&(struct writer){query, out, &out->sql}, e);
+}
+
+void fdw_deparse_value(const struct foreign_query *query, struct expr *e, struct foreign_text *out)
+{
+    write_value(&(struct writer){query, out, &out->sql}, e);
 }
 
 /* ---- assignments ---- */
@@ -416,13 +473,14 @@ struct edit_search {
 static bool find_edit(const struct expr *e, void *arg, bool *stop)
 {
     struct edit_search *search = arg;
-    for (uint32_t i = 0; e->op == EXPR_FUNC && e->type == TYPE_TEXT && i < e->n_args; i++)
+    for (uint32_t i = 0; e->op == EXPR_FUNC && e->oper && e->type == TYPE_TEXT && i < e->n_args;
+         i++)
         search->is_found |= is_column(e->args[i], search->index);
     *stop = search->is_found;
     return true;
 }
 
-/* Returns whether `e` computes a new string from the column, which is then hardly an enum. */
+/* Returns whether `e` appends to the column, which is then hardly an enum. */
 static bool edits_column(const struct expr *e, uint32_t index)
 {
     struct edit_search search = {index};
@@ -457,6 +515,21 @@ static bool write_assigned_case(struct writer *w, const struct expr *e, uint32_t
     return put(w, " END");
 }
 
+/* Returns whether the value of `e` can be the text that a function returns. */
+static bool returns_call(const struct expr *e, uint32_t depth)
+{
+    if (e->op == EXPR_FUNC)
+        return !e->oper && is_immutable(e->func) && is_old_function(func_info(e->func), e);
+
+    for (uint32_t i = 0; i < e->n_args; i++) {
+        bool is_result = e->op == EXPR_COALESCE || e->op == EXPR_RELABEL ||
+                         (e->op == EXPR_CASE && is_case_result(e, i));
+        if (is_result && (depth == DEPTH_MAX || returns_call(e->args[i], depth + 1)))
+            return true;
+    }
+    return false;
+}
+
 /* Writes the new value of column `index`. A parameter takes the type of the remote column. That may
  * be an enum, which accepts no computed text, so most such values are left to the executor. */
 static bool write_assigned(struct writer *w, struct expr *e, uint32_t index)
@@ -472,109 +545,11 @@ static bool write_assigned(struct writer *w, struct expr *e, uint32_t index)
                 return write_expr(w, e);
         return write_assigned_case(w, e, index);
     }
-
-    bool is_call = e->op == EXPR_FUNC && !e->oper && is_immutable(e->func) &&
-                   is_old_function(func_info(e->func), e);
-    return (!is_call || edits_column(e, index)) && write_expr(w, e);
+    return (!returns_call(e, 0) || edits_column(e, index)) && write_expr(w, e);
 }
 
-/* ---- queries ---- */
-
-static bool accepts_term(const struct foreign_query *query, struct expr *term)
-{
-    struct foreign_text text = {0};
-    bool is_sent = fdw_deparse_expr(query, term, &text);
-    buf_done(&text.sql);
-    return is_sent;
-}
-
-static bool accepts_sort_key(uint32_t type)
-{
-    return kind_of(type) == PLAIN || kind_of(type) == STRING;
-}
-
-/* The order of strings depends on a collation, and a sum of floats on the order of the rows. */
-static bool accepts_aggregate(uint32_t func, uint32_t type)
-{
-    bool is_exact =
-        type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8 || type == TYPE_NUMERIC;
-    bool is_time = type == TYPE_DATE || type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ;
-    uint32_t traits = TRAIT_COUNT | (is_exact ? TRAIT_SUM | TRAIT_AVG : 0) |
-                      (is_exact || is_time ? TRAIT_MIN | TRAIT_MAX : 0);
-    return func < FIRST_EXTENSION_OID && func_has_trait(func, traits) &&
-           (!type || kind_of(type) != UNSAFE);
-}
-
-static bool is_small_count(const struct expr *e)
-{
-    return !e || (e->op == EXPR_CONST && !e->value.null && e->value.u.i64 >= 0 &&
-                  e->value.u.i64 <= INT32_MAX);
-}
-
-/* LEAST turns a null into a count that is as good as none, and keeps the sum from overflowing. */
-static void write_limit(struct writer *w, struct expr *limit, struct expr *offset)
-{
-    static const char end[] = ", 1000000000000000000)";
-    if (is_small_count(limit) && is_small_count(offset))
-        buf_printf(w->sql, " LIMIT %lld",
-                   (long long)limit->value.u.i64 + (offset ? offset->value.u.i64 : 0));
-    else if (!offset)
-        (void)(put(w, " LIMIT ") && write_value(w, limit));
-    else
-        (void)(put(w, " LIMIT LEAST(") && write_value(w, limit) && put(w, end) &&
-               put(w, " + LEAST(") && write_value(w, offset) && put(w, end));
-}
-
-static void write_select_list(struct writer *w)
-{
-    const struct foreign_query *q = w->query;
-    const struct cat_relation *relation = q->rel->object->relation;
-    put(w, q->attnum_count || q->aggregate_count ? "SELECT " : "SELECT NULL");
-    for (uint32_t i = 0; i < q->attnum_count; i++) {
-        put(w, i ? ", " : "");
-        if (q->attnums[i] == REL_KEY)
-            put(w, FDW_ROW_IDENTITY);
-        else
-            fdw_deparse_column(w->sql, cat_column_at(relation, q->attnums[i]));
-    }
-
-    for (uint32_t i = 0; i < q->aggregate_count; i++) {
-        const struct foreign_aggregate *call = &q->aggregates[i];
-        buf_printf(w->sql, "%s%s(", i ? ", " : "", func_info(call->func)->name);
-        if (call->attnum)
-            fdw_deparse_column(w->sql, cat_column_at(relation, call->attnum));
-        put(w, call->attnum ? ")" : "*)");
-    }
-}
-
-static void write_query(const struct foreign_query *q, struct foreign_text *out)
-{
-    struct writer w = {q, out, &out->sql};
-    const struct cat_relation *relation = q->rel->object->relation;
-    write_select_list(&w);
-    put(&w, " FROM ");
-    fdw_deparse_table(w.sql, q->view, q->rel->object);
-    put(&w, q->term_count ? " WHERE " : "");
-    write_list(&w, q->terms, q->term_count, " AND ");
-    for (const struct foreign_sort_key *key = q->keys; key < q->keys + q->key_count; key++) {
-        put(&w, key == q->keys ? " ORDER BY " : ", ");
-        fdw_deparse_column(w.sql, cat_column_at(relation, key->attnum));
-        put(&w, key->type == TYPE_TEXT ? "::text" : ""); /* See write_operand. */
-        buf_printf(w.sql, "%s %s NULLS %s", kind_of(key->type) == STRING ? " COLLATE \"C\"" : "",
-                   key->is_descending ? "DESC" : "ASC", key->has_nulls_first ? "FIRST" : "LAST");
-    }
-    if (q->limit)
-        write_limit(&w, q->limit, q->offset);
-    if (!q->rel->lock || q->is_locked_by_write)
-        return;
-
-    put(&w, q->rel->lock <= KV_LOCK_SHARE ? " FOR SHARE" : " FOR UPDATE");
-    if (q->rel->wait != KV_WAIT)
-        put(&w, q->rel->wait == KV_SKIP_LOCKED ? " SKIP LOCKED" : " NOWAIT");
-}
-
-static bool write_change(const struct foreign_query *query, struct expr *const *set,
-                         struct foreign_text *out)
+bool fdw_deparse_change(const struct foreign_query *query, struct expr *const *set,
+                        struct foreign_text *out)
 {
     const struct rel *rel = query->rel;
     const char *separator = " SET ";
@@ -597,6 +572,3 @@ static bool write_change(const struct foreign_query *query, struct expr *const *
     }
     return true;
 }
-
-const struct foreign_planner fdw_planner = {accepts_term, accepts_sort_key, accepts_aggregate,
-                                            write_query, write_change};

@@ -16,7 +16,18 @@ void fdw_deparse_literal(struct buf *out, const char *text);
 void fdw_deparse_table(struct buf *out, const struct catalog_view *view,
                        const struct cat_object *table);
 void fdw_deparse_column(struct buf *out, const struct cat_column *column);
+/* Writes the name of a column of a query's input. Both numbers start at 0. */
+void fdw_deparse_input_column(struct buf *out, uint32_t input, uint32_t position);
 /* Appends an expression. Returns false if it cannot be sent, and `out` is then undefined. */
 bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out);
+/* Appends a constant or a parameter. */
+void fdw_deparse_value(const struct foreign_query *query, struct expr *e, struct foreign_text *out);
+/* Implements foreign_planner.write_change. */
+bool fdw_deparse_change(const struct foreign_query *query, struct expr *const *set,
+                        struct foreign_text *out);
+
+/* Returns whether the server can sort, group and join values of the type as Cairn does. */
+bool fdw_deparse_is_key(uint32_t type);
+bool fdw_deparse_is_string(uint32_t type);
 
 #endif

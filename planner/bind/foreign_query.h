@@ -9,18 +9,14 @@
 #include "planner/bind/query.h"
 
 struct foreign_sort_key {
-    int32_t attnum;
+    int32_t column; /* An attnum of the query's table, or a position in its input. */
     uint32_t type;
     bool is_descending, has_nulls_first;
 };
 
-/* An aggregate over all rows of a scan. */
-struct foreign_aggregate {
-    uint32_t func;
-    int32_t attnum; /* It is 0 for count(*). */
-};
-
-/* One scan of a foreign table. Every column in an expression belongs to `rel`. */
+/* One level of a query. It reads either the table `rel`, to which the columns in its expressions
+ * then belong, or one or two `inputs`. In that case, the `rel` of a column expression is the number
+ * of an input, and its `index` is a position in that input's result. */
 struct foreign_query {
     const struct catalog_view *view;
     struct arena *arena;
@@ -29,12 +25,21 @@ struct foreign_query {
     bool (*is_value)(const void *ctx, const struct expr *e);
     const void *ctx;
 
-    /* Only write_query reads the remaining members. */
-    const int32_t *attnums; /* The result's columns. REL_KEY is the identity of a row. */
-    struct expr *const *terms;
+    /* The result of a table is in `attnums`. REL_KEY is the identity of a row, 0 is a null, and
+     * CATALOG_ROWID is the constant 0. The result of any other level is in `columns`. */
+    const int32_t *attnums;
+    struct expr *const *columns;
+    uint32_t column_count;
+    bool is_aggregate;
+    uint32_t group_count; /* So many leading columns of an aggregate are its keys. */
+
+    const struct foreign_query *inputs[2];
+    uint8_t join_type;    /* An enum plan_join_type other than PLAN_JOIN_SINGLE. */
+    uint8_t tested_input; /* The input whose rows a semi-join or an anti-join returns. */
+    struct expr *const *join_keys[2]; /* The values of both inputs that must be equal. */
+    struct expr *const *terms;        /* The conditions of the table, or further ones of a join. */
     const struct foreign_sort_key *keys;
-    const struct foreign_aggregate *aggregates; /* If there are any, they replace `attnums`. */
-    uint32_t attnum_count, term_count, key_count, aggregate_count;
+    uint32_t join_key_count, term_count, key_count;
     /* If `limit` is set, only the first limit + offset rows are needed. Either value may be null at
      * run time. The offset is applied locally. */
     struct expr *limit, *offset;
@@ -51,12 +56,11 @@ struct foreign_text {
 struct foreign_planner {
     /* Returns whether the server evaluates the condition exactly as this one would. */
     bool (*accepts_term)(const struct foreign_query *query, struct expr *term);
-    /* Returns whether the server can sort values of the type in their default order. */
-    bool (*accepts_sort_key)(uint32_t type);
-    /* Returns whether the server can compute the aggregate for a column of the type, which is 0
-     * for count(*). */
-    bool (*accepts_aggregate)(uint32_t func, uint32_t type);
-    /* Writes a query whose terms, keys and aggregates were accepted. */
+    /* Returns whether the server can sort, group and join values of the type. */
+    bool (*accepts_key)(uint32_t type);
+    /* Returns whether the server can compute a level with inputs, which were accepted before. */
+    bool (*accepts_level)(const struct foreign_query *query);
+    /* Writes a query whose terms, keys and levels were accepted. */
     void (*write_query)(const struct foreign_query *query, struct foreign_text *out);
     /* Writes a whole UPDATE with the assignments `set`, or a DELETE if that is NULL. It reads only
      * the query's terms, and returns false if a part cannot be sent. */

@@ -12,6 +12,7 @@
 #include "base/config/optimization.h"
 #include "planner/opt/eager_int.h"
 #include "planner/opt/join_learned.h"
+#include "planner/opt/node/foreign_tree.h"
 #include "planner/opt/node/guided_search.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/speculation.h"
@@ -560,6 +561,9 @@ int plan_eager_aggregation(struct planner *p, const struct query *q, struct pnod
     const struct pnode *whole = *node;
     if (whole->n_sort || !may_be_large(p, whole->child[0], true) || !may_rewrite(p, q))
         return 0;
+    if (foreign_tree_table_rows(p, whole) > 0)
+        return 0; /* The foreign server does all the work. */
+
     struct eager_query *query = arena_new(p->arena, struct eager_query);
     query->p = p;
     query->whole = whole;

@@ -83,7 +83,8 @@ static bool may_meet_remote_writes(const struct planner *p)
     bool may_write = (p->writes && !p->writes_only_locally) ||
                      (p->statement_traits & EXPR_SEES_WRITES) || p->opt->for_cursor ||
                      p->opt->for_loop;
-    for (uint32_t i = 0; may_write && i < p->b->n_rels; i++)
+    bool is_excluded = may_write || !OPTIMIZATION(foreign_lookups);
+    for (uint32_t i = 0; is_excluded && i < p->b->n_rels; i++)
         if (p->b->rels[i] && has_foreign_table(p->b->rels[i]))
             return true;
     return false;

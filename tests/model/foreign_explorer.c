@@ -2,15 +2,17 @@
  *
  * A session opens and closes local savepoints, writes to another server, and rolls back to any open
  * savepoint, as a retry of a statement does. Some savepoints are unlisted, which means that the
- * remote transaction does not know of them. The session may also abort and start again, or lose
+ * remote transaction does not know of them. A nested statement may also take a sequence number
+ * without a savepoint. The session may abort and start again, or lose
  * its node, after which its origin repeats the request. The local commit may fail.
  */
 #include "tests/model/explorer.h"
 
 enum { POINTS = 2, WRITES = 3, SEQ_MAX = 6, ATTEMPTS = 2 };
 
-enum rule { UNDO, UNDO_AT_COMMIT, KEEP, REFUSE, ABORT, FINAL, ANNOUNCE, RULES };
+enum rule { START, UNDO, UNDO_AT_COMMIT, KEEP, REFUSE, ABORT, FINAL, ANNOUNCE, RULES };
 static const struct rule_words rules[RULES] = {
+    {"start", "F1", "work after a local savepoint starts a remote level"},
     {"undo", "F1", "remote levels whose local work is rolled back are undone before the next use"},
     {"undo-at-commit", "F1", "they are also undone before the commit"},
     {"keep", "F2", "a remote savepoint stays while a listed local savepoint needs it"},
@@ -29,8 +31,8 @@ static const struct scenario {
     struct world world;
     bool has_unlisted;
 } scenarios[] = {
-    {{"listed", "savepoints of users and of running statements", true, true, 80085}, false},
-    {{"unlisted", "savepoints of any other code too", true, true, 200577}, true},
+    {{"listed", "savepoints of users and of running statements", true, true, 167835}, false},
+    {{"unlisted", "savepoints of any other code too", true, true, 389503}, true},
 };
 
 enum phase { RUNNING, REMOTE_COMMITTED, ENDED };
@@ -43,6 +45,7 @@ struct level {
 struct state {
     uint8_t phase, attempt, commits, is_announced;
     uint8_t seq, rolled_back; /* The second is a set of sequence numbers. */
+    uint8_t last_point;       /* The number of the newest savepoint, even if that has ended. */
     uint8_t point_count, points[POINTS], is_listed[POINTS];
     uint8_t write_count, writes[WRITES]; /* The sequence number of each write. */
     uint8_t level_count, remote;         /* `remote` is the set of uncommitted remote writes. */
@@ -105,13 +108,14 @@ static void write_row(const struct model *m, struct state *s)
 {
     if (m->on[UNDO] && !undo(m, s))
         return;
-    if (!s->level_count || s->levels[s->level_count - 1].last != s->seq) {
+    if (!s->level_count || (m->on[START] && s->last_point > s->levels[s->level_count - 1].last)) {
         while (s->level_count > 1 && !is_top_needed(m, s)) {
             s->levels[s->level_count - 2].last = s->levels[s->level_count - 1].last;
             pop_level(s);
         }
         s->levels[s->level_count++] = (struct level){s->seq, s->seq, s->remote};
     }
+    s->levels[s->level_count - 1].last = s->seq;
     s->remote |= (uint8_t)(1 << s->write_count);
     s->writes[s->write_count++] = s->seq;
 }
@@ -140,7 +144,7 @@ static void move_points(const struct model *m, const struct state *s, struct tak
         if (s->point_count == POINTS || s->seq == SEQ_MAX)
             break;
         next.is_listed[next.point_count] = (uint8_t)is_listed;
-        next.points[next.point_count++] = ++next.seq;
+        next.points[next.point_count++] = next.last_point = ++next.seq;
         taker_step(taker, &next, "%s savepoint begins", is_listed ? "a listed" : "an unlisted");
     }
     if (!s->point_count)
@@ -165,6 +169,9 @@ static void move_running(const struct model *m, const struct state *s, struct ta
         write_row(m, &next);
         taker->take(taker, &next, "the session writes a remote row");
     }
+    next = *s;
+    if (++next.seq <= SEQ_MAX)
+        taker->take(taker, &next, "a statement begins that is never retried alone");
     next = *s;
     start_again(&next, s->remote && !m->on[ABORT] ? STALE_WRITE : 0);
     taker->take(taker, &next, "the local transaction is lost, and the request runs again");
@@ -214,7 +221,7 @@ static const struct planted planted[] = {
     {"listed", {"undo"}, WRONG_WRITES},     {"listed", {"undo-at-commit"}, WRONG_WRITES},
     {"listed", {"keep"}, NEEDLESS_FAILURE}, {"unlisted", {"refuse"}, WRONG_WRITES},
     {"listed", {"abort"}, WRONG_WRITES},    {"listed", {"final"}, TWICE},
-    {"listed", {"announce"}, TWICE},
+    {"listed", {"announce"}, TWICE},        {"listed", {"start"}, NEEDLESS_FAILURE},
 };
 
 const struct protocol protocol = PROTOCOL("foreign_explorer", COUNT(scenarios), NULL, make_model);

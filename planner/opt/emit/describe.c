@@ -570,7 +570,7 @@ static void describe_foreign_scan(struct planner *p, const struct pnode *n, stru
 {
     struct foreign_text text = {0};
     buf_printf(title, "Foreign Scan on %s", n->rel->object->name);
-    if (n->rel->alias && strcmp(n->rel->alias, n->rel->object->name) != 0)
+    if (!n->remote && n->rel->alias && strcmp(n->rel->alias, n->rel->object->name) != 0)
         buf_printf(title, " %s", n->rel->alias);
     foreign_scan_write(p, n, &text);
     add_remote_sql(details, buf_text(&text.sql));

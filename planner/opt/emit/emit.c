@@ -17,6 +17,7 @@
 #include "planner/opt/emit/subquery_batch.h"
 #include "planner/opt/emit/subquery_group.h"
 #include "planner/opt/node/foreign_scan.h"
+#include "planner/opt/node/foreign_tree.h"
 #include "planner/opt/node/learned_rows.h"
 #include "planner/opt/node/row_hints.h"
 #include "planner/opt/node/value_needs.h"
@@ -821,7 +822,7 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
     plan_off kids[2] = {0, 0};
     uint64_t inputs[2] = {0, 0};
     n = foreign_scan_push_limit(p, row_hints_block_key_filter(p, n));
-    n = foreign_scan_push_aggregate(p, n);
+    n = foreign_tree_push(p, n);
     n = lift_lateral_filter(p, n);
     int rc = emit_children(p, n, kids, inputs, err);
     if (rc)

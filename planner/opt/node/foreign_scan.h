@@ -1,6 +1,6 @@
 /* foreign_scan.h: plans the scan of a foreign table with the help of its wrapper.
  *
- * The `terms`, `sort`, `limit`, `offset` and `calls` of a FOREIGN_SCAN node are what the server
+ * The `terms`, `sort`, `limit`, `offset` and `remote` of a FOREIGN_SCAN node are what the server
  * does. All other conditions are in a FILTER above the node. Its `ids` are as
  * plan_foreign_scan.attnums.
  */
@@ -16,9 +16,6 @@ int foreign_scan_plan(struct planner *p, struct rel *rel, struct expr **terms, u
 /* If `n` is a LIMIT that takes the first rows of a foreign scan, perhaps after a sort, returns a
  * copy whose scan asks the server for only those rows. Otherwise returns `n`. */
 struct pnode *foreign_scan_push_limit(struct planner *p, struct pnode *n);
-/* If `n` is an AGGREGATE without groups whose calls the server of its foreign scan can compute,
- * returns a scan that replaces both. Otherwise returns `n`. */
-struct pnode *foreign_scan_push_aggregate(struct planner *p, struct pnode *n);
 /* Writes the query of a FOREIGN_SCAN node. The caller frees out->sql. */
 void foreign_scan_write(struct planner *p, const struct pnode *n, struct foreign_text *out);
 /* Writes an UPDATE or DELETE that reads only its target, or returns false if the server cannot run

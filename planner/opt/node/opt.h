@@ -76,6 +76,7 @@ struct pnode {
     const struct pnearest *nearest; /* VECTOR_SCAN */
     /* CATALOG_SCAN: the value of each enum system_key, or NULL. NULL: all rows are generated. */
     struct expr **catalog_keys;
+    const struct foreign_query *remote; /* FOREIGN_SCAN: see foreign_tree.h. It may be NULL. */
     uint32_t entries_max; /* EITHER */
     float trial_share;    /* EITHER: as in plan_either. */
 

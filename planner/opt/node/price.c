@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "planner/cost/scales.h"
 #include "planner/opt/node/cost_inputs.h"
+#include "planner/opt/node/foreign_tree.h"
 #include "planner/opt/node/learned_rows.h"
 
 double price_noise(const struct planner *p, uint64_t way)
@@ -117,11 +118,11 @@ static double share_read_ahead(const struct planner *p, const struct pnode *n)
 
 /* A foreign server's indexes are unknown, so a small part of the cost of reading the whole table
  * counts against every query. */
-static void price_foreign_scan(struct planner *p, struct pnode *n)
+static void price_foreign_query(struct pnode *n, double table_rows)
 {
     const double query_us = 1000, row_us = 3, table_row_us = 0.003;
     n->startup = query_us;
-    n->cost = query_us + n->rows * row_us + rel_known(p, n->rel)->rows * table_row_us;
+    n->cost = query_us + n->rows * row_us + table_rows * table_row_us;
 }
 
 void node_price(struct planner *p, struct pnode *n)
@@ -143,13 +144,17 @@ void node_price(struct planner *p, struct pnode *n)
     n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
     n->cost += price_merged(n) + price_row_keys(n);
     if (n->kind == PLAN_OP_FOREIGN_SCAN)
-        price_foreign_scan(p, n);
+        price_foreign_query(n, rel_known(p, n->rel)->rows);
     n->startup += n->cost * share_read_ahead(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {
         double times = n->kind == PLAN_OP_APPLY && i == 1 ? l->rows : 1;
         n->cost += times * n->child[i]->cost;
         n->startup += cost_is_breaker(n->kind, i) ? n->child[i]->cost : n->child[i]->startup;
     }
+
+    double remote_rows = foreign_tree_table_rows(p, n);
+    if (remote_rows > 0)
+        price_foreign_query(n, remote_rows);
 }
 
 /* Only the first rows are asked for: what comes before the first is paid in full. */

@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
+#include "planner/catalog/foreign.h"
 #include "server/query/portal/portal.h"
 #include "server/session/session_forward.h"
 #include "server/session/session_retry.h"
@@ -81,6 +83,26 @@ static void undo(struct task *task, struct session *s, struct foreign_txn *t)
         abort_one(task, s, t);
 }
 
+/* A statement without local tables meets no conflict after which it would run again. */
+static bool uses_no_local_table(const struct session *s, const struct portal *p)
+{
+    if (!p || !p->plan || !OPTIMIZATION(foreign_shared_savepoint))
+        return false;
+
+    for (uint32_t i = 0; i < p->plan->n_depends; i++) {
+        const struct cat_object *object = catalog_view_object(&s->view, p->plan->depends[i]);
+        if (!object ||
+            (object->relation && object->relation->kind != 'S' && !is_foreign_table(object)))
+            return false;
+    }
+    return true;
+}
+
+static bool shares_level(const struct session *s, const struct retry_point *point)
+{
+    return point->outer && uses_no_local_table(s, point->portal);
+}
+
 /* Returns whether the session can roll back to a sequence number above `after` and up to `last`. */
 static bool has_savepoint_in(const struct session *s, uint32_t after, uint32_t last)
 {
@@ -89,10 +111,10 @@ static bool has_savepoint_in(const struct session *s, uint32_t after, uint32_t l
         if (sp->seq <= last)
             return true;
     for (const struct portal *p = s->running; p; p = p->caller)
-        if (p->read.read_seq > after && p->read.read_seq <= last)
+        if (p->read.read_seq > after && p->read.read_seq <= last && !uses_no_local_table(s, p))
             return true;
     for (const struct retry_point *point = s->retry_point; point; point = point->outer)
-        if (point->savepoint.seq > after && point->savepoint.seq <= last)
+        if (point->savepoint.seq > after && point->savepoint.seq <= last && !shares_level(s, point))
             return true;
     return false;
 }
@@ -130,6 +152,23 @@ static int start_level(struct task *task, struct session *s, struct foreign_txn 
     return t->ops->run(task, s, t, &steps, err) ? keep_failure(t, err) : 0;
 }
 
+/* Applies F1 to work with the number `seq`. */
+static bool needs_level(const struct session *s, const struct foreign_txn *t, uint32_t seq)
+{
+    if (!count_levels(t))
+        return true;
+    uint32_t last = top_level(t)->last;
+    return last != seq && (kv_last_savepoint(s->txn.kv) > last ||
+                           kv_is_rolled_back(s->txn.kv, last) || has_savepoint_in(s, last, seq));
+}
+
+/* A statement that writes in an older level cannot be undone alone, so its caller is retried. */
+static void bar_sharing_points(struct session *s, const struct level *level)
+{
+    for (struct retry_point *point = s->retry_point; point; point = point->outer)
+        point->is_barred |= point->savepoint.seq > level->first && shares_level(s, point);
+}
+
 int foreign_txn_use(struct task *task, struct session *s, struct foreign_txn *t, bool writes,
                     struct err *err)
 {
@@ -142,10 +181,13 @@ int foreign_txn_use(struct task *task, struct session *s, struct foreign_txn *t,
         *err = *t->failure;
         return err->code;
     }
-    if ((!count_levels(t) || top_level(t)->last != seq) && start_level(task, s, t, seq, err))
+    if (needs_level(s, t, seq) && start_level(task, s, t, seq, err))
         return err->code;
+
+    top_level(t)->last = seq;
     top_level(t)->use_count++;
     if (writes) {
+        bar_sharing_points(s, top_level(t));
         top_level(t)->has_writes = true;
         top_level(t)->last_write = seq;
     }

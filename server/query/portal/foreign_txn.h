@@ -5,8 +5,10 @@
  * remote one. tests/model/foreign_explorer.c checks these rules:
  *
  * F1. Remote work is tagged with the local sequence number (storage/kv.h). Work with a new number
- *     starts a *level*, which is a remote savepoint. Before each use and before the commit, the
- *     levels whose numbers were rolled back locally are rolled back too.
+ *     starts a *level*, which is a remote savepoint, if a local savepoint or statement has begun in
+ *     between. A nested statement without local tables does not count, and is not retried alone
+ *     after a write. Before each use and before the commit, the levels whose numbers were rolled
+ *     back locally are rolled back too.
  * F2. A level is merged into the previous one unless a savepoint of the user, an exception block or
  *     a running statement can return to its start. A long transaction therefore has few levels.
  * F3. If any other rollback splits a level that has writes, the transaction fails with 40001.

@@ -25,6 +25,11 @@ uint32_t kv_savepoint(struct kv_txn *txn)
     return txn->seq;
 }
 
+uint32_t kv_last_savepoint(const struct kv_txn *txn)
+{
+    return txn->undo.last_savepoint;
+}
+
 /* Adds a rolled-back range of sequence numbers. An application may roll back after every row, so
  * ranges with no write or lock between them are merged. A savepoint that is rolled back to again
  * may therefore be inside an existing range.

@@ -69,6 +69,31 @@ SELECT count(*), sum(n) FROM (SELECT id AS n FROM t ORDER BY id LIMIT 7) x;
 SELECT count(*), sum(n) FROM (SELECT id AS n FROM t WHERE id < 4 FOR SHARE) x;
 SELECT max(id) FROM t UNION ALL SELECT min(id) FROM t ORDER BY 1 LIMIT 1;
 SELECT count(*) FROM t GROUP BY GROUPING SETS ((), ());
+SELECT max(n), min(n), count(n) FROM (SELECT amount AS n, id FROM t OFFSET 0) x;
+SELECT code, flag, count(*), sum(amount * id), count(DISTINCT id % 7) FROM t GROUP BY 1, 2 ORDER BY 1, 2;
+SELECT id % 4, max(amount) FILTER (WHERE flag) FROM t GROUP BY 1 HAVING count(*) > 1 ORDER BY 1;
+SELECT amount, count(*) FROM t GROUP BY 1 ORDER BY 1 DESC LIMIT 3;
+SELECT code, sum(id) FROM t GROUP BY 1 ORDER BY 2 DESC LIMIT 2;
+SELECT doc, count(*) FROM t GROUP BY 1 ORDER BY 1;
+SELECT code, count(*) FROM t GROUP BY ROLLUP (1) ORDER BY 1;
+
+\echo Remote joins
+SELECT a.*, b.* FROM t a JOIN t b ON a.id = b.id * 100 ORDER BY a.id;
+SELECT a.id, b.name FROM t a JOIN t b USING (id) ORDER BY b.name COLLATE "C" DESC LIMIT 2;
+SELECT a.id, b.id, b.one FROM t a LEFT JOIN (SELECT id, 1 AS one FROM t WHERE flag) b ON a.id = b.id WHERE a.id < 5 ORDER BY 1;
+SELECT a.id, b.n FROM t a LEFT JOIN (SELECT id, coalesce(amount, 0) AS n FROM t) b ON a.id = b.id AND a.flag WHERE a.id < 5 ORDER BY 1;
+SELECT count(*), count(a.id), count(b.id) FROM (SELECT * FROM t WHERE id < 9) a FULL JOIN (SELECT * FROM t WHERE flag) b USING (id);
+SELECT count(*) FROM t a WHERE EXISTS (SELECT FROM t b WHERE b.amount = a.id AND b.id > a.id);
+SELECT count(*) FROM t a WHERE NOT EXISTS (SELECT FROM t b WHERE b.id = a.id AND b.flag);
+SELECT id FROM t a WHERE id < 4 AND name IN (SELECT name FROM t) ORDER BY 1;
+SELECT count(*) FROM t a WHERE id NOT IN (SELECT amount FROM t);
+SELECT a.code, count(*), sum(c.amount) FROM t a JOIN t b USING (name) JOIN t c ON c.id = b.id GROUP BY 1 ORDER BY 1;
+SELECT count(*) FROM t a, t b WHERE a.id < b.id AND b.id < 10;
+SELECT count(*) FROM t a, t b WHERE a.id < 3;
+SELECT t.id, g.n FROM t JOIN (SELECT code, count(*) AS n FROM t GROUP BY 1) g USING (code) WHERE id < 3 ORDER BY 1;
+SELECT g, (SELECT count(*) FROM t a JOIN t b USING (id) WHERE a.id < g) FROM generate_series(1, 3) g ORDER BY 1;
+SELECT count(*) FROM (SELECT id FROM t WHERE id <> 5 OFFSET 0) a JOIN t b ON 100 / (a.id - 5) = b.id;
+SELECT a.id, b IS NULL FROM t a LEFT JOIN t b ON a.id = b.id AND b.flag WHERE a.id < 4 ORDER BY 1;
 
 \echo Limits
 SELECT id, amount FROM t ORDER BY amount DESC, id LIMIT 2 OFFSET 29;

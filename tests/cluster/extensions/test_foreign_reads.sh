@@ -50,7 +50,29 @@ sent() { sql "$(node_url 1)" -c "EXPLAIN $1" | sed -n 's/.*Remote SQL: //p'; }
 check 'conditions, columns and limits are sent' 'SELECT id, name FROM far.t WHERE (id > 5) ORDER BY id DESC NULLS FIRST LIMIT 5' \
     "$(sent 'SELECT name FROM t WHERE id > 5 ORDER BY id DESC LIMIT 3 OFFSET 2')"
 check 'a local condition keeps the limit here' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE initcap(name) = 'x' LIMIT 1")"
-check 'aggregates are sent' 'SELECT count(*), max(at) FROM far.t WHERE (id > 5)' "$(sent 'SELECT count(*), max(at) FROM t WHERE id > 5')"
+check 'aggregates are sent' 'SELECT count(*) FROM (SELECT id FROM far.t WHERE (id > 5)) r1 (c1)' \
+    "$(sent 'SELECT count(*) FROM t WHERE id > 5')"
+# received QUERY prints the number of rows that each remote query returns.
+received() {
+    sql "$(node_url 1)" -c "EXPLAIN (ANALYZE, TIMING off) $1" |
+        sed -n 's/.*Foreign Scan.*actual.* rows=\([0-9]*\).*/\1/p' | paste -sd ' ' -
+}
+check 'groups are sent' 3 "$(received 'SELECT code, sum(amount) FROM t GROUP BY code')"
+check 'a join is sent' 4 "$(received 'SELECT a.name, b.at FROM t a JOIN t b USING (id) WHERE a.id < 5')"
+check 'with its groups' 3 "$(received 'SELECT a.code, count(*) FROM t a LEFT JOIN t b USING (name) GROUP BY 1')"
+check 'or its limit' 2 "$(received 'SELECT a.id FROM t a JOIN t b USING (name) ORDER BY b.at LIMIT 2')"
+check 'an anti-join is sent' 200 "$(received 'SELECT FROM t a WHERE NOT EXISTS (SELECT FROM t WHERE id = a.id AND flag)')"
+check 'a key that can fail stays here' '300 300' "$(received 'SELECT FROM t a FULL JOIN t b ON 100 / a.id = b.id')"
+near -c "CREATE SERVER other FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '$(free_port 1)', dbname 'postgres');
+    CREATE USER MAPPING FOR cairn SERVER other OPTIONS (user 'postgres');
+    CREATE FOREIGN TABLE elsewhere (id int) SERVER other OPTIONS (schema_name 'far', table_name 't')"
+check 'so does a join of two servers' '300 300' "$(received 'SELECT FROM t FULL JOIN elsewhere USING (id)')"
+far "CREATE TYPE far.color AS ENUM ('red', 'blue'); CREATE TABLE far.unlike AS
+    SELECT 'red'::far.color AS color, 'red' COLLATE \"C\" AS c, 'red' COLLATE \"POSIX\" AS posix, '7' AS digit, 7 AS n"
+near -c "CREATE FOREIGN TABLE unlike (color text, c text, posix text, digit int, n int) SERVER s OPTIONS (schema_name 'far')"
+check 'remote types and collations may differ' 'red|7' "$(near -c 'SELECT a.color, sum(a.digit) FROM unlike a
+    JOIN unlike b ON a.color = b.c AND a.c = b.posix AND a.digit = b.n GROUP BY 1')"
+far 'DROP TABLE far.unlike'
 check 'a function is sent' "SELECT id, name FROM far.t WHERE ((lower(name::text)) = 'x'::text)" "$(sent "SELECT id FROM t WHERE lower(name) = 'x'")"
 check 'but not under a collation' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE lower(name COLLATE \"C\") = 'x'")"
 check 'a collation stays here' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE name COLLATE \"en-x-icu\" < 'x'")"
@@ -95,7 +117,7 @@ COUNT='SELECT count(*) FROM t'
 check 'a lost connection is opened again, but not within a transaction' '300 300 ERROR:  08006 300' \
     "$(near -c "$COUNT" -c "$TERMINATE" -c BEGIN -c "$COUNT" -c "$TERMINATE" -c "$COUNT" -c ROLLBACK -c "$COUNT")"
 check 'fetch_size bounds the memory' 'ERROR:  53200 30000000' "$(near -c "SET statement_mem_limit = '8MB'" \
-    -c 'SELECT sum(length(body)) FROM wide' -c "ALTER FOREIGN TABLE wide OPTIONS (fetch_size '5')" -c 'SELECT sum(length(body)) FROM wide')"
+    -c 'SELECT sum(length(reverse(body))) FROM wide' -c "ALTER FOREIGN TABLE wide OPTIONS (fetch_size '5')" -c 'SELECT sum(length(reverse(body))) FROM wide')"
 
 near -c BEGIN -c "$COUNT" -c 'SAVEPOINT a' -c 'SELECT * FROM slow' -c 'ROLLBACK TO a' -c "$COUNT" -c COMMIT >"$DIR/canceled" &
 eventually holds "count(*) = 1 $OURS AND wait_event = 'PgSleep'"
@@ -105,7 +127,7 @@ check 'a cancel request reaches the server' '300 ERROR:  57014 300' "$(cat "$DIR
 check 'a timeout' 'ERROR:  57014' "$(near -c 'SET statement_timeout = 200' -c 'SELECT * FROM slow')"
 eventually holds "count(*) = 0 $OURS"
 stop_node 2
-start_node 2 -c debug_optimizations=foreign_conditions=off,foreign_limit=off,foreign_aggregates=off
+start_node 2 -c debug_optimizations=foreign_conditions=off,foreign_limit=off,foreign_aggregates=off,foreign_joins=off,foreign_lookups=off
 eventually sql "$(node_url 2)" -c 'SELECT count(*) FROM few'
 check 'the switches keep conditions and limits here' 'SELECT id FROM far.t' \
     "$(sql "$(node_url 2)" -c 'EXPLAIN SELECT id FROM t WHERE id > 5 LIMIT 3' | sed -n 's/.*Remote SQL: //p')"

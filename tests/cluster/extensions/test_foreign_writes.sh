@@ -38,6 +38,14 @@ check 'a simple UPDATE is sent whole' 1 "$(near 'EXPLAIN UPDATE log SET n = n + 
 check 'FOR UPDATE locks the remote row' 55P03 "$(far 'INSERT INTO far.log VALUES (0)'
     sql "$(node_url 1)" -c BEGIN -c 'SELECT FROM log FOR UPDATE' \
         -c "\\! psql -Xq -v VERBOSITY=sqlstate $SOURCE -c 'SELECT FROM far.log FOR UPDATE NOWAIT'" 2>&1 | sed -n 's/^ERROR: *//p')"
+# Each remote subtransaction that writes has a transaction ID of its own.
+count_writers() { far 'SELECT count(*), count(DISTINCT xmin::text) FROM far.log WHERE n > 0; DELETE FROM far.log WHERE n > 0'; }
+near 'INSERT INTO audited SELECT generate_series(1, 300); TRUNCATE audited'
+check 'the writes of a row trigger share a subtransaction' '300|1' "$(count_writers)"
+near "DO \$\$ BEGIN FOR i IN 1..4 LOOP INSERT INTO log VALUES (i); BEGIN INSERT INTO log VALUES (10); INSERT INTO log VALUES (10 / (i % 2));
+    EXCEPTION WHEN division_by_zero THEN INSERT INTO log VALUES (100); END; END LOOP; END \$\$"
+check 'an exception block still undoes its own' 250 "$(far 'SELECT sum(n) FROM far.log')"
+count_writers >/dev/null
 check_locks() { # REMOTE_URL USER
     address=${1##*:}
     sql "$1" -c "CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE TABLE people (id int PRIMARY KEY, name text, mood mood);
@@ -60,6 +68,9 @@ check_locks() { # REMOTE_URL USER
     done
     check "$2 has an enum for a text" 1 "$(near "$begin; SELECT id FROM people WHERE upper(coalesce(mood, 'glad')) = 'SAD' AND mood > 'glad'
         AND CASE WHEN mood LIKE 's%' THEN true END ORDER BY mood, id LIMIT 1")"
+    for value in 'lower(mood)' "coalesce(lower(mood), 'glad')" "CASE WHEN id = 2 THEN lower(mood) END"; do
+        check "$2 assigns $value to an enum" sad "$(near "$begin; UPDATE people SET mood = $value WHERE id = 2 RETURNING mood")"
+    done
     for value in "CASE WHEN id = 2 THEN 'glad' ELSE mood END" "CASE id WHEN 2 THEN (SELECT 'glad') END" "replace(name, 'P2', 'glad')"; do
         check "$2 assigns $value to an enum" glad "$(near "$begin; UPDATE people SET mood = $value WHERE id = 2 RETURNING mood")"
     done
