@@ -266,6 +266,8 @@ const char *pg_setting_effect(const struct pg_setting *p)
         return "The fraction of the slow statements whose plans are logged.";
     if (strcmp(p->info.name, "check_function_bodies") == 0)
         return "Whether CREATE FUNCTION and CREATE PROCEDURE check the body.";
+    if (strcmp(p->info.name, "synchronize_seqscans") == 0)
+        return "If off, a COPY of a table's rows with ctid::text returns them in that order.";
     if (strcmp(p->info.name, "createrole_self_grant") == 0)
         return "The options, set and inherit, with which the creator of a role becomes its member.";
     if (strcmp(p->info.name, "default_tablespace") == 0)

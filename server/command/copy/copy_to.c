@@ -6,10 +6,12 @@
 #include "base/runtime/compute.h"
 #include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/privilege/acl.h"
+#include "server/command/copy/copy_ctid.h"
 #include "server/command/copy/copy_int.h"
 #include "server/query/portal/portal_access.h"
 #include "server/sequence/sequence.h"
 #include "types/charset/charset.h"
+#include "types/type/module/tid.h"
 
 struct copy_out {
     struct task *task;
@@ -19,6 +21,7 @@ struct copy_out {
     const struct type_env *env;
     bool *force_quote;
     struct buf line, value, converted;
+    uint32_t ctid_from_end; /* See copy_ctid_sort. It is 0 for any other query. */
     uint64_t rows;
     uint64_t start; /* where the rows begin in the client's output */
 };
@@ -68,6 +71,15 @@ static int admit_value(struct copy_out *c, const struct datum *d, struct err *er
     return admit_buffer(c->task, 4 * bytes, "a row of COPY", err);
 }
 
+static struct datum read_value(const struct copy_out *c, struct batch *batch, uint32_t column,
+                               uint32_t row)
+{
+    struct datum value = vec_datum(&batch->cols[column], row);
+    bool is_ctid = column + c->ctid_from_end == c->shape->n &&
+                   c->shape->columns[column].type_oid == TYPE_TEXT;
+    return is_ctid ? tid_text_to_decimal(&value, batch->arena) : value;
+}
+
 static int put_binary_row(struct copy_out *c, struct batch *batch, uint32_t row, struct err *err)
 {
     begin_binary(c);
@@ -77,7 +89,7 @@ static int put_binary_row(struct copy_out *c, struct batch *batch, uint32_t row,
         buf_put_be32(&c->line, UINT32_MAX);
         if (vec_is_null(&batch->cols[i], row))
             continue;
-        struct datum d = vec_datum(&batch->cols[i], row);
+        struct datum d = read_value(c, batch, i, row);
         if (admit_value(c, &d, err))
             return err->code;
         int rc = type_send(c->env, c->shape->columns[i].type_oid, &d, &c->line, err);
@@ -100,7 +112,7 @@ static int put_line(struct copy_out *c, struct batch *batch, uint32_t row, struc
             copy_put(&c->o, NULL, 0, false, false, &c->line);
             continue;
         }
-        struct datum d = vec_datum(&batch->cols[i], row);
+        struct datum d = read_value(c, batch, i, row);
         if (admit_value(c, &d, err))
             return err->code;
         buf_reset(&c->value);
@@ -281,7 +293,7 @@ static int run_query(struct task *task, struct utility_run *u, const struct ast_
 {
     struct portal *p;
     portal_create_internal(u->s, NULL, &p);
-    int rc = table ? load_query(task, u, query, &p->plan, err)
+    int rc = table || c->ctid_from_end ? load_query(task, u, query, &p->plan, err)
                    : plan_query(task, u, (struct ast_node *)query, p, err);
     if (rc) {
         portal_drop(task, u->s, p);
@@ -310,6 +322,13 @@ static int run_query(struct task *task, struct utility_run *u, const struct ast_
     return rc;
 }
 
+static bool asks_for_physical_order(const struct session *s)
+{
+    char value[SETTING_TEXT_MAX];
+    return session_settings_plain(s->settings, "synchronize_seqscans", value, sizeof value) &&
+           strcmp(value, "off") == 0;
+}
+
 int copy_to(struct task *task, struct utility_run *u, const struct ast_copy_stmt *stmt,
             struct err *err)
 {
@@ -323,6 +342,8 @@ int copy_to(struct task *task, struct utility_run *u, const struct ast_copy_stmt
         return rc;
     if (!statement_is_plannable(query))
         return session_unsupported(err, "COPY of this query");
+    if (asks_for_physical_order(u->s))
+        query = copy_ctid_sort(&u->s->txn.arena, query, &c.ctid_from_end);
     rc = run_query(task, u, query, stmt->relation ? stmt->relation->name : NULL, &c, err);
     buf_done(&c.line);
     buf_done(&c.value);

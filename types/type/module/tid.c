@@ -1,10 +1,15 @@
 /* Text and binary input and output for tid. */
 #include "types/type/module/tid.h"
 
+#include <string.h>
+
 #include "base/hex.h"
 #include "base/runtime/compute.h"
 
-enum { PLAIN_BYTES = 6, DIGITS_MAX = 18 };
+enum { PLAIN_BYTES = 6, DIGITS_MAX = 18, BYTE_DIGITS = 3 };
+
+/* Both prefixes stand for TID_FIRST. */
+static const char HEX_PREFIX[] = "(x000000000001", DECIMAL_PREFIX[] = "(0,100000";
 
 /* Parses an integer followed by the delimiter `sign`. Returns the position after the delimiter, or
  * NULL on a syntax error. */
@@ -41,13 +46,57 @@ static bool read_key(const char *p, const char *end, struct buf *bytes, struct e
     return end - p == 1 && *p == ')';
 }
 
+static bool starts_with(const char *p, const char *end, const char *prefix)
+{
+    return (size_t)(end - p) > strlen(prefix) && memcmp(p, prefix, strlen(prefix)) == 0;
+}
+
+static bool read_decimal_key(const char *p, const char *end, struct buf *bytes, struct err *err)
+{
+    buf_put(bytes, TID_FIRST, PLAIN_BYTES);
+    for (; end - p > BYTE_DIGITS && !compute_check(1, err); p += BYTE_DIGITS) {
+        int byte = (p[0] - '0') * 100 + (p[1] - '0') * 10 + (p[2] - '0');
+        if (!form_is_digit(p[0]) || !form_is_digit(p[1]) || !form_is_digit(p[2]) ||
+            byte > UINT8_MAX)
+            return false;
+        buf_put_u8(bytes, (uint8_t)byte);
+    }
+    return end - p == 1 && *p == ')' && bytes->len > PLAIN_BYTES;
+}
+
+static bool read_text(const char *p, const char *end, struct buf *bytes, struct err *err)
+{
+    if (starts_with(p, end, DECIMAL_PREFIX))
+        return read_decimal_key(p + strlen(DECIMAL_PREFIX), end, bytes, err);
+    if (starts_with(p, end, "(x"))
+        return read_key(p + 2, end, bytes, err);
+    return starts_with(p, end, "(") && read_plain(p + 1, end, bytes);
+}
+
+struct datum tid_text_to_decimal(const struct datum *text, struct arena *arena)
+{
+    const char *p = (const char *)view_data(&text->u.bytes), *end = p + text->u.bytes.len;
+    if (!starts_with(p, end, HEX_PREFIX))
+        return *text;
+
+    char *decimal = arena_alloc(arena, 2 * (size_t)text->u.bytes.len);
+    char *at = stpcpy(decimal, DECIMAL_PREFIX);
+    for (p += strlen(HEX_PREFIX); end - p > 2; p += 2) {
+        int high = hex_value(p[0]), low = hex_value(p[1]), byte = high * 16 + low;
+        if (high < 0 || low < 0)
+            return *text;
+        for (int unit = 100; unit; unit /= 10)
+            *at++ = (char)('0' + byte / unit % 10);
+    }
+    *at++ = ')';
+    return datum_bytes(decimal, (uint32_t)(at - decimal));
+}
+
 static int tid_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
     const char *end = in->text + in->len, *p = form_skip_spaces(in->text, end);
     struct buf bytes = compute_buf();
-    bool is_read =
-        end - p > 2 && *p == '(' &&
-        (p[1] == 'x' ? read_key(p + 2, end, &bytes, err) : read_plain(p + 1, end, &bytes));
+    bool is_read = read_text(p, end, &bytes, err);
     return form_finish(is_read ? 0 : form_bad_syntax(in, "tid", err), &bytes, in->arena, out, err);
 }
 
