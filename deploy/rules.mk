@@ -22,7 +22,7 @@ kubernetes-upgrade-test: $(addprefix $(or $(PROGRAMS),$(B))/,cairnd cairnctl cai
 	@deploy/deps.sh test test-extra image rootfs kubernetes
 	@rm -rf $(B)/image.tar $(B)/previous && mkdir -p $(B)/previous/programs
 	@IMAGE=localhost/cairn:test deploy/image.sh --programs $(<D) --save $(B)/image.tar
-	@git archive $(PREVIOUS_RELEASE) deploy LICENSE NOTICE | tar -x -C $(B)/previous
+	@git archive $(PREVIOUS_RELEASE) deploy LICENSE | tar -x -C $(B)/previous
 	@cp $(PREVIOUS_BUILD)/cairnd $(PREVIOUS_BUILD)/cairnctl $(<D)/cairnsql $(B)/previous/programs
 	@IMAGE=localhost/cairn:old CONTAINER_OFFLINE=1 CONTAINER_DIR="$${CONTAINER_DIR:-$(CURDIR)/build/containers}" \
 		$(B)/previous/deploy/image.sh --programs $(B)/previous/programs --save $(B)/previous/image.tar
