@@ -51,6 +51,27 @@ static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
     return code ? code : kv_journal_enlist(task, txn->kv, set->group, err);
 }
 
+static void put_tail(struct kv_change_set *set, const void *bytes, size_t len)
+{
+    buf_put(&set->tail, bytes, len);
+    mem_tag_buf(BUDGET_STATEMENTS, &set->tail);
+}
+
+/* A chunk exists three times until its group has stored it, and the memory defense cannot take that
+ * memory back. The wait is bounded, because the other chunks may be for an unavailable group. */
+static int await_room(struct task *task, const struct kv *kv, size_t len, struct err *err)
+{
+    enum { LIMIT_SHARE = 32, STEP_NS = 5000000, STEPS_MAX = 1000 };
+    uint64_t room = mem_budget_limit() / LIMIT_SHARE;
+    if (!room || len < MEM_TAG_BYTES_MIN)
+        return 0;
+
+    for (int i = 0; i < STEPS_MAX && kv->chunk_bytes > room; i++)
+        if (task_sleep(task, STEP_NS, err))
+            return err->code;
+    return 0;
+}
+
 static int store_tail(struct task *task, struct kv_txn *txn, struct err *err)
 {
     struct kv_change_set *set = txn->writes.change_set;
@@ -61,21 +82,32 @@ static int store_tail(struct task *task, struct kv_txn *txn, struct err *err)
     struct buf command = {0};
     struct txn_answer answer;
     uint8_t status;
-    if (choose_group(task, txn, err))
+    if (choose_group(task, txn, err) || await_room(task, txn->kv, set->tail.len, err))
         return err->code;
+
+    /* Many transactions may wait here at once, so each holds its changes only in the command. */
+    size_t len = set->tail.len;
     txn_command_begin(&command, &head, NULL);
-    buf_put(&command, set->tail.data, set->tail.len);
+    buf_put(&command, set->tail.data, len);
+    mem_tag_buf(BUDGET_RPC, &command);
+    buf_done(&set->tail);
+
+    txn->kv->chunk_bytes += len;
     int code = txn_send_command(task, txn->kv, set->group, &command, txn->options.deadline_ns,
                                 &answer, &status, err);
+    txn->kv->chunk_bytes -= len;
+    bool has_failed = code || bug_if(status != TXN_OK, err);
+    if (has_failed)
+        put_tail(set, command.data + command.len - len, len);
     buf_done(&command);
-    if (code || bug_if(status != TXN_OK, err))
+    if (has_failed)
         return err->code;
+
     if (!set->chunks.len)
         txn_key_make(buf_extend(&set->chunks, TXN_KEY_MAX), 'W', &txn->id);
     buf_put_le32(&set->chunks, (uint32_t)answer.first);
     buf_put_le32(&set->chunks, head.epoch);
-    buf_put_le32(&set->chunks, (uint32_t)set->tail.len);
-    buf_reset(&set->tail);
+    buf_put_le32(&set->chunks, (uint32_t)len);
     return 0;
 }
 
@@ -99,8 +131,7 @@ static int append(struct task *task, struct kv_txn *txn, uint32_t scope, const v
             return err->code;
         }
         size_t room = chunk_bytes - set->tail.len, part = len - at < room ? len - at : room;
-        buf_put(&set->tail, (const uint8_t *)record + at, part);
-        mem_tag_buf(BUDGET_STATEMENTS, &set->tail);
+        put_tail(set, (const uint8_t *)record + at, part);
         set->len += part;
         at += part;
     }
@@ -152,7 +183,7 @@ int kv_journal_prepend(struct task *task, struct kv_txn *txn, const void *record
         memmove(first + sizeof added, first, listed_bytes - TXN_KEY_MAX);
         memcpy(first, added, sizeof added);
     }
-    buf_put(&set->tail, rest.data, rest.len);
+    put_tail(set, rest.data, rest.len);
     buf_done(&rest);
     return code;
 }

@@ -146,6 +146,7 @@ struct kv {
     _Atomic bool is_replaced, has_ended_lease_waits;
     /* What this node knows about each group's change journal (kv_journal_groups.h). */
     _Atomic uint8_t journal_groups[TXN_GROUP_ID_MAX + 1];
+    _Atomic uint64_t chunk_bytes; /* The chunks of change sets that are being stored. */
 };
 
 /* The sample of a core's transactions since its last report (storage/kv_workload.h). */

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_tag.h"
 #include "storage/txn/entry/txn_hold.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/group/clock_service.h"
@@ -80,6 +81,7 @@ static int eval_propose(struct task *task, struct txn_group *g, const struct txn
         txn_answer_put(&result->body, &(struct txn_answer){.verdict = TXN_DONE});
         return 0;
     }
+    mem_tag_buf(BUDGET_RPC, &command);
     txn_command_set_stamp(&command, hlc_now(g->kv->hlc));
     int code = has_rows ? txn_propose_patiently(task, g, &command, &result->status, &answer, err)
                         : txn_group_propose(task, g, &command, &result->status, &answer, err);

@@ -58,4 +58,6 @@ generate() {
 }
 check 'generated writers' '' "$(generate --seed 7 --value-size 1000 --loads open_writers temporary_tables)"
 check 'generated readers' '' "$(generate --seed 2 --value-size 100000 --loads paused_readers searches cursors)"
+check 'generated commits of captured changes' '' \
+    "$(generate --seed 117 --value-size 100000 --loads replaced_keys replication_slots)"
 end_rounds
