@@ -16,7 +16,7 @@ archive_changes() { upgrade --set backup.continuous=true,backup.withIndexes=true
 install_standby() {
     install_release cairn-west $CHART --set auth.existingSecret=cairn-auth,app.username=shop \
         --set app.existingSecret=cairn-app,standby.source=/backups/east,backup.destination=/backups/west \
-        --set backup.continuous=true,backup.withIndexes=true &&
+        --set backup.continuous=true,backup.withIndexes=true,init.scripts=null &&
         secret cairn-west-ca ca.crt >>"$PGSSLROOTCERT"
 }
 standby_follows() { PGHOST=cairn-west.$DOMAIN eventually has_grown_from "$(count_history)"; }
