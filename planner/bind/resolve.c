@@ -234,11 +234,16 @@ static void narrow_to_best(struct choice *choice, const uint32_t *types, uint32_
 }
 
 /* Narrows `choice` to one, or leaves 0 (none fits) or several (ambiguous). */
+/* Returns `b` if the database may have casts of its own, and otherwise NULL. */
+static const struct binder *find_casts(const struct binder *b)
+{
+    return b->casts || catalog_view_next(b->view, CLASS_CAST, &(uint64_t){0}) ? b : NULL;
+}
+
 void resolve_select(const struct binder *b, struct choice *choice, const uint32_t *types,
                     uint32_t n)
 {
-    const struct binder *casts =
-        b->casts || catalog_view_next(b->view, CLASS_CAST, &(uint64_t){0}) ? b : NULL;
+    const struct binder *casts = find_casts(b);
     bool has_row = false;
     for (uint32_t i = 0; i < n; i++)
         has_row |= type_is_named_row(types[i]);
@@ -298,6 +303,12 @@ static bool is_candidate(const struct binder *b, const struct oper_info *o, cons
                            : catalog_builtin_schema(b->view, o->oid) != 0;
 }
 
+static bool accepts_operands(const struct oper_info *o, uint32_t left, uint32_t right)
+{
+    return (!left || coerce_possible(left, o->left, COERCE_IMPLICIT)) &&
+           coerce_possible(right, o->right, COERCE_IMPLICIT);
+}
+
 static const struct oper_info *choose_oper(struct binder *b, const char *schema, const char *name,
                                            uint32_t left, uint32_t right, bool *ambiguous)
 {
@@ -307,10 +318,16 @@ static const struct oper_info *choose_oper(struct binder *b, const char *schema,
         return exact;
     struct choice choice_here, *choice = &choice_here;
     choice->n = 0;
+
+    /* The types rule out most operators of extensions, which saves a catalog lookup for each. */
+    bool has_only_builtin_casts =
+        !find_casts(b) && !type_is_named_row(left) && !type_is_named_row(right);
     uint32_t first, count = oper_find(name, strlen(name), &first);
     for (uint32_t i = 0; i < count && choice->n < CANDIDATES_MAX; i++) {
         const struct oper_info *o = oper_by_name(first + i);
-        if ((o->left == 0) != (left == 0) || !is_candidate(b, o, schema))
+        if ((o->left == 0) != (left == 0) ||
+            (has_only_builtin_casts && !accepts_operands(o, left, right)) ||
+            !is_candidate(b, o, schema))
             continue;
         uint32_t *types = arena_array(b->arena, uint32_t, 2);
         types[0] = left ? o->left : o->right;
