@@ -295,7 +295,10 @@ static void add_semi_join_unit(struct planner *p, const struct group *g, struct 
     const struct unit *right = &g->units[at];
     uint64_t needed = units_of(g, &right->needs);
     struct unit left = {.node = g->units[first_of(needed)].node, .rels = right->needs};
-    graph->rows[at] = semi_join_selectivity(p, &left, right);
+    /* At least one row of the tested input passes. A fraction of a row would shrink the estimates
+     * of all later joins. */
+    double least = needed & (needed - 1) ? 0 : 1 / fmax(left.node->rows, 1);
+    graph->rows[at] = fmax(semi_join_selectivity(p, &left, right), least);
     graph->neighbours[at] |= needed;
     for (; needed; needed &= needed - 1)
         graph->neighbours[first_of(needed)] |= right->members;

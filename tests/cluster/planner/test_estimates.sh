@@ -81,6 +81,11 @@ check_estimate "three children" "SELECT 1 $both JOIN visit v ON v.customer = c.i
     "$(sql "$url" -c "SELECT sum(n * n * n) FROM (SELECT count(*) n FROM visit GROUP BY customer) g")"
 check_estimate "a large join gets lists with all of its 200 frequent keys" "SELECT 1 FROM customer c
     JOIN login a ON a.customer = c.id JOIN login b ON b.customer = c.id WHERE c.rank <= 200"
+sql "$url" -c 'CREATE TABLE site (id int PRIMARY KEY); INSERT INTO site VALUES (0);
+    CREATE TABLE closed (site int NOT NULL); INSERT INTO closed VALUES (0), (0);
+    CREATE TABLE page AS SELECT id, 0 AS site FROM member; ANALYZE site, closed, page; UPDATE closed SET site = 1'
+check_estimate "an anti-join keeps the only row of its table" \
+    "SELECT 1 FROM page JOIN site ON site.id = page.site WHERE site.id NOT IN (SELECT site FROM closed)"
 check "an estimate does not tell which hidden parent has the frequent key" \
     "$(estimate "SELECT 1 $both WHERE c.rank = 1" clerk)" "$(estimate "SELECT 1 $both WHERE c.rank = 500" clerk)"
 end_rounds
