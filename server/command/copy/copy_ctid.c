@@ -19,18 +19,27 @@ static bool is_ctid_text(const struct ast_node *value)
            ends_with(cast->type->names, "text");
 }
 
-static bool may_be_several_columns(const struct ast_node *value)
+static bool selects_ctid_text(const struct ast_select_stmt *select)
 {
-    if (!ast_is(column_ref, value))
-        return ast_is(a_indirection, value);
-    const struct ast_list *fields = ast_to(column_ref, value)->fields;
-    return ast_is(star, fields->items[ast_count(fields) - 1]);
+    for (uint32_t i = 0; i < ast_count(select->targets); i++) {
+        const struct ast_res_target *target = ast_to(res_target, select->targets->items[i]);
+        if (!target->name && is_ctid_text(target->val))
+            return true;
+    }
+    return false;
 }
 
-static bool reads_rows_of_one_table(const struct ast_select_stmt *select)
+/* A view or a WITH query can have an ordinary column with that name. */
+static bool reads_rows_of_one_table(const struct catalog_view *view,
+                                    const struct ast_select_stmt *select)
 {
-    return ast_count(select->from) == 1 && ast_is(range_var, select->from->items[0]) &&
-           !select->distinct && !select->distinct_on && !select->group_by && !select->order_by;
+    if (ast_count(select->from) != 1 || !ast_is(range_var, select->from->items[0]) || select->with)
+        return false;
+
+    const struct ast_range_var *name = ast_to(range_var, select->from->items[0]);
+    const struct cat_object *table = catalog_view_relation(view, name->schema, name->name);
+    return table && table->relation && table->relation->kind == 'r' && !select->distinct &&
+           !select->distinct_on && !select->group_by && !select->order_by;
 }
 
 /* The name is qualified, because ORDER BY would otherwise find the text in the select list. */
@@ -46,25 +55,15 @@ static struct ast_list *order_by_ctid(struct arena *arena, const struct ast_rang
     return ast_list_add(arena, NULL, key);
 }
 
-const struct ast_node *copy_ctid_sort(struct arena *arena, const struct ast_node *query,
-                                      uint32_t *from_end)
+const struct ast_node *copy_ctid_sort(const struct catalog_view *view, const struct ast_node *query,
+                                      struct arena *arena)
 {
-    if (!ast_is(select_stmt, query) || !reads_rows_of_one_table(ast_to(select_stmt, query)))
-        return query;
-
     const struct ast_select_stmt *select = ast_to(select_stmt, query);
-    uint32_t count = ast_count(select->targets);
-    for (uint32_t i = count; i--;) {
-        const struct ast_node *value = ast_to(res_target, select->targets->items[i])->val;
-        if (may_be_several_columns(value))
-            break;
-        if (!is_ctid_text(value))
-            continue;
+    if (!ast_is(select_stmt, query) || !selects_ctid_text(select) ||
+        !reads_rows_of_one_table(view, select))
+        return NULL;
 
-        struct ast_select_stmt *sorted = arena_memdup(arena, select, sizeof *select);
-        sorted->order_by = order_by_ctid(arena, ast_to(range_var, select->from->items[0]));
-        *from_end = count - i;
-        return &sorted->node;
-    }
-    return query;
+    struct ast_select_stmt *sorted = arena_memdup(arena, select, sizeof *select);
+    sorted->order_by = order_by_ctid(arena, ast_to(range_var, select->from->items[0]));
+    return &sorted->node;
 }

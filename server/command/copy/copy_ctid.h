@@ -9,10 +9,11 @@
 #define CAIRN_SERVER_COMMAND_COPY_COPY_CTID_H
 
 #include "parser/ast.h"
+#include "planner/catalog/catalog.h"
 
-/* If `query` is an unordered SELECT of one table's rows with ctid::text, returns a sorted copy, and
- * sets *from_end to the number of columns from that one to the last. Otherwise returns `query`. */
-const struct ast_node *copy_ctid_sort(struct arena *arena, const struct ast_node *query,
-                                      uint32_t *from_end);
+/* If `query` is an unordered SELECT of one table's rows with ctid::text, returns a sorted copy.
+ * Otherwise returns NULL. */
+const struct ast_node *copy_ctid_sort(const struct catalog_view *view, const struct ast_node *query,
+                                      struct arena *arena);
 
 #endif

@@ -21,7 +21,7 @@ struct copy_out {
     const struct type_env *env;
     bool *force_quote;
     struct buf line, value, converted;
-    uint32_t ctid_from_end; /* See copy_ctid_sort. It is 0 for any other query. */
+    bool is_in_ctid_order; /* See copy_ctid.h. */
     uint64_t rows;
     uint64_t start; /* where the rows begin in the client's output */
 };
@@ -75,7 +75,7 @@ static struct datum read_value(const struct copy_out *c, struct batch *batch, ui
                                uint32_t row)
 {
     struct datum value = vec_datum(&batch->cols[column], row);
-    bool is_ctid = column + c->ctid_from_end == c->shape->n &&
+    bool is_ctid = c->is_in_ctid_order && strcmp(c->shape->columns[column].name, "ctid") == 0 &&
                    c->shape->columns[column].type_oid == TYPE_TEXT;
     return is_ctid ? tid_text_to_decimal(&value, batch->arena) : value;
 }
@@ -293,7 +293,7 @@ static int run_query(struct task *task, struct utility_run *u, const struct ast_
 {
     struct portal *p;
     portal_create_internal(u->s, NULL, &p);
-    int rc = table || c->ctid_from_end ? load_query(task, u, query, &p->plan, err)
+    int rc = table || c->is_in_ctid_order ? load_query(task, u, query, &p->plan, err)
                    : plan_query(task, u, (struct ast_node *)query, p, err);
     if (rc) {
         portal_drop(task, u->s, p);
@@ -342,9 +342,10 @@ int copy_to(struct task *task, struct utility_run *u, const struct ast_copy_stmt
         return rc;
     if (!statement_is_plannable(query))
         return session_unsupported(err, "COPY of this query");
-    if (asks_for_physical_order(u->s))
-        query = copy_ctid_sort(&u->s->txn.arena, query, &c.ctid_from_end);
-    rc = run_query(task, u, query, stmt->relation ? stmt->relation->name : NULL, &c, err);
+
+    const struct ast_node *sorted = asks_for_physical_order(u->s) ? copy_ctid_sort(&u->s->view, query, &u->s->txn.arena) : NULL;
+    c.is_in_ctid_order = sorted != NULL;
+    rc = run_query(task, u, sorted ? sorted : query, stmt->relation ? stmt->relation->name : NULL, &c, err);
     buf_done(&c.line);
     buf_done(&c.value);
     buf_done(&c.converted);

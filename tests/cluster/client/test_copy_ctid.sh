@@ -18,6 +18,9 @@ for table in keyed heap; do
         "$(run "COPY (SELECT t.ctid::text, n FROM $table t WHERE ctid > '$last'::tid) TO STDOUT" | cksum)"
 done
 
+check 'a star may follow' '(0' "$(run 'COPY (SELECT ctid::text, * FROM heap LIMIT 1) TO STDOUT' | cut -c 1-2)"
+check 'an ordinary column may have that name' '{}' \
+    "$(run "COPY (WITH heap (ctid) AS (SELECT '{}'::json) SELECT ctid::text FROM heap) TO STDOUT")"
 check 'the default keeps the short form' '(x' \
     "$(sql "$(node_url 1)" -c 'COPY (SELECT ctid::text FROM heap LIMIT 1) TO STDOUT' | cut -c 1-2)"
 for text in '(0,100000)' '(0,100000256)' '(0,10000012)'; do
