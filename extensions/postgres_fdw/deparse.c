@@ -237,7 +237,9 @@ static bool write_column(struct writer *w, const struct expr *e)
     const struct rel *rel = w->query->rel;
     if (!rel) {
         fdw_deparse_input_column(w->sql, e->rel, e->index);
-        return write_cast(w, e->type);
+        put(w, "::");
+        type_format(e->type, e->type == TYPE_NUMERIC ? e->typmod : -1, w->sql);
+        return true;
     }
 
     int32_t attnum = e->rel == rel->number ? rel->columns[e->index].attnum : 0;
@@ -445,7 +447,8 @@ static bool write_expr(struct writer *w, struct expr *e)
 
 bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out)
 {
-    return write_expr(&(struct writer){query, out, &out->sql}, e);
+    /* No row may reach a level with inputs, so its parameters must not fail either. */
+    return write_expr(&(struct writer){query, out, &out->sql, .is_guarded = !query->rel}, e);
 }
 
 void fdw_deparse_value(const struct foreign_query *query, struct expr *e, struct foreign_text *out)

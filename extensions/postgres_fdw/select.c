@@ -1,6 +1,7 @@
 /* select.c: writes the query of a foreign scan, with its joins and aggregates. */
 #include "extensions/postgres_fdw/deparse.h"
 #include "extensions/postgres_fdw/write.h"
+#include "planner/catalog/collation.h"
 #include "planner/plan/plan.h"
 
 struct writer {
@@ -32,6 +33,21 @@ static void write_table_column(struct writer *w, int32_t attnum)
         fdw_deparse_column(&w->out->sql, cat_column_at(w->query->rel->object->relation, attnum));
 }
 
+/* The remote column may have another type. Unlike a cast, concat gives the text that a scan reads. */
+static void write_text_key(struct writer *w, const struct expr *column)
+{
+    put(w, "CASE WHEN ");
+    fdw_deparse_input_column(&w->out->sql, column->rel, column->index);
+    put(w, "::text IS NOT NULL THEN concat(");
+    fdw_deparse_input_column(&w->out->sql, column->rel, column->index);
+    put(w, ") END");
+}
+
+static bool is_text_column(const struct expr *e)
+{
+    return e->op == EXPR_COLUMN && (e->type == TYPE_TEXT || e->type == TYPE_VARCHAR);
+}
+
 /* A column that is only passed on may have any type, and keeps the text of its remote type. */
 static void write_select_list(struct writer *w)
 {
@@ -43,6 +59,8 @@ static void write_select_list(struct writer *w)
             write_table_column(w, q->attnums[i]);
         else if (q->columns[i]->op == EXPR_COLUMN && !q->is_aggregate)
             fdw_deparse_input_column(&w->out->sql, q->columns[i]->rel, q->columns[i]->index);
+        else if (is_text_column(q->columns[i]))
+            write_text_key(w, q->columns[i]);
         else
             write_expr(w, q->columns[i]);
     }
@@ -62,14 +80,37 @@ static void write_input(struct writer *w, uint32_t number)
     put(w, inner.query->column_count ? ")" : "");
 }
 
-/* The server could not choose between the collations of two columns, so the query names one. */
+/* Returns the collation of the table's column that `e` passes on, or 0. */
+static uint32_t find_declared_collation(const struct foreign_query *q, const struct expr *e)
+{
+    for (;; e = q->columns[e->index]) {
+        while (e->op == EXPR_RELABEL)
+            e = e->args[0];
+        if (e->op != EXPR_COLUMN)
+            return 0;
+        q = q->inputs[e->rel];
+        if (q->rel)
+            break;
+    }
+
+    int32_t attnum = q->attnums[e->index];
+    bool is_stored = attnum > 0 && attnum < CATALOG_ROWID;
+    return is_stored ? cat_column_at(q->rel->object->relation, attnum)->collation : 0;
+}
+
+/* The server could not choose between the collations of two columns, so the query names one. That
+ * would hide the indexes of columns that are declared with the same other collation. */
 static void write_join_key(struct writer *w, uint32_t i)
 {
     struct expr *left = w->query->join_keys[0][i], *right = w->query->join_keys[1][i];
+    uint32_t collation = find_declared_collation(w->query, left);
+    bool share_collation = collation && collation != COLLATION_DEFAULT &&
+                           collation == find_declared_collation(w->query, right);
+
     write_expr(w, left);
     put(w, " = ");
     write_expr(w, right);
-    put(w, fdw_deparse_is_string(right->type) ? " COLLATE \"default\"" : "");
+    put(w, fdw_deparse_is_string(right->type) && !share_collation ? " COLLATE \"default\"" : "");
 }
 
 static void write_conditions(struct writer *w, const char *keyword)

@@ -5,6 +5,7 @@
 #include "planner/catalog/foreign.h"
 #include "planner/catalog/system_table.h"
 #include "planner/opt/join_partitions.h"
+#include "planner/opt/node/foreign_tree.h"
 #include "planner/opt/node/speculation.h"
 #include "planner/opt/partitioned.h"
 
@@ -76,14 +77,10 @@ static bool has_foreign_table(const struct rel *rel)
     return part || (rel->kind == REL_TABLE && is_foreign_table(rel->object));
 }
 
-/* Each remote query sees the writes that precede it. A foreign table must therefore be read only
- * once if the statement, a function, a cursor's reader or a routine's loop may write. */
-static bool may_meet_remote_writes(const struct planner *p)
+/* A foreign table must be read only once if the remote queries may see the statement's writes. */
+static bool excludes_lookups(const struct planner *p)
 {
-    bool may_write = (p->writes && !p->writes_only_locally) ||
-                     (p->statement_traits & EXPR_SEES_WRITES) || p->opt->for_cursor ||
-                     p->opt->for_loop;
-    bool is_excluded = may_write || !OPTIMIZATION(foreign_lookups);
+    bool is_excluded = foreign_tree_may_meet_writes(p) || !OPTIMIZATION(foreign_lookups);
     for (uint32_t i = 0; is_excluded && i < p->b->n_rels; i++)
         if (p->b->rels[i] && has_foreign_table(p->b->rels[i]))
             return true;
@@ -98,11 +95,11 @@ uint32_t count_parameterized_tables(const struct planner *p, const struct rel *r
     if (rel->kind == REL_TABLE && rel->object->relation->system)
         return system_table_has_keys(rel->object->oid);
     if (rel->kind == REL_TABLE && !rel->partitioned && rel->object->relation->is_foreign)
-        return !may_meet_remote_writes(p);
+        return !excludes_lookups(p);
     if (rel->kind == REL_SUBQUERY && !(query_traits(p->b, rel->query) & EXPR_HAS_VOLATILE))
         n = count_arms(p, rel->query, 0);
     n += count_partitions(rel);
-    return n && n <= TABLES_MAX && !may_meet_remote_writes(p) ? n : 0;
+    return n && n <= TABLES_MAX && !excludes_lookups(p) ? n : 0;
 }
 
 /* Copies `q` and, recursively, the arms of its set operation. These are the parts that condition
@@ -147,7 +144,7 @@ static bool may_repeat(const struct planner *p, const struct join_node *j)
 uint32_t count_parameterized_join(const struct planner *p, const struct join_node *tree)
 {
     uint32_t room = JOINED_MAX, n = count_joined(p, tree, &room);
-    bool is_possible = n <= TABLES_MAX && may_repeat(p, tree) && !may_meet_remote_writes(p);
+    bool is_possible = n <= TABLES_MAX && may_repeat(p, tree) && !excludes_lookups(p);
     return OPTIMIZATION(parameterized_join) && is_possible ? n : 0;
 }
 

@@ -13,11 +13,18 @@ enum { GROWTH_MAX = 2 };
 
 /* ---- which nodes qualify ---- */
 
+bool foreign_tree_may_meet_writes(const struct planner *p)
+{
+    return (p->writes && !p->writes_only_locally) || (p->statement_traits & EXPR_SEES_WRITES) ||
+           p->opt->for_cursor || p->opt->for_loop;
+}
+
 struct survey {
     struct rel *rel; /* The first table. All others must share its connection. */
     double table_rows;
     bool has_work;       /* There is a join or an aggregate. */
     bool has_expression; /* The wrapper may refuse a condition or a computed column. */
+    bool has_late_value; /* A condition needs a value that keeps its scan from opening early. */
     bool lacks_statistics;
 };
 
@@ -47,6 +54,10 @@ static bool survey_scan(struct planner *p, const struct pnode *n, struct survey 
     s->rel = s->rel ? s->rel : n->rel;
     s->table_rows += rel_known(p, n->rel)->rows;
     s->lacks_statistics |= !rel_known(p, n->rel)->stats;
+    for (uint32_t i = 0; i < n->n_terms; i++)
+        s->has_late_value |=
+            (expr_traits(n->terms[i]) & (EXPR_HAS_OUTER | EXPR_HAS_SUBQUERY | EXPR_HAS_HOST)) != 0;
+
     return !n->remote && !n->limit && !n->rel->lock && shares_connection(p, s->rel, n->rel) &&
            !reads_domain(n);
 }
@@ -66,6 +77,9 @@ static bool survey_join(struct planner *p, const struct pnode *n, bool is_aggreg
     for (uint32_t i = 0; i < n->n_keys; i++)
         if (!wrapper->accepts_key(n->left_keys[i]->type))
             return false;
+
+    if (s->has_late_value && foreign_tree_may_meet_writes(p))
+        return false;
 
     s->has_work = true;
     s->has_expression |= n->n_terms > 0;

@@ -15,5 +15,8 @@ struct pnode *foreign_tree_push(struct planner *p, struct pnode *n);
 /* If `n` is an aggregate, or a join on plain columns, that will be sent, returns the total rows of
  * its tables. Otherwise returns 0. */
 double foreign_tree_table_rows(struct planner *p, const struct pnode *n);
+/* Returns whether the statement, a function, a cursor's reader or a routine's loop may write to a
+ * foreign server while rows are read. A remote query sees the writes that precede it. */
+bool foreign_tree_may_meet_writes(const struct planner *p);
 
 #endif

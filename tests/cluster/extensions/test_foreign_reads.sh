@@ -62,6 +62,8 @@ check 'a join is sent' 4 "$(received 'SELECT a.name, b.at FROM t a JOIN t b USIN
 check 'with its groups' 3 "$(received 'SELECT a.code, count(*) FROM t a LEFT JOIN t b USING (name) GROUP BY 1')"
 check 'or its limit' 2 "$(received 'SELECT a.id FROM t a JOIN t b USING (name) ORDER BY b.at LIMIT 2')"
 check 'an anti-join is sent' 200 "$(received 'SELECT FROM t a WHERE NOT EXISTS (SELECT FROM t WHERE id = a.id AND flag)')"
+check 'an argument that no row reaches cannot fail' ' 50' \
+    "$(near -c 'SELECT (SELECT sum(id * (100 / g)) FROM t WHERE id < g) FROM unnest(ARRAY[0, 2]) g ORDER BY g')"
 check 'a key that can fail stays here' '300 300' "$(received 'SELECT FROM t a FULL JOIN t b ON 100 / a.id = b.id')"
 near -c "CREATE SERVER other FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '$(free_port 1)', dbname 'postgres');
     CREATE USER MAPPING FOR cairn SERVER other OPTIONS (user 'postgres');
@@ -72,6 +74,13 @@ far "CREATE TYPE far.color AS ENUM ('red', 'blue'); CREATE TABLE far.unlike AS
 near -c "CREATE FOREIGN TABLE unlike (color text, c text, posix text, digit int, n int) SERVER s OPTIONS (schema_name 'far')"
 check 'remote types and collations may differ' 'red|7' "$(near -c 'SELECT a.color, sum(a.digit) FROM unlike a
     JOIN unlike b ON a.color = b.c AND a.c = b.posix AND a.digit = b.n GROUP BY 1')"
+far "ALTER TABLE far.unlike ADD flag bool DEFAULT true, ADD padded char(3) DEFAULT 'a', ADD fine numeric DEFAULT 1.004"
+near -c 'ALTER FOREIGN TABLE unlike ADD flag text, ADD padded text, ADD fine numeric(5, 2), ALTER c TYPE text COLLATE "C"'
+check 'groups have the values that a scan reads' 't|a  |1.00' "$(near -c 'SELECT flag, padded, sum(fine) FROM unlike GROUP BY 1, 2')"
+check 'a join keeps the collation of its columns' 'r1.c1::text = r2.c1::text' \
+    "$(sent 'SELECT FROM unlike a JOIN unlike b USING (c)' | sed 's/.* ON //')"
+check 'a cursor over a join does not see a later write' 1 "$(near -c BEGIN -c 'DECLARE c CURSOR FOR SELECT count(*)
+    FROM unlike JOIN t ON n = id WHERE id > (SELECT min(id) FROM few)' -c 'INSERT INTO unlike (n) VALUES (7)' -c 'FETCH c')"
 far 'DROP TABLE far.unlike'
 check 'a function is sent' "SELECT id, name FROM far.t WHERE ((lower(name::text)) = 'x'::text)" "$(sent "SELECT id FROM t WHERE lower(name) = 'x'")"
 check 'but not under a collation' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE lower(name COLLATE \"C\") = 'x'")"
