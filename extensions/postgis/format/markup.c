@@ -222,11 +222,38 @@ static int read_coord(struct reader *r, const xmlNode *node)
     return add_vertex(r, numbers, count);
 }
 
-/* Appends the vertices of an element to r->vertices. */
-static int read_vertices(struct reader *r, const xmlNode *node, uint32_t depth)
+enum { VERTEX_BYTES = 3 * sizeof(double) };
+
+/* Exchanges x and y in r->vertices, from the byte offset `start` on. */
+static void swap_axes(struct reader *r, size_t start)
 {
-    if (geom_check_depth(depth, r->err))
+    for (size_t at = start; at < r->vertices.len && !compute_over(1); at += VERTEX_BYTES) {
+        double v[2];
+        memcpy(v, r->vertices.data + at, sizeof v);
+        memcpy(r->vertices.data + at, (const double[]){v[1], v[0]}, sizeof v);
+    }
+}
+
+static int read_vertices(struct reader *r, const xmlNode *node, struct context context);
+
+/* Reads a point that serves as a vertex. It can state its own system and order of axes. */
+static int read_inner_point(struct reader *r, const xmlNode *node, struct context outer)
+{
+    if (find_attribute(node, "href", NULL))
+        return refuse_feature(r, "xlink:href");
+    struct context own = outer;
+    size_t start = r->vertices.len;
+    if (geom_check_depth(++own.depth, r->err) || read_system(r, node, &own) ||
+        read_vertices(r, node, own))
         return r->err->code;
+    if (own.is_swapped != outer.is_swapped)
+        swap_axes(r, start);
+    return 0;
+}
+
+/* Appends the vertices of an element to r->vertices, with the order of axes of `context`. */
+static int read_vertices(struct reader *r, const xmlNode *node, struct context context)
+{
     int rc = 0;
     for (const xmlNode *n = node->children; n && !rc; n = n->next) {
         if (is_named(r, n, " coordinates "))
@@ -238,8 +265,7 @@ static int read_vertices(struct reader *r, const xmlNode *node, uint32_t depth)
         else if (is_named(r, n, " coord "))
             rc = read_coord(r, n);
         else if (is_named(r, n, " pointProperty pointRep Point "))
-            rc = find_attribute(n, "href", NULL) ? refuse_feature(r, "xlink:href")
-                                                 : read_vertices(r, n, depth + 1);
+            rc = read_inner_point(r, n, context);
     }
     return rc;
 }
@@ -254,7 +280,7 @@ static bool is_same_vertex(const uint8_t *a, const uint8_t *b)
 
 /* ---- shapes ---- */
 
-enum { VERTEX_BYTES = 3 * sizeof(double), RING_VERTICES_MIN = 4 };
+enum { RING_VERTICES_MIN = 4 };
 
 /* Makes a point or a line string of r->vertices, and empties that buffer. */
 static int take_chain(struct reader *r, enum geom_kind kind, struct context context,
@@ -265,15 +291,11 @@ static int take_chain(struct reader *r, enum geom_kind kind, struct context cont
         return refuse(r);
     if (geom_make(kind, &(struct geom){.has_z = true}, (uint32_t)count, r->arena, out, r->err))
         return r->err->code;
+    if (context.is_swapped)
+        swap_axes(r, 0);
     compute_copy(out->coordinates, r->vertices.data, r->vertices.len);
     buf_reset(&r->vertices);
-
-    for (uint32_t i = 0; context.is_swapped && i < out->count && !compute_byte(i); i++) {
-        double *v = geom_vertex(out, i), north = v[0];
-        v[0] = v[1];
-        v[1] = north;
-    }
-    return 0;
+    return compute_check(1, r->err);
 }
 
 /* Each segment of a curve starts where the previous one ends. */
@@ -287,7 +309,7 @@ static int read_curve(struct reader *r, const xmlNode *node, struct context cont
         if (!is_named(r, n, " LineStringSegment "))
             return refuse_feature(r, "a segment other than LineStringSegment");
         size_t start = r->vertices.len;
-        if (read_vertices(r, n, context.depth))
+        if (read_vertices(r, n, context))
             return r->err->code;
         if (r->vertices.len - start < 2 * (size_t)VERTEX_BYTES)
             return refuse(r);
@@ -309,7 +331,7 @@ static int read_ring(struct reader *r, const xmlNode *node, struct context conte
 {
     if (!node)
         return refuse(r);
-    if (read_vertices(r, node, context.depth))
+    if (read_vertices(r, node, context))
         return r->err->code;
     if (r->vertices.len < (size_t)RING_VERTICES_MIN * VERTEX_BYTES)
         return refuse(r);
@@ -324,25 +346,39 @@ static int read_ring(struct reader *r, const xmlNode *node, struct context conte
     return take_chain(r, GEOM_LINESTRING, context, out);
 }
 
+/* Reads the holes of a polygon, or only counts them if `polygon` has no parts. The standards allow
+ * one ring in each boundary, but some programs put all holes into the same one. */
+static int read_holes(struct reader *r, const xmlNode *node, struct context context,
+                      struct geom *polygon)
+{
+    static const char inner[] = " innerBoundaryIs interior ";
+    polygon->count = 1;
+    for (const xmlNode *n = find_child(r, node, inner); n; n = find_next(r, n->next, inner)) {
+        if (find_child(r, n, " Ring "))
+            return refuse_feature(r, "the element Ring");
+        const xmlNode *ring = find_child(r, n, " LinearRing ");
+        if (!ring)
+            return refuse(r);
+        for (; ring; ring = find_next(r, ring->next, " LinearRing "), polygon->count++)
+            if (polygon->parts && read_ring(r, ring, context, &polygon->parts[polygon->count]))
+                return r->err->code;
+    }
+    return 0;
+}
+
 static int read_polygon(struct reader *r, const xmlNode *node, struct context context,
                         struct geom *out)
 {
-    static const char inner[] = " innerBoundaryIs interior ";
-    uint32_t count = 1;
-    for (const xmlNode *n = find_child(r, node, inner); n; n = find_next(r, n->next, inner))
-        count++;
-    if (geom_make(GEOM_POLYGON, &(struct geom){.has_z = true}, count, r->arena, out, r->err))
-        return r->err->code;
-
     const xmlNode *boundary = find_child(r, node, " outerBoundaryIs exterior ");
-    for (uint32_t i = 0; i < count; i++) {
-        if (find_child(r, boundary, " Ring "))
-            return refuse_feature(r, "the element Ring");
-        if (read_ring(r, find_child(r, boundary, " LinearRing "), context, &out->parts[i]))
-            return r->err->code;
-        boundary = find_next(r, i ? boundary->next : node->children, inner);
-    }
-    return 0;
+    if (find_child(r, boundary, " Ring "))
+        return refuse_feature(r, "the element Ring");
+
+    struct geom like = {.has_z = true};
+    if (read_holes(r, node, context, &like) ||
+        geom_make(GEOM_POLYGON, &like, like.count, r->arena, out, r->err) ||
+        read_ring(r, find_child(r, boundary, " LinearRing "), context, out->parts))
+        return r->err->code;
+    return read_holes(r, node, context, out);
 }
 
 static int read_surface(struct reader *r, const xmlNode *node, struct context context,
@@ -443,11 +479,29 @@ static int read_shape(struct reader *r, const xmlNode *node, struct context cont
                                                                               out);
     if (is_named(r, node, " Curve "))
         return read_curve(r, node, context, out);
-    return read_vertices(r, node, context.depth) ? (int)r->err->code
-                                                 : take_chain(r, kind, context, out);
+    return read_vertices(r, node, context) ? (int)r->err->code : take_chain(r, kind, context, out);
 }
 
 /* ---- documents ---- */
+
+/* libxml2 compares all pairs of an element's attributes, and cannot be interrupted meanwhile. */
+static int check_attributes(struct reader *r, const char *text, size_t len)
+{
+    enum { ATTRIBUTES_MAX = 100 };
+    uint32_t count = 0;
+    char previous = 0;
+    for (size_t i = 0; i < len && !compute_byte(i); i++) {
+        char c = text[i];
+        count = c == '<' ? 0 : count + (previous == '=' && (c == '"' || c == '\''));
+        if (count > ATTRIBUTES_MAX)
+            return err_set(r->err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                           "an element of %s has more than %d attributes",
+                           r->is_kml ? "KML" : "GML", ATTRIBUTES_MAX);
+        if (!form_is_space(c))
+            previous = c;
+    }
+    return compute_check(1, r->err);
+}
 
 /* Fragments use the usual prefixes without declaring them, so an element around the text does. */
 static int parse_fragment(struct reader *r, const char *text, size_t len, void **document)
@@ -505,7 +559,7 @@ int markup_read(const char *text, size_t len, bool is_kml, struct arena *arena, 
     struct reader r = {is_kml, .srid = is_kml ? SRID_WGS84 : SRID_UNKNOWN, .arena = arena,
                        .err = err};
     void *document = NULL;
-    if (parse_fragment(&r, text, len, &document))
+    if (check_attributes(&r, text, len) || parse_fragment(&r, text, len, &document))
         return err->code;
 
     struct geom g = {0};

@@ -41,4 +41,6 @@ for call in "ST_DelaunayTriangles('POINT(1 1)', 0, 2)" "ST_GeomFromGML('<Tin/>')
     gives 'ERROR:  0A000' "SELECT $call"
 done
 gives 'ERROR:  54000' "SELECT ST_GeomFromKML(repeat('<MultiGeometry>', 40) || repeat('</MultiGeometry>', 40))"
+gives 'ERROR:  54000' "SELECT ST_GeomFromGML('<Point ' || string_agg(format('a%s = \"\"', i), ' ') || '/>')
+    FROM generate_series(1, 101) i"
 end_rounds
