@@ -77,6 +77,14 @@ ROW_KERNEL(st_minimumboundingradius)
     double radius = 0;
     if (!geom_is_empty(&g) && geos_find_circle(&g, r->arena, &center, &radius, err))
         return err->code;
+    /* GEOS finds no center if all vertices are equal. */
+    struct geom_bounds b;
+    double corner[2];
+    if (geom_is_empty(&center) && geom_find_bounds(&g, &b)) {
+        corner[0] = b.x_min;
+        corner[1] = b.y_min;
+        center = (struct geom){GEOM_POINT, .srid = g.srid, .count = 1, .coordinates = corner};
+    }
 
     struct datum values[2] = {[1] = make_number(radius)};
     return geom_store(&center, r->arena, &values[0], err) ? (int)err->code

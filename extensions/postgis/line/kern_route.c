@@ -129,7 +129,7 @@ static void add_places(struct search *s, const struct geom *g, double offset)
 
         double place[4] = {0};
         find_place(s, a, b, s->low, place);
-        if (offset != 0 && (a[0] != b[0] || a[1] != b[1])) {
+        if (offset != 0 && memcmp(a, b, geom_dimensions(g) * sizeof *a) != 0) {
             double direction = atan2(b[1] - a[1], b[0] - a[0]);
             place[0] -= sin(direction) * offset;
             place[1] += cos(direction) * offset;

@@ -179,9 +179,16 @@ ROW_KERNEL(st_lineinterpolatepoints)
     return give_geom(r, points.count == 1 ? points.parts : &points, err);
 }
 
-/* Returns the fraction of the line before the first of its points that are closest to `p`. */
-static double locate(const struct geom *line, const double *p)
+struct place {
+    double fraction; /* The share of the line's length that precedes the place. */
+    uint32_t edge;
+    double edge_fraction;
+};
+
+/* Finds the first of the line's points that are closest to `p`. */
+static struct place locate(const struct geom *line, const double *p)
 {
+    struct place found = {0};
     double best = INFINITY, place = 0, passed = 0;
     for (uint32_t i = 0; i + 1 < line->count; i++) {
         const double *a = geom_vertex(line, i), *b = geom_vertex(line, i + 1);
@@ -195,15 +202,18 @@ static double locate(const struct geom *line, const double *p)
         if (gap < best) {
             best = gap;
             place = passed + (along <= 0 ? 0 : along >= square ? length : along / length);
+            found.edge = i;
+            found.edge_fraction = along <= 0 ? 0 : along >= square ? 1 : along / square;
         }
         passed += length;
     }
-    return passed == 0 ? 1 : place / passed;
+    found.fraction = passed == 0 ? 1 : place / passed;
+    return found;
 }
 
 ROW_KERNEL(st_interpolatepoint)
 {
-    struct geom line, point, points;
+    struct geom line, point;
     if (geom_argument(r, 0, &line, err) || geom_argument(r, 1, &point, err) ||
         geom_check_same_srid(line.srid, point.srid, err))
         return err->code;
@@ -214,10 +224,14 @@ ROW_KERNEL(st_interpolatepoint)
         return err_set(err, ERR_INTERNAL_ERROR,
                        "the second argument of ST_InterpolatePoint must be a point");
 
-    if (geom_make(GEOM_MULTIPOINT, &line, 1, r->arena, &points, err) ||
-        place_points(&line, locate(&line, point.coordinates), &points, r->arena, err))
-        return err->code;
-    return give_f64(r, points.parts->coordinates[geom_dimensions(&line) - 1]);
+    /* The fraction of the line is ambiguous where the measure changes at a repeated vertex. */
+    struct place place = locate(&line, point.coordinates);
+    uint32_t m = geom_dimensions(&line) - 1;
+    double start = geom_vertex(&line, place.edge)[m];
+    if (place.edge_fraction == 0)
+        return give_f64(r, start);
+    double end = geom_vertex(&line, place.edge + 1)[m];
+    return give_f64(r, start + (end - start) * place.edge_fraction);
 }
 
 ROW_KERNEL(st_linelocatepoint)
@@ -233,5 +247,5 @@ ROW_KERNEL(st_linelocatepoint)
         return err->code;
     if (!point.count)
         return give_null(r);
-    return give_f64(r, line.count > 1 ? locate(&line, point.coordinates) : 0);
+    return give_f64(r, line.count > 1 ? locate(&line, point.coordinates).fraction : 0);
 }

@@ -207,6 +207,8 @@ static int give_ends_3d(struct kern_row *r, unsigned flags, enum geom_kind kind,
         if (flags & GAP_FARTHEST ? planar_farthest(&g[0], &g[1], true, r->arena, &gap, err)
                                  : planar_closest(&g[0], &g[1], true, -1, r->arena, &gap, err))
             return err->code;
+        if (!is_distance(gap.distance))
+            return give_null(r);
     }
 
     double ends[] = {gap.a[0], gap.a[1], gap.a[2], gap.b[0], gap.b[1], gap.b[2]};

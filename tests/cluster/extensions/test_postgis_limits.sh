@@ -43,4 +43,5 @@ done
 gives 'ERROR:  54000' "SELECT ST_GeomFromKML(repeat('<MultiGeometry>', 40) || repeat('</MultiGeometry>', 40))"
 gives 'ERROR:  54000' "SELECT ST_GeomFromGML('<Point ' || string_agg(format('a%s = \"\"', i), ' ') || '/>')
     FROM generate_series(1, 101) i"
+gives t "SELECT ST_3DShortestLine(ST_MakePoint(1, 1, 'NaN'), 'LINESTRING(5 5,6 7)') IS NULL"
 end_rounds
