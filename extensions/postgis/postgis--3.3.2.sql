@@ -38,7 +38,8 @@ CREATE FUNCTION _postgis_find_transforming_index(is_new_srid boolean) RETURNS re
     LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
 WITH RECURSIVE caller AS (
     SELECT oid, proname FROM pg_proc
-    WHERE proname = 'st_transform' AND (NOT is_new_srid OR 'text'::regtype = ANY (proargtypes))
+    WHERE (proname = 'st_transform' AND (NOT is_new_srid OR 'text'::regtype = ANY (proargtypes))
+            OR proname = 'st_asgeojson' AND NOT is_new_srid)
         AND pronamespace = (SELECT extnamespace FROM pg_extension WHERE extname = 'postgis')
     UNION
     SELECT p.oid, p.proname FROM pg_proc p, caller c
@@ -89,7 +90,7 @@ BEGIN
             kept = before AND @extschema@._postgis_builtin_authority(NEW.srid) IS NULL);
         IF user_index IS NOT NULL THEN
             RAISE object_in_use USING
-                MESSAGE = format('cannot change coordinate systems because index %s calls ST_Transform', user_index),
+                MESSAGE = format('cannot change coordinate systems because index %s calls ST_Transform or ST_AsGeoJSON', user_index),
                 HINT = 'Drop the index, change spatial_ref_sys, and create the index again.';
         END IF;
     END IF;

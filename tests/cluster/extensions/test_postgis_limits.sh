@@ -44,4 +44,9 @@ gives 'ERROR:  54000' "SELECT ST_GeomFromKML(repeat('<MultiGeometry>', 40) || re
 gives 'ERROR:  54000' "SELECT ST_GeomFromGML('<Point ' || string_agg(format('a%s = \"\"', i), ' ') || '/>')
     FROM generate_series(1, 101) i"
 gives t "SELECT ST_3DShortestLine(ST_MakePoint(1, 1, 'NaN'), 'LINESTRING(5 5,6 7)') IS NULL"
+
+# The entries of this index contain the name of the system.
+gives '' "CREATE TABLE named (g geometry); CREATE UNIQUE INDEX ON named (ST_AsGeoJSON(g))"
+gives '' "INSERT INTO spatial_ref_sys VALUES (990001, 'mine', 1)"
+gives 'ERROR:  55006' "UPDATE spatial_ref_sys SET auth_name = 'other' WHERE srid = 990001"
 end_rounds
