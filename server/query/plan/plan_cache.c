@@ -2,7 +2,7 @@
  *
  *   key := search path OIDs, temporary schema, database, role, hash of plan-relevant settings, the
  *          same of those its constants are read by, whether the transaction is SERIALIZABLE,
- *          parameter types, statement text, variables of the enclosing routine
+ *          cluster version, parameter types, statement text, variables of the enclosing routine
  *
  * A shared plan (plan_sharing.h) has the statement's template in place of its text.
  *
@@ -31,6 +31,7 @@
 #include "server/query/plan/plan_variant.h"
 #include "server/session/session_locks.h"
 #include "storage/kv_unflushed.h"
+#include "storage/tablet/store.h"
 
 enum { PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
 
@@ -116,6 +117,7 @@ static void make_key(struct session *s, const struct session_settings *reads, co
     buf_put_le32(out, s->sealed_extension);
     buf_put_le32(out, s->view.refuses_policies);
     buf_put_u8(out, is_serializable(s));
+    buf_put_le32(out, s->node->store ? store_level(s->node->store) : 0);
     buf_put_le64(out, s->settings->plan_hash);
     buf_put_le64(out, (reads ? reads : s->settings)->plan_hash);
     buf_put_le32(out, n_types);

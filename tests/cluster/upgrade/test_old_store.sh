@@ -266,10 +266,12 @@ done
 check 'its indexes match' 0 "$("$BUILD/cairnctl" check --url "$(node_http 1)" >/dev/null 2>&1; echo $?)"
 check 'its foreign table' 399 "$(sql "$URLS" -c "ALTER SERVER shop OPTIONS (port '$PORT')" -c 'SELECT max(number) FROM far_place')"
 check 'its book and its job' '978-0-00-000000-2|tidy' "$(sql "$URLS" -c 'SELECT code, jobname FROM book, cron.job')"
+own_system="SELECT ST_AsGeoJSON(ST_Point(1, 2, 990001))::json #>> '{crs,properties,name}'"
+check 'a plan from before the finalization' 'ERROR:  XX000' "$(sql "$URLS" -v VERBOSITY=sqlstate \
+    -c "INSERT INTO spatial_ref_sys VALUES (990001, 'site', 1)" -c "$own_system" 2>&1)"
 ends 0 'is finalized' upgrade finalize --wait
 check 'its dumps are records' 'record|1' "$(sql "$URLS" -c 'SELECT pg_typeof(d), ST_X((d).geom) FROM (SELECT ST_Dump(shape) d FROM place WHERE id = 1) t')"
-check 'its own system in GeoJSON' site:1 "$(sql "$URLS" -c "INSERT INTO spatial_ref_sys VALUES (990001, 'site', 1)" \
-    -c "SELECT ST_AsGeoJSON(ST_Point(1, 2, 990001))::json #>> '{crs,properties,name}'")"
+check 'its own system in GeoJSON' site:1 "$(sql "$URLS" -c "$own_system")"
 stop_cluster
 
 unpack_store format11
