@@ -8,6 +8,7 @@
 #include "planner/bind/coerce_parent.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/extension_call.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/routine.h"
@@ -386,6 +387,8 @@ int coerce_to(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
         bind_trace_conversion(b, e, type, is_explicit);
     if (type >= USER_TYPE_FIRST && !type_info(type))
         return coerce_domain(b, e, type, context, out, err);
+    if (type != e->type && type_is_named_row(type) && type_is_named_row(e->type))
+        e = extension_call_as_record(b, e);
     if (e->op == EXPR_ROW && e->type == TYPE_RECORD && type_is_named_row(type))
         return coerce_row(b, e, type, context, out, err);
     if (e->type == TYPE_UNKNOWN && e->derivation == COLLATE_EXPLICIT)

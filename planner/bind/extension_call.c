@@ -102,3 +102,14 @@ void extension_call_adjust(struct binder *b, struct expr *call)
     else if (extension && b->opt->cluster_version >= EXTENSION_ROW_LEVEL)
         name_row_type(b, extension, call);
 }
+
+struct expr *extension_call_as_record(struct binder *b, struct expr *e)
+{
+    bool is_call = e->op == EXPR_FUNC || e->op == EXPR_SRF;
+    if (!is_call || !extension_has(e->func) || func_info(e->func)->result != TYPE_RECORD)
+        return e;
+
+    struct expr *record = expr_clone(b->arena, e);
+    record->type = TYPE_RECORD;
+    return record;
+}

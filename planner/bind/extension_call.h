@@ -16,5 +16,8 @@ struct expr;
  * counterpart, which takes the string as a further argument. The counterpart's `src` is the name of
  * the SQL function. */
 void extension_call_adjust(struct binder *b, struct expr *call);
+/* If extension_call_adjust has given `e` a composite type, returns a copy that is a record again.
+ * Otherwise returns `e`. Release 0.14 could cast such a call to any type with the same fields. */
+struct expr *extension_call_as_record(struct binder *b, struct expr *e);
 
 #endif

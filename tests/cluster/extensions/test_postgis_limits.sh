@@ -45,6 +45,10 @@ gives 'ERROR:  54000' "SELECT ST_GeomFromGML('<Point ' || string_agg(format('a%s
     FROM generate_series(1, 101) i"
 gives t "SELECT ST_3DShortestLine(ST_MakePoint(1, 1, 'NaN'), 'LINESTRING(5 5,6 7)') IS NULL"
 
+# Release 0.14 had no geometry_dump, so its users cast a dump to a type of their own.
+gives '' "CREATE TYPE part AS (path int[], geom geometry)"
+gives '{1}' "SELECT (ST_Dump('MULTIPOINT(1 2)'::geometry)::part).path"
+
 # The entries of this index contain the name of the system.
 gives '' "CREATE TABLE named (g geometry); CREATE UNIQUE INDEX ON named (ST_AsGeoJSON(g))"
 gives '' "INSERT INTO spatial_ref_sys VALUES (990001, 'mine', 1)"
