@@ -83,20 +83,20 @@ make_certificate() {
 }
 
 check 'Kubernetes starts' $KUBE up || finish
-step 'the image is loaded' prepare
+step 'the image is loaded' prepare "$ARCHIVE"
 git archive "$RELEASED_CHART" $CHART | tar -x -C "$WORK"
 step 'helm installs the released chart' install_release cairn "$WORK/$CHART" --set backup.destination=/backups/first
 connect_to cairn
 secret cairn-auth ca.crt >"$PGSSLROOTCERT"
 step 'pgbench loads its tables' $KUBE run pgbench -i -q
 check 'the nodes know their zone' eventually prints zone-a list_zones
-check 'the nodes know their region' eventually prints '"region":"west"' list_regions
 check 'the monitoring role reads the metrics' scrape
 
 start_load
 step 'a pod is down' take_down cairn-0
 step 'helm does not begin to upgrade the chart' refuse_to_upgrade
 step 'a waiting upgrade goes on when the pod is back' upgrade_after_return
+check 'the nodes know their region' eventually prints '"region":"west"' list_regions
 step 'an application gets a role that is no superuser' add_app_role
 step 'volumes do not grow if their class forbids it' refuse_to_grow
 step 'volumes grow, and no pod restarts' grow_volumes

@@ -73,9 +73,9 @@ has_all_writes() {
 
 # ---- the cluster ----
 
-# prepare loads the image in ARCHIVE, and creates the objects that values.yaml names.
+# prepare ARCHIVE loads the image, and creates the objects that values.yaml names.
 prepare() {
-    $KUBE load "$ARCHIVE" && $KUBE run ctr -n k8s.io images tag localhost/cairn:test localhost/cairn:next &&
+    $KUBE load "$1" && $KUBE run ctr -n k8s.io images tag localhost/cairn:test localhost/cairn:next &&
         kubectl label node node topology.kubernetes.io/zone=zone-a topology.kubernetes.io/region=west &&
         kubectl label namespace default pod-security.kubernetes.io/enforce=restricted &&
         kubectl create secret generic key --from-literal "key=$(openssl rand -hex 32)" &&

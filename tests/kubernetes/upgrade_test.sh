@@ -40,7 +40,7 @@ app_logs_in() {
 
 check 'Kubernetes starts' $KUBE up || finish
 step 'the old image is loaded' $KUBE load "$OLD_ARCHIVE"
-step 'the new image is loaded' prepare
+step 'the new image is loaded' prepare "$ARCHIVE"
 git archive "$COMMIT" $CHART | tar -x -C "$WORK"
 step 'helm installs the previous release' install_release cairn "$WORK/$CHART" \
     --set image.tag=old,app.username=shop,backup.destination=/backups/east
@@ -61,8 +61,7 @@ check 'no connection was refused, and no transaction failed' had_no_error
 check 'no acknowledged write is lost' has_all_writes
 
 # Clients now name both clusters, and find the one that accepts writes.
-export PGTARGETSESSIONATTRS=read-write PGCONNECT_TIMEOUT=3
-PGHOST=cairn.$DOMAIN,cairn-west.$DOMAIN
+export PGTARGETSESSIONATTRS=read-write PGCONNECT_TIMEOUT=3 PGHOST=cairn.$DOMAIN,cairn-west.$DOMAIN
 start_load
 step 'the primary takes writes' takes_writes
 PGTARGETSESSIONATTRS=any step 'the standby has them' standby_follows
