@@ -33,7 +33,7 @@ static void write_table_column(struct writer *w, int32_t attnum)
         fdw_deparse_column(&w->out->sql, cat_column_at(w->query->rel->object->relation, attnum));
 }
 
-/* The remote column may have another type. Unlike a cast, concat gives the text that a scan reads. */
+/* The remote column may have another type. Unlike a cast, concat gives the text of a scan. */
 static void write_text_key(struct writer *w, const struct expr *column)
 {
     put(w, "CASE WHEN ");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/opt/access/access_int.h"
+#include "planner/opt/node/foreign_tree.h"
 #include "planner/opt/node/range_terms.h"
 #include "types/expr/imply.h"
 
@@ -45,6 +46,10 @@ struct pnode *hash_join(struct planner *p, const struct unit *l, const struct un
     set_join_outs(p, n, left, right);
     n->rows = t->rows;
     range_join_price(p, n);
+
+    double remote_rows = foreign_tree_table_rows(p, n);
+    if (remote_rows > 0)
+        price_foreign_query(n, remote_rows);
     return n;
 }
 

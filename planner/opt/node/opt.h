@@ -285,6 +285,8 @@ double join_rows(struct planner *p, const struct join_size *j, uint8_t type);
 /* price.c */
 /* Sets work, cost and startup from everything else of the node. */
 void node_price(struct planner *p, struct pnode *n);
+/* Sets the cost of a node that one query computes on a foreign server, from tables of that size. */
+void price_foreign_query(struct pnode *n, double table_rows);
 /* Cost when only the first `rows` rows are taken. */
 double cost_of_part(const struct pnode *n, double rows);
 /* Sets work alone. */

@@ -9,7 +9,6 @@
 #include "base/hash.h"
 #include "planner/cost/scales.h"
 #include "planner/opt/node/cost_inputs.h"
-#include "planner/opt/node/foreign_tree.h"
 #include "planner/opt/node/learned_rows.h"
 
 double price_noise(const struct planner *p, uint64_t way)
@@ -118,7 +117,7 @@ static double share_read_ahead(const struct planner *p, const struct pnode *n)
 
 /* A foreign server's indexes are unknown, so a small part of the cost of reading the whole table
  * counts against every query. */
-static void price_foreign_query(struct pnode *n, double table_rows)
+void price_foreign_query(struct pnode *n, double table_rows)
 {
     const double query_us = 1000, row_us = 3, table_row_us = 0.003;
     n->startup = query_us;
@@ -151,10 +150,6 @@ void node_price(struct planner *p, struct pnode *n)
         n->cost += times * n->child[i]->cost;
         n->startup += cost_is_breaker(n->kind, i) ? n->child[i]->cost : n->child[i]->startup;
     }
-
-    double remote_rows = foreign_tree_table_rows(p, n);
-    if (remote_rows > 0)
-        price_foreign_query(n, remote_rows);
 }
 
 /* Only the first rows are asked for: what comes before the first is paid in full. */

@@ -343,9 +343,13 @@ int copy_to(struct task *task, struct utility_run *u, const struct ast_copy_stmt
     if (!statement_is_plannable(query))
         return session_unsupported(err, "COPY of this query");
 
-    const struct ast_node *sorted = asks_for_physical_order(u->s) ? copy_ctid_sort(&u->s->view, query, &u->s->txn.arena) : NULL;
+    const struct ast_node *sorted = NULL;
+    if (asks_for_physical_order(u->s))
+        sorted = copy_ctid_sort(&u->s->view, query, &u->s->txn.arena);
     c.is_in_ctid_order = sorted != NULL;
-    rc = run_query(task, u, sorted ? sorted : query, stmt->relation ? stmt->relation->name : NULL, &c, err);
+    query = sorted ? sorted : query;
+
+    rc = run_query(task, u, query, stmt->relation ? stmt->relation->name : NULL, &c, err);
     buf_done(&c.line);
     buf_done(&c.value);
     buf_done(&c.converted);

@@ -59,6 +59,8 @@ received() {
 }
 check 'groups are sent' 3 "$(received 'SELECT code, sum(amount) FROM t GROUP BY code')"
 check 'a join is sent' 4 "$(received 'SELECT a.name, b.at FROM t a JOIN t b USING (id) WHERE a.id < 5')"
+check 'also instead of a few lookups' 1 "$(near -c 'BEGIN; ANALYZE t' \
+    -c "EXPLAIN SELECT b.at FROM t a JOIN t b USING (id) WHERE a.name = 'x'" | grep -o 'Remote SQL' | wc -l)"
 check 'with its groups' 3 "$(received 'SELECT a.code, count(*) FROM t a LEFT JOIN t b USING (name) GROUP BY 1')"
 check 'or its limit' 2 "$(received 'SELECT a.id FROM t a JOIN t b USING (name) ORDER BY b.at LIMIT 2')"
 check 'an anti-join is sent' 200 "$(received 'SELECT FROM t a WHERE NOT EXISTS (SELECT FROM t WHERE id = a.id AND flag)')"
