@@ -103,7 +103,7 @@ try_archive() {
         systemctl stop cairnd
     done
     check 'the source archive names its commit' "$(cat /files/commit)" \
-        "$(tar -xzOf /files/cairn-*.[0-9].tar.gz --wildcards '*/base/commit.txt' | cut -c 1-12)"
+        "$(tar -xzOf /files/cairn-*.[0-9][0-9].tar.gz --wildcards '*/base/commit.txt' | cut -c 1-12)"
 }
 
 try_source() {
