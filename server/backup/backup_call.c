@@ -24,6 +24,7 @@
 #include "server/session/audit.h"
 #include "server/session/prepared_txn.h"
 #include "server/session/replication_hooks.h"
+#include "server/session/session_admission.h"
 #include "server/status/backup_groups.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_availability.h"
@@ -760,8 +761,10 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     int rc = session_forbid_block(u->s, "CALL cairn_backup()", err);
     backup_sources_init(&c.sources);
     intmap_init(&c.staged);
-    while (!rc && !c.has_ended)
+    while (!rc && !c.has_ended) {
+        u->s->share->is_spared = !c.restore && !c.standby;
         rc = serve_one_request(&c, err);
+    }
     /* The statement must not commit a part of a step. */
     if (!rc && standby_call_is_in_step(c.standby))
         rc = err_set(err, ERR_CONNECTION_FAILURE, "the follower has ended within a step");

@@ -42,7 +42,7 @@ static bool is_spared(const struct session *s)
     uint64_t limit = mem_budget_limit(), margin = limit - mem_budget_threshold(MEM_PRESSURE_BRINK);
     /* An administrator needs the time to send a first statement. */
     bool is_new = !s->statement_count && s->who.is_superuser && s->account.used_bytes < SMALL_BYTES;
-    return (is_running(s) ? s->share->is_dropping : is_new) &&
+    return (is_running(s) ? s->share->is_spared : is_new) &&
            mem_budget_resident() < limit - margin / 4;
 }
 

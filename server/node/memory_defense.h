@@ -7,6 +7,7 @@
  * It ends small, idle sessions only if the node stays at MEM_PRESSURE_BRINK.
  *
  * DROP is the only way to free definitions, so it is spared until the memory is all but used up.
+ * So are the reads of a backup, because an archive keeps dropped tables until it has read them.
  */
 #ifndef CAIRN_SERVER_NODE_MEMORY_DEFENSE_H
 #define CAIRN_SERVER_NODE_MEMORY_DEFENSE_H

@@ -87,7 +87,7 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
                     .changes_nothing = ast_is(lock_stmt, stmt),
                     .result = result};
     (void)statement_tag(stmt, result->tag);
-    s->share->is_dropping = strncmp(result->tag, "DROP", 4) == 0;
+    s->share->is_spared = strncmp(result->tag, "DROP", 4) == 0;
     int rc = ddl_begin(&d, err);
     if (!rc)
         rc = ddl_access_begin(&d, stmt, err);

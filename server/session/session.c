@@ -231,7 +231,7 @@ void session_activity_begin(struct task *task, struct session *s, const char *te
     s->activity = SESSION_ACTIVE;
     s->statement_count++;
     /* This protects a DROP while it is parsed. ddl_run recognizes one after other text. */
-    s->share->is_dropping = len > 4 && strncasecmp(text, "drop", 4) == 0;
+    s->share->is_spared = len > 4 && strncasecmp(text, "drop", 4) == 0;
     s->statement_us = s->activity_us = session_wall_us(s);
     show_text(s, text, len);
     stack_limit_set((size_t)s->settings->s.max_stack_depth * 1024);

@@ -11,7 +11,7 @@ struct session_share {
     struct task_tag tag;          /* The tag for the fiber of the next statement. */
     struct mem_account cursors;   /* The parent account of all named portals. */
     struct admit_ticket *tickets; /* One for each tenant_scope, or NULL until one is needed. */
-    bool is_dropping;             /* The statement is a DROP, which the last defense spares. */
+    bool is_spared;               /* The last defense spares the statement (memory_defense.h). */
 };
 
 /* Sets s->share. The session's role and database must be known. */
