@@ -39,6 +39,8 @@
  *     LEADERS  (u64 storage, u16 shard, key (sized)) x n
  *                                                  -> live nodes (sized; u32 each), u32 node x n
  *     DELEGATE u32 node, assignment                -> name of a data file, or error message (sized)
+ *     READ_SOME   a request of type READ_HELD, READ_MARKED or READ_PARTS
+ *                                                  -> the pages of its first shards, at least one
  *     END      nothing                             -> nothing, and the statement ends
  *
  *     OBJECTS  versions of BACKUP_OBJECTS          -> nothing
@@ -68,8 +70,9 @@
  * READ_MARKED checks the groups for the given mark, and not for the `known` of each range. COPIED
  * says up to which timestamps the archive has the staged tables.
  *
- * SPLITS and the next four requests need KV_RANGE_LEVEL. SPLITS lists the keys between the tablets
+ * SPLITS and the next five requests need KV_RANGE_LEVEL. SPLITS lists the keys between the tablets
  * of a shard that has several. They may be outdated, because READ_PARTS accepts any bounds.
+ * READ_SOME lets the node bound the response, which would otherwise hold four long rows.
  *
  * LEADERS names the node that probably leads each key, or 0. DELEGATE needs no OPEN. It runs a
  * worker on the node, and waits for its end. client/backup/backup_assignment.h defines its input.
@@ -114,6 +117,7 @@ enum backup_request {
     BACKUP_ASK_PACE,
     BACKUP_ASK_LEADERS,
     BACKUP_ASK_DELEGATE,
+    BACKUP_ASK_READ_SOME,
 };
 
 enum { BACKUP_ASK_LIST_STREAMS = 48, BACKUP_ASK_STAGE_STREAMS };

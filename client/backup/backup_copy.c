@@ -482,51 +482,80 @@ static int open_lane(struct copying *c, struct lane *l, struct err *err)
     return is_delegated ? delegate_part(c, l, saved, err) : 0;
 }
 
+static bool allows_deferral(const struct backup_round *r)
+{
+    return r->lane_count > 1 && r->job->link.level >= KV_RANGE_LEVEL;
+}
+
 static struct buf *begin_request(struct backup_round *r)
 {
     const struct backup_file *last = backup_chain_last(&r->job->chain);
+    uint8_t type = r->is_held ? BACKUP_ASK_READ_HELD : BACKUP_ASK_READ;
     if (r->file.has_parts)
-        return backup_link_request(&r->job->link, BACKUP_ASK_READ_PARTS);
-    if (!r->file.has_indexes || !last)
-        return backup_link_request(&r->job->link,
-                                   r->is_held ? BACKUP_ASK_READ_HELD : BACKUP_ASK_READ);
-    struct buf *request = backup_link_request(&r->job->link, BACKUP_ASK_READ_MARKED);
-    buf_put_le64(request, last->ts);
+        type = BACKUP_ASK_READ_PARTS;
+    else if (r->file.has_indexes && last)
+        type = BACKUP_ASK_READ_MARKED;
+
+    struct buf *request =
+        backup_link_request(&r->job->link, allows_deferral(r) ? BACKUP_ASK_READ_SOME : type);
+    if (allows_deferral(r))
+        buf_put_u8(request, type);
+    if (type == BACKUP_ASK_READ_MARKED)
+        buf_put_le64(request, last->ts);
     return request;
+}
+
+/* Asks for one page of each lane, and takes those that come. Adds their number to *done_count. */
+static int read_some_pages(struct copying *c, struct lane **lanes, size_t count, size_t *done_count,
+                           struct err *err)
+{
+    struct backup_round *r = c->r;
+    struct backup_link *link = &r->job->link;
+    struct buf *request = begin_request(r);
+    for (size_t i = 0; i < count; i++) {
+        buf_put_le64(request, lanes[i]->table.storage);
+        buf_put_le16(request, lanes[i]->shard);
+        history_range_put(request, &lanes[i]->range);
+        if (r->file.has_parts)
+            buf_put_sized(request, lanes[i]->part.end, lanes[i]->part.end_len);
+    }
+    if (backup_round_ask(r, err))
+        return err->code;
+
+    struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
+    for (size_t i = 0; i < count; i++, ++*done_count) {
+        size_t len = buf_reader_left(&in);
+        if (i && !len && allows_deferral(r))
+            break;
+        const uint8_t *page = r->is_held ? buf_take_sized(&in, &len) : in.at;
+        if (in.bad)
+            return backup_link_fail_answer(err);
+        if (take_page(c, lanes[i], buf_reader_of(page, len), err))
+            return err->code;
+    }
+    return 0;
 }
 
 /* Reads one page in each lane. Sets *has_ended if there was none to read. */
 static int read_pages(struct copying *c, bool *has_ended, struct err *err)
 {
-    struct backup_round *r = c->r;
-    struct backup_link *link = &r->job->link;
-    struct buf *request = begin_request(r);
-    *has_ended = true;
-    for (struct lane *l = c->lanes; l < c->lanes + r->lane_count; l++) {
+    struct lane *active[BACKUP_LANES_MAX];
+    size_t count = 0;
+    for (struct lane *l = c->lanes; l < c->lanes + c->r->lane_count; l++) {
         while (!l->is_active && find_shard(c))
             if (c->is_staged)
                 open_staged_lane(c, l);
             else if (open_lane(c, l, err))
                 return err->code;
-        if (!l->is_active)
-            continue;
-        *has_ended = false;
-        buf_put_le64(request, l->table.storage);
-        buf_put_le16(request, l->shard);
-        history_range_put(request, &l->range);
-        if (r->file.has_parts)
-            buf_put_sized(request, l->part.end, l->part.end_len);
+        if (l->is_active)
+            active[count++] = l;
     }
-    int rc = *has_ended ? 0 : backup_round_ask(r, err);
-    struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
-    for (struct lane *l = c->lanes; !rc && l < c->lanes + r->lane_count; l++) {
-        if (!l->is_active)
-            continue;
-        size_t len = buf_reader_left(&in);
-        const uint8_t *page = r->is_held ? buf_take_sized(&in, &len) : in.at;
-        rc = in.bad ? backup_link_fail_answer(err) : take_page(c, l, buf_reader_of(page, len), err);
-    }
-    return rc;
+    *has_ended = !count;
+
+    for (size_t done_count = 0; done_count < count;)
+        if (read_some_pages(c, active + done_count, count - done_count, &done_count, err))
+            return err->code;
+    return 0;
 }
 
 /* Sleeps in proportion to the work, so a slow cluster gets longer pauses. */

@@ -25,6 +25,7 @@ enum {
     TAIL_BYTES = 8 + BACKUP_SUM_BYTES,
     ENTRY_BYTES = 8 + BACKUP_SUM_BYTES,
     INDEX_BYTES_MAX = 1 << 30,
+    KEPT_BYTES_MAX = 2 << 20,
 };
 static const uint8_t magic[MAGIC_BYTES] = {'C', 'A', 'I', 'R', 'N', 'B', 'A', 'K'};
 
@@ -433,6 +434,14 @@ static int append_bytes(struct backup_writer *w, const struct buf *bytes, struct
     return bytes->len ? store->ops->append(store, bytes->data, bytes->len, err) : 0;
 }
 
+/* A backup has several writers, and none may keep the room of a long row. */
+static void empty_buffer(struct buf *buffer)
+{
+    if (buffer->cap > KEPT_BYTES_MAX)
+        buf_done(buffer);
+    buf_reset(buffer);
+}
+
 static int write_block(struct backup_writer *w, struct err *err)
 {
     size_t room = ZSTD_compressBound(w->block.len);
@@ -444,12 +453,14 @@ static int write_block(struct backup_writer *w, struct err *err)
     buf_put_le32(&w->blocks, (uint32_t)len);
     buf_put_le32(&w->blocks, (uint32_t)w->block.len);
     SHA256(w->stored.data, len, buf_extend(&w->blocks, BACKUP_SUM_BYTES));
-    buf_reset(&w->block);
+    empty_buffer(&w->block);
     w->run.n_blocks++;
-    if (!w->is_spool)
-        return append_bytes(w, &w->stored, err);
-    buf_put(&w->spooled, w->stored.data, len);
-    return 0;
+
+    int rc = w->is_spool ? 0 : append_bytes(w, &w->stored, err);
+    if (w->is_spool)
+        buf_put(&w->spooled, w->stored.data, len);
+    empty_buffer(&w->stored);
+    return rc;
 }
 
 void backup_writer_begin_run(struct backup_writer *w, uint64_t storage, uint16_t shard)
@@ -517,7 +528,7 @@ int backup_writer_add_segment(struct backup_writer *w, struct backup_writer *spo
     buf_put(&w->runs, spool->runs.data, spool->runs.len);
     put_segment_tail(w, &spool->run);
     buf_reset(&spool->runs);
-    buf_reset(&spool->spooled);
+    empty_buffer(&spool->spooled);
     backup_writer_begin_run(spool, spool->run.storage, spool->run.shard);
     return 0;
 }

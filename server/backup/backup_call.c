@@ -59,7 +59,11 @@ struct call {
     bool is_audited;       /* True once this backup has been written to the audit log. */
     struct job_pace *pace; /* It is NULL before the first PACE request. */
     bool has_delegated;
+    bool may_defer;             /* The request is READ_SOME. */
+    uint32_t single_reads_left; /* After a long page, this many requests read only one shard. */
 };
+
+enum { SINGLE_READS = 4 * BACKUP_LANES_MAX };
 
 static int refuse_request(struct err *err)
 {
@@ -390,6 +394,22 @@ static bool take_end(struct buf_reader *in, struct history_range *range)
     return key_compare(range->after, range->after_len, end, range->end_len) < 0;
 }
 
+/* Moves the pages to the response, and frees them. Those that follow a full response are deferred. */
+static void put_pages(struct call *c, struct read *reads, uint32_t count)
+{
+    size_t bytes_max = (size_t)OPTIMIZATION(backup_response_bytes);
+    c->answer.task = c->task;
+    for (struct read *r = reads; r < reads + count; r++) {
+        bool is_deferred = c->may_defer && r > reads && c->answer.len >= bytes_max;
+        if (!is_deferred)
+            buf_put_sized(&c->answer, r->page.data, r->page.len);
+        if (r->page.len >= bytes_max)
+            c->single_reads_left = SINGLE_READS;
+        buf_done(&r->page);
+    }
+    c->answer.task = NULL;
+}
+
 static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark, bool has_ends,
                            struct err *err)
 {
@@ -400,13 +420,13 @@ static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark,
             !take_read(c, in, mark, &reads[count]) ||
             (has_ends && !take_end(in, &reads[count].range)))
             return refuse_request(err);
-    int rc = fan_out(c->task, "backup_read", count, read_lane, reads, err);
-    c->answer.task = c->task;
-    for (uint32_t i = 0; i < count; i++) {
-        buf_put_sized(&c->answer, reads[i].page.data, reads[i].page.len);
-        buf_done(&reads[i].page);
+
+    if (c->may_defer && c->single_reads_left && count) {
+        c->single_reads_left--;
+        count = 1;
     }
-    c->answer.task = NULL;
+    int rc = fan_out(c->task, "backup_read", count, read_lane, reads, err);
+    put_pages(c, reads, count);
     return rc;
 }
 
@@ -625,10 +645,22 @@ static int serve_streams(struct call *c, uint8_t request, struct buf_reader in, 
     return node->replication->list_streams(c->task, node, &c->answer, err);
 }
 
+static bool reads_lanes(uint8_t request)
+{
+    return request == BACKUP_ASK_READ_HELD || request == BACKUP_ASK_READ_MARKED ||
+           request == BACKUP_ASK_READ_PARTS;
+}
+
 static int serve(struct call *c, struct err *err)
 {
     struct buf_reader in = buf_reader_of(c->request.data, c->request.len);
     uint8_t request = buf_take_u8(&in);
+    c->may_defer = request == BACKUP_ASK_READ_SOME;
+    if (c->may_defer)
+        request = buf_take_u8(&in);
+    if (c->may_defer && (!allows_parts(c) || !reads_lanes(request)))
+        return refuse_request(err);
+
     if (standby_call_serves(request) && !c->keeper && !c->restore) {
         if (!c->standby)
             c->standby = standby_call_create(c->task, c->s, &c->answer);
@@ -738,6 +770,9 @@ static int serve_one_request(struct call *c, struct err *err)
     rc = client->ops->copy_out(c->task, client, c->answer.data, c->answer.len, err);
     if (!rc)
         client->ops->copy_out_end(client);
+    /* An archive's session lasts for days, and must not keep the room of its longest row. */
+    if (c->answer.len >= (size_t)OPTIMIZATION(backup_response_bytes))
+        buf_done(&c->answer);
     return rc;
 }
 
