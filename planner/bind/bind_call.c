@@ -649,6 +649,11 @@ static int bind_window_call(struct binder *b, struct scope *s, const struct reso
     if (ast_count(call->order_by))
         return refuse_call(b, call, ERR_FEATURE_NOT_SUPPORTED,
                            "aggregate ORDER BY is not implemented for window functions%s", "", err);
+    /* A view of an earlier release may have such a filter, and must still open. */
+    if (call->filter && r->func->kind == 'w' && !b->view_depth)
+        return refuse_call(b, call, ERR_FEATURE_NOT_SUPPORTED,
+                           "FILTER is not implemented for non-aggregate window functions%s", "",
+                           err);
     uint32_t traits = 0;
     for (uint32_t i = 0; i < r->n; i++)
         traits |= expr_traits(r->args[i]);
