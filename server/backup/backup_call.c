@@ -394,7 +394,7 @@ static bool take_end(struct buf_reader *in, struct history_range *range)
     return key_compare(range->after, range->after_len, end, range->end_len) < 0;
 }
 
-/* Moves the pages to the response, and frees them. Those that follow a full response are deferred. */
+/* Moves the pages to the response, and frees them. A full response defers the rest. */
 static void put_pages(struct call *c, struct read *reads, uint32_t count)
 {
     size_t bytes_max = (size_t)OPTIMIZATION(backup_response_bytes);

@@ -1,7 +1,7 @@
 #!/bin/sh
 # A backup holds one long row at a time, however many tablets it reads at once.
 . "$(dirname "$0")/../support/common.sh"
-OPTIMIZATIONS=backup_parallel_tablets=normal,backup_response_bytes=normal
+OPTIMIZATIONS=${OPTIMIZATIONS:+$OPTIMIZATIONS,}backup_parallel_tablets=normal,backup_response_bytes=normal
 NODES=1 start_cluster "$1"
 ROW_MB=12
 sum_of() { q "SELECT count(*), sum(hashtext(id || body)) FROM $1"; }
