@@ -63,7 +63,7 @@ struct call {
     uint32_t single_reads_left; /* After a long page, this many requests read only one shard. */
 };
 
-enum { SINGLE_READS = 4 * BACKUP_LANES_MAX };
+enum { SINGLE_READS = 4 * BACKUP_LANES_MAX, LANE_ROOM_BYTES = 128 << 20 };
 
 static int refuse_request(struct err *err)
 {
@@ -410,6 +410,21 @@ static void put_pages(struct call *c, struct read *reads, uint32_t count)
     c->answer.task = NULL;
 }
 
+/* The size of a page is unknown until it has been read, so each lane needs room for a long row. */
+static uint32_t choose_lane_count(struct call *c)
+{
+    if (c->single_reads_left) {
+        c->single_reads_left--;
+        return 1;
+    }
+
+    uint64_t limit = mem_budget_limit(), resident = mem_budget_resident();
+    uint32_t count = BACKUP_LANES_MAX;
+    while (limit && count > 1 && resident + ((uint64_t)count * LANE_ROOM_BYTES) > limit)
+        count--;
+    return count;
+}
+
 static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark, bool has_ends,
                            struct err *err)
 {
@@ -421,10 +436,8 @@ static int serve_read_held(struct call *c, struct buf_reader *in, hlc_time mark,
             (has_ends && !take_end(in, &reads[count].range)))
             return refuse_request(err);
 
-    if (c->may_defer && c->single_reads_left && count) {
-        c->single_reads_left--;
-        count = 1;
-    }
+    uint32_t count_max = c->may_defer ? choose_lane_count(c) : count;
+    count = count < count_max ? count : count_max;
     int rc = fan_out(c->task, "backup_read", count, read_lane, reads, err);
     put_pages(c, reads, count);
     return rc;
@@ -766,12 +779,16 @@ static int serve_one_request(struct call *c, struct err *err)
     /* The audit record is written before any data leaves the node. */
     if (c->keeper && !c->is_audited)
         audit_call(c);
+
+    /* A client that stops reading a long response must not cost other sessions their memory. */
+    bool is_long = c->answer.len >= (size_t)OPTIMIZATION(backup_response_bytes);
+    c->s->share->is_spared &= !is_long;
     client->ops->copy_out_begin(client, COPY_BINARY, 0);
     rc = client->ops->copy_out(c->task, client, c->answer.data, c->answer.len, err);
     if (!rc)
         client->ops->copy_out_end(client);
     /* An archive's session lasts for days, and must not keep the room of its longest row. */
-    if (c->answer.len >= (size_t)OPTIMIZATION(backup_response_bytes))
+    if (is_long)
         buf_done(&c->answer);
     return rc;
 }
