@@ -37,7 +37,8 @@ refuse_to_upgrade() {
         prints "$before" list_pods && kubectl delete job cairn-await --cascade=foreground
 }
 upgrade_after_return() {
-    upgrade --set backup.continuous=true &
+    # The values that --reuse-values keeps come from a chart without regions.
+    upgrade --set backup.continuous=true,zones.regionLabel=topology.kubernetes.io/region &
     eventually has_logged job/cairn-await cairn-0 && bring_back cairn-0 && wait $! && settles 3
 }
 roll() {
