@@ -133,6 +133,18 @@ static struct shares split_rows(struct kv *kv, const struct kv_schema *schema,
     return shares;
 }
 
+/* Inserts into several groups can wait out of order. The executor does not know that if the keys
+ * have moved since it looked, so the statement is allowed to yield here (transactions.md, W10). */
+static struct shares split_write(struct kv_txn *txn, const struct kv_write *write,
+                                 struct arena *arena)
+{
+    struct shares shares =
+        split_rows(txn->kv, write->schema, write->keys, NULL, write->n_rows, arena);
+    if (write->op == KV_INSERT && shares.n > 1)
+        kv_yield_count_rows(txn, shares.row_count);
+    return shares;
+}
+
 /* What is done with each share: writing or locking. */
 struct share_work {
     struct kv_txn *txn;
@@ -482,8 +494,7 @@ uint32_t kv_write_encode(struct kv_txn *txn, const struct kv_write *write, struc
                          struct kv_write_share **out)
 {
     struct share_work work = make_work(txn, write, arena);
-    struct shares shares =
-        split_rows(txn->kv, write->schema, write->keys, NULL, write->n_rows, arena);
+    struct shares shares = split_write(txn, write, arena);
     *out = arena_array(arena, struct kv_write_share, shares.n);
     for (uint32_t s = 0; s < shares.n; s++) {
         const struct share *share = &shares.list[s];
@@ -557,7 +568,7 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
         return kv_temp_write(task, txn, write, flags & TXN_WRITE_UNCHANGED, results, err);
     kv_write_note_start(txn, write);
     arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
-    shares = split_rows(txn->kv, write->schema, write->keys, NULL, write->n_rows, &arena);
+    shares = split_write(txn, write, &arena);
     struct share_work work = {.txn = txn, .write = write, .flags = flags, .results = results};
     work.values = kv_row_columns(write->schema, has_values(write) ? write->columns : NULL, &arena);
     if (store_stall_has_pressure(txn->kv->store))
