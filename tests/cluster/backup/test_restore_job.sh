@@ -116,7 +116,7 @@ for node in ${LONG:+1 2}; do
     eventually grep 'is paused' "$DIR/beside"
     kill -STOP "$CTL"
     job_sql "SELECT cairn_job_resume($JOB)" >/dev/null
-    kill -STOP "$(node_pid "$node")"
+    pause_node "$node"
     kill -CONT "$CTL"
     timeout 90 tail --pid "$CTL" -f /dev/null
     check "the restore has ended without node $node" 1 "$(grep -c ": $ROWS rows, keys" "$DIR/beside")"

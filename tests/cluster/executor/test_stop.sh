@@ -18,7 +18,7 @@ for round in $(seq "${ROUNDS:-1}"); do
     until grep -q '^[0-9]' "$DIR/read"; do
         sleep 0.05
     done
-    kill -STOP "$(node_pid $reader)"
+    pause_node $reader
     stop_node "$leader"
     kill -CONT "$(node_pid $reader)"
     check "round $round: a failed assertion" 0 "$(grep -c 'Assertion' "$(node_store "$leader").log")"

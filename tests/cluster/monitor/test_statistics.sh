@@ -160,7 +160,7 @@ eventually gives 'u|COPY FROM|5|10' \
 expect 't' 'SELECT pg_cancel_backend(pid) FROM cairn_stat_progress'
 
 # ---- a frozen node ----
-kill -STOP "$(node_pid 3)"
+pause_node 3
 for _ in 1 2 3 4 5; do # The first attempts may meet an election.
     on 1 'SELECT node_id FROM cairn_node_stat_wal ORDER BY 1' >"$DIR/out"
     grep -qx 2 "$DIR/out" && break

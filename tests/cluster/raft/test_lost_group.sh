@@ -67,7 +67,7 @@ check 'reading a lost table' 1 "$(grep -c 'cairnctl group recover [34]' "$DIR/se
 check 'dropping a lost table' 1 "$(grep -c 'cairnctl group recover [34]' "$DIR/drop" || cat "$DIR/drop")"
 
 # Without node 1, node 2 loses its lease and has to read the catalog again.
-kill -STOP "$(node_pid 1)"
+pause_node 1
 sleep 1
 kill -CONT "$(node_pid 1)"
 eventually sql "$(node_url 2)" -c 'BEGIN ISOLATION LEVEL REPEATABLE READ' -c 'SELECT min(k) FROM t'

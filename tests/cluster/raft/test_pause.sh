@@ -10,7 +10,7 @@ for round in $(seq "$ROUNDS"); do
     start_load
     next_write "$(date +%s%N)" >/dev/null || exit 1
     victim=$(leader_of acked)
-    kill -STOP "$(node_pid "$victim")"
+    pause_node "$victim"
     stopped=$(date +%s%N)
     ms=$(next_write "$stopped")
     rc=$?

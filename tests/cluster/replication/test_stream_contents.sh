@@ -42,7 +42,7 @@ sql "$(node_url 3)" -v ON_ERROR_STOP=0 -v VERBOSITY=sqlstate -c "$SETUP" \
 former=$!
 eventually test -e "$DIR/owned"
 check 'an origin has one owner in the cluster' 'ERROR:  55006' "$(on 1 "$SETUP")"
-kill -STOP "$(node_pid 3)"
+pause_node 3
 eventually on 1 "$SETUP"
 kill -CONT "$(node_pid 3)"
 wait_healthy

@@ -33,9 +33,9 @@ harm() {
     since=$(date +%s%N)
     case $(($1 % 4)) in
     0) kill_node "$victim" && sleep 1 && start_node "$victim" ;;
-    1) kill -STOP "$(node_pid "$victim")" && sleep 0.3 && kill -CONT "$(node_pid "$victim")" ;;
+    1) pause_node "$victim" && sleep 0.3 && kill -CONT "$(node_pid "$victim")" ;;
     2) stop_node "$victim" && start_node "$victim" ;;
-    3) kill -STOP "$(node_pid "$victim")" && sleep 3 && kill -CONT "$(node_pid "$victim")" ;;
+    3) pause_node "$victim" && sleep 3 && kill -CONT "$(node_pid "$victim")" ;;
     esac
     echo "$since $(date +%s%N) $victim" >>"$DIR/harmed"
 }

@@ -74,7 +74,7 @@ leader=$(catalog_leader)
 mine=$((leader % 3 + 1))
 open_session "$mine"
 took=$(say 'SELECT 1 FROM pg_advisory_lock(42);')
-kill -STOP "$(node_pid "$mine")"
+pause_node "$mine"
 tried=$(take "$leader")
 kill -CONT "$(node_pid "$mine")"
 told=$(say 'SELECT 7;')

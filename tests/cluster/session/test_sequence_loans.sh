@@ -22,7 +22,7 @@ for _ in 1 2 3; do
     loop=$!
     eventually has_drawn
     sleep 0.2
-    kill -STOP "$(node_pid 2)"
+    pause_node 2
     sleep 0.6
     eventually sql "$(node_url 1)" -c "SELECT nextval('s')"
     other=$(cat "$DIR/said")

@@ -63,7 +63,7 @@ open_session 3 3
 say 3 "CREATE TEMP TABLE kept AS SELECT 3 AS n;"
 open_session 4 3
 say 4 "LISTEN c;"
-kill -STOP "$(node_pid 3)"
+pause_node 3
 on 1 -c "NOTIFY c, 'missed'"
 kill -CONT "$(node_pid 3)"
 wait_healthy

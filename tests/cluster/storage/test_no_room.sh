@@ -43,7 +43,7 @@ round_is 'an ingest on a full disk' $?
 # Without follower_log_retention, the other nodes truncate their Raft logs when they stop. Node 1
 # therefore needs a snapshot afterwards.
 fall_behind() { # FIRST LAST [STATEMENT to run before the insert]
-    kill -STOP "$(node_pid 1)"
+    pause_node 1
     # The restart closes their connections to node 1, which would otherwise buffer the new entries.
     for n in 2 3; do stop_node $n; done
     for n in 2 3; do start_node $n; done

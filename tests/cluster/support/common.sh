@@ -176,6 +176,14 @@ node_http() { of_node "$1" http; }
 node_store() { of_node "$1" store; }
 
 kill_node() { kill -KILL "$(node_pid "$1")"; }
+# A process can still answer after kill has returned, until one of its threads handles the signal.
+pause_node() {
+    paused_pid=$(node_pid "$1")
+    kill -STOP "$paused_pid" || return
+    while cat "/proc/$paused_pid"/task/*/status 2>/dev/null | grep -q '^State:[[:space:]]*[RSD]'; do
+        sleep 0.01
+    done
+}
 stop_node() {
     pid=$(node_pid "$1")
     kill -TERM "$pid"

@@ -20,7 +20,7 @@ echo 'BEGIN; SELECT pg_current_xact_id();' >&5
 eventually test -s "$DIR/late"
 q 'INSERT INTO outbox VALUES (3)'
 check 'an open transaction holds back later ones' '1 2' "$(ready)"
-kill -STOP "$(node_pid 3)"
+pause_node 3
 check 'but not once its node is gone' '1 2 3' "$(ready)"
 kill -CONT "$(node_pid 3)"
 eventually sql "$(node_url 3)" -c 'TABLE outbox'

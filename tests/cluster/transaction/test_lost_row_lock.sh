@@ -26,7 +26,7 @@ wait "$taker"
 check 'a lock that stood' 1 "$(cat "$DIR/taker")"
 
 take_job $((leader % 3 + 1))
-kill -STOP "$(node_pid $((leader % 3 + 1)))"
+pause_node $((leader % 3 + 1))
 check 'another takes the job' 1 "$(sql "$(node_url $(((leader + 1) % 3 + 1)))" -c 'UPDATE job SET taken = 1 RETURNING taken')"
 kill -CONT "$(node_pid $((leader % 3 + 1)))"
 touch "$DIR/go"

@@ -12,7 +12,7 @@ if [ -n "${SCENE_DIR:-}" ]; then
     export BUILD="$SCENE_BUILD"
     case $1 in
     sleep) sleep "$2" ;;
-    pause) kill -STOP "$(node_pid "$2")" ;;
+    pause) pause_node "$2" ;;
     resume) kill -CONT "$(node_pid "$2")" ;;
     kill) kill_node "$2" ;;
     start)
