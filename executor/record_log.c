@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/config/optimization.h"
+#include "base/mem_tag.h"
 #include "base/runtime/env.h"
 #include "executor/spill.h"
 
@@ -68,6 +69,9 @@ int record_log_end(struct task *task, struct record_log *log, uint64_t offset, s
 static int read_bytes(struct task *task, const struct record_log *log, uint64_t offset,
                       size_t count, struct buf *out, struct err *err)
 {
+    buf_reserve(out, count);
+    mem_tag_buf(BUDGET_STATEMENTS, out);
+
     size_t got = 0;
     if (offset >= log->file_bytes) {
         buf_put(out, log->tail.data + (offset - log->file_bytes), count);
