@@ -96,10 +96,24 @@ void sst_cached_ref(struct sst_cached *cached)
     atomic_fetch_add_explicit(&cached->refs, 1, memory_order_relaxed);
 }
 
+void sst_cached_charge(struct sst_cached *cached)
+{
+    if (!cached->is_charged)
+        mem_budget_add(BUDGET_BLOCK_CACHE, (int64_t)cached->size_bytes);
+    cached->is_charged = true;
+}
+
+static void destroy_entry(struct sst_cached *cached)
+{
+    if (cached->is_charged)
+        mem_budget_add(BUDGET_BLOCK_CACHE, -(int64_t)cached->size_bytes);
+    cached->destroy(cached);
+}
+
 void sst_cached_unref(struct sst_cached *cached)
 {
     if (cached && atomic_fetch_sub_explicit(&cached->refs, 1, memory_order_acq_rel) == 1)
-        cached->destroy(cached);
+        destroy_entry(cached);
 }
 
 static struct sst_cached **find_place(struct shard *s, uint64_t hash, uint64_t file,
@@ -155,14 +169,12 @@ static void enqueue(struct shard *s, struct sst_cached *c, uint8_t queue)
     set_hits(c, 0);
     list_push_back(queue == QUEUE_SMALL ? &s->small : &s->main, &c->link);
     *(queue == QUEUE_SMALL ? &s->small_bytes : &s->main_bytes) += c->size_bytes;
-    mem_budget_add(BUDGET_BLOCK_CACHE, (int64_t)c->size_bytes);
 }
 
 static void dequeue(struct shard *s, struct sst_cached *c)
 {
     list_remove(&c->link);
     *(c->queue == QUEUE_SMALL ? &s->small_bytes : &s->main_bytes) -= c->size_bytes;
-    mem_budget_add(BUDGET_BLOCK_CACHE, -(int64_t)c->size_bytes);
     c->queue = QUEUE_NONE;
 }
 
@@ -319,9 +331,10 @@ static struct sst_cached *put_entry(struct sst_cache *cache, struct sst_cached *
     } else if (there) {
         sst_cached_ref(there);
         lock_give(&s->lock);
-        take->destroy(take);
+        destroy_entry(take);
         return there;
     }
+    sst_cached_charge(take);
     exclude_readers(s);
     take->next = NULL;
     *at = take;

@@ -31,6 +31,7 @@ struct sst_cached {
     _Atomic uint32_t refs;
     uint8_t queue;        /* 0 none, 1 small, 2 main */
     _Atomic uint8_t hits; /* 0..3 since it was queued */
+    bool is_charged;      /* The memory budget counts size_bytes. */
     uint64_t file; /* unique per open file object */
     uint64_t offset;
     size_t size_bytes;
@@ -62,6 +63,10 @@ struct sst_cached *sst_cache_put(struct sst_cache *cache, struct sst_cached *tak
 struct sst_cached *sst_cache_put_favored(struct sst_cache *cache, struct sst_cached *take);
 /* Removes an entry that the caller has pinned, unless it has left the cache already. */
 void sst_cache_remove(struct sst_cache *cache, struct sst_cached *cached);
+/* Charges an entry that only the caller can see to the node's memory budget, as sst_cache_put does.
+ * The charge ends with the last reference, even if the entry has left the cache before. Its size
+ * must not change anymore. */
+void sst_cached_charge(struct sst_cached *cached);
 void sst_cached_ref(struct sst_cached *cached);
 void sst_cached_unref(struct sst_cached *cached); /* NULL is fine */
 /* Forgets the blocks of a file that is gone; costs what they are, however full the cache is. */

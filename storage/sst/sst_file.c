@@ -739,11 +739,14 @@ static int load_block(struct task *task, struct sst_file *f, const struct sst_in
     b->cached.file = f->id;
     b->cached.offset = entry->offset;
     code = b->cached.in_pages & whole ? load_pages(task, f, b, whole, reads, err) : 0;
-    if (code)
+    if (code) {
         sst_cached_unref(&b->cached);
-    else
-        *out = b;
-    return code;
+        return code;
+    }
+
+    sst_cached_charge(&b->cached);
+    *out = b;
+    return 0;
 }
 
 int sst_file_block_uncached(struct task *task, struct sst_file *f,

@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/mem_budget.h"
 #include "storage/sst/sst_cache.h"
 
 enum { BLOCK_BYTES = 100, THREADS = 4, LOOKUPS = 100000 };
@@ -117,10 +118,24 @@ static void test_lookups_during_changes(void **state)
     assert_int_equal(f.block_count, 0);
 }
 
+static void test_evicted_blocks_stay_charged_while_pinned(void **state)
+{
+    struct fixture f = {.cache = sst_cache_create(UINT64_C(1000) * BLOCK_BYTES)};
+    uint64_t before = mem_budget_used(BUDGET_BLOCK_CACHE);
+    struct sst_cached *pinned = pin_block(&f, 1, 0);
+    sst_cache_drop_file(f.cache, 1);
+    assert_int_equal(mem_budget_used(BUDGET_BLOCK_CACHE), before + BLOCK_BYTES);
+
+    sst_cached_unref(pinned);
+    assert_int_equal(mem_budget_used(BUDGET_BLOCK_CACHE), before);
+    sst_cache_destroy(f.cache);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_cached_blocks_need_no_shard_lock),
+        cmocka_unit_test(test_evicted_blocks_stay_charged_while_pinned),
         cmocka_unit_test(test_lookups_during_changes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
