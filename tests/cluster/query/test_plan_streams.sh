@@ -8,9 +8,12 @@ use_ram_disk
 start_cluster "$1"
 ROWS=110000
 
+# The messages are long, so that a scan is not cheap even on a fast machine. The planner would otherwise
+# regard it as harmless for new values (plan_memory.c), and the rows would not measure the work.
 q "CREATE TABLE entry (id int PRIMARY KEY, at int, message text);
    INSERT INTO entry SELECT i, i * 7919 % 110017,
-       CASE WHEN i % 40000 = 0 THEN 'refund' WHEN i % 3 = 0 THEN 'login' ELSE 'order' END || md5(i::text)
+       CASE WHEN i % 40000 = 0 THEN 'refund' WHEN i % 3 = 0 THEN 'login' ELSE 'order' END ||
+       repeat(md5(i::text), 6)
    FROM generate_series(1, $ROWS) i"
 q "CREATE INDEX ON entry (at); CREATE TABLE summary (id int PRIMARY KEY, n int); INSERT INTO summary VALUES (1, 0);
    GRANT ALL ON entry, summary TO public; ALTER TABLE entry ENABLE ROW LEVEL SECURITY;
