@@ -113,13 +113,21 @@ static void put_field(struct object *o, const struct log_field *f, bool shows_us
         append(o, value);
 }
 
+static bool has_key(const struct log_field *fields, const char *key)
+{
+    while (fields->key && strcmp(fields->key, key) != 0)
+        fields++;
+    return fields->key != NULL;
+}
+
 size_t log_json_format(const struct log_field *header, const struct log_field *fields,
                        bool shows_user_data, char *out, size_t size)
 {
     struct object o = {.out = out, .len = 1, .limit = size - RESERVE_BYTES};
     out[0] = '{';
     for (const struct log_field *f = header; f->key; f++)
-        put_field(&o, f, shows_user_data);
+        if (!has_key(fields, f->key)) /* Strict parsers reject a repeated key. */
+            put_field(&o, f, shows_user_data);
     for (const struct log_field *f = fields; f->key; f++)
         put_field(&o, f, shows_user_data);
     append(&o, o.is_truncated ? ",\"truncated\":true}\n" : "}\n");

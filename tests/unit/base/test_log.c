@@ -82,6 +82,11 @@ static void test_json(void **state)
                                "\"warning\",\"node_id\":3,\"event\":\"e\",\"by\":-4,"
                                "\"text\":\"\\\"\\\\\\n\\u001b\\u009b\\ufffd\xc3\xa9\","
                                "\"none\":\"\",\"key\":\"<redacted 6 bytes>\"}\n");
+
+    lines[0] = 0;
+    log_event(&log, LOG_WARN, "e", LOG_TEXT("severity", "NOTICE"));
+    assert_string_equal(lines, "{\"timestamp\":\"2026-03-01T12:00:00.123456Z\",\"node_id\":3,"
+                               "\"event\":\"e\",\"severity\":\"NOTICE\"}\n");
 }
 
 static void test_truncated_json_is_valid(void **state)
