@@ -1,6 +1,6 @@
 #!/bin/sh
 # A query whose trial plan is far slower than its known plan starts again with the known plan.
-# Statements with side effects never do. The plans differ by a factor of about 20 in CPU time.
+# Statements with side effects never do. The plans differ by a factor of about 10 in CPU time.
 . "$(dirname "$0")/../support/common.sh"
 export NODES="${NODES:-1}" OPTIMIZATIONS=plan_budget_us=off
 start_cluster "$1"
@@ -12,7 +12,7 @@ run() {
     {
         echo "${2:-};"
         for bound in 1 2 3 $(seq 119961 119968); do
-            echo "SELECT $1 FROM t WHERE v > $bound AND md5(repeat('x', w / 4)) <> '' ORDER BY k LIMIT 1;"
+            echo "SELECT $1 FROM t WHERE v > $bound AND md5(repeat('x', w / 16)) <> '' ORDER BY k LIMIT 1;"
         done
     } | sql "$(node_url 1)" 2>&1 | tail -n +4 | xargs
 }
@@ -20,6 +20,8 @@ q 'CREATE TABLE t (id int PRIMARY KEY, k int, v int, w int); CREATE SEQUENCE s;
    INSERT INTO t SELECT g * 7919 % 120000, g, g, g FROM generate_series(1, 120000) g'
 q 'CREATE INDEX ON t (k)'
 q 'VACUUM ANALYZE t'
+# A trial may take as long as the known plan's slowest run, and the first scans of a table are slow.
+yes "SELECT k, v FROM t WHERE v > 119960 AND md5(w::text) <> '' ORDER BY k + 0;" | head -n 8 | sql "$(node_url 1)" >/dev/null
 answers=$(seq 119962 119969 | xargs)
 check 'the answers' "$answers" "$(run k)"
 check 'the slow plan was abandoned once' 1 "$(abandoned)"
