@@ -166,8 +166,6 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     int rc = catalog_lease_hold_for(task, s, err);
     if (!rc)
         rc = advisory_lease_check(task, s, err);
-    if (!rc && t->locks && s->above->has_announced_commit(s))
-        rc = node_catalog_load(task, s->node, err);
     if (rc)
         return rc;
     uint64_t number = session_catalog_number(s);

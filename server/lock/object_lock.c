@@ -31,7 +31,6 @@
 #include "server/lock/object_mark.h"
 #include "server/lock/object_users.h"
 #include "storage/kv_availability.h"
-#include "storage/kv_savepoint.h"
 #include "storage/kv_table_lock.h"
 #include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store.h"
@@ -834,8 +833,8 @@ void object_retract(struct task *task, struct session *s, uint32_t oid, uint8_t 
 static bool is_reserved(struct session *s, uint32_t oid, struct kv_txn_id *owner)
 {
     struct kv_txn_id self = kv_txn_id_of(session_kv(s));
-    return object_marks_find_owner(&s->node->locks->marks, &self, oid, OBJECT_RESERVED,
-                                   env_mono_ns(s->node->env), owner);
+    return object_marks_find_reservation(&s->node->locks->marks, &self, oid,
+                                         env_mono_ns(s->node->env), owner);
 }
 
 bool object_is_reserved(struct session *s, uint32_t oid)
@@ -860,59 +859,4 @@ int object_await_reservation(struct task *task, struct session *s, uint32_t oid,
     object_wait_end(s);
     object_awaits(s, 0, 0);
     return rc;
-}
-
-/* ---- schema changes that release row locks ---- */
-
-static bool allows_row_locks(const struct object_hold *hold)
-{
-    return hold->mode == KV_ROW_SHARE || hold->mode == KV_ROW_EXCLUSIVE;
-}
-
-/* Returns whether `hold` lets the transaction lock rows of a table that others can use. */
-static bool may_have_locked_rows(struct session *s, const struct object_hold *hold)
-{
-    if (!allows_row_locks(hold))
-        return false;
-
-    const struct cat_object *table = catalog_find(s->view.catalog, hold->oid);
-    bool is_shared = table && table->relation && !session_catalog_find(s, hold->oid);
-    return is_shared && !(object_modes_held(s->txn.locks, hold->oid) & 1u << KV_ACCESS_EXCLUSIVE);
-}
-
-int object_announce_commit(struct task *task, struct session *s, struct err *err)
-{
-    struct object_locks *locks = s->txn.locks;
-    struct buf msg = {0};
-    for (uint32_t i = 0; locks && i < locks->n; i++) {
-        if (!may_have_locked_rows(s, &locks->held[i]))
-            continue;
-
-        locks->id = kv_txn_id_of(session_kv(s));
-        put_mark(&msg, &locks->id, locks->held[i].oid, OBJECT_COMMITTING);
-        object_marks_put(&s->node->locks->marks, &locks->id, locks->held[i].oid, OBJECT_COMMITTING,
-                         TASK_FOREVER, env_mono_ns(s->node->env));
-    }
-
-    int rc = msg.len ? catalog_lease_tell_all(task, s->node, METHOD_MARK, &msg, err) : 0;
-    buf_done(&msg);
-    return rc;
-}
-
-bool object_has_announced_commit(const struct session *s)
-{
-    const struct object_locks *locks = s->txn.locks;
-    struct object_marks *marks = &s->node->locks->marks;
-    if (!locks || !object_marks_any(marks) || !s->txn.kv || !kv_txn_has_waited(s->txn.kv))
-        return false;
-
-    mono_ns now = env_mono_ns(s->node->env);
-    struct kv_txn_id owner;
-    for (uint32_t i = 0; i < locks->n; i++) {
-        const struct object_hold *hold = &locks->held[i];
-        if (allows_row_locks(hold) &&
-            object_marks_find_owner(marks, &locks->id, hold->oid, OBJECT_COMMITTING, now, &owner))
-            return true;
-    }
-    return false;
 }

@@ -88,13 +88,6 @@ bool object_is_reserved(struct session *s, uint32_t oid);
 int object_await_reservation(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
                              struct err *err) MUST_CHECK;
 
-/* Precedes the commit of a schema change, which releases its row locks before the nodes learn of
- * the change. Marks the tables of those rows on all nodes (schema-changes.md, S37). */
-int object_announce_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-/* Returns whether this transaction has waited for a lock, and may have locked rows of a table that
- * another one has so marked. The node's catalog may then be older than those rows. */
-bool object_has_announced_commit(const struct session *s);
-
 /* Returns PostgreSQL's name for a lock mode, such as "AccessExclusiveLock". */
 const char *object_mode_name(uint8_t mode);
 

@@ -122,7 +122,7 @@ uint32_t object_marks_before(struct object_marks *m, const struct object_mark *m
         own->m.granted = false;
     uint64_t place = own ? own->place : mark->number;
     for (struct mark *at = intmap_get(&m->by_oid, mark->oid); at && n < max; at = at->next)
-        if (at->place < place && at->m.until > now && at->m.mode != OBJECT_COMMITTING &&
+        if (at->place < place && at->m.until > now &&
             kv_table_locks_conflict(at->m.mode, mark->mode) &&
             !object_txn_same(&at->m.owner, &mark->owner))
             out[n++] = at->m;
@@ -242,12 +242,13 @@ bool object_marks_find_conflict(struct object_marks *m, const struct kv_txn_id *
     return found;
 }
 
-bool object_marks_find_owner(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
-                             uint8_t mode, mono_ns now, struct kv_txn_id *owner)
+bool object_marks_find_reservation(struct object_marks *m, const struct kv_txn_id *self,
+                                   uint32_t oid, mono_ns now, struct kv_txn_id *owner)
 {
     lock_take(&m->lock);
     const struct mark *at = intmap_get(&m->by_oid, oid);
-    while (at && (at->m.mode != mode || at->m.until <= now || object_txn_same(&at->m.owner, self)))
+    while (at && (at->m.mode != OBJECT_RESERVED || at->m.until <= now ||
+                  object_txn_same(&at->m.owner, self)))
         at = at->next;
     if (at)
         *owner = at->m.owner;

@@ -27,9 +27,6 @@
 
 /* A mark in this mode conflicts with no lock. It is the reservation of object_announce. */
 enum { OBJECT_RESERVED = 0 };
-/* A mark in this mode says that its owner is committing a schema change, and may have locked rows
- * of the table. No request waits for it. */
-enum { OBJECT_COMMITTING = KV_ACCESS_SHARE };
 
 struct object_mark {
     struct kv_txn_id owner;
@@ -114,10 +111,9 @@ void object_marks_drop_old(struct object_marks *m, mono_ns now);
  * `self`. If several requests conflict, a granted one is preferred. */
 bool object_marks_find_conflict(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
                                 uint8_t mode, uint32_t held, mono_ns now, struct object_mark *met);
-/* Returns true and sets *owner if a transaction other than `self` has a mark in exactly `mode` on
- * the object. */
-bool object_marks_find_owner(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
-                             uint8_t mode, mono_ns now, struct kv_txn_id *owner);
+/* Returns true and sets *owner if a transaction other than `self` has reserved the object. */
+bool object_marks_find_reservation(struct object_marks *m, const struct kv_txn_id *self,
+                                   uint32_t oid, mono_ns now, struct kv_txn_id *owner);
 /* Copies into the arena the lock requests of the transactions that run on node `gateway`, and
  * returns their count. */
 uint32_t object_marks_of(struct object_marks *m, node_id gateway, struct arena *arena,

@@ -59,8 +59,6 @@ struct session_above {
     /* Adapts the session's temporary objects to changes in the shared objects that they use (see
      * schema/common/ddl_temp.h). */
     int (*follow_shared)(struct task *task, struct session *s, struct err *err);
-    /* Returns whether the node's catalog may lack a committed change (see lock/object_lock.h). */
-    bool (*has_announced_commit)(const struct session *s);
     /* Appends the value of a SET statement to `out` as a single string. */
     int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,
                         struct buf *out, struct err *err);

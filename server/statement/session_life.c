@@ -12,7 +12,6 @@
 #include "server/check/check.h"
 #include "server/foreign/foreign_wrapper.h"
 #include "server/large_object/large_object.h"
-#include "server/lock/object_lock.h"
 #include "server/monitor/counters.h"
 #include "server/monitor/history/deadlock_report.h"
 #include "server/notify/notify.h"
@@ -199,7 +198,6 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .extension_call = ddl_extension_call,
                                            .statistics_call = statistics_restore_call,
                                            .follow_shared = ddl_temp_follow,
-                                           .has_announced_commit = object_has_announced_commit,
                                            .admit_libraries = index_admission_for_plan,
                                            .setting_text = utility_setting_text,
                                            .run_internal = internal_session_run_with_timeout,

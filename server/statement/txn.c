@@ -109,14 +109,6 @@ static int fire_deferred(struct task *task, struct session *s, struct err *err)
     return deferred_events_first(s) ? retry_point_run(task, s, try_fire_deferred, s, err) : 0;
 }
 
-/* Ensures that the next holder of one of the transaction's locks will find its schema changes. */
-static int prepare_schema_commit(struct task *task, struct session *s, struct err *err)
-{
-    if (advisory_outlast_commit(task, s, err))
-        return err->code;
-    return object_announce_commit(task, s, err);
-}
-
 /* Does all that precedes the commit in storage. After a failure, the caller must abort. */
 static int prepare_commit(struct task *task, struct session *s, struct err *err)
 {
@@ -131,8 +123,8 @@ static int prepare_commit(struct task *task, struct session *s, struct err *err)
         rc = ddl_temp_commit(task, s, err);
     if (!rc)
         rc = sequence_settle(task, s, err);
-    if (!rc && ddl_has_shared_changes(s))
-        rc = prepare_schema_commit(task, s, err);
+    if (!rc && t->advisory && ddl_has_shared_changes(s))
+        rc = advisory_outlast_commit(task, s, err);
     if (!rc && s->advisory_lease)
         rc = advisory_lease_check(task, s, err);
     if (!rc && s->forward)

@@ -128,31 +128,11 @@ static void test_owners(void **state)
     object_marks_done(&m);
 }
 
-/* The mark of a commit may outlive its transaction, and must not make a NOWAIT request fail. */
-static void test_commit_blocks_no_request(void **state)
-{
-    struct object_marks m;
-    struct object_mark mark = {.owner = b, .oid = TABLE, .mode = KV_ACCESS_EXCLUSIVE}, before[4];
-    struct kv_txn_id owner;
-    object_marks_init(&m, 0);
-    object_marks_put(&m, &a, TABLE, OBJECT_COMMITTING, LIFE, 0);
-    mark.number = object_marks_put(&m, &b, TABLE, mark.mode, LIFE, 0);
-    assert_int_equal(object_marks_before(&m, &mark, 1, before, 4), 0);
-
-    assert_true(object_marks_find_owner(&m, &c, TABLE, OBJECT_COMMITTING, 1, &owner));
-    assert_true(object_txn_same(&owner, &a));
-    assert_false(object_marks_find_owner(&m, &a, TABLE, OBJECT_COMMITTING, 1, &owner));
-    assert_false(object_marks_find_owner(&m, &c, TABLE, OBJECT_COMMITTING, LIFE, &owner));
-    object_marks_done(&m);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_modes),
                                        cmocka_unit_test(test_keeps_out),
                                        cmocka_unit_test(test_goes_by_itself),
-                                       cmocka_unit_test(test_turns),
-                                       cmocka_unit_test(test_commit_blocks_no_request),
-                                       cmocka_unit_test(test_owners)};
+                                       cmocka_unit_test(test_turns), cmocka_unit_test(test_owners)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
