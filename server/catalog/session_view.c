@@ -166,6 +166,8 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     int rc = catalog_lease_hold_for(task, s, err);
     if (!rc)
         rc = advisory_lease_check(task, s, err);
+    if (!rc && (t->locks || s->view_state.awaited_commit))
+        rc = s->above->await_schema_commit(task, s, err);
     if (rc)
         return rc;
     uint64_t number = session_catalog_number(s);

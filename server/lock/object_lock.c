@@ -30,6 +30,7 @@
 #include "server/catalog/session_catalog.h"
 #include "server/lock/object_mark.h"
 #include "server/lock/object_users.h"
+#include "server/lock/schema_commit.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_table_lock.h"
 #include "storage/tablet/node_fan_out.h"
@@ -807,6 +808,7 @@ void object_unlock_all(struct task *task, struct session *s)
 {
     if (s->txn.locks && s->txn.locks->id.number)
         forget(task, s, 0, 0);
+    schema_commit_note_tables(s);
     s->view_state.stamp += object_locks_kept(s->txn.locks) != NULL; /* Plans must omit them now. */
     s->txn.locks = NULL;
 }
@@ -858,5 +860,21 @@ int object_await_reservation(struct task *task, struct session *s, uint32_t oid,
         rc = object_wait_more(task, s, &wait, &owner, 1, err);
     object_wait_end(s);
     object_awaits(s, 0, 0);
+    return rc;
+}
+
+int object_mark_commit(struct task *task, struct session *s, const uint32_t *oids, uint32_t count,
+                       struct err *err)
+{
+    struct kv_txn_id owner = object_locks_need(s)->id = kv_txn_id_of(session_kv(s));
+    struct buf msg = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        put_mark(&msg, &owner, oids[i], OBJECT_COMMITTING);
+        object_marks_put(&s->node->locks->marks, &owner, oids[i], OBJECT_COMMITTING, TASK_FOREVER,
+                         env_mono_ns(s->node->env));
+    }
+
+    int rc = catalog_lease_tell_all(task, s->node, METHOD_MARK, &msg, err);
+    buf_done(&msg);
     return rc;
 }

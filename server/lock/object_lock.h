@@ -107,7 +107,11 @@ struct object_node {
     struct object_marks marks;
     /* Until this time, messages sent before the node's last restart may still be in flight. */
     mono_ns ready;
+    _Atomic bool is_reading_catalog; /* A session reads it for all that await a schema commit. */
 };
+/* Sets marks in the mode OBJECT_COMMITTING on all nodes, in the order of `oids`. */
+int object_mark_commit(struct task *task, struct session *s, const uint32_t *oids, uint32_t count,
+                       struct err *err) MUST_CHECK;
 struct object_locks *object_locks_need(struct session *s);
 struct object_hold *object_remember(struct session *s, uint32_t oid, uint8_t mode);
 /* Returns the modes held on the object as a bit set, with bit m for mode m. */

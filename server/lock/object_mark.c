@@ -122,7 +122,7 @@ uint32_t object_marks_before(struct object_marks *m, const struct object_mark *m
         own->m.granted = false;
     uint64_t place = own ? own->place : mark->number;
     for (struct mark *at = intmap_get(&m->by_oid, mark->oid); at && n < max; at = at->next)
-        if (at->place < place && at->m.until > now &&
+        if (at->place < place && at->m.until > now && at->m.mode != OBJECT_COMMITTING &&
             kv_table_locks_conflict(at->m.mode, mark->mode) &&
             !object_txn_same(&at->m.owner, &mark->owner))
             out[n++] = at->m;
@@ -254,6 +254,19 @@ bool object_marks_find_reservation(struct object_marks *m, const struct kv_txn_i
         *owner = at->m.owner;
     lock_give(&m->lock);
     return at != NULL;
+}
+
+uint64_t object_marks_last_commit(struct object_marks *m, uint32_t oid, uint64_t limit, mono_ns now)
+{
+    uint64_t last = 0;
+    lock_take(&m->lock);
+    for (const struct mark *at = intmap_get(&m->by_oid, oid); at; at = at->next) {
+        bool is_commit = at->m.mode == OBJECT_COMMITTING && at->m.until > now;
+        if (is_commit && at->m.number <= limit && at->m.number > last)
+            last = at->m.number;
+    }
+    lock_give(&m->lock);
+    return last;
 }
 
 uint32_t object_marks_of(struct object_marks *m, node_id gateway, struct arena *arena,

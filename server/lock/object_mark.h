@@ -27,6 +27,9 @@
 
 /* A mark in this mode conflicts with no lock. It is the reservation of object_announce. */
 enum { OBJECT_RESERVED = 0 };
+/* A mark in this mode says that its owner is committing a schema change, and may have written or
+ * locked rows of the table or database. No lock request waits for it. */
+enum { OBJECT_COMMITTING = KV_ACCESS_SHARE };
 
 struct object_mark {
     struct kv_txn_id owner;
@@ -114,6 +117,10 @@ bool object_marks_find_conflict(struct object_marks *m, const struct kv_txn_id *
 /* Returns true and sets *owner if a transaction other than `self` has reserved the object. */
 bool object_marks_find_reservation(struct object_marks *m, const struct kv_txn_id *self,
                                    uint32_t oid, mono_ns now, struct kv_txn_id *owner);
+/* Returns the highest serial number up to `limit` among the object's marks in the mode
+ * OBJECT_COMMITTING, or 0 if there is none. */
+uint64_t object_marks_last_commit(struct object_marks *m, uint32_t oid, uint64_t limit,
+                                  mono_ns now);
 /* Copies into the arena the lock requests of the transactions that run on node `gateway`, and
  * returns their count. */
 uint32_t object_marks_of(struct object_marks *m, node_id gateway, struct arena *arena,

@@ -59,6 +59,8 @@ struct session_above {
     /* Adapts the session's temporary objects to changes in the shared objects that they use (see
      * schema/common/ddl_temp.h). */
     int (*follow_shared)(struct task *task, struct session *s, struct err *err);
+    /* Waits for the schema changes of commits that the session has met (lock/schema_commit.h). */
+    int (*await_schema_commit)(struct task *task, struct session *s, struct err *err);
     /* Appends the value of a SET statement to `out` as a single string. */
     int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,
                         struct buf *out, struct err *err);

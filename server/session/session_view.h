@@ -18,6 +18,7 @@ struct session_view_state {
     struct catalog_seen *seen;
     bool accepts_old_catalog;  /* See catalog_lease_hold_for. */
     uint32_t old_catalog_uses; /* Counts how often that has made a difference. */
+    uint64_t awaited_commit;   /* The number of a mark (lock/schema_commit.h), or 0. */
     uint32_t search_path[32];
     struct long_path *long_path; /* Room for a path that exceeds search_path. */
 };

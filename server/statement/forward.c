@@ -10,6 +10,7 @@
 #include "server/backup/backup.h"
 #include "server/foreign/foreign_wrapper.h"
 #include "server/lock/object_lock.h"
+#include "server/lock/schema_commit.h"
 #include "server/session/audit.h"
 #include "server/statement/forward_int.h"
 #include "server/statement/statement.h"
@@ -131,6 +132,7 @@ static bool run_at_leader(struct task *task, struct session *s, const struct for
     if (!forward_is_final(answer.done.status))
         return false;
 
+    schema_commit_note_database(s);
     count_requests(s, &answer.usage);
     metric_add(s->core->metrics, METRIC_sql_statements_forwarded, 1);
     metric_add(s->core->metrics, METRIC_sql_handoffs, target->is_distant);

@@ -12,6 +12,7 @@
 #include "server/check/check.h"
 #include "server/foreign/foreign_wrapper.h"
 #include "server/large_object/large_object.h"
+#include "server/lock/schema_commit.h"
 #include "server/monitor/counters.h"
 #include "server/monitor/history/deadlock_report.h"
 #include "server/notify/notify.h"
@@ -198,6 +199,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .extension_call = ddl_extension_call,
                                            .statistics_call = statistics_restore_call,
                                            .follow_shared = ddl_temp_follow,
+                                           .await_schema_commit = schema_commit_await,
                                            .admit_libraries = index_admission_for_plan,
                                            .setting_text = utility_setting_text,
                                            .run_internal = internal_session_run_with_timeout,

@@ -11,6 +11,7 @@
 #include "server/builtin/host.h"
 #include "server/job/job.h"
 #include "server/lock/object_lock.h"
+#include "server/lock/schema_commit.h"
 #include "server/monitor/counters.h"
 #include "server/monitor/history/schema_event.h"
 #include "server/monitor/stat_snapshot.h"
@@ -123,7 +124,8 @@ static int prepare_commit(struct task *task, struct session *s, struct err *err)
         rc = ddl_temp_commit(task, s, err);
     if (!rc)
         rc = sequence_settle(task, s, err);
-    if (!rc && t->advisory && ddl_has_shared_changes(s))
+    bool changes_schema = !rc && ddl_has_shared_changes(s);
+    if (changes_schema && t->advisory)
         rc = advisory_outlast_commit(task, s, err);
     if (!rc && s->advisory_lease)
         rc = advisory_lease_check(task, s, err);
@@ -133,6 +135,8 @@ static int prepare_commit(struct task *task, struct session *s, struct err *err)
         rc = object_locks_check(task, s, err);
     if (!rc)
         rc = end_writes(task, s, false, err);
+    if (!rc && changes_schema)
+        rc = schema_commit_announce(task, s, err);
     /* A write must not wait for a row lock while its transaction holds up other notifications. */
     if (!rc && t->notify && kv_has_postponed_writes(t->kv))
         rc = kv_flush_writes(task, t->kv, err);

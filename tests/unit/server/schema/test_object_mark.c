@@ -128,11 +128,32 @@ static void test_owners(void **state)
     object_marks_done(&m);
 }
 
+/* The mark of a commit may outlive its transaction, and must not make a NOWAIT request fail. */
+static void test_commit_blocks_no_request(void **state)
+{
+    struct object_marks m;
+    struct object_mark mark = {.owner = b, .oid = TABLE, .mode = KV_ACCESS_EXCLUSIVE}, before[4];
+    object_marks_init(&m, 0);
+    object_marks_put(&m, &a, TABLE, OBJECT_COMMITTING, LIFE, 0);
+    mark.number = object_marks_put(&m, &b, TABLE, mark.mode, LIFE, 0);
+    assert_int_equal(object_marks_before(&m, &mark, 1, before, 4), 0);
+
+    uint64_t first = object_marks_last_commit(&m, TABLE, UINT64_MAX, 1);
+    uint64_t second = object_marks_put(&m, &c, TABLE, OBJECT_COMMITTING, LIFE, 0);
+    assert_in_range(first, 1, mark.number - 1);
+    assert_int_equal(object_marks_last_commit(&m, TABLE, UINT64_MAX, 1), second);
+    assert_int_equal(object_marks_last_commit(&m, TABLE, second - 1, 1), first);
+    assert_int_equal(object_marks_last_commit(&m, TABLE, UINT64_MAX, LIFE), 0);
+    object_marks_done(&m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_modes),
                                        cmocka_unit_test(test_keeps_out),
                                        cmocka_unit_test(test_goes_by_itself),
-                                       cmocka_unit_test(test_turns), cmocka_unit_test(test_owners)};
+                                       cmocka_unit_test(test_turns),
+                                       cmocka_unit_test(test_commit_blocks_no_request),
+                                       cmocka_unit_test(test_owners)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
