@@ -260,6 +260,18 @@ static void release_ended(struct op *op)
         release_tree(op, 0);
 }
 
+static int run_operator(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    uint16_t kind = op->plan->kind;
+    bool is_join =
+        kind == PLAN_OP_HASH_JOIN || kind == PLAN_OP_NESTED_JOIN || kind == PLAN_OP_SETOP;
+
+    op->x->join_depth += is_join;
+    int rc = op->vt->next(op, rows_max, out, err);
+    op->x->join_depth -= is_join;
+    return rc;
+}
+
 struct pull_args {
     struct op *op;
     uint32_t rows_max;
@@ -291,7 +303,7 @@ static int pull_here(void *arg)
         struct batch *b = NULL;
         int rc = op->drained && !op->lanes_tried ? parallel_try(op, err) : 0;
         if (!rc)
-            rc = op->lanes ? parallel_next(op, &b, err) : op->vt->next(op, rows_max, &b, err);
+            rc = op->lanes ? parallel_next(op, &b, err) : run_operator(op, rows_max, &b, err);
         if (rc) {
             batch_destroy(b);
             op->ended = true;

@@ -140,6 +140,9 @@ struct exec {
     bool sees_writes;        /* they or a trigger may read written rows: rows are written singly */
     bool has_impure;         /* one of them is not pure, and so may make values of any length */
     struct writers *writers; /* writers.h; NULL until they share something */
+    /* The number of running operators that choose the order in which they read their inputs. */
+    uint32_t join_depth;
+    uint64_t writer_reads; /* It counts the requests for rows of data-modifying WITH queries. */
     /* Set by writers_open: they run after the last row, and when the execution is closed. */
     int (*finish_writers)(struct exec *x, struct err *err);
     void (*close_writers)(struct exec *x);
@@ -262,6 +265,7 @@ struct spool {
     /* The rows so far (batch_store.h), or NULL. */
     struct batch_store *store;
     bool done;
+    bool writes;                /* The source is a data-modifying WITH query. */
     struct batch_list *working; /* recursion: readers see this instead */
     struct batch_queue *feed;   /* ROUTE: the only reader takes its rows from here instead */
     uint64_t inputs;            /* As in plan_with. */

@@ -31,6 +31,7 @@ struct lock_op {
     const struct plan_lock_rel **plans; /* The plan node of each element of `rels`. */
     /* The rows are sorted, come from several tablets, and their locks may have to be waited for. */
     bool keeps_order;
+    bool follows_writer;       /* Its input has read a data-modifying WITH query. */
     struct lock_batch *locked; /* The batches that have yet to be returned. */
     struct stored_rows stored;
     struct relock_step *recheck;
@@ -471,6 +472,40 @@ static int lock_next(struct lock_op *l, uint32_t rows_max, struct err *err)
                           : lock_and_recheck(l, err);
 }
 
+/* Skips the locked rows that another part of the statement has updated, as PostgreSQL does. Below a
+ * join, the plan decides whether that part runs first. The lock then counts as the earlier one,
+ * because a statement that joins the old and the new version of a row would otherwise lose it. */
+static void skip_updated_rows(struct lock_op *l)
+{
+    struct exec *x = l->op.x;
+    if (!writers_have_claims(x) || l->choice.exec || (x->join_depth && !l->follows_writer))
+        return;
+
+    for (struct lock_batch *b = l->locked; b; b = b->next) {
+        for (uint32_t r = 0; r < l->n_rels; r++) {
+            const struct plan_lock_rel *plan = l->plans[r];
+            bool is_kept[BATCH_ROWS];
+            for (uint32_t i = 0; i < b->rows->n_rows; i++)
+                is_kept[i] = b->live[i] && lock_order_has_row(plan, b->rows, i);
+            writers_claim(x, plan->table_oid, &b->rows->cols[plan->key], b->rows->n_rows, is_kept,
+                          false);
+            for (uint32_t i = 0; i < b->rows->n_rows; i++)
+                b->live[i] &= is_kept[i] || !lock_order_has_row(plan, b->rows, i);
+        }
+    }
+}
+
+static int fill_locked(struct lock_op *l, uint32_t rows_max, struct err *err)
+{
+    uint64_t writer_reads = l->op.x->writer_reads;
+    if (lock_next(l, rows_max, err))
+        return err->code;
+
+    l->follows_writer |= l->op.x->writer_reads != writer_reads;
+    skip_updated_rows(l);
+    return 0;
+}
+
 static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct lock_op *l = (struct lock_op *)op;
@@ -481,7 +516,7 @@ static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, str
     }
     if (op->x->plan->head->command != PLAN_SELECT) /* It locks beside the rows that are written. */
         kv_yield_count_rows(op->x->env.txn, 1);
-    int rc = l->locked ? 0 : lock_next(l, rows_max, err);
+    int rc = l->locked ? 0 : fill_locked(l, rows_max, err);
     if (rc || !l->locked)
         return rc;
     struct batch *rows = l->locked->rows;

@@ -251,7 +251,7 @@ int op_plan_with(struct exec *x, const struct plan_with *plan, struct op **out, 
     w->op.keeps_first = !plan->varies;
     exec_spool(x, plan->slot)->source = w->op.child[0];
     exec_spool(x, plan->slot)->inputs = plan->inputs;
-    w->writes = plan->writes;
+    w->writes = exec_spool(x, plan->slot)->writes = plan->writes;
     w->op.pure = w->op.child[1]->pure && !plan->writes;
     return 0;
 }
@@ -350,6 +350,7 @@ static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct
         return 0;
     }
     const struct exec_env *env = &op->x->env;
+    op->x->writer_reads += s->writes;
     while (c->row == batch_store_rows(s->store)) {
         if (s->done || !s->source)
             return 0;

@@ -115,6 +115,11 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
     }
 }
 
+bool writers_have_claims(const struct exec *x)
+{
+    return x->writers && x->writers->tables;
+}
+
 bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,
                           uint64_t hash)
 {

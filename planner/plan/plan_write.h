@@ -270,6 +270,7 @@ struct plan_lock_rel {
     uint16_t ctid_suffix;
     bool has_locked_input; /* See plan_modify.has_locked_input. */
     uint32_t target_oid;   /* The table if it is locked to be written, or 0 for a locking clause. */
+    uint32_t table_oid;    /* The table or partition that stores the rows. */
 };
 struct plan_lock_rows {
     struct plan_op op;

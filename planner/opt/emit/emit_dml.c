@@ -910,6 +910,7 @@ static void emit_lock_table(struct lock_rels *l, const struct rel *rel, uint32_t
     }
     x.has_locked_input = l->has_locked_input;
     x.target_oid = l->is_target ? rel->object->oid : 0;
+    x.table_oid = partition ? partition : rel->object->oid;
     x.ctid_suffix = l->ctid_suffix ? (uint16_t)node_find(l->child, l->ctid_suffix) : 0;
     x.columns = plan_put_list(&p->pb, columns, n);
     x.column_ids = plan_put_list(&p->pb, ids, n);
