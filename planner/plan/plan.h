@@ -95,6 +95,7 @@ enum plan_flags {
     PLAN_PLAIN_INSERT = 128,
     PLAN_AVOIDS_LOCK_WAITS = 256, /* It has SKIP LOCKED or NOWAIT. */
     PLAN_CURRENT_OF = 512,        /* It has WHERE CURRENT OF. */
+    PLAN_READS_SETTINGS = 1024,   /* An expression may depend on the session's settings. */
     /* This is multiplied by the library_set of the functions that fragments call. */
     PLAN_FIRST_LIBRARY = 1 << 16,
 };
@@ -192,9 +193,9 @@ enum plan_op_kind {
 /* What an operator does to a row: with its kind and its rows, all that planner/cost needs to say
  * what it costs. */
 enum plan_work_flags {
-    PLAN_WORK_REMOTE = 1, /* rows may lie on other nodes */
-    PLAN_WORK_TOP_N = 2,  /* a sort that keeps only what its limit lets out */
-    PLAN_WORK_UNIQUE = 4, /* a join whose left rows have one partner at most */
+    PLAN_WORK_REMOTE = 1,  /* rows may lie on other nodes */
+    PLAN_WORK_TOP_N = 2,   /* a sort that keeps only what its limit lets out */
+    PLAN_WORK_UNIQUE = 4,  /* a join whose left rows have one partner at most */
     PLAN_WORK_INTEGER = 8, /* a hash join by one integer */
     PLAN_WORK_INDEX = 16,  /* of an index: its new entries lie among the old ones */
 };
@@ -219,12 +220,12 @@ struct plan_work {
     uint8_t text_keys, coded_keys, numeric_keys, key_bytes;
     uint8_t calls; /* aggregates or window functions */
     uint8_t distinct_calls, text_calls, numeric_calls, bare_calls; /* bare: count(*) */
-    uint8_t columns; /* read from storage; of other operators: put into an output row */
-    uint8_t texts;   /* those of them whose values have a length */
-    uint8_t carried; /* joins: values of the left side copied a pair; a long one is several */
-    uint8_t tests;   /* tests pushed to storage */
-    uint8_t flags;   /* enum plan_work_flags */
-    uint8_t stored;  /* bytes of a row in a file */
+    uint8_t columns;  /* read from storage; of other operators: put into an output row */
+    uint8_t texts;    /* those of them whose values have a length */
+    uint8_t carried;  /* joins: values of the left side copied a pair; a long one is several */
+    uint8_t tests;    /* tests pushed to storage */
+    uint8_t flags;    /* enum plan_work_flags */
+    uint8_t stored;   /* bytes of a row in a file */
     uint8_t compared; /* texts that those tests compare in 100 rows: a block has each once */
 };
 

@@ -246,17 +246,23 @@ const char *make_cursor_name(struct frame *f)
     return name;
 }
 
-/* Returns whether computing a row of the query has an effect, such as a lock. A query that cannot
- * be planned reports its error when it runs. */
-static bool has_effects(struct frame *f, struct prepared *pr)
+/* Why it matters when the rows of a loop's query are computed. */
+enum row_timing { TIMING_FREE, TIMING_SETTINGS, TIMING_EFFECTS };
+
+/* Finds out whether computing a row of the query has an effect, such as a lock, or else reads a
+ * setting. A query that cannot be planned reports its error when it runs. */
+static enum row_timing find_row_timing(struct frame *f, struct prepared *pr)
 {
     struct cached_plan *plan;
     struct err later;
     if (frame_sync(f, &later) || plan_get(f->task, f->s, pr, &plan, &later))
-        return true;
-    bool has_any = (plan->flags & PLAN_VOLATILE) || !(plan->flags & PLAN_READ_ONLY);
+        return TIMING_EFFECTS;
+    uint32_t flags = plan->flags;
     cached_plan_unref(plan);
-    return has_any;
+
+    if ((flags & PLAN_VOLATILE) || !(flags & PLAN_READ_ONLY))
+        return TIMING_EFFECTS;
+    return flags & PLAN_READS_SETTINGS ? TIMING_SETTINGS : TIMING_FREE;
 }
 
 /* Computes the next `count` rows of a loop's query, and only then runs the loop's body for them. */
@@ -281,10 +287,10 @@ static int run_step(struct delivery *d, uint64_t count, bool *is_done, struct er
     return rc;
 }
 
-/* Runs a FOR loop over a query with effects, which must be no further ahead of the loop's body than
- * in PostgreSQL. If the body commits, the remaining rows are stored as for a cursor WITH HOLD. */
+/* Runs a FOR loop over a query that must be no further ahead of the loop's body than in PostgreSQL.
+ * If the body commits, the remaining rows are stored as for a cursor WITH HOLD. */
 static int run_in_steps(struct frame *f, struct prepared *pr, const struct datum *values,
-                        struct sink *sink, struct err *err)
+                        enum row_timing timing, struct sink *sink, struct err *err)
 {
     enum { FIRST_ROWS = 10, NEXT_ROWS = 50 };
     struct portal *p;
@@ -294,7 +300,8 @@ static int run_in_steps(struct frame *f, struct prepared *pr, const struct datum
     else if (portal_create(f->task, f->s, make_cursor_name(f), &p, err))
         return err->code;
     p->pinned = p->hold = sink->may_commit;
-    p->snapshot.must_be_final = true;
+    p->is_loop = true;
+    p->snapshot.must_be_final = timing == TIMING_EFFECTS || sink->may_commit;
     make_portal(f, p, pr, values);
     begin_delivery(&d, f, p, sink);
     f->running = pr->whole;
@@ -316,8 +323,10 @@ static int run_planned(struct frame *f, struct prepared *pr, const struct datum 
     }
 
     bool selects = ast_is(select_stmt, pr->node) && !bind_writes_in_with(pr->node);
-    if (sink->is_loop && selects && has_effects(f, pr))
-        return run_in_steps(f, pr, values, sink, err);
+    enum row_timing timing = sink->is_loop && selects ? find_row_timing(f, pr) : TIMING_FREE;
+    if (timing != TIMING_FREE)
+        return run_in_steps(f, pr, values, timing, sink, err);
+
     struct portal *p;
     struct delivery d;
     portal_create_internal(f->s, NULL, &p);

@@ -686,10 +686,9 @@ static bool is_worth_a_memo(struct planner *p, const struct pnode *n)
     const struct pnode *inner = n->child[1];
     bool is_expensive = inner->cost >= (double)OPTIMIZATION(lateral_memo_cost_us) &&
                         inner->cost >= inner->rows * kept_row_us;
-    return OPTIMIZATION_CHOOSES(lateral_memo,
-                                is_expensive ||
-                                    (rows >= ROWS_LEAST && inner->cost >= INNER_LEAST_US &&
-                                     exprs_distinct(p, from, n->n_params, rows) < rows / 2));
+    return OPTIMIZATION_CHOOSES(
+        lateral_memo, is_expensive || (rows >= ROWS_LEAST && inner->cost >= INNER_LEAST_US &&
+                                       exprs_distinct(p, from, n->n_params, rows) < rows / 2));
 }
 
 static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
@@ -960,6 +959,7 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
     h.flags = (p->writes || dml ? 0 : PLAN_READ_ONLY) | (p->libraries * PLAN_FIRST_LIBRARY) |
               (!dml || q->n_returning ? PLAN_RETURNS_ROWS : 0) |
               (p->is_volatile ? PLAN_VOLATILE : 0) | (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) |
+              (p->reads_settings ? PLAN_READS_SETTINGS : 0) |
               (p->b->avoids_lock_waits ? PLAN_AVOIDS_LOCK_WAITS : 0) |
               (p->b->has_current_of ? PLAN_CURRENT_OF : 0) | p->b->first_lock * PLAN_FIRST_LOCK;
     if (q->updates_settings) {

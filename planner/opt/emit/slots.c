@@ -453,6 +453,8 @@ int emit_program(struct planner *p, const struct pnode *left, const struct pnode
         uint32_t traits = expr_traits(mapped[i]);
         if (traits & EXPR_HAS_VOLATILE)
             p->is_volatile = true;
+        if (traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING))
+            p->reads_settings = true;
         if (traits & EXPR_HAS_HOST && !p->uses_session)
             expr_walk(mapped[i], find_session_call, &p->uses_session);
         if (p->draft)

@@ -77,8 +77,8 @@ struct pnode {
     /* CATALOG_SCAN: the value of each enum system_key, or NULL. NULL: all rows are generated. */
     struct expr **catalog_keys;
     const struct foreign_query *remote; /* FOREIGN_SCAN: see foreign_tree.h. It may be NULL. */
-    uint32_t entries_max; /* EITHER */
-    float trial_share;    /* EITHER: as in plan_either. */
+    uint32_t entries_max;               /* EITHER */
+    float trial_share;                  /* EITHER: as in plan_either. */
 
     /* PROJECT: outs. VALUES: rows. FUNCTION_SCAN: rel. */
     struct expr **rows_exprs;
@@ -147,10 +147,10 @@ struct known {
     struct bound_index *indexes;    /* those that were needed so far (index_trees) */
     /* The expressions with statistics, or NULL until they are needed (estimate_expression.c). */
     struct known_expressions *expressions;
-    struct column_use *uses;        /* by column; NULL: all are read to the end */
-    struct known_storage *storages; /* those that were priced so far */
+    struct column_use *uses;                /* by column; NULL: all are read to the end */
+    struct known_storage *storages;         /* those that were priced so far */
     const struct planned_subquery *planned; /* The last plan of a subquery (join_int.h), or NULL. */
-    struct expr **terms; /* The conditions of a table that has been planned. */
+    struct expr **terms;                    /* The conditions of a table that has been planned. */
     uint32_t n_terms;
     double rows_kept;  /* The rows that pass them. */
     double referenced; /* The fraction of its key range that a join can reach, or 0 for all. */
@@ -201,7 +201,7 @@ struct planner {
     bool *are_only_checked; /* Whether only the checks of foreign keys use each of `schemas`. */
     uint32_t n_schemas, cap_schemas;
     struct value_needs *value_needs; /* What the writers need of their tables' long values. */
-    bool writes, is_volatile, in_fragment;
+    bool writes, is_volatile, reads_settings, in_fragment;
     bool uses_session; /* The plan has something that rules out PLAN_PLAIN_INSERT. */
     uint32_t pipeline;
     uint64_t inputs_read; /* The inputs of the subplan that is being written (plan_subplan.h). */

@@ -792,6 +792,12 @@ static bool is_repeatable_query(const struct session *s, const struct portal *p)
            retry_point_admits(s->retry_point, s, KV_RETRY_STATEMENT, NULL);
 }
 
+/* Returns whether the portal can be asked for further rows after other statements have run. */
+static bool can_be_resumed(const struct portal *p)
+{
+    return p->name || p->is_loop;
+}
+
 /* Continues a statement that has produced its first rows but may still need a read restart. It
  * delivers nothing until it has finished reading (transactions.md, R17). A query that has too many
  * rows for that runs again with a final snapshot. So does one that fails, because its receiver may
@@ -800,8 +806,7 @@ static int run_withholding(struct task *task, struct session *s, struct portal *
                            struct row_target *target, struct batch *take_first, struct err *err)
 {
     bool is_query = p->plan->flags & PLAN_READ_ONLY;
-    /* Only a portal with a name can be asked for further rows later. */
-    uint64_t wanted = target->rows_max && !p->name ? target->rows_max : UINT64_MAX;
+    uint64_t wanted = target->rows_max && !can_be_resumed(p) ? target->rows_max : UINT64_MAX;
     int rc = store_batch(task, p, take_first, err);
     batch_destroy(take_first);
     while (!rc && p->exec && p->stored_rows < wanted) {
@@ -842,8 +847,7 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
         return run_stored(task, s, p, target, err);
     if (p->exec && target->rows_max)
         exec_prefer_first_rows(p->exec);
-    /* Only a portal with a name survives the statement that changes a setting. */
-    bool may_see_changes = p->exec && target->rows_max && !p->position && p->name && *p->name;
+    bool may_see_changes = p->exec && target->rows_max && !p->position && can_be_resumed(p);
     bool follows_settings = may_see_changes && exec_follow_settings(p->exec);
     while (p->exec) {
         uint64_t want = target->rows_max ? target->rows_max - target->rows : BATCH_ROWS;
