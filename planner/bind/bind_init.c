@@ -30,8 +30,9 @@ void bind_init(struct binder *b, const struct planner_options *options, struct a
                          .bind_expr = bind_expr,
                          .bind_call = bind_call,
                          .check_domain = bind_domain_constraints};
-    struct locale_rules rules = database_locale_of(b->view).rules;
-    b->collates = b->has_locale = rules.order || rules.letters;
+    struct database_locale locale = database_locale_of(b->view);
+    b->collates = b->has_locale = locale.rules.order || locale.rules.letters;
+    b->has_weak_c = b->has_locale || locale.c_letters;
     if (options->variables)
         bind_enter_body(b);
     b->n_params = b->cap_params = options->n_param_types;

@@ -49,15 +49,16 @@ struct binder {
     /* Binds what writes within the statement's WITH (bind_statement); NULL: nothing may. */
     int (*bind_writer)(struct binder *b, struct scope *parent, const struct ast_node *stmt,
                        struct query **out, struct err *err);
-    struct rule_context *rules;           /* rule_context.h; NULL: no rule is being applied */
-    uint8_t first_lock;                   /* 1 + ast_lock_strength of FOR UPDATE's first kin */
-    bool collates;                        /* it has met a collation (collate.h) */
-    bool avoids_lock_waits;               /* PLAN_AVOIDS_LOCK_WAITS */
-    bool calls_stable;                    /* PLAN_CALLS_STABLE */
-    bool sets_generated; /* The statement sets a generated column to DEFAULT. */
-    bool shows_snapshot;                  /* The statement calls pg_current_snapshot. */
-    bool has_locale;                      /* The database has rules for order or case. */
-    bool infers_index;                    /* The target of ON CONFLICT is being bound. */
+    struct rule_context *rules; /* rule_context.h; NULL: no rule is being applied */
+    uint8_t first_lock;         /* 1 + ast_lock_strength of FOR UPDATE's first kin */
+    bool collates;              /* it has met a collation (collate.h) */
+    bool avoids_lock_waits;     /* PLAN_AVOIDS_LOCK_WAITS */
+    bool calls_stable;          /* PLAN_CALLS_STABLE */
+    bool sets_generated;        /* The statement sets a generated column to DEFAULT. */
+    bool shows_snapshot;        /* The statement calls pg_current_snapshot. */
+    bool has_weak_c;   /* The collation "C" of a name differs from the database's (COLLATE_WEAK). */
+    bool has_locale;   /* The database has rules for order or case. */
+    bool infers_index; /* The target of ON CONFLICT is being bound. */
     struct rel *inserted;                 /* binding RETURNING of an INSERT: its target */
     const struct cat_object *bound_table; /* numbered columns belong to it */
     uint32_t bound_rel;

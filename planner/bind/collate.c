@@ -166,6 +166,7 @@ int collate_expr(struct binder *b, struct expr *e, struct err *err)
     if (!b->collates) {
         uint32_t declared = declared_collation(b, e);
         b->collates = (declared && declared != collate_of_type(e->type)) ||
+                      (b->has_weak_c && collate_of_type(e->type) == COLLATION_C) ||
                       (type_is_user(e->type) && collate_row_has_order(b, e)) ||
                       (type_is_user(e->type) && collate_row_is_nondeterministic(b, e)) ||
                       (e->op == EXPR_FUNC && e->func == FN_PG_COLLATION_FOR);

@@ -26,7 +26,7 @@ enum collate_derivation {
     COLLATE_UNSEEN,
     /* The type is not collatable, or the expression has the type's default collation. */
     COLLATE_NONE,
-    /* The collation "C" that a name brings into a database with a locale. It yields to any other
+    /* The collation "C" that a name brings along (binder.has_weak_c). It yields to any other
      * collation, because released versions report no such conflict. */
     COLLATE_WEAK,
     COLLATE_IMPLICIT,

@@ -21,7 +21,7 @@ void collate_set_state(struct expr *e, struct collate_state state)
 
 void collate_imply_own(const struct binder *b, struct expr *e)
 {
-    if (b->has_locale && e->derivation == COLLATE_NONE && e->collation == COLLATION_C)
+    if (b->has_weak_c && e->derivation == COLLATE_NONE && e->collation == COLLATION_C)
         e->derivation = COLLATE_WEAK;
 }
 
@@ -29,7 +29,7 @@ void collate_declare(struct binder *b, struct expr *e, uint32_t oid)
 {
     bool differs = oid && oid != collate_of_type(e->type);
     enum collate_derivation how =
-        b->has_locale && oid == COLLATION_C ? COLLATE_WEAK : COLLATE_IMPLICIT;
+        b->has_weak_c && oid == COLLATION_C ? COLLATE_WEAK : COLLATE_IMPLICIT;
     collate_set_state(e, (struct collate_state){oid, differs ? how : COLLATE_NONE});
     collate_imply_own(b, e);
     b->collates |= e->derivation > COLLATE_NONE;
@@ -130,7 +130,7 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
     for (uint32_t i = 0; b->collates && rel->kind == REL_FUNCTION && i < rel->n_args; i++)
         (void)!collate_merge(b, &args, rel->args[i], &seen_before);
     uint32_t oid = rel->columns[column->index].collation;
-    if (b->has_locale && rel->object && rel->object->oid < OID_FIRST_SYSTEM_VIEW)
+    if (b->has_weak_c && rel->object && rel->object->oid < OID_FIRST_SYSTEM_VIEW)
         oid = COLLATION_C;
     if (from && from->derivation)
         oid = from->derivation > COLLATE_NONE ? from->collation : 0;

@@ -257,8 +257,15 @@ bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *
 const char *collation_builtin_letters(const struct catalog_view *v, uint32_t oid)
 {
     struct collation c;
-    if (!oid || !collation_get(v, oid, &c) || !c.has_builtin_provider)
+    if (!oid || oid == COLLATION_DEFAULT || !collation_get(v, oid, &c))
         return NULL;
+
+    if (!c.has_builtin_provider) {
+        struct locale_rules rules;
+        bool is_ascii = !collation_is_icu(oid) && locale_name_read_builtin(c.locale, &rules) &&
+                        rules.letters && strcmp(rules.letters, COLLATOR_ASCII) == 0;
+        return is_ascii ? database_locale_of(v).c_letters : NULL;
+    }
     return strcmp(c.locale, "C") == 0         ? COLLATOR_ASCII
            : strcmp(c.locale, "C.UTF-8") == 0 ? COLLATOR_SIMPLE
                                               : COLLATOR_FULL;

@@ -28,8 +28,8 @@ struct database_attributes database_attributes_get(const struct cat_object *data
  * defaults are stored. */
 void database_attributes_set(struct cat_object *database, struct database_attributes attributes);
 
-/* The locale of a database, of which only the version and the library can change. All pointers are
- * NULL for the default locale. */
+/* The locale of a database, of which only the version and the library can change. The names and
+ * rules are NULL for the default locale. */
 struct database_locale {
     const char *collate, *ctype, *icu_locale; /* The names that pg_database shows. */
     /* The rules are stored too, so that a later version may map the names differently. */
@@ -41,6 +41,9 @@ struct database_locale {
     /* COLLATOR_ASCII if text search follows the locale C. It is NULL in other locales, and in a
      * database from before cluster version 14, whose stored vectors must keep matching. */
     const char *search;
+    /* COLLATOR_ASCII if the locale is the default one, and the collation "C" has only ASCII letters.
+     * It is NULL in a database from before cluster version 15, whose indexes must keep matching. */
+    const char *c_letters;
 };
 
 #define DATABASE_LOCALE_DEFAULT "C.UTF-8"

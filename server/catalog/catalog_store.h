@@ -58,9 +58,16 @@ int catalog_store_read(struct task *task, struct kv *kv, struct kv_txn *txn,
 struct catalog *catalog_news_apply(struct task *task, const struct catalog *known,
                                    const struct catalog_news *news);
 void catalog_news_done(struct catalog_news *news);
+
+/* What determines the first objects of a new cluster. */
+struct cluster_birth {
+    bool is_secure; /* It enforces privileges from its first statement on. */
+    uint32_t cluster_version;
+};
+
 /* Creates the fixed storages and the first objects where they are missing. Any number of nodes may
- * try at once. A cluster that is born secure enforces privileges from its first statement on. */
-int catalog_store_bootstrap(struct task *task, struct kv *kv, bool is_secure,
+ * try at once. */
+int catalog_store_bootstrap(struct task *task, struct kv *kv, struct cluster_birth birth,
                             struct err *err) MUST_CHECK;
 
 #endif

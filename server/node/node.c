@@ -335,8 +335,8 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
         node->stamp_watch = stamp_watch_create(&node->sql);
     }
     if (node->config.local)
-        node->backups = backup_scheduler_create(
-            &node->sql, *node->local_path ? node->local_path : node->config.sql);
+        node->backups = backup_scheduler_create(&node->sql, *node->local_path ? node->local_path
+                                                                              : node->config.sql);
     struct address a;
     if (!rc)
         rc = split_address(node->config.rpc, &a, err);
@@ -449,8 +449,9 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
     bool told = false;
     for (;;) {
         int rc = wait_to_serve(task, node, err);
+        struct cluster_birth birth = {node->config.is_secure, store_level(node->sql.store)};
         if (!rc)
-            rc = catalog_store_bootstrap(task, node->sql.kv, node->config.is_secure, err);
+            rc = catalog_store_bootstrap(task, node->sql.kv, birth, err);
         if (!rc)
             rc = node_catalog_load(task, &node->sql, err);
         if (rc != ERR_SYSTEM_ERROR)

@@ -97,15 +97,15 @@ static bool is_ascii_constant(const struct expr *e)
 static const struct expr *peel_case(struct planner *p, const struct expr *term, int side)
 {
     const struct expr *e = term->args[side];
-    if (side || !p->b->has_locale || e->op != EXPR_FUNC || e->func != FN_CAIRN_COLLATED_CASE ||
+    if (side || e->op != EXPR_FUNC || e->func != FN_CAIRN_COLLATED_CASE ||
         !is_ascii_constant(e->args[1]) || e->args[2]->op != EXPR_CONST ||
         e->args[2]->value.u.i32 != COLLATOR_LOWER || strcmp(oper_info(term->oper)->name, "~~") != 0)
         return e;
     const struct bytes_view *text = &e->args[1]->value.u.bytes;
     const char *rules = arena_strndup(p->arena, (const char *)view_data(text), text->len);
-    bool agrees =
-        rules[0] == COLLATOR_ASCII[0] || rules[0] == COLLATOR_SIMPLE[0] ||
-        (is_ascii_constant(term->args[1]) && !strcasestr(rules, "tr") && !strcasestr(rules, "az"));
+    bool agrees = rules[0] == COLLATOR_ASCII[0] || rules[0] == COLLATOR_SIMPLE[0] ||
+                  (p->b->has_locale && is_ascii_constant(term->args[1]) &&
+                   !strcasestr(rules, "tr") && !strcasestr(rules, "az"));
     return agrees ? e->args[0] : e;
 }
 
