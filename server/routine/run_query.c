@@ -324,7 +324,9 @@ static int run_planned(struct frame *f, struct prepared *pr, const struct datum 
 
     bool selects = ast_is(select_stmt, pr->node) && !bind_writes_in_with(pr->node);
     enum row_timing timing = sink->is_loop && selects ? find_row_timing(f, pr) : TIMING_FREE;
-    if (timing != TIMING_FREE)
+    /* Steps of one row need no buffer, unless the query has effects or may outlive a commit. */
+    bool is_row_by_row = timing == TIMING_SETTINGS && f->may_commit && !sink->may_commit;
+    if (timing != TIMING_FREE && !is_row_by_row)
         return run_in_steps(f, pr, values, timing, sink, err);
 
     struct portal *p;
@@ -338,6 +340,7 @@ static int run_planned(struct frame *f, struct prepared *pr, const struct datum 
     p->snapshot.must_be_final =
         selects && sink->row && ast_count(ast_to(select_stmt, pr->node)->locking);
     d.target.rows_max = selects ? sink->rows_max : 0;
+    d.target.may_change_settings = is_row_by_row;
     f->running = pr->whole;
     int rc = portal_run_retrying(f->task, f->s, p, &d.target, false, err);
     rc = end_delivery(&d, pr->whole, rc, err);

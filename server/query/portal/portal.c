@@ -847,8 +847,10 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
         return run_stored(task, s, p, target, err);
     if (p->exec && target->rows_max)
         exec_prefer_first_rows(p->exec);
-    bool may_see_changes = p->exec && target->rows_max && !p->position && can_be_resumed(p);
-    bool follows_settings = may_see_changes && exec_follow_settings(p->exec);
+    bool may_see_changes = target->may_change_settings || (target->rows_max && can_be_resumed(p));
+    bool follows_settings =
+        may_see_changes && p->exec && !p->position && exec_follow_settings(p->exec);
+    bool is_row_by_row = follows_settings && target->may_change_settings;
     while (p->exec) {
         uint64_t want = target->rows_max ? target->rows_max - target->rows : BATCH_ROWS;
         if (!want) {
@@ -856,7 +858,7 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
             return 0;
         }
         struct batch *batch = NULL;
-        int rc = pull(task, p, want, &batch, err);
+        int rc = pull(task, p, is_row_by_row ? 1 : want, &batch, err);
         if (rc || !batch)
             portal_trial_note(task, p, rc ? err : NULL);
         if (rc)

@@ -130,6 +130,8 @@ struct row_target {
     int (*each)(void *ctx, struct batch *batch, struct err *err);
     void *ctx;
     uint64_t rows_max; /* 0: all */
+    /* `each` may change a setting, so a row that reads one is computed only when it is due. */
+    bool may_change_settings;
     /* Set by the run. */
     uint64_t rows;
     bool done; /* nothing is left */
