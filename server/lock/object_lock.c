@@ -12,6 +12,7 @@
  *                                           X, mode, u8 granted
  *                                        3: as 0, but all users maintain vector indexes,
  *                                           which exist from cluster version 13 on
+ *                                        The mode OBJECT_COMMITTING gets an empty reply.
  *     CONFIRM  X, oid, mode, number   -> u8, true if that mark has stayed in place
  *     RENEW    n x (X, oid, mode)     no reply
  *     FORGET   X, oid (0: all), mode  no reply
@@ -142,6 +143,9 @@ static void answer_mark(struct task *task, struct sql_node *node, const struct o
     bool own = m->owner.gateway == kv_self(node->kv);
     uint64_t number = object_marks_put(&node->locks->marks, &m->owner, m->oid, m->mode,
                                        own ? TASK_FOREVER : now + mark_life_ns(node, m), now);
+    if (m->mode == OBJECT_COMMITTING) /* It conflicts with no user, and needs no answer. */
+        return;
+
     struct buf ids = {0};
     struct users_call call = {.mark = m, .ids = &ids};
     for (uint32_t i = 0; i < node->runtime->core_count; i++)
@@ -797,6 +801,8 @@ static void forget(struct task *task, struct session *s, uint32_t oid, uint8_t m
 void object_unlock_to(struct task *task, struct session *s, uint32_t n)
 {
     struct object_locks *l = s->txn.locks;
+    if (l && l->n > n)
+        schema_commit_note_tables(s);
     while (l && l->n > n) {
         const struct object_hold *h = &l->held[--l->n];
         if (h->mode > KV_ROW_EXCLUSIVE && l->id.number && !session_catalog_find(s, h->oid))

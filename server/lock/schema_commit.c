@@ -1,6 +1,7 @@
 /* schema_commit.c: marks the tables of a commit with schema changes, and waits for such commits. */
 #include "server/lock/schema_commit.h"
 
+#include "base/cluster_version.h"
 #include "server/catalog/node_catalog.h"
 #include "server/catalog/session_catalog.h"
 #include "server/lock/object_lock.h"
@@ -29,7 +30,7 @@ static bool covers_shared_rows(struct session *s, const struct object_hold *hold
 int schema_commit_announce(struct task *task, struct session *s, struct err *err)
 {
     const struct object_locks *locks = s->txn.locks;
-    if (!locks)
+    if (!locks || store_level(s->node->store) < COMMIT_MARK_LEVEL)
         return 0;
 
     /* The database comes first, so that its mark has a lower number than those of the tables. */

@@ -434,6 +434,21 @@ static int check_current(struct ddl *d, const struct cat_object *old, struct err
     return rc;
 }
 
+/* Writes the catalog rows of a change. If a name is taken although the view lacks it, the commit of
+ * that object is on its way here, and the session's next statement must find it. */
+static int store_object(struct ddl *d, const struct cat_object *old, const struct cat_object *obj,
+                        struct err *err)
+{
+    int rc = catalog_store_write(d->task, d->txn, old, obj, err);
+    bool is_name_taken = rc == ERR_DUPLICATE_TABLE || rc == ERR_DUPLICATE_SCHEMA ||
+                         rc == ERR_DUPLICATE_DATABASE || rc == ERR_DUPLICATE_OBJECT ||
+                         rc == ERR_DUPLICATE_FUNCTION;
+    struct err later;
+    if (is_name_taken && node_catalog_load(d->task, d->s->node, &later))
+        *err = later;
+    return rc ? (int)err->code : 0;
+}
+
 int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
             struct err *err)
 {
@@ -454,7 +469,7 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
     if (!rc && d->s->temp.oid)
         rc = ddl_temp_keep(d, old, take_new, &is_kept, err);
     if (!rc && !is_kept)
-        rc = catalog_store_write(d->task, d->txn, old, take_new, err);
+        rc = store_object(d, old, take_new, err);
     if (rc) {
         cat_object_unref(take_new);
         return rc;

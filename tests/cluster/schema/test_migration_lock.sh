@@ -48,5 +48,24 @@ eventually is_polling
 q 'UPDATE migration SET step = -1; CREATE TABLE step_3 AS SELECT 7' "$holder"
 wait "$polling"
 check 'the new table is there after a plain read' 7 "$(cat "$DIR/waiter")"
+
+# conflict STEP FIRST SECOND: SECOND waits for FIRST and fails, and its session then reads the table.
+conflict() {
+    feed 3 psql -X -q -A -t "$(node_url "$holder")" >"$DIR/holder" 2>&1
+    echo "BEGIN; $2; CREATE TABLE step_$1 AS SELECT 7; SELECT 'step $1';" >&3
+    eventually grep -q "^step $1" "$DIR/holder"
+
+    psql -X -q -A -t "$(node_url "$waiter")" >"$DIR/waiter" 2>/dev/null 3>&- -c 'BEGIN; SAVEPOINT a' \
+        -c "$3" -c 'ROLLBACK TO a' -c "TABLE step_$1" &
+    waiting=$!
+    eventually is_waiting
+    echo 'COMMIT;' >&3
+    wait "$waiting" || true
+    check "the new table is there after $3" 7 "$(cat "$DIR/waiter")"
+    exec 3>&-
+}
+
+conflict 4 'INSERT INTO migration VALUES (2, 0)' 'INSERT INTO migration VALUES (2, 0)'
+conflict 5 'SELECT' 'CREATE TABLE IF NOT EXISTS step_5 (a int)'
 kill "$relay"
 end_rounds
