@@ -266,9 +266,9 @@ static int run_operator(struct op *op, uint32_t rows_max, struct batch **out, st
     bool is_join =
         kind == PLAN_OP_HASH_JOIN || kind == PLAN_OP_NESTED_JOIN || kind == PLAN_OP_SETOP;
 
-    op->x->join_depth += is_join;
+    op->x->write_order.join_depth += is_join;
     int rc = op->vt->next(op, rows_max, out, err);
-    op->x->join_depth -= is_join;
+    op->x->write_order.join_depth -= is_join;
     return rc;
 }
 

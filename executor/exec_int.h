@@ -117,6 +117,16 @@ struct exec_after {
     uint64_t source_position; /* The queue's position before the last batch of env.source. */
 };
 
+/* What a locking clause needs to tell whether it follows a data-modifying WITH query. A set of such
+ * queries has the bit spool.writer of each. */
+struct write_order {
+    uint32_t join_depth;    /* The number of running joins and set operations. */
+    uint32_t subplan_depth; /* The number of running subqueries of expressions. */
+    uint64_t running;       /* The innermost query that is computing rows. */
+    uint64_t read;          /* Those that the input of the innermost running lock has read. */
+    uint64_t read_by_main;  /* Those that were read outside subqueries of expressions. */
+};
+
 struct exec {
     struct exec_env env;
     struct kv_read read;
@@ -140,9 +150,7 @@ struct exec {
     bool sees_writes;        /* they or a trigger may read written rows: rows are written singly */
     bool has_impure;         /* one of them is not pure, and so may make values of any length */
     struct writers *writers; /* writers.h; NULL until they share something */
-    /* The number of running operators that choose the order in which they read their inputs. */
-    uint32_t join_depth;
-    uint64_t writer_reads; /* It counts the requests for rows of data-modifying WITH queries. */
+    struct write_order write_order;
     /* Set by writers_open: they run after the last row, and when the execution is closed. */
     int (*finish_writers)(struct exec *x, struct err *err);
     void (*close_writers)(struct exec *x);
@@ -265,7 +273,7 @@ struct spool {
     /* The rows so far (batch_store.h), or NULL. */
     struct batch_store *store;
     bool done;
-    bool writes;                /* The source is a data-modifying WITH query. */
+    uint64_t writer;            /* One bit for a data-modifying WITH query, and otherwise 0. */
     struct batch_list *working; /* recursion: readers see this instead */
     struct batch_queue *feed;   /* ROUTE: the only reader takes its rows from here instead */
     uint64_t inputs;            /* As in plan_with. */

@@ -691,9 +691,9 @@ static int eval_in_set(struct exec *x, struct exec_subplan *s, struct vec *args,
     return 0;
 }
 
-int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct vec *args,
-                      uint32_t n_args, const uint16_t *sel, uint32_t n, struct vec *out,
-                      struct arena *arena, uint32_t *failed, struct err *err)
+static int call_subplan(struct task *task, void *ctx, uint32_t index, const struct vec *args,
+                        uint32_t n_args, const uint16_t *sel, uint32_t n, struct vec *out,
+                        struct arena *arena, uint32_t *failed, struct err *err)
 {
     struct exec *x = ctx;
     if (bug_if(index >= x->plan->head->subplans.n, err))
@@ -744,5 +744,16 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
     }
     *failed = rc ? at : 0;
     batch_destroy(a.answers);
+    return rc;
+}
+
+int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct vec *args,
+                      uint32_t n_args, const uint16_t *sel, uint32_t n, struct vec *out,
+                      struct arena *arena, uint32_t *failed, struct err *err)
+{
+    struct exec *x = ctx;
+    x->write_order.subplan_depth++;
+    int rc = call_subplan(task, x, index, args, n_args, sel, n, out, arena, failed, err);
+    x->write_order.subplan_depth--;
     return rc;
 }

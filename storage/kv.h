@@ -261,10 +261,10 @@ struct kv_scan_spec {
                      */
     bool ordered;   /* rows in key order across shards (reverse: descending) */
     bool reverse;
-    uint8_t lock; /* enum kv_lock_mode: only with point spans at the gateway: lock each row found,
+    uint8_t lock;  /* enum kv_lock_mode: only with point spans at the gateway: lock each row found,
                    * then answer its latest committed version (READ COMMITTED) */
-    uint8_t wait; /* enum kv_wait */
-    bool is_short;          /* The spans probably have few rows, and the consumer wants all. */
+    uint8_t wait;  /* enum kv_wait */
+    bool is_short; /* The spans probably have few rows, and the consumer wants all. */
     uint64_t limit_hint;    /* 0 = none: rows the consumer can use at most */
     const uint16_t *shards; /* only these (a fragment's share); NULL = all */
     uint16_t n_shards;
@@ -373,6 +373,7 @@ struct kv_lock_request {
     uint16_t n_columns;
     /* A row that a later statement of this transaction has written is SKIPPED. */
     bool skips_rewritten;
+    bool skips_own_writes; /* With skips_rewritten, so is one that this statement has written. */
     bool *has_waited; /* If not NULL, it marks the CHANGED rows whose KEY SHARE lock has waited. */
 };
 /* results[i]: OK (locked; the version read->read_ts saw is the latest), CHANGED (locked; `changed`

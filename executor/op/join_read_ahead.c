@@ -3,6 +3,9 @@
  * Without a left row, the right side never runs. If all left rows fit into a small buffer, their
  * keys become runtime filters (key_filter.h) for the scans of the right side, also below its joins
  * and groupings. A LEFT JOIN of a few rows with a grouped subquery then computes only their groups.
+ *
+ * The left side also goes first if it locks rows and the right side reads a data-modifying WITH
+ * query. The lock then finds the version that the query replaces, as in PostgreSQL.
  */
 #include "base/config/optimization.h"
 #include "base/mem.h"
@@ -41,6 +44,48 @@ static bool is_worth_it(const struct join_op *j)
                left->cost_est * FILTERED_COST_RATIO <= right->cost_est;
     return OPTIMIZATION_CHOOSES(join_read_ahead,
                                 is_long && left->cost_est * COST_RATIO <= right->cost_est);
+}
+
+static bool is_lock(struct op *op)
+{
+    return op->plan->kind == PLAN_OP_LOCK_ROWS;
+}
+
+static struct spool *find_spool(struct op *op)
+{
+    if (op->plan->kind != PLAN_OP_CTE_SCAN)
+        return NULL;
+    return exec_spool(op->x, ((const struct plan_cte_scan *)op->plan)->slot);
+}
+
+static bool reads_writer(struct op *op)
+{
+    const struct spool *spool = find_spool(op);
+    return spool && spool->writer;
+}
+
+/* Searches the first *budget operators of a tree and of the WITH queries that it only reads. */
+static bool has_operator(struct op *op, bool (*matches)(struct op *op), int *budget)
+{
+    if (!op || --*budget < 0)
+        return false;
+    if (matches(op))
+        return true;
+
+    const struct spool *spool = find_spool(op);
+    if (spool)
+        return !spool->writer && has_operator(spool->source, matches, budget);
+    return has_operator(op->child[0], matches, budget) ||
+           has_operator(op->child[1], matches, budget);
+}
+
+static bool must_lock_first(const struct join_op *j)
+{
+    enum { OPERATORS_MAX = 128 };
+    int left_budget = OPERATORS_MAX, right_budget = OPERATORS_MAX;
+    return j->op.x->finish_writers && !j->parts[LEFT].now.level &&
+           has_operator(j->op.child[RIGHT], reads_writer, &right_budget) &&
+           has_operator(j->op.child[LEFT], is_lock, &left_budget);
 }
 
 static bool has_room(const struct join_op *j)
@@ -101,8 +146,12 @@ int join_read_ahead(struct join_op *j, uint32_t rows_max, struct err *err)
 {
     struct exec *x = j->op.x;
     bool is_complete = false;
-    if (join_has_read_ahead(j) || !may_read_ahead(j) || !is_worth_it(j))
+    if (join_has_read_ahead(j))
         return 0;
+    bool locks_first = must_lock_first(j);
+    if (!locks_first && !(may_read_ahead(j) && is_worth_it(j)))
+        return 0;
+
     if (!j->ahead) {
         j->ahead = op_alloc(x, sizeof *j->ahead);
         j->ahead->filters = op_alloc(x, (j->n_keys + 1) * sizeof *j->ahead->filters);
@@ -111,6 +160,9 @@ int join_read_ahead(struct join_op *j, uint32_t rows_max, struct err *err)
     j->ahead->is_started = true;
     if (fill_buffer(j, rows_max, &is_complete, err))
         return err->code;
+    if (locks_first)
+        return 0;
+
     if (is_complete && !j->ahead->rows.n)
         j->built = j->left_done = true;
     else if (is_complete && !j->null_aware) /* For NOT IN, every right row counts. */

@@ -31,7 +31,7 @@ struct lock_op {
     const struct plan_lock_rel **plans; /* The plan node of each element of `rels`. */
     /* The rows are sorted, come from several tablets, and their locks may have to be waited for. */
     bool keeps_order;
-    bool follows_writer;       /* Its input has read a data-modifying WITH query. */
+    uint64_t writers_read;     /* The data-modifying WITH queries that its input has read. */
     struct lock_batch *locked; /* The batches that have yet to be returned. */
     struct stored_rows stored;
     struct relock_step *recheck;
@@ -452,6 +452,33 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
 
 /* ---- the operator ---- */
 
+/* As in PostgreSQL, a lock skips the rows that a WITH query has updated before it. But if only the
+ * order of a join or of two subqueries has put that query first, the lock counts as the earlier one.
+ * A statement that pairs the old and the new version of a row would otherwise lose it. */
+static void order_among_writers(struct lock_op *l)
+{
+    const struct write_order *order = &l->op.x->write_order;
+    uint64_t earlier = l->writers_read | (order->join_depth ? 0 : order->read_by_main);
+    for (uint32_t r = 0; r < l->n_rels; r++) {
+        uint64_t writers = writers_list_with_queries(l->op.x, l->plans[r]->table_oid);
+        if (writers && l->rels[r].is_locking_clause)
+            l->rels[r].with_writes = writers & earlier ? WITH_WRITES_SKIPPED : WITH_WRITES_RETURNED;
+    }
+}
+
+static int read_input(struct lock_op *l, int64_t *wanted, struct err *err)
+{
+    struct write_order *order = &l->op.x->write_order;
+    uint64_t outer_read = order->read;
+    order->read = 0;
+    int rc = read_batches(l, wanted, err);
+    l->writers_read |= order->read;
+    order->read |= outer_read;
+
+    order_among_writers(l);
+    return rc;
+}
+
 static int lock_next(struct lock_op *l, uint32_t rows_max, struct err *err)
 {
     kv_forgo_announcements(l->op.x->env.txn); /* The rows may never be written. */
@@ -459,7 +486,7 @@ static int lock_next(struct lock_op *l, uint32_t rows_max, struct err *err)
         return take_stored(l, err);
 
     int64_t wanted = count_read_ahead(l, rows_max);
-    int rc = read_batches(l, &wanted, err);
+    int rc = read_input(l, &wanted, err);
     if (rc || !l->locked)
         return rc;
 
@@ -472,40 +499,6 @@ static int lock_next(struct lock_op *l, uint32_t rows_max, struct err *err)
                           : lock_and_recheck(l, err);
 }
 
-/* Skips the locked rows that another part of the statement has updated, as PostgreSQL does. Below a
- * join, the plan decides whether that part runs first. The lock then counts as the earlier one,
- * because a statement that joins the old and the new version of a row would otherwise lose it. */
-static void skip_updated_rows(struct lock_op *l)
-{
-    struct exec *x = l->op.x;
-    if (!writers_have_claims(x) || l->choice.exec || (x->join_depth && !l->follows_writer))
-        return;
-
-    for (struct lock_batch *b = l->locked; b; b = b->next) {
-        for (uint32_t r = 0; r < l->n_rels; r++) {
-            const struct plan_lock_rel *plan = l->plans[r];
-            bool is_kept[BATCH_ROWS];
-            for (uint32_t i = 0; i < b->rows->n_rows; i++)
-                is_kept[i] = b->live[i] && lock_order_has_row(plan, b->rows, i);
-            writers_claim(x, plan->table_oid, &b->rows->cols[plan->key], b->rows->n_rows, is_kept,
-                          false);
-            for (uint32_t i = 0; i < b->rows->n_rows; i++)
-                b->live[i] &= is_kept[i] || !lock_order_has_row(plan, b->rows, i);
-        }
-    }
-}
-
-static int fill_locked(struct lock_op *l, uint32_t rows_max, struct err *err)
-{
-    uint64_t writer_reads = l->op.x->writer_reads;
-    if (lock_next(l, rows_max, err))
-        return err->code;
-
-    l->follows_writer |= l->op.x->writer_reads != writer_reads;
-    skip_updated_rows(l);
-    return 0;
-}
-
 static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct lock_op *l = (struct lock_op *)op;
@@ -516,7 +509,7 @@ static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, str
     }
     if (op->x->plan->head->command != PLAN_SELECT) /* It locks beside the rows that are written. */
         kv_yield_count_rows(op->x->env.txn, 1);
-    int rc = l->locked ? 0 : fill_locked(l, rows_max, err);
+    int rc = l->locked ? 0 : lock_next(l, rows_max, err);
     if (rc || !l->locked)
         return rc;
     struct batch *rows = l->locked->rows;

@@ -251,7 +251,8 @@ int op_plan_with(struct exec *x, const struct plan_with *plan, struct op **out, 
     w->op.keeps_first = !plan->varies;
     exec_spool(x, plan->slot)->source = w->op.child[0];
     exec_spool(x, plan->slot)->inputs = plan->inputs;
-    w->writes = exec_spool(x, plan->slot)->writes = plan->writes;
+    exec_spool(x, plan->slot)->writer = (uint64_t)plan->writes << plan->slot % 64;
+    w->writes = plan->writes;
     w->op.pure = w->op.child[1]->pure && !plan->writes;
     return 0;
 }
@@ -283,7 +284,11 @@ static bool may_compute_ahead(const struct exec *x, const struct spool *s)
 static int extend_spool(struct exec *x, struct spool *s, uint32_t rows_max, struct err *err)
 {
     struct batch *b;
+    uint64_t outer_writer = x->write_order.running;
+    x->write_order.running = s->writer;
     int rc = op_next(s->source, s->source->pure ? BATCH_ROWS : rows_max, &b, err);
+    x->write_order.running = outer_writer;
+
     s->done = !rc && !b;
     s->is_current = true; /* The outer values that the source sets for itself do not count. */
     if (rc) /* This reader may defer the error. The others must not take it for the end. */
@@ -349,8 +354,12 @@ static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct
         *out = b ? batch_slice(op->x, b, 0, batch_count(b)) : NULL;
         return 0;
     }
+
+    struct write_order *order = &op->x->write_order;
+    order->read |= s->writer;
+    order->read_by_main |= order->subplan_depth ? 0 : s->writer;
+
     const struct exec_env *env = &op->x->env;
-    op->x->writer_reads += s->writes;
     while (c->row == batch_store_rows(s->store)) {
         if (s->done || !s->source)
             return 0;

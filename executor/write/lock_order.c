@@ -36,7 +36,7 @@ static int compare_by_group(const void *left, const void *right)
     return (int)a->position - (int)b->position;
 }
 
-bool lock_order_has_row(const struct plan_lock_rel *plan, const struct batch *rows, uint32_t row)
+static bool has_row(const struct plan_lock_rel *plan, const struct batch *rows, uint32_t row)
 {
     const struct vec *oids = &rows->cols[plan->oid];
     if (plan->partition &&
@@ -69,7 +69,7 @@ struct lock_order *lock_order_plan(const struct relock *rels,
     for (struct lock_batch *batch = batches; batch && row_count > 1; batch = batch->next) {
         for (uint32_t i = 0; i < batch->rows->n_rows * count; i++) {
             struct row_lock lock = {batch, .rel = i % count, .row = i / count};
-            if (!lock_order_has_row(plans[lock.rel], batch->rows, lock.row))
+            if (!has_row(plans[lock.rel], batch->rows, lock.row))
                 continue;
             lock.position = lock_count++;
             lock.rank =

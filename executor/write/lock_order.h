@@ -27,8 +27,6 @@ struct lock_batch {
     struct lock_batch *next;
 };
 
-/* Returns whether a row of the batch stems from a row of this table or partition. */
-bool lock_order_has_row(const struct plan_lock_rel *plan, const struct batch *rows, uint32_t row);
 /* Lists the locks that the batches need in `count` relations. Returns NULL if relock_rows for one
  * relation after another follows the order of the rows. The result is in the first batch's arena.
  */

@@ -232,13 +232,18 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
     }
     if (m == 0)
         return 0;
+
     struct kv_read read = l->x->read;
+    bool skips_rewritten = l->with_writes == WITH_WRITES_NONE
+                               ? relock_skips_rewritten(l)
+                               : l->with_writes == WITH_WRITES_SKIPPED;
     struct kv_lock_request request = {.schema = l->schema,
                                       .read = &read,
                                       .mode = l->mode,
                                       .wait = l->wait,
                                       .same_row = !l->has_locked_input,
-                                      .skips_rewritten = relock_skips_rewritten(l),
+                                      .skips_rewritten = skips_rewritten,
+                                      .skips_own_writes = l->with_writes == WITH_WRITES_SKIPPED,
                                       .n_rows = m,
                                       .keys = keys,
                                       .column_ids = l->ids,

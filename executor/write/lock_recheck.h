@@ -11,6 +11,9 @@
 #include "executor/exec_int.h"
 #include "planner/plan/plan_write.h"
 
+/* How a locking clause treats the rows that a WITH query of its statement has updated. */
+enum relock_with_writes { WITH_WRITES_NONE, WITH_WRITES_SKIPPED, WITH_WRITES_RETURNED };
+
 struct relock {
     struct exec *x;
     const struct kv_schema *schema;
@@ -29,6 +32,7 @@ struct relock {
     /* The keys are the present ones of locked rows, and must not be followed again. */
     bool has_locked_input;
     bool is_locking_clause; /* The locks are those of FOR UPDATE or a similar clause. */
+    uint8_t with_writes;    /* An enum relock_with_writes. */
 };
 
 struct relock_step {

@@ -8,6 +8,7 @@ struct written {
     struct written *next;
     uint32_t table_oid;
     struct row_table keys;
+    uint64_t with_queries; /* Those that have claimed rows, as in struct write_order. */
 };
 
 struct pending_check {
@@ -87,24 +88,27 @@ void writers_watch_target(struct target *t)
         t->writes_seen = ++expected[t->plan->table_oid % TRIGGER_WRITE_COUNTS];
 }
 
-static struct row_table *find_keys(struct exec *x, uint32_t table_oid)
+static struct written *find_table(struct exec *x, uint32_t table_oid)
 {
     struct writers *all = writers_of(x);
     for (struct written *w = all->tables; w; w = w->next)
         if (w->table_oid == table_oid)
-            return &w->keys;
+            return w;
     struct written *w = op_alloc(x, sizeof *w);
     w->next = all->tables;
     w->table_oid = table_oid;
     row_table_init(&w->keys, 1, &x->arena);
     all->tables = w;
-    return &w->keys;
+    return w;
 }
 
 void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
                    bool *live, bool note)
 {
-    struct row_table *written = find_keys(x, table_oid);
+    struct written *table = find_table(x, table_oid);
+    table->with_queries |= note ? x->write_order.running : 0;
+
+    struct row_table *written = &table->keys;
     uint64_t hashes[BATCH_ROWS];
     keys_hash(keys, 1, n, hashes);
     for (uint32_t i = 0; i < n; i++) {
@@ -115,17 +119,20 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
     }
 }
 
-bool writers_have_claims(const struct exec *x)
+uint64_t writers_list_with_queries(const struct exec *x, uint32_t table_oid)
 {
-    return x->writers && x->writers->tables;
+    for (const struct written *w = x->writers ? x->writers->tables : NULL; w; w = w->next)
+        if (w->table_oid == table_oid)
+            return w->with_queries;
+    return 0;
 }
 
 bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,
                           uint64_t hash)
 {
     bool added = false;
-    return !writers_are_disjoint(x) &&
-           row_table_find(find_keys(x, table_oid), keys, row, hash, false, &added) != UINT32_MAX;
+    return !writers_are_disjoint(x) && row_table_find(&find_table(x, table_oid)->keys, keys, row,
+                                                      hash, false, &added) != UINT32_MAX;
 }
 
 int writers_fail_merge(struct err *err)

@@ -153,7 +153,8 @@ int kv_temp_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_req
         if (!request->without_row && temp_rows_has(task, &t->rows, &request->keys[i], &has, err))
             return err->code;
         bool skips = has && request->skips_rewritten;
-        struct kv_seq_range later = {skips ? request->read->read_seq + 1 : 0, UINT32_MAX};
+        struct kv_seq_range later = {
+            skips ? request->read->read_seq + !request->skips_own_writes : 0, UINT32_MAX};
         if (skips && temp_rows_is_rewritten(task, &t->rows, &request->keys[i], later,
                                             &txn->undo.rolled_back, &skips, err))
             return err->code;

@@ -685,8 +685,9 @@ static int lock_share(struct task *task, const struct share_work *work, struct s
     const struct kv_lock_request *request = work->request;
     struct buf body = {0};
     struct txn_result result = {0};
-    bool skips_rewritten =
-        request->skips_rewritten && txn->used_seq > request->read->read_seq && kv_txn_wrote(txn);
+    uint32_t last_kept_seq =
+        request->skips_rewritten ? request->read->read_seq - request->skips_own_writes : UINT32_MAX;
+    bool skips_rewritten = txn->used_seq > last_kept_seq && kv_txn_wrote(txn);
     if (!skips_rewritten && kv_lock_ahead_answer(txn, request, share->rows, share->n, &body)) {
         int code = take_answers(work, share, &body, err);
         share->served_count = share->n;
@@ -712,7 +713,7 @@ static int lock_share(struct task *task, const struct share_work *work, struct s
     }
     if (skips_rewritten) {
         flags |= TXN_CALL_SKIPS_REWRITTEN;
-        buf_put_le32(&body, request->read->read_seq);
+        buf_put_le32(&body, last_kept_seq);
     }
     int code =
         kv_txn_request(task, txn, part, TXN_OP_LOCK, flags, &body, request->read, &result, err);
