@@ -58,12 +58,12 @@ static void add_test(struct binder *b, struct tests *t, struct expr *test)
     t->items[t->n++] = test;
 }
 
-/* As in PostgreSQL, VALUE has the collation of the base type. In a database without a locale it has
- * the domain's own, under which released versions have checked the stored values. */
+/* As in PostgreSQL, VALUE has the collation of the base type. In an older database without a
+ * locale it has the domain's own, under which released versions have checked the stored values. */
 static uint32_t collation_of_value(const struct binder *b, const struct cat_object *domain)
 {
     const struct cat_column *base = &domain->type->base;
-    if (!b->has_locale)
+    if (!b->has_weak_c)
         return base->collation;
     const struct cat_object *parent =
         base->domain_oid ? catalog_domain(b->view, base->domain_oid) : NULL;

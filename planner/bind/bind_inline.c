@@ -214,6 +214,17 @@ static void spread_collation(struct binder *b, struct expr *e)
             e->args[i] = collate_declared(b, e->args[i], call.collation);
 }
 
+/* Returns the collation of a call's arguments if its result has it although its body does not. */
+static struct collate_state find_result_collation(struct binder *b, const struct cat_function *f,
+                                                  const struct expr *call)
+{
+    struct collate_state common = {0};
+    struct err seen_before;
+    for (uint32_t i = 1; collate_is_fixed_in_body(b, f) && i < call->n_args; i++)
+        (void)!collate_merge(b, &common, call->args[i], &seen_before);
+    return common;
+}
+
 /* Any name that is also the name of a schema counts as a use of it. */
 static int check_schema(struct ast_node *node, void *binder)
 {
@@ -266,13 +277,17 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
         return 0;
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);
+    struct collate_state result = find_result_collation(b, f, *call);
     spread_collation(b, *call);
     if (expr_rewrite(b->arena, body, put_argument, *call, &body, err))
         return err->code;
     /* The body may need a waiver (collate_is_waived), which only a real call gets. */
     struct err refused;
-    if (!collate_expr(b, body, &refused))
-        *call = bind_as_base(b, body);
+    if (collate_expr(b, body, &refused))
+        return 0;
+    if (result.derivation > COLLATE_NONE && result.oid)
+        body = collate_declared(b, body, result.oid);
+    *call = bind_as_base(b, body);
     return 0;
 }
 

@@ -138,7 +138,8 @@ static int encode_call(struct binder *b, struct routine_call *call, struct expr 
             return err->code;
 
     const struct cat_function *f = catalog_view_object(b->view, call->oid)->function;
-    call->collation = f->has_full_types && common.derivation > COLLATE_NONE ? common.oid : 0;
+    bool has_collation = f->has_full_types && common.derivation > COLLATE_NONE;
+    call->collation = has_collation && !collate_is_fixed_in_body(b, f) ? common.oid : 0;
     /* The server's own statements validate the checks of domains. */
     call->keeps_results =
         f->volatility != 'i' && (bind_must_keep_results(b) || b->view->is_trusted);

@@ -37,12 +37,18 @@ void collate_declare(struct binder *b, struct expr *e, uint32_t oid)
 
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation)
 {
-    if (!collation_is_icu(collation) && !(b->has_locale && collation) &&
-        !collation_builtin_letters(b->view, collation))
+    /* In other databases, indexes may rely on a value that keeps its own collation. */
+    bool is_exact = b->has_locale ? collation != 0 : b->has_weak_c;
+    if (!collation_is_icu(collation) && !is_exact && !collation_builtin_letters(b->view, collation))
         return value;
     value = expr_clone(b->arena, value);
     collate_declare(b, value, collation);
     return value;
+}
+
+bool collate_is_fixed_in_body(const struct binder *b, const struct cat_function *f)
+{
+    return f->sql_body && b->has_weak_c && !b->has_locale;
 }
 
 const char *collate_name_of(struct binder *b, uint32_t oid)
