@@ -96,6 +96,8 @@ enum plan_flags {
     PLAN_AVOIDS_LOCK_WAITS = 256, /* It has SKIP LOCKED or NOWAIT. */
     PLAN_CURRENT_OF = 512,        /* It has WHERE CURRENT OF. */
     PLAN_READS_SETTINGS = 1024,   /* An expression may depend on the session's settings. */
+    /* A filter may repeat an index condition that reads a setting. A cursor's plan would not. */
+    PLAN_RECHECKS_SETTINGS = 2048,
     /* This is multiplied by the library_set of the functions that fragments call. */
     PLAN_FIRST_LIBRARY = 1 << 16,
 };

@@ -675,13 +675,18 @@ static void choose_cursor_plan(struct prepared *pr, bool for_cursor)
 }
 
 /* The client may write between two fetches, and a later lookup in a foreign table would see that.
- * Such a query therefore gets the plan of a cursor, which reads the table once. */
+ * Such a query therefore gets the plan of a cursor, which reads the table once. So does one whose
+ * index condition must not follow a SET between two fetches. */
 static int run_part(struct task *task, struct session *s, struct portal *p,
                     struct row_target *target, struct err *err)
 {
-    if (p->state != PORTAL_NEW || p->stores || !p->name || !p->prepared ||
-        p->prepared->for_cursor || !may_read_foreign_table(s, p->plan))
+    if (p->state != PORTAL_NEW || p->stores || !p->name || !p->prepared || p->prepared->for_cursor)
         return portal_run_retrying(task, s, p, target, false, err);
+
+    bool must_keep_condition = p->plan->flags & PLAN_RECHECKS_SETTINGS;
+    if (!must_keep_condition && !may_read_foreign_table(s, p->plan))
+        return portal_run_retrying(task, s, p, target, false, err);
+
     choose_cursor_plan(p->prepared, true);
     int rc = portal_run_retrying(task, s, p, target, false, err);
     choose_cursor_plan(p->prepared, false);

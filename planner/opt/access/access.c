@@ -354,8 +354,7 @@ static void split_span(struct pnode *n, const struct search *s, const struct acc
     struct pspan *span = n->spans;
     for (; b->then && bounds_part(s->rel, a, span->n_eq + 1, b->then); b = b->then, span++) {
         set_side(span, b, false);
-        span[1] = (struct pspan){
-            .n_eq = span->n_eq + 1, .eq = span->eq, .may_fail = span->may_fail, .each = span->each};
+        span[1] = (struct pspan){.n_eq = span->n_eq + 1, .eq = span->eq, .each = span->each};
         span->eq[span->n_eq] = b->value;
         set_side(&span[1], b->then, true);
         n->n_spans++;
@@ -371,7 +370,6 @@ static void add_span(struct planner *p, struct pnode *n, const struct access *a,
     for (uint32_t k = 0; k < a->n_eq; k++)
         s->eq[k] = a->eq[k]->values ? a->eq[k]->values[pick[k]] : a->eq[k]->value;
     s->each = a->each;
-    s->may_fail = a->may_fail;
     if (a->low)
         set_side(s, a->low, true);
     if (a->high)
@@ -402,6 +400,22 @@ static void split_unsigned_spans(struct planner *p, struct pnode *n, uint32_t ty
     }
 }
 
+/* Returns whether the filter must repeat the terms of the spans, to raise an error of their values
+ * only if a row needs them. It would drop the rows of the spans if a setting changed between two
+ * fetches. A cursor or a loop therefore computes such values once, as PostgreSQL does. */
+static bool needs_recheck(struct planner *p, const struct search *s, const struct access *a)
+{
+    const struct bound *bounds[PARTS_MAX + 2];
+    uint32_t count = a->may_fail ? list_bounds(a, bounds) : 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (bounds[i]->may_fail && !bound_reads_session(p, s, bounds[i]))
+            return true;
+
+    bool is_fetched_in_parts = p->opt->for_cursor || p->opt->for_loop;
+    p->rechecks_settings |= a->may_fail && !is_fetched_in_parts;
+    return a->may_fail && !is_fetched_in_parts;
+}
+
 /* IN lists multiply: one span a combination. Equal values would give rows twice: the executor drops
  * equal spans. Sets the terms that the spans stand for. */
 static void add_spans(struct planner *p, struct pnode *n, const struct search *s,
@@ -423,9 +437,13 @@ static void add_spans(struct planner *p, struct pnode *n, const struct search *s
         split_span(n, s, a, row);
     if (is_unsigned)
         split_unsigned_spans(p, n, a->parts[a->n_eq].type);
+
+    bool rechecks = needs_recheck(p, s, a);
+    for (uint32_t i = 0; i < n->n_spans; i++)
+        n->spans[i].may_fail = rechecks;
     for (uint32_t i = 0; i < n_bounds; i++)
         consumed[bounds[i]->term] =
-            !a->may_fail && !bounds[i]->loose && !((row || is_unsigned) && i >= a->n_eq);
+            !rechecks && !bounds[i]->loose && !((row || is_unsigned) && i >= a->n_eq);
 }
 
 /* Expressions that it is ordered by become columns. */

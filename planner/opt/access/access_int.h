@@ -70,6 +70,9 @@ struct pnode *plan_index_keys(struct planner *p, const struct search *s, const s
 
 /* ---- access_tests.c ---- */
 
+/* Returns whether a bound's value may change with the session's settings, and fails only if its
+ * term does. */
+bool bound_reads_session(struct planner *p, const struct search *s, const struct bound *b);
 /* Sets the tests of `scan`, and marks the terms that they replace in `consumed`. `has_all_columns`
  * says that the scan's own filter will get the other terms. */
 void push_tests(struct planner *p, struct pnode *scan, const struct search *s, bool has_all_columns,

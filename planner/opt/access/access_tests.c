@@ -29,12 +29,26 @@ static bool is_time(uint32_t type)
 /* Returns whether the bound's value fails only if its term does. A conversion can fail alone. */
 static bool is_operand(struct planner *p, const struct expr *term, const struct bound *b)
 {
+    uint32_t type = b->column ? b->column->type : b->subject->type;
     for (uint32_t i = 0; !b->loose && term->op == EXPR_FUNC && i < term->n_args; i++) {
-        const struct expr *widened = fit_value(p, term->args[i], b->column->type);
+        const struct expr *widened = fit_value(p, term->args[i], type);
         if (widened && expr_equal(widened, b->value))
             return true;
     }
     return false;
+}
+
+bool bound_reads_session(struct planner *p, const struct search *s, const struct bound *b)
+{
+    uint32_t traits = b->value ? expr_traits(b->value) : 0;
+    bool is_stable =
+        traits & EXPR_HAS_STABLE && (traits & EXPR_HAS_HOST || !(traits & EXPR_HAS_PARAM));
+    if (!is_stable || traits & (EXPR_HAS_SUBQUERY | EXPR_HAS_OUTER | EXPR_HAS_COLUMN))
+        return false;
+
+    if (b->each) /* A numeric element may also fail to fit the key. */
+        return !b->loose && b->subject->type != TYPE_NUMERIC;
+    return is_operand(p, s->terms[b->term], b);
 }
 
 /* Sets the mode and the guard for a bound that can fail. Returns false if it cannot be a test. A

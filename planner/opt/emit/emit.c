@@ -960,6 +960,7 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
               (!dml || q->n_returning ? PLAN_RETURNS_ROWS : 0) |
               (p->is_volatile ? PLAN_VOLATILE : 0) | (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) |
               (p->reads_settings ? PLAN_READS_SETTINGS : 0) |
+              (p->rechecks_settings ? PLAN_RECHECKS_SETTINGS : 0) |
               (p->b->avoids_lock_waits ? PLAN_AVOIDS_LOCK_WAITS : 0) |
               (p->b->has_current_of ? PLAN_CURRENT_OF : 0) | p->b->first_lock * PLAN_FIRST_LOCK;
     if (q->updates_settings) {

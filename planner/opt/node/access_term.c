@@ -135,20 +135,6 @@ static bool find_other_input(const struct expr *e, void *found, bool *stop)
     return true;
 }
 
-/* Returns whether the error of a bound may wait until a row needs its value. The scan's filter then
- * computes the value again, and would drop the rows of the spans once a setting has changed between
- * two fetches. PostgreSQL computes a stable value while it plans, so it raises that error too. */
-static bool defers_error(const struct planner *p, const struct expr *value)
-{
-    uint32_t traits = expr_traits(value);
-    bool is_fetched_in_parts = p->opt->for_loop || p->opt->for_cursor;
-    uint32_t inputs = EXPR_HAS_SUBQUERY | EXPR_HAS_OUTER | EXPR_HAS_COLUMN |
-                      (is_fetched_in_parts ? 0 : EXPR_HAS_PARAM);
-    bool reads_session =
-        traits & EXPR_HAS_STABLE && (is_fetched_in_parts || traits & EXPR_HAS_HOST);
-    return traits & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY) && (traits & inputs || !reads_session);
-}
-
 /* Returns whether computing a bound can fail. A time that depends only on constants and the clock,
  * such as now() - interval '1 day', can only overflow, which is ruled out by computing it now. */
 static bool may_fail(struct planner *p, struct expr *value)
@@ -157,7 +143,7 @@ static bool may_fail(struct planner *p, struct expr *value)
     const int64_t safe_us = SAFE_DAYS * INT64_C(86400000000);
     bool has_other_input = false;
     struct err ignored;
-    if (!defers_error(p, value))
+    if (!(expr_traits(value) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY)))
         return false;
     expr_walk(value, find_other_input, &has_other_input);
     if (has_other_input || !OPTIMIZATION(storage_filters) ||
@@ -221,7 +207,7 @@ static bool read_any(const struct reader *r, const struct expr *term, struct bou
         return false;
 
     out->each = true;
-    out->may_fail = defers_error(r->p, out->value);
+    out->may_fail = expr_traits(out->value) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY);
     /* A numeric element may need rounding or be too large for the key. */
     out->may_fail |= out->subject->type == TYPE_NUMERIC;
     return true;

@@ -201,7 +201,7 @@ struct planner {
     bool *are_only_checked; /* Whether only the checks of foreign keys use each of `schemas`. */
     uint32_t n_schemas, cap_schemas;
     struct value_needs *value_needs; /* What the writers need of their tables' long values. */
-    bool writes, is_volatile, reads_settings, in_fragment;
+    bool writes, is_volatile, reads_settings, rechecks_settings, in_fragment;
     bool uses_session; /* The plan has something that rules out PLAN_PLAIN_INSERT. */
     uint32_t pipeline;
     uint64_t inputs_read; /* The inputs of the subplan that is being written (plan_subplan.h). */
