@@ -4,8 +4,8 @@
  * keys become runtime filters (key_filter.h) for the scans of the right side, also below its joins
  * and groupings. A LEFT JOIN of a few rows with a grouped subquery then computes only their groups.
  *
- * The left side also goes first if it locks rows and the right side reads a data-modifying WITH
- * query. The lock then finds the version that the query replaces, as in PostgreSQL.
+ * The left side also goes first if it locks rows of a table that a WITH query on the right
+ * side writes. The lock then finds the version that the query replaces, as in PostgreSQL.
  */
 #include "base/config/optimization.h"
 #include "base/mem.h"
@@ -46,47 +46,67 @@ static bool is_worth_it(const struct join_op *j)
                                 is_long && left->cost_est * COST_RATIO <= right->cost_est);
 }
 
-static bool is_lock(struct op *op)
-{
-    return op->plan->kind == PLAN_OP_LOCK_ROWS;
-}
+/* ---- locks that precede a data-modifying WITH query ---- */
 
-static struct spool *find_spool(struct op *op)
-{
-    if (op->plan->kind != PLAN_OP_CTE_SCAN)
-        return NULL;
-    return exec_spool(op->x, ((const struct plan_cte_scan *)op->plan)->slot);
-}
+struct operator_search {
+    bool (*matches)(struct op *op, struct operator_search *search);
+    int budget;       /* The number of operators that may still be examined. */
+    struct op *right; /* The right side of the join. */
+    uint32_t table_oid;
+};
 
-static bool reads_writer(struct op *op)
-{
-    const struct spool *spool = find_spool(op);
-    return spool && spool->writer;
-}
+enum { SEARCH_OPERATORS_MAX = 256 };
 
-/* Searches the first *budget operators of a tree and of the WITH queries that it only reads. */
-static bool has_operator(struct op *op, bool (*matches)(struct op *op), int *budget)
+/* Searches a tree of operators and the WITH queries that it reads. */
+static bool has_operator(struct op *op, struct operator_search *search)
 {
-    if (!op || --*budget < 0)
+    if (!op || --search->budget < 0)
         return false;
-    if (matches(op))
+    if (search->matches(op, search))
         return true;
+    if (op->plan->kind != PLAN_OP_CTE_SCAN)
+        return has_operator(op->child[0], search) || has_operator(op->child[1], search);
 
-    const struct spool *spool = find_spool(op);
-    if (spool)
-        return !spool->writer && has_operator(spool->source, matches, budget);
-    return has_operator(op->child[0], matches, budget) ||
-           has_operator(op->child[1], matches, budget);
+    uint32_t slot = ((const struct plan_cte_scan *)op->plan)->slot;
+    return has_operator(exec_spool(op->x, slot)->source, search);
+}
+
+static bool writes_table(struct op *op, struct operator_search *search)
+{
+    plan_off target = 0;
+    if (op->plan->kind == PLAN_OP_MODIFY)
+        target = ((const struct plan_modify *)op->plan)->target;
+    else if (op->plan->kind == PLAN_OP_INSERT)
+        target = ((const struct plan_insert *)op->plan)->target;
+    return target &&
+           plan_at(&op->x->plan->plan, target, struct plan_target)->table_oid == search->table_oid;
+}
+
+static bool locks_written_table(struct op *op, struct operator_search *search)
+{
+    if (op->plan->kind != PLAN_OP_LOCK_ROWS)
+        return false;
+
+    const struct plan *plan = &op->x->plan->plan;
+    struct plan_list rels = ((const struct plan_lock_rows *)op->plan)->rels;
+    for (uint32_t i = 0; i < rels.n; i++) {
+        const struct plan_lock_rel *rel =
+            plan_at(plan, plan_list_get(plan, rels, i), struct plan_lock_rel);
+        struct operator_search writer = {writes_table, SEARCH_OPERATORS_MAX, NULL, rel->table_oid};
+        if (!rel->target_oid && has_operator(search->right, &writer))
+            return true;
+    }
+    return false;
 }
 
 static bool must_lock_first(const struct join_op *j)
 {
-    enum { OPERATORS_MAX = 128 };
-    int left_budget = OPERATORS_MAX, right_budget = OPERATORS_MAX;
+    struct operator_search lock = {locks_written_table, SEARCH_OPERATORS_MAX, j->op.child[RIGHT]};
     return j->op.x->finish_writers && !j->parts[LEFT].now.level &&
-           has_operator(j->op.child[RIGHT], reads_writer, &right_budget) &&
-           has_operator(j->op.child[LEFT], is_lock, &left_budget);
+           has_operator(j->op.child[LEFT], &lock);
 }
+
+/* ---- reading ---- */
 
 static bool has_room(const struct join_op *j)
 {

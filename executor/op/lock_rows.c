@@ -453,8 +453,8 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
 /* ---- the operator ---- */
 
 /* As in PostgreSQL, a lock skips the rows that a WITH query has updated before it. But if only the
- * order of a join or of two subqueries has put that query first, the lock counts as the earlier one.
- * A statement that pairs the old and the new version of a row would otherwise lose it. */
+ * order of a join or of two subqueries has put that query first, the lock counts as the earlier
+ * one. A statement that pairs the old and the new version of a row would otherwise lose it. */
 static void order_among_writers(struct lock_op *l)
 {
     const struct write_order *order = &l->op.x->write_order;
