@@ -443,8 +443,11 @@ static int store_object(struct ddl *d, const struct cat_object *old, const struc
     bool is_name_taken = rc == ERR_DUPLICATE_TABLE || rc == ERR_DUPLICATE_SCHEMA ||
                          rc == ERR_DUPLICATE_DATABASE || rc == ERR_DUPLICATE_OBJECT ||
                          rc == ERR_DUPLICATE_FUNCTION;
+    bool is_new_here = is_name_taken && obj &&
+                       (obj->signature || !catalog_view_named(d->view, obj->class_oid,
+                                                              obj->namespace_oid, obj->name));
     struct err later;
-    if (is_name_taken && node_catalog_load(d->task, d->s->node, &later))
+    if (is_new_here && node_catalog_load(d->task, d->s->node, &later))
         *err = later;
     return rc ? (int)err->code : 0;
 }
