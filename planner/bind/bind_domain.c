@@ -58,16 +58,22 @@ static void add_test(struct binder *b, struct tests *t, struct expr *test)
     t->items[t->n++] = test;
 }
 
-/* As in PostgreSQL, VALUE has the collation of the base type. In an older database without a
- * locale it has the domain's own, under which released versions have checked the stored values. */
-static uint32_t collation_of_value(const struct binder *b, const struct cat_object *domain)
+uint32_t bind_domain_value_collation(const struct catalog_view *view,
+                                     const struct cat_object *domain)
 {
-    const struct cat_column *base = &domain->type->base;
-    if (!b->has_weak_c)
-        return base->collation;
-    const struct cat_object *parent =
-        base->domain_oid ? catalog_domain(b->view, base->domain_oid) : NULL;
+    uint32_t parent_oid = domain->type->base.domain_oid;
+    const struct cat_object *parent = parent_oid ? catalog_domain(view, parent_oid) : NULL;
     return parent ? parent->type->base.collation : 0;
+}
+
+/* Returns the collation of VALUE in a check of `owner`, which is `shown` or one of its bases. Other
+ * databases than those with c_letters keep the one under which their values have been checked. */
+static uint32_t collation_of_value(const struct binder *b, const struct cat_object *shown,
+                                   const struct cat_object *owner)
+{
+    if (!b->has_weak_c)
+        return shown->type->base.collation;
+    return bind_domain_value_collation(b->view, b->has_locale ? shown : owner);
 }
 
 /* Stored values have passed the check, so the routines that it calls must keep their results. */
@@ -83,8 +89,8 @@ static bool keep_routine_results(const struct expr *e, void *arena, bool *stop)
     return true;
 }
 
-static int add_check(struct binder *b, struct tests *t, const struct cat_constraint *c,
-                     struct err *err)
+static int add_check(struct binder *b, struct tests *t, const struct cat_object *owner,
+                     const struct cat_constraint *c, struct err *err)
 {
     struct ast_node *tree;
     struct expr *passes;
@@ -95,8 +101,8 @@ static int add_check(struct binder *b, struct tests *t, const struct cat_constra
     if (rc)
         return rc;
     const char *casts = bind_enter_stored(b, NULL);
-    rc = bind_domain_check(b, tree, collate_declared(b, t->value, collation_of_value(b, t->shown)),
-                           &passes, err);
+    uint32_t collation = collation_of_value(b, t->shown, owner);
+    rc = bind_domain_check(b, tree, collate_declared(b, t->value, collation), &passes, err);
     bind_leave_stored(b, casts);
     if (rc)
         return rc;
@@ -138,7 +144,7 @@ static int add_tests(struct binder *b, struct tests *t, uint32_t declared, struc
     if (domain->type->base.not_null)
         add_test(b, t, make_test(b, bind_is_null(b, t->value, true), t->shown, ""));
     for (uint32_t i = 0; i < domain->type->n_constraints && !rc; i++)
-        rc = add_check(b, t, &domain->type->constraints[i], err);
+        rc = add_check(b, t, domain, &domain->type->constraints[i], err);
     return rc;
 }
 

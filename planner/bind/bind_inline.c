@@ -203,15 +203,21 @@ static struct expr *put_argument(struct expr *e, void *call, struct err *err)
     return e->op == EXPR_PARAM ? ((struct expr *)call)->args[e->index + 1] : e;
 }
 
-/* Gives every argument the call's collation, which the parameters have in the function's body. */
+/* Gives every argument the collation that its parameter has in the function's body. */
 static void spread_collation(struct binder *b, struct expr *e)
 {
     struct routine_call call;
     if (!b->collates || !routine_call_of(e, b->arena, &call))
         return;
-    for (uint32_t i = 1; i < e->n_args; i++)
-        if (e->args[i]->collation != call.collation)
-            e->args[i] = collate_declared(b, e->args[i], call.collation);
+
+    bool is_fixed = collate_is_fixed_in_body(b, catalog_view_object(b->view, call.oid)->function);
+    for (uint32_t i = 1; i < e->n_args; i++) {
+        const struct cat_object *domain =
+            is_fixed && i <= call.n_params ? catalog_domain(b->view, call.types[i - 1]) : NULL;
+        uint32_t collation = domain ? domain->type->base.collation : call.collation;
+        if (e->args[i]->collation != collation)
+            e->args[i] = collate_declared(b, e->args[i], collation);
+    }
 }
 
 /* Returns the collation of a call's arguments if its result has it although its body does not. */
@@ -275,9 +281,14 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
         bind_inline_check_schemas(&inner, value);
     if (!body || inner.refusal || inner.collates || !is_equivalent_to_call(b, f, *call, body))
         return 0;
+
+    /* Only a real call keeps such a collation out of the body, and passes it on to the result. */
+    struct collate_state result = find_result_collation(b, f, *call);
+    if (result.derivation > COLLATE_WEAK)
+        return 0;
+
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);
-    struct collate_state result = find_result_collation(b, f, *call);
     spread_collation(b, *call);
     if (expr_rewrite(b->arena, body, put_argument, *call, &body, err))
         return err->code;
@@ -285,7 +296,7 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     struct err refused;
     if (collate_expr(b, body, &refused))
         return 0;
-    if (result.derivation > COLLATE_NONE && result.oid)
+    if (result.derivation == COLLATE_WEAK)
         body = collate_declared(b, body, result.oid);
     *call = bind_as_base(b, body);
     return 0;

@@ -66,5 +66,9 @@ bool bind_is_row_made(const struct expr *e);
 uint32_t bind_named_fields(struct binder *b, struct expr *e, struct target **out);
 /* Gives the untyped literals of a ROW(...) the type unknown again, which its binary form shows. */
 void bind_keep_unknown_fields(struct binder *b, struct expr *row);
+/* Returns the collation that VALUE has in the checks of a domain in PostgreSQL, which is that of
+ * the base type, or 0 for the default one. */
+uint32_t bind_domain_value_collation(const struct catalog_view *view,
+                                     const struct cat_object *domain);
 
 #endif

@@ -50,8 +50,8 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
 /* Returns a copy of `value` that has the declared collation of a domain. Returns `value` itself if
  * `collation` does not differ in effect from the default. */
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation);
-/* Returns whether the parameters of `f` ignore the collation of the call, as those of a standard SQL
- * body do in PostgreSQL. In other databases, indexes may rely on the call's collation. */
+/* Returns whether the parameters of `f` ignore the collation of the call, as those of a standard
+ * SQL body do in PostgreSQL. In other databases, indexes may rely on the call's collation. */
 bool collate_is_fixed_in_body(const struct binder *b, const struct cat_function *f);
 /* Applies a COLLATE clause to *e. Fails if the collation does not exist or the type is not
  * collatable. */

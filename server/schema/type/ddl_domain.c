@@ -5,6 +5,8 @@
 
 #include "base/utf8.h"
 #include "parser/ast_print.h"
+#include "planner/bind/coerce_user.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/not_null.h"
 #include "planner/catalog/relation_part.h"
@@ -231,6 +233,20 @@ struct new_constraint {
     bool validates;    /* Whether existing values must be checked too. */
 };
 
+/* Returns the SQL for a column's value, with the collation that it has in the domain's checks. */
+static const char *print_value(struct ddl *d, const struct cat_object *domain,
+                               const struct cat_column *c)
+{
+    const char *name = ast_print_name(d->arena, c->name);
+    const struct type_info *type = type_info(c->type_oid);
+    if (!type || !type->collation || !database_locale_of(d->view).c_letters)
+        return name;
+
+    uint32_t collation = bind_domain_value_collation(d->view, domain);
+    return arena_printf(d->arena, "%s COLLATE %s", name,
+                        stored_name_quoted(d->arena, collation ? collation : type->collation));
+}
+
 static int validate_column(struct ddl *d, const struct new_constraint *new_constraint,
                            const struct cat_object *table, const struct cat_column *c,
                            struct err *err)
@@ -245,9 +261,10 @@ static int validate_column(struct ddl *d, const struct new_constraint *new_const
         return err->code;
     const char *fails = check ? arena_printf(d->arena, "NOT (%s)", ast_print(d->arena, check))
                               : arena_printf(d->arena, "pg_catalog.num_nulls(%s) = 1", value);
-    const char *sql = arena_printf(
-        d->arena, "SELECT 1 FROM (SELECT %s AS %s FROM ONLY %s) v WHERE %s LIMIT 1",
-        ast_print_name(d->arena, c->name), value, stored_name_quoted(d->arena, table->oid), fails);
+    const char *sql =
+        arena_printf(d->arena, "SELECT 1 FROM (SELECT %s AS %s FROM ONLY %s) v WHERE %s LIMIT 1",
+                     print_value(d, new_constraint->domain, c), value,
+                     stored_name_quoted(d->arena, table->oid), fails);
     int rc = ddl_find_any_row(d, sql, &any, err);
     if (rc || !any)
         return rc;
