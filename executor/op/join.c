@@ -208,7 +208,14 @@ static int build(struct join_op *j, struct err *err)
 static int build_for_lanes(struct op *op, bool *shared, struct err *err)
 {
     struct join_op *j = (struct join_op *)op;
+    *shared = false;
+    if (join_must_lock_first(j))
+        return 0;
+
+    op->x->write_order.join_depth++;
     int rc = j->built ? 0 : build(j, err);
+    op->x->write_order.join_depth--;
+
     op->actual.executed = true;
     *shared = !rc && !j->left_done && !j->right_file;
     return *shared && j->range ? join_range_share(j->range, err) : rc;

@@ -93,6 +93,8 @@ MUST_CHECK int join_read_ahead(struct join_op *j, uint32_t rows_max, struct err 
 struct batch *join_take_ahead(struct join_op *j, uint32_t rows_max);
 /* Returns whether join_read_ahead has started the left side. */
 bool join_has_read_ahead(const struct join_op *j);
+/* Returns whether the left side locks rows of a table that the right side writes. */
+bool join_must_lock_first(const struct join_op *j);
 void join_forget_ahead(struct join_op *j);
 
 /* Returns whether the table should take no more rows. The caller then calls join_spill, which moves

@@ -99,7 +99,7 @@ static bool locks_written_table(struct op *op, struct operator_search *search)
     return false;
 }
 
-static bool must_lock_first(const struct join_op *j)
+bool join_must_lock_first(const struct join_op *j)
 {
     struct operator_search lock = {locks_written_table, SEARCH_OPERATORS_MAX, j->op.child[RIGHT]};
     return j->op.x->finish_writers && !j->parts[LEFT].now.level &&
@@ -168,7 +168,7 @@ int join_read_ahead(struct join_op *j, uint32_t rows_max, struct err *err)
     bool is_complete = false;
     if (join_has_read_ahead(j))
         return 0;
-    bool locks_first = must_lock_first(j);
+    bool locks_first = join_must_lock_first(j);
     if (!locks_first && !(may_read_ahead(j) && is_worth_it(j)))
         return 0;
 
