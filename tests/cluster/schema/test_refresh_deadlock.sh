@@ -9,16 +9,17 @@ define() { echo "CREATE OR REPLACE FUNCTION k(i int) RETURNS int LANGUAGE sql IM
 check_silent 'the tables are created' q "$(define i) CREATE TABLE gate (i int);
     CREATE TABLE t (i int PRIMARY KEY); CREATE INDEX ON t (k(i)); INSERT INTO t VALUES (1)"
 
-# Polls until the gate has that many locks, granted or not.
-await_locks() {
-    echo "DO 'BEGIN WHILE (SELECT count(*) FROM pg_locks WHERE relation = ''gate''::regclass) < $1
+# Polls until the gate has a lock that meets the condition. A reader can still pass a lock that is
+# only requested.
+await_lock() {
+    echo "DO 'BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = ''gate''::regclass AND $1)
         LOOP PERFORM pg_sleep(0.01); END LOOP; END';"
 }
 
 for ms in $(seq 120 179); do
-    q "BEGIN; LOCK gate; $(await_locks 2) SET lock_timeout = 250; $(define 'i + 1') ROLLBACK" >"$DIR/owner" &
+    q "BEGIN; LOCK gate; $(await_lock 'NOT granted') SET lock_timeout = 250; $(define 'i + 1') ROLLBACK" >"$DIR/owner" &
     check "the reader that checks after $ms ms finishes" 1 \
-        "$(q "$(await_locks 1) SET deadlock_timeout = $ms; TABLE t; TABLE gate" 2)"
+        "$(q "$(await_lock granted) SET deadlock_timeout = $ms; TABLE t; TABLE gate" 2)"
     wait $!
     check 'the rebuild gives way' 1 "$(grep -c 'another transaction uses its table' "$DIR/owner")"
 done
