@@ -117,14 +117,13 @@ struct exec_after {
     uint64_t source_position; /* The queue's position before the last batch of env.source. */
 };
 
-/* What a locking clause needs to tell whether it follows a data-modifying WITH query. A set of such
- * queries has the bit spool.writer of each. */
+/* What a locking clause needs to tell whether it follows a data-modifying WITH query. */
 struct write_order {
-    uint32_t join_depth;    /* The number of running joins and set operations. */
-    uint32_t subplan_depth; /* The number of running subqueries of expressions. */
-    uint64_t running;       /* The innermost query that is computing rows. */
-    uint64_t read;          /* Those that the input of the innermost running lock has read. */
-    uint64_t read_by_main;  /* Those that were read outside subqueries of expressions. */
+    uint32_t join_depth;         /* The number of running joins and set operations. */
+    uint32_t subplan_depth;      /* The number of running subqueries of expressions. */
+    const struct spool *running; /* The innermost WITH query that is computing rows, or NULL. */
+    uint64_t read_count;         /* The number of reads of WITH queries so far. */
+    uint64_t search_count;       /* The number of searches of join_lock_order.c so far. */
 };
 
 struct exec {
@@ -273,7 +272,10 @@ struct spool {
     /* The rows so far (batch_store.h), or NULL. */
     struct batch_store *store;
     bool done;
-    uint64_t writer;            /* One bit for a data-modifying WITH query, and otherwise 0. */
+    bool writes;                /* It is a data-modifying WITH query. */
+    bool is_read_by_main;       /* It has been read outside the subqueries of expressions. */
+    uint64_t last_read;         /* The value of write_order.read_count after its last read. */
+    uint64_t last_search;       /* The last search of join_lock_order.c that has visited it. */
     struct batch_list *working; /* recursion: readers see this instead */
     struct batch_queue *feed;   /* ROUTE: the only reader takes its rows from here instead */
     uint64_t inputs;            /* As in plan_with. */

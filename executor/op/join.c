@@ -11,7 +11,7 @@
  *
  * A range join takes its candidates from an index (join_range.h) instead of a chain.
  * join_condition.c tests the pairs.
- * join_read_ahead.c reads a cheap left side first.
+ * join_read_ahead.c reads a cheap left side first, and join_lock_order.c one that locks rows.
  * join_spill.c handles a right side that does not fit into memory.
  */
 #include "executor/op/join_int.h"
@@ -200,7 +200,7 @@ static int build(struct join_op *j, struct err *err)
         return 0;
     if (!j->table->rows.n)
         j->left_done = level || (!left->in_turn && (j->hash || left->pure));
-    else if (!level && !join_has_read_ahead(j))
+    else if (!level && !join_has_read_ahead(j) && !join_has_locked_first(j))
         pass_on_filters(j);
     return 0;
 }
@@ -712,7 +712,10 @@ static bool next_part(struct join_op *j)
 static int next_of_part(struct join_op *j, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct op *op = &j->op;
-    int rc = j->built ? 0 : join_read_ahead(j, rows_max, err);
+    if (!j->built && (join_lock_first(j, rows_max, err) || join_read_ahead(j, rows_max, err)))
+        return err->code;
+
+    int rc = 0;
     while (!rc && !*out) {
         if (!j->built)
             rc = build(j, err);
@@ -815,6 +818,7 @@ static void rewind_join(struct op *op)
     clear_table(j);
     join_drop_files(j);
     join_forget_ahead(j);
+    join_forget_locked(j);
     if (j->runs)
         runs_clear(j->runs);
     j->has_null_key = j->has_right = false;

@@ -52,6 +52,7 @@ struct join_op {
 
     /* The left rows that were read before the right side (join_read_ahead.c). */
     struct join_ahead *ahead; /* NULL if the join does not read ahead. */
+    struct join_lock_order *lock_order; /* See join_lock_order.c. NULL until it is needed. */
 
     /* The probe side. */
     double rows_probed; /* The estimated number of rows that the key filters test. */
@@ -93,9 +94,18 @@ MUST_CHECK int join_read_ahead(struct join_op *j, uint32_t rows_max, struct err 
 struct batch *join_take_ahead(struct join_op *j, uint32_t rows_max);
 /* Returns whether join_read_ahead has started the left side. */
 bool join_has_read_ahead(const struct join_op *j);
-/* Returns whether the left side locks rows of a table that the right side writes. */
-bool join_must_lock_first(const struct join_op *j);
 void join_forget_ahead(struct join_op *j);
+
+/* Returns whether the left side locks rows of a table that the right side writes. */
+bool join_must_lock_first(struct join_op *j);
+/* Reads and keeps the left rows in that case. The right side must not have started. */
+MUST_CHECK int join_lock_first(struct join_op *j, uint32_t rows_max, struct err *err);
+/* Returns whether join_lock_first has started the left side. */
+bool join_has_locked_first(const struct join_op *j);
+/* Sets *out to the next of the rows that it has kept, or to NULL. */
+MUST_CHECK int join_take_locked(struct join_op *j, uint32_t rows_max, struct batch **out,
+                                struct err *err);
+void join_forget_locked(struct join_op *j);
 
 /* Returns whether the table should take no more rows. The caller then calls join_spill, which moves
  * the table's rows and the remaining ones to files, or leaves the table as one block. */

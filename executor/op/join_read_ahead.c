@@ -3,9 +3,6 @@
  * Without a left row, the right side never runs. If all left rows fit into a small buffer, their
  * keys become runtime filters (key_filter.h) for the scans of the right side, also below its joins
  * and groupings. A LEFT JOIN of a few rows with a grouped subquery then computes only their groups.
- *
- * The left side also goes first if it locks rows of a table that a WITH query on the right
- * side writes. The lock then finds the version that the query replaces, as in PostgreSQL.
  */
 #include "base/config/optimization.h"
 #include "base/mem.h"
@@ -45,68 +42,6 @@ static bool is_worth_it(const struct join_op *j)
     return OPTIMIZATION_CHOOSES(join_read_ahead,
                                 is_long && left->cost_est * COST_RATIO <= right->cost_est);
 }
-
-/* ---- locks that precede a data-modifying WITH query ---- */
-
-struct operator_search {
-    bool (*matches)(struct op *op, struct operator_search *search);
-    int budget;       /* The number of operators that may still be examined. */
-    struct op *right; /* The right side of the join. */
-    uint32_t table_oid;
-};
-
-enum { SEARCH_OPERATORS_MAX = 256 };
-
-/* Searches a tree of operators and the WITH queries that it reads. */
-static bool has_operator(struct op *op, struct operator_search *search)
-{
-    if (!op || --search->budget < 0)
-        return false;
-    if (search->matches(op, search))
-        return true;
-    if (op->plan->kind != PLAN_OP_CTE_SCAN)
-        return has_operator(op->child[0], search) || has_operator(op->child[1], search);
-
-    uint32_t slot = ((const struct plan_cte_scan *)op->plan)->slot;
-    return has_operator(exec_spool(op->x, slot)->source, search);
-}
-
-static bool writes_table(struct op *op, struct operator_search *search)
-{
-    plan_off target = 0;
-    if (op->plan->kind == PLAN_OP_MODIFY)
-        target = ((const struct plan_modify *)op->plan)->target;
-    else if (op->plan->kind == PLAN_OP_INSERT)
-        target = ((const struct plan_insert *)op->plan)->target;
-    return target &&
-           plan_at(&op->x->plan->plan, target, struct plan_target)->table_oid == search->table_oid;
-}
-
-static bool locks_written_table(struct op *op, struct operator_search *search)
-{
-    if (op->plan->kind != PLAN_OP_LOCK_ROWS)
-        return false;
-
-    const struct plan *plan = &op->x->plan->plan;
-    struct plan_list rels = ((const struct plan_lock_rows *)op->plan)->rels;
-    for (uint32_t i = 0; i < rels.n; i++) {
-        const struct plan_lock_rel *rel =
-            plan_at(plan, plan_list_get(plan, rels, i), struct plan_lock_rel);
-        struct operator_search writer = {writes_table, SEARCH_OPERATORS_MAX, NULL, rel->table_oid};
-        if (!rel->target_oid && has_operator(search->right, &writer))
-            return true;
-    }
-    return false;
-}
-
-bool join_must_lock_first(const struct join_op *j)
-{
-    struct operator_search lock = {locks_written_table, SEARCH_OPERATORS_MAX, j->op.child[RIGHT]};
-    return j->op.x->finish_writers && !j->parts[LEFT].now.level &&
-           has_operator(j->op.child[LEFT], &lock);
-}
-
-/* ---- reading ---- */
 
 static bool has_room(const struct join_op *j)
 {
@@ -166,10 +101,7 @@ int join_read_ahead(struct join_op *j, uint32_t rows_max, struct err *err)
 {
     struct exec *x = j->op.x;
     bool is_complete = false;
-    if (join_has_read_ahead(j))
-        return 0;
-    bool locks_first = join_must_lock_first(j);
-    if (!locks_first && !(may_read_ahead(j) && is_worth_it(j)))
+    if (join_has_read_ahead(j) || !may_read_ahead(j) || !is_worth_it(j))
         return 0;
 
     if (!j->ahead) {
@@ -180,8 +112,6 @@ int join_read_ahead(struct join_op *j, uint32_t rows_max, struct err *err)
     j->ahead->is_started = true;
     if (fill_buffer(j, rows_max, &is_complete, err))
         return err->code;
-    if (locks_first)
-        return 0;
 
     if (is_complete && !j->ahead->rows.n)
         j->built = j->left_done = true;

@@ -35,6 +35,8 @@ int join_pull(struct join_op *j, int side, uint32_t rows_max, struct batch **out
         return rc || !part->file ? rc : spill_next(part->file, out, err);
     }
     *out = side == LEFT ? join_take_ahead(j, rows_max) : NULL;
+    if (side == LEFT && !*out && join_take_locked(j, rows_max, out, err))
+        return err->code;
     int rc = *out ? 0 : op_next(j->op.child[side], rows_max, out, err);
     j->has_right_failed = rc && side == RIGHT;
     return rc;

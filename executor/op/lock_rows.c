@@ -31,7 +31,6 @@ struct lock_op {
     const struct plan_lock_rel **plans; /* The plan node of each element of `rels`. */
     /* The rows are sorted, come from several tablets, and their locks may have to be waited for. */
     bool keeps_order;
-    uint64_t writers_read;     /* The data-modifying WITH queries that its input has read. */
     struct lock_batch *locked; /* The batches that have yet to be returned. */
     struct stored_rows stored;
     struct relock_step *recheck;
@@ -454,28 +453,29 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
 
 /* As in PostgreSQL, a lock skips the rows that a WITH query has updated before it. But if only the
  * order of a join or of two subqueries has put that query first, the lock counts as the earlier
- * one. A statement that pairs the old and the new version of a row would otherwise lose it. */
-static void order_among_writers(struct lock_op *l)
+ * one. A statement that pairs the old and the new version of a row would otherwise lose it.
+ * `read_count` is that of struct write_order before the lock has read its last input. */
+static void order_among_writers(struct lock_op *l, uint64_t read_count)
 {
-    const struct write_order *order = &l->op.x->write_order;
-    uint64_t earlier = l->writers_read | (order->join_depth ? 0 : order->read_by_main);
+    const struct exec *x = l->op.x;
     for (uint32_t r = 0; r < l->n_rels; r++) {
-        uint64_t writers = writers_list_with_queries(l->op.x, l->plans[r]->table_oid);
-        if (writers && l->rels[r].is_locking_clause)
-            l->rels[r].with_writes = writers & earlier ? WITH_WRITES_SKIPPED : WITH_WRITES_RETURNED;
+        struct relock *rel = &l->rels[r];
+        const struct with_writer *w = writers_list_with_queries(x, l->plans[r]->table_oid);
+        for (; w && rel->is_locking_clause && rel->with_writes != WITH_WRITES_SKIPPED;
+             w = w->next) {
+            bool feeds_lock = w->spool->last_read > read_count;
+            bool is_earlier = w->spool->is_read_by_main && !x->write_order.join_depth;
+            rel->with_writes =
+                feeds_lock || is_earlier ? WITH_WRITES_SKIPPED : WITH_WRITES_RETURNED;
+        }
     }
 }
 
 static int read_input(struct lock_op *l, int64_t *wanted, struct err *err)
 {
-    struct write_order *order = &l->op.x->write_order;
-    uint64_t outer_read = order->read;
-    order->read = 0;
+    uint64_t read_count = l->op.x->write_order.read_count;
     int rc = read_batches(l, wanted, err);
-    l->writers_read |= order->read;
-    order->read |= outer_read;
-
-    order_among_writers(l);
+    order_among_writers(l, read_count);
     return rc;
 }
 

@@ -251,7 +251,7 @@ int op_plan_with(struct exec *x, const struct plan_with *plan, struct op **out, 
     w->op.keeps_first = !plan->varies;
     exec_spool(x, plan->slot)->source = w->op.child[0];
     exec_spool(x, plan->slot)->inputs = plan->inputs;
-    exec_spool(x, plan->slot)->writer = (uint64_t)plan->writes << plan->slot % 64;
+    exec_spool(x, plan->slot)->writes = plan->writes;
     w->writes = plan->writes;
     w->op.pure = w->op.child[1]->pure && !plan->writes;
     return 0;
@@ -284,10 +284,10 @@ static bool may_compute_ahead(const struct exec *x, const struct spool *s)
 static int extend_spool(struct exec *x, struct spool *s, uint32_t rows_max, struct err *err)
 {
     struct batch *b;
-    uint64_t outer_writer = x->write_order.running;
-    x->write_order.running = s->writer;
+    const struct spool *outer = x->write_order.running;
+    x->write_order.running = s;
     int rc = op_next(s->source, s->source->pure ? BATCH_ROWS : rows_max, &b, err);
-    x->write_order.running = outer_writer;
+    x->write_order.running = outer;
 
     s->done = !rc && !b;
     s->is_current = true; /* The outer values that the source sets for itself do not count. */
@@ -355,9 +355,10 @@ static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct
         return 0;
     }
 
-    struct write_order *order = &op->x->write_order;
-    order->read |= s->writer;
-    order->read_by_main |= order->subplan_depth ? 0 : s->writer;
+    if (s->writes) {
+        s->last_read = ++op->x->write_order.read_count;
+        s->is_read_by_main |= !op->x->write_order.subplan_depth;
+    }
 
     const struct exec_env *env = &op->x->env;
     while (c->row == batch_store_rows(s->store)) {

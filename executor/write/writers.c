@@ -8,7 +8,7 @@ struct written {
     struct written *next;
     uint32_t table_oid;
     struct row_table keys;
-    uint64_t with_queries; /* Those that have claimed rows, as in struct write_order. */
+    struct with_writer *with_queries; /* Those that have claimed rows. */
 };
 
 struct pending_check {
@@ -102,11 +102,26 @@ static struct written *find_table(struct exec *x, uint32_t table_oid)
     return w;
 }
 
+static void note_with_query(struct exec *x, struct written *table)
+{
+    const struct spool *running = x->write_order.running;
+    if (!running || !running->writes)
+        return;
+    for (const struct with_writer *w = table->with_queries; w; w = w->next)
+        if (w->spool == running)
+            return;
+
+    struct with_writer *added = op_alloc(x, sizeof *added);
+    *added = (struct with_writer){table->with_queries, running};
+    table->with_queries = added;
+}
+
 void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
                    bool *live, bool note)
 {
     struct written *table = find_table(x, table_oid);
-    table->with_queries |= note ? x->write_order.running : 0;
+    if (note)
+        note_with_query(x, table);
 
     struct row_table *written = &table->keys;
     uint64_t hashes[BATCH_ROWS];
@@ -119,12 +134,12 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
     }
 }
 
-uint64_t writers_list_with_queries(const struct exec *x, uint32_t table_oid)
+const struct with_writer *writers_list_with_queries(const struct exec *x, uint32_t table_oid)
 {
     for (const struct written *w = x->writers ? x->writers->tables : NULL; w; w = w->next)
         if (w->table_oid == table_oid)
             return w->with_queries;
-    return 0;
+    return NULL;
 }
 
 bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,

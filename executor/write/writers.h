@@ -27,9 +27,14 @@ bool writers_are_disjoint(struct exec *x);
  * written in this table. If `note` is true, records the remaining live rows as written. */
 void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
                    bool *live, bool note);
-/* Returns the set (struct write_order) of the WITH queries that have claimed rows of the table
- * while they were read. */
-uint64_t writers_list_with_queries(const struct exec *x, uint32_t table_oid);
+
+struct with_writer {
+    const struct with_writer *next;
+    const struct spool *spool;
+};
+
+/* Returns the WITH queries that have claimed rows of the table while they were read, or NULL. */
+const struct with_writer *writers_list_with_queries(const struct exec *x, uint32_t table_oid);
 /* Returns whether writers_claim has recorded one row of `keys`, whose keys_hash is `hash`. */
 bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,
                           uint64_t hash);
