@@ -50,13 +50,37 @@ struct expr *index_guard(struct planner *p, const struct search *s, const struct
 struct pnode *node_either(struct planner *p, const struct search *s, struct expr *guard,
                           struct pnode *when, struct pnode *otherwise);
 
-/* ---- access.c ---- */
+/* ---- access_choice.c ---- */
+
+/* The best of the paths that have been offered for one relation. */
+struct path_choice {
+    struct pnode *best;
+    double cost;
+    uint32_t n_offered;
+    double row_cost;      /* The cost per row of the terms that inverted indexes could answer. */
+    struct pnode *unsure; /* The best index path whose bounds are known only at run time. */
+    /* The best path that reads a part of an index to its end, which bounds its cost. */
+    struct pnode *bounded;
+    double bounded_cost;
+};
 
 /* Returns the best plan for the terms of `s`, in their given order. It fills in s->bounds. */
 struct pnode *choose_path(struct planner *p, struct search *s);
 /* Returns the cost of as many rows of `n` as the query takes, in the wanted order. */
 double cost_in_order(struct planner *p, struct pnode *n, const struct expr_order *order,
                      uint32_t n_order);
+/* Offers the path `n`, which tests `rows_asked` rows at choice->row_cost each. Returns true if it
+ * is the best so far. */
+bool offer_path(struct planner *p, const struct search *s, struct pnode *n, double rows_asked,
+                struct path_choice *choice);
+/* Returns whether the first rows for an outer row can be fetched for many outer rows at once
+ * (emit/subquery_batch.h). That does not work through a projection. */
+bool may_be_batched(const struct planner *p, const struct search *s);
+
+/* ---- access.c ---- */
+
+/* Offers the indexes that a key hint bounds (../key_hints.h). */
+void offer_hinted_paths(struct planner *p, const struct search *plain, struct path_choice *choice);
 /* Sets n->outs and n->ids to the columns of `rel` that the statement uses. The arrays have spare
  * room for the key columns of an index. */
 void choose_table_columns(struct planner *p, struct pnode *n, struct rel *rel);
@@ -67,6 +91,13 @@ struct pnode *plan_row_keys(struct planner *p, struct rel *rel, struct expr **te
 /* Works like plan_row_keys for one index. Marks the terms that narrow the scan in `applied`. */
 struct pnode *plan_index_keys(struct planner *p, const struct search *s, const struct cat_index *x,
                               uint32_t n_own, bool *applied);
+
+/* ---- access_stable.c ---- */
+
+/* Returns whether other statements may run between two rows of the plan. */
+bool is_fetched_in_parts(const struct planner *p);
+/* Returns the form in which a filter repeats `term`, which has already been used in an index. */
+struct expr *freeze_index_condition(struct planner *p, const struct search *s, struct expr *term);
 
 /* ---- access_tests.c ---- */
 
@@ -133,9 +164,9 @@ struct key_scans {
 void plan_key_scans(struct planner *p, const struct search *s, struct key_scans *out);
 /* Builds a Key Set Scan with a filter above it. `search` or `child` may be NULL. `rechecked` is
  * NULL or marks the conditions that `search` covers. The scan evaluates them again on the rows
- * that the index finds, before all other conditions. */
+ * that the index finds, before all other conditions. `applied` marks those that narrow the keys. */
 struct pnode *make_key_scan(struct planner *p, const struct search *s, struct psearch *search,
-                            struct pnode *child, const bool *rechecked);
+                            struct pnode *child, const bool *applied, const bool *rechecked);
 
 /* ---- access_intersection.c ---- */
 

@@ -90,13 +90,13 @@ static struct key_set intersect(struct planner *p, const struct search *s, struc
 }
 
 static struct pnode *add_search(struct planner *p, const struct search *s,
-                                const struct psearch *search, struct pnode *keys)
+                                const struct psearch *search, struct key_set set)
 {
     struct psearch *narrowing = arena_memdup(p->arena, search, sizeof *search);
     narrowing->narrows_child = true;
-    struct pnode *n = make_key_scan(p, s, narrowing, keys, NULL);
-    n->cost +=
-        COST_SEARCH + (rel_known(p, s->rel)->rows * search->share + keys->rows) * COST_SEARCH_ENTRY;
+    struct pnode *n = make_key_scan(p, s, narrowing, set.keys, set.applied, NULL);
+    double entries = rel_known(p, s->rel)->rows * search->share + set.keys->rows;
+    n->cost += COST_SEARCH + entries * COST_SEARCH_ENTRY;
     return n;
 }
 
@@ -113,17 +113,19 @@ struct pnode *plan_index_intersection(struct planner *p, const struct search *s,
     if (sets.count < (by_keys->search ? 1 : 2))
         return NULL;
     struct key_set chosen = sets.items[0];
-    struct pnode *single = make_key_scan(p, s, NULL, chosen.keys, NULL), *best = single;
+    struct pnode *single = make_key_scan(p, s, NULL, chosen.keys, chosen.applied, NULL);
+    struct pnode *best = single;
     for (uint32_t i = 1; i < sets.count; i++) {
         struct key_set both = intersect(p, s, chosen, sets.items[i]);
-        struct pnode *n = both.keys ? make_key_scan(p, s, NULL, both.keys, NULL) : NULL;
+        struct pnode *n =
+            both.keys ? make_key_scan(p, s, NULL, both.keys, both.applied, NULL) : NULL;
         if (n && is_better(n, best)) {
             chosen = both;
             best = n;
         }
     }
     struct pnode *searched =
-        by_keys->search ? add_search(p, s, by_keys->search, chosen.keys) : NULL;
+        by_keys->search ? add_search(p, s, by_keys->search, chosen) : NULL;
     if (searched && is_better(searched, best))
         return searched;
     return best == single ? NULL : best;

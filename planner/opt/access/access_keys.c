@@ -226,7 +226,7 @@ static struct psearch *search_term(struct finder *f, struct expr *term, uint32_t
 /* ---- nodes ---- */
 
 struct pnode *make_key_scan(struct planner *p, const struct search *s, struct psearch *search,
-                            struct pnode *child, const bool *rechecked)
+                            struct pnode *child, const bool *applied, const bool *rechecked)
 {
     struct pnode *n = node_new(p, PLAN_OP_KEY_SCAN, child, NULL);
     struct expr **rest = arena_array(p->arena, struct expr *, s->n_terms);
@@ -238,10 +238,11 @@ struct pnode *make_key_scan(struct planner *p, const struct search *s, struct ps
     n->terms = arena_array(p->arena, struct expr *, s->n_terms);
     choose_table_columns(p, n, s->rel);
     for (uint32_t t = 0; t < s->n_terms; t++) {
+        struct expr *term = applied[t] ? freeze_index_condition(p, s, s->terms[t]) : s->terms[t];
         if (rechecked && rechecked[t] && (!n_rest || term_may_run_early(p->b, s->terms[t])))
-            n->terms[n->n_terms++] = s->terms[t];
+            n->terms[n->n_terms++] = term;
         else
-            rest[n_rest++] = s->terms[t];
+            rest[n_rest++] = term;
     }
     double all = rel_known(p, s->rel)->rows,
            rows = all * terms_selectivity(p, s->terms, s->n_terms);
@@ -270,7 +271,7 @@ static struct pnode *plan_intersection(struct finder *f, bool *searched)
         n += searched[t];
     }
     f->out->search = join_searches(f->p, PLAN_SEARCH_AND, parts, n);
-    return n ? make_key_scan(f->p, s, f->out->search, NULL, whole) : NULL;
+    return n ? make_key_scan(f->p, s, f->out->search, NULL, searched, whole) : NULL;
 }
 
 /* Plans a scan for the table keys that match `arm`, one arm of the OR in term number `at`. The
@@ -310,7 +311,11 @@ static struct pnode *plan_union(struct finder *f, uint32_t at)
         child = keys;
     }
     f->out->unions[at] = n ? NULL : child;
-    return make_key_scan(f->p, f->s, join_searches(f->p, PLAN_SEARCH_OR, parts, n), child, NULL);
+
+    bool *applied = arena_array(f->p->arena, bool, f->s->n_terms);
+    applied[at] = true;
+    struct psearch *search = join_searches(f->p, PLAN_SEARCH_OR, parts, n);
+    return make_key_scan(f->p, f->s, search, child, applied, NULL);
 }
 
 static void find_indexes(struct finder *f)

@@ -8,13 +8,13 @@
 
 #include "planner/opt/node/access_term.h"
 
-struct choice;          /* access.c */
+struct path_choice;     /* access_int.h */
 struct finder;          /* access_keys.c */
 struct nearest_request; /* access_nearest.c */
 
 /* Offers paths that return the rows of `s`. Returns true if one is the best so far. */
 typedef bool index_offer_fn(struct planner *p, const struct search *s, const struct cat_index *x,
-                            struct choice *choice);
+                            struct path_choice *choice);
 /* Returns a path to the table keys, or NULL, as plan_index_keys does. */
 typedef struct pnode *index_keys_fn(struct planner *p, const struct search *s,
                                     const struct cat_index *x, uint32_t n_own, bool *applied);

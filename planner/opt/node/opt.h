@@ -301,8 +301,8 @@ double rows_covered(const struct pnode *n);
 /* column_pruning.c: the plan without the columns that nothing reads any more. */
 struct pnode *narrow_plan(struct planner *p, struct pnode *root);
 
-/* access.c: the way to one relation's rows. needed: columns (rel->columns positions) wanted. order:
- * wanted, may be NULL. */
+/* Plans how to read the rows of one relation (access_choice.c). `order` is the wanted order, and
+ * may be NULL. */
 int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
              const struct expr_order *order, uint32_t n_order, struct pnode **out, struct err *err);
 /* A way to look rows up by equality with outer expressions. */
