@@ -3,6 +3,8 @@
 #include "types/func/hash.h"
 #include "types/func/kern_row.h"
 #include "types/func/string/regex_matches.h"
+#include "types/type/collator.h"
+#include "types/type/collator_tag.h"
 #include "types/type/scalar/text.h"
 #include "types/type/type_module.h"
 
@@ -16,6 +18,7 @@ enum { /* The OIDs of the text functions. */
        REGEXP_SPLIT_TO_TABLE = 2766,
        REGEXP_SPLIT_TO_ARRAY = 2768,
        REGEXP_MATCH = 3397,
+       COLLATED_CASE = 12704,
 };
 
 ROW_KERNEL(citext_hash)
@@ -89,20 +92,44 @@ ROW_KERNEL(citext_split_part)
     return rc || array_element(&parts.u.bytes, &r->arg[2].u.i32, 1, &r->out) ? rc : give_null(r);
 }
 
+/* Removes the tag (collator_tag.h) from the second argument. Returns its rules, or a null. */
+static struct datum take_case_rules(struct kern_row *r)
+{
+    const char *text = (const char *)row_data(r, 1);
+    uint32_t length = collator_tag_length(text, row_len(r, 1));
+    if (!length)
+        return datum_null(PHYS_BYTES);
+
+    const char *copy = arena_memdup(r->arena, text, row_len(r, 1));
+    r->arg[1] = datum_bytes(copy + length, row_len(r, 1) - length);
+    return datum_bytes(copy + 1, length - 2);
+}
+
+static int change_case(struct kern_row *r, struct datum text, struct datum rules,
+                       enum collator_case to, struct datum *out, struct err *err)
+{
+    struct datum args[] = {
+        text, rules, {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)to}};
+    uint32_t usual = to == COLLATOR_LOWER ? LOWER : UPPER;
+    return kern_row_call(r, rules.null ? usual : COLLATED_CASE, args, out, err);
+}
+
 ROW_KERNEL(citext_strpos)
 {
-    if (kern_row_call(r, LOWER, &r->arg[0], &r->arg[0], err) ||
-        kern_row_call(r, LOWER, &r->arg[1], &r->arg[1], err))
+    struct datum rules = take_case_rules(r);
+    if (change_case(r, r->arg[0], rules, COLLATOR_LOWER, &r->arg[0], err) ||
+        change_case(r, r->arg[1], rules, COLLATOR_LOWER, &r->arg[1], err))
         return err->code;
     return kern_row_call(r, STRPOS, r->arg, &r->out, err);
 }
 
 ROW_KERNEL(citext_translate)
 {
+    struct datum rules = take_case_rules(r);
     struct datum args[] = {r->arg[0], {0}, r->arg[2]};
-    if (kern_row_call(r, LOWER, &r->arg[1], &args[1], err) ||
+    if (change_case(r, r->arg[1], rules, COLLATOR_LOWER, &args[1], err) ||
         kern_row_call(r, TRANSLATE, args, &args[0], err) ||
-        kern_row_call(r, UPPER, &r->arg[1], &args[1], err))
+        change_case(r, r->arg[1], rules, COLLATOR_UPPER, &args[1], err))
         return err->code;
     return kern_row_call(r, TRANSLATE, args, &r->out, err);
 }

@@ -13,6 +13,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/collate_int.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_extension.h"
@@ -282,11 +283,7 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     if (!body || inner.refusal || inner.collates || !is_equivalent_to_call(b, f, *call, body))
         return 0;
 
-    /* Only a real call keeps such a collation out of the body, and passes it on to the result. */
     struct collate_state result = find_result_collation(b, f, *call);
-    if (result.derivation > COLLATE_WEAK)
-        return 0;
-
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);
     spread_collation(b, *call);
@@ -296,8 +293,10 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     struct err refused;
     if (collate_expr(b, body, &refused))
         return 0;
-    if (result.derivation == COLLATE_WEAK)
-        body = collate_declared(b, body, result.oid);
+    if (result.derivation > COLLATE_NONE && collate_of_type(body->type)) {
+        body = expr_clone(b->arena, body);
+        collate_set_state(body, result);
+    }
     *call = bind_as_base(b, body);
     return 0;
 }

@@ -47,6 +47,8 @@ struct collate_state {
 int collate_expr(struct binder *b, struct expr *e, struct err *err) MUST_CHECK;
 /* Sets the collation of `column`, which is a reference to a column of `rel`. */
 void collate_column(struct binder *b, const struct rel *rel, struct expr *column);
+/* Returns whether all texts of `rel` have the collation "C", as those of a system catalog do. */
+bool collate_is_c_relation(const struct binder *b, const struct rel *rel);
 /* Returns a copy of `value` that has the declared collation of a domain. Returns `value` itself if
  * `collation` does not differ in effect from the default. */
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation);

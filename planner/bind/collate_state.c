@@ -126,6 +126,13 @@ struct expr *collate_bytewise(struct binder *b, struct expr *e)
 
 /* ---- columns ---- */
 
+bool collate_is_c_relation(const struct binder *b, const struct rel *rel)
+{
+    const struct cat_object *object = b->has_weak_c ? rel->object : NULL;
+    return object &&
+           (object->oid < OID_FIRST_SYSTEM_VIEW || object->namespace_oid == OID_INFORMATION_SCHEMA);
+}
+
 void collate_column(struct binder *b, const struct rel *rel, struct expr *column)
 {
     const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
@@ -136,10 +143,10 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
     for (uint32_t i = 0; b->collates && rel->kind == REL_FUNCTION && i < rel->n_args; i++)
         (void)!collate_merge(b, &args, rel->args[i], &seen_before);
     uint32_t oid = rel->columns[column->index].collation;
-    if (b->has_weak_c && rel->object && rel->object->oid < OID_FIRST_SYSTEM_VIEW)
-        oid = COLLATION_C;
     if (from && from->derivation)
         oid = from->derivation > COLLATE_NONE ? from->collation : 0;
+    if (collate_is_c_relation(b, rel))
+        oid = COLLATION_C;
     collate_declare(b, column, args.oid ? args.oid : oid);
     bool is_declared = from ? from->derivation > COLLATE_WEAK
                             : rel->object && rel->object->oid >= CATALOG_OID_FIRST;

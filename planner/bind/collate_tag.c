@@ -44,6 +44,17 @@ const char *collate_regex_rules(const struct binder *b, uint32_t collation)
     return collation_add_library(b->view, choose_regex_rules(b, collation), b->arena);
 }
 
+/* Returns the rules by which strpos or translate of citext maps case, or NULL for the usual ones.
+ * In a database without c_letters, indexes may hold the results of those. */
+static const char *choose_citext_rules(const struct binder *b, const struct func_info *f,
+                                       uint32_t collation)
+{
+    bool maps_case = f->oid == FN_STRPOS_CITEXT_CITEXT || f->oid == FN_TRANSLATE_CITEXT_CITEXT_TEXT;
+    return maps_case && database_locale_of(b->view).c_letters
+               ? collation_builtin_letters(b->view, collation)
+               : NULL;
+}
+
 void collate_tag_arguments(struct binder *b, struct expr *e, const struct func_info *f,
                            uint32_t collation)
 {
@@ -56,6 +67,7 @@ void collate_tag_arguments(struct binder *b, struct expr *e, const struct func_i
         return;
     if (f->traits & TRAIT_TAKES_REGEX)
         add_tag(b, &e->args[1], collate_regex_rules(b, collation));
+    add_tag(b, &e->args[1], choose_citext_rules(b, f, collation));
     if (f->args[1] == TYPE_JSONPATH)
         add_tag(b, &e->args[1], collate_regex_rules(b, COLLATION_DEFAULT));
 
