@@ -30,7 +30,7 @@ PROTOCOLS += relay closed_port piggyback reference leased_key leased_scan short_
 PROTOCOLS += switchover promotion refill
 PROTOCOLS += tablespace foreign lock_record replay_lsn
 PROTOCOLS += standby cron gap range trim spread remnant
-PROTOCOLS += delegate advisory_home advisory_family yield
+PROTOCOLS += delegate advisory_home advisory_family yield publish
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)

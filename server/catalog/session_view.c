@@ -166,8 +166,12 @@ int session_view_take(struct task *task, struct session *s, struct err *err)
     int rc = catalog_lease_hold_for(task, s, err);
     if (!rc)
         rc = advisory_lease_check(task, s, err);
-    if (!rc && (t->locks || s->view_state.awaited_commit))
+    if (!rc && (t->locks || s->view_state.awaited_commit)) {
+        /* A lapse of the lease can end the wait, because the marks then expire. */
         rc = s->above->await_schema_commit(task, s, err);
+        if (!rc)
+            rc = catalog_lease_hold_for(task, s, err);
+    }
     if (rc)
         return rc;
     uint64_t number = session_catalog_number(s);

@@ -2,6 +2,7 @@
 #include "server/lock/schema_commit.h"
 
 #include "base/cluster_version.h"
+#include "base/config/optimization.h"
 #include "server/catalog/node_catalog.h"
 #include "server/catalog/session_catalog.h"
 #include "server/lock/object_lock.h"
@@ -10,8 +11,8 @@
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_link.h"
 
-/* A healthy commit is published within PUBLISH_US and PUBLISH_ROUND_TRIPS of its marks. */
-enum { PUBLISH_US = 20000, PUBLISH_ROUND_TRIPS = 4, POLL_NS = 500000 };
+/* A healthy commit is published within schema_commit_wait_us and PUBLISH_ROUND_TRIPS. */
+enum { PUBLISH_ROUND_TRIPS = 4, POLL_NS = 500000 };
 
 /* ---- the committing transaction ---- */
 
@@ -85,8 +86,8 @@ static int wait_for_catalog(struct task *task, struct session *s, struct err *er
 {
     struct sql_node *node = s->node;
     uint64_t start_us = store_clock_us(node->store);
-    uint64_t late_us =
-        start_us + PUBLISH_US + (PUBLISH_ROUND_TRIPS * store_round_trip_us_max(node->store));
+    uint64_t late_us = start_us + OPTIMIZATION(schema_commit_wait_us) +
+                       (PUBLISH_ROUND_TRIPS * store_round_trip_us_max(node->store));
 
     int rc = 0;
     while (!rc && last_commit(s, s->db_oid, s->view_state.awaited_commit) &&
