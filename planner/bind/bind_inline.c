@@ -227,7 +227,8 @@ static struct collate_state find_result_collation(struct binder *b, const struct
 {
     struct collate_state common = {0};
     struct err seen_before;
-    for (uint32_t i = 1; collate_is_fixed_in_body(b, f) && i < call->n_args; i++)
+    bool inherits = collate_is_fixed_in_body(b, f) && collate_of_type(call->type);
+    for (uint32_t i = 1; inherits && i < call->n_args; i++)
         (void)!collate_merge(b, &common, call->args[i], &seen_before);
     return common;
 }
@@ -283,7 +284,11 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     if (!body || inner.refusal || inner.collates || !is_equivalent_to_call(b, f, *call, body))
         return 0;
 
+    /* Only a real call can have a collation that is in conflict. */
     struct collate_state result = find_result_collation(b, f, *call);
+    if (result.derivation > COLLATE_NONE && !result.oid)
+        return 0;
+
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);
     spread_collation(b, *call);
@@ -293,9 +298,12 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     struct err refused;
     if (collate_expr(b, body, &refused))
         return 0;
-    if (result.derivation > COLLATE_NONE && collate_of_type(body->type)) {
-        body = expr_clone(b->arena, body);
+    if (result.derivation > COLLATE_WEAK) {
+        /* The clause distinguishes the body from an equal expression with another collation. */
+        body = collate_add_clause(b, body, result.oid);
         collate_set_state(body, result);
+    } else if (result.derivation == COLLATE_WEAK) {
+        body = collate_declared(b, body, result.oid);
     }
     *call = bind_as_base(b, body);
     return 0;
