@@ -194,7 +194,10 @@ int plan_parameterized_join(struct planner *p, struct join_node *tree, struct ex
     }
     struct saved_relations *saved = arena_new(p->arena, struct saved_relations);
     save_relations(p, tree, saved);
+    bool may_outer_run_again = p->may_run_again;
+    p->may_run_again = true;
     int rc = plan_from(p, tree, pushed, n_pushed, NULL, 0, out, err);
+    p->may_run_again = may_outer_run_again;
     if (!rc)
         *out = node_filter(p, *out, above, n_above);
     for (uint32_t i = 0; i < saved->count; i++) {

@@ -973,6 +973,9 @@ int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode 
     struct limit_fallback fallback = {0};
     if (q->locks && recheck_plan(p, q, &recheck, err))
         return err->code;
+
+    bool may_outer_run_again = p->may_run_again;
+    p->may_run_again |= q->n_params || q->reads_varying;
     int rc = plan_cte_bodies(p, q, err);
     if (rc == 0)
         rc = plan_body(p, q, &fallback, &node, err);
@@ -980,5 +983,6 @@ int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode 
         rc = plan_output(p, q, node, keep_junk, recheck, &fallback, out, err);
     if (rc == 0)
         plan_ctes_of(p, q, out);
+    p->may_run_again = may_outer_run_again;
     return rc;
 }

@@ -561,7 +561,7 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
     for (uint32_t t = 0; t < s->n_terms; t++)
         if (!consumed[t])
             rest[n_rest++] =
-                bounds_spans(a, t) ? freeze_index_condition(p, s, s->terms[t]) : s->terms[t];
+                bounds_spans(a, t) ? freeze_index_condition(p, s->terms[t]) : s->terms[t];
     /* The gateway reads a short prefix itself, because a fragment would read a batch on each node.
      * Conditions in the scan's own filter may be more selective than estimated. */
     enum { FILTER_MARGIN = 16 };

@@ -97,7 +97,7 @@ struct pnode *plan_index_keys(struct planner *p, const struct search *s, const s
 /* Returns whether other statements may run between two rows of the plan. */
 bool is_fetched_in_parts(const struct planner *p);
 /* Returns the form in which a filter repeats `term`, which has already been used in an index. */
-struct expr *freeze_index_condition(struct planner *p, const struct search *s, struct expr *term);
+struct expr *freeze_index_condition(struct planner *p, struct expr *term);
 
 /* ---- access_tests.c ---- */
 

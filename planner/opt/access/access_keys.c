@@ -238,7 +238,7 @@ struct pnode *make_key_scan(struct planner *p, const struct search *s, struct ps
     n->terms = arena_array(p->arena, struct expr *, s->n_terms);
     choose_table_columns(p, n, s->rel);
     for (uint32_t t = 0; t < s->n_terms; t++) {
-        struct expr *term = applied[t] ? freeze_index_condition(p, s, s->terms[t]) : s->terms[t];
+        struct expr *term = applied[t] ? freeze_index_condition(p, s->terms[t]) : s->terms[t];
         if (rechecked && rechecked[t] && (!n_rest || term_may_run_early(p->b, s->terms[t])))
             n->terms[n->n_terms++] = term;
         else

@@ -35,15 +35,6 @@ bool is_fetched_in_parts(const struct planner *p)
     return p->opt->for_cursor || p->opt->for_loop;
 }
 
-/* Returns whether the scan may run several times. It then computes its spans anew for each run. */
-static bool may_be_rescanned(const struct search *s)
-{
-    for (uint32_t t = 0; t < s->n_terms; t++)
-        if (expr_traits(s->terms[t]) & EXPR_HAS_OUTER)
-            return true;
-    return false;
-}
-
 /* Returns a copy of `term` whose operands that read only the session are subqueries, or `term`. */
 static struct expr *freeze_operands(struct planner *p, struct expr *term, int depth)
 {
@@ -68,10 +59,11 @@ static struct expr *freeze_operands(struct planner *p, struct expr *term, int de
     return frozen;
 }
 
-struct expr *freeze_index_condition(struct planner *p, const struct search *s, struct expr *term)
+struct expr *freeze_index_condition(struct planner *p, struct expr *term)
 {
-    if (!(expr_traits(term) & EXPR_HAS_HOST) || may_be_rescanned(s) ||
-        (p->statement_traits & EXPR_SETS_SETTING))
+    /* A scan that runs again computes its spans anew, and its filter must then agree with them. */
+    bool may_get_new_spans = p->may_run_again || (p->statement_traits & EXPR_SETS_SETTING);
+    if (may_get_new_spans || !(expr_traits(term) & EXPR_HAS_HOST))
         return term;
 
     struct expr *frozen = freeze_operands(p, term, 0);

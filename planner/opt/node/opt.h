@@ -202,6 +202,7 @@ struct planner {
     uint32_t n_schemas, cap_schemas;
     struct value_needs *value_needs; /* What the writers need of their tables' long values. */
     bool writes, is_volatile, reads_settings, rechecks_settings, in_fragment;
+    bool may_run_again; /* What is being planned can be rescanned, as a correlated subquery is. */
     bool uses_session; /* The plan has something that rules out PLAN_PLAIN_INSERT. */
     uint32_t pipeline;
     uint64_t inputs_read; /* The inputs of the subplan that is being written (plan_subplan.h). */
