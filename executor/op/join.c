@@ -712,7 +712,7 @@ static bool next_part(struct join_op *j)
 static int next_of_part(struct join_op *j, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct op *op = &j->op;
-    if (!j->built && (join_lock_first(j, rows_max, err) || join_read_ahead(j, rows_max, err)))
+    if (!j->built && (join_lock_first(j, err) || join_read_ahead(j, rows_max, err)))
         return err->code;
 
     int rc = 0;

@@ -99,7 +99,7 @@ void join_forget_ahead(struct join_op *j);
 /* Returns whether the left side locks rows of a table that the right side writes. */
 bool join_must_lock_first(struct join_op *j);
 /* Reads and keeps the left rows in that case. The right side must not have started. */
-MUST_CHECK int join_lock_first(struct join_op *j, uint32_t rows_max, struct err *err);
+MUST_CHECK int join_lock_first(struct join_op *j, struct err *err);
 /* Returns whether join_lock_first has started the left side. */
 bool join_has_locked_first(const struct join_op *j);
 /* Sets *out to the next of the rows that it has kept, or to NULL. */

@@ -2,8 +2,8 @@
  * query on the right side writes.
  *
  * The lock then finds the version that the query replaces, as in PostgreSQL. The left rows wait in
- * a store that spills. If the consumer may stop early, only the rows that it has asked for are
- * locked first, because a statement must not lock rows that it does not return.
+ * a store that spills. All of them are locked even under a LIMIT, as they are below a sort, because
+ * a row that is locked after the update can no longer show its last version.
  */
 #include "base/mem.h"
 #include "executor/batch_store.h"
@@ -114,7 +114,7 @@ bool join_must_lock_first(struct join_op *j)
 
 /* ---- reading ---- */
 
-int join_lock_first(struct join_op *j, uint32_t rows_max, struct err *err)
+int join_lock_first(struct join_op *j, struct err *err)
 {
     if (!join_must_lock_first(j) || join_has_locked_first(j))
         return 0;
@@ -125,19 +125,18 @@ int join_lock_first(struct join_op *j, uint32_t rows_max, struct err *err)
     order->rows = batch_store_create(env->account, env->spill);
     left->lanes_tried = true;
 
-    for (bool reads_on = true; reads_on; reads_on = j->op.drained) {
+    for (;;) {
         struct batch *b;
-        if (op_next(left, j->op.drained ? BATCH_ROWS : op_want(left, rows_max), &b, err))
+        if (op_next(left, BATCH_ROWS, &b, err))
             return err->code;
         if (!b)
-            break;
+            return 0;
 
         int rc = batch_store_add(env->task, order->rows, b, err);
         batch_destroy(b);
         if (rc || mem_check(env->account, err))
             return err->code;
     }
-    return 0;
 }
 
 bool join_has_locked_first(const struct join_op *j)
