@@ -51,7 +51,7 @@ struct join_op {
     bool reads_partitions; /* This is a worker's instance, with its own table and no children. */
 
     /* The left rows that were read before the right side (join_read_ahead.c). */
-    struct join_ahead *ahead; /* NULL if the join does not read ahead. */
+    struct join_ahead *ahead;           /* NULL if the join does not read ahead. */
     struct join_lock_order *lock_order; /* See join_lock_order.c. NULL until it is needed. */
 
     /* The probe side. */

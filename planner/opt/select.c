@@ -904,8 +904,9 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
     if (q->distinct) {
         if (early || !q->has_srf)
             node = node_project(p, node, all, count_distinct_columns(q, n_visible));
-        if (remove_duplicates_early(p, q, fallback, &node, err))
-            return err->code;
+        int rc = remove_duplicates_early(p, q, fallback, &node, err);
+        if (rc)
+            return rc;
         node = plan_distinct(p, q, node, keys);
     }
     if (q->has_srf && !early)
@@ -971,12 +972,13 @@ int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode 
     struct pnode *node;
     struct recheck *recheck = NULL;
     struct limit_fallback fallback = {0};
-    if (q->locks && recheck_plan(p, q, &recheck, err))
-        return err->code;
+    int rc = q->locks ? recheck_plan(p, q, &recheck, err) : 0;
+    if (rc)
+        return rc;
 
     bool may_outer_run_again = p->may_run_again;
     p->may_run_again |= q->n_params || q->reads_varying;
-    int rc = plan_cte_bodies(p, q, err);
+    rc = plan_cte_bodies(p, q, err);
     if (rc == 0)
         rc = plan_body(p, q, &fallback, &node, err);
     if (rc == 0)

@@ -124,8 +124,7 @@ struct pnode *plan_index_intersection(struct planner *p, const struct search *s,
             best = n;
         }
     }
-    struct pnode *searched =
-        by_keys->search ? add_search(p, s, by_keys->search, chosen) : NULL;
+    struct pnode *searched = by_keys->search ? add_search(p, s, by_keys->search, chosen) : NULL;
     if (searched && is_better(searched, best))
         return searched;
     return best == single ? NULL : best;

@@ -61,7 +61,7 @@ static struct expr *freeze_operands(struct planner *p, struct expr *term, int de
 
 struct expr *freeze_index_condition(struct planner *p, struct expr *term)
 {
-    /* A scan that runs again computes its spans anew, and its filter must then agree with them. */
+    /* A scan that runs again recomputes its spans, and its filter must then agree with them. */
     bool may_get_new_spans = p->may_run_again || (p->statement_traits & EXPR_SETS_SETTING);
     if (may_get_new_spans || !(expr_traits(term) & EXPR_HAS_HOST))
         return term;
