@@ -966,25 +966,30 @@ static int plan_body(struct planner *p, struct query *q, struct limit_fallback *
     return rc;
 }
 
-int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode **out,
-               struct err *err)
+static int plan_clauses(struct planner *p, struct query *q, bool keep_junk, struct pnode **out,
+                        struct err *err)
 {
     struct pnode *node;
     struct recheck *recheck = NULL;
     struct limit_fallback fallback = {0};
-    int rc = q->locks ? recheck_plan(p, q, &recheck, err) : 0;
-    if (rc)
-        return rc;
-
-    bool may_outer_run_again = p->may_run_again;
-    p->may_run_again |= q->n_params || q->reads_varying;
-    rc = plan_cte_bodies(p, q, err);
+    if (q->locks && recheck_plan(p, q, &recheck, err))
+        return err->code;
+    int rc = plan_cte_bodies(p, q, err);
     if (rc == 0)
         rc = plan_body(p, q, &fallback, &node, err);
     if (rc == 0)
         rc = plan_output(p, q, node, keep_junk, recheck, &fallback, out, err);
     if (rc == 0)
         plan_ctes_of(p, q, out);
+    return rc;
+}
+
+int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode **out,
+               struct err *err)
+{
+    bool may_outer_run_again = p->may_run_again;
+    p->may_run_again |= q->n_params || q->reads_varying;
+    int rc = plan_clauses(p, q, keep_junk, out, err);
     p->may_run_again = may_outer_run_again;
     return rc;
 }
