@@ -7,10 +7,13 @@
 
 VARIANT ?=
 B := build$(if $(VARIANT),/$(VARIANT))
-CC ?= cc
 ifeq ($(origin CC),default)
-CC := gcc
+CC := $(shell deploy/compiler.sh find)
 endif
+# The error comes only when something is compiled, so that `make deps` can install the compiler.
+COMPILER_FITS := $(shell deploy/compiler.sh check '$(CC)' && echo yes)
+C_STANDARD = $(if $(COMPILER_FITS),-std=gnu23,\
+	$(error Cairn needs GCC 16 or later, which "$(CC)" is not. Set CC, or run "make deps"))
 # Compiles the code generators in tools/, which run during the build. Set it when cross-compiling.
 HOST_CC ?= $(CC) $(CFLAGS) $(LDFLAGS)
 OPT ?= -O2
@@ -30,8 +33,11 @@ HARDEN := -fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fPIE
 # Results, hashes and stored bytes must be the same on every architecture. Without these options,
 # aarch64 fuses multiplications with additions and has an unsigned plain char.
 SEMANTICS := -ffp-contract=off -fno-strict-aliasing -fsigned-char
+# Values are hashed, compared and stored as bytes. By default, the initializer of a union or a structure
+# may leave the bytes outside its named members undefined.
+SEMANTICS += -fzero-init-padding-bits=all
 # How the sources are read. The analyzer and the linters get these options from `make source-flags`.
-SOURCE_FLAGS := -std=gnu11 -D_GNU_SOURCE -I. -I$(B)/gen
+SOURCE_FLAGS = $(C_STANDARD) -D_GNU_SOURCE -I. -I$(B)/gen
 # This variable is expanded late, because the variants below change OPT and HARDEN.
 CFLAGS_ALL = $(SOURCE_FLAGS) $(DEBUG_INFO) $(LEVEL) $(WARN) $(HARDEN) $(SEMANTICS) \
               -fno-omit-frame-pointer -pipe -MMD -MP $(CFLAGS)
@@ -238,7 +244,7 @@ help:
 	@echo 'make                 build build/cairnd, build/cairnsql and build/cairnctl'
 	@echo 'make deps            install the packages for building and testing (uses apt and sudo)'
 	@echo 'make demo            build, start three local nodes with sample data, and open a SQL shell'
-	@echo 'make release         build faster programs in build/release/, with a profile and LTO; needs gcc'
+	@echo 'make release         build faster programs in build/release/, with a profile and LTO'
 	@echo 'make install         install the programs, the systemd unit and the manual under PREFIX'
 	@echo 'make uninstall       remove them again, but keep the data and a changed configuration'
 	@echo 'make deb             build a Debian package in build/dist/'

@@ -1,12 +1,14 @@
 # The container image of Cairn. docs/operate/containers.md explains its use. Build it from the root of
 # the source tree:
 #
-#     docker build -f deploy/Dockerfile -t cairn .        (or: make image)
+#     deploy/compiler.sh install && docker build -f deploy/Dockerfile -t cairn .        (or: make image)
 
 ARG BASE=debian:bookworm-slim
 FROM $BASE AS build
 WORKDIR /src
-COPY deploy/deps.sh deploy/packages.txt deploy/
+# The libraries are Debian's, but its compiler is too old.
+COPY build/gcc build/gcc
+COPY deploy/compiler.sh deploy/deps.sh deploy/packages.txt deploy/
 RUN deploy/deps.sh build rootfs
 # This includes the pg_dump of build/postgresql-18, if "deploy/deps.sh pg-dump" has installed it.
 COPY . .

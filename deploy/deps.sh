@@ -5,6 +5,7 @@
 # On a system without apt it installs nothing. It checks for the headers, libraries and programs that
 # packages.txt lists, using CC, CFLAGS and LDFLAGS, and names those that are missing.
 #
+# The kind build includes GCC 16, which compiler.sh installs if CC is not set and the system has an older one.
 # Programs that Debian lacks are installed from conda-forge into build/conda, if micromamba exists.
 # Libraries for Node.js are installed from npm into build/npm, if npm exists.
 set -eu
@@ -71,11 +72,11 @@ run_check() {
     what=${1#*:}
     case $1 in
     header:*)
-        echo "#include <$what>" | ${CC:-gcc} ${CFLAGS:-} -I/usr/include/postgresql -E -xc - >/dev/null 2>&1 ||
+        echo "#include <$what>" | $compiler ${CFLAGS:-} -I/usr/include/postgresql -E -xc - >/dev/null 2>&1 ||
             echo "the header $what"
         ;;
     library:*)
-        echo 'int main(void) { return 0; }' | ${CC:-gcc} ${LDFLAGS:-} -o /dev/null -xc - "-l:$what" 2>/dev/null ||
+        echo 'int main(void) { return 0; }' | $compiler ${LDFLAGS:-} -o /dev/null -xc - "-l:$what" 2>/dev/null ||
             echo "the library $what"
         ;;
     program:*) command -v "$what" >/dev/null || echo "the program $what" ;;
@@ -99,7 +100,6 @@ list_missing() {
 }
 
 check_without_apt() {
-    compiler=${CC:-gcc}
     if ! command -v "${compiler%% *}" >/dev/null; then
         echo "deps: the C compiler '$compiler' is missing. Install gcc, or set CC to another compiler." >&2
         exit 1
@@ -154,6 +154,22 @@ install_with_npm() {
             echo "deps: npm is missing or failed, so $package is not installed. Debian's package is named npm." >&2
     done
 }
+
+# ---- the compiler ----
+
+provide_compiler() {
+    "$HERE/compiler.sh" check "$compiler" && return
+    if [ -z "${CC:-}" ] && "$HERE/compiler.sh" install; then
+        compiler=$("$HERE/compiler.sh" find)
+    else
+        echo "deps: the C compiler '$compiler' is missing or is not GCC 16 or later." >&2
+        echo 'Set CC to such a compiler, or install micromamba and try again without CC.' >&2
+        exit 1
+    fi
+}
+
+compiler=$("$HERE/compiler.sh" find)
+case " $* " in *' build '*) provide_compiler ;; esac
 
 if [ -z "$entries" ]; then
     :

@@ -6,6 +6,7 @@
 #
 # --programs takes the programs from DIR and their libraries from this machine instead of compiling them.
 # --save writes an archive for `docker load`.
+# Without --programs, the compiler comes from build/gcc, which compiler.sh installs with micromamba.
 # The image's pg_dump, pg_dumpall and pg_restore come from build/postgresql-18, which deps.sh installs with micromamba.
 set -eu
 . "$(dirname "$0")/container.sh"
@@ -30,6 +31,8 @@ else
     fetch_base
     (cd "$ROOT" && git ls-files -z | xargs -0 sh -c 'for f; do [ -f "$f" ] && printf "%s\0" "$f"; done' sh |
         tar --null -T - -cf -) | tar -xf - -C "$context"
+    "$ROOT/deploy/compiler.sh" install
+    mkdir "$context/build" && cp -a "$ROOT/build/gcc" "$context/build"
     if [ -d "$ROOT/build/postgresql-18" ]; then
         (cd "$ROOT" && cp --parents build/postgresql-18/bin/pg_dump build/postgresql-18/bin/pg_dumpall \
             build/postgresql-18/bin/pg_restore build/postgresql-18/conda-meta/postgresql-*.json "$context")

@@ -22,7 +22,7 @@ $(B)/obj/gen/parser/grammar.o: CFLAGS_ALL += -O1 -DNDEBUG -Wno-shadow -Wno-unuse
 
 $(B)/tools/keyword_gen: tools/keyword_gen.c parser/keywords.def
 	@mkdir -p $(@D)
-	@$(HOST_CC) -std=gnu11 -O1 -I. -o $@ $<
+	@$(HOST_CC) $(C_STANDARD) -O1 -I. -o $@ $<
 $(GEN_PARSER)/keyword_table.h: $(B)/tools/keyword_gen
 	@mkdir -p $(@D)
 	@$< > $@.new && mv $@.new $@

@@ -14,7 +14,7 @@ $(B)/gen/planner/catalog/descriptor_fields.h: tools/descriptor_fields.awk planne
 
 $(B)/gen/planner/catalog/collation_names.h: tools/collation_names.c
 	@mkdir -p $(@D)
-	@$(HOST_CC) -std=gnu11 -o $(B)/gen/collation_names $< -licuuc
+	@$(HOST_CC) $(C_STANDARD) -o $(B)/gen/collation_names $< -licuuc
 	@$(B)/gen/collation_names > $@.new && mv $@.new $@
 
 # Bodies of routines and the constants of their calls, and control files, mutated without libFuzzer.

@@ -6,7 +6,7 @@
 #
 # Without PATTERN it runs list_coverage of suite.sh. With PATTERN it runs the matching tests of
 # `make test` and `make test-long`. The figures for each file are written to BUILD_DIR/files.txt. The
-# exit status is that of the tests. GCOV names the gcov that belongs to the compiler.
+# exit status is that of the tests. GCOV can name another gcov than the compiler's.
 set -u
 B=${1:?usage: tests/coverage.sh BUILD_DIR [PATTERN]}
 PATTERN=${2:-}
@@ -28,7 +28,7 @@ status=$?
 # that never ran. A line of a header appears once for each object, and is covered if any of them ran it.
 # shellcheck disable=SC2086
 find $FOLDERS -name '*.c' | sed "s|\(.*\)\.c\$|$B/obj/\1.o|" |
-    xargs -n 50 "${GCOV:-gcov}" --stdout 2>>"$GCOV_ERROR_FILE" | LC_ALL=C awk -F : '
+    xargs -n 50 "${GCOV:-$(deploy/compiler.sh tool gcov)}" --stdout 2>>"$GCOV_ERROR_FILE" | LC_ALL=C awk -F : '
     $2 + 0 == 0 && $3 == "Source" { file = $4; sub(/^\.\//, "", file) }
     $2 + 0 > 0 && $1 ~ /^ *(-?[0-9]+\*?|#####)$/ {
         line = file ":" ($2 + 0)

@@ -316,7 +316,7 @@ $(B)/tests/bench/relay_connect.so: tests/bench/relay_connect.c
 $(PRELOADED) $(B)/tests/bench/relay_connect.so:
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $< $(PRELOAD_FLAGS)
+	@$(CC) $(C_STANDARD) -O2 -Wall -Werror -fPIC -shared -o $@ $< $(PRELOAD_FLAGS)
 $(B)/tests/cluster/other_icu.so: PRELOAD_FLAGS := -D_GNU_SOURCE -Wl,--no-as-needed -licui18n
 $(B)/tests/cluster/steady.so: PRELOAD_FLAGS := -D_GNU_SOURCE -pthread
 

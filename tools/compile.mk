@@ -40,9 +40,11 @@ $(B)/obj/tests/%: private LEVEL = -O0
 $(addprefix $(B)/obj/tests/,sim/% model/% tidy/% support/%): private LEVEL = $(WARM_OPT)
 $(B)/obj/tests/bench/%: private LEVEL = $(OPT)
 
+ifneq ($(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null)),)
 # GCC spends a twentieth of its time on ordering instructions, which x86-64 processors reorder anyway.
-ifneq ($(shell $(CC) -dM -E - </dev/null | awk '/__x86_64__/ { n++ } /__clang__/ { n-- } END { if (n > 0) print n }'),)
 CFLAGS_ALL += -fno-schedule-insns2
+# -O2 implies these options. All levels must agree on them to share a precompiled header.
+CFLAGS_ALL += -munroll-only-small-loops -mvzeroupper
 endif
 
 # ---- Precompiled headers ----

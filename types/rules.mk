@@ -5,7 +5,7 @@ GEN_HDR_types := $(B)/gen/types/func/func_index.h $(B)/gen/types/charset/charset
 $(B)/gen/types/func/func_index.h: tools/types_index.c $(B)/gen/types/builtin/func.def \
 		$(B)/gen/types/builtin/oper.def
 	@mkdir -p $(@D)
-	@$(HOST_CC) -std=gnu11 -I$(B)/gen -o $(B)/gen/types_index tools/types_index.c
+	@$(HOST_CC) $(C_STANDARD) -I$(B)/gen -o $(B)/gen/types_index tools/types_index.c
 	@$(B)/gen/types_index > $@.new && mv $@.new $@
 $(B)/gen/types/func/func_oid.h: tools/func_oids.awk $(B)/gen/types/builtin/type.def \
 		$(B)/gen/types/builtin/func.def types/func/func_routine.def $(B)/gen/types/builtin/oper.def
@@ -13,7 +13,7 @@ $(B)/gen/types/func/func_oid.h: tools/func_oids.awk $(B)/gen/types/builtin/type.
 	@LC_ALL=C awk -f $^ > $@.new && mv $@.new $@
 $(B)/gen/types/charset/charset_tables.h: tools/charset_tables.c types/charset/charset.def types/charset/charset_diff.def
 	@mkdir -p $(@D)
-	@$(HOST_CC) -std=gnu11 -O1 -I. -o $(B)/gen/charset_tables tools/charset_tables.c
+	@$(HOST_CC) $(C_STANDARD) -O1 -I. -o $(B)/gen/charset_tables tools/charset_tables.c
 	@$(B)/gen/charset_tables > $@.new && mv $@.new $@
 
 # The stemmers are linked in: indexes hold their answers, which an upgrade of the system must not change.

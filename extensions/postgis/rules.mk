@@ -2,5 +2,5 @@
 GEN_HDR_extensions += $(B)/gen/extensions/postgis/reference_systems.def
 $(B)/gen/extensions/postgis/reference_systems.def: tools/reference_systems.c
 	@mkdir -p $(@D)
-	@$(HOST_CC) -std=gnu11 -o $(B)/gen/reference_systems $< -lproj -lzstd
+	@$(HOST_CC) $(C_STANDARD) -o $(B)/gen/reference_systems $< -lproj -lzstd
 	@$(B)/gen/reference_systems >$@.new && mv $@.new $@

@@ -18,7 +18,7 @@ trap 'rm -rf "$OUT"' EXIT
 export B OUT
 
 . tests/tidy/cache.sh
-open_cache "$(gcc --version; cat "$0")"
+open_cache "$($(deploy/compiler.sh find) --version; cat "$0")"
 
 find base types parser raft storage planner executor server extensions client -name '*.c' | LC_ALL=C sort >"$OUT/sources"
 case ${1:---write} in
@@ -35,7 +35,7 @@ xargs -r -P "$(nproc)" -n 1 sh -c '
     said=$OUT/$(echo "$0" | tr / +).said entry=$(cache_entry "$0")
     if [ -e "$entry" ]; then
         cp "$entry" "$said"
-    elif LC_ALL=C LD_PRELOAD=libjemalloc.so.2 gcc -fanalyzer $FLAGS -O1 -S -o /dev/null "$0" 2>"$said.all"; then
+    elif LC_ALL=C LD_PRELOAD=libjemalloc.so.2 $CC -fanalyzer $FLAGS -O1 -S -o /dev/null "$0" 2>"$said.all"; then
         grep "warning:" "$said.all" >"$said"
         cp "$said" "$entry.$$" && mv "$entry.$$" "$entry"
     else

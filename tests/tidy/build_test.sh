@@ -61,18 +61,20 @@ expect 'the steps are numbered' 0 '[2/2]  CC ' steps
 # ---- a system without apt ----
 
 mkdir "$DIR/bin"
-for program in awk cat dirname grep printenv sed tr as ld make gcc; do
+for program in awk cat dirname grep printenv sed tr as ld make; do
     ln -s "$(command -v "$program")" "$DIR/bin/"
 done
-cp deploy/deps.sh "$DIR/"
+cp deploy/deps.sh deploy/compiler.sh "$DIR/"
 cat >"$DIR/packages.txt" <<END
 present libc6-dev header:stdio.h library:libm.so program:make file:$DIR path:CAIRN_TEST_DIR=$DIR
 absent libone-dev libone-t64 header:cairn_absent.h
 absent libtwo-dev library:libcairn_absent.so
 absent three program:cairn_absent
 absent four path:CAIRN_TEST_DIR=$DIR/absent
+build make program:make
 END
-deps() { env PATH="$DIR/bin" CC=gcc "$@"; }
+COMPILER=$(command -v "$(deploy/compiler.sh find)")
+deps() { env PATH="$DIR/bin" CC="$COMPILER" "$@"; }
 expect 'nothing is missing' 0 'all dependencies are installed' deps "$DIR/deps.sh" present
 expect 'a header' 1 'libone-dev: the header cairn_absent.h' deps "$DIR/deps.sh" absent
 expect 'a library' 1 'libtwo-dev: the library libcairn_absent.so' deps "$DIR/deps.sh" absent
@@ -81,6 +83,18 @@ expect 'a directory' 1 "four: $DIR/absent, or set CAIRN_TEST_DIR" deps "$DIR/dep
 expect 'a directory that a variable names' 1 "libc6-dev: $DIR/other" \
     deps CAIRN_TEST_DIR="$DIR/other" "$DIR/deps.sh" present
 expect 'the compiler' 1 "compiler 'cairn_cc' is missing" deps CC=cairn_cc "$DIR/deps.sh" present
+
+# ---- the version of the compiler ----
+
+printf '#!/bin/sh\nexec %s -U__GNUC__ -D__GNUC__=15 "$@"\n' "$COMPILER" >"$DIR/bin/gcc"
+chmod +x "$DIR/bin/gcc"
+expect 'make refuses an older compiler' 2 'needs GCC 16 or later' compile -B CC="$DIR/bin/gcc"
+expect 'deps.sh refuses an older CC' 1 'not GCC 16 or later' deps CC=gcc "$DIR/deps.sh" build
+expect 'deps.sh says how to get a newer one' 1 'install micromamba' deps CC= "$DIR/deps.sh" build
+ln -s "$COMPILER" "$DIR/bin/gcc-16"
+expect 'gcc-16 is found beside an older gcc' 0 'gcc-16' deps CC= "$DIR/compiler.sh" find
+expect "the compiler's own gcov is found" 0 "$("$COMPILER" -dumpfullversion)" \
+    "$(deploy/compiler.sh tool gcov)" --version
 
 # Every package that `make test` needs has a check, and the check finds it.
 cp deploy/packages.txt "$DIR/"

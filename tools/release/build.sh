@@ -3,7 +3,7 @@
 # its own make, because the training decides which files the last step compiles.
 set -eu
 B=$1
-export GCOV_DUMP="${GCOV_DUMP:-gcov-dump}"
+export GCOV_DUMP="${GCOV_DUMP:-$(deploy/compiler.sh tool gcov-dump)}"
 
 refuse() {
     echo "make release: $1" >&2
@@ -11,8 +11,6 @@ refuse() {
     exit 1
 }
 
-compiler=$(printf '#if __GNUC__ >= 12 && !defined __clang__\nsupported\n#endif\n' | $CC -E -P - | xargs)
-[ "$compiler" = supported ] || refuse "the compiler must be gcc 12 or later, which \"$CC\" is not."
 target=$($CC -dumpmachine)
 [ "${target%%-*}" = "$(uname -m)" ] || refuse "the training cannot run programs for $target on this machine."
 command -v "$GCOV_DUMP" >/dev/null || refuse "$GCOV_DUMP is missing. Set GCOV_DUMP to that of the compiler."

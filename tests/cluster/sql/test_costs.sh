@@ -68,9 +68,8 @@ END
 find_obstacle() {
     if ! grep -qw avx2 /proc/cpuinfo; then
         echo 'an x86-64 processor with AVX2'
-    elif ! readelf -p .comment "$BUILD/cairnd" | grep -q 'GCC: (Debian 12\.' ||
-        readelf -p .comment "$BUILD/cairnd" | grep -q clang; then
-        echo "Debian 12's GCC"
+    elif ! readelf -p .comment "$BUILD/cairnd" | grep -q 'GCC: (.*) 16\.'; then
+        echo 'GCC 16'
     elif nm "$BUILD/cairnd" | grep -Eq '__(asan|tsan|gcov)_init'; then
         echo 'a build without instrumentation'
     fi

@@ -13,7 +13,9 @@ trap 'exit 1' INT TERM
 git archive "$1" | tar -x -C "$tree"
 unset MAKEFLAGS MFLAGS WERROR VARIANT
 # The two lists name the objects that are optimized regardless of OPT.
+# The older compilers of these releases cleared all bytes of an initialized union.
 make -s -C "$tree" -j"$(nproc)" OPT=-O0 DEBUG_INFO= WARN=-w KERNEL_OBJ= SIMD_OBJ= \
+    CC="$(deploy/compiler.sh find)" CFLAGS="${CFLAGS:-} -fzero-init-padding-bits=all" \
     build/cairnd build/cairnctl >/dev/null
 mkdir -p "$2"
 mv "$tree/build/cairnctl" "$tree/build/cairnd" "$2/"
