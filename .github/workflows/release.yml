@@ -18,11 +18,14 @@ jobs:
       image: debian:12
       options: --privileged --init
     steps:
-      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git make npm
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git make libatomic1
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # The upgrade tests build earlier releases.
-      - uses: mamba-org/setup-micromamba@v2 # deploy/deps.sh needs it for the programs that Debian lacks.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - uses: mamba-org/setup-micromamba@v2 # deploy/deps.sh needs it for GCC 16 and other programs that Debian lacks.
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && ${{ matrix.command }}

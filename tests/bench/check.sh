@@ -4,8 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 OUT=$(mktemp -d)
 trap 'rm -rf "$OUT"' EXIT
-# A Node.js that is not the distribution's does not search these folders.
-export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
+. ../support/node.sh
 
 pyflakes3 .
 # The programs in this folder import those in plans/. Each other folder stands alone.

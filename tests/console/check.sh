@@ -4,8 +4,7 @@
 set -eu
 OUT=$(mktemp -d)
 trap 'rm -rf "$OUT"' EXIT
-# A Node.js that is not the distribution's does not search these folders.
-export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
+. tests/support/node.sh
 
 tsc --project client/console --outDir "$OUT/console"
 cp client/console/eslint.json "$OUT"
