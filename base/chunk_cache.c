@@ -18,7 +18,7 @@ struct chunk_list {
 /* Returns the list for a size, or NULL. The list of a size that is not cached never has room. */
 static inline struct chunk_list *find_list(size_t size_bytes)
 {
-    static __thread struct chunk_list lists[LIST_COUNT];
+    static thread_local struct chunk_list lists[LIST_COUNT];
     if (size_bytes % CHUNK_CACHE_BYTES_MIN || size_bytes > CHUNK_CACHE_BYTES_MAX)
         return NULL;
     return &lists[size_bytes / CHUNK_CACHE_BYTES_MIN];

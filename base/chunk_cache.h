@@ -12,7 +12,6 @@
 #ifndef CAIRN_BASE_CHUNK_CACHE_H
 #define CAIRN_BASE_CHUNK_CACHE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The cached sizes are the powers of two from the minimum to the maximum. */

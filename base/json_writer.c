@@ -45,7 +45,7 @@ static size_t put_conversion(struct buf *out, const char *format, va_list *args)
         buf_printf(out, spec, va_arg(*args, uint64_t));
     else
         buf_printf(out, spec, va_arg(*args, int));
-        /* NOLINTEND(bugprone-branch-clone) */
+    /* NOLINTEND(bugprone-branch-clone) */
 #pragma GCC diagnostic pop
     return len;
 }

@@ -29,7 +29,7 @@ struct budget {
     void (*measure)(uint64_t more_bytes);
     _Atomic(struct budget_alarm *) alarm;
     struct {
-        _Alignas(64) _Atomic int64_t used_bytes;
+        alignas(64) _Atomic int64_t used_bytes;
         _Atomic uint64_t refusals;
     } accounts[BUDGET_ACCOUNT_COUNT];
 };
@@ -42,7 +42,7 @@ static struct budget *get_budget(void)
 
 static int64_t *get_unreported(enum budget_account account)
 {
-    static __thread int64_t unreported_bytes[BUDGET_ACCOUNT_COUNT];
+    static thread_local int64_t unreported_bytes[BUDGET_ACCOUNT_COUNT];
     return &unreported_bytes[account];
 }
 

@@ -15,7 +15,6 @@
 #ifndef CAIRN_BASE_MEM_BUDGET_H
 #define CAIRN_BASE_MEM_BUDGET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,11 +5,11 @@
 #include <stdatomic.h>
 
 enum { SET_BITS = 12, WAYS = 4, SETS_PER_COUNT = 8 };
-_Static_assert((int)BUDGET_ACCOUNT_COUNT < (int)MEM_TAG_ALIGNMENT, "an account fits the low bits");
+static_assert((int)BUDGET_ACCOUNT_COUNT < (int)MEM_TAG_ALIGNMENT, "an account fits the low bits");
 
 struct tags {
     /* A slot holds a block's address plus its account, or 0. */
-    _Alignas(64) _Atomic uintptr_t sets[1 << SET_BITS][WAYS];
+    alignas(64) _Atomic uintptr_t sets[1 << SET_BITS][WAYS];
     /* The number of tags in adjacent sets. Most calls of free read only this small array. */
     _Atomic uint8_t counts[(1 << SET_BITS) / SETS_PER_COUNT];
     _Atomic bool is_open;

@@ -12,7 +12,6 @@
 #ifndef CAIRN_BASE_PASSWORD_TEXT_H
 #define CAIRN_BASE_PASSWORD_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Returns true if the first 256 kB of `text` have one of these forms. */

@@ -19,7 +19,6 @@
 #ifndef CAIRN_BASE_TRIE_H
 #define CAIRN_BASE_TRIE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef CAIRN_EXECUTOR_EXEC_FIRST_ROWS_H
 #define CAIRN_EXECUTOR_EXEC_FIRST_ROWS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct exec;

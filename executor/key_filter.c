@@ -226,7 +226,7 @@ void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t
     vec_flatten(v, b->sel, b->n_sel, b->arena);
     compute_tick(1 + batch_count(b) / 64);
     uint32_t kept = has_positions(filter, batch_count(b)) ? select_by_positions(filter, v, b, sel)
-                    : filter->exact                       ? select_by_width(filter, v, b, sel, true)
+                    : filter->exact ? select_by_width(filter, v, b, sel, true)
                                     : select_by_width(filter, v, b, sel, false);
     if (kept == batch_count(b))
         return;
@@ -269,7 +269,7 @@ INLINED void rank_rows(struct key_filter filter, const void *data, const uint16_
     for (uint32_t i = 0; i < n; i++) {
         uint32_t bit, at = find_word(&filter, value_at(data, sel ? sel[i] : i, width), true, &bit);
         struct key_word word = filter.words[at];
-        uint32_t absent = (uint32_t) - !(word.bits & bit);
+        uint32_t absent = (uint32_t)-!(word.bits & bit);
         ranks[i] = (word.before + count_bits(word.bits & (bit - 1))) | absent;
     }
 }

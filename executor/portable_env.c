@@ -27,8 +27,8 @@ static const struct format {
 };
 enum { FORMAT_COUNT = sizeof formats / sizeof *formats };
 
-_Static_assert(offsetof(struct type_env, has_older_nodes) + 1 == sizeof(struct tz *) + FORMAT_COUNT,
-               "every format setting must be listed");
+static_assert(offsetof(struct type_env, has_older_nodes) + 1 == sizeof(struct tz *) + FORMAT_COUNT,
+              "every format setting must be listed");
 
 void portable_env_copy(const struct type_env *session, struct type_names *names,
                        struct type_env *out)

@@ -3,7 +3,6 @@
 #define CAIRN_PARSER_REDACT_INT_H
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <string.h>
 
 static inline bool is_word_byte(char c)

@@ -2,8 +2,6 @@
 #ifndef CAIRN_PARSER_WORDS_H
 #define CAIRN_PARSER_WORDS_H
 
-#include <stdbool.h>
-
 #include "base/arena.h"
 
 /* `word` is in lowercase unless it was quoted. `is_called` says that a parenthesis follows it. */

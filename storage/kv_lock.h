@@ -10,7 +10,6 @@
 #ifndef CAIRN_STORAGE_KV_LOCK_H
 #define CAIRN_STORAGE_KV_LOCK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

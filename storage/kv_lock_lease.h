@@ -13,8 +13,8 @@ enum {
     KV_LOCK_END_US = 5000000,   /* The session is ended. */
     KV_LOCK_DROP_US = 5500000,  /* The leader drops the lock twice max_clock_offset later. */
 };
-_Static_assert(KV_LOCK_FRESH_US + KV_COMMIT_LIFETIME_US < KV_LOCK_DROP_US,
-               "commits must expire before the lock does");
+static_assert(KV_LOCK_FRESH_US + KV_COMMIT_LIFETIME_US < KV_LOCK_DROP_US,
+              "commits must expire before the lock does");
 
 #define KV_LOCK_LOST_MESSAGE "terminating connection because an advisory lock was lost"
 

@@ -9,7 +9,6 @@
  */
 #include <proj.h>
 #include <proj_experimental.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

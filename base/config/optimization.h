@@ -23,7 +23,6 @@
 #ifndef CAIRN_BASE_CONFIG_OPTIMIZATION_H
 #define CAIRN_BASE_CONFIG_OPTIMIZATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

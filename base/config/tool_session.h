@@ -15,7 +15,6 @@
 #ifndef CAIRN_BASE_CONFIG_TOOL_SESSION_H
 #define CAIRN_BASE_CONFIG_TOOL_SESSION_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #define TOOL_SESSION_SETTING "cairn.tool_session"

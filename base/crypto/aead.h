@@ -20,8 +20,6 @@
 #ifndef CAIRN_BASE_CRYPTO_AEAD_H
 #define CAIRN_BASE_CRYPTO_AEAD_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 
 enum {

@@ -7,7 +7,6 @@
 #ifndef CAIRN_BASE_JSON_JSON_SPLIT_H
 #define CAIRN_BASE_JSON_JSON_SPLIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The items are the elements of an array, or the alternating keys and values of an object. */

@@ -48,7 +48,7 @@ static struct {
     _Atomic uint32_t begun_count, finished_count; /* They count the threads that have crashed. */
 } crash;
 
-static __thread struct {
+static thread_local struct {
     void *signal_stack;
     stack_t earlier_stack; /* A sanitizer has its own. */
     struct task *job;

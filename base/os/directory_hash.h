@@ -2,7 +2,6 @@
 #ifndef CAIRN_BASE_OS_DIRECTORY_HASH_H
 #define CAIRN_BASE_OS_DIRECTORY_HASH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Hashes the name, the size and the first 8 MiB of each readable regular file, except the one named

@@ -106,7 +106,7 @@ static void recycle(struct buf *buffer)
     buf_reset(buffer);
 }
 
-_Noreturn static int serve(void *unused)
+[[noreturn]] static int serve(void *unused)
 {
     struct buf in = {0}, out = {0};
     struct usage usage = {0};

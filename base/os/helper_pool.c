@@ -50,7 +50,7 @@ struct helper_pool {
     struct core_timer sweep_timer;
 };
 
-static __thread struct helper_pool pool;
+static thread_local struct helper_pool pool;
 
 /* ---- processes ---- */
 

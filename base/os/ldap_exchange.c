@@ -34,7 +34,7 @@ enum { GROUP_BYTES_MAX = 1 << 20, URL_BYTES = 300 };
     F(ldap_value_free_len)
 
 struct ldap_library {
-#define DECLARE(name) __typeof__ (&(name))(name);
+#define DECLARE(name) typeof (&(name))(name);
     FUNCTIONS(DECLARE)
 #undef DECLARE
 };

@@ -24,7 +24,7 @@ enum { URL_BYTES_MAX = 2048 };
     X(slist_free_all)
 
 struct library {
-#define DECLARE(name) __typeof__(curl_##name) *(name);
+#define DECLARE(name) typeof(curl_##name) *(name);
     CURL_FUNCTIONS(DECLARE)
 #undef DECLARE
 };

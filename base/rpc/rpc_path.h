@@ -5,7 +5,6 @@
 #ifndef CAIRN_BASE_RPC_RPC_PATH_H
 #define CAIRN_BASE_RPC_RPC_PATH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -19,7 +19,6 @@
 #ifndef CAIRN_BASE_RUNTIME_IDLE_POLL_H
 #define CAIRN_BASE_RUNTIME_IDLE_POLL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/runtime/task.h"

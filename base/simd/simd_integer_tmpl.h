@@ -82,7 +82,7 @@ static TARGET bool SIZED(calculate)(enum simd_operator op, struct simd_operand x
 static TARGET int128 SIZED(sum)(const void *values, size_t n)
 {
     const UNSIGNED *words = values, sign = (UNSIGNED)1 << (BITS - 1);
-    __typeof__(sign + 0u) wrapped = 0, upper = 0;
+    typeof(sign + 0u) wrapped = 0, upper = 0;
     for (size_t i = 0; i < n; i++) {
         UNSIGNED word = words[i] ^ sign;
         wrapped += word;

@@ -219,6 +219,7 @@ static const char *count_work(const struct ctl_cluster *c, const struct ctl_comm
     if (list)
         return "files";
     if (json_member(answer, "replication_factor") &&
+        /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion) */
         sscanf(json_text(answer, "text", a.text, sizeof a.text), "%*[^:]: %u of %u", &done,
                &total) == 2) {
         *left = total - done;

@@ -2,8 +2,6 @@
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_ARGUMENTS_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_ARGUMENTS_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "client/cairnctl/cairnctl_commands.h"
 #include "client/cairnctl/cairnctl_exit.h"

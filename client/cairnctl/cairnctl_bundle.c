@@ -66,7 +66,7 @@ struct tar_header {
     char name[100], mode[8], uid[8], gid[8], size[12], mtime[12], checksum[8], type, link[100];
     char magic[6], version[2], unused[247];
 };
-_Static_assert(sizeof(struct tar_header) == BLOCK_BYTES, "a header fills one block");
+static_assert(sizeof(struct tar_header) == BLOCK_BYTES, "a header fills one block");
 
 static const char zeros[2 * BLOCK_BYTES];
 

@@ -367,7 +367,7 @@ static enum ctl_exit check_cluster(struct checking *c)
 
 static enum ctl_exit check_named_tables(struct checking *c)
 {
-    char(*oids)[16] = mem_zalloc((size_t)c->table_count, sizeof *oids);
+    char (*oids)[16] = mem_zalloc((size_t)c->table_count, sizeof *oids);
     enum ctl_exit status = connect_database(c, c->database, TOOL_SESSION_DATA);
     for (int i = 0; status == CTL_DONE && i < c->table_count; i++) {
         PGresult *r = NULL;

@@ -2,8 +2,6 @@
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_HELP_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_HELP_H
 
-#include <stdbool.h>
-
 /* Explains the command or the family that `words` name, or the program if they are NULL. If help
  * was not requested, the words name no command, which is an error. Returns the exit status. */
 int ctl_help(const char *const words[2], bool is_requested);

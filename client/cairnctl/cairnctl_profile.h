@@ -7,8 +7,6 @@
 #ifndef CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_PROFILE_H
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_PROFILE_H
 
-#include <stdbool.h>
-
 #include "client/cairnctl/cairnctl_exit.h"
 
 /* Applies the profile `name`, or else $CAIRN_PROFILE, or else the default. The default is not used

@@ -8,7 +8,6 @@
 #define CAIRN_CLIENT_CAIRNSQL_CAIRNSQL_NAMES_H
 
 #include <libpq-fe.h>
-#include <stdbool.h>
 #include <string.h>
 #include <time.h>
 

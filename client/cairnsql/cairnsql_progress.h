@@ -7,7 +7,6 @@
 #define CAIRN_CLIENT_CAIRNSQL_CAIRNSQL_PROGRESS_H
 
 #include <libpq-fe.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cairnsql_progress {

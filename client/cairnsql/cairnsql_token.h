@@ -2,7 +2,6 @@
 #ifndef CAIRN_CLIENT_CAIRNSQL_CAIRNSQL_TOKEN_H
 #define CAIRN_CLIENT_CAIRNSQL_CAIRNSQL_TOKEN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -38,10 +38,10 @@ static bool is_visible(const struct canvas *c)
 
 static void set_style(struct canvas *c, int style)
 {
-    static const char *const codes[] = {
-        [STYLE_PLAIN] = "",     [STYLE_KEYWORD] = ";1;32", [STYLE_STRING] = ";33",
-        [STYLE_NUMBER] = ";36", [STYLE_COMMAND] = ";35",   [STYLE_FAINT] = ";90",
-        [STYLE_SELECTED] = ";7"};
+    static const char *const codes[] = {[STYLE_PLAIN] = "",      [STYLE_KEYWORD] = ";1;32",
+                                        [STYLE_STRING] = ";33",  [STYLE_NUMBER] = ";36",
+                                        [STYLE_COMMAND] = ";35", [STYLE_FAINT] = ";90",
+                                        [STYLE_SELECTED] = ";7"};
     style = c->has_color || style == STYLE_SELECTED ? style : STYLE_PLAIN;
     if (style != c->style)
         buf_printf(c->out, "\033[0%sm", codes[style]);

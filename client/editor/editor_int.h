@@ -5,7 +5,7 @@
 #include "client/editor/editor.h"
 
 /* A key is a byte, optionally with Alt. Arrow keys and the like become their Emacs equivalents. */
-#define KEY_CONTROL(letter) ((letter)&0x1F)
+#define KEY_CONTROL(letter) ((letter) & 0x1F)
 #define KEY_ALT(byte) ((byte) | 0x100)
 enum {
     KEY_NONE = 0,

@@ -84,8 +84,8 @@ static const char malformed[] = "its coordinates do not have the structure of it
 static void store_hex(uint8_t *to, uint64_t value, size_t bytes)
 {
     for (size_t i = 0; i < bytes; i++, value >>= 8) {
-        to[2 * i] = (uint8_t) "0123456789ABCDEF"[value >> 4 & 15];
-        to[2 * i + 1] = (uint8_t) "0123456789ABCDEF"[value & 15];
+        to[2 * i] = (uint8_t)"0123456789ABCDEF"[value >> 4 & 15];
+        to[2 * i + 1] = (uint8_t)"0123456789ABCDEF"[value & 15];
     }
 }
 

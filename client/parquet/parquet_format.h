@@ -7,7 +7,6 @@
 #ifndef CAIRN_CLIENT_PARQUET_PARQUET_FORMAT_H
 #define CAIRN_CLIENT_PARQUET_PARQUET_FORMAT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

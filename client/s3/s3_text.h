@@ -7,7 +7,6 @@
 #ifndef CAIRN_CLIENT_S3_S3_TEXT_H
 #define CAIRN_CLIENT_S3_S3_TEXT_H
 
-#include <stdbool.h>
 #include <time.h>
 
 #include "base/buf.h"

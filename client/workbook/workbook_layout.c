@@ -268,9 +268,9 @@ static bool take_cell(const char **at, char prefix, int *row, int *column)
 {
     if (**at != prefix)
         return false;
-    for (++*at; isalpha((uint8_t) * *at) && *column <= COLUMNS_MAX; ++*at)
-        *column = *column * LETTERS + toupper((uint8_t) * *at) - 'A' + 1;
-    for (; isdigit((uint8_t) * *at) && *row < INT32_MAX / 10; ++*at)
+    for (++*at; isalpha((uint8_t)**at) && *column <= COLUMNS_MAX; ++*at)
+        *column = *column * LETTERS + toupper((uint8_t)**at) - 'A' + 1;
+    for (; isdigit((uint8_t)**at) && *row < INT32_MAX / 10; ++*at)
         *row = *row * 10 + (**at - '0');
     return *row && *column;
 }

@@ -20,7 +20,8 @@ struct folder {
 /* The size of the array after its last fold follows the state of array_agg. */
 static uint64_t *folded_bytes(const struct folder *folder, void *state)
 {
-    return (uint64_t *)state + folder->collector->state_bytes / sizeof(uint64_t);
+    size_t state_words = folder->collector->state_bytes / sizeof(uint64_t);
+    return (uint64_t *)state + state_words;
 }
 
 static void init_state(const struct agg_call *call, void *state)

@@ -11,7 +11,7 @@
 #include "executor/exec_int.h"
 #include "executor/parallel_spill.h"
 
-_Static_assert((int)SPILL_PARTS_LOG2 <= (int)ROW_PARTITION_BITS, "a partition goes to one file");
+static_assert((int)SPILL_PARTS_LOG2 <= (int)ROW_PARTITION_BITS, "a partition goes to one file");
 
 void hash_agg_init(struct hash_agg *agg, struct op *op, uint32_t peer_count)
 {

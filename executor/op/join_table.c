@@ -455,7 +455,7 @@ int join_table_find(const struct join_table *table, struct batch *b, const uint3
     key_filter_rank(table->filters, &b->cols[cols[0]], 0, b->sel, n, firsts);
     const uint32_t *heads = table->heads;
     for (uint32_t i = 0; heads && i < n; i++) {
-        uint32_t absent = (uint32_t) - (firsts[i] == KEY_NONE);
+        uint32_t absent = (uint32_t)-(firsts[i] == KEY_NONE);
         firsts[i] = heads[firsts[i] & ~absent] | absent;
     }
     return 0;

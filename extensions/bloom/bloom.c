@@ -1,10 +1,7 @@
 /* bloom.c: the storage parameters of a bloom index. They are checked, and have no effect. */
 #include "types/index/index_class.h"
 
-#define COLUMN(number)                                                                             \
-    {                                                                                              \
-        "col" #number, 1, 4095                                                                     \
-    }
+#define COLUMN(number) {"col" #number, 1, 4095}
 
 const struct index_option bloom_options[] = {
     {"length", 1, 4096}, COLUMN(1),  COLUMN(2),  COLUMN(3),  COLUMN(4),  COLUMN(5),  COLUMN(6),

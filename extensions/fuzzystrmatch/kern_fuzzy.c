@@ -51,7 +51,7 @@ static bool is_letter(uint8_t c)
 
 static uint8_t sound_of(uint8_t c)
 {
-    return is_letter(c) ? (uint8_t) "01230120022455012623010202"[(c | 32) - 'a'] : c;
+    return is_letter(c) ? (uint8_t)"01230120022455012623010202"[(c | 32) - 'a'] : c;
 }
 
 /* Writes the Soundex code of argument `arg` to `code` and returns its length, which is 0 if the

@@ -7,7 +7,6 @@
 #ifndef CAIRN_EXTENSIONS_PG_CRON_SCHEDULE_H
 #define CAIRN_EXTENSIONS_PG_CRON_SCHEDULE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tz;

@@ -111,9 +111,9 @@ static int choose_cipher(const char *kind, size_t key_len, const EVP_CIPHER **ou
         return 0;
     }
     *out = !is_aes         ? chained ? EVP_des_ede3_cbc() : EVP_des_ede3_ecb()
-                   : key_len <= 16 ? chained ? EVP_aes_128_cbc() : EVP_aes_128_ecb()
-                   : key_len <= 24 ? chained ? EVP_aes_192_cbc() : EVP_aes_192_ecb()
-                   : chained ? EVP_aes_256_cbc()
+           : key_len <= 16 ? chained ? EVP_aes_128_cbc() : EVP_aes_128_ecb()
+           : key_len <= 24 ? chained ? EVP_aes_192_cbc() : EVP_aes_192_ecb()
+           : chained       ? EVP_aes_256_cbc()
                            : EVP_aes_256_ecb();
     return 0;
 }

@@ -14,7 +14,7 @@ struct agg_state_vector {
     uint64_t count;
     uint32_t dimensions;
 };
-_Static_assert(sizeof(struct agg_state_vector) <= 24, "extension.def reserves 24 bytes");
+static_assert(sizeof(struct agg_state_vector) <= 24, "extension.def reserves 24 bytes");
 
 AGG_FAMILY(vector)
 AGG_FINAL(vector)

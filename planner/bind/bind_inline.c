@@ -56,7 +56,7 @@ static int32_t find_param(const struct cat_object *function, const struct ast_li
 
 static int number_params(struct ast_node *node, void *arg)
 {
-    _Static_assert(sizeof(struct ast_param_ref) <= sizeof(struct ast_column_ref), "it fits");
+    static_assert(sizeof(struct ast_param_ref) <= sizeof(struct ast_column_ref), "it fits");
     struct naming *w = arg;
     int32_t at =
         ast_is(column_ref, node) ? find_param(w->function, ast_to(column_ref, node)->fields) : -1;

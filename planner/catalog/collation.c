@@ -36,9 +36,7 @@ enum { N_BUILTINS = sizeof builtins / sizeof *builtins };
 static const char icu_suffix[] = "-x-icu";
 
 #define AFTER_15(oid, name, locale, is_builtin)                                                    \
-    {                                                                                              \
-        oid, OID_PG_CATALOG, OID_ROLE_CAIRN, name, locale, NULL, true, is_builtin                  \
-    }
+    {oid, OID_PG_CATALOG, OID_ROLE_CAIRN, name, locale, NULL, true, is_builtin}
 static const struct collation after_15[] = {
     AFTER_15(COLLATION_PG_C_UTF8, "pg_c_utf8", "C.UTF-8", true),
     AFTER_15(COLLATION_PG_UNICODE_FAST, "pg_unicode_fast", "PG_UNICODE_FAST", true),

@@ -17,10 +17,11 @@ static const struct cat_role monitor = {
     .memberships = (struct cat_membership *)monitor_memberships};
 
 #define PREDEFINED(role_oid, called, attributes)                                                   \
-    {                                                                                              \
-        .oid = (role_oid), .class_oid = CLASS_ROLE, .name = (called), .version = 1,                \
-        .role = (struct cat_role *)&(attributes)                                                   \
-    }
+    {.oid = (role_oid),                                                                            \
+     .class_oid = CLASS_ROLE,                                                                      \
+     .name = (called),                                                                             \
+     .version = 1,                                                                                 \
+     .role = (struct cat_role *)&(attributes)}
 
 static const struct cat_object predefined[] = {
     PREDEFINED(ROLE_DATABASE_OWNER, "pg_database_owner", plain),

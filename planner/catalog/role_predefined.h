@@ -3,7 +3,6 @@
 #ifndef CAIRN_PLANNER_CATALOG_ROLE_PREDEFINED_H
 #define CAIRN_PLANNER_CATALOG_ROLE_PREDEFINED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cat_object;

@@ -6,7 +6,6 @@
 #ifndef CAIRN_PLANNER_COST_PLAN_GUIDE_H
 #define CAIRN_PLANNER_COST_PLAN_GUIDE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { GUIDE_STEPS_MAX = 64 };

@@ -15,8 +15,6 @@
 #ifndef CAIRN_PLANNER_COST_PLAN_MEMORY_H
 #define CAIRN_PLANNER_COST_PLAN_MEMORY_H
 
-#include <stdbool.h>
-
 #include "planner/cost/plan_guide.h"
 
 enum { TRIAL_RUNS_MAX = 5, TRIAL_CALLS_MAX = 16, TRIALS_MAX = 6, MEMORY_TEXT_BYTES = 1024 };

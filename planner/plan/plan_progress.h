@@ -2,8 +2,6 @@
 #ifndef CAIRN_PLANNER_PLAN_PLAN_PROGRESS_H
 #define CAIRN_PLANNER_PLAN_PLAN_PROGRESS_H
 
-#include <stdbool.h>
-
 struct op_progress {
     bool has_ended;    /* The operator has reported the end of its rows. */
     double read_share; /* The share of its input that a scan has read, or 0 if that is unknown. */

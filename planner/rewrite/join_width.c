@@ -5,7 +5,7 @@
 
 /* The spare words are for the relations outside FROM: the target, EXCLUDED, OLD and NEW. */
 enum { WORDS_MAX = REL_NESTED_MAX / 64, SPARE_WORDS = 4 };
-_Static_assert(WORDS_MAX + SPARE_WORDS <= RELSET_WORDS, "a set must hold a whole join");
+static_assert(WORDS_MAX + SPARE_WORDS <= RELSET_WORDS, "a set must hold a whole join");
 
 /* Adds the relations of `j`, and those that a pull-up or a recheck may take from its subqueries.
  * Returns false as soon as they need more than WORDS_MAX words. */

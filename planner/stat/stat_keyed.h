@@ -36,7 +36,7 @@ struct stat_keyed {
          * The other values are NULL. */
         bool *known;
         struct datum *values; /* The column's value for each key, in the order of stat_keys.keys. */
-    } * columns;
+    } *columns;
 };
 
 #endif

@@ -36,7 +36,7 @@
 #include "storage/tablet/store_dir.h"
 #include "storage/tablet/store_regions.h"
 
-_Static_assert((int)BACKUP_OBJECTS == CATALOG_OBJECT, "cairnctl sends this storage first");
+static_assert((int)BACKUP_OBJECTS == CATALOG_OBJECT, "cairnctl sends this storage first");
 
 struct call {
     struct task *task;

@@ -370,7 +370,7 @@ static int put_objects(struct standby_step *step, struct err *err)
         struct cat_object *new = change->object;
         if (change->oid == OID_CLUSTER || (!new && !find_old(step, change->oid)))
             continue;
-        if (new &&catalog_store_write(d->task, d->txn, NULL, new, err))
+        if (new && catalog_store_write(d->task, d->txn, NULL, new, err))
             return err->code;
         catalog_overlay_put(d->s->txn.overlay, change->oid, new ? cat_object_ref(new) : NULL,
                             d->seq);

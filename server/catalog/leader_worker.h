@@ -7,7 +7,6 @@
 #ifndef CAIRN_SERVER_CATALOG_LEADER_WORKER_H
 #define CAIRN_SERVER_CATALOG_LEADER_WORKER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cat_object;

@@ -2,8 +2,6 @@
 #ifndef CAIRN_SERVER_CONFIG_OPTIONS_H
 #define CAIRN_SERVER_CONFIG_OPTIONS_H
 
-#include <stdbool.h>
-
 #include "base/arena.h"
 #include "base/err.h"
 

@@ -2,7 +2,6 @@
 #ifndef CAIRN_SERVER_HTTP_CONSOLE_FILES_H
 #define CAIRN_SERVER_HTTP_CONSOLE_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct console_file {

@@ -32,7 +32,7 @@ enum { VERSION = 1, VERSION_TRANSACTIONAL = 2 };
 
 #define PUT_NUMBER(field) buf_put_varint(out, from->field);
 #define PUT_TEXT(field) buf_put_sized(out, from->field, strlen(from->field));
-#define TAKE_NUMBER(field) out->field = (__typeof__(out->field))buf_take_varint(&in);
+#define TAKE_NUMBER(field) out->field = (typeof(out->field))buf_take_varint(&in);
 #define TAKE_TEXT(field) take_text(&in, out->field, sizeof out->field);
 
 const char *job_kind_name(enum job_kind kind)

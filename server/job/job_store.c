@@ -14,13 +14,10 @@ enum { ATTEMPTS_MAX = 30, RETRY_MS = 10 };
 enum { KEPT_US_MIN = 60 * 1000000 };
 
 #define COLUMN(number, phys)                                                                       \
-    {                                                                                              \
-        .id = (number), .kind = (phys), .dec_scale = -1, .absent = {                               \
-            .kind = (phys),                                                                        \
-            .null = true,                                                                          \
-            .dec_scale = -1                                                                        \
-        }                                                                                          \
-    }
+    {.id = (number),                                                                               \
+     .kind = (phys),                                                                               \
+     .dec_scale = -1,                                                                              \
+     .absent = {.kind = (phys), .null = true, .dec_scale = -1}}
 
 const struct kv_schema *job_store_schema(void)
 {

@@ -12,7 +12,7 @@
 
 enum { ROW_LOCKS_MAX = 10000, COUNTING_NS_MAX = 250000000 };
 
-_Static_assert(KV_LOCK_UPDATE + 1 == ROW_LOCKS_VALUE_COUNT, "each row lock mode needs a value");
+static_assert(KV_LOCK_UPDATE + 1 == ROW_LOCKS_VALUE_COUNT, "each row lock mode needs a value");
 
 static uint64_t name_txn(const struct kv_txn_id *id)
 {

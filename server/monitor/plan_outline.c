@@ -55,7 +55,7 @@ static const char *const type_names[PLAN_OP_COUNT] = {
     [PLAN_OP_VECTOR_SCAN] = "Vector Scan",
     [PLAN_OP_FOREIGN_SCAN] = "Foreign Scan",
 };
-_Static_assert(PLAN_OP_COUNT == PLAN_OP_FOREIGN_SCAN + 1, "a new operator needs a name");
+static_assert(PLAN_OP_COUNT == PLAN_OP_FOREIGN_SCAN + 1, "a new operator needs a name");
 
 struct visit {
     plan_off at;

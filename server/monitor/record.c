@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 
-_Static_assert(sizeof(struct record_key) == 32, "record keys must have no padding");
+static_assert(sizeof(struct record_key) == 32, "record keys must have no padding");
 
 #define BIT(index) (UINT32_C(1) << (index))
 

@@ -76,7 +76,7 @@ struct copying {
     struct pair {
         /* The original object and its copy. The pair holds a reference to each. */
         const struct cat_object *from, *to;
-    } * pairs;
+    } *pairs;
     struct kv_read read;
 };
 

@@ -7,7 +7,6 @@
 #ifndef CAIRN_SERVER_SESSION_CUSTOM_SETTINGS_H
 #define CAIRN_SERVER_SESSION_CUSTOM_SETTINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct custom_settings;

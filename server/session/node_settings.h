@@ -12,8 +12,6 @@
 #ifndef CAIRN_SERVER_SESSION_NODE_SETTINGS_H
 #define CAIRN_SERVER_SESSION_NODE_SETTINGS_H
 
-#include <stdbool.h>
-
 struct catalog;
 struct node_settings;
 struct options;

@@ -3,7 +3,6 @@
 #ifndef CAIRN_SERVER_SESSION_PLPGSQL_SETTING_H
 #define CAIRN_SERVER_SESSION_PLPGSQL_SETTING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

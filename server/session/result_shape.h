@@ -2,7 +2,6 @@
 #ifndef CAIRN_SERVER_SESSION_RESULT_SHAPE_H
 #define CAIRN_SERVER_SESSION_RESULT_SHAPE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct result_column {

@@ -2,7 +2,6 @@
 #ifndef CAIRN_SERVER_SESSION_SESSION_MONITOR_H
 #define CAIRN_SERVER_SESSION_SESSION_MONITOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The numbers of these two enums are sent between nodes. */

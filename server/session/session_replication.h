@@ -2,7 +2,6 @@
 #ifndef CAIRN_SERVER_SESSION_SESSION_REPLICATION_H
 #define CAIRN_SERVER_SESSION_SESSION_REPLICATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The replication origin that a session has set up (replication/origin.h). */

@@ -2,7 +2,6 @@
 #ifndef CAIRN_SERVER_SESSION_SESSION_WHO_H
 #define CAIRN_SERVER_SESSION_SESSION_WHO_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct session_who {

@@ -43,10 +43,7 @@ static uint32_t take_count(struct buf_reader *in)
 
 /* ---- errors ---- */
 
-#define ERROR_TEXT(name)                                                                           \
-    {                                                                                              \
-        offsetof(struct err, name), sizeof((struct err *)0)->name                                  \
-    }
+#define ERROR_TEXT(name) {offsetof(struct err, name), sizeof((struct err *)0)->name}
 static const struct {
     size_t offset, size;
 } error_texts[] = {ERROR_TEXT(message),     ERROR_TEXT(detail),      ERROR_TEXT(hint),

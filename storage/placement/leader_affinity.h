@@ -14,7 +14,6 @@
 #ifndef CAIRN_STORAGE_PLACEMENT_LEADER_AFFINITY_H
 #define CAIRN_STORAGE_PLACEMENT_LEADER_AFFINITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* What the rebalancing rules need to know about a group's clients. A node ID of 0 means none. */

@@ -9,7 +9,6 @@
 #ifndef CAIRN_STORAGE_PLACEMENT_TABLET_PLAN_H
 #define CAIRN_STORAGE_PLACEMENT_TABLET_PLAN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -7,7 +7,6 @@
 #define CAIRN_STORAGE_TABLET_NODE_SET_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct buf;

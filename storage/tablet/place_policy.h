@@ -12,7 +12,6 @@
 #ifndef CAIRN_STORAGE_TABLET_PLACE_POLICY_H
 #define CAIRN_STORAGE_TABLET_PLACE_POLICY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -7,7 +7,6 @@
 #ifndef CAIRN_STORAGE_TABLET_PLACEMENT_PIN_H
 #define CAIRN_STORAGE_TABLET_PLACEMENT_PIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct store;

@@ -6,7 +6,6 @@
 #ifndef CAIRN_STORAGE_TABLET_ROUTE_SUMMARY_H
 #define CAIRN_STORAGE_TABLET_ROUTE_SUMMARY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct store;

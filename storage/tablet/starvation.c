@@ -1,8 +1,6 @@
 /* starvation.c: detection of CPU starvation. */
 #include "storage/tablet/starvation.h"
 
-#include <stdbool.h>
-
 #include "base/config/optimization.h"
 
 enum { WINDOW_US = 500000, PATIENCE_PER_WAIT = 8 };

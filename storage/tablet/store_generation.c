@@ -12,7 +12,7 @@ enum {
     FORMER_HOLDER = 1 << 15,
 };
 
-_Static_assert((int)STORE_NODES_MAX <= RPC_NODES_MAX, "the RPC layer must know every number");
+static_assert((int)STORE_NODES_MAX <= RPC_NODES_MAX, "the RPC layer must know every number");
 
 void store_generations_publish(struct store *store)
 {

@@ -153,7 +153,7 @@ static void move_gateway(const bool *on, const struct state *s, struct taker *ta
         next.buffered |= (uint8_t)(1 << s->step);
         taker->take(taker, &next, "a write is buffered");
     } else if (s->step == ROLLS_BACK) {
-        next.buffered &= (uint8_t) ~(on[DISCARDED] << (ROLLED_BACK_WRITE - 1));
+        next.buffered &= (uint8_t)~(on[DISCARDED] << (ROLLED_BACK_WRITE - 1));
         taker->take(taker, &next, "ROLLBACK TO discards the last write");
     } else {
         send(on, s, s->step == UNLOCKS ? UNLOCK : COMMIT, taker);

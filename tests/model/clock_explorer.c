@@ -176,7 +176,7 @@ static void move_failures(const struct model *m, const struct state *s, struct t
             continue;
         next = *s;
         next.restarted_at[node] = s->time;
-        next.ahead &= (uint8_t) ~(1 << node);
+        next.ahead &= (uint8_t)~(1 << node);
         taker->take(taker, &next, "a node restarts, and its wall clock is corrected");
     }
 }

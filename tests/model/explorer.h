@@ -61,13 +61,17 @@ struct protocol {
  * rules, violations, STUCK, planted, world_at, make_moves and is_at_rest. The last two arguments
  * may be NULL. */
 #define PROTOCOL(name, world_count, start, model_maker)                                            \
-    {                                                                                              \
-        .program = (name), .rules = rules, .n_rules = COUNT(rules), .n_planted = COUNT(planted),   \
-        .n_worlds = &(const int){world_count}, .violations = violations, .stuck = STUCK,           \
-        .planted = planted, .world = world_at,                                                     \
-        .machine = MACHINE(struct state, start, make_moves, is_at_rest),                           \
-        .make_model = (model_maker)                                                                \
-    }
+    {.program = (name),                                                                            \
+     .rules = rules,                                                                               \
+     .n_rules = COUNT(rules),                                                                      \
+     .n_planted = COUNT(planted),                                                                  \
+     .n_worlds = &(const int){world_count},                                                        \
+     .violations = violations,                                                                     \
+     .stuck = STUCK,                                                                               \
+     .planted = planted,                                                                           \
+     .world = world_at,                                                                            \
+     .machine = MACHINE(struct state, start, make_moves, is_at_rest),                              \
+     .make_model = (model_maker)}
 
 /* Each model checker defines this variable, and main() in explorer.c checks it. The exit status is
  * 0 if every result was as expected. */

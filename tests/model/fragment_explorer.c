@@ -98,7 +98,7 @@ static void send_row(const struct model *m, struct state next, int i, uint8_t ro
 
 static void fetch(const struct model *m, struct state next, int i, int node, struct taker *taker)
 {
-    next.instances[i].unfetched &= (uint8_t) ~(1 << node);
+    next.instances[i].unfetched &= (uint8_t)~(1 << node);
     if (next.restarted >> node & 1) {
         next.instances[i].phase = FAILED;
         next.violation = m->on[TICKET] ? NONE : FOREIGN;

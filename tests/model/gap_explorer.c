@@ -45,7 +45,7 @@ static uint8_t times_from(int time)
 static uint8_t find_table_gaps(const bool *on, const struct state *s)
 {
     uint8_t gaps = s->gaps[s->group] | s->own_gaps;
-    return gaps & (uint8_t) ~(s->hold && on[CLIP] ? times_from(s->hold) : 0);
+    return gaps & (uint8_t)~(s->hold && on[CLIP] ? times_from(s->hold) : 0);
 }
 
 static void take(const bool *on, struct taker *taker, struct state next, const char *words)
@@ -68,7 +68,7 @@ static void move_node(const bool *on, const struct state *s, struct taker *taker
     take(on, taker, next, s->snapshot ? "the reader ends" : "the reader takes a snapshot");
 
     next = *s;
-    next.sent = times_from(1) & (uint8_t) ~(1 << s->snapshot | (on[TAIL] ? times_from(s->now) : 0));
+    next.sent = times_from(1) & (uint8_t)~(1 << s->snapshot | (on[TAIL] ? times_from(s->now) : 0));
     take(on, taker, next, "the node sends a report");
 
     next = *s;
@@ -119,7 +119,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     move_table(on, s, taker);
 
     uint8_t unread = s->received & (uint8_t)~times_from(s->now);
-    uint8_t unread_by_all = unread & (uint8_t) ~(1 << OTHER_TIME);
+    uint8_t unread_by_all = unread & (uint8_t)~(1 << OTHER_TIME);
     for (int group = s->group; group <= TARGET; group++) {
         struct state next = *s;
         next.gaps[group] = unread_by_all | (on[UNION] ? s->gaps[group] : 0);

@@ -170,7 +170,7 @@ static void finish_in(const bool *on, const struct state *s, int f, int g, struc
     uint8_t held = s->groups[g].held, bit = (uint8_t)(1 << g), mine = (uint8_t)(ADOPTED + f);
     if (s->finishers[f].phase != RUNS) {
         bool commits = s->finishers[f].phase == COMMITTED;
-        next.groups[g].prepared &= (uint8_t) ~(1 << f);
+        next.groups[g].prepared &= (uint8_t)~(1 << f);
         next.groups[g].logged &= !commits;
         if (held == mine)
             next.groups[g].held = next.groups[g].logged && on[GIVEN_BACK] ? PARKED : FREE;

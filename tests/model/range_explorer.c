@@ -420,7 +420,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct model *m = model;
     const struct state *s = from;
-    for (uint8_t g = 0; g < m->scenario->groups; g++) {
+    for (int g = 0; g < m->scenario->groups; g++) {
         move_release(m, s, g, taker);
         move_source(m, s, g, taker);
         if (s->groups[g].arriving)

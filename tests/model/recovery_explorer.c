@@ -80,7 +80,7 @@ static void move_controller(const bool *on, const struct state *s, struct taker 
     }
     for (int i = 0; i < NODES; i++)
         if (s->version[i] == s->committed)
-            next.unaware &= (uint8_t) ~(1U << i);
+            next.unaware &= (uint8_t)~(1U << i);
     if (next.unaware != now.unaware)
         commit(s, next, taker, "notes which nodes know the epoch");
     next = now;
@@ -102,7 +102,7 @@ static void move_controller(const bool *on, const struct state *s, struct taker 
 static void raise_term(struct state *s, int i)
 {
     if (!has(s->new_term, i))
-        s->leading &= (uint8_t) ~(1U << i);
+        s->leading &= (uint8_t)~(1U << i);
     s->new_term |= (uint8_t)(1U << i);
 }
 

@@ -109,7 +109,7 @@ static void move_keys(const bool *on, const struct state *s, struct taker *taker
         next.violation = s->replaced & next.adopted & ~next.replaced_in_target ? UPDATED : NONE;
         taker_step(taker, &next, "ADOPT is applied");
     } else {
-        for (next.chosen = 1; next.chosen <= ALL; next.chosen++)
+        for (next.chosen = 1; next.chosen <= (uint8_t)ALL; next.chosen++)
             if (!(next.chosen & ~find_free_keys(on, s)))
                 taker_step(taker, &next, "the leader chooses the set %d", next.chosen);
     }

@@ -55,7 +55,7 @@ static void move_runner(const bool *on, const struct state *s, int runner, int c
         next.anchors[runner] = 0;
         take(taker, &next, "the run ends or crashes for runner", runner);
     } else if (anchor >= 0 && files && (chain < anchor || !on[OLDER])) {
-        next.chains[chain] &= (uint8_t) ~(on[BACKWARD] && files & INCREMENT ? INCREMENT : BASE);
+        next.chains[chain] &= (uint8_t)~(on[BACKWARD] && files & INCREMENT ? INCREMENT : BASE);
         if ((next.chains[chain] & (BASE | INCREMENT)) == INCREMENT)
             next.violation = ORPHAN;
         else if (has_backup(s) && !has_backup(&next))

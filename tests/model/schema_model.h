@@ -23,7 +23,6 @@
 #ifndef CAIRN_TESTS_MODEL_SCHEMA_MODEL_H
 #define CAIRN_TESTS_MODEL_SCHEMA_MODEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/model/search.h"

@@ -196,7 +196,7 @@ static void trace_back(struct search *s, uint32_t id, struct search_result *resu
         assert(count < STEPS_MAX);
         steps[count++] = s->step[id];
     }
-    _Alignas(8) unsigned char from[STATE_MAX], to[STATE_MAX];
+    alignas(8) unsigned char from[STATE_MAX], to[STATE_MAX];
     make_initial_state(m, s->model, from);
     result->steps = count;
     for (int i = 0; i < count; i++) {
@@ -274,7 +274,7 @@ void search_run(const struct machine *machine, const void *model, uint64_t state
                        .model = model,
                        .live = live,
                        .bad = NONE};
-    _Alignas(8) unsigned char start[STATE_MAX];
+    alignas(8) unsigned char start[STATE_MAX];
     assert(machine->state_size <= STATE_MAX);
     memset(result, 0, sizeof *result);
     make_initial_state(machine, model, start);

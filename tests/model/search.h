@@ -19,7 +19,6 @@
 #ifndef CAIRN_TESTS_MODEL_SEARCH_H
 #define CAIRN_TESTS_MODEL_SEARCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -48,9 +47,7 @@ struct machine {
 
 /* Initializes a struct machine whose states have type `type`, with a uint8_t member `violation`. */
 #define MACHINE(type, start, moves, is_at_rest)                                                    \
-    {                                                                                              \
-        sizeof(type), start, moves, is_at_rest, offsetof(type, violation)                          \
-    }
+    {sizeof(type), start, moves, is_at_rest, offsetof(type, violation)}
 
 struct search_result {
     uint64_t states, edges;

@@ -81,7 +81,7 @@ struct edge {
  * writer to the reader, and one from the reader to the next writer. */
 static uint32_t list_edges(const struct kv_skew *skew, struct edge *edges)
 {
-    uint32_t(*next)[SKEW_ROWS] = mem_zalloc(SKEW_TXNS, sizeof *next), n = 0;
+    uint32_t (*next)[SKEW_ROWS] = mem_zalloc(SKEW_TXNS, sizeof *next), n = 0;
     for (uint32_t t = 1; t <= skew->n; t++)
         for (uint32_t row = 0; skew->txns[t].committed && row < SKEW_ROWS; row++)
             if (skew->txns[t].wrote >> row & 1)

@@ -17,7 +17,6 @@
  * capital names the same choice each time within a statement.
  */
 #include <ctype.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

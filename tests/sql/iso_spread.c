@@ -89,7 +89,7 @@ long iso_scatter_updates(const struct iso_server *s, const char *sql)
     for (int i = 0; i < PQntuples(tables); i++) {
         PQclear(execute(c, PQgetvalue(tables, i, 0), NULL));
         PGresult *update = execute(c, PQgetvalue(tables, i, 1), NULL);
-        row_count += atol(PQcmdTuples(update));
+        row_count += strtol(PQcmdTuples(update), NULL, 10);
         PQclear(update);
     }
     PQclear(tables);

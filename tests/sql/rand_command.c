@@ -185,6 +185,7 @@ void rand_command(struct side *side, char *text, FILE *out)
     } else {
         assert(strcmp(text, "\\reopen") == 0);
         /* NOLINTNEXTLINE(cert-env33-c): the option is a shell command. */
+        /* NOLINTNEXTLINE(bugprone-command-processor): the test supplies a shell command. */
         if (side->reopen && system(side->reopen) != 0)
             fputs("The command of --reopen has failed.\n", out);
         rand_connect(side);

@@ -19,7 +19,6 @@
 #define CAIRN_TESTS_SQL_RAND_COMMAND_H
 
 #include <libpq-fe.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 enum { URLS_MAX = 8 };

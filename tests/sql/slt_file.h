@@ -2,7 +2,6 @@
 #ifndef CAIRN_TESTS_SQL_SLT_FILE_H
 #define CAIRN_TESTS_SQL_SLT_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum slt_kind {

@@ -15,7 +15,6 @@
 #include <ctype.h>
 #include <libpq-fe.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -152,7 +151,7 @@ static void read_marks(struct use *use, char **rest)
         char *name = take(rest);
         *m = (struct mark){.step = name && strcmp(name, "*") != 0 ? name : NULL};
         if (take_word(rest, "notices"))
-            m->notices = atoi(take(rest));
+            m->notices = (int)strtol(take(rest), NULL, 10);
         (void)!take_word(rest, ",");
     }
 }

@@ -13,7 +13,7 @@ OUT=$(mktemp -d)
 trap 'rm -rf "$OUT"' EXIT
 export B OUT
 . tests/tidy/cache.sh
-open_cache "$(clang-tidy --version; clang-format --version; shellcheck --version; cat .clang-tidy .clang-format "$0")"
+open_cache "$(clang-tidy-22 --version; clang-format-22 --version; shellcheck --version; cat .clang-tidy .clang-format "$0")"
 
 list() {
     find .ci base client deploy executor extensions parser planner raft server storage tests tools types \
@@ -35,7 +35,7 @@ cat >"$OUT/batch" <<'EOF'
 lint() {
     case $1 in
     *.sh) shellcheck -S warning "$@" ;;
-    *) clang-format --dry-run -Werror "$@" && clang-tidy --quiet "$@" -- -xc $FLAGS ;;
+    *) clang-format-22 --dry-run -Werror "$@" && clang-tidy-22 --quiet "$@" -- -xc $FLAGS ;;
     esac
 }
 entries=

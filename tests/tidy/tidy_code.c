@@ -195,8 +195,9 @@ static void check_thread_local(struct tidy *t, const struct source *s, int i)
 static void check_global(struct tidy *t, const struct source *s, int i)
 {
     const char *line = s->code_line[i];
-    static const char *const other[] = {"typedef", "struct", "enum",           "union", "extern",
-                                        "return",  "else",   "_Static_assert", "case",  "default"};
+    static const char *const other[] = {"typedef",       "struct", "enum",   "union",
+                                        "extern",        "return", "else",   "_Static_assert",
+                                        "static_assert", "case",   "default"};
     if (!isalpha((unsigned char)line[0]) && line[0] != '_')
         return;
     bool is_static = text_starts(line, "static ");

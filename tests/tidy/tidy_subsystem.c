@@ -44,7 +44,7 @@ static const struct subsystem subsystems[] = {
 };
 
 enum { SUBSYSTEM_COUNT = sizeof subsystems / sizeof *subsystems };
-_Static_assert(SUBSYSTEM_COUNT <= (int)SUBSYSTEMS_MAX, "tidy.subsystem_lines is too short");
+static_assert(SUBSYSTEM_COUNT <= (int)SUBSYSTEMS_MAX, "tidy.subsystem_lines is too short");
 
 /* This code changes catalog objects or works on the rows of tables itself, so it may use the inner
  * headers of server/schema. */

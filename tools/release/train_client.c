@@ -15,6 +15,7 @@
  * cost a leader its lease. It gives up at once if the statement or the server has a bug.
  */
 #include <libpq-fe.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,7 +55,7 @@ struct statement {
     int value_count;
 };
 
-static _Noreturn void fail(const char *message, const char *subject)
+[[noreturn]] static void fail(const char *message, const char *subject)
 {
     fprintf(stderr, "train_client: %s: %s\n", message, subject);
     _exit(EXIT_FAILURE);
@@ -205,6 +206,15 @@ static void read_lines(const char *path, struct workload *w)
     fclose(file);
 }
 
+static int parse_count(const char *text)
+{
+    char *end;
+    long count = strtol(text, &end, 10);
+    if (end == text || *end || count < 0 || count > INT_MAX)
+        fail("invalid number", text);
+    return (int)count;
+}
+
 int main(int argc, char **argv)
 {
     enum { FIRST_URL = 5 };
@@ -212,8 +222,8 @@ int main(int argc, char **argv)
         fail("usage", "FILE prepared|extended|simple CLIENTS TRANSACTIONS_OF_EACH URL...");
     struct workload w = {.is_simple = strcmp(argv[2], "simple") == 0,
                          .is_prepared = strcmp(argv[2], "prepared") == 0,
-                         .client_count = atoi(argv[3]),
-                         .transaction_count = atoi(argv[4])};
+                         .client_count = parse_count(argv[3]),
+                         .transaction_count = parse_count(argv[4])};
     if (!w.is_simple && !w.is_prepared && strcmp(argv[2], "extended") != 0)
         fail("unknown protocol", argv[2]);
     if (w.client_count < 1 || w.client_count > CLIENTS_MAX)

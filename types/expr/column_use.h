@@ -2,8 +2,6 @@
 #ifndef CAIRN_TYPES_EXPR_COLUMN_USE_H
 #define CAIRN_TYPES_EXPR_COLUMN_USE_H
 
-#include <stdbool.h>
-
 /* Returns whether a valid program computes a value from a column, as in lower(a) = 'x', instead of
  * only testing columns as they are. */
 bool column_use_is_computed(const void *program);

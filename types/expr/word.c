@@ -445,7 +445,7 @@ static inline __attribute__((always_inline)) bool take_step(enum op op, enum ope
 }
 
 #define TAKE(op, operand)                                                                          \
-    case (op)*OPERAND_COUNT + (operand):                                                           \
+    case (op) * OPERAND_COUNT + (operand):                                                         \
         ok = take_step(op, operand, step, &r, &stack);                                             \
         break;
 #define TAKE_EACH(op)                                                                              \

@@ -6,7 +6,6 @@
 #ifndef CAIRN_TYPES_FUNC_BUILTIN_VERSION_H
 #define CAIRN_TYPES_FUNC_BUILTIN_VERSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum builtin_kind {

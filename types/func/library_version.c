@@ -20,7 +20,7 @@ static const struct library {
 #include "types/builtin/library.def"
 #undef LIBRARY
     {0}};
-_Static_assert(sizeof libraries / sizeof *libraries <= 16, "a plan has 16 bits for a set");
+static_assert(sizeof libraries / sizeof *libraries <= 16, "a plan has 16 bits for a set");
 
 library_set library_set_of_function(uint32_t func)
 {

@@ -7,7 +7,6 @@
 #ifndef CAIRN_TYPES_FUNC_PARTITION_HASH_H
 #define CAIRN_TYPES_FUNC_PARTITION_HASH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct arena;

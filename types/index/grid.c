@@ -170,7 +170,7 @@ double grid_width(const struct grid_box *box)
 /* ---- keys ---- */
 
 /* The bits of a digit belong to the axes in turn. These tables have them sorted by axis. */
-#define BIT(digit, from, to) (((digit) >> (from)&1) << (to))
+#define BIT(digit, from, to) (((digit) >> (from) & 1) << (to))
 #define IN_PLANE(d)                                                                                \
     BIT(d, 5, 5) | BIT(d, 3, 4) | BIT(d, 1, 3) | BIT(d, 4, 2) | BIT(d, 2, 1) | BIT(d, 0, 0)
 #define IN_SPACE(d)                                                                                \

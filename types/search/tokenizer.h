@@ -8,7 +8,6 @@
 #ifndef CAIRN_TYPES_SEARCH_TOKENIZER_H
 #define CAIRN_TYPES_SEARCH_TOKENIZER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -21,7 +21,6 @@
 #ifndef CAIRN_TYPES_STORED_STORED_NAME_H
 #define CAIRN_TYPES_STORED_STORED_NAME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/arena.h"

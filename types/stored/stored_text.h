@@ -14,7 +14,6 @@
 #ifndef CAIRN_TYPES_STORED_STORED_TEXT_H
 #define CAIRN_TYPES_STORED_STORED_TEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/arena.h"

@@ -31,7 +31,7 @@ enum {
 enum entry_kind { ENTRY_ABSENT, ENTRY_COMMON, ENTRY_WEIGHTED };
 
 struct entry {
-    _Alignas(16) uint8_t primary[PRIMARY_BYTES_MAX];
+    alignas(16) uint8_t primary[PRIMARY_BYTES_MAX];
     uint8_t kind, primary_len, weight_count;
     uint8_t secondary[WEIGHTS_MAX], tertiary[WEIGHTS_MAX];
 };

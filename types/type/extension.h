@@ -8,7 +8,6 @@
 #ifndef CAIRN_TYPES_TYPE_EXTENSION_H
 #define CAIRN_TYPES_TYPE_EXTENSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum extension_number {

@@ -26,7 +26,7 @@ struct icu_library {
     char name[ICU_NAME_BYTES];
     uint32_t index; /* Its position for icu_library_at. */
     const char *paths[ICU_FILE_COUNT];
-#define ICU_FUNCTION(function) __typeof__(function) *(function);
+#define ICU_FUNCTION(function) typeof(function) *(function);
 #include "types/type/icu_function.def"
     /* ICU 71 has replaced the second function by the first, which is NULL before. */
     UCollator *(*clone)(const UCollator *, UErrorCode *);

@@ -61,11 +61,21 @@ static const struct type_info array_info = {.oid = TYPE_ANYARRAY,
                                             .flags = TYPE_ORDERED};
 
 #define RANGE_INFO(oid_, name_, kind_, in_)                                                        \
-    {                                                                                              \
-        .oid = oid_, .name = name_, .len = -1, .kind = kind_, .category = 'R', .delim = ',',       \
-        .array = TYPE_ANYARRAY, .in = in_, .out = (in_) + 1, .recv = (in_) + 2, .send = (in_) + 3, \
-        .align = 'd', .storage = 'x', .phys = PHYS_BYTES, .flags = TYPE_ORDERED                    \
-    }
+    {.oid = oid_,                                                                                  \
+     .name = name_,                                                                                \
+     .len = -1,                                                                                    \
+     .kind = kind_,                                                                                \
+     .category = 'R',                                                                              \
+     .delim = ',',                                                                                 \
+     .array = TYPE_ANYARRAY,                                                                       \
+     .in = in_,                                                                                    \
+     .out = (in_) + 1,                                                                             \
+     .recv = (in_) + 2,                                                                            \
+     .send = (in_) + 3,                                                                            \
+     .align = 'd',                                                                                 \
+     .storage = 'x',                                                                               \
+     .phys = PHYS_BYTES,                                                                           \
+     .flags = TYPE_ORDERED}
 static const struct type_info range_infos[] = {
     RANGE_INFO(TYPE_ANYRANGE, "anyrange", 'r', 3834),
     RANGE_INFO(TYPE_ANYMULTIRANGE, "anymultirange", 'm', 4231)};

@@ -308,7 +308,7 @@ ROW_KERNEL(st_polygonize)
  * length (u32) and its bytes. The largest grid counts. */
 AGG_FAMILY(geos_shapes)
 AGG_FINAL(geos_shapes)
-_Static_assert(sizeof(struct agg_state_collect) <= 24, "extension.def reserves 24 bytes");
+static_assert(sizeof(struct agg_state_collect) <= 24, "extension.def reserves 24 bytes");
 
 void agg_init_geos_shapes(const struct agg_call *call, void *state)
 {

@@ -139,7 +139,7 @@ static double squared_distance(const double *a, const double *b, double x, doubl
 static void approach(const struct geom *g, double x, double y, double enough, double *best)
 {
     enum { EDGES_PER_UNIT = 16 };
-    for (uint32_t i = 0; i<g->count && * best> enough; i++) {
+    for (uint32_t i = 0; i < g->count && *best > enough; i++) {
         if (i % EDGES_PER_UNIT == 0 && compute_over(1))
             return;
         if (geom_has_parts(g))

@@ -14,7 +14,7 @@
 #define GEOS_NUMBER_MAX 1e100
 
 struct geos_library {
-#define GEOS_FUNCTION(name) __typeof__(name) *(name);
+#define GEOS_FUNCTION(name) typeof(name) *(name);
 #include "extensions/postgis/geos/library.def"
 #undef GEOS_FUNCTION
 };

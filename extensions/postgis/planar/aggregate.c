@@ -18,7 +18,7 @@ struct extent_state {
     struct geom_box box;
     bool has_box;
 };
-_Static_assert(sizeof(struct extent_state) <= 64, "extension.def states the size");
+static_assert(sizeof(struct extent_state) <= 64, "extension.def states the size");
 
 static void include_box(struct extent_state *state, const struct geom_box *b)
 {

@@ -48,7 +48,7 @@ void planar_orient(struct geom *g, bool is_clockwise)
 
 static void transform(struct vertex *v, void *context)
 {
-    const double(*matrix)[4] = context;
+    const double (*matrix)[4] = context;
     struct vertex old = *v;
     for (int k = 0; k < 3; k++)
         v->at[k] = matrix[k][0] * old.at[0] + matrix[k][1] * old.at[1] + matrix[k][2] * old.at[2] +

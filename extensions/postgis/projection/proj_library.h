@@ -35,7 +35,7 @@
     F(proj_trans)
 
 struct proj_library {
-#define DECLARE(name) __typeof__(name) *(name);
+#define DECLARE(name) typeof(name) *(name);
     PROJ_FUNCTIONS(DECLARE)
 #undef DECLARE
     struct geod_geodesic wgs84;

@@ -3,7 +3,6 @@
 #define CAIRN_EXTENSIONS_POSTGIS_SPHERE_ARC_H
 
 #include <math.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define SPHERE_RADIANS (M_PI / 180)

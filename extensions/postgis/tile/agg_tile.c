@@ -20,7 +20,7 @@
 
 AGG_FAMILY(st_asmvt)
 AGG_FINAL(st_asmvt)
-_Static_assert(sizeof(struct agg_state_collect) <= 24, "extension.def states the size");
+static_assert(sizeof(struct agg_state_collect) <= 24, "extension.def states the size");
 
 enum { ARG_ROW, ARG_NAME, ARG_EXTENT, ARG_GEOMETRY, ARG_ID, ARG_COUNT };
 enum { ENTRY_NAME = 1, ENTRY_EXTENT, ENTRY_KEY, ENTRY_VALUE, ENTRY_ID, ENTRY_SHAPE };

@@ -29,7 +29,6 @@
 #ifndef CAIRN_EXTENSIONS_VECTOR_ANN_ANN_SPACE_H
 #define CAIRN_EXTENSIONS_VECTOR_ANN_ANN_SPACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

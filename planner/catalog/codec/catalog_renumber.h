@@ -50,7 +50,7 @@ struct cat_shape {
         const char *name;
         uint32_t type;
         int32_t source; /* The field's position in the old value, or -1 if it becomes null. */
-    } * fields;
+    } *fields;
 };
 
 struct cat_conversion {

@@ -220,7 +220,7 @@ static void put_names(const char *list, struct buf *out)
             if (*at == '"' && !doubled)
                 quoted = !quoted;
             else
-                buf_put_u8(&name, (uint8_t) * (at += doubled));
+                buf_put_u8(&name, (uint8_t)*(at += doubled));
         }
         put_literal((const char *)name.data, name.len, out);
         buf_done(&name);

@@ -9,34 +9,13 @@
 #include "planner/catalog/system/system_rows_int.h"
 #include "planner/catalog/system_layout.h"
 
-#define OWNER(column)                                                                              \
-    {                                                                                              \
-        column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_OWNER, false                                        \
-    }
-#define OWNER_OR_ZERO(column)                                                                      \
-    {                                                                                              \
-        column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_OWNER, true                                         \
-    }
-#define PARENT(column)                                                                             \
-    {                                                                                              \
-        column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_PARENT, false                                       \
-    }
-#define USED(column)                                                                               \
-    {                                                                                              \
-        column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_USED, false                                         \
-    }
-#define REFERENCED(column)                                                                         \
-    {                                                                                              \
-        column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_REFERENCED, true                                    \
-    }
-#define NAME(column)                                                                               \
-    {                                                                                              \
-        column, SYSTEM_KEY_NAME, SYSTEM_LINK_OWNER, false                                          \
-    }
-#define SCHEMA(column)                                                                             \
-    {                                                                                              \
-        column, SYSTEM_KEY_SCHEMA, SYSTEM_LINK_OWNER, false                                        \
-    }
+#define OWNER(column) {column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_OWNER, false}
+#define OWNER_OR_ZERO(column) {column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_OWNER, true}
+#define PARENT(column) {column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_PARENT, false}
+#define USED(column) {column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_USED, false}
+#define REFERENCED(column) {column, SYSTEM_KEY_OBJECT, SYSTEM_LINK_REFERENCED, true}
+#define NAME(column) {column, SYSTEM_KEY_NAME, SYSTEM_LINK_OWNER, false}
+#define SCHEMA(column) {column, SYSTEM_KEY_SCHEMA, SYSTEM_LINK_OWNER, false}
 #define TABLE_COUNTERS OWNER("relid"), NAME("relname"), SCHEMA("schemaname")
 #define INDEX_COUNTERS TABLE_COUNTERS, OWNER("indexrelid"), NAME("indexrelname")
 

@@ -2,7 +2,6 @@
 #ifndef CAIRN_PLANNER_OPT_NODE_RELSET_H
 #define CAIRN_PLANNER_OPT_NODE_RELSET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "planner/bind/query.h"

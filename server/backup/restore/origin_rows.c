@@ -6,7 +6,7 @@
 #include "server/job/job_archive.h"
 #include "server/subscription/subscription_store.h"
 
-_Static_assert((int)BACKUP_ORIGINS == JOB_STORAGE, "cairnctl looks for this storage");
+static_assert((int)BACKUP_ORIGINS == JOB_STORAGE, "cairnctl looks for this storage");
 
 enum { KEY_SECTION, KEY_ID, KEY_SLOT, KEY_PART_COUNT };
 

@@ -106,7 +106,7 @@ static const char *noun_of(const struct cat_object *object)
 static bool is_bookkeeping(const struct cat_object *old, const struct cat_object *new)
 {
     if (!old || !new)
-        return new &&new->oid == OID_CLUSTER;
+        return new && new->oid == OID_CLUSTER;
     const struct cat_relation *a = old->relation, *b = new->relation;
     return !a || !b ||
            (a->storage == b->storage && a->n_indexes == b->n_indexes &&

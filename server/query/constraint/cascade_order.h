@@ -12,7 +12,6 @@
 #ifndef CAIRN_SERVER_QUERY_CONSTRAINT_CASCADE_ORDER_H
 #define CAIRN_SERVER_QUERY_CONSTRAINT_CASCADE_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns true if the ON DELETE actions for these tables may run in any order, in which case all

@@ -27,23 +27,25 @@ struct lookup {
 #define PUBLICATION "(SELECT oid FROM pg_catalog.pg_publication WHERE pubname" IS "$4)"
 #define SIGNATURE "pg_catalog.format('%s(%s)', $1, $4)"
 #define PLAIN(type, catalog, name, missing)                                                        \
-    {                                                                                              \
-        type, catalog, 1, 1, missing, FIND(catalog, "true", name IS "$2")                          \
-    }
+    {type, catalog, 1, 1, missing, FIND(catalog, "true", name IS "$2")}
 #define QUALIFIED(type, catalog, is_right, reg)                                                    \
-    {                                                                                              \
-        type, catalog, 1, QUALIFIED_MAX, ERR_UNDEFINED_OBJECT,                                     \
-            FIND(catalog, is_right, "oid" IS reg "::pg_catalog.oid")                               \
-    }
+    {type,                                                                                         \
+     catalog,                                                                                      \
+     1,                                                                                            \
+     QUALIFIED_MAX,                                                                                \
+     ERR_UNDEFINED_OBJECT,                                                                         \
+     FIND(catalog, is_right, "oid" IS reg "::pg_catalog.oid")}
 #define RELATION(type, kinds)                                                                      \
     QUALIFIED(type, "pg_class", AMONG("relkind", kinds), "$1::pg_catalog.regclass")
 #define ROUTINE(type, kinds)                                                                       \
     QUALIFIED(type, "pg_proc", AMONG("prokind", kinds), SIGNATURE "::pg_catalog.regprocedure")
 #define PART(type, catalog, name, table)                                                           \
-    {                                                                                              \
-        type, catalog, 2, QUALIFIED_MAX + 1, ERR_UNDEFINED_OBJECT,                                 \
-            FIND(catalog, "true", name IS "$2 AND " table IS "$3::pg_catalog.regclass")            \
-    }
+    {type,                                                                                         \
+     catalog,                                                                                      \
+     2,                                                                                            \
+     QUALIFIED_MAX + 1,                                                                            \
+     ERR_UNDEFINED_OBJECT,                                                                         \
+     FIND(catalog, "true", name IS "$2 AND " table IS "$3::pg_catalog.regclass")}
 #define COLUMN                                                                                     \
     " FROM pg_catalog.pg_attribute WHERE attname" IS "$2 AND attrelid" IS "$3::pg_catalog."        \
     "regclass"

@@ -17,7 +17,7 @@ enum {
     LONG_PLANNING_US = 8000,
 };
 
-_Static_assert(sizeof(struct plan_memory) <= LEARNED_VALUE_BYTES_MAX, "its encoding is no larger");
+static_assert(sizeof(struct plan_memory) <= LEARNED_VALUE_BYTES_MAX, "its encoding is no larger");
 
 #define FORMULAS_REMARK "the plan of the cost formulas, which was measured to be faster"
 

@@ -7,7 +7,6 @@
 #ifndef CAIRN_SERVER_QUERY_PLAN_TAG_TABLE_H
 #define CAIRN_SERVER_QUERY_PLAN_TAG_TABLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tag_table {

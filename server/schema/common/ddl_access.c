@@ -467,11 +467,11 @@ static int need_for_parts(struct ddl *d, const struct cat_object *old, const str
         return session_need(s, ACL_OF_FUNCTION, new->trigger->function, ACL_EXECUTE, err);
     if (old)
         return 0;
-    if (new->type &&new->type->kind == 'd')
+    if (new->type && new->type->kind == 'd')
         return session_need(s, ACL_OF_TYPE, cat_column_declared(&new->type->base), ACL_USAGE, err);
     bool may_name_owner =
         new->class_oid == CLASS_DATABASE ||
-        (new->class_oid == CLASS_NAMESPACE &&new->db_oid == s->db_oid &&new->oid != s->temp.oid);
+        (new->class_oid == CLASS_NAMESPACE && new->db_oid == s->db_oid && new->oid != s->temp.oid);
     return may_name_owner ? ddl_need_member(d, new->owner, err) : 0;
 }
 
@@ -489,8 +489,8 @@ int ddl_access_check_object(struct ddl *d, const struct cat_object *old, struct 
     if (!rc && old && role_predefined(old->oid))
         rc = err_set(err, ERR_RESERVED_NAME, "role name \"%s\" is reserved", old->name);
     bool is_renamed = old && strcmp(old->name, new->name) != 0;
-    if (!rc && is_renamed && new->class_oid == CLASS_NAMESPACE &&
-        !new->n_acls &&strcmp(new->name, "public") == 0) {
+    if (!rc && is_renamed && new->class_oid == CLASS_NAMESPACE && !new->n_acls &&
+        strcmp(new->name, "public") == 0) {
         struct acl plain = acl_default(ACL_OF_SCHEMA, new->owner, d->arena);
         acl_store(new, 0, &plain);
     }

@@ -123,7 +123,7 @@ int ddl_temp_check_change(struct ddl *d, const struct cat_object *old, const str
 {
     const struct catalog_view *v = d->view;
     /* The caller's later statements would find a temporary table or type before their own. */
-    if (d->s->who.runs_as_owner && !old && new &&temp_is_schema(v, new->namespace_oid) &&
+    if (d->s->who.runs_as_owner && !old && new && temp_is_schema(v, new->namespace_oid) &&
         session_require(d->s, false, err,
                         "cannot create temporary %s within security-restricted operation",
                         new->relation ? "table" : "object"))
@@ -136,7 +136,7 @@ int ddl_temp_check_change(struct ddl *d, const struct cat_object *old, const str
         (temp_is_schema(v, old->namespace_oid) || temp_is_schema(v, new->namespace_oid)))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "cannot move objects into or out of temporary schemas");
-    return new &&new->relation && v->temp_oid ? check_temp_references(d, new, err) : 0;
+    return new && new->relation && v->temp_oid ? check_temp_references(d, new, err) : 0;
 }
 
 /* ---- objects in the session's private catalog ---- */
@@ -226,7 +226,7 @@ int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_
     const struct cat_object *used = *is_kept ? NULL : find_own_used(d, new);
     if (!*is_kept && !used)
         return 0;
-    bool has_rows = new->relation &&new->relation->kind == 'r';
+    bool has_rows = new->relation && new->relation->kind == 'r';
     if (used && (old || (has_rows && new->namespace_oid != s->temp.oid))) {
         s->temp.lends = true;
         return 0;

@@ -153,8 +153,8 @@ static int check_row_type(struct ddl *d, const struct cat_object *old, const str
 static int check_retired(const struct cat_relation *old, const struct cat_relation *new,
                          struct err *err)
 {
-    for (uint32_t i = 0; old && new &&new->storage == old->storage &&i < new->n_indexes; i++)
-        if (new->indexes[i].valid &&new->indexes[i].retired)
+    for (uint32_t i = 0; old && new && new->storage == old->storage && i < new->n_indexes; i++)
+        if (new->indexes[i].valid && new->indexes[i].retired)
             return err_set(err, ERR_UNDEFINED_OBJECT,
                            "index \"%s\" was dropped while it was being built",
                            new->indexes[i].name);

@@ -59,7 +59,7 @@ static bool has_command(const struct collector *c, enum ast_alter_table_kind kin
 {
     const struct ast_list *commands =
         ast_is(alter_table_stmt, c->stmt) ? ast_to(alter_table_stmt, c->stmt)->cmds : NULL;
-    for (uint32_t i = 0; c->new &&i < ast_count(commands); i++) {
+    for (uint32_t i = 0; c->new && i < ast_count(commands); i++) {
         const struct ast_alter_table_cmd *command = ast_to(alter_table_cmd, commands->items[i]);
         if (command->kind == kind && strcmp(command->name, name) == 0)
             return true;
@@ -81,7 +81,7 @@ static bool has_default(const struct cat_column *column)
 static void compare_column(struct collector *c, const struct cat_column *column)
 {
     bool is_dropped = is_column_gone(c, column->attnum);
-    if (c->new &&is_dropped) {
+    if (c->new && is_dropped) {
         bool is_named = has_command(c, AST_AT_DROP_COLUMN, column->name);
         add_row(c, (struct object_address){CLASS_RELATION, c->old->oid, column->attnum}, is_named,
                 !is_named);

@@ -358,9 +358,9 @@ static struct kv_scan_spec key_columns_of(const struct validator *v, const struc
 {
     uint32_t *ids = arena_array(v->step->d->arena, uint32_t, v->key->n_columns);
     struct kv_scan_spec spec = {.schema = table->relation->schema, .column_ids = ids};
-    for (; spec.n_columns < v->key->n_columns; spec.n_columns++) {
-        const char *name = column_of(v, v->is_parent_side, spec.n_columns)->name;
-        ids[spec.n_columns] = (uint32_t)cat_column_named(table->relation, name)->attnum;
+    for (uint32_t i = 0; i < v->key->n_columns; i++) {
+        const char *name = column_of(v, v->is_parent_side, i)->name;
+        ids[spec.n_columns++] = (uint32_t)cat_column_named(table->relation, name)->attnum;
     }
     return spec;
 }

@@ -165,9 +165,9 @@ static int read_default(struct ddl *d, struct cat_object *routine, struct cat_pa
 
 static char mode_of(const struct ast_func_param *param)
 {
-    static const char modes[] = {
-        [AST_PARAM_DEFAULT] = 'i', [AST_PARAM_IN] = 'i',       [AST_PARAM_OUT] = 'o',
-        [AST_PARAM_INOUT] = 'b',   [AST_PARAM_VARIADIC] = 'v', [AST_PARAM_TABLE] = 't'};
+    static const char modes[] = {[AST_PARAM_DEFAULT] = 'i',  [AST_PARAM_IN] = 'i',
+                                 [AST_PARAM_OUT] = 'o',      [AST_PARAM_INOUT] = 'b',
+                                 [AST_PARAM_VARIADIC] = 'v', [AST_PARAM_TABLE] = 't'};
     return modes[param->mode];
 }
 

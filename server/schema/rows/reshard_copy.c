@@ -145,7 +145,7 @@ static const struct kv_schema *schema_at(const struct cat_relation *r, uint32_t 
 static void put_fingerprint(struct buf *out, const struct cat_object *old,
                             const struct cat_object *new)
 {
-    buf_put_le32(out, (uint32_t) new->relation->distribution_column);
+    buf_put_le32(out, (uint32_t)new->relation->distribution_column);
     for (uint32_t i = 0; i < count_schemas(old->relation); i++)
         kv_schema_encode(schema_at(old->relation, i), out);
 }

@@ -199,7 +199,7 @@ void txn_hold_apply(struct group_apply *apply, const struct txn_command *command
         new.hold.previous = old.hold.previous;
         new.hold.latest = old.hold.latest;
     }
-    if (new.hold.floor && old.hold.floor &&new.hold.step == old.hold.step)
+    if (new.hold.floor && old.hold.floor && new.hold.step == old.hold.step)
         new.expiry = old.expiry;
     else if (new.hold.floor)
         new.expiry = hlc_make(hlc_micros(command->stamp) + command->epoch * UINT64_C(1000000), 0);

@@ -22,7 +22,7 @@ struct kv_serial {
         bool is_named;   /* Whether the group stores a table of one of the statements so far. */
         bool is_skipped; /* Whether a DEFERRABLE transaction could not reach the group (V12). */
         bool knows_fragments; /* Whether the leader has received SERIAL_ENROLL_FRAGMENTS. */
-    } * groups;               /* Indexed by group ID. */
+    } *groups;                /* Indexed by group ID. */
     struct kv_named_table *named_tables; /* The base tables of the statements so far. */
     bool has_fragments;                  /* Whether scans may have run on other cores or nodes. */
     uint64_t move_count;                 /* The kv_range_move_count before the first statement. */

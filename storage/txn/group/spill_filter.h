@@ -8,8 +8,6 @@
 #ifndef CAIRN_STORAGE_TXN_GROUP_SPILL_FILTER_H
 #define CAIRN_STORAGE_TXN_GROUP_SPILL_FILTER_H
 
-#include <stdbool.h>
-
 #include "base/hash.h"
 
 enum { SPILL_FILTER_WORDS = 2048 };

@@ -3,7 +3,6 @@
 #ifndef CAIRN_TESTS_BENCH_ADVERSITY_BOOK_H
 #define CAIRN_TESTS_BENCH_ADVERSITY_BOOK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

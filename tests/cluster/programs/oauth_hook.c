@@ -27,6 +27,7 @@ static int obtain_token(int type, void *connection, void *data)
         return 0;
     setenv("OAUTH_DISCOVERY", request->openid_configuration, 1);
     setenv("OAUTH_SCOPE", request->scope ? request->scope : "", 1);
+    /* NOLINTNEXTLINE(bugprone-command-processor): the test supplies a shell command. */
     FILE *output = popen("eval \"$OAUTH_COMMAND\"", "r");
     if (!output)
         return -1;

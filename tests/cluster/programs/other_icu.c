@@ -21,7 +21,7 @@ static const volatile char *setting(void)
 /* A node takes the file that has this function for its library. */
 UCollator *ucol_open(const char *loc, UErrorCode *status)
 {
-    __typeof__(ucol_open) *real = dlsym(RTLD_NEXT, SYMBOL(ucol_open));
+    typeof(ucol_open) *real = dlsym(RTLD_NEXT, SYMBOL(ucol_open));
     return real(loc, status);
 }
 

@@ -21,7 +21,7 @@ static bool replace_text(uint8_t *body, size_t len, const char *old, const char 
     if (!at || strlen(old) != strlen(new))
         return false;
     for (size_t i = 0; new[i]; i++)
-        at[i] = (uint8_t) new[i];
+        at[i] = (uint8_t)new[i];
     return true;
 }
 

@@ -55,13 +55,13 @@ typedef void region_scene_fn(const struct cluster_config *config);
 
 /* Runs the scene in one process for each seed, and returns the exit status. */
 int regions_main(struct cluster_config *config, uint64_t last_seed, region_scene_fn *scene);
-_Noreturn void regions_scene_run(const struct cluster_config *config);
-_Noreturn void survival_scene_run(const struct cluster_config *config);
+[[noreturn]] void regions_scene_run(const struct cluster_config *config);
+[[noreturn]] void survival_scene_run(const struct cluster_config *config);
 /* Forms a cluster of the machines, whose regions and zones are set. Passes `w` to `client`, and
  * ends the process once that has set `is_done`. */
-_Noreturn void regions_run_world(struct region_world *w, task_fn *client);
+[[noreturn]] void regions_run_world(struct region_world *w, task_fn *client);
 /* Prints the reason and ends the process of this cluster. */
-_Noreturn void regions_fail(const struct region_world *w, const char *fmt, ...)
+[[noreturn]] void regions_fail(const struct region_world *w, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 uint32_t regions_round_trip_ms(uint32_t a, uint32_t b);
 void regions_pause(struct region_client *client, uint64_t ms);

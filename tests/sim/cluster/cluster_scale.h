@@ -62,7 +62,7 @@ struct scale_world {
  * is NODES or NODES:GROUPS. */
 int scale_main(const struct cluster_config *config, const char *sizes, bool checks_numbers_only);
 /* Prints the reason and ends the process of this cluster. */
-_Noreturn void scale_fail(const struct scale_world *w, const char *fmt, ...)
+[[noreturn]] void scale_fail(const struct scale_world *w, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 /* Returns whether all replicas are where they belong, and none is on node `dead`. */
 bool scale_is_settled(const struct scale_world *w, uint32_t dead);

@@ -59,7 +59,7 @@ static void stop_lost_nodes(struct sim *sim, void *arg)
         sim_net_partition(sim, side);
 }
 
-_Noreturn static void suffer_failure(struct task *task, struct scene *s)
+[[noreturn]] static void suffer_failure(struct task *task, struct scene *s)
 {
     struct survival_work *w = &s->work;
     survival_work_choose(w);

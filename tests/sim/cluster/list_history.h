@@ -22,7 +22,6 @@
 #ifndef CAIRN_TESTS_SIM_CLUSTER_LIST_HISTORY_H
 #define CAIRN_TESTS_SIM_CLUSTER_LIST_HISTORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

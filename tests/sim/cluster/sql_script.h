@@ -7,8 +7,6 @@
 #ifndef CAIRN_TESTS_SIM_CLUSTER_SQL_SCRIPT_H
 #define CAIRN_TESTS_SIM_CLUSTER_SQL_SCRIPT_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 
 struct sql_variable {

@@ -65,7 +65,7 @@ uint32_t survival_work_check(struct task *task, struct survival_work *w);
 void survival_work_report(const struct survival_work *w, uint32_t table_count);
 /* Waits until the status promises all that the policies demand. No node may have failed. */
 void survival_work_settle(struct task *task, struct survival_work *w);
-_Noreturn void survival_work_fail(const struct survival_work *w, const char *fmt, ...)
+[[noreturn]] void survival_work_fail(const struct survival_work *w, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
 #endif

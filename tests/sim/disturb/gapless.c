@@ -8,12 +8,12 @@
 #include "server/sequence/sequence.h"
 #include "tests/sim/disturb/disturb.h"
 
-extern __typeof__(sequence_nextval) real_nextval __asm__("__real_sequence_nextval");
-extern __typeof__(sequence_nextval) gapless_nextval __asm__("__wrap_sequence_nextval");
-extern __typeof__(sequence_setval) real_setval __asm__("__real_sequence_setval");
-extern __typeof__(sequence_setval) gapless_setval __asm__("__wrap_sequence_setval");
-extern __typeof__(sequence_peek) real_peek __asm__("__real_sequence_peek");
-extern __typeof__(sequence_peek) gapless_peek __asm__("__wrap_sequence_peek");
+extern typeof(sequence_nextval) real_nextval __asm__("__real_sequence_nextval");
+extern typeof(sequence_nextval) gapless_nextval __asm__("__wrap_sequence_nextval");
+extern typeof(sequence_setval) real_setval __asm__("__real_sequence_setval");
+extern typeof(sequence_setval) gapless_setval __asm__("__wrap_sequence_setval");
+extern typeof(sequence_peek) real_peek __asm__("__real_sequence_peek");
+extern typeof(sequence_peek) gapless_peek __asm__("__wrap_sequence_peek");
 
 enum { DRAWS_MAX = 4096 };
 

@@ -12,8 +12,8 @@
 #include "tests/sim/disturb/disturb.h"
 
 #define INTERCEPT(name)                                                                            \
-    extern __typeof__(name) real_##name __asm__("__real_" #name);                                  \
-    extern __typeof__(name) intercept_##name __asm__("__wrap_" #name)
+    extern typeof(name) real_##name __asm__("__real_" #name);                                      \
+    extern typeof(name) intercept_##name __asm__("__wrap_" #name)
 
 INTERCEPT(txn_send);
 INTERCEPT(txn_eval);

@@ -30,8 +30,8 @@ static struct {
     hlc_time resolved_ts; /* The newest commit with a resolve among the commands. */
 } sent;
 
-extern __typeof__(txn_send_command) send_really __asm__("__real_txn_send_command");
-extern __typeof__(txn_send_command) send_observed __asm__("__wrap_txn_send_command");
+extern typeof(txn_send_command) send_really __asm__("__real_txn_send_command");
+extern typeof(txn_send_command) send_observed __asm__("__wrap_txn_send_command");
 
 int send_observed(struct task *task, struct kv *kv, uint32_t group, const struct buf *command,
                   uint64_t deadline_ns, struct txn_answer *answer, uint8_t *status, struct err *why)

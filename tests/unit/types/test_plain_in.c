@@ -11,7 +11,7 @@
 #include "types/type/plain_in.h"
 #include "types/type/type.h"
 
-#define NUMERIC(precision, scale) (((precision) << 16 | ((scale)&0x7ff)) + 4)
+#define NUMERIC(precision, scale) (((precision) << 16 | ((scale) & 0x7ff)) + 4)
 
 static const struct sample {
     uint32_t oid;

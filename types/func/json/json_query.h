@@ -7,7 +7,6 @@
 #ifndef CAIRN_TYPES_FUNC_JSON_JSON_QUERY_H
 #define CAIRN_TYPES_FUNC_JSON_JSON_QUERY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* cairn_json_construct takes enum json_construct_flags, and the keys and values. cairn_is_json

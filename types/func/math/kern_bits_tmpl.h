@@ -27,7 +27,7 @@
 #define B_OP(x, y, r) (*(r) = (I_X)((x) ^ (y)), 0u)
 #include "types/func/kern_binary_tmpl.h"
 
-#define U_NAME I_KERNEL(not )
+#define U_NAME I_KERNEL(not)
 #define U_X I_X
 #define U_R I_X
 #define U_OP(x, r) (*(r) = (I_X) ~(x), 0u)

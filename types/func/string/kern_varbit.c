@@ -58,7 +58,7 @@ ROW_KERNEL(bitoverlay)
     int64_t from = (int64_t)r->arg[2].u.i32 - 1;
     if (from < 0)
         return refuse_length(err);
-    int64_t to = from + (r->n_args == 4 ? r->arg[3].u.i32 : (int64_t) new.n);
+    int64_t to = from + (r->n_args == 4 ? r->arg[3].u.i32 : (int64_t)new.n);
     struct cut cuts[] = {{old, 0, from}, {new, 0, BITS_MAX}, {old, to, BITS_MAX}};
     return give_joined(r, cuts, 3, err);
 }

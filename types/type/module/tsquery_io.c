@@ -3,8 +3,8 @@
 #include "types/type/module/tsquery.h"
 
 enum { OPENED = 5 }; /* A pseudo-kind, in addition to enum ts_kind, for an opening parenthesis. */
-static const uint8_t precedence[] = {
-    [TS_LEXEME] = 5, [TS_NOT] = 4, [TS_PHRASE] = 3, [TS_AND] = 2, [TS_OR] = 1, [OPENED] = 0};
+static const uint8_t precedence[] = {[TS_LEXEME] = 5, [TS_NOT] = 4, [TS_PHRASE] = 3,
+                                     [TS_AND] = 2,    [TS_OR] = 1,  [OPENED] = 0};
 
 /* ---- parsing, with a stack of pending operators (shunting-yard algorithm) ---- */
 
@@ -145,7 +145,7 @@ static void put_node(const struct ts_node *node, struct buf *out)
         ts_put_word(node->text, node->len, out);
         buf_put(out, ":*", node->prefix ? 2 : node->weights != 0);
         for (int weight = 3; weight >= 0; weight--)
-            buf_put(out, &"DCBA"[weight], node -> weights >> weight & 1);
+            buf_put(out, &"DCBA"[weight], node->weights >> weight & 1);
     }
 }
 

@@ -321,7 +321,7 @@ static void tsvector_key_append(const struct bytes_view *v, struct buf *out)
         buf_put_be16(out, (uint16_t)~l.n_positions);
         for (uint32_t k = 0; k < l.n_positions; k++) {
             uint16_t position = ts_position(&l, k);
-            buf_put_be16(out, (uint16_t) ~(position << 2 | position >> TS_WEIGHT_SHIFT));
+            buf_put_be16(out, (uint16_t)~(position << 2 | position >> TS_WEIGHT_SHIFT));
         }
     }
 }

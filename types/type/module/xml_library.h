@@ -3,7 +3,6 @@
 #define CAIRN_TYPES_TYPE_MODULE_XML_LIBRARY_H
 
 #include <libxml/parser.h>
-#include <stdbool.h>
 
 /* The qualifier of the xmlError that an error handler receives. */
 #if LIBXML_VERSION >= 21200

@@ -2,7 +2,6 @@
 #ifndef CAIRN_TYPES_TYPE_SCALAR_DIGITS_H
 #define CAIRN_TYPES_TYPE_SCALAR_DIGITS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Returns the value of a hexadecimal digit, or 16 for any other character. */

@@ -7,8 +7,6 @@
 #ifndef CAIRN_TYPES_TYPE_SCALAR_FLOAT_SCAN_H
 #define CAIRN_TYPES_TYPE_SCALAR_FLOAT_SCAN_H
 
-#include <stdbool.h>
-
 /* Reads the number at the start of the text like strtof, and returns its end, which is `text` if
  * there is no number. Sets *is_out_of_range if the number became infinite or zero by rounding. */
 const char *float_scan(const char *text, const char *end, float *out, bool *is_out_of_range);

@@ -13,7 +13,7 @@
 
 #define REFUSED_WITH(field, value)                                                                 \
     do {                                                                                           \
-        __typeof__(field) was = (field);                                                           \
+        typeof(field) was = (field);                                                               \
         (field) = (value);                                                                         \
         assert_false(backup_view_is_sound(&r));                                                    \
         (field) = was;                                                                             \

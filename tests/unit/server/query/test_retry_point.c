@@ -27,11 +27,11 @@ static bool is_user_table(const struct kv_schema *schema)
     return schema->groups && schema->groups[0] > 1;
 }
 
-__typeof__(kv_scan_open) __real_kv_scan_open, __wrap_kv_scan_open;
-__typeof__(kv_lock) __real_kv_lock, __wrap_kv_lock;
-__typeof__(kv_write) __real_kv_write, __wrap_kv_write;
-__typeof__(kv_write_many) __real_kv_write_many, __wrap_kv_write_many;
-__typeof__(kv_commit) __real_kv_commit, __wrap_kv_commit;
+typeof(kv_scan_open) __real_kv_scan_open, __wrap_kv_scan_open;
+typeof(kv_lock) __real_kv_lock, __wrap_kv_lock;
+typeof(kv_write) __real_kv_write, __wrap_kv_write;
+typeof(kv_write_many) __real_kv_write_many, __wrap_kv_write_many;
+typeof(kv_commit) __real_kv_commit, __wrap_kv_commit;
 
 int __wrap_kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn,
                         const struct kv_read *read, const struct kv_scan_spec *spec,
