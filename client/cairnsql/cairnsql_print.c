@@ -148,8 +148,8 @@ static void print_footers(FILE *out, const struct cairnsql_table *t,
 static struct grid make_grid(const struct cairnsql_table *t, const struct cairnsql_print_options *o)
 {
     struct grid grid = {.columns = t->columns, .header_lines = t->columns ? 1 : 0};
-    grid.headers = calloc((size_t)t->columns + 1, sizeof *grid.headers);
-    grid.widths = calloc((size_t)t->columns + 1, sizeof *grid.widths);
+    grid.headers = mem_zalloc((size_t)t->columns + 1, sizeof *grid.headers);
+    grid.widths = mem_zalloc((size_t)t->columns + 1, sizeof *grid.widths);
     for (int c = 0; c < t->columns; c++) {
         grid.headers[c] = make_cell(t->headers[c]);
         grid.widths[c] = cell_width(&grid.headers[c]);
@@ -235,7 +235,7 @@ static void print_cell_line(FILE *out, const struct cell *cell, int l, int width
 static void print_row(FILE *out, const struct cairnsql_table *t, const struct grid *grid, int row,
                       const struct cairnsql_print_options *o)
 {
-    struct cell *cells = calloc((size_t)t->columns + 1, sizeof *cells);
+    struct cell *cells = mem_zalloc((size_t)t->columns + 1, sizeof *cells);
     int lines = 1;
     for (int c = 0; c < t->columns; c++) {
         cells[c] = make_cell(text_at(t, row, c, o));
