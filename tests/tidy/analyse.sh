@@ -4,9 +4,8 @@
 #   tests/tidy/analyse.sh BUILD_DIR [--write | --changed | FILE...]
 #
 # analysed.txt is the baseline of known warnings, as file, check and count. Most concern pointers
-# that the callers guarantee to be valid. In base/simd, the analyzer mistakes the logarithm of a
-# vector's lane count for its precision. Any additional warning is a failure, and so is a file
-# that does not compile. --write regenerates the baseline. --changed selects the files of
+# and counts that the callers guarantee to be valid. Any additional warning is a failure, and so
+# is a file that does not compile. --write regenerates the baseline. --changed selects the files of
 # tests/changed.sh, and for a header the source file of the same name. The script ends with
 # "N passed, N failed".
 set -u
