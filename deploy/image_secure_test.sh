@@ -119,7 +119,8 @@ END
 import_haproxy() {
     local program
     program=$(command -v haproxy) || { echo 'haproxy is missing (deploy/deps.sh image)' && return 1; }
-    { echo "$program" && ldd "$program" | grep -o '/[^ ]*'; } | tar -chf - -T - |
+    # The container searches only Debian's directories for libraries.
+    { echo "$program" && LD_LIBRARY_PATH=/usr/lib/$(uname -m)-linux-gnu ldd "$program" | grep -o '/[^ ]*'; } | tar -chf - -T - |
         engine import -c "CMD [\"$program\", \"-W\", \"-db\", \"-f\", \"/usr/local/etc/haproxy/haproxy.cfg\"]" - "$HAPROXY_IMAGE"
 }
 is_healthy() { compose exec -T "$1" cairnctl status --wait --timeout 120; }

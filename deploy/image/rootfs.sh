@@ -63,8 +63,10 @@ copy_programs() {
     copy_clients
     # cairnd loads GEOS and PROJ at first use, so ldd does not list them.
     local spatial=(/usr/lib/*/libgeos_c.so.1 /usr/lib/*/libproj.so.25)
+    # The image gets Debian's libraries, even if this machine prefers others, such as a newer compiler's.
     {
-        ldd "$ROOT"/usr/{local/bin/cairn{d,ctl},bin/{bash,busybox,curl,zstd},libexec/*} "${spatial[@]}" |
+        LD_LIBRARY_PATH=${spatial[0]%/*} \
+            ldd "$ROOT"/usr/{local/bin/cairn{d,ctl},bin/{bash,busybox,curl,zstd},libexec/*} "${spatial[@]}" |
             awk '/^\t/' | grep -o '/[^ ]*'
         printf '%s\n' "${spatial[@]}"
     } | sort -u >"$WORK/libraries"
