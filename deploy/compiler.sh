@@ -15,9 +15,12 @@ fits() {
         $1 -E -P -xc - 2>/dev/null | grep -q fits
 }
 
+# CC is split into words, so build/gcc gets a relative path, which leaves out spaces above the source tree.
+OWN_GCC=${OWN#"$PWD"/}/gcc
+
 find_compiler() {
     [ -z "${CC:-}" ] || { echo "$CC" && return; }
-    for candidate in gcc "gcc-$VERSION" "$OWN/gcc"; do
+    for candidate in gcc "gcc-$VERSION" "$OWN_GCC"; do
         if fits "$candidate"; then echo "$candidate" && return; fi
     done
     echo gcc
@@ -28,8 +31,13 @@ find_tool() {
     $(find_compiler) -v 2>&1 | sed -En "s/^COLLECT_GCC=(.*\/)?([^/]*-)?g?cc(-[0-9.]+)?\$/\1\2$1\3/p" | grep .
 }
 
+# Other systems cannot run this compiler, and only copy it into the build of the image.
+is_installed() {
+    [ -x "$OWN/gcc" ] && { [ "$(uname -s)" != Linux ] || fits "$OWN_GCC"; }
+}
+
 install_compiler() {
-    [ ! -x "$OWN/gcc" ] || return 0
+    ! is_installed || return 0
     if ! command -v micromamba >/dev/null; then
         echo "compiler: GCC $VERSION cannot be installed, because micromamba is missing." >&2
         exit 1
@@ -48,10 +56,11 @@ install_compiler() {
     rm -rf "$OWN/$machine-conda-linux-gnu/sysroot" "$OWN"/lib/gcc/*/*/specs "$OWN"/lib/libz*.so
     cat >"$OWN/gcc" <<END
 #!/bin/sh
-case " \$* " in *' -fsanitize='*) set -- "-Wl,-rpath,\${0%/*}/lib" "\$@" ;; esac
+case " \$* " in *' -fsanitize='*) set -- "-Wl,-rpath,\$(cd "\${0%/*}" && pwd)/lib" "\$@" ;; esac
 exec "\${0%/*}/bin/$machine-conda-linux-gnu-gcc" --sysroot=/ "\$@"
 END
     chmod +x "$OWN/gcc"
+    is_installed || { echo "compiler: the GCC in $OWN does not run on this system." >&2 && exit 1; }
 }
 
 case ${1:-} in

@@ -13,7 +13,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 [ $# -gt 0 ] || set -- build test
 
 # One word per package: the fields of its line after the kind, joined with commas.
-entries= conda_entries= npm_entries=
+entries= conda_entries= npm_entries= test_entries=
 for kind in "$@"; do
     found=$(awk -v kind="$kind" -v OFS=, '$1 == kind { $1 = ""; print substr($0, 2) }' "$HERE/packages.txt")
     [ -n "$found" ] || { echo "deps.sh: no kind '$kind' in packages.txt" >&2; exit 2; }
@@ -23,6 +23,7 @@ for kind in "$@"; do
         npm/*) npm_entries="$npm_entries ${entry#*/}" ;;
         *) entries="$entries $entry" ;;
         esac
+        [ "$kind" != test ] || test_entries="$test_entries $entry"
     done
 done
 names_of() { echo "$1" | tr , '\n' | grep -v :; }
@@ -38,6 +39,7 @@ is_installed() {
 }
 
 # Prints the name that this release offers. If it offers none, prints the first, for apt to report.
+# A tool of the tests is left out instead, because apt would then not install what the build needs either.
 available_name() {
     for name in $(names_of "$1"); do
         if LC_ALL=C apt-cache policy "$name" | grep -q 'Candidate: [0-9]'; then
@@ -45,7 +47,10 @@ available_name() {
             return
         fi
     done
-    echo "${1%%,*}"
+    case "$test_entries " in
+    *" $1 "*) echo "deps: this system does not offer ${1%%,*}, so the checks that need it will fail." >&2 ;;
+    *) echo "${1%%,*}" ;;
+    esac
 }
 
 as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }

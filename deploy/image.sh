@@ -31,7 +31,12 @@ else
     fetch_base
     (cd "$ROOT" && git ls-files -z | xargs -0 sh -c 'for f; do [ -f "$f" ] && printf "%s\0" "$f"; done' sh |
         tar --null -T - -cf -) | tar -xf - -C "$context"
-    "$ROOT/deploy/compiler.sh" install
+    if [ -z "${CONTAINER_OFFLINE:-}" ]; then
+        "$ROOT/deploy/compiler.sh" install
+    elif [ ! -x "$ROOT/build/gcc/gcc" ]; then
+        echo 'image.sh: an offline build needs build/gcc. Run "deploy/compiler.sh install" while you are online.' >&2
+        exit 1
+    fi
     mkdir "$context/build" && cp -a "$ROOT/build/gcc" "$context/build"
     if [ -d "$ROOT/build/postgresql-18" ]; then
         (cd "$ROOT" && cp --parents build/postgresql-18/bin/pg_dump build/postgresql-18/bin/pg_dumpall \

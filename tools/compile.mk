@@ -1,5 +1,16 @@
 # How sources become objects: optimization levels, precompiled headers and recorded warnings.
 
+# This file has the version of the compiler. Another version compiles everything again, because it cannot
+# read the precompiled headers and profiles. A tree without a suitable compiler can still be installed.
+COMPILER_STAMP := $(B)/obj/compiler.txt
+COMPILER_VERSION := $(if $(COMPILER_FITS),$(shell $(CC) -dumpfullversion))
+ifneq ($(filter-out $(file <$(COMPILER_STAMP)),$(COMPILER_VERSION)),)
+.PHONY: $(COMPILER_STAMP)
+endif
+$(COMPILER_STAMP):
+	@mkdir -p $(@D)
+	@echo $(COMPILER_VERSION) >$@
+
 # The compiler's diagnostics are printed and also kept in NAME.o.warnings. With WERROR=1, an object that
 # has such a file is compiled again. So `make test` reuses the objects of `make demo` and still fails on
 # each warning in them.
@@ -9,9 +20,9 @@ $(if $(V),,@echo "  CC    $<";) [ -d $(@D) ] || mkdir -p $(@D); \
 	if [ -n "$$said" ]; then printf '%s\n' "$$said" | tee $@.warnings >&2; \
 	elif [ -e $@.warnings ]; then rm $@.warnings; fi; exit $$status
 endef
-$(B)/obj/%.o: %.c
+$(B)/obj/%.o: %.c $(COMPILER_STAMP)
 	$(COMPILE)
-$(B)/obj/gen/%.o: $(B)/gen/%.c
+$(B)/obj/gen/%.o: $(B)/gen/%.c $(COMPILER_STAMP)
 	$(COMPILE)
 ifneq ($(WERROR),)
 .PHONY: recompile
@@ -63,7 +74,7 @@ define PRECOMPILED_RULES
 $(B)/obj/$(1).h: tools/compile.mk
 	@mkdir -p $$(@D)
 	@printf '#include <%s>\n' assert.h stdio.h stdlib.h string.h $(COMMON_HEADERS_$(1)) >$$@
-$(B)/obj/$(1).h.gch: $(B)/obj/$(1).h | $(foreach n,$(1) $(NEEDS_$(1)),$(GEN_HDR_$(n)))
+$(B)/obj/$(1).h.gch: $(B)/obj/$(1).h $(COMPILER_STAMP) | $(foreach n,$(1) $(NEEDS_$(1)),$(GEN_HDR_$(n)))
 	$$(COMPILE)
 $(2): $(B)/obj/$(1).h.gch
 $(2): private PRECOMPILED = -Winvalid-pch -include $(B)/obj/$(1).h

@@ -41,7 +41,8 @@ fi
 lintian --allow-root --fail-on error,warning "$files"/cairn_*.deb
 
 git clone --quiet "file://$PWD" "$work/clone"
-make -s -C "$work/clone" -j"$(nproc)" CC="$(deploy/compiler.sh find)" PROGRAMS= install DESTDIR="$files/from-source"
+mkdir "$work/clone/build" && ln -s "$PWD/build/gcc" "$work/clone/build/gcc"
+make -s -C "$work/clone" -j"$(nproc)" PROGRAMS= install DESTDIR="$files/from-source"
 rm -rf "$work/clone"
 git show 6ea44e6d:deploy/cairnd.service >"$files/released.service"
 git rev-parse HEAD | cut -c 1-12 >"$files/commit"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# build_test.sh: checks how the build treats warnings, and what deploy/deps.sh says without apt.
+# build_test.sh: checks how the build treats warnings and compilers, and what deploy/deps.sh installs.
 # Ends with "N passed, N failed".
 set -u
 DIR=$(mktemp -d)
@@ -37,6 +37,10 @@ expect 'the test build fails a second time' 2 'error: ' compile WERROR=1
 expect "a user's build compiles the corrected file" 0 'CC ' compile
 expect 'the test build reuses an object without warnings' 0 'is up to date' compile WERROR=1
 
+echo 12.2.0 >"$DIR/build/obj/compiler.txt"
+expect "another compiler's object is compiled again" 0 'CC ' compile
+expect 'the new object is kept' 0 'is up to date' compile
+
 # ---- the rows of extensions ----
 
 mkdir "$DIR/added"
@@ -61,7 +65,7 @@ expect 'the steps are numbered' 0 '[2/2]  CC ' steps
 # ---- a system without apt ----
 
 mkdir "$DIR/bin"
-for program in awk cat dirname grep printenv sed tr as ld make; do
+for program in awk cat dirname grep printenv sed tr uname as ld make; do
     ln -s "$(command -v "$program")" "$DIR/bin/"
 done
 cp deploy/deps.sh deploy/compiler.sh "$DIR/"
@@ -73,8 +77,14 @@ absent three program:cairn_absent
 absent four path:CAIRN_TEST_DIR=$DIR/absent
 build make program:make
 END
-COMPILER=$(command -v "$(deploy/compiler.sh find)")
-deps() { env PATH="$DIR/bin" CC="$COMPILER" "$@"; }
+COMPILER=$(realpath -s "$(command -v "$(deploy/compiler.sh find)")")
+# compiler_at FILE [OPTION...] writes a script that runs the compiler. A link would break the one in build/gcc.
+compiler_at() {
+    file=$1 && shift
+    printf '#!/bin/sh\nexec "%s" %s "$@"\n' "$COMPILER" "$*" >"$file" && chmod +x "$file"
+}
+compiler_at "$DIR/bin/cc"
+deps() { env PATH="$DIR/bin" CC=cc "$@"; }
 expect 'nothing is missing' 0 'all dependencies are installed' deps "$DIR/deps.sh" present
 expect 'a header' 1 'libone-dev: the header cairn_absent.h' deps "$DIR/deps.sh" absent
 expect 'a library' 1 'libtwo-dev: the library libcairn_absent.so' deps "$DIR/deps.sh" absent
@@ -86,12 +96,21 @@ expect 'the compiler' 1 "compiler 'cairn_cc' is missing" deps CC=cairn_cc "$DIR/
 
 # ---- the version of the compiler ----
 
-printf '#!/bin/sh\nexec %s -U__GNUC__ -D__GNUC__=15 "$@"\n' "$COMPILER" >"$DIR/bin/gcc"
-chmod +x "$DIR/bin/gcc"
+compiler_at "$DIR/bin/gcc" -U__GNUC__ -D__GNUC__=15
 expect 'make refuses an older compiler' 2 'needs GCC 16 or later' compile -B CC="$DIR/bin/gcc"
 expect 'deps.sh refuses an older CC' 1 'not GCC 16 or later' deps CC=gcc "$DIR/deps.sh" build
 expect 'deps.sh says how to get a newer one' 1 'install micromamba' deps CC= "$DIR/deps.sh" build
-ln -s "$COMPILER" "$DIR/bin/gcc-16"
+
+TREE="$DIR/a tree"
+mkdir -p "$TREE/deploy" "$TREE/build/gcc"
+cp "$DIR/deps.sh" "$DIR/compiler.sh" "$DIR/packages.txt" "$TREE/deploy"
+deps_in_tree() { (cd "$TREE" && deps CC= deploy/deps.sh build); }
+compiler_at "$TREE/build/gcc/gcc"
+expect 'build/gcc works in a path with a space' 0 'all dependencies are installed' deps_in_tree
+compiler_at "$TREE/build/gcc/gcc" --no-such-option
+expect 'a broken build/gcc has to be installed again' 1 'micromamba is missing' deps_in_tree
+
+compiler_at "$DIR/bin/gcc-16"
 expect 'gcc-16 is found beside an older gcc' 0 'gcc-16' deps CC= "$DIR/compiler.sh" find
 expect "the compiler's own gcov is found" 0 "$("$COMPILER" -dumpfullversion)" \
     "$(deploy/compiler.sh tool gcov)" --version
@@ -103,6 +122,21 @@ for program in $(grep -v '^#' deploy/packages.txt | grep -o 'program:[^ ]*'); do
     ln -sf "$(command -v "${program#*:}")" "$DIR/bin/"
 done
 expect 'the real list' 0 'all dependencies are installed' deps "$DIR/deps.sh" build test
+
+# ---- a release that lacks a package ----
+
+printf '#!/bin/sh\nexit 1\n' >"$DIR/bin/dpkg-query"
+printf '#!/bin/sh\necho "apt-get $*;"\n' >"$DIR/bin/apt-get"
+printf '#!/bin/sh\necho 0\n' >"$DIR/bin/id"
+cat >"$DIR/bin/apt-cache" <<'END'
+#!/bin/sh
+[ "$2" != offered ] || echo 'Candidate: 1'
+END
+chmod +x "$DIR/bin/dpkg-query" "$DIR/bin/apt-get" "$DIR/bin/id" "$DIR/bin/apt-cache"
+ln -s "$(command -v env)" "$DIR/bin/"
+printf '%s\n' 'run offered' 'run library' 'test linter' >"$DIR/packages.txt"
+expect 'only a tool of the tests is left out' 0 'recommends offered library;' deps "$DIR/deps.sh" run test
+expect 'the tool is named' 0 'does not offer linter' deps "$DIR/deps.sh" run test
 
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -81,7 +81,7 @@ $(INSTRUMENTED_OBJ) $(OPTIMIZED_OBJ): private PRECOMPILED = \
 
 # ---- The instrumented program and its training ----
 
-$(INSTRUMENTED_OBJ): $(INSTRUMENTED)/%.o: %.c | $(foreach f,$(SERVER_LAYERS),$(GEN_HDR_$(f)))
+$(INSTRUMENTED_OBJ): $(INSTRUMENTED)/%.o: %.c $(COMPILER_STAMP) | $(foreach f,$(SERVER_LAYERS),$(GEN_HDR_$(f)))
 	$(COMPILE)
 -include $(wildcard $(INSTRUMENTED_OBJ:.o=.d))
 

@@ -11,6 +11,8 @@ tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 trap 'exit 1' INT TERM
 git archive "$1" | tar -x -C "$tree"
+# The path of a compiler in build/gcc is relative.
+mkdir "$tree/build" && ln -s "$PWD/build/gcc" "$tree/build/gcc"
 unset MAKEFLAGS MFLAGS WERROR VARIANT
 # The two lists name the objects that are optimized regardless of OPT.
 # The older compilers of these releases cleared all bytes of an initialized union.
