@@ -128,7 +128,7 @@ int in_set_add(struct in_set *set, struct batch *keys, struct err *err)
         return sorted_set_add(set->overflow, &whole, err);
     uint64_t growth = set->table.n + BATCH_ROWS > set->table.cap ? set->table.charged_bytes : 0;
     if (spill_wanted(set->x, key_table_bytes(&set->table), growth))
-        set->overflow = sorted_set_create(set->x, set->keys);
+        set->overflow = sorted_set_create(set->x, set->keys, "a hashed subquery");
     return 0;
 }
 

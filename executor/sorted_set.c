@@ -11,6 +11,7 @@ enum { INDEX_ROOM_SHARE = 8 };
 
 struct sorted_set {
     struct exec *x;
+    const char *what;
     struct sort_keys keys;
     struct sorter sorter;
     struct spill *file;
@@ -19,10 +20,10 @@ struct sorted_set {
     struct vec *index_columns;
 };
 
-struct sorted_set *sorted_set_create(struct exec *x, struct sort_keys keys)
+struct sorted_set *sorted_set_create(struct exec *x, struct sort_keys keys, const char *what)
 {
     struct sorted_set *set = mem_alloc(sizeof *set);
-    *set = (struct sorted_set){.x = x, .keys = keys, .file = spill_create(x)};
+    *set = (struct sorted_set){.x = x, .what = what, .keys = keys, .file = spill_create(x)};
     set->index_columns = mem_zalloc(keys.count + 1, sizeof *set->index_columns);
     sorter_init(&set->sorter, x, keys.count, keys);
     row_store_init(&set->index, keys.count + 1, x->env.account);
@@ -43,6 +44,13 @@ void sorted_set_destroy(struct sorted_set *set)
 int sorted_set_add(struct sorted_set *set, struct batch *rows, struct err *err)
 {
     return sorter_add(&set->sorter, rows, err);
+}
+
+int sorted_set_absorb(struct sorted_set *set, struct sorted_set *other, struct err *err)
+{
+    struct spill *pages = other->file;
+    other->file = NULL;
+    return sorter_add_run(&set->sorter, pages, err);
 }
 
 static int write_pages(struct sorted_set *set, struct batch *rows, uint32_t page_rows,
@@ -71,7 +79,7 @@ static int write_pages(struct sorted_set *set, struct batch *rows, uint32_t page
     }
     row_store_add(&set->index, &entries, NULL);
     if (mem_is_over(set->x->env.account))
-        return exec_no_memory(set->x, "a hashed subquery", err);
+        return exec_no_memory(set->x, set->what, err);
     return 0;
 }
 
@@ -93,6 +101,18 @@ int sorted_set_finish(struct sorted_set *set, uint64_t *spilled_bytes, struct er
     return rc;
 }
 
+uint32_t sorted_set_page_count(const struct sorted_set *set)
+{
+    return set->index.n;
+}
+
+int sorted_set_read_page(struct sorted_set *set, uint32_t number, struct batch **out,
+                         struct err *err)
+{
+    const uint64_t *ends = set->index_columns[set->keys.count].data;
+    return spill_read_at(set->file, number ? ends[number - 1] : 0, ends[number], out, err);
+}
+
 /* Returns the first of the rows [low, high) of `sorted` that does not sort before the given row, or
  * `high`. The search widens from `low`, because the answer is usually near. */
 static uint32_t search(const struct sorted_set *set, const struct vec *sorted, uint32_t low,
@@ -111,7 +131,6 @@ static uint32_t search(const struct sorted_set *set, const struct vec *sorted, u
 static int find_in_order(struct sorted_set *set, const struct batch *rows,
                          const struct row_order *order, bool *is_found, struct err *err)
 {
-    const uint64_t *ends = set->index_columns[set->keys.count].data;
     struct batch *page = NULL;
     for (uint32_t i = 0, number = 0, at = 0; i < batch_count(rows) && !compute_over(1); i++) {
         uint32_t row = batch_row(rows, row_order_at(order, i));
@@ -122,7 +141,7 @@ static int find_in_order(struct sorted_set *set, const struct batch *rows,
             batch_destroy(page);
             number = wanted;
             at = 0;
-            if (spill_read_at(set->file, number ? ends[number - 1] : 0, ends[number], &page, err))
+            if (sorted_set_read_page(set, number, &page, err))
                 return err->code;
         }
         at = search(set, page->cols, at, page->n_rows - 1, rows, row);

@@ -143,6 +143,16 @@ static int put_block(void *ctx, uint32_t index, struct spill_buffer *buffer, str
     return rc;
 }
 
+int sorter_add_run(struct sorter *sorter, struct spill *take_run, struct err *err)
+{
+    if (!sorter->runs) {
+        sorter->runs = mem_alloc(sizeof *sorter->runs);
+        *sorter->runs =
+            (struct runs){.x = sorter->x, .n_cols = sorter->rows.n_cols, .keys = sorter->keys};
+    }
+    return runs_add(sorter->runs, take_run, err);
+}
+
 static int write_run(struct sorter *s, struct err *err)
 {
     struct spill *run = spill_create(s->x);
@@ -159,12 +169,8 @@ static int write_run(struct sorter *s, struct err *err)
         spill_destroy(run);
         return rc;
     }
-    if (!s->runs) {
-        s->runs = mem_alloc(sizeof *s->runs);
-        *s->runs = (struct runs){.x = s->x, .n_cols = s->rows.n_cols, .keys = s->keys};
-    }
     s->spilled_bytes += spill_bytes(run);
-    return runs_add(s->runs, run, err);
+    return sorter_add_run(s, run, err);
 }
 
 int sorter_add(struct sorter *sorter, struct batch *batch, struct err *err)

@@ -29,6 +29,8 @@ void sorter_init(struct sorter *sorter, struct exec *x, uint32_t column_count,
 void sorter_clear(struct sorter *sorter);
 /* Adds a copy of the batch's live rows. The batch's selection may be narrowed. */
 MUST_CHECK int sorter_add(struct sorter *sorter, struct batch *batch, struct err *err);
+/* Adds the rows of a file whose batches are in key order. */
+MUST_CHECK int sorter_add_run(struct sorter *sorter, struct spill *take_run, struct err *err);
 /* Ends the input and sorts it. */
 MUST_CHECK int sorter_finish(struct sorter *sorter, struct err *err);
 /* Returns the next rows in order, or NULL at the end. It may return more than `rows_wanted`. */

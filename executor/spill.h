@@ -67,7 +67,7 @@ void spill_rewind(struct spill *s);
 /* Returns the offset at which spill_put will store the next batch. */
 uint64_t spill_offset(const struct spill *s);
 /* Reads the batch that was stored from offset `start` to `end`, any number of times and between
- * writes. A spill is read either in this way or with spill_next. */
+ * writes. It must not be called after spill_next. */
 int spill_read_at(struct spill *s, uint64_t start, uint64_t end, struct batch **out,
                   struct err *err) MUST_CHECK;
 uint64_t spill_bytes(const struct spill *s);

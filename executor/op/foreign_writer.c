@@ -277,10 +277,10 @@ static int write_rows(struct foreign_writer *w, struct batch *take_rows, struct 
         bool live[BATCH_ROWS];
         memset(live, true, sizeof live);
         old = take_rows;
-        writers_claim(w->op.x, w->target.plan->table_oid, &old->cols[w->target.n_row], old->n_rows,
-                      live, true);
+        rc = writers_claim(w->op.x, w->target.plan->table_oid, &old->cols[w->target.n_row],
+                           old->n_rows, live, true, err);
         keep_live(w->op.x, &old, live);
-        if (w->plan->command == PLAN_UPDATE && old->n_rows)
+        if (!rc && w->plan->command == PLAN_UPDATE && old->n_rows)
             rc = make_new_rows(w, old, &new_rows, err);
     }
     /* The new rows may refer to the memory of the old ones, so they get their own. */

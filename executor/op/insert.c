@@ -16,6 +16,7 @@
 #include "executor/write/trigger.h"
 #include "executor/write/update_lock.h"
 #include "executor/write/write_all.h"
+#include "executor/write/key_set.h"
 #include "executor/write/writers.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_lock_order.h"
@@ -405,16 +406,29 @@ static int return_rows(struct insert_op *ins, const struct batch *rows, const st
     return batch_queue_push(ins->op.x, &ins->out, &with, "INSERT", err);
 }
 
-/* Returns false if this statement has written the row. With `note`, it now counts as written. */
-static bool touch_key(struct insert_op *ins, struct bytes_view key, bool note, struct arena *arena)
+/* Records that the statement has written these rows. */
+static int touch_keys(struct insert_op *ins, const struct bytes_view *keys, uint32_t count,
+                      struct arena *arena, struct err *err)
 {
-    struct vec keys;
-    struct datum d = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
-    bool added = true;
-    vec_alloc(&keys, PHYS_BYTES, 1, arena);
-    vec_put(&keys, 0, &d, arena);
-    writers_claim(ins->op.x, ins->target.plan->table_oid, &keys, 1, &added, note);
-    return added;
+    struct vec vector = key_set_vector(keys, count);
+    bool *live = memset(arena_alloc(arena, count + 1), true, count);
+    return writers_claim(ins->op.x, ins->target.plan->table_oid, &vector, count, live, true, err);
+}
+
+/* Fails if the statement has written the row already. */
+static int check_first_update(struct insert_op *ins, const struct bytes_view *key, struct err *err)
+{
+    struct vec vector = key_set_vector(key, 1);
+    bool is_first = true;
+    if (writers_claim(ins->op.x, ins->target.plan->table_oid, &vector, 1, &is_first, false, err))
+        return err->code;
+    if (is_first)
+        return 0;
+
+    err_set(err, ERR_CARDINALITY_VIOLATION,
+            "ON CONFLICT DO UPDATE command cannot affect row a second time");
+    return err_hint(err, "Ensure that no rows proposed for insertion within the same command "
+                         "have duplicate constrained values.");
 }
 
 /* Rows that were inserted or updated here may not be updated again by the same statement. */
@@ -423,8 +437,8 @@ static int touch_rows(struct insert_op *ins, const struct batch *written, struct
     struct batch *rows = batch_slice(ins->op.x, written, 0, batch_count(written));
     struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, rows->n_rows + 1);
     int rc = target_keys(&ins->target, 0, rows, NULL, keys, rows->arena, err);
-    for (uint32_t i = 0; rc == 0 && i < rows->n_rows; i++)
-        (void)touch_key(ins, keys[i], true, rows->arena);
+    if (rc == 0)
+        rc = touch_keys(ins, keys, rows->n_rows, rows->arena, err);
     batch_destroy(rows);
     return rc;
 }
@@ -437,8 +451,9 @@ static int replace_existing(struct insert_op *ins, struct batch *old, const stru
     int rc = t->triggers ? triggers_before(t, old, key, new_row, &live, err) : 0;
     if (rc || !live)
         return rc;
-    (void)touch_key(ins, *key, true, old->arena);
-    rc = target_complete_upsert(t, new_row, err);
+    rc = touch_keys(ins, key, 1, old->arena, err);
+    if (rc == 0)
+        rc = target_complete_upsert(t, new_row, err);
     if (rc == 0)
         rc = target_check_untouched(t, old, key, "updated", err);
     if (rc == 0)
@@ -472,12 +487,9 @@ static int update_existing(struct insert_op *ins, struct batch *rows, uint32_t r
     *gone = !rc && !old;
     if (rc || !old)
         return rc;
-    if (!touch_key(ins, key, false, old->arena)) {
+    if (check_first_update(ins, &key, err)) {
         batch_destroy(old);
-        err_set(err, ERR_CARDINALITY_VIOLATION,
-                "ON CONFLICT DO UPDATE command cannot affect row a second time");
-        return err_hint(err, "Ensure that no rows proposed for insertion within the same command "
-                             "have duplicate constrained values.");
+        return err->code;
     }
     target_watch(t);
     /* Old row beside the proposed one. */

@@ -11,6 +11,7 @@
 #include "executor/op/sort.h"
 #include "executor/spill.h"
 #include "executor/write/lock_order.h"
+#include "executor/write/key_set.h"
 #include "executor/write/writers.h"
 #include "storage/kv_lock_order.h"
 #include "storage/kv_write_many.h"
@@ -36,7 +37,7 @@ struct lock_op {
     struct relock_step *recheck;
     struct program choice; /* For MERGE, the program that chooses a row's action. */
     /* For MERGE, the keys of the target rows that already have an action. */
-    struct row_table merged;
+    struct key_set merged;
     struct batch *pending; /* For MERGE, a batch that the next call returns, or NULL. */
 };
 
@@ -337,20 +338,58 @@ static void unmatch(const struct relock *target, struct batch *rows, uint32_t ro
     put_null(&rows->cols[target->key], row, rows->arena);
 }
 
+/* Returns the table of a target row, which may be a partition. */
+static uint32_t target_oid_at(const struct lock_op *l, const struct batch *rows, uint32_t row)
+{
+    const struct plan_lock_rel *target = l->plans[0];
+    return target->partition ? (uint32_t)vec_datum(&rows->cols[target->oid], row).u.i64
+                             : target->target_oid;
+}
+
+/* Returns the keys for `merged`. Those of partitions start with the table, because they repeat. */
+static struct vec make_merged_keys(const struct lock_op *l, const struct batch *rows,
+                                   const bool *wanted)
+{
+    const struct vec *keys = &rows->cols[l->plans[0]->key];
+    if (!l->plans[0]->partition)
+        return *keys;
+
+    struct bytes_view *both = arena_array(rows->arena, struct bytes_view, rows->n_rows);
+    for (uint32_t i = 0; i < rows->n_rows; i++) {
+        if (!wanted[i])
+            continue;
+
+        struct bytes_view key = vec_datum(keys, i).u.bytes;
+        uint32_t oid = target_oid_at(l, rows, i);
+        uint8_t *bytes = arena_alloc(rows->arena, sizeof oid + key.len);
+        memcpy(bytes, &oid, sizeof oid);
+        memcpy(bytes + sizeof oid, view_data(&key), key.len);
+        both[i] = view_of(bytes, (uint32_t)sizeof oid + key.len);
+    }
+    return key_set_vector(both, rows->n_rows);
+}
+
+/* Fails if one of the `asked` rows already has an action. With `add`, they have one from now on. */
+static int reject_merged_rows(struct lock_op *l, const struct batch *rows, const bool *asked,
+                              bool add, struct err *err)
+{
+    if (!memchr(asked, true, rows->n_rows))
+        return 0;
+
+    struct vec keys = make_merged_keys(l, rows, asked);
+    bool *is_new = arena_memdup(rows->arena, asked, rows->n_rows);
+    if (key_set_claim(&l->merged, &keys, rows->n_rows, is_new, add, err))
+        return err->code;
+    return memcmp(asked, is_new, rows->n_rows) != 0 ? writers_fail_merge(err) : 0;
+}
+
 static int reject_repeated_rows(struct lock_op *l, const struct batch *rows, const bool *live,
                                 struct err *err)
 {
-    const struct vec keys[2] = {rows->cols[l->rels[0].key], rows->cols[l->plans[0]->oid]};
-    uint64_t *hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
-    keys_hash(keys, l->merged.n_keys, rows->n_rows, hashes);
-    for (uint32_t i = 0; i < rows->n_rows; i++) {
-        bool added = true;
-        if (live[i] && !vec_is_null(keys, i))
-            row_table_find(&l->merged, keys, i, hashes[i], true, &added);
-        if (!added)
-            return writers_fail_merge(err);
-    }
-    return 0;
+    bool *is_matched = arena_array(rows->arena, bool, rows->n_rows + 1);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        is_matched[i] = live[i] && !vec_is_null(&rows->cols[l->rels[0].key], i);
+    return reject_merged_rows(l, rows, is_matched, true, err);
 }
 
 /* Fails if a row with an action was changed by a WITH query, or removed by an earlier action. The
@@ -362,27 +401,23 @@ static int reject_written_rows(struct lock_op *l, const struct batch *rows, cons
     if (!l->n_rels || (writers_are_disjoint(x) && !memchr(exists, false, rows->n_rows)))
         return 0;
 
-    const struct plan_lock_rel *target = l->plans[0];
-    const struct vec keys[2] = {rows->cols[target->key], rows->cols[target->oid]};
-    uint64_t *hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
-    uint64_t *key_hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
-    keys_hash(keys, l->merged.n_keys, rows->n_rows, hashes);
-    keys_hash(keys, 1, rows->n_rows, key_hashes);
-
+    const struct vec *keys = &rows->cols[l->plans[0]->key];
+    bool *is_missing = arena_array(rows->arena, bool, rows->n_rows + 1);
     for (uint32_t i = 0; i < rows->n_rows; i++) {
         bool may_be_other_row = !exists[i] && writers_have_moves(x);
         if (!chosen[i] || vec_is_null(keys, i) || may_be_other_row)
             continue;
 
-        bool added = false;
-        bool is_removed = !exists[i] && row_table_find(&l->merged, keys, i, hashes[i], false,
-                                                       &added) != UINT32_MAX;
-        uint32_t oid =
-            target->partition ? (uint32_t)vec_datum(&keys[1], i).u.i64 : target->target_oid;
-        if (is_removed || writers_have_written(x, oid, keys, i, key_hashes[i]))
+        is_missing[i] = !exists[i];
+        struct vec key = key_set_vector((const struct bytes_view *)keys->data + i, 1);
+        bool is_unwritten = true;
+        if (!writers_are_disjoint(x) &&
+            writers_claim(x, target_oid_at(l, rows, i), &key, 1, &is_unwritten, false, err))
+            return err->code;
+        if (!is_unwritten)
             return writers_fail_merge(err);
     }
-    return 0;
+    return reject_merged_rows(l, rows, is_missing, false, err);
 }
 
 static void append_column(struct batch *rows, const struct vec *column)
@@ -534,7 +569,7 @@ static void close_locked(struct op *op)
 {
     rewind_locked(op);
     batch_destroy(((struct lock_op *)op)->pending);
-    row_table_done(&((struct lock_op *)op)->merged);
+    key_set_done(&((struct lock_op *)op)->merged);
 }
 
 static const struct op_vtable lock_vtable = {next_locked, rewind_locked, close_locked};
@@ -587,7 +622,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
     if (l->n_rels == 1 && !plan->choice && !l->plans[0]->partition)
         scan_expect_locks(l->op.child[0], l->rels[0].schema, l->rels[0].mode, l->rels[0].wait,
                           false);
-    row_table_init(&l->merged, l->n_rels && l->plans[0]->partition ? 2 : 1, &x->arena);
+    key_set_init(&l->merged, x);
     rc = program_open(x, plan->choice, &l->choice, err);
     return rc ? rc : relock_open_steps(x, plan->recheck, &l->recheck, err);
 }

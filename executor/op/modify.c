@@ -25,6 +25,7 @@
 #include "executor/write/capture.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/index_delete_batch.h"
+#include "executor/write/key_set.h"
 #include "executor/write/lock_backoff.h"
 #include "executor/write/trigger.h"
 #include "executor/write/update_lock.h"
@@ -47,8 +48,8 @@ struct modify_op {
     struct batch *current; /* The input batch that is being taken row by row, up to `at`. */
     struct removals removals;
     const uint8_t *deleted; /* kv_row_result of the next rows, which were sent ahead */
-    struct row_table touched;
-    struct intmap rejected; /* The entries of `touched`, plus 1, whose last recheck has failed. */
+    struct key_set touched;
+    struct hashmap rejected; /* The keys of `touched` whose last recheck has failed. */
     struct arena arena;
     uint32_t at;
     bool update, filled, done, returns;
@@ -61,11 +62,13 @@ struct modify_op {
 
 /* Leaves out the rows that another part of the statement has changed. The rows must be locked,
  * because a key of the snapshot may belong to another row by now. */
-static void claim_rows(struct modify_op *m, struct batch *rows, bool *live, bool note)
+static int claim_rows(struct modify_op *m, struct batch *rows, bool *live, bool note,
+                      struct err *err)
 {
-    if (m->plan->role.shares && !writers_are_disjoint(m->op.x))
-        writers_claim(m->op.x, m->target.plan->table_oid, &rows->cols[m->target.n_row],
-                      rows->n_rows, live, note);
+    if (!m->plan->role.shares || writers_are_disjoint(m->op.x))
+        return 0;
+    return writers_claim(m->op.x, m->target.plan->table_oid, &rows->cols[m->target.n_row],
+                         rows->n_rows, live, note, err);
 }
 
 static struct batch *keep_live(struct modify_op *m, struct batch *rows, const bool *live)
@@ -140,7 +143,8 @@ static int check_merged_rows(struct modify_op *m, struct batch *rows, const bool
                              struct err *err)
 {
     bool *is_unwritten = arena_memdup(rows->arena, live, rows->n_rows);
-    claim_rows(m, rows, is_unwritten, false);
+    if (claim_rows(m, rows, is_unwritten, false, err))
+        return err->code;
     return memcmp(live, is_unwritten, rows->n_rows) != 0 ? writers_fail_merge(err) : 0;
 }
 
@@ -159,7 +163,8 @@ static int claim_computed(struct modify_op *m, struct batch **old, struct batch 
 {
     uint32_t n = (*old)->n_rows;
     bool *live = memset(arena_alloc((*old)->arena, n), 1, n);
-    claim_rows(m, *old, live, note);
+    if (claim_rows(m, *old, live, note, err))
+        return err->code;
     if (!memchr(live, 0, n))
         return 0;
     if (m->plan->is_merge_action)
@@ -354,10 +359,8 @@ static int pass_on_leaving(struct modify_op *m, struct batch *old, struct batch 
     assert(new_row); /* Only an UPDATE moves rows. */
     if (bug_if(old->n_rows != 1, err) || test_partition(&m->target, new_row, stays, err))
         return err->code;
-    if (*stays) {
-        claim_rows(m, old, &(bool){true}, true);
-        return 0;
-    }
+    if (*stays)
+        return claim_rows(m, old, &(bool){true}, true, err);
     if (target_check_untouched(&m->target, old, keys_of(m, old), "updated", err))
         return err->code;
     struct datum no = {.kind = PHYS_BOOL, .dec_scale = -1};
@@ -394,9 +397,9 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
         return rc;
     bool may_leave = m->update && m->plan->role.leaves, stays = true;
     bool claims_late = has_other_writers && sets_by_subquery(m);
-    claim_rows(m, rows, live, !may_leave && !claims_late);
-    if (!memchr(live, 1, rows->n_rows))
-        return 0;
+    rc = claim_rows(m, rows, live, !may_leave && !claims_late, err);
+    if (rc || !memchr(live, 1, rows->n_rows))
+        return rc;
 
     bool are_all_as_read = !memchr(live, 0, rows->n_rows) && !memchr(changed, 1, rows->n_rows);
     kept = are_all_as_read && !claims_late && may_share_rows(m) ? rows : keep_live(m, rows, live);
@@ -420,20 +423,37 @@ static int modify_rows(struct modify_op *m, struct batch *rows, bool *live, bool
     return rc;
 }
 
+static void note_rejected(struct modify_op *m, const struct bytes_view *key)
+{
+    hashmap_put(&m->rejected, arena_memdup(&m->arena, view_data(key), key->len), key->len, m);
+}
+
+/* Returns whether the row's last recheck has failed, and forgets that. */
+static bool take_rejected(struct modify_op *m, const struct vec *keys, uint32_t row)
+{
+    const struct bytes_view *key = (const struct bytes_view *)keys->data + row;
+    return m->rejected.count && !vec_is_null(keys, row) &&
+           hashmap_remove(&m->rejected, view_data(key), key->len);
+}
+
 /* A target row that is joined more than once is changed once, with the first partner that passes
  * the recheck. */
 static int modify_joined(struct modify_op *m, struct batch *rows, bool *live, bool *changed,
                          struct err *err)
 {
-    const struct vec *keys = &rows->cols[m->target.n_row];
-    uint64_t *entries = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
+    /* A lock can replace a row's key in the batch, but its other partners have the old one. */
+    struct vec keys = rows->cols[m->target.n_row];
+    struct bytes_view *views = arena_memdup(rows->arena, keys.data, rows->n_rows * sizeof *views);
+    keys.data = views;
+
+    memset(live, true, rows->n_rows);
+    if (key_set_claim(&m->touched, &keys, rows->n_rows, live, true, err))
+        return err->code;
+
     bool *is_tried = arena_array(rows->arena, bool, rows->n_rows + 1);
-    keys_hash(keys, 1, rows->n_rows, entries);
-    for (uint32_t i = 0; i < rows->n_rows; i++)
-        entries[i] = 1 + row_table_find(&m->touched, keys, i, entries[i], true, &live[i]);
     for (bool has_rejected = true; has_rejected;) {
         for (uint32_t i = 0; i < rows->n_rows; i++) {
-            live[i] |= !is_tried[i] && intmap_remove(&m->rejected, entries[i]);
+            live[i] |= !is_tried[i] && take_rejected(m, &keys, i);
             is_tried[i] |= live[i];
         }
         if (modify_rows(m, rows, live, changed, err) || compute_check(0, err))
@@ -441,7 +461,7 @@ static int modify_joined(struct modify_op *m, struct batch *rows, bool *live, bo
         has_rejected = false;
         for (uint32_t i = 0; i < rows->n_rows; i++) {
             if (changed[i] && !live[i]) {
-                intmap_put(&m->rejected, entries[i], m);
+                note_rejected(m, &views[i]);
                 has_rejected = true;
             }
             live[i] = changed[i] = false;
@@ -714,8 +734,8 @@ static void close_modify(struct op *op)
     rewind_modify(op);
     capture_close(&m->target);
     index_delete_batch_done(&m->removals);
-    row_table_done(&m->touched);
-    intmap_done(&m->rejected);
+    key_set_done(&m->touched);
+    hashmap_done(&m->rejected);
     arena_done(&m->arena);
 }
 
@@ -744,8 +764,8 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     m->may_repeat = !is_one_scan(m->op.child[0]);
     arena_init(&m->arena, x->env.account);
     if (m->may_repeat)
-        row_table_init(&m->touched, 1, &m->arena);
-    intmap_init(&m->rejected);
+        key_set_init(&m->touched, x);
+    hashmap_init(&m->rejected);
     rc = target_open(x, plan->target, &m->target, err);
     m->target.check_rows = exclusion_end_statement;
     if (rc == 0)

@@ -12,6 +12,7 @@
 #include "base/runtime/compute.h"
 #include "executor/write/trigger.h"
 #include "executor/write/write_all.h"
+#include "executor/write/key_set.h"
 #include "executor/write/writers.h"
 #include "storage/kv_key_lock.h"
 
@@ -73,18 +74,10 @@ bool upsert_may_batch(const struct upsert *upsert)
 
 /* ---- keys ---- */
 
-static struct vec make_key_vector(struct bytes_view *keys, uint32_t count, struct arena *arena)
-{
-    struct vec vector;
-    vec_alloc(&vector, PHYS_BYTES, count, arena);
-    memcpy(vector.data, keys, count * sizeof *keys);
-    return vector;
-}
-
 /* An empty key stands for a row that has no entry in a partial index. */
 static bool has_duplicates(struct bytes_view *keys, uint32_t count, struct arena *arena)
 {
-    struct vec vector = make_key_vector(keys, count, arena);
+    struct vec vector = key_set_vector(keys, count);
     uint64_t *hashes = arena_array(arena, uint64_t, count);
     struct row_table seen;
     bool is_first = true;
@@ -118,16 +111,19 @@ int upsert_find_null_key(struct target *t, uint32_t index, struct batch *rows,
     return 0;
 }
 
-/* Returns whether the statement has not written any of these rows yet. With `note`, they count as
- * written from now on. */
-static bool claim_rows(struct attempt *a, struct bytes_view *keys, uint32_t count, bool note)
+/* With `note`, these rows count as written from now on. Otherwise, returns NEEDS_ORDER if the
+ * statement has written one of them. */
+static int claim_rows(struct attempt *a, struct bytes_view *keys, uint32_t count, bool note,
+                      struct err *err)
 {
     if (!count)
-        return true;
-    struct vec vector = make_key_vector(keys, count, a->arena);
+        return 0;
+
+    struct vec vector = key_set_vector(keys, count);
     bool *is_unwritten = memset(arena_alloc(a->arena, count), true, count);
-    writers_claim(a->x, a->target->plan->table_oid, &vector, count, is_unwritten, note);
-    return !memchr(is_unwritten, false, count);
+    if (writers_claim(a->x, a->target->plan->table_oid, &vector, count, is_unwritten, note, err))
+        return err->code;
+    return !note && memchr(is_unwritten, false, count) ? NEEDS_ORDER : 0;
 }
 
 /* Returns NEEDS_ORDER unless the rows have exactly these keys in the index. */
@@ -292,8 +288,8 @@ static int lock_existing(struct attempt *a, struct err *err)
     a->table_keys = a->arbiter_keys;
     a->result->old = batch_for(a->x, t->n_row);
     int rc = a->arbiter ? follow_arbiter(a, err) : 0;
-    if (!rc && !claim_rows(a, a->table_keys, a->n_existing, false))
-        rc = NEEDS_ORDER;
+    if (!rc)
+        rc = claim_rows(a, a->table_keys, a->n_existing, false, err);
     if (!rc)
         rc = lock_entries(a, 0, a->table_keys, a->upsert->lock, t->ids, a->result->old, err);
     /* The row may have changed its table key between the two lock requests. */
@@ -436,8 +432,9 @@ static int write_batch(struct attempt *a, struct err *err)
         target_watch(a->target);
     for (uint32_t i = 0; i < a->n_existing; i++)
         a->actions[a->positions[i]] = UPSERT_UPDATED;
-    (void)claim_rows(a, inserted, n_inserted, true);
-    (void)claim_rows(a, a->table_keys, a->n_existing, true);
+    if (claim_rows(a, inserted, n_inserted, true, err) ||
+        claim_rows(a, a->table_keys, a->n_existing, true, err))
+        return err->code;
     result->actions = a->actions;
     return 0;
 }

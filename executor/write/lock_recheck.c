@@ -290,7 +290,8 @@ int relock_skip_written(const struct relock *l, uint32_t table_oid, struct batch
                         struct err *err)
 {
     bool *is_unwritten = arena_memdup(rows->arena, live, rows->n_rows);
-    writers_claim(l->x, table_oid, &rows->cols[l->key], rows->n_rows, is_unwritten, false);
+    if (writers_claim(l->x, table_oid, &rows->cols[l->key], rows->n_rows, is_unwritten, false, err))
+        return err->code;
     if (memcmp(live, is_unwritten, rows->n_rows) == 0)
         return 0;
 

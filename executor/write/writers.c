@@ -2,12 +2,13 @@
 #include "executor/write/writers.h"
 
 #include "executor/write/after_queue.h"
+#include "executor/write/key_set.h"
 #include "executor/write/trigger.h"
 
 struct written {
     struct written *next;
     uint32_t table_oid;
-    struct row_table keys;
+    struct key_set keys;
     struct with_writer *with_queries; /* Those that have claimed rows. */
 };
 
@@ -97,7 +98,7 @@ static struct written *find_table(struct exec *x, uint32_t table_oid)
     struct written *w = op_alloc(x, sizeof *w);
     w->next = all->tables;
     w->table_oid = table_oid;
-    row_table_init(&w->keys, 1, &x->arena);
+    key_set_init(&w->keys, x);
     all->tables = w;
     return w;
 }
@@ -116,22 +117,13 @@ static void note_with_query(struct exec *x, struct written *table)
     table->with_queries = added;
 }
 
-void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
-                   bool *live, bool note)
+int writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
+                  bool *live, bool note, struct err *err)
 {
     struct written *table = find_table(x, table_oid);
     if (note)
         note_with_query(x, table);
-
-    struct row_table *written = &table->keys;
-    uint64_t hashes[BATCH_ROWS];
-    keys_hash(keys, 1, n, hashes);
-    for (uint32_t i = 0; i < n; i++) {
-        bool added = false;
-        if (live[i])
-            live[i] =
-                row_table_find(written, keys, i, hashes[i], note, &added) == UINT32_MAX || added;
-    }
+    return key_set_claim(&table->keys, keys, n, live, note, err);
 }
 
 const struct with_writer *writers_list_with_queries(const struct exec *x, uint32_t table_oid)
@@ -140,14 +132,6 @@ const struct with_writer *writers_list_with_queries(const struct exec *x, uint32
         if (w->table_oid == table_oid)
             return w->with_queries;
     return NULL;
-}
-
-bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,
-                          uint64_t hash)
-{
-    bool added = false;
-    return !writers_are_disjoint(x) && row_table_find(&find_table(x, table_oid)->keys, keys, row,
-                                                      hash, false, &added) != UINT32_MAX;
 }
 
 int writers_fail_merge(struct err *err)
@@ -196,7 +180,7 @@ static int finish_writers(struct exec *x, struct err *err)
 static void close_writers(struct exec *x)
 {
     for (struct written *w = x->writers ? x->writers->tables : NULL; w; w = w->next)
-        row_table_done(&w->keys);
+        key_set_done(&w->keys);
     after_queue_detach(x);
 }
 

@@ -24,9 +24,10 @@ void writers_open(struct exec *x);
  * before all operators of the plan have been created. */
 bool writers_are_disjoint(struct exec *x);
 /* Clears live[i] for each of the `n` rows, identified by `keys`, that the statement has already
- * written in this table. If `note` is true, records the remaining live rows as written. */
-void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
-                   bool *live, bool note);
+ * written in this table. If `note` is true, records the remaining live rows as written. Fails
+ * if the keys have no room in memory or in a temporary file. */
+int writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
+                  bool *live, bool note, struct err *err) MUST_CHECK;
 
 struct with_writer {
     const struct with_writer *next;
@@ -35,9 +36,6 @@ struct with_writer {
 
 /* Returns the WITH queries that have claimed rows of the table while they were read, or NULL. */
 const struct with_writer *writers_list_with_queries(const struct exec *x, uint32_t table_oid);
-/* Returns whether writers_claim has recorded one row of `keys`, whose keys_hash is `hash`. */
-bool writers_have_written(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t row,
-                          uint64_t hash);
 /* Fails with cardinality_violation (21000), because a MERGE has reached a written row. */
 int writers_fail_merge(struct err *err) MUST_CHECK;
 /* Records, and tests, that a lock has followed a row to another key. From then on, a key that the

@@ -1,0 +1,232 @@
+/* key_set.c: a hash table of keys that continues in sorted runs with Bloom filters. */
+#include "executor/write/key_set.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/runtime/compute.h"
+#include "executor/sorted_set.h"
+#include "types/type/type.h"
+
+enum {
+    MERGED_RUNS = 4,
+    RUN_KEYS_MIN = 16, /* Even a forced spill does not write a file for each row. */
+    FILTER_KEYS_PER_WORD = 4,
+    FILTER_BITS_PER_KEY = 5,
+    FILTER_ROOM_SHARE = 8,
+};
+
+struct key_run {
+    struct key_run *next;
+    struct sorted_set *keys;
+    uint64_t key_count;
+    uint32_t level; /* The number of merges that its oldest keys have been through. */
+    uint64_t *filter;
+    uint64_t filter_words;
+};
+
+static const struct plan_sort_key KEY_ORDER = {.type_oid = TYPE_BYTEA};
+
+void key_set_init(struct key_set *set, struct exec *x)
+{
+    *set = (struct key_set){.x = x};
+    arena_init(&set->arena, x->env.account);
+    row_table_init(&set->recent, 1, &set->arena);
+}
+
+static void destroy_run(struct key_set *set, struct key_run *run)
+{
+    sorted_set_destroy(run->keys);
+    mem_release(set->x->env.account, run->filter_words * sizeof *run->filter);
+    free(run->filter);
+    free(run);
+}
+
+void key_set_done(struct key_set *set)
+{
+    if (!set->x)
+        return;
+
+    while (set->runs) {
+        struct key_run *run = set->runs;
+        set->runs = run->next;
+        destroy_run(set, run);
+    }
+    row_table_done(&set->recent);
+    arena_done(&set->arena);
+    set->x = NULL;
+}
+
+static uint64_t hash_key(const struct vec *keys, uint32_t row)
+{
+    const struct bytes_view *key = (const struct bytes_view *)keys->data + row;
+    return vec_is_null(keys, row) ? 0 : hash_text(view_data(key), key->len);
+}
+
+/* ---- filters ---- */
+
+/* The low half of a hash chooses a word of the filter, and the high half its bits. */
+static uint64_t *filter_word(const struct key_run *run, uint64_t hash)
+{
+    return &run->filter[(hash & UINT32_MAX) * run->filter_words >> 32];
+}
+
+static uint64_t filter_bits(uint64_t hash)
+{
+    uint64_t bits = 0;
+    for (uint32_t i = 0; i < FILTER_BITS_PER_KEY; i++)
+        bits |= UINT64_C(1) << (hash >> (32 + 6 * i) & 63);
+    return bits;
+}
+
+/* A filter that gets less memory than it wants only causes more reads. */
+static int build_filter(struct key_set *set, struct key_run *run, struct err *err)
+{
+    struct mem_account *account = set->x->env.account;
+    uint64_t wanted = run->key_count / FILTER_KEYS_PER_WORD;
+    uint64_t available = mem_room(account) / FILTER_ROOM_SHARE / sizeof *run->filter;
+    run->filter_words = 1 + (wanted < available ? wanted : available);
+    mem_charge_always(account, run->filter_words * sizeof *run->filter);
+    run->filter = alloc_filled(run->filter_words * sizeof *run->filter, 0);
+
+    for (uint32_t number = 0; number < sorted_set_page_count(run->keys); number++) {
+        struct batch *page = NULL;
+        if (compute_check(16, err) || sorted_set_read_page(run->keys, number, &page, err))
+            return err->code;
+
+        for (uint32_t i = 0; i < page->n_rows; i++) {
+            uint64_t hash = hash_key(page->cols, i);
+            *filter_word(run, hash) |= filter_bits(hash);
+        }
+        batch_destroy(page);
+    }
+    return 0;
+}
+
+/* ---- writing runs ---- */
+
+/* Empties the hash table into the run. */
+static int move_recent(struct key_set *set, struct key_run *run, struct err *err)
+{
+    const struct row_table *recent = &set->recent;
+    for (uint32_t first = 0; first < recent->n; first += BATCH_ROWS) {
+        struct batch *rows = batch_for(set->x, 1);
+        rows->n_rows = recent->n - first < BATCH_ROWS ? recent->n - first : BATCH_ROWS;
+        vec_alloc(rows->cols, PHYS_BYTES, rows->n_rows, rows->arena);
+        for (uint32_t i = 0; i < rows->n_rows; i++)
+            vec_put(rows->cols, i, &recent->keys[first + i], rows->arena);
+
+        int rc = sorted_set_add(run->keys, rows, err);
+        batch_destroy(rows);
+        if (rc)
+            return rc;
+    }
+    run->key_count += recent->n;
+
+    row_table_done(&set->recent);
+    arena_reset(&set->arena);
+    row_table_init(&set->recent, 1, &set->arena);
+    return 0;
+}
+
+static bool completes_level(const struct key_run *run)
+{
+    uint32_t count = 1;
+    for (const struct key_run *older = run->next; older && older->level == run->level;
+         older = older->next)
+        count++;
+    return count == MERGED_RUNS;
+}
+
+/* Lets the unfinished run take over the older ones of its level, and of each level that it then
+ * completes. */
+static int absorb_older(struct key_set *set, struct key_run *run, struct err *err)
+{
+    for (; completes_level(run); run->level++) {
+        while (run->next && run->next->level == run->level) {
+            struct key_run *older = run->next;
+            run->next = older->next;
+            run->key_count += older->key_count;
+
+            int rc = sorted_set_absorb(run->keys, older->keys, err);
+            destroy_run(set, older);
+            if (rc)
+                return rc;
+        }
+    }
+    return 0;
+}
+
+static int write_run(struct key_set *set, struct err *err)
+{
+    struct key_run *run = mem_zalloc(1, sizeof *run);
+    run->keys = sorted_set_create(set->x, (struct sort_keys){&KEY_ORDER, 1}, "a write");
+    run->next = set->runs;
+    set->runs = run;
+
+    uint64_t spilled_bytes = 0;
+    if (move_recent(set, run, err) || absorb_older(set, run, err) ||
+        sorted_set_finish(run->keys, &spilled_bytes, err))
+        return err->code;
+    return build_filter(set, run, err);
+}
+
+static bool is_full(const struct key_set *set, uint32_t added_count)
+{
+    const struct row_table *recent = &set->recent;
+    uint64_t growth_bytes = recent->n + added_count > recent->cap ? recent->charged_bytes : 0;
+    return recent->n >= RUN_KEYS_MIN &&
+           spill_wanted(set->x, recent->charged_bytes + set->arena.total_bytes, growth_bytes);
+}
+
+/* ---- lookups ---- */
+
+static int claim_in_runs(struct key_set *set, const struct vec *keys, uint32_t count, bool *live,
+                         struct err *err)
+{
+    struct batch *rows = batch_for(set->x, 1);
+    uint16_t *candidates = arena_array(rows->arena, uint16_t, count);
+    bool *is_found = arena_array(rows->arena, bool, count);
+    rows->cols[0] = *keys;
+    rows->n_rows = count;
+    rows->sel = candidates;
+
+    uint64_t *hashes = arena_array(rows->arena, uint64_t, count);
+    for (uint32_t i = 0; i < count; i++)
+        hashes[i] = live[i] ? hash_key(keys, i) : 0;
+
+    int rc = 0;
+    for (const struct key_run *run = set->runs; run && !rc; run = run->next) {
+        rows->n_sel = 0;
+        for (uint32_t i = 0; i < count; i++)
+            if (live[i] && !(filter_bits(hashes[i]) & ~*filter_word(run, hashes[i])))
+                candidates[rows->n_sel++] = (uint16_t)i;
+
+        rc = sorted_set_find(run->keys, rows, is_found, err);
+        for (uint32_t k = 0; k < rows->n_sel; k++)
+            live[candidates[k]] = !is_found[candidates[k]];
+    }
+    batch_destroy(rows);
+    return rc;
+}
+
+int key_set_claim(struct key_set *set, const struct vec *keys, uint32_t count, bool *live, bool add,
+                  struct err *err)
+{
+    if (!count)
+        return 0;
+    if (bug_if(count > BATCH_ROWS || keys->kind != PHYS_BYTES, err) ||
+        (add && is_full(set, count) && write_run(set, err)))
+        return err->code;
+
+    if (set->runs && claim_in_runs(set, keys, count, live, err))
+        return err->code;
+
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_added = false;
+        if (live[i] &&
+            row_table_find(&set->recent, keys, i, hash_key(keys, i), add, &is_added) != UINT32_MAX)
+            live[i] = is_added;
+    }
+    return 0;
+}
