@@ -24,8 +24,8 @@ ENV PATH=/usr/local/bin:/usr/bin LANG=C.UTF-8
 USER 7432:7432
 WORKDIR /var/lib/cairn
 VOLUME /var/lib/cairn
-# The ports for SQL, for other nodes, and for HTTP.
-EXPOSE 7432 7500 7480
+# The ports for SQL, for other nodes, for HTTP, and for SQL in place of the PostgreSQL image.
+EXPOSE 7432 7500 7480 5432
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=3 CMD ["/usr/local/bin/cairn-health"]
 ENTRYPOINT ["/usr/local/bin/cairn-entrypoint"]

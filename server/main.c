@@ -56,6 +56,8 @@ static const char help_text[] =
     "Options of start\n"
     "  --store DIR            The node's data directory, created if missing. Required.\n"
     "  --sql HOST:PORT        The address for clients. Default: 127.0.0.1:7432\n"
+    "  --extra-sql HOST:PORT  A second address for clients, which is not advertised. If it is not\n"
+    "                         available, the node logs a warning and starts without it.\n"
     "  --rpc HOST:PORT        The address for other nodes. Default: 127.0.0.1:7500\n"
     "  --http HOST:PORT       The address for cairnctl, health checks and metrics.\n"
     "                         Default: 127.0.0.1:7480\n"
@@ -453,6 +455,7 @@ static int start_server(struct startup *s, char **argv)
                                               .build = env_uv_build(),
                                               .open_files_max = env_uv_table_files_max(s->env),
                                               .sql = o->sql,
+                                              .extra_sql = o->extra_sql,
                                               .rpc = o->rpc,
                                               .http = o->http,
                                               .advertised_sql = o->advertise_sql,

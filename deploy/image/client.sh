@@ -12,14 +12,28 @@ names_server() {
     return 1
 }
 
+has_server=false
+if names_server "$@"; then has_server=true; fi
+
 # These programs also read and write the other side of a migration, whose default port is 5432.
-if [[ $program =~ /pg_(dump|dumpall|restore)$ ]] && names_server "$@"; then exec "$program" "$@"; fi
+if [[ $program =~ /pg_(dump|dumpall|restore)$ ]] && $has_server; then exec "$program" "$@"; fi
 
 store=${CAIRN_STORE:-$(cairn-store 2>/dev/null)}
 for socket in "${CAIRN_SOCKET_DIR:-/var/run/postgresql}"/.s.PGSQL.* "$store"/.s.PGSQL.*; do
     [ ! -S "$socket" ] || : "${PGHOST:=${socket%/*}}" "${PGPORT:=${socket##*.}}"
 done
 export PGHOST="${PGHOST:-127.0.0.1}" PGPORT="${PGPORT:-7432}"
+
+# Without a host, PostgreSQL's port stands for the node's socket, whatever its number is.
+if ! $has_server; then
+    arguments=() previous=''
+    for argument; do
+        case $previous:$argument in -p:5432 | --port:5432) argument=$PGPORT ;; esac
+        case $argument in -p5432 | --port=5432) argument=--port=$PGPORT ;; esac
+        arguments+=("$argument") previous=$argument
+    done
+    set -- "${arguments[@]}"
+fi
 [ "${0##*/}" = pg_isready ] || exec "$program" "$@"
 
 # A node that is initializing accepts this user, but no other client.

@@ -86,6 +86,13 @@ choose_store() {
     mkdir -p "${CAIRN_STORE%/*}/"
 }
 
+# A container that is configured only as the PostgreSQL image would be is expected on that image's port.
+replaces_postgres() {
+    [ -z "${!CAIRN_*}${PGPORT:-}" ] && has_first_start_work || return
+    while [[ ${1:-} == -c || ${1:-} == --settings ]] && [ $# -gt 1 ]; do shift 2; done
+    [ $# -eq 0 ]
+}
+
 if [[ $* =~ ^postgres\ (--version|-V)$ ]]; then
     set -- version
 elif [ "${1:-}" = postgres ]; then
@@ -99,6 +106,7 @@ start)
     ;;
 demo | config | version | help | --help | -h | --version) exec cairnd "$@" ;;
 '' | -*)
+    if replaces_postgres "$@"; then export CAIRN_EXTRA_SQL=0.0.0.0:5432; fi
     choose_store "$@"
     export CAIRN_SQL=${CAIRN_SQL:-0.0.0.0:${PGPORT:-7432}}
     export CAIRN_RPC=${CAIRN_RPC:-0.0.0.0:7500} CAIRN_HTTP=${CAIRN_HTTP:-0.0.0.0:7480}

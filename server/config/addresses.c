@@ -80,6 +80,21 @@ static int refuse_url(const char *option, const char *value, struct err *err)
     return err_hint(err, "Write the address without a scheme or a path.");
 }
 
+static int check_extra_sql(const char *address, const struct endpoint *others, size_t count,
+                           struct err *err)
+{
+    struct endpoint extra = {"extra_sql", address};
+    if (refuse_url(extra.name, address, err))
+        return err->code;
+    if (join_address_split(address, extra.host, sizeof extra.host, &extra.port, err))
+        return err_detail(err, "The error is in the option %s.", extra.name);
+
+    for (size_t i = 0; i < count; i++)
+        if (check_distinct(&others[i], &extra, err))
+            return err->code;
+    return 0;
+}
+
 int addresses_complete(struct options *options, struct arena *arena, struct err *err)
 {
     struct endpoint all[] = {{"sql", options->sql, &options->advertise_sql},
@@ -100,6 +115,9 @@ int addresses_complete(struct options *options, struct arena *arena, struct err 
             if (check_distinct(earlier, e, err))
                 return err->code;
     }
+    if (options->extra_sql &&
+        check_extra_sql(options->extra_sql, all, sizeof all / sizeof *all, err))
+        return err->code;
     if (!options->join || !*options->join)
         return 0;
     if (refuse_url("join", options->join, err))

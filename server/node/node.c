@@ -102,6 +102,7 @@ static int check_free(struct task *task, const char *text, const char *what, str
 
 struct listen_call {
     struct node *node;
+    const char *address;
     uint32_t index;
     struct err err;
     int rc;
@@ -148,7 +149,7 @@ static void listen_core(struct task *task, void *arg)
     struct listen_call *call = arg;
     struct node *node = call->node;
     struct address a;
-    call->rc = split_address(node->config.sql, &a, &call->err);
+    call->rc = split_address(call->address, &a, &call->err);
     if (!call->rc)
         call->rc = sock_listen(task, a.host, a.port, &node->listeners[call->index], &call->err);
     if (call->rc)
@@ -165,17 +166,31 @@ static void on_each_core(struct task *task, struct node *node, task_fn *fn, void
         core_call(task, node->runtime->cores[i], TASK_TXN, fn, arg);
 }
 
+/* Another server may have this address, and the node is still useful without it. */
+static void listen_on_extra_address(struct task *task, struct node *node)
+{
+    struct listen_call call = {
+        .node = node, .address = node->config.extra_sql, .index = node->runtime->core_count};
+    call.rc = check_free(task, call.address, "extra-sql", &call.err);
+    if (!call.rc)
+        core_call(task, node->runtime->cores[0], TASK_TXN, listen_core, &call);
+    if (call.rc)
+        log_event(node->sql.log, LOG_WARN, "extra_sql_unavailable", LOG_ERR(&call.err));
+}
+
 static int listen_for_sql(struct task *task, struct node *node, struct err *err)
 {
-    node->listeners = mem_zalloc(node->runtime->core_count, sizeof *node->listeners);
+    node->listeners = mem_zalloc(node->runtime->core_count + 1, sizeof *node->listeners);
     for (uint32_t i = 0; i < node->runtime->serving_count; i++) {
-        struct listen_call call = {.node = node, .index = i};
+        struct listen_call call = {.node = node, .address = node->config.sql, .index = i};
         core_call(task, node->runtime->cores[i], TASK_TXN, listen_core, &call);
         if (call.rc) {
             *err = call.err;
             return call.rc;
         }
     }
+    if (node->config.extra_sql)
+        listen_on_extra_address(task, node);
     return 0;
 }
 
@@ -184,6 +199,10 @@ static void unlisten_core(struct task *task, void *arg)
     struct node *node = arg;
     if (node->listeners[task->core->index])
         listener_close(node->listeners[task->core->index]);
+
+    struct listener *extra = node->listeners[node->runtime->core_count];
+    if (extra && task->core->index == 0)
+        listener_close(extra);
 }
 
 static void accept_local(struct task *task, void *arg)

@@ -41,23 +41,24 @@ enum removal_action { REMOVAL_EXIT, REMOVAL_WAIT, REMOVAL_REJOIN }; /* See remov
 
 struct node_config {
     const char *store;
-    const char *sql, *rpc, *http;                   /* host:port; http NULL = none */
-    const char *join;                               /* NULL = alone */
-    const char *region;                             /* NULL = the recorded one, if any */
-    const char *zone;                               /* NULL = the recorded one, if any */
+    const char *sql, *rpc, *http; /* host:port; http NULL = none */
+    const char *extra_sql;        /* NULL = none */
+    const char *join;             /* NULL = alone */
+    const char *region;           /* NULL = the recorded one, if any */
+    const char *zone;             /* NULL = the recorded one, if any */
     /* The addresses that others connect to. NULL stands for the listening address. */
     const char *advertised_sql, *advertised_rpc, *advertised_http;
     /* The flags alone, and the options from all sources. If NULL, the settings are the defaults. */
     const struct options *command_line, *options;
     uint64_t memtable_bytes_max, block_cache_bytes, log_segment_bytes; /* 0 = default */
     uint32_t open_files_max; /* The table files that may stay open, or 0 for the default. */
-    uint64_t spill_bytes; /* struct kv_node_config; the simulator's alone */
+    uint64_t spill_bytes;    /* struct kv_node_config; the simulator's alone */
     uint32_t data_groups; /* Of a new cluster, or 0 for the default. Only the simulator sets it. */
     struct encryption_config store_key;
-    bool accept_loss; /* store_config */
+    bool accept_loss;    /* store_config */
     const char *recover; /* the node does not serve, but does this and ends: quorum_recovery.h */
-    uint64_t build;   /* struct rpc_version */
-    uint32_t level;   /* likewise; 0 = the program's. The simulator plays older ones */
+    uint64_t build;      /* struct rpc_version */
+    uint32_t level;      /* likewise; 0 = the program's. The simulator plays older ones */
     uint64_t txn_faults; /* planted bugs, storage/txn/entry/txn_fault.h; the simulator's alone */
     enum removal_action on_removal;
     uint32_t shutdown_delay_s;
@@ -71,7 +72,7 @@ struct node_config {
     const struct token *token;
     const char *token_file, *join_secret_file;
     const char *certs, *names, *socket_dir;
-    const struct proxy_list *proxies; /* NULL if no peer uses the PROXY protocol. */
+    const struct proxy_list *proxies;          /* NULL if no peer uses the PROXY protocol. */
     void (*tell)(void *arg, const char *line); /* to whoever has started it */
     /* Called once each, from a fiber; arg is passed through. */
     void (*ready)(void *arg);
@@ -101,7 +102,7 @@ struct node {
     struct leader_workers *workers;
     struct task *grower; /* maintenance.h; on the main fiber's core */
     bool is_growing;     /* it has not ended yet */
-    struct task *task; /* main fiber, while it sleeps */
+    struct task *task;   /* main fiber, while it sleeps */
     struct core_msg stop_msg;
     _Atomic bool runs; /* task and runtime are set: other threads may look */
     _Atomic bool stop_asked;
@@ -112,13 +113,13 @@ struct node {
     bool wants_restart;          /* The process should start again, to erase its store. */
     bool is_founder;             /* It is one of the nodes that formed the cluster. */
     bool behind;                 /* main fiber: ddl_check_storages was left to be asked again */
-    struct listener **listeners; /* one a core */
+    struct listener **listeners; /* One for each core, and then core 0's for extra_sql. */
     struct listener *local_listener; /* the Unix socket; core 0's */
     struct task *local_acceptor;
     _Atomic uint32_t connection_count; /* The SQL connections that have been accepted. */
     _Atomic uint32_t moving_count;     /* Those that are on their way to another core. */
-    char local_path[300];             /* The path of the Unix socket, or "". */
-    struct backup_scheduler *backups; /* NULL on a simulated machine. */
+    char local_path[300];              /* The path of the Unix socket, or "". */
+    struct backup_scheduler *backups;  /* NULL on a simulated machine. */
     struct node_security *security;
     struct node_settings *settings;
     const struct settings *applied; /* What node_apply_settings saw last. */

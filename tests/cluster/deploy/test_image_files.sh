@@ -242,6 +242,26 @@ END
     check 'ST_Transform uses the datum grids' prints 'POINT(2652430.23 5988255.05)|524' sql "$TRANSFORMS"
 }
 
+# The namespace has only a loopback interface.
+test_postgres_port() {
+    container
+    VARIABLES=(PATH=/usr/local/bin:/usr/bin LANG=C.UTF-8 POSTGRES_PASSWORD=secret)
+    PORT=7432 check "a container with only PostgreSQL's variables keeps its own port" stores_order || return
+    PORT=5432 check "it also has PostgreSQL's port" prints 42 sql 'TABLE orders'
+    check 'that port requires the password' fails_with 'password' inside psql -w -h 127.0.0.1 -p 5432 -U postgres -c ''
+    check 'the socket answers to that port' prints 42 inside psql -p 5432 -U postgres -Atc 'TABLE orders'
+    check 'so does a health check' inside pg_isready --port=5432
+
+    stop_node
+    "$BUILD/cairnd" start --store "$WORK/other" --insecure --cores 1 --sql 127.0.0.1:5432 \
+        --rpc 127.0.0.1:5433 --http 127.0.0.1:5434 &>"$WORK/other.log" &
+    local other=$!
+    check 'another server takes that port' eventually grep -q '^ready:' "$WORK/other.log"
+    PORT=7432 check 'the node starts without it' has_order
+    check 'it says so' grep -q extra_sql_unavailable "$WORK/log"
+    kill $other && wait $other
+}
+
 prepare_root || exit 1
-for part in ${PARTS:-postgres_volume own_volume new_stores zone_and_locale initdb_arguments programs}; do "test_$part"; done
+for part in ${PARTS:-postgres_volume own_volume new_stores zone_and_locale initdb_arguments programs postgres_port}; do "test_$part"; done
 finish

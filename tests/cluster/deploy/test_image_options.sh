@@ -18,4 +18,16 @@ check 'the version' '|version|' "$(enter --version)"
 check 'the port in a variable' '0.0.0.0:5433|start|' "$(PORT=5433 enter)"
 check 'an option overrides the variable' '0.0.0.0:5432|start|' "$(PORT=5433 enter -p 5432)"
 check 'another option is refused' 1 "$(enter -D /data | grep -c '"postgres -D" is not supported')"
+
+printf '#!/bin/sh\necho "${CAIRN_EXTRA_SQL:-none}"\n' >"$DIR/cairnd"
+printf '#!/bin/sh\necho %s/store\n' "$DIR" >"$DIR/cairn-store"
+chmod +x "$DIR/cairn-store"
+extra() { # VARIABLE ARGUMENT...
+    variable=$1 && shift
+    env -i PATH="$DIR:$PATH" POSTGRES_PASSWORD=secret "$variable" bash deploy/image/entrypoint.sh "$@" 2>&1
+}
+check "PostgreSQL's configuration adds its port" 0.0.0.0:5432 "$(extra TZ=UTC postgres -N 9)"
+check 'no password' none "$(extra POSTGRES_PASSWORD=)"
+check 'a chosen port' 'none none' "$(extra PGPORT=7432) $(extra TZ=UTC postgres -p 7432)"
+check "Cairn's own options" 'none none' "$(extra CAIRN_JOIN=a:7500) $(extra TZ=UTC --sql 127.0.0.1:7432)"
 end_rounds
