@@ -346,29 +346,6 @@ static uint32_t target_oid_at(const struct lock_op *l, const struct batch *rows,
                              : target->target_oid;
 }
 
-/* Returns the keys for `merged`. Those of partitions start with the table, because they repeat. */
-static struct vec make_merged_keys(const struct lock_op *l, const struct batch *rows,
-                                   const bool *wanted)
-{
-    const struct vec *keys = &rows->cols[l->plans[0]->key];
-    if (!l->plans[0]->partition)
-        return *keys;
-
-    struct bytes_view *both = arena_array(rows->arena, struct bytes_view, rows->n_rows);
-    for (uint32_t i = 0; i < rows->n_rows; i++) {
-        if (!wanted[i])
-            continue;
-
-        struct bytes_view key = vec_datum(keys, i).u.bytes;
-        uint32_t oid = target_oid_at(l, rows, i);
-        uint8_t *bytes = arena_alloc(rows->arena, sizeof oid + key.len);
-        memcpy(bytes, &oid, sizeof oid);
-        memcpy(bytes + sizeof oid, view_data(&key), key.len);
-        both[i] = view_of(bytes, (uint32_t)sizeof oid + key.len);
-    }
-    return key_set_vector(both, rows->n_rows);
-}
-
 /* Fails if one of the `asked` rows already has an action. With `add`, they have one from now on. */
 static int reject_merged_rows(struct lock_op *l, const struct batch *rows, const bool *asked,
                               bool add, struct err *err)
@@ -376,10 +353,17 @@ static int reject_merged_rows(struct lock_op *l, const struct batch *rows, const
     if (!memchr(asked, true, rows->n_rows))
         return 0;
 
-    struct vec keys = make_merged_keys(l, rows, asked);
+    const struct bytes_view *keys = rows->cols[l->plans[0]->key].data;
     bool *is_new = arena_memdup(rows->arena, asked, rows->n_rows);
-    if (key_set_claim(&l->merged, &keys, rows->n_rows, is_new, add, err))
-        return err->code;
+    for (uint32_t first = 0, end = 0; first < rows->n_rows; first = end) {
+        uint32_t oid = target_oid_at(l, rows, first);
+        while (end < rows->n_rows && target_oid_at(l, rows, end) == oid)
+            end++;
+
+        struct vec part = key_set_vector(keys + first, end - first);
+        if (key_set_claim(&l->merged, oid, &part, part.n, is_new + first, add, err))
+            return err->code;
+    }
     return memcmp(asked, is_new, rows->n_rows) != 0 ? writers_fail_merge(err) : 0;
 }
 

@@ -25,7 +25,6 @@
 #include "executor/write/capture.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/index_delete_batch.h"
-#include "executor/write/key_set.h"
 #include "executor/write/lock_backoff.h"
 #include "executor/write/trigger.h"
 #include "executor/write/update_lock.h"
@@ -47,9 +46,9 @@ struct modify_op {
     struct batch_queue postponed;
     struct batch *current; /* The input batch that is being taken row by row, up to `at`. */
     struct removals removals;
-    const uint8_t *deleted; /* kv_row_result of the next rows, which were sent ahead */
-    struct key_set touched;
-    struct hashmap rejected; /* The keys of `touched` whose last recheck has failed. */
+    const uint8_t *deleted;  /* kv_row_result of the next rows, which were sent ahead */
+    uint32_t touched;        /* With may_repeat, the scope of the keys that have come. */
+    struct hashmap rejected; /* Those of the keys whose last recheck has failed. */
     struct arena arena;
     uint32_t at;
     bool update, filled, done, returns;
@@ -447,7 +446,7 @@ static int modify_joined(struct modify_op *m, struct batch *rows, bool *live, bo
     keys.data = views;
 
     memset(live, true, rows->n_rows);
-    if (key_set_claim(&m->touched, &keys, rows->n_rows, live, true, err))
+    if (writers_claim_in_scope(m->op.x, m->touched, &keys, rows->n_rows, live, err))
         return err->code;
 
     bool *is_tried = arena_array(rows->arena, bool, rows->n_rows + 1);
@@ -734,7 +733,6 @@ static void close_modify(struct op *op)
     rewind_modify(op);
     capture_close(&m->target);
     index_delete_batch_done(&m->removals);
-    key_set_done(&m->touched);
     hashmap_done(&m->rejected);
     arena_done(&m->arena);
 }
@@ -764,7 +762,7 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     m->may_repeat = !is_one_scan(m->op.child[0]);
     arena_init(&m->arena, x->env.account);
     if (m->may_repeat)
-        key_set_init(&m->touched, x);
+        m->touched = writers_add_scope(x);
     hashmap_init(&m->rejected);
     rc = target_open(x, plan->target, &m->target, err);
     m->target.check_rows = exclusion_end_statement;

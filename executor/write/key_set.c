@@ -2,15 +2,18 @@
 #include "executor/write/key_set.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "base/varint.h"
 #include "executor/sorted_set.h"
 #include "types/type/type.h"
 
 enum {
     MERGED_RUNS = 4,
-    RUN_KEYS_MIN = 16, /* Even a forced spill does not write a file for each row. */
+    RUN_KEYS_MIN = 16,      /* Even a forced spill does not write a file for each row. */
+    PART_BYTES = 64 * 1024, /* Long keys are claimed in parts of this size. */
     FILTER_KEYS_PER_WORD = 4,
     FILTER_BITS_PER_KEY = 5,
     FILTER_ROOM_SHARE = 8,
@@ -60,7 +63,7 @@ void key_set_done(struct key_set *set)
 static uint64_t hash_key(const struct vec *keys, uint32_t row)
 {
     const struct bytes_view *key = (const struct bytes_view *)keys->data + row;
-    return vec_is_null(keys, row) ? 0 : hash_text(view_data(key), key->len);
+    return hash_text(view_data(key), key->len);
 }
 
 /* ---- filters ---- */
@@ -105,16 +108,23 @@ static int build_filter(struct key_set *set, struct key_run *run, struct err *er
 
 /* ---- writing runs ---- */
 
+static uint64_t count_bytes(const struct key_set *set)
+{
+    return set->recent.charged_bytes + set->arena.total_bytes;
+}
+
 /* Empties the hash table into the run. */
 static int move_recent(struct key_set *set, struct key_run *run, struct err *err)
 {
     const struct row_table *recent = &set->recent;
-    for (uint32_t first = 0; first < recent->n; first += BATCH_ROWS) {
+    uint32_t block_rows = runs_block_rows(set->x, recent->n, count_bytes(set));
+    for (uint32_t first = 0; first < recent->n; first += block_rows) {
         struct batch *rows = batch_for(set->x, 1);
-        rows->n_rows = recent->n - first < BATCH_ROWS ? recent->n - first : BATCH_ROWS;
-        vec_alloc(rows->cols, PHYS_BYTES, rows->n_rows, rows->arena);
+        rows->n_rows = recent->n - first < block_rows ? recent->n - first : block_rows;
+        struct bytes_view *views = arena_array(rows->arena, struct bytes_view, rows->n_rows);
         for (uint32_t i = 0; i < rows->n_rows; i++)
-            vec_put(rows->cols, i, &recent->keys[first + i], rows->arena);
+            views[i] = recent->keys[first + i].u.bytes;
+        rows->cols[0] = key_set_vector(views, rows->n_rows);
 
         int rc = sorted_set_add(run->keys, rows, err);
         batch_destroy(rows);
@@ -175,8 +185,7 @@ static bool is_full(const struct key_set *set, uint32_t added_count)
 {
     const struct row_table *recent = &set->recent;
     uint64_t growth_bytes = recent->n + added_count > recent->cap ? recent->charged_bytes : 0;
-    return recent->n >= RUN_KEYS_MIN &&
-           spill_wanted(set->x, recent->charged_bytes + set->arena.total_bytes, growth_bytes);
+    return recent->n >= RUN_KEYS_MIN && spill_wanted(set->x, count_bytes(set), growth_bytes);
 }
 
 /* ---- lookups ---- */
@@ -210,23 +219,57 @@ static int claim_in_runs(struct key_set *set, const struct vec *keys, uint32_t c
     return rc;
 }
 
-int key_set_claim(struct key_set *set, const struct vec *keys, uint32_t count, bool *live, bool add,
-                  struct err *err)
+static int claim_part(struct key_set *set, const struct vec *keys, bool *live, bool add,
+                      struct err *err)
 {
-    if (!count)
-        return 0;
-    if (bug_if(count > BATCH_ROWS || keys->kind != PHYS_BYTES, err) ||
-        (add && is_full(set, count) && write_run(set, err)))
+    if ((add && is_full(set, keys->n) && write_run(set, err)) ||
+        (set->runs && claim_in_runs(set, keys, keys->n, live, err)))
         return err->code;
 
-    if (set->runs && claim_in_runs(set, keys, count, live, err))
-        return err->code;
-
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < keys->n; i++) {
         bool is_added = false;
         if (live[i] &&
             row_table_find(&set->recent, keys, i, hash_key(keys, i), add, &is_added) != UINT32_MAX)
             live[i] = is_added;
     }
     return 0;
+}
+
+/* Returns a key as it is stored: a varint with the scope and a bit for null, and then its bytes. */
+static struct bytes_view encode_key(uint64_t scope, const struct vec *keys, uint32_t row,
+                                    struct arena *arena)
+{
+    bool is_null = vec_is_null(keys, row);
+    const struct bytes_view *key = (const struct bytes_view *)keys->data + row;
+    uint32_t length = is_null ? 0 : key->len;
+
+    uint8_t *bytes = arena_alloc(arena, VARINT_BYTES_MAX + (size_t)length);
+    size_t prefix_bytes = (size_t)(varint_put(bytes, scope << 1 | is_null) - bytes);
+    if (length)
+        memcpy(bytes + prefix_bytes, view_data(key), length);
+    return view_of(bytes, (uint32_t)prefix_bytes + length);
+}
+
+int key_set_claim(struct key_set *set, uint64_t scope, const struct vec *keys, uint32_t count,
+                  bool *live, bool add, struct err *err)
+{
+    if (bug_if(count > BATCH_ROWS || (count && keys->kind != PHYS_BYTES), err))
+        return err->code;
+
+    int rc = 0;
+    for (uint32_t first = 0, end = 0; first < count && !rc; first = end) {
+        struct arena scratch;
+        arena_init(&scratch, set->x->env.account);
+        struct bytes_view *views = arena_array(&scratch, struct bytes_view, count - first);
+        for (uint64_t bytes = 0; end < count && bytes < PART_BYTES; end++) {
+            if (live[end])
+                views[end - first] = encode_key(scope, keys, end, &scratch);
+            bytes += views[end - first].len;
+        }
+
+        struct vec part = key_set_vector(views, end - first);
+        rc = claim_part(set, &part, live + first, add, err);
+        arena_done(&scratch);
+    }
+    return rc;
 }

@@ -8,7 +8,7 @@
 struct written {
     struct written *next;
     uint32_t table_oid;
-    struct key_set keys;
+    uint32_t scope;
     struct with_writer *with_queries; /* Those that have claimed rows. */
 };
 
@@ -19,6 +19,8 @@ struct pending_check {
 
 struct writers {
     struct written *tables;
+    struct key_set keys; /* It is opened with the first scope. */
+    uint32_t scope_count;
     struct pending_check *first, **last;
     struct target *whole;
     struct capture *waiting;
@@ -89,6 +91,20 @@ void writers_watch_target(struct target *t)
         t->writes_seen = ++expected[t->plan->table_oid % TRIGGER_WRITE_COUNTS];
 }
 
+uint32_t writers_add_scope(struct exec *x)
+{
+    struct writers *all = writers_of(x);
+    if (!all->scope_count)
+        key_set_init(&all->keys, x);
+    return all->scope_count++;
+}
+
+int writers_claim_in_scope(struct exec *x, uint32_t scope, const struct vec *keys, uint32_t n,
+                           bool *live, struct err *err)
+{
+    return key_set_claim(&x->writers->keys, scope, keys, n, live, true, err);
+}
+
 static struct written *find_table(struct exec *x, uint32_t table_oid)
 {
     struct writers *all = writers_of(x);
@@ -98,7 +114,7 @@ static struct written *find_table(struct exec *x, uint32_t table_oid)
     struct written *w = op_alloc(x, sizeof *w);
     w->next = all->tables;
     w->table_oid = table_oid;
-    key_set_init(&w->keys, x);
+    w->scope = writers_add_scope(x);
     all->tables = w;
     return w;
 }
@@ -123,7 +139,7 @@ int writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, ui
     struct written *table = find_table(x, table_oid);
     if (note)
         note_with_query(x, table);
-    return key_set_claim(&table->keys, keys, n, live, note, err);
+    return key_set_claim(&x->writers->keys, table->scope, keys, n, live, note, err);
 }
 
 const struct with_writer *writers_list_with_queries(const struct exec *x, uint32_t table_oid)
@@ -179,8 +195,8 @@ static int finish_writers(struct exec *x, struct err *err)
 
 static void close_writers(struct exec *x)
 {
-    for (struct written *w = x->writers ? x->writers->tables : NULL; w; w = w->next)
-        key_set_done(&w->keys);
+    if (x->writers)
+        key_set_done(&x->writers->keys);
     after_queue_detach(x);
 }
 

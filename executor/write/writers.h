@@ -28,6 +28,11 @@ bool writers_are_disjoint(struct exec *x);
  * if the keys have no room in memory or in a temporary file. */
 int writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
                   bool *live, bool note, struct err *err) MUST_CHECK;
+/* A scope holds the keys of one operator, apart from those of its table. A claim clears live[i] for
+ * each key that the scope has, and adds the others. */
+uint32_t writers_add_scope(struct exec *x);
+int writers_claim_in_scope(struct exec *x, uint32_t scope, const struct vec *keys, uint32_t n,
+                           bool *live, struct err *err) MUST_CHECK;
 
 struct with_writer {
     const struct with_writer *next;

@@ -45,5 +45,16 @@ merge() {
 check 'MERGE' "$ROWS|1|1" "$(merge source "$changes parts")"
 check 'MERGE with a repeated row' 'ERROR:  21000' "$(merge "$one_twice")"
 
+prepare 'CREATE TABLE long_keys (key text PRIMARY KEY, changes int)'
+check 'long keys' '5000|0|0' "$(answer "INSERT INTO long_keys SELECT md5(i::text) || repeat('x', 1000), 0
+    FROM generate_series(1, 5000) i ON CONFLICT (key) DO UPDATE SET changes = 1" "$changes long_keys")"
+
+# No partition has enough keys to spill them by itself.
+prepare 'CREATE TABLE ranges (i int PRIMARY KEY, changes int) PARTITION BY RANGE (i)'
+prepare "DO \$\$ BEGIN FOR n IN 0..39 LOOP EXECUTE format('CREATE TABLE range%s PARTITION OF ranges
+    FOR VALUES FROM (%s) TO (%s)', n, n * 4000, n * 4000 + 4000); END LOOP; END \$\$"
+check 'many partitions' "$ROWS|0|0" "$(answer "INSERT INTO ranges SELECT i, 0 FROM generate_series(1, $ROWS) i
+    ON CONFLICT (i) DO UPDATE SET changes = 1" "$changes ranges")"
+
 check 'no temporary file remains' '' "$(ls "$(node_store 1)/temp")"
 end_rounds
