@@ -5,7 +5,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/coerce_user.h"
-#include "planner/bind/collate.h"
+#include "planner/bind/collate_int.h"
 #include "planner/bind/stored_context.h"
 #include "types/func/func_oid.h"
 #include "types/stored/stored_name.h"
@@ -73,7 +73,7 @@ static uint32_t collation_of_value(const struct binder *b, const struct cat_obje
 {
     if (!b->has_weak_c)
         return shown->type->base.collation;
-    return bind_domain_value_collation(b->view, b->has_locale ? shown : owner);
+    return bind_domain_value_collation(b->view, collate_has_c_letters(b) ? owner : shown);
 }
 
 /* Stored values have passed the check, so the routines that it calls must keep their results. */

@@ -221,16 +221,57 @@ static void spread_collation(struct binder *b, struct expr *e)
     }
 }
 
-/* Returns the collation of a call's arguments if its result has it although its body does not. */
-static struct collate_state find_result_collation(struct binder *b, const struct cat_function *f,
-                                                  const struct expr *call)
+/* Returns the collation that the arguments of `call` pass on to its result. */
+static struct collate_state merge_arguments(struct binder *b, const struct expr *call)
 {
     struct collate_state common = {0};
     struct err seen_before;
-    bool inherits = collate_is_fixed_in_body(b, f) && collate_of_type(call->type);
-    for (uint32_t i = 1; inherits && i < call->n_args; i++)
+    for (uint32_t i = 1; i < call->n_args; i++)
         (void)!collate_merge(b, &common, call->args[i], &seen_before);
     return common;
+}
+
+struct source_search {
+    const struct expr *call;
+    struct collate_state wanted;
+    bool is_found;
+};
+
+static bool find_source(const struct expr *e, void *ctx, bool *stop)
+{
+    struct source_search *s = ctx;
+    if (e->op == EXPR_PARAM) {
+        const struct expr *arg = s->call->args[e->index + 1];
+        s->is_found |= arg->collation == s->wanted.oid && arg->derivation == s->wanted.derivation;
+    }
+    bool is_domain = e->op == EXPR_RELABEL && e->index;
+    return collate_of_type(e->type) && !is_domain;
+}
+
+/* Returns whether `body` would have the collation `result` if it were written with the arguments of
+ * `call` in place of its parameters. */
+static bool passes_on(const struct expr *body, const struct expr *call, struct collate_state result)
+{
+    struct source_search search = {call, result, false};
+    if (result.derivation > COLLATE_NONE)
+        expr_walk(body, find_source, &search);
+    return search.is_found;
+}
+
+/* Returns `body` with the collation `result` of the call that it replaces. `is_natural` is the
+ * result of passes_on. */
+static struct expr *give_collation(struct binder *b, struct expr *body, struct collate_state result,
+                                   bool is_natural)
+{
+    uint32_t collation =
+        result.derivation > COLLATE_NONE ? result.oid : collate_of_type(body->type);
+
+    /* The clause distinguishes the body from an equal expression with another collation. It is
+     * omitted where possible, because an index does not provide the order of such a clause. */
+    body = is_natural ? expr_clone(b->arena, body) : collate_add_clause(b, body, collation);
+    collate_set_state(body, result);
+    collate_imply_own(b, body);
+    return body;
 }
 
 /* Any name that is also the name of a schema counts as a use of it. */
@@ -284,13 +325,16 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     if (!body || inner.refusal || inner.collates || !is_equivalent_to_call(b, f, *call, body))
         return 0;
 
+    /* In older databases, indexes may rely on a result that has the collation of the body. */
+    bool inherits = collate_of_type((*call)->type) && collate_has_c_letters(b);
+    struct collate_state result = inherits ? merge_arguments(b, *call) : (struct collate_state){0};
     /* Only a real call can have a collation that is in conflict. */
-    struct collate_state result = find_result_collation(b, f, *call);
     if (result.derivation > COLLATE_NONE && !result.oid)
         return 0;
 
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);
+    bool is_natural = passes_on(body, *call, result);
     spread_collation(b, *call);
     if (expr_rewrite(b->arena, body, put_argument, *call, &body, err))
         return err->code;
@@ -298,13 +342,10 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
     struct err refused;
     if (collate_expr(b, body, &refused))
         return 0;
-    if (result.derivation > COLLATE_WEAK) {
-        /* The clause distinguishes the body from an equal expression with another collation. */
-        body = collate_add_clause(b, body, result.oid);
-        collate_set_state(body, result);
-    } else if (result.derivation == COLLATE_WEAK) {
-        body = collate_declared(b, body, result.oid);
-    }
+    bool differs =
+        result.derivation > COLLATE_NONE || body->collation != collate_of_type(body->type);
+    if (inherits && differs)
+        body = give_collation(b, body, result, is_natural);
     *call = bind_as_base(b, body);
     return 0;
 }

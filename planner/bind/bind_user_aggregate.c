@@ -79,6 +79,6 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
 
     if (call.collation && collate_expr(b, fold, err))
         return err->code;
-    *out = collate_declared(b, fold, call.collation);
+    *out = call.collation ? collate_declared(b, fold, call.collation) : fold;
     return 0;
 }

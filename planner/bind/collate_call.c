@@ -469,6 +469,14 @@ static int apply_to_operands(struct binder *b, struct expr *e, const struct func
     return f ? apply_to_function(b, e, f, in.oid, err) : apply_to_syntax(b, e, in.oid, err);
 }
 
+/* Returns whether `f` is a function of citext that PostgreSQL defines in SQL. */
+static bool is_citext_routine(const struct func_info *f)
+{
+    bool searches = f->collation_use == USE_SEARCHES && f->result != TYPE_BOOL;
+    return (searches && type_is_folded_text(f->args[0])) ||
+           f->oid == FN_TRANSLATE_CITEXT_CITEXT_TEXT;
+}
+
 int collate_apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
 {
     if (e->op == EXPR_ROW_COMPARE)
@@ -486,6 +494,10 @@ int collate_apply(struct binder *b, struct expr *e, struct collate_state in, str
         return hash_keys(b, e, err);
     if (f->collation_use == USE_SORTS_ITEMS)
         return sort_collated(b, e, in, err);
+
+    /* A routine gets arguments whose collations conflict with the default collation. */
+    if (in.derivation > COLLATE_NONE && !in.oid && is_citext_routine(f))
+        in = (struct collate_state){0, COLLATE_NONE};
 
     collate_tag_arguments(b, e, f, in.derivation > COLLATE_NONE ? in.oid : COLLATION_DEFAULT);
     return apply_to_operands(b, e, f, in, err);

@@ -14,6 +14,9 @@ void collate_imply_own(const struct binder *b, struct expr *e);
 /* Gives `e` the collation `oid` that a column, field or domain was declared with. "C" may stem
  * from a name, so it is weak unless the caller knows better. */
 void collate_declare(struct binder *b, struct expr *e, uint32_t oid);
+/* Returns whether the database has c_letters (database.h). In other databases, stored values and
+ * indexes depend on the collations that released versions derive. */
+bool collate_has_c_letters(const struct binder *b);
 /* Returns the name of a collation for a message. */
 const char *collate_name_of(struct binder *b, uint32_t oid);
 /* Fails with indeterminate_collation (42P22). */

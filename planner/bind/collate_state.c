@@ -2,6 +2,7 @@
 #include "planner/bind/bind_version.h"
 #include "planner/bind/collate_int.h"
 #include "planner/bind/stored_context.h"
+#include "planner/catalog/database.h"
 
 /* The text columns of system catalogs have the collation "C", and those of system views do not. */
 enum { OID_FIRST_SYSTEM_VIEW = 10000 };
@@ -35,10 +36,15 @@ void collate_declare(struct binder *b, struct expr *e, uint32_t oid)
     b->collates |= e->derivation > COLLATE_NONE;
 }
 
+bool collate_has_c_letters(const struct binder *b)
+{
+    return b->has_locale ? database_locale_of(b->view).c_letters != NULL : b->has_weak_c;
+}
+
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation)
 {
     /* In other databases, indexes may rely on a value that keeps its own collation. */
-    bool is_exact = b->has_locale ? collation != 0 : b->has_weak_c;
+    bool is_exact = (b->has_locale && collation) || collate_has_c_letters(b);
     if (!collation_is_icu(collation) && !is_exact && !collation_builtin_letters(b->view, collation))
         return value;
     value = expr_clone(b->arena, value);
@@ -48,7 +54,7 @@ struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t col
 
 bool collate_is_fixed_in_body(const struct binder *b, const struct cat_function *f)
 {
-    return f->sql_body && b->has_weak_c && !b->has_locale;
+    return f->sql_body && collate_has_c_letters(b);
 }
 
 const char *collate_name_of(struct binder *b, uint32_t oid)

@@ -50,9 +50,14 @@ static const char *choose_citext_rules(const struct binder *b, const struct func
                                        uint32_t collation)
 {
     bool maps_case = f->oid == FN_STRPOS_CITEXT_CITEXT || f->oid == FN_TRANSLATE_CITEXT_CITEXT_TEXT;
-    return maps_case && database_locale_of(b->view).c_letters
-               ? collation_builtin_letters(b->view, collation)
-               : NULL;
+    if (!maps_case || !database_locale_of(b->view).c_letters)
+        return NULL;
+    if (!collation_is_icu(collation))
+        return collation_add_library(b->view, collate_letter_rules(b, collation), b->arena);
+
+    char rules[COLLATOR_RULES_MAX];
+    collation_rules(b->view, collation, rules);
+    return arena_strdup(b->arena, rules);
 }
 
 void collate_tag_arguments(struct binder *b, struct expr *e, const struct func_info *f,

@@ -110,9 +110,8 @@ static void complete_for_empty(struct ddl *d, struct database_locale *locale)
     bool may_store = store_level(d->s->node->store) >= COLLATION_REACH_LEVEL;
     locale->search = is_ascii && may_store ? COLLATOR_ASCII : NULL;
 
-    bool is_default = !locale->rules.order && !locale->rules.letters;
     bool knows_c_letters = store_level(d->s->node->store) >= C_LETTERS_LEVEL;
-    locale->c_letters = is_default && knows_c_letters ? COLLATOR_ASCII : NULL;
+    locale->c_letters = knows_c_letters ? COLLATOR_ASCII : NULL;
 
     if (!locale->library && database_locale_uses_icu(locale))
         locale->library = ddl_choose_library(d);

@@ -60,6 +60,9 @@ for pair in shop,visit shop,bytes shop,hashed hashed,hashed hashed,hashed_bytes;
 done
 if [ -z "${OPTIMIZATIONS:-}" ]; then
     check 'a page needs no sort' 0 "$(q "EXPLAIN SELECT * FROM shop WHERE k > 'b' ORDER BY k LIMIT 3" | grep -c 'Sort  \|Filter\|ERROR')"
+    check 'an index on a call provides its order' 0 "$(q "CREATE FUNCTION small(x text) RETURNS text IMMUTABLE RETURN lower(x);
+        CREATE INDEX small_k ON bytes (small(k)); EXPLAIN SELECT * FROM bytes ORDER BY small(k) LIMIT 3;
+        DROP FUNCTION small CASCADE" | grep -c 'Sort  \|ERROR')"
     check 'pruning' part_low "$(q "EXPLAIN SELECT * FROM part WHERE k < 'c'" | grep -o 'part_[a-z]*' | sort -u)"
     for name in c icu; do
         check "ILIKE uses trigrams in $name" t_v_idx "$(DB=$name q "CREATE EXTENSION pg_trgm;

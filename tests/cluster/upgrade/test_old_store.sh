@@ -186,6 +186,11 @@ NODES=1 start_cluster "$1"
 in_shop() { sql "${URLS%/*}/shop" -v VERBOSITY=sqlstate -c "$1" 2>&1; }
 check 'the reported version in format 9' 18 "$(in_shop 'SHOW postgresql_version')"
 check 'its locale' '{Äpfel,b,C}' "$(in_shop "SELECT ARRAY(SELECT name FROM word WHERE name > 'a' ORDER BY name)")"
+check 'it keeps the collation of a value in bodies and domains' 'f|Z|1' "$(in_shop "CREATE EXTENSION citext;
+    CREATE FUNCTION is_early(x text) RETURNS bool IMMUTABLE RETURN x < 'b';
+    CREATE DOMAIN early AS text CHECK (VALUE < 'b');
+    SELECT is_early(x), z::early, strpos(x::citext, 'ä'::citext)
+    FROM (SELECT 'Ä' COLLATE \"C\", 'Z' COLLATE \"C\") v(x, z)")"
 check 'a member of its extension' 'ERROR:  2BP01' "$(in_shop 'DROP FUNCTION greet')"
 check 'its installed extension' 'hello you' "$(sql "$URLS" -c 'CREATE EXTENSION greeting' -c "SELECT greet('you')")"
 check 'its event trigger' 'CREATE SCHEMA' "$(in_shop 'CREATE SCHEMA added; TABLE event')"
