@@ -449,6 +449,8 @@ static void reset_tree(struct op *op, bool counts_loop)
     op->ended = op->failed = op->started = op->lanes_tried = false;
     op->actual.loops += counts_loop && op->actual.executed; /* exec_actuals adds the first run. */
     op->has_returned_all &= !counts_loop;
+    if (op->owns_values)
+        exec_outdate_values(op);
     if (op->vt->rewind)
         op->vt->rewind(op);
     for (int i = 0; i < 2; i++)

@@ -71,6 +71,7 @@ struct op {
     bool stays;       /* one of its own programs needs the session: it runs in no lane */
     bool reads_settings; /* One of its own programs may depend on the session's settings. */
     bool drained;        /* its consumer will take all its rows */
+    bool owns_values;    /* A subplan has a value that lasts for this run (plan_subplan.h). */
     bool lanes_tried;
     struct lanes *lanes; /* they run it, and what streams into it */
     bool ended;
@@ -288,6 +289,8 @@ struct spool *exec_spool(struct exec *x, uint32_t slot);
 void exec_set_slots(struct exec *x, struct plan_list slots, const struct datum *values);
 /* Outdates the subplans and WITH queries that read one of `inputs` (plan_subplan.h). */
 void exec_change_inputs(struct exec *x, uint64_t inputs);
+/* Outdates the values of the subplans that last for one run of `op`. */
+void exec_outdate_values(struct op *op);
 void memo_close(struct memo *m); /* NULL is fine */
 void in_set_close(struct in_set *set);
 int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct vec *args,

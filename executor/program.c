@@ -82,6 +82,8 @@ void op_runs(struct op *op, const struct program *p)
     op->stays |= program_stays(p);
     op->in_turn |= p->exec && (p->traits & EXPR_IN_TURN);
     op->reads_settings |= p->exec && (p->traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING));
+    if (p->exec && (p->traits & EXPR_HAS_SUBPLAN))
+        op->reads_settings |= (op->x->plan->head->flags & PLAN_READS_SETTINGS) != 0;
 }
 
 bool program_stays(const struct program *p)

@@ -29,6 +29,16 @@ void exec_change_inputs(struct exec *x, uint64_t inputs)
     exec_set_outer(x);
 }
 
+void exec_outdate_values(struct op *op)
+{
+    struct exec *x = op->x;
+    for (uint32_t i = 0; i < x->plan->head->subplans.n; i++)
+        if (plan_subplan_owner(x->subplans[i].plan) == op->plan->id + 1U)
+            x->subplans[i].has_value = false;
+    op->owns_values = false;
+    exec_set_outer(x);
+}
+
 /* Sets outer values, of which only those in the set `changing` can be new. */
 static void set_slots(struct exec *x, struct plan_list slots, const struct datum *values,
                       uint64_t changing)
@@ -597,6 +607,10 @@ static int eval_kept(struct exec *x, struct exec_subplan *s, const struct asking
         if (eval_row(x, s, a, 0, arena, &s->memo->arena, &s->memo->value, err))
             return err->code;
         s->has_value = true;
+
+        uint32_t owner = x->instance ? 0 : plan_subplan_owner(s->plan);
+        if (owner && owner <= x->n_ops && x->ops[owner - 1])
+            x->ops[owner - 1]->owns_values = true;
     }
     bool may_change = plan_subplan_entry(s->plan)->inputs;
     *out = may_change ? compute_copy_datum(&s->memo->value, arena) : s->memo->value;

@@ -126,7 +126,8 @@ static int plan_here(void *arg)
         rc = plan_query(&p, q, false, &root, err);
     else
         rc = plan_dml(&p, q, &root, err);
-    p.may_run_again = true; /* The subqueries of expressions are planned from here on. */
+    /* The subqueries of expressions are planned from here on. */
+    p.may_run_again = p.is_in_subplan = true;
     if (rc == 0)
         rc = emit_plan(&p, q, narrow_plan(&p, root), a->out, err);
     if (rc == 0 && p.opt->advice)

@@ -37,6 +37,8 @@ struct plan_subplan_counted {
     struct plan_subplan_entry entry;
     float asked_est;      /* The rows that ask for its value, or 0 if no expression calls it. */
     uint32_t first_inner; /* The subplans from this number up to its own are inside it. */
+    uint32_t is_per_run;  /* Its value lasts for one run of the operator `owner`. */
+    uint32_t owner;       /* That operator's id plus 1. */
 };
 
 /* The entry of a PLAN_SUB_GROUPED. Its plan runs only on the gateway, and reads two spools:
@@ -55,6 +57,14 @@ static inline const struct plan_subplan_entry *
 plan_subplan_entry(const struct plan_subplan *subplan)
 {
     return (const void *)subplan;
+}
+
+/* Returns the id plus 1 of the operator whose rewind outdates the subplan's value, or 0. Only the
+ * gateway may call this. */
+static inline uint32_t plan_subplan_owner(const struct plan_subplan *subplan)
+{
+    const struct plan_subplan_counted *counted = (const void *)subplan;
+    return subplan->kind == PLAN_SUB_SCALAR ? counted->owner : 0;
 }
 
 #endif

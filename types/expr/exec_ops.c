@@ -764,6 +764,12 @@ struct subplan_state {
     struct datum value;
 };
 
+static bool has_same_bytes(const struct datum *a, const struct datum *b)
+{
+    return !a->null && !b->null && a->kind == PHYS_BYTES && b->kind == PHYS_BYTES &&
+           view_equal(&a->u.bytes, &b->u.bytes);
+}
+
 static int subplan_once(struct expr_exec *x, const struct program_instr *in)
 {
     struct subplan_state *kept = (struct subplan_state *)x->sites[in->site];
@@ -779,10 +785,13 @@ static int subplan_once(struct expr_exec *x, const struct program_instr *in)
             start_fill(x, in, in->type);
             return 0;
         }
+        struct datum d = vec_datum(&v, 0);
+        /* Each copy lasts as long as the execution, and a cursor asks again for each fetch. */
+        bool is_unchanged = kept && has_same_bytes(&kept->value, &d);
         if (!kept)
             kept = arena_new(x->arena, struct subplan_state);
-        struct datum d = vec_datum(&v, 0);
-        kept->value = compute_copy_datum(&d, x->arena);
+        if (!is_unchanged)
+            kept->value = compute_copy_datum(&d, x->arena);
         kept->epoch = x->outer_epoch;
         x->sites[in->site] = &kept->base;
     }

@@ -2,7 +2,8 @@
  *
  * A span is computed once, as in PostgreSQL. A filter that repeats its condition would compute the
  * value again for each batch, and would drop the span's rows after the setting has changed. In the
- * plan of a cursor or a loop, such a filter therefore gets the value from a subquery.
+ * plan of a cursor or a loop, such a filter therefore gets the value from a subquery. A scan that
+ * runs again recomputes its spans, so its subquery runs again too.
  */
 #include "planner/opt/access/access_int.h"
 
@@ -27,6 +28,7 @@ static struct expr *select_value(struct planner *p, struct expr *value)
     *link = (struct sub_link){.kind = PLAN_SUB_SCALAR, .query = q};
     struct expr *e = expr_new(p->arena, EXPR_SUBQUERY, value->type, value->typmod, 0);
     e->extra = link;
+    e->sub = p->may_run_again ? EXPR_SUB_VARIES | EXPR_SUB_PER_RUN : 0;
     return e;
 }
 
@@ -61,9 +63,8 @@ static struct expr *freeze_operands(struct planner *p, struct expr *term, int de
 
 struct expr *freeze_index_condition(struct planner *p, struct expr *term)
 {
-    /* A scan that runs again recomputes its spans, and its filter must then agree with them. */
-    bool may_get_new_spans = p->may_run_again || (p->statement_traits & EXPR_SETS_SETTING);
-    if (may_get_new_spans || !(expr_traits(term) & EXPR_HAS_HOST))
+    if (p->is_in_subplan || (p->statement_traits & EXPR_SETS_SETTING) ||
+        !(expr_traits(term) & EXPR_HAS_HOST))
         return term;
 
     struct expr *frozen = freeze_operands(p, term, 0);

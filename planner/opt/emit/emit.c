@@ -890,8 +890,14 @@ int emit_node(struct planner *p, struct pnode *n, plan_off *out, struct err *err
     struct plan_list merge = {0};
     if (p->opt->remote && !p->in_fragment && OPTIMIZATION(remote_fragments))
         n = distribute_scan(p, n);
-    if (n->kind != PLAN_OP_EXCHANGE)
-        return emit_plain(p, n, out, err);
+    if (n->kind != PLAN_OP_EXCHANGE) {
+        uint32_t first_subplan = p->n_subplans;
+        if (emit_plain(p, n, out, err))
+            return err->code;
+        if (p->opt->for_cursor || p->opt->for_loop)
+            emit_subplan_owner(p, first_subplan, *out);
+        return 0;
+    }
     if (n->exchange->kind == PLAN_EXCHANGE_GATHER &&
         emit_sort_keys(p, n, n->order, n->n_order, &merge, err))
         return err->code;

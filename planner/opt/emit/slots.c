@@ -298,6 +298,20 @@ static int map_args_of(struct map_args *a, struct expr **args, uint32_t n, struc
     return rc;
 }
 
+static struct plan_subplan_counted *find_written_subplan(struct planner *p, uint32_t number)
+{
+    return (void *)(p->pb.data + p->subplans[number]);
+}
+
+void emit_subplan_owner(struct planner *p, uint32_t first_subplan, plan_off op)
+{
+    for (uint32_t i = first_subplan; i < p->n_subplans; i++) {
+        struct plan_subplan_counted *s = find_written_subplan(p, i);
+        if (s->entry.subplan.kind == PLAN_SUB_SCALAR && s->is_per_run && !s->owner)
+            s->owner = plan_at(&p->pb, op, struct plan_op)->id + 1U;
+    }
+}
+
 static int map_subplan(struct map_args *a, const struct sub_link *link, struct expr **args,
                        struct expr **out)
 {
@@ -308,8 +322,9 @@ static int map_subplan(struct map_args *a, const struct sub_link *link, struct e
         return rc;
     /* A key, a filter, a recheck and each partition must get their value from the same run. */
     struct sub_link *written = a->e->extra;
-    bool is_shared =
-        link->kind != PLAN_SUB_IN && (subquery_passes_on(a->e) || (a->e->sub & EXPR_SUB_VOLATILE));
+    bool is_per_run = a->e->sub & EXPR_SUB_PER_RUN;
+    bool is_shared = !is_per_run && link->kind != PLAN_SUB_IN &&
+                     (subquery_passes_on(a->e) || (a->e->sub & EXPR_SUB_VOLATILE));
     if (is_shared && written->subplan) {
         (*out)->index = written->subplan - 1;
         a->p->inputs_read |= written->inputs;
@@ -318,6 +333,10 @@ static int map_subplan(struct map_args *a, const struct sub_link *link, struct e
     uint64_t read_outside = a->p->inputs_read;
     a->p->inputs_read = 0;
     rc = add_subplan(a->p, link, count_asking(a), &(*out)->index, a->err);
+    if (!rc && is_per_run) {
+        find_written_subplan(a->p, (*out)->index)->is_per_run = true;
+        (*out)->sub = EXPR_SUB_VARIES;
+    }
     if (is_shared) {
         written->subplan = (*out)->index + 1;
         written->inputs = a->p->inputs_read;

@@ -14,6 +14,10 @@ MUST_CHECK int emit_recheck_terms(struct planner *p, const struct pnode *rows,
 MUST_CHECK int emit_recheck(struct planner *p, const struct pnode *rows,
                             const struct recheck *recheck, plan_off *out, struct err *err);
 
+/* Makes the operator `op` the owner (plan_subplan.h) of the subplans from `first_subplan` on that
+ * still need one. */
+void emit_subplan_owner(struct planner *p, uint32_t first_subplan, plan_off op);
+
 struct grouped_plan;
 /* Adds `plan` (subquery_group.h) to the statement's subplans, and sets *many to its number plus 1.
  * Does nothing if `plan` is NULL. Returns 0 or an error code. */

@@ -169,6 +169,10 @@ struct planned_join {
 };
 
 struct decorrelation_offer;
+/* The planner's addition to enum expr_sub_traits: the subquery runs again whenever the operator
+ * that uses its value does (access/access_stable.c). */
+enum { EXPR_SUB_PER_RUN = EXPR_SUB_VARIES << 1 };
+
 struct planner {
     struct binder *b;
     const struct planner_options *opt;
@@ -203,7 +207,8 @@ struct planner {
     struct value_needs *value_needs; /* What the writers need of their tables' long values. */
     bool writes, is_volatile, reads_settings, rechecks_settings, in_fragment;
     bool may_run_again; /* What is being planned can be rescanned, as a correlated subquery is. */
-    bool uses_session; /* The plan has something that rules out PLAN_PLAIN_INSERT. */
+    bool is_in_subplan; /* It is a subquery of an expression, so no fetch ends within its run. */
+    bool uses_session;  /* The plan has something that rules out PLAN_PLAIN_INSERT. */
     uint32_t pipeline;
     uint64_t inputs_read; /* The inputs of the subplan that is being written (plan_subplan.h). */
     uint32_t recursion_depth; /* The number of RECURSIVE operators around the current operator. */
