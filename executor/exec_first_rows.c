@@ -2,9 +2,11 @@
 #include "executor/exec_first_rows.h"
 
 #include "base/config/optimization.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/fragment.h"
 #include "planner/cost/cost.h"
+#include "planner/plan/plan_fragment.h"
 
 enum { DEPTH_MAX = 64 }; /* Deeper operators are not examined. */
 
@@ -30,9 +32,24 @@ static bool delays_rows(const struct exec_plan *plan, const struct plan_op *op, 
  * ahead. Returns whether the rows of `op` stream from such an expression. */
 static bool forbid_computing_ahead(struct op *op, uint32_t depth)
 {
-    bool reads_settings = op->reads_settings;
+    /* Each run of an inner side reads the settings again, also in its spans and below its sorts. */
+    bool runs_again = op->plan->kind == PLAN_OP_APPLY || op->plan->kind == PLAN_OP_RECURSIVE;
+    bool reads_settings =
+        op->reads_settings || (runs_again && (op->x->plan->head->flags & PLAN_READS_SETTINGS));
+
+    /* The instances of a fragment would run ahead with the settings of the first fetch. An exchange
+     * that is marked therefore runs its fragment in place. */
+    if (plan_exchange_reads_settings(&op->x->plan->plan, op->plan)) {
+        op->reads_settings = reads_settings = true;
+        struct op *in_place = op->vt->in_place(op);
+        if (in_place && depth < DEPTH_MAX)
+            forbid_computing_ahead(in_place, depth + 1);
+    }
+
+    /* A WITH query computes its rows only when a reader asks for them. */
+    bool is_with = op->plan->kind == PLAN_OP_WITH;
     for (int i = 0; i < 2 && depth < DEPTH_MAX; i++)
-        if (op->child[i] && !cost_is_breaker(op->plan->kind, i))
+        if (op->child[i] && (is_with || !cost_is_breaker(op->plan->kind, i)))
             reads_settings |= forbid_computing_ahead(op->child[i], depth + 1);
 
     op->pure &= !reads_settings;
@@ -41,7 +58,29 @@ static bool forbid_computing_ahead(struct op *op, uint32_t depth)
 
 bool exec_follow_settings(struct exec *x)
 {
-    return forbid_computing_ahead(x->root, 0);
+    x->is_cursor = true;
+    bool computes = compute_open(x->env.task); /* The operators of fragments may be built. */
+    bool reads_settings = forbid_computing_ahead(x->root, 0);
+    compute_close(x->env.task, computes);
+    return reads_settings;
+}
+
+void exec_refresh_settings(struct exec *x)
+{
+    const struct plan *plan = &x->plan->plan;
+    if (!x->is_cursor || x->plan->head->fragments.n == 1)
+        return;
+
+    bool has_outdated = false;
+    for (uint32_t i = 0; i < x->plan->head->subplans.n; i++) {
+        struct exec_subplan *s = &x->subplans[i];
+        if (s->has_value && plan_is_setting_value(plan, s->plan)) {
+            s->has_value = false;
+            has_outdated = true;
+        }
+    }
+    if (has_outdated)
+        exec_set_outer(x);
 }
 
 void exec_prefer_first_rows(struct exec *x)

@@ -11,8 +11,11 @@ struct exec;
  * nothing once rows have been requested. */
 void exec_prefer_first_rows(struct exec *x);
 /* Declares that settings may change between two requests for rows. Returns whether that would
- * affect the rows. */
+ * affect the rows. A fragment whose rows would be affected runs on this node alone. */
 bool exec_follow_settings(struct exec *x);
+/* Discards the gateway values (planner/opt/emit/portable.h) that may depend on a setting. The
+ * caller does this before each further request for rows. */
+void exec_refresh_settings(struct exec *x);
 /* Declares that a cursor is going to be read until it has returned `count` rows in total. */
 void exec_promise_rows(struct exec *x, uint64_t count);
 

@@ -381,7 +381,8 @@ static bool runs_in_place(struct exchange_op *e)
     struct fragment_layout layout;
     if (e->plan->inputs.n && (e->local || e->inputs.sources))
         return e->local != NULL;
-    return !lay_out(NULL, e, &layout) || gathers_small_table(e);
+    /* Only exec_follow_settings marks an exchange, which has no programs of its own. */
+    return e->op.reads_settings || !lay_out(NULL, e, &layout) || gathers_small_table(e);
 }
 
 static int open_in_place(struct exchange_op *e, struct err *err)

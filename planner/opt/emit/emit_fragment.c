@@ -1,6 +1,7 @@
 /* emit_fragment.c: writes exchanges and fragments, and lists the inputs of each fragment. */
 #include "planner/opt/emit/emit_fragment.h"
 
+#include "planner/cost/cost.h"
 #include "planner/opt/emit/distribute.h"
 #include "planner/plan/plan_fragment.h"
 
@@ -16,6 +17,28 @@ static bool has_joins(const struct pnode *n)
     while (n && !n->child[1] && n->kind != PLAN_OP_LOOKUP_JOIN)
         n = n->child[0];
     return n != NULL;
+}
+
+static bool any_reads_settings(struct expr *const *exprs, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (expr_traits(exprs[i]) & (EXPR_HAS_STABLE | EXPR_HAS_SETTING))
+            return true;
+    return false;
+}
+
+/* Returns whether the rows of `n` stream from an expression that may read a setting. The spans and
+ * tests of a scan do not count, because they are computed once when it starts. */
+static bool streams_from_settings(const struct pnode *n)
+{
+    for (; n; n = cost_is_breaker(n->kind, 0) ? NULL : n->child[0]) {
+        if (any_reads_settings(n->terms, n->n_terms) ||
+            (n->kind == PLAN_OP_PROJECT && any_reads_settings(n->defs, n->n_outs)) ||
+            (n->kind == PLAN_OP_LOOKUP_JOIN && any_reads_settings(n->left_keys, n->n_keys)) ||
+            (n->kind == PLAN_OP_VALUES && any_reads_settings(n->rows_exprs, n->n_rows * n->n_outs)))
+            return true;
+    }
+    return false;
 }
 
 /* Writes the key part by which the table of a scan assigns rows to shards. */
@@ -68,9 +91,13 @@ int emit_exchange(struct planner *p, struct pnode *n, struct plan_list merge, pl
     /* The columns of a partial aggregation are states, which the node's expressions do not show. */
     x.op.cols = plan_at(&p->pb, fragment.root, struct plan_op)->cols;
     *out = plan_put(&p->pb, &x, sizeof x);
-    struct plan_child_fragment child = {
-        fragment, *out, details->is_on_demand, (uint8_t)details->division,
-        details->division != KV_DIVIDE_BY_SHARD && details->table->n_spans};
+    struct plan_child_fragment child = {.fragment = fragment,
+                                        .exchange = *out,
+                                        .is_on_demand = details->is_on_demand,
+                                        .reads_settings = streams_from_settings(n->child[0]),
+                                        .division = (uint8_t)details->division,
+                                        .has_bounds = details->division != KV_DIVIDE_BY_SHARD &&
+                                                      details->table->n_spans};
     p->fragments[p->n_fragments++] = plan_put(&p->pb, &child, sizeof child);
     struct fragment_draft *reader = p->draft;
     if (reader) {
@@ -95,5 +122,7 @@ int emit_gateway_value(struct planner *p, struct expr *value, struct expr **out,
     struct plan_subplan subplan = {.kind = PLAN_SUB_SCALAR, .memoise = true};
     *out = expr_new(p->arena, EXPR_SUBPLAN, value->type, value->typmod, 0);
     (*out)->collation = value->collation;
+    /* A cursor computes the value again for each fetch (exec_refresh_settings). */
+    (*out)->sub = streams_from_settings(row) ? EXPR_SUB_VARIES : 0;
     return emit_subplan(p, &without_params, root, &subplan, &(*out)->index, err);
 }

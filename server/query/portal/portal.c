@@ -611,8 +611,10 @@ static int compute_rows(struct session *s, struct portal *p, uint32_t rows_max, 
 {
     /* A portal that a later statement resumes takes the settings and timeouts of that statement. */
     bool is_resumed = p->is_cursor || p->position > 0;
-    if (is_resumed)
+    if (is_resumed) {
         session_host_refresh(&p->host);
+        exec_refresh_settings(p->exec);
+    }
     struct kv_txn *txn = is_resumed && s->txn.kv ? session_kv(s) : s->txn.kv;
     if (!txn || !s->retry_point || s->retry_point->portal != p)
         return auto_explain_next(p, rows_max, out, err);
