@@ -20,8 +20,9 @@ struct writer {
     struct foreign_text *out;
     struct buf *sql;
     uint32_t depth;
-    bool casts_text; /* See write_operand. */
-    bool is_guarded; /* See write_branch. */
+    bool casts_text;         /* See write_operand. */
+    bool has_declared_types; /* See has_computation. */
+    bool is_guarded;         /* See write_branch. */
 };
 
 /* ---- names ---- */
@@ -165,6 +166,84 @@ static bool is_ordering(const char *name)
     return (*name == '<' || *name == '>') && (!name[1] || strcmp(name + 1, "=") == 0);
 }
 
+/* ---- remote types and collations that the foreign table does not declare ---- */
+
+static bool is_conversion(const struct expr *e)
+{
+    const struct cast_info *cast = e->n_args == 1 ? cast_find(e->args[0]->type, e->type) : NULL;
+    return cast && cast->func == e->func;
+}
+
+static bool is_computation(const struct expr *e)
+{
+    if (e->op != EXPR_FUNC)
+        return e->op == EXPR_CASE;
+    if (!e->oper)
+        return !is_conversion(e);
+
+    const struct oper_info *oper = oper_info(e->oper);
+    return oper && (strcmp(oper->name, "||") == 0 || classifies_letters(oper->name));
+}
+
+struct computation_search {
+    const struct foreign_query *query;
+    bool is_found;
+};
+
+static bool find_computation(const struct expr *e, void *arg, bool *stop)
+{
+    struct computation_search *search = arg;
+    if (search->query->is_value(search->query->ctx, e))
+        return false;
+    *stop = search->is_found = is_computation(e);
+    return true;
+}
+
+/* Returns whether the server would evaluate a function, CASE, concatenation or match in `e`. Such
+ * an expression must work on the declared types, as it does locally. Any other is left to the
+ * operators of the remote types, so that it can use their indexes. */
+static bool has_computation(const struct foreign_query *query, const struct expr *e)
+{
+    struct computation_search search = {query};
+    expr_walk(e, find_computation, &search);
+    return search.is_found;
+}
+
+struct collation_search {
+    const struct expr *column;
+    bool is_mixed;
+};
+
+static bool find_mixed_collations(const struct expr *e, void *arg, bool *stop)
+{
+    struct collation_search *search = arg;
+    if (kind_of(e->type) != STRING)
+        return false;
+    if (e->op != EXPR_COLUMN)
+        return true;
+
+    const struct expr *first = search->column ? search->column : e;
+    search->column = first;
+    *stop = search->is_mixed |= first->rel != e->rel || first->index != e->index;
+    return false;
+}
+
+/* Returns whether the arguments of `e` take their collation from several columns. The remote
+ * collations of those may differ, and the server then cannot choose one. */
+static bool mixes_collations(const struct expr *e)
+{
+    struct collation_search search = {};
+    for (uint32_t i = 0; i < e->n_args; i++)
+        expr_walk(e->args[i], find_mixed_collations, &search);
+    return search.is_mixed;
+}
+
+static bool needs_collation(const struct func_info *f)
+{
+    static const char *const names[] = {"lower", "replace", "strpos", "substring", "upper", NULL};
+    return is_listed(f->name, names);
+}
+
 /* ---- expressions ---- */
 
 static bool write_expr(struct writer *w, struct expr *e);
@@ -230,6 +309,16 @@ static bool write_value(struct writer *w, struct expr *e)
     return write_param(w, e) && write_cast(w, e->type);
 }
 
+/* Writes the text that a scan would read. A cast differs from it for types such as boolean. */
+static bool write_scanned_text(struct writer *w, const struct cat_column *column)
+{
+    put(w, "CASE WHEN ");
+    fdw_deparse_column(w->sql, column);
+    put(w, "::text IS NOT NULL THEN concat(");
+    fdw_deparse_column(w->sql, column);
+    return put(w, ") END");
+}
+
 /* The column of an input gets its declared type, because a remote type that merely has the same
  * text may lack the operators. */
 static bool write_column(struct writer *w, const struct expr *e)
@@ -245,7 +334,11 @@ static bool write_column(struct writer *w, const struct expr *e)
     int32_t attnum = e->rel == rel->number ? rel->columns[e->index].attnum : 0;
     if (attnum <= 0 || attnum >= CATALOG_ROWID)
         return false;
-    fdw_deparse_column(w->sql, cat_column_at(rel->object->relation, attnum));
+
+    const struct cat_column *column = cat_column_at(rel->object->relation, attnum);
+    if (e->type == TYPE_TEXT && w->has_declared_types && !w->casts_text)
+        return write_scanned_text(w, column);
+    fdw_deparse_column(w->sql, column);
     return !w->casts_text || e->type != TYPE_TEXT || write_cast(w, TYPE_TEXT);
 }
 
@@ -264,6 +357,18 @@ static bool write_operand(const struct writer *w, struct expr *e)
     struct writer inner = *w;
     inner.casts_text = true;
     return write_expr(&inner, e);
+}
+
+/* Names a collation after the first operand of the comparison `e`, if the server may need one. The
+ * comparison is bytewise, so any will do. An unconverted column may not accept one. */
+static bool pin_collation(struct writer *w, const struct expr *e)
+{
+    if (!(w->casts_text || w->has_declared_types) || e->type != TYPE_BOOL || !mixes_collations(e))
+        return true;
+
+    uint32_t type = e->args[0]->type;
+    bool is_text = type == TYPE_TEXT || type == TYPE_BPCHAR || type == TYPE_NAME;
+    return is_text && put(w, " COLLATE \"default\"");
 }
 
 /* Writes argument `i` of CASE or COALESCE. A parameter is computed before the scan, so it must not
@@ -297,14 +402,16 @@ static bool write_operator(struct writer *w, const struct expr *e)
     bool is_bytewise = !is_plain && e->op == EXPR_FUNC && is_ordering(oper->name) &&
                        kind_of(left->type) == STRING && kind_of(right->type) == STRING;
     bool is_match = e->op == EXPR_FUNC && classifies_letters(oper->name) &&
-                    kind_of(left->type) == STRING && has_default_collation(e);
+                    kind_of(left->type) == STRING && has_default_collation(e) &&
+                    !mixes_collations(e);
     if (!is_plain && !is_bytewise && !is_match && !ignores_collation(oper->name))
         return false;
 
     bool needs_text = is_bytewise || is_match || strcmp(oper->name, "||") == 0;
-    if (oper->left && !((needs_text ? write_operand(w, left) : write_expr(w, left)) && put(w, " ")))
+    if (oper->left &&
+        !(needs_text ? write_operand(w, left) : write_expr(w, left) && pin_collation(w, e)))
         return false;
-    buf_printf(w->sql, "%s ", oper->name);
+    buf_printf(w->sql, "%s%s ", oper->left ? " " : "", oper->name);
     if (e->op == EXPR_ANY_ARRAY)
         return put(w, e->sub ? "ALL (" : "ANY (") && write_expr(w, right) && put(w, ")");
     if (needs_text)
@@ -314,7 +421,7 @@ static bool write_operator(struct writer *w, const struct expr *e)
 
 static bool write_in(struct writer *w, const struct expr *e)
 {
-    if (!is_immutable(e->func) || !write_expr(w, e->args[0]))
+    if (!is_immutable(e->func) || !write_expr(w, e->args[0]) || !pin_collation(w, e))
         return false;
     for (uint32_t i = 1; i < e->n_args; i++)
         if (!put(w, i > 1    ? ", "
@@ -329,13 +436,15 @@ static bool write_call(struct writer *w, const struct expr *e)
 {
     if (!is_immutable(e->func) || e->sub)
         return false;
-    const struct cast_info *cast = e->n_args == 1 ? cast_find(e->args[0]->type, e->type) : NULL;
-    if (cast && cast->func == e->func)
+    if (is_conversion(e))
         return write_expr(w, e->args[0]) && write_cast(w, e->type);
 
     const struct func_info *f = func_info(e->func);
     if (!is_old_function(f, e) || f->traits & TRAIT_BINDER_ONLY || !has_default_collation(e))
         return false;
+    if (needs_collation(f) && mixes_collations(e))
+        return false;
+
     fdw_deparse_name(w->sql, f->name);
     for (uint32_t i = 0; i < e->n_args; i++)
         if (!put(w, i ? ", " : "(") || !write_operand(w, e->args[i]))
@@ -359,6 +468,13 @@ static bool write_case(struct writer *w, const struct expr *e)
 
 static bool write_coalesce(struct writer *w, const struct expr *e)
 {
+    /* A choice between columns keeps their remote type, which may be an enum. */
+    bool has_only_columns = true;
+    for (uint32_t i = 0; i < e->n_args; i++)
+        has_only_columns &= e->args[i]->op == EXPR_COLUMN;
+    if (has_only_columns && !w->casts_text)
+        return put(w, "COALESCE(") && write_list(w, e->args, e->n_args, ", ") && put(w, ")");
+
     for (uint32_t i = 0; i < e->n_args; i++)
         if (!put(w, i ? ", " : "COALESCE(") || !write_branch(w, e, i))
             return false;
@@ -378,7 +494,7 @@ static bool is_safe_aggregate(const struct expr *e)
 
     return e->func < FIRST_EXTENSION_OID && func_has_trait(e->func, traits) &&
            is_listed(func_info(e->func)->name, names) && e->n_args <= 1 && !e->agg->n_order &&
-           (!e->agg->distinct || fdw_deparse_is_key(type));
+           (!e->agg->distinct || (fdw_deparse_is_key(type) && !mixes_collations(e)));
 }
 
 static bool write_aggregate(struct writer *w, const struct expr *e)
@@ -416,8 +532,9 @@ static bool write_compound(struct writer *w, const struct expr *e)
     case EXPR_BOOL_TEST:
         return write_expr(w, e->args[0]) && put(w, tests[e->sub]);
     case EXPR_DISTINCT:
-        return is_immutable(e->func) &&
-               write_list(w, e->args, 2, e->sub ? " IS NOT DISTINCT FROM " : " IS DISTINCT FROM ");
+        return is_immutable(e->func) && write_expr(w, e->args[0]) && pin_collation(w, e) &&
+               put(w, e->sub ? " IS NOT DISTINCT FROM " : " IS DISTINCT FROM ") &&
+               write_expr(w, e->args[1]);
     case EXPR_COALESCE:
         return write_coalesce(w, e);
     case EXPR_RELABEL:
@@ -447,8 +564,14 @@ static bool write_expr(struct writer *w, struct expr *e)
 
 bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out)
 {
+    /* The server could not group or join by such a string. */
+    if (kind_of(e->type) == STRING && mixes_collations(e))
+        return false;
+
     /* No row may reach a level with inputs, so its parameters must not fail either. */
-    return write_expr(&(struct writer){query, out, &out->sql, .is_guarded = !query->rel}, e);
+    struct writer w = {query, out, &out->sql, .is_guarded = !query->rel};
+    w.has_declared_types = !query->rel || has_computation(query, e);
+    return write_expr(&w, e);
 }
 
 void fdw_deparse_value(const struct foreign_query *query, struct expr *e, struct foreign_text *out)
@@ -477,8 +600,11 @@ static bool find_edit(const struct expr *e, void *arg, bool *stop)
 {
     struct edit_search *search = arg;
     for (uint32_t i = 0; e->op == EXPR_FUNC && e->oper && e->type == TYPE_TEXT && i < e->n_args;
-         i++)
-        search->is_found |= is_column(e->args[i], search->index);
+         i++) {
+        const struct expr *operand = e->args[i];
+        search->is_found |=
+            is_column(operand->op == EXPR_RELABEL ? operand->args[0] : operand, search->index);
+    }
     *stop = search->is_found;
     return true;
 }
@@ -518,29 +644,18 @@ static bool write_assigned_case(struct writer *w, const struct expr *e, uint32_t
     return put(w, " END");
 }
 
-/* Returns whether the value of `e` can be the text that a function returns. */
-static bool returns_call(const struct expr *e, uint32_t depth)
-{
-    if (e->op == EXPR_FUNC)
-        return !e->oper && is_immutable(e->func) && is_old_function(func_info(e->func), e);
-
-    for (uint32_t i = 0; i < e->n_args; i++) {
-        bool is_result = e->op == EXPR_COALESCE || e->op == EXPR_RELABEL ||
-                         (e->op == EXPR_CASE && is_case_result(e, i));
-        if (is_result && (depth == DEPTH_MAX || returns_call(e->args[i], depth + 1)))
-            return true;
-    }
-    return false;
-}
-
 /* Writes the new value of column `index`. A parameter takes the type of the remote column. That may
  * be an enum, which accepts no computed text, so most such values are left to the executor. */
 static bool write_assigned(struct writer *w, struct expr *e, uint32_t index)
 {
     if (w->query->is_value(w->query->ctx, e))
         return write_param(w, e);
-    if (e->type != TYPE_TEXT)
+    if (!has_computation(w->query, e))
         return write_expr(w, e);
+    if (e->type != TYPE_TEXT && e->type != TYPE_VARCHAR) {
+        w->has_declared_types = true;
+        return write_expr(w, e);
+    }
 
     if (e->op == EXPR_CASE && !e->sub) {
         for (uint32_t i = 0; i < e->n_args; i++)
@@ -548,7 +663,7 @@ static bool write_assigned(struct writer *w, struct expr *e, uint32_t index)
                 return write_expr(w, e);
         return write_assigned_case(w, e, index);
     }
-    return (!returns_call(e, 0) || edits_column(e, index)) && write_expr(w, e);
+    return edits_column(e, index) && write_operand(w, e);
 }
 
 bool fdw_deparse_change(const struct foreign_query *query, struct expr *const *set,

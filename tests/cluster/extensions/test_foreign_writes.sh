@@ -71,7 +71,8 @@ check_locks() { # REMOTE_URL USER
     for value in 'lower(mood)' "coalesce(lower(mood), 'glad')" "CASE WHEN id = 2 THEN lower(mood) END"; do
         check "$2 assigns $value to an enum" sad "$(near "$begin; UPDATE people SET mood = $value WHERE id = 2 RETURNING mood")"
     done
-    for value in "CASE WHEN id = 2 THEN 'glad' ELSE mood END" "CASE id WHEN 2 THEN (SELECT 'glad') END" "replace(name, 'P2', 'glad')"; do
+    for value in "CASE WHEN id = 2 THEN 'glad' ELSE mood END" "CASE id WHEN 2 THEN (SELECT 'glad') END" "replace(name, 'P2', 'glad')" \
+        "'gla' || replace(name, 'P2', 'd')" "coalesce(CASE WHEN id = 2 THEN 'glad' END, mood)"; do
         check "$2 assigns $value to an enum" glad "$(near "$begin; UPDATE people SET mood = $value WHERE id = 2 RETURNING mood")"
     done
     check "$2 assigns a choice to a view" x "$(near "$begin; UPDATE names SET name = CASE WHEN id = 1 THEN 'x' END WHERE id = 1 RETURNING name")"
@@ -80,6 +81,42 @@ check_locks() { # REMOTE_URL USER
 }
 check_locks "$SOURCE" postgres
 check_locks "$(node_url 2)" cairn
+
+# The foreign table declares neither the types nor the collations of its remote columns.
+check_undeclared() { # REMOTE_URL USER
+    sql "$1" -c "CREATE TABLE unlike (id int, a text COLLATE \"C\", b text COLLATE \"POSIX\", x mood, y mood, v mood, flag bool,
+            p text[] COLLATE \"C\", q text[] COLLATE \"POSIX\", f bool DEFAULT true, pad char(3) DEFAULT 'a');
+        INSERT INTO unlike VALUES (1, 'Sad', 'sad', 'sad', 'sad', 'sad', NULL, '{k}', '{k}'), (2, 'm', 'n', NULL, 'glad', 'glad', NULL, '{k}', '{l}')"
+    begin="SET search_path = via_$2; BEGIN"
+    near "$begin; CREATE FOREIGN TABLE unlike (id int, a text, b text, x text, y text, v varchar, flag bool, p text[], q text[],
+        f text, pad text) SERVER via_$2 OPTIONS (schema_name 'public'); COMMIT"
+
+    for term in 'lower(a) = lower(b)' 'lower(a) = b' "lower(a) <> b || 'x' AND id = 1" 'lower(a) LIKE b' "lower(a) IN (b, 'z')" \
+        'lower(a) IS NOT DISTINCT FROM b' "a || b = 'Sadsad'" "a || b IN ('Sadsad', 'z')" "a || b = ANY ('{Sadsad}')" "a || b < 'T'" \
+        "upper(a || b) = 'SADSAD'" 'a ILIKE b' 'a ~* b' "a || b ~ 'ds'" 'strpos(lower(a), b) = 1' "replace(a, b, '') = 'Sad'" \
+        "substring(lower(a), b) = 'sad'" "btrim(a, b) = 'S'" "CASE WHEN id = 1 THEN a ELSE b END = 'Sad'" \
+        'CASE WHEN a <> b THEN id END = 1' 'a = b OR length(a) = 3' 'p = q OR length(a) = 9' "(a || b = 'Sadsad')::text || a < 'u' AND id = 1" \
+        'x = lower(a)' 'lower(a) = x' "x IN (lower(a), 'z')" 'x IS NOT DISTINCT FROM lower(a)' "x LIKE 's%' OR length(a) = 9" \
+        "x = 'no label' OR length(a) = 3" "lower(x) = 'sad'" 'coalesce(x, y) = x' \
+        "id = 1 AND (f = 't' OR length(a) = 9)" "id = 1 AND (pad IN ('a  ', 'z') OR length(a) = 9)" \
+        "x IS NOT NULL OR length(a) = 9" "coalesce(x, y) = lower(a)"; do
+        check "$2 evaluates $term" 1 "$(near "$begin; SELECT id FROM unlike WHERE $term")"
+    done
+    for query in 'count(*) FROM unlike l JOIN unlike r ON l.id = r.id AND l.a <> r.b' 'count(DISTINCT a || b) FROM unlike' \
+        'count(*) FROM (SELECT FROM unlike GROUP BY a || b) g' 'count(*) FROM (SELECT FROM unlike GROUP BY coalesce(a, b)) g' \
+        'count(*) FILTER (WHERE a <> b) FROM unlike' 'count(*) FROM unlike l JOIN unlike r ON l.a || l.b = r.a || r.b' \
+        'count(*) FROM unlike l JOIN unlike r ON l.id = r.id AND l.a || r.b < r.b'; do
+        check "$2 selects $query" 2 "$(near "$begin; SELECT $query")"
+    done
+    for change in "flag = lower(a) = lower(b) WHERE id = 1 RETURNING flag" "x = coalesce(x, y) WHERE id = 2 RETURNING x = 'glad'" \
+        "v = lower(a) WHERE id = 1 RETURNING v = 'sad'" "x = CASE WHEN a <> b THEN 'glad' ELSE x END WHERE id = 1 RETURNING x = 'glad'"; do
+        check "$2 sets $change" t "$(near "$begin; UPDATE unlike SET $change")"
+    done
+    check "$2 compares the results of functions itself" 1 \
+        "$(near "$begin; EXPLAIN SELECT FROM unlike WHERE lower(a) = lower(b)" | grep -c 'Remote SQL.*lower')"
+}
+check_undeclared "$SOURCE" postgres
+check_undeclared "$(node_url 2)" cairn
 check 'a BEFORE trigger gets locked rows' 1 "$(near "BEGIN; CREATE TRIGGER first BEFORE UPDATE ON log FOR EACH ROW EXECUTE FUNCTION audit();
     EXPLAIN UPDATE log SET n = 1; ROLLBACK" | grep -c 'FOR UPDATE')"
 check 'and so does a move' 1 "$(near 'EXPLAIN UPDATE near.whole SET k = 1' | grep -c 'FOR UPDATE')"
