@@ -51,18 +51,18 @@ static void decode_basic(const char *coded, struct buf *decoded, struct http_cli
 }
 
 /* A provider's token takes the place of the password. */
-static void take_signed_token(const struct http_request *r, const char *token,
+static void take_signed_token(struct task *task, const struct http_request *r, const char *token,
                               struct http_client *out)
 {
     out->password = token;
     out->is_signed_token = true;
     if (!*r->head.role && atomic_load(&r->node->accepting))
-        token_login_guess_role(r->node, token, out->token_user, sizeof out->token_user);
+        token_login_guess_role(task, r->node, token, out->token_user, sizeof out->token_user);
     if (*r->head.role || *out->token_user)
         out->role = *r->head.role ? r->head.role : out->token_user;
 }
 
-void access_identify(const struct http_request *r, struct http_client *out)
+void access_identify(struct task *task, const struct http_request *r, struct http_client *out)
 {
     const char *token = access_token(r), *basic = find_credentials(r, "Basic");
     *out = (struct http_client){.facts.method = "trust", .database = HTTP_DEFAULT_DATABASE};
@@ -74,7 +74,7 @@ void access_identify(const struct http_request *r, struct http_client *out)
     if (basic)
         decode_basic(basic, &r->conn->basic, out);
     if (token && r->node->login && jwt_has_form(token))
-        take_signed_token(r, token, out);
+        take_signed_token(task, r, token, out);
     out->has_token =
         token && bearer_token_find(&r->conn->http->tokens, r->node->env, token, &out->grant);
     if (out->has_token) {
@@ -276,7 +276,7 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
                     "header X-Cairn");
         return false;
     }
-    access_identify(r, &client);
+    access_identify(task, r, &client);
     if (client.facts.peer.is_own_user && (!*client.role || r->head.has_tool_header))
         return true;
     if (!access_authenticate(task, r, &client, a))

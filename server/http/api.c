@@ -81,7 +81,7 @@ void api_session(struct task *task, const struct http_request *r, struct http_an
 {
     struct http_client client;
     struct arena arena;
-    access_identify(r, &client);
+    access_identify(task, r, &client);
     json_printf(&a->body, "{\"secure\":%s,\"user\":\"%s\"", r->node->login ? "true" : "false",
                 client.has_token ? client.role : NULL);
     arena_init(&arena, NULL);
@@ -109,7 +109,7 @@ static void log_in(struct task *task, const struct http_request *r, const struct
                    struct http_answer *a)
 {
     struct http_client client;
-    access_identify(r, &client);
+    access_identify(task, r, &client);
     client.has_token = false;
     client.role = body->user;
     client.password = body->password;
@@ -143,7 +143,7 @@ void api_sql(struct task *task, const struct http_request *r, struct http_answer
     struct arena arena;
     arena_init(&arena, mem_budget_for_arena(BUDGET_CONNECTIONS));
     if (api_parse_body(task, r, API_BODY_SQL, &arena, &body, a)) {
-        access_identify(r, &client);
+        access_identify(task, r, &client);
         client.database = body.database;
         if (access_authenticate(task, r, &client, a))
             api_run(task, r, &client, &body, a);

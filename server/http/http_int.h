@@ -131,7 +131,7 @@ struct http_client {
 /* Returns the bearer token of the request, or NULL. */
 const char *access_token(const struct http_request *r);
 /* Fills *out from the connection and the Authorization header, without checking a password. */
-void access_identify(const struct http_request *r, struct http_client *out);
+void access_identify(struct task *task, const struct http_request *r, struct http_client *out);
 struct login;
 /* Sets client->role and client->grant after a successful login. */
 void access_grant(struct sql_node *node, struct http_client *client, const struct login *login);

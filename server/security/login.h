@@ -134,8 +134,10 @@ MUST_CHECK int token_login_identity(const struct rule *rule, struct jsonb claims
 MUST_CHECK int token_login_accept(struct task *task, struct sql_node *node, struct login *login,
                                   struct jsonb claims, struct err *err);
 /* Writes the user name of an unverified token, as the first rule for its issuer would read it, or
- * an empty string. It serves as the role of a client that has named none. */
-void token_login_guess_role(struct sql_node *node, const char *token, char *out, size_t size);
+ * an empty string. It serves as the role of a client that has named none. It may wait for the
+ * discovery documents of providers. */
+void token_login_guess_role(struct task *task, struct sql_node *node, const char *token, char *out,
+                            size_t size);
 
 /* ---- connection limits ---- */
 

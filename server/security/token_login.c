@@ -110,7 +110,37 @@ int token_login_verify(struct task *task, struct sql_node *node, struct login *l
     return err_hint(err, "The event token_refused in the server log gives the reason.");
 }
 
-void token_login_guess_role(struct sql_node *node, const char *token, char *out, size_t size)
+static const char *claimed_user(const struct rule *rule, struct jsonb claims, struct arena *arena)
+{
+    return token_rule_applies(rule) ? jwt_string(claims, token_rule_user_claim(rule), arena) : NULL;
+}
+
+/* Returns the user name of a token whose issuer no rule names, or NULL. Only the discovery
+ * documents tell whose token it is, so they are read if the rules disagree about the name. */
+static const char *guess_by_discovery(struct task *task, struct sql_node *node,
+                                      const struct rule *rules, struct jsonb claims,
+                                      struct arena *arena)
+{
+    const char *first = NULL;
+    bool is_ambiguous = false;
+    for (const struct rule *rule = rules; rule; rule = rule->next) {
+        const char *name = claimed_user(rule, claims, arena);
+        first = first ? first : name;
+        is_ambiguous |= name && strcmp(name, first) != 0;
+    }
+
+    const char *identifier = jwt_string(claims, "iss", arena);
+    for (const struct rule *rule = rules; is_ambiguous && rule; rule = rule->next) {
+        const char *name = claimed_user(rule, claims, arena);
+        struct oidc_issuer issuer = token_rule_issuer(rule);
+        if (name && oidc_issues_as(task, node->login->oidc, &issuer, identifier, arena))
+            return name;
+    }
+    return first;
+}
+
+void token_login_guess_role(struct task *task, struct sql_node *node, const char *token, char *out,
+                            size_t size)
 {
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     struct rule *rules = NULL;
@@ -124,12 +154,11 @@ void token_login_guess_role(struct sql_node *node, const char *token, char *out,
         issuer = jwt_string(jwt.claims, "iss", &arena);
     for (const struct rule *rule = rules; issuer && rule && !name; rule = rule->next)
         if (token_rule_applies(rule) && oidc_is_issuer(token_rule_issuer(rule).url, issuer, &arena))
-            name = jwt_string(jwt.claims, token_rule_user_claim(rule), &arena);
+            name = claimed_user(rule, jwt.claims, &arena);
 
     /* The tokens of some providers name another issuer than the rule does. */
-    for (const struct rule *rule = rules; issuer && rule && !name; rule = rule->next)
-        if (token_rule_applies(rule))
-            name = jwt_string(jwt.claims, token_rule_user_claim(rule), &arena);
+    if (issuer && !name)
+        name = guess_by_discovery(task, node, rules, jwt.claims, &arena);
 
     snprintf(out, size, "%s", name && strlen(name) < size ? name : "");
     arena_done(&arena);

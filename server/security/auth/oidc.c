@@ -331,6 +331,19 @@ static const char *expect_issuer(struct jsonb discovery, const struct oidc_check
     return names_other ? other : jwt_string(discovery, "issuer", arena);
 }
 
+bool oidc_issues_as(struct task *task, struct oidc *oidc, const struct oidc_issuer *issuer,
+                    const char *identifier, struct arena *arena)
+{
+    struct err ignored;
+    struct call call = {.oidc = oidc, .issuer = issuer, .arena = arena, .err = &ignored};
+    if (run_call(task, &call))
+        return false;
+
+    struct oidc_check check = {.is_id_token = false};
+    const char *expected = expect_issuer(call.documents.discovery, &check, identifier, arena);
+    return strcmp(expected, identifier) == 0;
+}
+
 static int refuse_issuer(const char *claimed, const char *expected, struct err *err)
 {
     return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,

@@ -51,6 +51,11 @@ MUST_CHECK int oidc_endpoint(struct task *task, struct oidc *oidc, const struct 
                              const char *name, struct arena *arena, const char **out,
                              struct err *err);
 
+/* Returns true if the issuer's discovery document names `identifier` as the issuer of its access
+ * tokens. Returns false if the document cannot be fetched. */
+bool oidc_issues_as(struct task *task, struct oidc *oidc, const struct oidc_issuer *issuer,
+                    const char *identifier, struct arena *arena);
+
 struct oidc_check {
     const char *token, *audience;
     const char *scope; /* The required scopes, separated by spaces, or NULL. */

@@ -118,6 +118,15 @@ oidc_up $((PORT + 1))
 check 'a new key' 'alice|jwt:alice' "$(with_password alice "$(oidc_token alice)")"
 refused alice 'has no RS256 key' "$alice"
 
+# The second provider's tokens name another issuer than its rule, and have their user in another claim.
+oidc_up $((PORT + 2))
+rules "hostssl all bob all jwt $PROVIDER user_claim=preferred_username" \
+    "hostssl all alice all jwt issuer=$ISSUER/.well-known/openid-configuration audience=cairn ca_file=$DIR/oidc.crt" >/dev/null
+other=$(oidc_token alice "claims={\"iss\":\"urn:test:$((PORT + 2))\",\"preferred_username\":\"bob\"}")
+check 'the default role with two providers' 'alice|jwt:alice' "$(with_http -H "Authorization: Bearer $other")"
+stranger=$(oidc_token alice 'claims={"iss":"https://other.example"}')
+check 'and with an unknown issuer' 'token authentication failed for user "alice"' "$(with_http -H "Authorization: Bearer $stranger")"
+
 check 'no token is in the log' 0 "$(grep -ac -e eyJ -e opensesame "$DIR/n1.log")"
 node_down 1
 end_rounds

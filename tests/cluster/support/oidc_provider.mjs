@@ -68,6 +68,8 @@ const provider = new Provider(ISSUER, {
       signingKey("ed25519"),
     ],
   },
+  // AD FS has this member. A test can give a token this issuer by overriding its claims.
+  discovery: { access_token_issuer: `urn:test:${port}` },
   cookies: { keys: [randomUUID()] },
   claims: { openid: ["sub"], email: ["email", "email_verified"], profile: ["preferred_username", "groups"] },
   conformIdTokenClaims: false,
