@@ -121,22 +121,27 @@ static const char *guess_by_discovery(struct task *task, struct sql_node *node,
                                       const struct rule *rules, struct jsonb claims,
                                       struct arena *arena)
 {
-    const char *first = NULL;
+    uint32_t rule_count = 0, count = 0;
+    for (const struct rule *rule = rules; rule; rule = rule->next)
+        rule_count++;
+
+    const char **names = arena_array(arena, const char *, rule_count);
+    struct oidc_issuer *issuers = arena_array(arena, struct oidc_issuer, rule_count);
     bool is_ambiguous = false;
     for (const struct rule *rule = rules; rule; rule = rule->next) {
         const char *name = claimed_user(rule, claims, arena);
-        first = first ? first : name;
-        is_ambiguous |= name && strcmp(name, first) != 0;
+        if (!name)
+            continue;
+        names[count] = name;
+        issuers[count++] = token_rule_issuer(rule);
+        is_ambiguous |= strcmp(name, names[0]) != 0;
     }
+    if (!is_ambiguous)
+        return count ? names[0] : NULL;
 
     const char *identifier = jwt_string(claims, "iss", arena);
-    for (const struct rule *rule = rules; is_ambiguous && rule; rule = rule->next) {
-        const char *name = claimed_user(rule, claims, arena);
-        struct oidc_issuer issuer = token_rule_issuer(rule);
-        if (name && oidc_issues_as(task, node->login->oidc, &issuer, identifier, arena))
-            return name;
-    }
-    return first;
+    uint32_t found = oidc_find_issuer(task, node->login->oidc, issuers, count, identifier);
+    return names[found < count ? found : 0];
 }
 
 void token_login_guess_role(struct task *task, struct sql_node *node, const char *token, char *out,

@@ -13,7 +13,7 @@
 
 #define WELL_KNOWN "/.well-known/"
 
-enum { ANSWER_BYTES_MAX = 256 * 1024, POSTS_MAX = 16, NS_PER_MS = 1000000 };
+enum { ANSWER_BYTES_MAX = 256 * 1024, POSTS_MAX = 16, POLL_MS = 50, NS_PER_MS = 1000000 };
 
 struct documents {
     struct jsonb discovery, key_set;
@@ -48,6 +48,9 @@ struct call {
     const struct oidc_issuer *issuer;
     const struct jwt *jwt; /* The token whose key is needed, or NULL. */
     const struct oidc_grant *grant;
+    bool is_poll;   /* The call does not wait for a fetch, and sets is_pending instead. */
+    bool is_repeat; /* The call starts no fetch. */
+    bool is_pending;
     struct arena *arena;
     struct documents documents;
     struct jsonb answer;
@@ -236,11 +239,17 @@ static int obtain_documents(struct task *task, struct provider *provider, struct
     bool is_usable = now < provider->usable_until;
     bool lacks_key = is_usable && call->jwt && !jwt_has_key(call->jwt, provider->documents.key_set);
     bool is_due = !is_usable || lacks_key || now >= provider->fresh_until;
-    if (is_due && !provider->is_fetching && now >= provider->paused_until) {
+    if (is_due && !call->is_repeat && !provider->is_fetching && now >= provider->paused_until) {
         provider->is_fetching = true;
         provider->is_fetch_for_key = lacks_key;
         task_group_spawn(&provider->oidc->fetches, TASK_TXN, "oidc_fetch", run_fetch, provider);
     }
+    if (call->is_poll && !is_usable) {
+        call->is_pending = provider->is_fetching;
+        return err_set(call->err, ERR_CONNECTION_FAILURE, "the documents of %.200s are not cached",
+                       provider->issuer.url);
+    }
+
     uint64_t fetch_count = provider->fetch_count;
     while ((!is_usable || lacks_key) && provider->is_fetching &&
            provider->fetch_count == fetch_count)
@@ -331,17 +340,40 @@ static const char *expect_issuer(struct jsonb discovery, const struct oidc_check
     return names_other ? other : jwt_string(discovery, "issuer", arena);
 }
 
-bool oidc_issues_as(struct task *task, struct oidc *oidc, const struct oidc_issuer *issuer,
-                    const char *identifier, struct arena *arena)
+static bool issues_as(struct jsonb discovery, const char *identifier, struct arena *arena)
+{
+    struct oidc_check check = {.is_id_token = false};
+    return strcmp(expect_issuer(discovery, &check, identifier, arena), identifier) == 0;
+}
+
+/* The fetches run at the same time, and any of them may bring the answer, so the caller polls. Only
+ * the first round starts fetches, which bounds the wait. */
+uint32_t oidc_find_issuer(struct task *task, struct oidc *oidc, const struct oidc_issuer *issuers,
+                          uint32_t count, const char *identifier)
 {
     struct err ignored;
-    struct call call = {.oidc = oidc, .issuer = issuer, .arena = arena, .err = &ignored};
-    if (run_call(task, &call))
-        return false;
+    for (bool is_repeat = false;; is_repeat = true) {
+        bool is_pending = false;
+        for (uint32_t i = 0; i < count; i++) {
+            struct arena arena;
+            arena_init(&arena, NULL);
+            struct call call = {.oidc = oidc,
+                                .issuer = &issuers[i],
+                                .is_poll = true,
+                                .is_repeat = is_repeat,
+                                .arena = &arena,
+                                .err = &ignored};
+            bool is_found =
+                !run_call(task, &call) && issues_as(call.documents.discovery, identifier, &arena);
+            arena_done(&arena);
+            if (is_found)
+                return i;
+            is_pending |= call.is_pending;
+        }
 
-    struct oidc_check check = {.is_id_token = false};
-    const char *expected = expect_issuer(call.documents.discovery, &check, identifier, arena);
-    return strcmp(expected, identifier) == 0;
+        if (!is_pending || task_sleep(task, (uint64_t)POLL_MS * NS_PER_MS, &ignored))
+            return count;
+    }
 }
 
 static int refuse_issuer(const char *claimed, const char *expected, struct err *err)

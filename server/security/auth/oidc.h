@@ -51,10 +51,10 @@ MUST_CHECK int oidc_endpoint(struct task *task, struct oidc *oidc, const struct 
                              const char *name, struct arena *arena, const char **out,
                              struct err *err);
 
-/* Returns true if the issuer's discovery document names `identifier` as the issuer of its access
- * tokens. Returns false if the document cannot be fetched. */
-bool oidc_issues_as(struct task *task, struct oidc *oidc, const struct oidc_issuer *issuer,
-                    const char *identifier, struct arena *arena);
+/* Returns the index of an issuer whose discovery document names `identifier` as the issuer of its
+ * access tokens, or `count`. An issuer that does not answer delays only the result `count`. */
+uint32_t oidc_find_issuer(struct task *task, struct oidc *oidc, const struct oidc_issuer *issuers,
+                          uint32_t count, const char *identifier);
 
 struct oidc_check {
     const char *token, *audience;

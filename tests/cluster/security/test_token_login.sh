@@ -127,6 +127,20 @@ check 'the default role with two providers' 'alice|jwt:alice' "$(with_http -H "A
 stranger=$(oidc_token alice 'claims={"iss":"https://other.example"}')
 check 'and with an unknown issuer' 'token authentication failed for user "alice"' "$(with_http -H "Authorization: Bearer $stranger")"
 
+# A provider that accepts connections and never answers must not delay the logins of another.
+node -e 'net.createServer(() => {}).listen(process.argv[1], "127.0.0.1", () => console.log("ready"))' \
+    $((PORT + 3)) >"$DIR/silent.out" &
+STARTED="$STARTED $!"
+eventually grep -q '^ready' "$DIR/silent.out"
+cp "$DIR/oidc.crt" "$DIR/uncached.crt"
+rules "hostssl all bob all jwt issuer=https://127.0.0.1:$((PORT + 3)) audience=cairn user_claim=preferred_username" \
+    "hostssl all alice all jwt issuer=$ISSUER/.well-known/openid-configuration audience=cairn ca_file=$DIR/uncached.crt" >/dev/null
+check 'the default role beside a silent provider' 'alice|jwt:alice' "$(with_http -H "Authorization: Bearer $other")"
+check 'is found before that provider times out' 0 "$(grep -ac "event=issuer_unavailable.*:$((PORT + 3))" "$DIR/n1.log")"
+forged=$(oidc_token alice "claims={\"iss\":\"urn:test:$((PORT + 2))\",\"sub\":\"carol\",\"preferred_username\":\"alice\"}")
+check "another rule's claim gives no role" 'token authentication failed for user "alice"' \
+    "$(with_http -H "Authorization: Bearer $forged" -H 'X-Cairn-Role: alice')"
+
 check 'no token is in the log' 0 "$(grep -ac -e eyJ -e opensesame "$DIR/n1.log")"
 node_down 1
 end_rounds
