@@ -544,6 +544,36 @@ static bool write_compound(struct writer *w, const struct expr *e)
     }
 }
 
+/* Returns whether `e` has one text column as an argument, and otherwise only values. */
+static bool tests_one_column(const struct writer *w, const struct expr *e)
+{
+    uint32_t column_count = 0;
+    for (uint32_t i = 0; i < e->n_args; i++) {
+        const struct expr *arg = e->args[i];
+        if (arg->op == EXPR_COLUMN && arg->type == TYPE_TEXT)
+            column_count++;
+        else if (!w->query->is_value(w->query->ctx, arg))
+            return false;
+    }
+    return column_count == 1;
+}
+
+/* An index of the remote table can serve one side of an OR, but not if write_scanned_text hides the
+ * column. An equality is therefore left to the remote type, and LIKE and IS NULL use a cast. */
+static void expose_indexed_column(struct writer *w, const struct expr *e)
+{
+    if (!w->has_declared_types || !w->query->rel || !tests_one_column(w, e))
+        return;
+
+    bool has_operator = e->op == EXPR_FUNC || (e->op == EXPR_ANY_ARRAY && !e->sub);
+    const struct oper_info *oper = has_operator && e->oper ? oper_info(e->oper) : NULL;
+    const char *name = oper ? oper->name : "";
+    if (strcmp(name, "=") == 0 || (e->op == EXPR_IN && !e->sub))
+        w->has_declared_types = false;
+    else if (strcmp(name, "~~") == 0 || e->op == EXPR_IS_NULL)
+        w->casts_text = true;
+}
+
 static bool write_expr(struct writer *w, struct expr *e)
 {
     while (e->op == EXPR_RELABEL && e->args[0]->type == e->type)
@@ -556,10 +586,11 @@ static bool write_expr(struct writer *w, struct expr *e)
         return write_aggregate(w, e);
     if (w->query->is_value(w->query->ctx, e))
         return write_value(w, e);
-    w->depth++;
-    bool is_sent = put(w, "(") && write_compound(w, e) && put(w, ")");
-    w->depth--;
-    return is_sent;
+
+    struct writer inner = *w;
+    inner.depth++;
+    expose_indexed_column(&inner, e);
+    return put(w, "(") && write_compound(&inner, e) && put(w, ")");
 }
 
 bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out)

@@ -97,7 +97,7 @@ check_undeclared() { # REMOTE_URL USER
         "substring(lower(a), b) = 'sad'" "btrim(a, b) = 'S'" "CASE WHEN id = 1 THEN a ELSE b END = 'Sad'" \
         'CASE WHEN a <> b THEN id END = 1' 'a = b OR length(a) = 3' 'p = q OR length(a) = 9' "(a || b = 'Sadsad')::text || a < 'u' AND id = 1" \
         'x = lower(a)' 'lower(a) = x' "x IN (lower(a), 'z')" 'x IS NOT DISTINCT FROM lower(a)' "x LIKE 's%' OR length(a) = 9" \
-        "x = 'no label' OR length(a) = 3" "lower(x) = 'sad'" 'coalesce(x, y) = x' \
+        "x = 'sad' OR length(a) = 3" "id = 1 AND (x <> 'no label' OR length(a) = 9)" "lower(x) = 'sad'" 'coalesce(x, y) = x' \
         "id = 1 AND (f = 't' OR length(a) = 9)" "id = 1 AND (pad IN ('a  ', 'z') OR length(a) = 9)" \
         "x IS NOT NULL OR length(a) = 9" "coalesce(x, y) = lower(a)"; do
         check "$2 evaluates $term" 1 "$(near "$begin; SELECT id FROM unlike WHERE $term")"
@@ -117,6 +117,13 @@ check_undeclared() { # REMOTE_URL USER
 }
 check_undeclared "$SOURCE" postgres
 check_undeclared "$(node_url 2)" cairn
+
+far "CREATE TABLE far.indexed (a text, b text); CREATE INDEX ON far.indexed (a); CREATE INDEX ON far.indexed (lower(b))"
+near "CREATE FOREIGN TABLE indexed (a text, b text) SERVER s OPTIONS (schema_name 'far')"
+for term in "a = 'k'" "'k' = a" "a IN ('k', 'l')" "a = ANY ('{k,l}')" "a LIKE 'k%'" 'a IS NULL'; do
+    query=$(near "EXPLAIN SELECT FROM indexed WHERE $term OR lower(b) = 'k'" | sed -n 's/.*Remote SQL: //p')
+    check "$term uses a remote index beside a function" 1 "$(far "SET enable_seqscan = off; EXPLAIN $query" | grep -c BitmapOr)"
+done
 check 'a BEFORE trigger gets locked rows' 1 "$(near "BEGIN; CREATE TRIGGER first BEFORE UPDATE ON log FOR EACH ROW EXECUTE FUNCTION audit();
     EXPLAIN UPDATE log SET n = 1; ROLLBACK" | grep -c 'FOR UPDATE')"
 check 'and so does a move' 1 "$(near 'EXPLAIN UPDATE near.whole SET k = 1' | grep -c 'FOR UPDATE')"
