@@ -22,6 +22,7 @@ struct writer {
     uint32_t depth;
     bool casts_text;         /* See write_operand. */
     bool has_declared_types; /* See has_computation. */
+    bool scans_text;         /* See write_computed_text. */
     bool is_guarded;         /* See write_branch. */
 };
 
@@ -336,6 +337,8 @@ static bool write_column(struct writer *w, const struct expr *e)
         return false;
 
     const struct cat_column *column = cat_column_at(rel->object->relation, attnum);
+    if (w->scans_text && (e->type == TYPE_TEXT || e->type == TYPE_VARCHAR))
+        return write_scanned_text(w, column);
     if (e->type == TYPE_TEXT && w->has_declared_types && !w->casts_text)
         return write_scanned_text(w, column);
     fdw_deparse_column(w->sql, column);
@@ -675,8 +678,16 @@ static bool write_assigned_case(struct writer *w, const struct expr *e, uint32_t
     return put(w, " END");
 }
 
+/* Writes a cast that gets the type of the remote column when the statement is sent. No index serves
+ * an assigned value, so the columns in it can have exactly the text of a scan. */
+static bool write_computed_text(struct writer *w, struct expr *e)
+{
+    w->scans_text = true;
+    return put(w, FDW_CAST_START) && write_operand(w, e) && put(w, FDW_CAST_END);
+}
+
 /* Writes the new value of column `index`. A parameter takes the type of the remote column. That may
- * be an enum, which accepts no computed text, so most such values are left to the executor. */
+ * be an enum, which accepts a computed text only with a cast. */
 static bool write_assigned(struct writer *w, struct expr *e, uint32_t index)
 {
     if (w->query->is_value(w->query->ctx, e))
@@ -692,9 +703,16 @@ static bool write_assigned(struct writer *w, struct expr *e, uint32_t index)
         for (uint32_t i = 0; i < e->n_args; i++)
             if (is_case_result(e, i) && edits_column(e->args[i], index))
                 return write_expr(w, e);
-        return write_assigned_case(w, e, index);
+
+        size_t sql_len = w->sql->len;
+        uint32_t param_count = w->out->param_count;
+        if (write_assigned_case(w, e, index))
+            return true;
+        w->sql->len = sql_len;
+        w->out->param_count = param_count;
+        return write_computed_text(w, e);
     }
-    return edits_column(e, index) && write_operand(w, e);
+    return edits_column(e, index) ? write_operand(w, e) : write_computed_text(w, e);
 }
 
 bool fdw_deparse_change(const struct foreign_query *query, struct expr *const *set,

@@ -10,6 +10,11 @@
 
 #include "planner/bind/foreign_query.h"
 
+/* These enclose a computed text that an UPDATE assigns, and occur nowhere else outside quotes.
+ * Before write.c sends the statement, it replaces `text` with the type of the remote column. */
+#define FDW_CAST_START "CAST("
+#define FDW_CAST_END " AS text)"
+
 void fdw_deparse_name(struct buf *out, const char *name);
 void fdw_deparse_literal(struct buf *out, const char *text);
 /* These two functions write the remote names, which options can change. */

@@ -112,6 +112,19 @@ check_undeclared() { # REMOTE_URL USER
         "v = lower(a) WHERE id = 1 RETURNING v = 'sad'" "x = CASE WHEN a <> b THEN 'glad' ELSE x END WHERE id = 1 RETURNING x = 'glad'"; do
         check "$2 sets $change" t "$(near "$begin; UPDATE unlike SET $change")"
     done
+
+    sql "$1" -c "CREATE VIEW unlike_view AS SELECT id, a, b, x AS \"an 'x\", v, flag, f FROM unlike"
+    near "$begin; CREATE FOREIGN TABLE unlike_view (id int, a text, b text, \"an 'x\" text, v varchar, flag text, f text)
+        SERVER via_$2 OPTIONS (schema_name 'public'); COMMIT"
+    for change in "a = b || 'x' RETURNING a = 'sadx'" "a = upper(b) RETURNING a = 'SAD'" "a = upper(f) RETURNING a = 'T'" \
+        "a = CASE WHEN id = (SELECT 1) THEN upper(b) ELSE b END RETURNING a = 'SAD'" \
+        "a = b || ' AS text) \" '' = CAST(\\', v = lower(a) RETURNING length(a) = 25 AND v = 'sad'" \
+        "a = 'k', \"an 'x\" = replace(b, 's', 'gl'), flag = lower(f) RETURNING \"an 'x\" || flag = 'gladt'"; do
+        check "$2 sets $change in a view" t \
+            "$(near "$begin; UPDATE unlike_view SET ${change% RETURNING *} WHERE id = 1 RETURNING ${change#* RETURNING }")"
+    done
+    check "$2 refuses a computed text that is no label" 'ERROR:  22P02' "$(near "$begin; UPDATE unlike SET x = upper(b)")"
+    check "$2 refuses a computed text that is too long" 'ERROR:  22001' "$(near "$begin; UPDATE unlike SET pad = b || 'x'")"
     check "$2 compares the results of functions itself" 1 \
         "$(near "$begin; EXPLAIN SELECT FROM unlike WHERE lower(a) = lower(b)" | grep -c 'Remote SQL.*lower')"
 }
