@@ -128,13 +128,17 @@ int in_set_add(struct in_set *set, struct batch *keys, struct err *err)
         return sorted_set_add(set->overflow, &whole, err);
     uint64_t growth = set->table.n + BATCH_ROWS > set->table.cap ? set->table.charged_bytes : 0;
     if (spill_wanted(set->x, key_table_bytes(&set->table), growth))
-        set->overflow = sorted_set_create(set->x, set->keys, "a hashed subquery");
+        set->overflow = sorted_set_create(set->x, set->keys);
     return 0;
 }
 
 int in_set_finish(struct in_set *set, uint64_t *spilled_bytes, struct err *err)
 {
-    return set->overflow ? sorted_set_finish(set->overflow, spilled_bytes, err) : 0;
+    if (!set->overflow)
+        return 0;
+    if (sorted_set_finish(set->overflow, spilled_bytes, err))
+        return err->code;
+    return mem_is_over(set->x->env.account) ? exec_no_memory(set->x, "a hashed subquery", err) : 0;
 }
 
 /* Returns whether a row of `stored` equals the key in every column in which neither is null. */

@@ -11,7 +11,6 @@ enum { INDEX_ROOM_SHARE = 8 };
 
 struct sorted_set {
     struct exec *x;
-    const char *what;
     struct sort_keys keys;
     struct sorter sorter;
     struct spill *file;
@@ -20,10 +19,10 @@ struct sorted_set {
     struct vec *index_columns;
 };
 
-struct sorted_set *sorted_set_create(struct exec *x, struct sort_keys keys, const char *what)
+struct sorted_set *sorted_set_create(struct exec *x, struct sort_keys keys)
 {
     struct sorted_set *set = mem_alloc(sizeof *set);
-    *set = (struct sorted_set){.x = x, .what = what, .keys = keys, .file = spill_create(x)};
+    *set = (struct sorted_set){.x = x, .keys = keys, .file = spill_create(x)};
     set->index_columns = mem_zalloc(keys.count + 1, sizeof *set->index_columns);
     sorter_init(&set->sorter, x, keys.count, keys);
     row_store_init(&set->index, keys.count + 1, x->env.account);
@@ -46,11 +45,16 @@ int sorted_set_add(struct sorted_set *set, struct batch *rows, struct err *err)
     return sorter_add(&set->sorter, rows, err);
 }
 
+int sorted_set_add_run(struct sorted_set *set, struct spill *take_run, struct err *err)
+{
+    return sorter_add_run(&set->sorter, take_run, err);
+}
+
 int sorted_set_absorb(struct sorted_set *set, struct sorted_set *other, struct err *err)
 {
     struct spill *pages = other->file;
     other->file = NULL;
-    return sorter_add_run(&set->sorter, pages, err);
+    return sorted_set_add_run(set, pages, err);
 }
 
 static int write_pages(struct sorted_set *set, struct batch *rows, uint32_t page_rows,
@@ -78,8 +82,6 @@ static int write_pages(struct sorted_set *set, struct batch *rows, uint32_t page
         first = row + 1;
     }
     row_store_add(&set->index, &entries, NULL);
-    if (mem_is_over(set->x->env.account))
-        return exec_no_memory(set->x, set->what, err);
     return 0;
 }
 

@@ -10,13 +10,16 @@
 
 struct sorted_set;
 
-/* Creates a set whose rows have one column for each key. `what` names its user in an error. */
-struct sorted_set *sorted_set_create(struct exec *x, struct sort_keys keys, const char *what);
+/* Creates a set whose rows have one column for each key. */
+struct sorted_set *sorted_set_create(struct exec *x, struct sort_keys keys);
 void sorted_set_destroy(struct sorted_set *set); /* Does nothing for NULL. */
 MUST_CHECK int sorted_set_add(struct sorted_set *set, struct batch *rows, struct err *err);
+/* Adds the rows of a file whose batches are in key order. */
+MUST_CHECK int sorted_set_add_run(struct sorted_set *set, struct spill *take_run, struct err *err);
 /* Adds the rows of a finished set with the same keys, which can then only be destroyed. */
 MUST_CHECK int sorted_set_absorb(struct sorted_set *set, struct sorted_set *other, struct err *err);
-/* Ends the additions, writes the pages, and adds the bytes written to *spilled_bytes. */
+/* Ends the additions, writes the pages, and adds the bytes written to *spilled_bytes. The
+ * index is charged even if that exceeds the statement's limit. */
 MUST_CHECK int sorted_set_finish(struct sorted_set *set, uint64_t *spilled_bytes, struct err *err);
 /* Sets is_found[row] for each live row that is in the set. */
 MUST_CHECK int sorted_set_find(struct sorted_set *set, struct batch *rows, bool *is_found,

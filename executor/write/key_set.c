@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/runtime/compute.h"
+#include "base/sort.h"
 #include "base/varint.h"
 #include "executor/sorted_set.h"
 #include "types/type/type.h"
@@ -113,12 +114,23 @@ static uint64_t count_bytes(const struct key_set *set)
     return set->recent.charged_bytes + set->arena.total_bytes;
 }
 
-/* Empties the hash table into the run. */
-static int move_recent(struct key_set *set, struct key_run *run, struct err *err)
+static int compare_keys(const void *a, const void *b, void *ctx)
 {
-    const struct row_table *recent = &set->recent;
+    return compute_over(1) ? 0 : sort_key_compare(&KEY_ORDER, a, b);
+}
+
+/* Sorts the keys where they are, which leaves the hash table unusable. A copy might not fit, because
+ * the statement is short of memory and the caller holds a batch of rows. */
+static int write_recent(struct key_set *set, struct spill *file, struct err *err)
+{
+    struct row_table *recent = &set->recent;
+    sort_stable(recent->keys, recent->n, sizeof *recent->keys, compare_keys, NULL, compute_over);
+
     uint32_t block_rows = runs_block_rows(set->x, recent->n, count_bytes(set));
     for (uint32_t first = 0; first < recent->n; first += block_rows) {
+        if (compute_check(block_rows / 8, err))
+            return err->code;
+
         struct batch *rows = batch_for(set->x, 1);
         rows->n_rows = recent->n - first < block_rows ? recent->n - first : block_rows;
         struct bytes_view *views = arena_array(rows->arena, struct bytes_view, rows->n_rows);
@@ -126,17 +138,28 @@ static int move_recent(struct key_set *set, struct key_run *run, struct err *err
             views[i] = recent->keys[first + i].u.bytes;
         rows->cols[0] = key_set_vector(views, rows->n_rows);
 
-        int rc = sorted_set_add(run->keys, rows, err);
+        int rc = spill_put(file, rows, err);
         batch_destroy(rows);
         if (rc)
             return rc;
     }
-    run->key_count += recent->n;
+    return 0;
+}
+
+/* Empties the hash table into the run. */
+static int move_recent(struct key_set *set, struct key_run *run, struct err *err)
+{
+    struct spill *file = spill_create(set->x);
+    if (write_recent(set, file, err)) {
+        spill_destroy(file);
+        return err->code;
+    }
+    run->key_count += set->recent.n;
 
     row_table_done(&set->recent);
     arena_reset(&set->arena);
     row_table_init(&set->recent, 1, &set->arena);
-    return 0;
+    return sorted_set_add_run(run->keys, file, err);
 }
 
 static bool completes_level(const struct key_run *run)
@@ -170,7 +193,7 @@ static int absorb_older(struct key_set *set, struct key_run *run, struct err *er
 static int write_run(struct key_set *set, struct err *err)
 {
     struct key_run *run = mem_zalloc(1, sizeof *run);
-    run->keys = sorted_set_create(set->x, (struct sort_keys){&KEY_ORDER, 1}, "a write");
+    run->keys = sorted_set_create(set->x, (struct sort_keys){&KEY_ORDER, 1});
     run->next = set->runs;
     set->runs = run;
 
