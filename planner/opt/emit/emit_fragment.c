@@ -3,6 +3,7 @@
 
 #include "planner/cost/cost.h"
 #include "planner/opt/emit/distribute.h"
+#include "planner/opt/emit/portable.h"
 #include "planner/plan/plan_fragment.h"
 
 static bool repeats_order(const struct pnode *n)
@@ -19,23 +20,24 @@ static bool has_joins(const struct pnode *n)
     return n != NULL;
 }
 
-static bool any_reads_settings(struct expr *const *exprs, uint32_t count)
+static bool any_reads_settings(const struct planner *p, struct expr *const *exprs, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        if (expr_traits(exprs[i]) & (EXPR_HAS_STABLE | EXPR_HAS_SETTING))
+        if (portable_reads_settings(p, exprs[i]))
             return true;
     return false;
 }
 
 /* Returns whether the rows of `n` stream from an expression that may read a setting. The spans and
  * tests of a scan do not count, because they are computed once when it starts. */
-static bool streams_from_settings(const struct pnode *n)
+static bool streams_from_settings(const struct planner *p, const struct pnode *n)
 {
     for (; n; n = cost_is_breaker(n->kind, 0) ? NULL : n->child[0]) {
-        if (any_reads_settings(n->terms, n->n_terms) ||
-            (n->kind == PLAN_OP_PROJECT && any_reads_settings(n->defs, n->n_outs)) ||
-            (n->kind == PLAN_OP_LOOKUP_JOIN && any_reads_settings(n->left_keys, n->n_keys)) ||
-            (n->kind == PLAN_OP_VALUES && any_reads_settings(n->rows_exprs, n->n_rows * n->n_outs)))
+        if (any_reads_settings(p, n->terms, n->n_terms) ||
+            (n->kind == PLAN_OP_PROJECT && any_reads_settings(p, n->defs, n->n_outs)) ||
+            (n->kind == PLAN_OP_LOOKUP_JOIN && any_reads_settings(p, n->left_keys, n->n_keys)) ||
+            (n->kind == PLAN_OP_VALUES &&
+             any_reads_settings(p, n->rows_exprs, n->n_rows * n->n_outs)))
             return true;
     }
     return false;
@@ -94,7 +96,7 @@ int emit_exchange(struct planner *p, struct pnode *n, struct plan_list merge, pl
     struct plan_child_fragment child = {.fragment = fragment,
                                         .exchange = *out,
                                         .is_on_demand = details->is_on_demand,
-                                        .reads_settings = streams_from_settings(n->child[0]),
+                                        .reads_settings = streams_from_settings(p, n->child[0]),
                                         .division = (uint8_t)details->division,
                                         .has_bounds = details->division != KV_DIVIDE_BY_SHARD &&
                                                       details->table->n_spans};
@@ -123,6 +125,6 @@ int emit_gateway_value(struct planner *p, struct expr *value, struct expr **out,
     *out = expr_new(p->arena, EXPR_SUBPLAN, value->type, value->typmod, 0);
     (*out)->collation = value->collation;
     /* A cursor computes the value again for each fetch (exec_refresh_settings). */
-    (*out)->sub = streams_from_settings(row) ? EXPR_SUB_VARIES : 0;
+    (*out)->sub = streams_from_settings(p, row) ? EXPR_SUB_VARIES : 0;
     return emit_subplan(p, &without_params, root, &subplan, &(*out)->index, err);
 }

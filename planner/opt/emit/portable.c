@@ -2,12 +2,15 @@
 #include "planner/opt/emit/portable.h"
 
 #include "base/config/optimization.h"
+#include "types/func/func_oid.h"
+#include "types/type/datetime/datetime.h"
 
 enum {
     SESSION_TRAITS = EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_HAS_OUTER | EXPR_WAITS |
                      EXPR_HAS_HOST | EXPR_HAS_VOLATILE | EXPR_HAS_STABLE | EXPR_HAS_SETTING,
     VALUE_TRAITS = EXPR_HAS_SUBQUERY | EXPR_HAS_HOST | EXPR_HAS_STABLE | EXPR_HAS_SETTING |
                    EXPR_HAS_PARAM | EXPR_FALLIBLE,
+    SETTING_TRAITS = EXPR_HAS_STABLE | EXPR_HAS_SETTING,
     /* The search for gateway values takes quadratic time, so it skips larger expressions. */
     EXPR_NODES_MAX = 1000,
 };
@@ -74,14 +77,14 @@ static bool is_datetime_call(const struct expr *e)
     return has_datetime && !prints_interval;
 }
 
-/* Returns whether `e` would depend on the session even if its arguments were columns. */
-static bool needs_session_itself(const struct planner *p, const struct expr *e)
+/* Returns the traits that `e` would have if its arguments that need the session were columns. */
+static uint32_t find_own_traits(const struct planner *p, const struct expr *e)
 {
     struct expr *alone = expr_clone(p->arena, e);
     for (uint32_t i = 0; i < e->n_args; i++)
         if (portable_needs_session(e->args[i]))
             alone->args[i] = expr_column(p->arena, 0, i, e->args[i]->type, e->args[i]->typmod);
-    return portable_needs_session(alone);
+    return expr_traits(alone);
 }
 
 static bool find_session_part(const struct expr *e, void *arg, bool *stop)
@@ -89,7 +92,7 @@ static bool find_session_part(const struct expr *e, void *arg, bool *stop)
     struct search *s = arg;
     if (!portable_needs_session(e) || portable_is_gateway_value(s->p, e))
         return false;
-    s->is_refused |= needs_session_itself(s->p, e) && !is_datetime_call(e);
+    s->is_refused |= (find_own_traits(s->p, e) & SESSION_TRAITS) && !is_datetime_call(e);
     *stop = s->is_refused;
     return true;
 }
@@ -98,6 +101,45 @@ static bool count_node(const struct expr *e, void *count, bool *stop)
 {
     *stop = ++*(uint32_t *)count > EXPR_NODES_MAX;
     return true;
+}
+
+/* Returns whether `e` is a call that is declared stable although no setting affects its result. */
+static bool ignores_settings(const struct expr *e)
+{
+    if (e->op != EXPR_FUNC)
+        return false;
+    if (e->func != FN_TIMESTAMPTZ_PL_INTERVAL && e->func != FN_TIMESTAMPTZ_MI_INTERVAL)
+        return e->func == FN_NOW || e->func == FN_TRANSACTION_TIMESTAMP;
+
+    /* Only days and months are added in the session's time zone. */
+    const struct expr *shift = e->args[1];
+    if (shift->op != EXPR_CONST || shift->value.null)
+        return false;
+    struct interval interval = interval_load(&shift->value.u.bytes);
+    return !interval.days && !interval.months;
+}
+
+static bool find_setting_reader(const struct expr *e, void *arg, bool *stop)
+{
+    struct search *s = arg;
+    if (!(expr_traits(e) & SETTING_TRAITS))
+        return false;
+    s->is_refused |= !ignores_settings(e) && (find_own_traits(s->p, e) & SETTING_TRAITS);
+    *stop = s->is_refused;
+    return true;
+}
+
+bool portable_reads_settings(const struct planner *p, const struct expr *e)
+{
+    if (!(expr_traits(e) & SETTING_TRAITS))
+        return false;
+
+    uint32_t count = 0;
+    expr_walk(e, count_node, &count);
+    struct search s = {.p = p, .is_refused = count > EXPR_NODES_MAX};
+    if (!s.is_refused)
+        expr_walk(e, find_setting_reader, &s);
+    return s.is_refused;
 }
 
 static void check_expr(struct search *s, const struct expr *e)
