@@ -124,7 +124,11 @@ static bool find_setting_reader(const struct expr *e, void *arg, bool *stop)
     struct search *s = arg;
     if (!(expr_traits(e) & SETTING_TRAITS))
         return false;
-    s->is_refused |= !ignores_settings(e) && (find_own_traits(s->p, e) & SETTING_TRAITS);
+
+    /* To follow the time zone in current_date, a cursor would have to fetch the whole table. */
+    bool is_fixed =
+        ignores_settings(e) || (is_datetime_call(e) && portable_is_gateway_value(s->p, e));
+    s->is_refused |= !is_fixed && (find_own_traits(s->p, e) & SETTING_TRAITS);
     *stop = s->is_refused;
     return true;
 }

@@ -14,7 +14,8 @@
 bool portable_needs_session(const struct expr *e);
 /* Returns whether `e` depends on the session and has one value for the whole statement. */
 bool portable_is_gateway_value(const struct planner *p, const struct expr *e);
-/* Returns whether a setting may affect `e`. Unlike the traits, it knows that none affects now(). */
+/* Returns whether `e` must follow a setting that changes between two fetches. That excludes now()
+ * and the date and time arithmetic of a gateway value, such as current_date. */
 bool portable_reads_settings(const struct planner *p, const struct expr *e);
 /* Returns whether a fragment can evaluate the expressions of `n`. The children are not examined. */
 bool portable_node(const struct planner *p, const struct pnode *n, bool with_gateway_values);

@@ -27,12 +27,13 @@ for tablets in 1 6; do
     done
 done
 
-# No setting affects these values, so the cursor does not have to filter the rows on its own node.
+# These values are computed once, so the cursor does not have to filter the rows on its own node.
 sql "$(node_url 1)" -c 'CREATE TABLE event (id int PRIMARY KEY, at timestamptz, note text) WITH (tablets = 6)' \
     -c "INSERT INTO event SELECT n, '2020-01-01', repeat(md5(n::text), 20) FROM generate_series(1, 6000) n" \
     -c 'ANALYZE event' || exit 1
 wait_healthy || exit 1
-for value in 'now()' "transaction_timestamp() - interval '1 hour'"; do
+for value in 'now()' "transaction_timestamp() - interval '1 hour'" "now() - interval '7 days'" \
+    'current_date::timestamptz'; do
     for node in 1 2 3; do
         before=$(received $node)
         check 'the filtered rows' 1 "$(sql "$(node_url $node)" -c BEGIN -c "DECLARE c CURSOR FOR SELECT id FROM event
