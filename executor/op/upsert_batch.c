@@ -10,9 +10,9 @@
 
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
+#include "executor/write/key_set.h"
 #include "executor/write/trigger.h"
 #include "executor/write/write_all.h"
-#include "executor/write/key_set.h"
 #include "executor/write/writers.h"
 #include "storage/kv_key_lock.h"
 

@@ -119,8 +119,8 @@ static int compare_keys(const void *a, const void *b, void *ctx)
     return compute_over(1) ? 0 : sort_key_compare(&KEY_ORDER, a, b);
 }
 
-/* Sorts the keys where they are, which leaves the hash table unusable. A copy might not fit, because
- * the statement is short of memory and the caller holds a batch of rows. */
+/* Sorts the keys where they are, which leaves the hash table unusable. A copy might not fit,
+ * because the statement is short of memory and the caller holds a batch of rows. */
 static int write_recent(struct key_set *set, struct spill *file, struct err *err)
 {
     struct row_table *recent = &set->recent;
