@@ -14,7 +14,13 @@
 static const char *const settings[] = {"SET search_path = pg_catalog", "SET timezone = 'UTC'",
                                        "SET datestyle = ISO", "SET intervalstyle = postgres",
                                        "SET extra_float_digits = 3"};
-enum { COMMAND_COUNT = sizeof settings / sizeof *settings };
+enum { SET_COUNT = sizeof settings / sizeof *settings };
+
+/* A query of a catalog that the role may not read would abort the remote transaction. */
+static const char privilege_query[] =
+    "SELECT 1 WHERE has_table_privilege('pg_attribute', 'SELECT') "
+    "AND has_table_privilege('pg_type', 'SELECT') "
+    "AND has_table_privilege('pg_collation', 'SELECT')";
 
 struct cache {
     struct foreign_state state;
@@ -40,6 +46,7 @@ static void destroy_cache(struct foreign_state *state)
         pgclient_close(&c->client);
         forget_objects(c);
         arena_done(&c->arena);
+        arena_done(&c->table_arena);
         buf_done(&c->deferred);
         mem_release(&c->session->account, sizeof *c);
         free(c);
@@ -78,6 +85,7 @@ static struct fdw_connection *find_or_add(struct session *s, uint32_t mapping_oi
         **at = (struct fdw_connection){
             .session = s, .mapping_oid = mapping_oid, .client.account = &s->account};
         arena_init(&(*at)->arena, &s->account);
+        arena_init(&(*at)->table_arena, &s->account);
     }
     return *at;
 }
@@ -115,6 +123,8 @@ bool fdw_connection_is_stale(const struct fdw_connection *c, const struct catalo
 
 void fdw_connection_release(struct fdw_connection *c)
 {
+    c->tables = NULL;
+    arena_reset(&c->table_arena);
     if (!c->client.sock)
         return;
     if (c->is_busy || c->status != 'I' || fdw_connection_is_stale(c, &c->session->view) ||
@@ -140,16 +150,18 @@ static int require_password(bool is_given, struct err *err)
 
 static int connect_and_configure(struct task *task, struct fdw_connection *c, struct err *err)
 {
-    struct fdw_statement statements[COMMAND_COUNT] = {0};
+    struct fdw_statement statements[SET_COUNT + 1] = {[SET_COUNT] = {privilege_query}};
     struct err cause;
-    for (size_t i = 0; i < COMMAND_COUNT; i++)
+    for (size_t i = 0; i < SET_COUNT; i++)
         statements[i].sql = settings[i];
     uint8_t outer = wait_event_begin(task, WAIT_EVENT_FOREIGN_SERVER);
     int rc = pgclient_open(task, &c->client, &c->info, &cause);
     wait_event_end(task, outer);
     find_cache(c->session)->state.is_pinning = true;
-    if (!rc && !fdw_connection_run(task, c, statements, COMMAND_COUNT, &cause))
+    if (!rc && !fdw_connection_run(task, c, statements, SET_COUNT + 1, &cause)) {
+        c->may_read_catalog = statements[SET_COUNT].row_count > 0;
         return 0;
+    }
     fdw_connection_close(c);
     if (task_check(task, err))
         return err->code;

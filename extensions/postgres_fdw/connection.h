@@ -30,7 +30,10 @@ struct fdw_connection {
     uint64_t generation;    /* It changes whenever the server may have dropped cursors. */
     struct buf deferred;    /* The messages of fdw_connection_defer. */
     uint32_t deferred_count;
-    uint32_t role; /* The role that last asked for the connection. */
+    uint32_t role;                   /* The role that last asked for the connection. */
+    struct fdw_remote_table *tables; /* Those that the server has described in this transaction. */
+    struct arena table_arena;
+    bool may_read_catalog; /* The remote role may read the catalogs that describe columns. */
 };
 
 /* One statement of a request. */

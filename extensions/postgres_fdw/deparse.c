@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "extensions/postgres_fdw/write.h"
+#include "extensions/postgres_fdw/mark.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/foreign.h"
 #include "types/func/func_trait.h"
@@ -20,10 +20,9 @@ struct writer {
     struct foreign_text *out;
     struct buf *sql;
     uint32_t depth;
-    bool casts_text;         /* See write_operand. */
-    bool has_declared_types; /* See has_computation. */
-    bool scans_text;         /* See write_computed_text. */
-    bool is_guarded;         /* See write_branch. */
+    bool marks_columns;    /* See needs_declared_types. */
+    bool mixes_collations; /* See find_mixed_collations. */
+    bool is_guarded;       /* See write_branch. */
 };
 
 /* ---- names ---- */
@@ -175,15 +174,22 @@ static bool is_conversion(const struct expr *e)
     return cast && cast->func == e->func;
 }
 
+static bool is_bytewise(const struct expr *e, const struct oper_info *oper)
+{
+    return e->op == EXPR_FUNC && is_ordering(oper->name) && kind_of(e->args[0]->type) == STRING &&
+           kind_of(e->args[e->n_args - 1]->type) == STRING;
+}
+
 static bool is_computation(const struct expr *e)
 {
     if (e->op != EXPR_FUNC)
-        return e->op == EXPR_CASE;
+        return e->op == EXPR_CASE || e->op == EXPR_COALESCE;
     if (!e->oper)
         return !is_conversion(e);
 
     const struct oper_info *oper = oper_info(e->oper);
-    return oper && (strcmp(oper->name, "||") == 0 || classifies_letters(oper->name));
+    return oper && (strcmp(oper->name, "||") == 0 || classifies_letters(oper->name) ||
+                    is_bytewise(e, oper));
 }
 
 struct computation_search {
@@ -200,49 +206,81 @@ static bool find_computation(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
-/* Returns whether the server would evaluate a function, CASE, concatenation or match in `e`. Such
- * an expression must work on the declared types, as it does locally. Any other is left to the
- * operators of the remote types, so that it can use their indexes. */
-static bool has_computation(const struct foreign_query *query, const struct expr *e)
+/* Returns whether `e` must see the declared types of its columns, as it would locally. That holds
+ * for computations, joins, aggregates and lookups. As in PostgreSQL, any other condition is left to
+ * the operators of the remote types, which can use their indexes. */
+static bool needs_declared_types(const struct foreign_query *query, const struct expr *e)
 {
     struct computation_search search = {query};
     expr_walk(e, find_computation, &search);
-    return search.is_found;
+    return search.is_found || !query->rel || expr_traits(e) & EXPR_HAS_OUTER;
+}
+
+/* Finds the column of a table that the column `e` of the level `q` passes on, and returns the level
+ * that reads the table. Returns NULL if the value is computed. */
+static const struct foreign_query *find_source(const struct foreign_query *q, const struct expr *e,
+                                               int32_t *attnum)
+{
+    if (q->rel) {
+        *attnum = e->rel == q->rel->number ? q->rel->columns[e->index].attnum : 0;
+    } else {
+        for (q = q->inputs[e->rel]; !q->rel; q = q->inputs[e->rel]) {
+            e = q->columns[e->index];
+            if (q->is_aggregate || e->op != EXPR_COLUMN)
+                return NULL;
+        }
+        *attnum = q->attnums[e->index];
+    }
+    return *attnum > 0 && *attnum < CATALOG_ROWID ? q : NULL;
 }
 
 struct collation_search {
-    const struct expr *column;
+    const struct foreign_query *query;
+    uint32_t last; /* It is the last collation found other than the default one, or 0. */
     bool is_mixed;
 };
 
+/* Finds out whether the columns in `e` are declared with two collations other than the default one.
+ * The server could not choose between those, and a COLLATE clause of the query is not sent. */
 static bool find_mixed_collations(const struct expr *e, void *arg, bool *stop)
 {
     struct collation_search *search = arg;
-    if (kind_of(e->type) != STRING)
-        return false;
-    if (e->op != EXPR_COLUMN)
+    const struct foreign_query *q = search->query;
+    if (e->op != EXPR_COLUMN || kind_of(e->type) != STRING)
         return true;
 
-    const struct expr *first = search->column ? search->column : e;
-    search->column = first;
-    *stop = search->is_mixed |= first->rel != e->rel || first->index != e->index;
-    return false;
+    int32_t attnum = 0;
+    const struct foreign_query *source = find_source(q, e, &attnum);
+    if (!source && !q->rel && !q->inputs[e->rel]->rel) {
+        search->query = q->inputs[e->rel];
+        expr_walk(search->query->columns[e->index], find_mixed_collations, search);
+        search->query = q;
+    }
+
+    uint32_t collation =
+        source ? cat_column_at(source->rel->object->relation, attnum)->collation : 0;
+    if (collation && collation != COLLATION_DEFAULT) {
+        search->is_mixed |= search->last && search->last != collation;
+        search->last = collation;
+    }
+    return true;
 }
 
-/* Returns whether the arguments of `e` take their collation from several columns. The remote
- * collations of those may differ, and the server then cannot choose one. */
-static bool mixes_collations(const struct expr *e)
+static bool mixes_collations(const struct foreign_query *query, const struct expr *left,
+                             const struct expr *right)
 {
-    struct collation_search search = {};
-    for (uint32_t i = 0; i < e->n_args; i++)
-        expr_walk(e->args[i], find_mixed_collations, &search);
+    struct collation_search search = {query};
+    expr_walk(left, find_mixed_collations, &search);
+    if (right)
+        expr_walk(right, find_mixed_collations, &search);
     return search.is_mixed;
 }
 
-static bool needs_collation(const struct func_info *f)
+void fdw_deparse_declared(const struct foreign_query *query, int32_t attnum, struct buf *out)
 {
-    static const char *const names[] = {"lower", "replace", "strpos", "substring", "upper", NULL};
-    return is_listed(f->name, names);
+    fdw_mark_begin(out, FDW_READ, query->rel->object->oid, attnum);
+    fdw_deparse_column(out, cat_column_at(query->rel->object->relation, attnum));
+    fdw_mark_end(out);
 }
 
 /* ---- expressions ---- */
@@ -310,39 +348,47 @@ static bool write_value(struct writer *w, struct expr *e)
     return write_param(w, e) && write_cast(w, e->type);
 }
 
-/* Writes the text that a scan would read. A cast differs from it for types such as boolean. */
-static bool write_scanned_text(struct writer *w, const struct cat_column *column)
+static bool write_column(struct writer *w, const struct expr *e, enum fdw_use use)
 {
-    put(w, "CASE WHEN ");
-    fdw_deparse_column(w->sql, column);
-    put(w, "::text IS NOT NULL THEN concat(");
-    fdw_deparse_column(w->sql, column);
-    return put(w, ") END");
-}
-
-/* The column of an input gets its declared type, because a remote type that merely has the same
- * text may lack the operators. */
-static bool write_column(struct writer *w, const struct expr *e)
-{
-    const struct rel *rel = w->query->rel;
-    if (!rel) {
+    int32_t attnum = 0;
+    const struct foreign_query *source = find_source(w->query, e, &attnum);
+    if (!source && w->query->rel)
+        return false;
+    if (!source) {
         fdw_deparse_input_column(w->sql, e->rel, e->index);
         put(w, "::");
         type_format(e->type, e->type == TYPE_NUMERIC ? e->typmod : -1, w->sql);
         return true;
     }
 
-    int32_t attnum = e->rel == rel->number ? rel->columns[e->index].attnum : 0;
-    if (attnum <= 0 || attnum >= CATALOG_ROWID)
-        return false;
+    if (w->marks_columns)
+        fdw_mark_begin(w->sql, use, source->rel->object->oid, attnum);
+    if (w->query->rel)
+        fdw_deparse_column(w->sql, cat_column_at(source->rel->object->relation, attnum));
+    else
+        fdw_deparse_input_column(w->sql, e->rel, e->index);
+    if (w->marks_columns)
+        fdw_mark_end(w->sql);
+    return true;
+}
 
-    const struct cat_column *column = cat_column_at(rel->object->relation, attnum);
-    if (w->scans_text && (e->type == TYPE_TEXT || e->type == TYPE_VARCHAR))
-        return write_scanned_text(w, column);
-    if (e->type == TYPE_TEXT && w->has_declared_types && !w->casts_text)
-        return write_scanned_text(w, column);
-    fdw_deparse_column(w->sql, column);
-    return !w->casts_text || e->type != TYPE_TEXT || write_cast(w, TYPE_TEXT);
+static bool is_value(const struct writer *w, const struct expr *e)
+{
+    return w->query->is_value(w->query->ctx, e);
+}
+
+/* Writes an argument of a comparison. The collations of two columns might conflict, so a string
+ * keeps its remote one only if it `faces_values`. A cast to oid depends on an integer's width. */
+static bool write_comparand(struct writer *w, struct expr *e, bool faces_values)
+{
+    const struct expr *column = e->op == EXPR_RELABEL && e->type != TYPE_OID ? e->args[0] : e;
+    bool is_plain_use = column->op == EXPR_COLUMN && kind_of(e->type) != UNSAFE &&
+                        kind_of(column->type) != UNSAFE &&
+                        (faces_values || kind_of(e->type) != STRING);
+    if (!w->marks_columns || !is_plain_use)
+        return write_expr(w, e);
+    return write_column(w, column, FDW_COMPARE) &&
+           (column->type == e->type || write_cast(w, e->type));
 }
 
 /* As in PostgreSQL, a text that is compared with a column has no type. The remote column may then
@@ -354,24 +400,10 @@ static bool write_compared(struct writer *w, const struct expr *other, struct ex
     return is_untyped ? write_literal(w, e) : write_expr(w, e);
 }
 
-/* Casts the text columns in `e`. Each may be an enum, which only its own operators accept. */
-static bool write_operand(const struct writer *w, struct expr *e)
+/* Writes one side of a bytewise comparison. Its collation overrides that of a conversion. */
+static bool write_bytes(struct writer *w, struct expr *e)
 {
-    struct writer inner = *w;
-    inner.casts_text = true;
-    return write_expr(&inner, e);
-}
-
-/* Names a collation after the first operand of the comparison `e`, if the server may need one. The
- * comparison is bytewise, so any will do. An unconverted column may not accept one. */
-static bool pin_collation(struct writer *w, const struct expr *e)
-{
-    if (!(w->casts_text || w->has_declared_types) || e->type != TYPE_BOOL || !mixes_collations(e))
-        return true;
-
-    uint32_t type = e->args[0]->type;
-    bool is_text = type == TYPE_TEXT || type == TYPE_BPCHAR || type == TYPE_NAME;
-    return is_text && put(w, " COLLATE \"default\"");
+    return write_expr(w, e) && put(w, is_value(w, e) ? "" : " COLLATE \"C\"");
 }
 
 /* Writes argument `i` of CASE or COALESCE. A parameter is computed before the scan, so it must not
@@ -380,7 +412,7 @@ static bool write_branch(const struct writer *w, const struct expr *e, uint32_t 
 {
     struct writer inner = *w;
     inner.is_guarded |= i > 0;
-    return write_operand(&inner, e->args[i]);
+    return write_expr(&inner, e->args[i]);
 }
 
 static bool write_list(struct writer *w, struct expr *const *items, uint32_t count,
@@ -392,6 +424,12 @@ static bool write_list(struct writer *w, struct expr *const *items, uint32_t cou
     return true;
 }
 
+static bool is_comparison(const char *name)
+{
+    static const char *const names[] = {"=", "<>", "~~", "!~~", NULL};
+    return is_listed(name, names) || is_ordering(name);
+}
+
 /* The binder has wrapped every comparison of strings that is not bytewise in a call, which is
  * never sent. */
 static bool write_operator(struct writer *w, const struct expr *e)
@@ -401,31 +439,36 @@ static bool write_operator(struct writer *w, const struct expr *e)
         e->n_args != (oper->left ? 2U : 1U) || (e->op == EXPR_FUNC && e->sub))
         return false;
     struct expr *left = e->args[0], *right = e->args[e->n_args - 1];
+    if (is_bytewise(e, oper))
+        return write_bytes(w, left) && put(w, " ") && put(w, oper->name) && put(w, " ") &&
+               write_bytes(w, right);
+
     bool is_plain = kind_of(left->type) == PLAIN && kind_of(right->type) == PLAIN;
-    bool is_bytewise = !is_plain && e->op == EXPR_FUNC && is_ordering(oper->name) &&
-                       kind_of(left->type) == STRING && kind_of(right->type) == STRING;
     bool is_match = e->op == EXPR_FUNC && classifies_letters(oper->name) &&
-                    kind_of(left->type) == STRING && has_default_collation(e) &&
-                    !mixes_collations(e);
-    if (!is_plain && !is_bytewise && !is_match && !ignores_collation(oper->name))
+                    kind_of(left->type) == STRING && has_default_collation(e);
+    if (!is_plain && !is_match && !ignores_collation(oper->name))
         return false;
 
-    bool needs_text = is_bytewise || is_match || strcmp(oper->name, "||") == 0;
+    bool compares = is_comparison(oper->name);
     if (oper->left &&
-        !(needs_text ? write_operand(w, left) : write_expr(w, left) && pin_collation(w, e)))
+        !(compares ? write_comparand(w, left, is_value(w, right)) : write_expr(w, left)))
         return false;
     buf_printf(w->sql, "%s%s ", oper->left ? " " : "", oper->name);
     if (e->op == EXPR_ANY_ARRAY)
         return put(w, e->sub ? "ALL (" : "ANY (") && write_expr(w, right) && put(w, ")");
-    if (needs_text)
-        return write_operand(w, right) && put(w, is_bytewise ? " COLLATE \"C\"" : "");
+    if (compares && !is_value(w, right))
+        return write_comparand(w, right, is_value(w, left));
     return write_compared(w, left, right);
 }
 
 static bool write_in(struct writer *w, const struct expr *e)
 {
-    if (!is_immutable(e->func) || !write_expr(w, e->args[0]) || !pin_collation(w, e))
+    bool lists_values = true;
+    for (uint32_t i = 1; i < e->n_args; i++)
+        lists_values &= is_value(w, e->args[i]);
+    if (!is_immutable(e->func) || !write_comparand(w, e->args[0], lists_values))
         return false;
+
     for (uint32_t i = 1; i < e->n_args; i++)
         if (!put(w, i > 1    ? ", "
                     : e->sub ? " NOT IN ("
@@ -445,12 +488,10 @@ static bool write_call(struct writer *w, const struct expr *e)
     const struct func_info *f = func_info(e->func);
     if (!is_old_function(f, e) || f->traits & TRAIT_BINDER_ONLY || !has_default_collation(e))
         return false;
-    if (needs_collation(f) && mixes_collations(e))
-        return false;
 
     fdw_deparse_name(w->sql, f->name);
     for (uint32_t i = 0; i < e->n_args; i++)
-        if (!put(w, i ? ", " : "(") || !write_operand(w, e->args[i]))
+        if (!put(w, i ? ", " : "(") || !write_expr(w, e->args[i]))
             return false;
     return put(w, ")");
 }
@@ -471,13 +512,6 @@ static bool write_case(struct writer *w, const struct expr *e)
 
 static bool write_coalesce(struct writer *w, const struct expr *e)
 {
-    /* A choice between columns keeps their remote type, which may be an enum. */
-    bool has_only_columns = true;
-    for (uint32_t i = 0; i < e->n_args; i++)
-        has_only_columns &= e->args[i]->op == EXPR_COLUMN;
-    if (has_only_columns && !w->casts_text)
-        return put(w, "COALESCE(") && write_list(w, e->args, e->n_args, ", ") && put(w, ")");
-
     for (uint32_t i = 0; i < e->n_args; i++)
         if (!put(w, i ? ", " : "COALESCE(") || !write_branch(w, e, i))
             return false;
@@ -497,7 +531,7 @@ static bool is_safe_aggregate(const struct expr *e)
 
     return e->func < FIRST_EXTENSION_OID && func_has_trait(e->func, traits) &&
            is_listed(func_info(e->func)->name, names) && e->n_args <= 1 && !e->agg->n_order &&
-           (!e->agg->distinct || (fdw_deparse_is_key(type) && !mixes_collations(e)));
+           (!e->agg->distinct || fdw_deparse_is_key(type));
 }
 
 static bool write_aggregate(struct writer *w, const struct expr *e)
@@ -531,13 +565,12 @@ static bool write_compound(struct writer *w, const struct expr *e)
     case EXPR_NOT:
         return put(w, "NOT ") && write_expr(w, e->args[0]);
     case EXPR_IS_NULL:
-        return write_expr(w, e->args[0]) && put(w, e->sub ? " IS NOT NULL" : " IS NULL");
+        return write_comparand(w, e->args[0], true) && put(w, e->sub ? " IS NOT NULL" : " IS NULL");
     case EXPR_BOOL_TEST:
         return write_expr(w, e->args[0]) && put(w, tests[e->sub]);
     case EXPR_DISTINCT:
-        return is_immutable(e->func) && write_expr(w, e->args[0]) && pin_collation(w, e) &&
-               put(w, e->sub ? " IS NOT DISTINCT FROM " : " IS DISTINCT FROM ") &&
-               write_expr(w, e->args[1]);
+        return is_immutable(e->func) &&
+               write_list(w, e->args, 2, e->sub ? " IS NOT DISTINCT FROM " : " IS DISTINCT FROM ");
     case EXPR_COALESCE:
         return write_coalesce(w, e);
     case EXPR_RELABEL:
@@ -547,65 +580,41 @@ static bool write_compound(struct writer *w, const struct expr *e)
     }
 }
 
-/* Returns whether `e` has one text column as an argument, and otherwise only values. */
-static bool tests_one_column(const struct writer *w, const struct expr *e)
-{
-    uint32_t column_count = 0;
-    for (uint32_t i = 0; i < e->n_args; i++) {
-        const struct expr *arg = e->args[i];
-        if (arg->op == EXPR_COLUMN && arg->type == TYPE_TEXT)
-            column_count++;
-        else if (!w->query->is_value(w->query->ctx, arg))
-            return false;
-    }
-    return column_count == 1;
-}
-
-/* An index of the remote table can serve one side of an OR, but not if write_scanned_text hides the
- * column. An equality is therefore left to the remote type, and LIKE and IS NULL use a cast. */
-static void expose_indexed_column(struct writer *w, const struct expr *e)
-{
-    if (!w->has_declared_types || !w->query->rel || !tests_one_column(w, e))
-        return;
-
-    bool has_operator = e->op == EXPR_FUNC || (e->op == EXPR_ANY_ARRAY && !e->sub);
-    const struct oper_info *oper = has_operator && e->oper ? oper_info(e->oper) : NULL;
-    const char *name = oper ? oper->name : "";
-    if (strcmp(name, "=") == 0 || (e->op == EXPR_IN && !e->sub))
-        w->has_declared_types = false;
-    else if (strcmp(name, "~~") == 0 || e->op == EXPR_IS_NULL)
-        w->casts_text = true;
-}
-
 static bool write_expr(struct writer *w, struct expr *e)
 {
     while (e->op == EXPR_RELABEL && e->args[0]->type == e->type)
         e = e->args[0];
     if (kind_of(e->type) == UNSAFE || w->depth == DEPTH_MAX)
         return false;
+    if (e->op == EXPR_COLUMN && w->mixes_collations && kind_of(e->type) == STRING)
+        return put(w, "(") && write_column(w, e, FDW_READ) && put(w, " COLLATE \"default\")");
     if (e->op == EXPR_COLUMN)
-        return write_column(w, e);
+        return write_column(w, e, FDW_READ);
     if (e->op == EXPR_AGG)
         return write_aggregate(w, e);
-    if (w->query->is_value(w->query->ctx, e))
+    if (is_value(w, e))
         return write_value(w, e);
 
     struct writer inner = *w;
     inner.depth++;
-    expose_indexed_column(&inner, e);
     return put(w, "(") && write_compound(&inner, e) && put(w, ")");
 }
 
 bool fdw_deparse_expr(const struct foreign_query *query, struct expr *e, struct foreign_text *out)
 {
-    /* The server could not group or join by such a string. */
-    if (kind_of(e->type) == STRING && mixes_collations(e))
-        return false;
-
     /* No row may reach a level with inputs, so its parameters must not fail either. */
-    struct writer w = {query, out, &out->sql, .is_guarded = !query->rel};
-    w.has_declared_types = !query->rel || has_computation(query, e);
+    struct writer w = {query, out, &out->sql, .marks_columns = needs_declared_types(query, e),
+                       .is_guarded = !query->rel};
+    w.mixes_collations = w.marks_columns && mixes_collations(query, e, NULL);
     return write_expr(&w, e);
+}
+
+bool fdw_deparse_join_key(const struct foreign_query *query, struct expr *left, struct expr *right,
+                          struct foreign_text *out)
+{
+    struct writer w = {query, out, &out->sql, .marks_columns = true, .is_guarded = true};
+    w.mixes_collations = mixes_collations(query, left, right);
+    return write_comparand(&w, left, false) && put(&w, " = ") && write_comparand(&w, right, false);
 }
 
 void fdw_deparse_value(const struct foreign_query *query, struct expr *e, struct foreign_text *out)
@@ -615,104 +624,20 @@ void fdw_deparse_value(const struct foreign_query *query, struct expr *e, struct
 
 /* ---- assignments ---- */
 
-static bool is_column(const struct expr *e, uint32_t index)
+/* Writes the new value of a column. A parameter takes the type of the remote column by itself. */
+static bool write_assigned(struct writer *w, struct expr *e, int32_t attnum)
 {
-    return e->op == EXPR_COLUMN && e->index == index;
-}
-
-static bool is_case_result(const struct expr *e, uint32_t i)
-{
-    return i % 2 || i + 1 == e->n_args;
-}
-
-struct edit_search {
-    uint32_t index;
-    bool is_found;
-};
-
-static bool find_edit(const struct expr *e, void *arg, bool *stop)
-{
-    struct edit_search *search = arg;
-    for (uint32_t i = 0; e->op == EXPR_FUNC && e->oper && e->type == TYPE_TEXT && i < e->n_args;
-         i++) {
-        const struct expr *operand = e->args[i];
-        search->is_found |=
-            is_column(operand->op == EXPR_RELABEL ? operand->args[0] : operand, search->index);
-    }
-    *stop = search->is_found;
-    return true;
-}
-
-/* Returns whether `e` appends to the column, which is then hardly an enum. */
-static bool edits_column(const struct expr *e, uint32_t index)
-{
-    struct edit_search search = {index};
-    expr_walk(e, find_edit, &search);
-    return search.is_found;
-}
-
-/* Writes a result of CASE without a type. Only a value and the assigned column can do without. */
-static bool write_untyped(struct writer *w, struct expr *e, uint32_t index)
-{
-    if (is_column(e, index))
-        return write_column(w, e);
-    if (e->op == EXPR_CONST)
-        return write_literal(w, e);
-    return w->query->is_value(w->query->ctx, e) && !may_fail_early(e) && write_param(w, e);
-}
-
-/* The first branch gives the results the type of the remote column, without reading that. */
-static bool write_assigned_case(struct writer *w, const struct expr *e, uint32_t index)
-{
-    const struct rel *rel = w->query->rel;
-    put(w, "CASE WHEN false THEN (NULL::");
-    fdw_deparse_table(w->sql, w->query->view, rel->object);
-    put(w, ").");
-    fdw_deparse_column(w->sql, cat_column_at(rel->object->relation, rel->columns[index].attnum));
-
-    for (uint32_t i = 0; i < e->n_args; i++) {
-        put(w, case_keyword(e, i));
-        if (!(is_case_result(e, i) ? write_untyped(w, e->args[i], index) : write_branch(w, e, i)))
-            return false;
-    }
-    return put(w, " END");
-}
-
-/* Writes a cast that gets the type of the remote column when the statement is sent. No index serves
- * an assigned value, so the columns in it can have exactly the text of a scan. */
-static bool write_computed_text(struct writer *w, struct expr *e)
-{
-    w->scans_text = true;
-    return put(w, FDW_CAST_START) && write_operand(w, e) && put(w, FDW_CAST_END);
-}
-
-/* Writes the new value of column `index`. A parameter takes the type of the remote column. That may
- * be an enum, which accepts a computed text only with a cast. */
-static bool write_assigned(struct writer *w, struct expr *e, uint32_t index)
-{
-    if (w->query->is_value(w->query->ctx, e))
+    if (is_value(w, e))
         return write_param(w, e);
-    if (!has_computation(w->query, e))
+    w->marks_columns = needs_declared_types(w->query, e);
+    if (!w->marks_columns)
         return write_expr(w, e);
-    if (e->type != TYPE_TEXT && e->type != TYPE_VARCHAR) {
-        w->has_declared_types = true;
-        return write_expr(w, e);
-    }
 
-    if (e->op == EXPR_CASE && !e->sub) {
-        for (uint32_t i = 0; i < e->n_args; i++)
-            if (is_case_result(e, i) && edits_column(e->args[i], index))
-                return write_expr(w, e);
-
-        size_t sql_len = w->sql->len;
-        uint32_t param_count = w->out->param_count;
-        if (write_assigned_case(w, e, index))
-            return true;
-        w->sql->len = sql_len;
-        w->out->param_count = param_count;
-        return write_computed_text(w, e);
-    }
-    return edits_column(e, index) ? write_operand(w, e) : write_computed_text(w, e);
+    w->mixes_collations = mixes_collations(w->query, e, NULL);
+    fdw_mark_begin(w->sql, FDW_ASSIGN, w->query->rel->object->oid, attnum);
+    bool is_sent = write_expr(w, e);
+    fdw_mark_end(w->sql);
+    return is_sent;
 }
 
 bool fdw_deparse_change(const struct foreign_query *query, struct expr *const *set,
@@ -729,7 +654,8 @@ bool fdw_deparse_change(const struct foreign_query *query, struct expr *const *s
         separator = ", ";
         fdw_deparse_column(&out->sql, cat_column_at(rel->object->relation, rel->columns[i].attnum));
         buf_put_text(&out->sql, " = ");
-        if (!write_assigned(&(struct writer){query, out, &out->sql}, set[i], i))
+        if (!write_assigned(&(struct writer){query, out, &out->sql}, set[i],
+                            rel->columns[i].attnum))
             return false;
     }
     for (uint32_t i = 0; i < query->term_count; i++) {

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "extensions/postgres_fdw/connection.h"
+#include "extensions/postgres_fdw/conversion.h"
 #include "extensions/postgres_fdw/deparse.h"
 #include "extensions/postgres_fdw/option.h"
 #include "extensions/postgres_fdw/transaction.h"
@@ -80,8 +81,7 @@ static int fetch(struct task *task, struct scan *s, const struct fdw_statement *
     s->last = &s->first;
     s->fetched_count = 0;
     s->is_open = false;
-    if (fdw_transaction_use(task, c->session, c, false, err) ||
-        fdw_connection_run(task, c, statements + !declare, declare ? 2 : 1, err))
+    if (fdw_connection_run(task, c, statements + !declare, declare ? 2 : 1, err))
         return err->code;
     foreign_txn_keep_cursor(c->session, &c->txn);
     s->is_open = true;
@@ -95,8 +95,7 @@ static int declare_early(struct task *task, struct scan *s, struct fdw_statement
                          struct err *err)
 {
     struct fdw_connection *c = s->connection;
-    if (fdw_transaction_use(task, c->session, c, false, err) ||
-        fdw_connection_run(task, c, declare, 1, err))
+    if (fdw_connection_run(task, c, declare, 1, err))
         return err->code;
     s->is_open = true;
     s->generation = c->generation;
@@ -120,7 +119,9 @@ static int next_row(struct task *task, struct foreign_scan *base, const struct f
                     struct err *err)
 {
     struct scan *s = (struct scan *)base;
-    if (!is_ready(base) && fetch(task, s, NULL, err))
+    struct fdw_connection *c = s->connection;
+    if (!is_ready(base) &&
+        (fdw_transaction_use(task, c->session, c, false, err) || fetch(task, s, NULL, err)))
         return err->code;
     *row = s->first ? s->first->values : NULL;
     s->first = s->first ? s->first->next : NULL;
@@ -140,7 +141,8 @@ int fdw_scan_open(struct task *task, struct session *s, const struct foreign_req
 {
     const struct cat_object *server = foreign_server_of(request->view, request->table);
     struct fdw_connection *c = NULL;
-    if (fdw_connection_get(task, s, request->view, server, request->role, &c, err))
+    if (fdw_connection_get(task, s, request->view, server, request->role, &c, err) ||
+        fdw_transaction_use(task, s, c, false, err))
         return err->code;
     struct scan *scan = mem_alloc(sizeof *scan);
     *scan = (struct scan){
@@ -151,9 +153,11 @@ int fdw_scan_open(struct task *task, struct session *s, const struct foreign_req
         .fetch_size = fdw_option_count(request->table, server, "fetch_size", FETCH_SIZE_DEFAULT)};
     arena_init(&scan->arena, request->account);
     struct buf sql = {0};
-    buf_printf(&sql, "DECLARE c%llu NO SCROLL CURSOR FOR %s", scan->cursor, request->query);
+    buf_printf(&sql, "DECLARE c%llu NO SCROLL CURSOR FOR ", scan->cursor);
+    int rc = fdw_conversion_apply(task, c, request->view, request->query, &sql, err);
     struct fdw_statement declare = {buf_text(&sql), request->params, request->param_count};
-    int rc = request->is_early ? declare_early(task, scan, &declare, err)
+    if (!rc)
+        rc = request->is_early ? declare_early(task, scan, &declare, err)
                                : fetch(task, scan, &declare, err);
     buf_done(&sql);
     if (rc)

@@ -1,7 +1,7 @@
 /* select.c: writes the query of a foreign scan, with its joins and aggregates. */
 #include "extensions/postgres_fdw/deparse.h"
+#include "extensions/postgres_fdw/mark.h"
 #include "extensions/postgres_fdw/write.h"
-#include "planner/catalog/collation.h"
 #include "planner/plan/plan.h"
 
 struct writer {
@@ -33,21 +33,6 @@ static void write_table_column(struct writer *w, int32_t attnum)
         fdw_deparse_column(&w->out->sql, cat_column_at(w->query->rel->object->relation, attnum));
 }
 
-/* The remote column may have another type. Unlike a cast, concat gives the text of a scan. */
-static void write_text_key(struct writer *w, const struct expr *column)
-{
-    put(w, "CASE WHEN ");
-    fdw_deparse_input_column(&w->out->sql, column->rel, column->index);
-    put(w, "::text IS NOT NULL THEN concat(");
-    fdw_deparse_input_column(&w->out->sql, column->rel, column->index);
-    put(w, ") END");
-}
-
-static bool is_text_column(const struct expr *e)
-{
-    return e->op == EXPR_COLUMN && (e->type == TYPE_TEXT || e->type == TYPE_VARCHAR);
-}
-
 /* A column that is only passed on may have any type, and keeps the text of its remote type. */
 static void write_select_list(struct writer *w)
 {
@@ -59,8 +44,6 @@ static void write_select_list(struct writer *w)
             write_table_column(w, q->attnums[i]);
         else if (q->columns[i]->op == EXPR_COLUMN && !q->is_aggregate)
             fdw_deparse_input_column(&w->out->sql, q->columns[i]->rel, q->columns[i]->index);
-        else if (is_text_column(q->columns[i]))
-            write_text_key(w, q->columns[i]);
         else
             write_expr(w, q->columns[i]);
     }
@@ -80,46 +63,14 @@ static void write_input(struct writer *w, uint32_t number)
     put(w, inner.query->column_count ? ")" : "");
 }
 
-/* Returns the collation of the table's column that `e` passes on, or 0. */
-static uint32_t find_declared_collation(const struct foreign_query *q, const struct expr *e)
-{
-    for (;; e = q->columns[e->index]) {
-        while (e->op == EXPR_RELABEL)
-            e = e->args[0];
-        if (e->op != EXPR_COLUMN)
-            return 0;
-        q = q->inputs[e->rel];
-        if (q->rel)
-            break;
-    }
-
-    int32_t attnum = q->attnums[e->index];
-    bool is_stored = attnum > 0 && attnum < CATALOG_ROWID;
-    return is_stored ? cat_column_at(q->rel->object->relation, attnum)->collation : 0;
-}
-
-/* The server could not choose between the collations of two columns, so the query names one. That
- * would hide the indexes of columns that are declared with the same other collation. */
-static void write_join_key(struct writer *w, uint32_t i)
-{
-    struct expr *left = w->query->join_keys[0][i], *right = w->query->join_keys[1][i];
-    uint32_t collation = find_declared_collation(w->query, left);
-    bool share_collation = collation && collation != COLLATION_DEFAULT &&
-                           collation == find_declared_collation(w->query, right);
-
-    write_expr(w, left);
-    put(w, " = ");
-    write_expr(w, right);
-    put(w, fdw_deparse_is_string(right->type) && !share_collation ? " COLLATE \"default\"" : "");
-}
-
 static void write_conditions(struct writer *w, const char *keyword)
 {
     const struct foreign_query *q = w->query;
     for (uint32_t i = 0; i < q->join_key_count + q->term_count; i++) {
         put(w, i ? " AND " : keyword);
         if (i < q->join_key_count)
-            write_join_key(w, i);
+            w->has_failed |=
+                !fdw_deparse_join_key(q, q->join_keys[0][i], q->join_keys[1][i], w->out);
         else
             write_expr(w, q->terms[i - q->join_key_count]);
     }
@@ -152,12 +103,12 @@ static void write_order(struct writer *w)
     struct buf *sql = &w->out->sql;
     for (const struct foreign_sort_key *key = q->keys; key < q->keys + q->key_count; key++) {
         put(w, key == q->keys ? " ORDER BY " : ", ");
-        if (q->rel) {
-            write_table_column(w, key->column);
-            put(w, key->type == TYPE_TEXT ? "::text" : ""); /* The column may be an enum. */
-        } else {
+        if (!q->rel)
             write_expr(w, q->columns[key->column]);
-        }
+        else if (fdw_deparse_is_string(key->type))
+            fdw_deparse_declared(q, key->column, sql);
+        else
+            write_table_column(w, key->column);
         buf_printf(sql, "%s %s NULLS %s", fdw_deparse_is_string(key->type) ? " COLLATE \"C\"" : "",
                    key->is_descending ? "DESC" : "ASC", key->has_nulls_first ? "FIRST" : "LAST");
     }
@@ -247,4 +198,4 @@ static bool accepts_term(const struct foreign_query *query, struct expr *term)
 }
 
 const struct foreign_planner fdw_planner = {accepts_term, fdw_deparse_is_key, accepts_level,
-                                            write_query, fdw_deparse_change};
+                                            write_query,  fdw_deparse_change, fdw_mark_strip};

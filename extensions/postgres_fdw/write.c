@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "executor/foreign_write.h"
+#include "extensions/postgres_fdw/conversion.h"
 #include "extensions/postgres_fdw/deparse.h"
 #include "extensions/postgres_fdw/option.h"
 #include "extensions/postgres_fdw/transaction.h"
@@ -81,76 +82,6 @@ static const char *make_text(const struct foreign_write *w, uint32_t row_count, 
     const char *text = arena_strdup(arena, buf_text(&sql));
     buf_done(&sql);
     return text;
-}
-
-/* ---- the casts of computed texts ---- */
-
-/* Returns the first `word` in `sql` that is not in a literal or a quoted name, or NULL. */
-static const char *find_unquoted(const char *sql, const char *word)
-{
-    for (char quote = 0; *sql; sql++) {
-        if (quote)
-            quote = *sql == quote ? 0 : quote;
-        else if (*sql == '\'' || *sql == '"')
-            quote = *sql;
-        else if (strncmp(sql, word, strlen(word)) == 0)
-            return sql;
-    }
-    return NULL;
-}
-
-/* Returns the start of the last word before `end`. */
-static const char *find_last_word(const char *sql, const char *end)
-{
-    for (const char *space; (space = find_unquoted(sql, " ")) && space < end;)
-        sql = space + 1;
-    return sql;
-}
-
-static int keep_type(void *ctx, const struct foreign_value *row, struct err *err)
-{
-    buf_printf(ctx, "%.*s", (int)row->len, row->data ? row->data : "");
-    return 0;
-}
-
-/* Appends the type to which a text must be cast for the remote column. A string column needs no
- * cast, and one to a domain would truncate a long value instead of failing. */
-static int put_cast_type(struct task *task, struct fdw_connection *c, const struct foreign_write *w,
-                         const char *column, int column_len, struct buf *out, struct err *err)
-{
-    struct buf sql = {0};
-    buf_put_text(&sql, "SELECT format_type(oid, -1) FROM pg_catalog.pg_type "
-                       "WHERE typcategory <> 'S' AND oid = pg_typeof((NULL::");
-    fdw_deparse_table(&sql, w->view, w->table);
-    buf_printf(&sql, ").%.*s)::oid", column_len, column);
-
-    struct fdw_statement query = {buf_text(&sql), .on_row = keep_type, .ctx = out,
-                                  .column_count = 1};
-    int rc = fdw_connection_run(task, c, &query, 1, err);
-    buf_done(&sql);
-    buf_put_text(out, query.row_count ? "" : "text");
-    return rc;
-}
-
-/* Copies the planner's statement, and gives each of its casts the type of the assigned column. The
- * planner cannot do that, because it has no connection. */
-static int resolve_casts(struct task *task, struct fdw_connection *c, const struct foreign_write *w,
-                         struct buf *out, struct err *err)
-{
-    const char *rest = w->statement;
-    for (const char *start; (start = find_unquoted(rest, " = " FDW_CAST_START));) {
-        const char *column = find_last_word(rest, start), *end = find_unquoted(start, FDW_CAST_END);
-        if (bug_if(!end, err))
-            return err->code;
-
-        buf_printf(out, "%.*s AS ", (int)(end - rest), rest);
-        if (put_cast_type(task, c, w, column, (int)(start - column), out, err))
-            return err->code;
-        buf_put_text(out, ")");
-        rest = end + strlen(FDW_CAST_END);
-    }
-    buf_put_text(out, rest);
-    return 0;
 }
 
 /* ---- rows ---- */
@@ -255,7 +186,7 @@ int fdw_write_rows(struct task *task, struct session *s, struct foreign_write *w
     arena_init(&arena, w->account);
     const char *planned = w->statement;
     struct buf resolved = {0};
-    int rc = planned ? resolve_casts(task, c, w, &resolved, err) : 0;
+    int rc = planned ? fdw_conversion_apply(task, c, w->view, planned, &resolved, err) : 0;
     if (!rc) {
         w->statement = planned ? buf_text(&resolved) : NULL;
         rc = send_rows(task, c, w, choose_batch_rows(w, server), &arena, err);

@@ -66,6 +66,8 @@ struct foreign_planner {
      * the query's terms, and returns false if a part cannot be sent. */
     bool (*write_change)(const struct foreign_query *query, struct expr *const *set,
                          struct foreign_text *out);
+    /* Appends a text of the last two functions as EXPLAIN shows it. */
+    void (*show)(const char *sql, struct buf *out);
 };
 
 #endif

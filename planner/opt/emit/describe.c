@@ -12,6 +12,7 @@
 #include "planner/opt/emit/distribute.h"
 #include "planner/opt/emit/emit_index.h"
 #include "planner/opt/node/foreign_scan.h"
+#include "planner/opt/node/foreign_wrappers.h"
 #include "planner/opt/node/range_terms.h"
 #include "types/func/func_oid.h"
 #include "types/type/collator_tag.h"
@@ -558,11 +559,15 @@ static void describe_vector_scan(struct planner *p, const struct pnode *n, struc
 }
 
 /* A line break in a constant would start another line of the details. */
-static void add_remote_sql(struct buf *details, const char *sql)
+static void add_remote_sql(struct planner *p, const struct pnode *n, struct buf *details,
+                           const char *sql)
 {
+    struct buf shown = {0};
+    foreign_wrappers_find(p, n->rel)->show(sql, &shown);
     buf_put_text(details, "Remote SQL: ");
-    for (; *sql; sql++)
-        buf_put(details, *sql == '\n' ? "\\n" : sql, *sql == '\n' ? 2 : 1);
+    for (const char *at = buf_text(&shown); *at; at++)
+        buf_put(details, *at == '\n' ? "\\n" : at, *at == '\n' ? 2 : 1);
+    buf_done(&shown);
 }
 
 static void describe_foreign_scan(struct planner *p, const struct pnode *n, struct buf *title,
@@ -573,7 +578,7 @@ static void describe_foreign_scan(struct planner *p, const struct pnode *n, stru
     if (!n->remote && n->rel->alias && strcmp(n->rel->alias, n->rel->object->name) != 0)
         buf_printf(title, " %s", n->rel->alias);
     foreign_scan_write(p, n, &text);
-    add_remote_sql(details, buf_text(&text.sql));
+    add_remote_sql(p, n, details, buf_text(&text.sql));
     add_line(p, details, "Remote Parameters", text.params, text.param_count, ", ");
     buf_done(&text.sql);
 }
@@ -615,7 +620,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_ROUTE:
         buf_printf(title, "%s on %s", name_command(n->query), n->rel->object->name);
         if (n->remote_write)
-            add_remote_sql(details, n->remote_write);
+            add_remote_sql(p, n, details, n->remote_write);
         return;
     case PLAN_OP_INSERT:
         buf_printf(title, "Insert on %s", n->rel->object->name);

@@ -79,12 +79,12 @@ check 'remote types and collations may differ' 'red|7' "$(near -c 'SELECT a.colo
 far "ALTER TABLE far.unlike ADD flag bool DEFAULT true, ADD padded char(3) DEFAULT 'a', ADD fine numeric DEFAULT 1.004"
 near -c 'ALTER FOREIGN TABLE unlike ADD flag text, ADD padded text, ADD fine numeric(5, 2), ALTER c TYPE text COLLATE "C"'
 check 'groups have the values that a scan reads' 't|a  |1.00' "$(near -c 'SELECT flag, padded, sum(fine) FROM unlike GROUP BY 1, 2')"
-check 'a join keeps the collation of its columns' 'r1.c1::text = r2.c1::text' \
+check 'a join keeps the collation of its columns' 'r1.c1 = r2.c1' \
     "$(sent 'SELECT FROM unlike a JOIN unlike b USING (c)' | sed 's/.* ON //')"
 check 'a cursor over a join does not see a later write' 1 "$(near -c BEGIN -c 'DECLARE c CURSOR FOR SELECT count(*)
     FROM unlike JOIN t ON n = id WHERE id > (SELECT min(id) FROM few)' -c 'INSERT INTO unlike (n) VALUES (7)' -c 'FETCH c')"
 far 'DROP TABLE far.unlike'
-check 'a function is sent' "SELECT id, name FROM far.t WHERE ((lower(name::text)) = 'x'::text)" "$(sent "SELECT id FROM t WHERE lower(name) = 'x'")"
+check 'a function is sent' "SELECT id, name FROM far.t WHERE ((lower(name)) = 'x'::text)" "$(sent "SELECT id FROM t WHERE lower(name) = 'x'")"
 check 'but not under a collation' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE lower(name COLLATE \"C\") = 'x'")"
 check 'a collation stays here' 'SELECT name FROM far.t' "$(sent "SELECT name FROM t WHERE name COLLATE \"en-x-icu\" < 'x'")"
 # shellcheck disable=SC2016
