@@ -24,8 +24,9 @@ for socket in "${CAIRN_SOCKET_DIR:-/var/run/postgresql}"/.s.PGSQL.* "$store"/.s.
 done
 export PGHOST="${PGHOST:-127.0.0.1}" PGPORT="${PGPORT:-7432}"
 
-# Without a host, PostgreSQL's port stands for the node's socket, whatever its number is.
-if ! $has_server; then
+# Without a host, PostgreSQL's port stands for the node's socket, whatever its number is. A socket for
+# that port may belong to another server, which shares the directory.
+if ! $has_server && [ ! -S "$PGHOST/.s.PGSQL.5432" ]; then
     arguments=() previous=''
     for argument; do
         case $previous:$argument in -p:5432 | --port:5432) argument=$PGPORT ;; esac

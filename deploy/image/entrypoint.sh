@@ -86,9 +86,16 @@ choose_store() {
     mkdir -p "${CAIRN_STORE%/*}/"
 }
 
+# Kubernetes defines variables for each service whose name starts with "cairn". They are not options.
+has_own_variables() {
+    local name
+    for name in ${!CAIRN_@}; do [[ $name =~ _(SERVICE_HOST$|PORT$|PORT_) ]] || return 0; done
+    return 1
+}
+
 # A container that is configured only as the PostgreSQL image would be is expected on that image's port.
 replaces_postgres() {
-    [ -z "${!CAIRN_*}${PGPORT:-}" ] && has_first_start_work || return
+    [ -z "${PGPORT:-}" ] && ! has_own_variables && has_first_start_work || return
     while [[ ${1:-} == -c || ${1:-} == --settings ]] && [ $# -gt 1 ]; do shift 2; done
     [ $# -eq 0 ]
 }

@@ -30,4 +30,17 @@ check "PostgreSQL's configuration adds its port" 0.0.0.0:5432 "$(extra TZ=UTC po
 check 'no password' none "$(extra POSTGRES_PASSWORD=)"
 check 'a chosen port' 'none none' "$(extra PGPORT=7432) $(extra TZ=UTC postgres -p 7432)"
 check "Cairn's own options" 'none none' "$(extra CAIRN_JOIN=a:7500) $(extra TZ=UTC --sql 127.0.0.1:7432)"
+check 'the variables of a Kubernetes service named cairn' '0.0.0.0:5432 0.0.0.0:5432 0.0.0.0:5432' \
+    "$(extra CAIRN_SERVICE_HOST=10.0.0.1) $(extra CAIRN_PORT=tcp://10.0.0.1:5432) $(extra CAIRN_DB_PORT_5432_TCP_PROTO=tcp)"
+
+# Prints the command that the wrapper of the client programs would run.
+client() {
+    env -i PATH="$DIR:$PATH" CAIRN_SOCKET_DIR="$DIR" PGPORT=7432 \
+        bash -c 'exec() { echo "$*" && exit; }; . deploy/image/client.sh' dropdb "$@" 2>&1
+}
+make_socket() { node -e 'net.createServer().listen(process.argv[1], () => process.kill(process.pid))' "$DIR/.s.PGSQL.$1" & wait; }
+make_socket 7432 2>/dev/null
+check "PostgreSQL's port stands for the node's socket" '/usr/libexec/dropdb -p 7432 shop' "$(client -p 5432 shop)"
+make_socket 5432 2>/dev/null
+check 'unless another server has a socket for it' '/usr/libexec/dropdb -p 5432 shop' "$(client -p 5432 shop)"
 end_rounds
