@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/compute.h"
 #include "base/runtime/stack.h"
@@ -17,7 +18,11 @@
 enum {
     CHUNK_BYTES = 32 << 10,
     TREE_BYTES_PER_BYTE = 40, /* The 4 bytes of <a/> become a node of 120 bytes plus overhead. */
-    PARSER_STACK_BYTES = 512 << 10
+    PARSER_STACK_BYTES = 512 << 10,
+    /* libxml2 compares each attribute of a tag with all earlier ones, and cannot be interrupted
+     * meanwhile. */
+    ATTRIBUTES_MAX = 100000,
+    ATTRIBUTE_TREE_BYTES = 256
 };
 
 /* ---- the declaration ---- */
@@ -92,8 +97,58 @@ struct parsing {
     xmlDoc *doc;
     bool is_sound, has_sound_names;
     struct buf problem;
+    uint32_t default_count; /* The default values of attributes that the DTD declares. */
+    uint32_t attributes_max;
+    uint64_t tree_bytes; /* An estimate of the memory that the document takes. */
+    uint64_t room_bytes; /* The memory that it may take, or 0 until that is needed. */
+    int rc;              /* The error with which a callback has stopped the parser. */
     struct err *err;
 };
+
+/* A worker thread must not read the account, so this is called before one starts. */
+static void measure_room(struct parsing *p)
+{
+    if (p->room_bytes)
+        return;
+    for (uint64_t step = UINT64_C(1) << 40; step; step /= 2)
+        if (mem_has_room(p->arena->account, p->room_bytes + step))
+            p->room_bytes += step;
+    p->room_bytes += !p->room_bytes;
+}
+
+/* Fails if anything in the text that looks like a start tag has too many attributes. A tag cannot
+ * contain "<", even within quotes. */
+static int check_attribute_counts(const struct parsing *p, const char *text, size_t len)
+{
+    bool in_tag = false;
+    char quote = 0;
+    uint32_t count = 0;
+    for (size_t i = 0; i < len && count <= p->attributes_max && !compute_byte(i); i++) {
+        char c = text[i];
+        if (c == '<') {
+            in_tag = i + 1 < len && text[i + 1] != '!' && text[i + 1] != '?';
+            quote = 0;
+            count = 0;
+        } else if (quote) {
+            quote = c == quote ? 0 : quote;
+        } else if (c == '>') {
+            in_tag = false;
+        } else if (in_tag && (c == '"' || c == '\'')) {
+            quote = c;
+            count++;
+        }
+    }
+    if (count > p->attributes_max)
+        return err_set(p->err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "an XML element can have at most %d attributes", ATTRIBUTES_MAX);
+    return compute_check(0, p->err);
+}
+
+/* Returns the state of a callback's parser. The content of an entity has a parser of its own. */
+static struct parsing *parsing_of(void *ctx)
+{
+    return ((xmlParserCtxt *)ctx)->_private;
+}
 
 static void declare_entity(void *ctx, const xmlChar *name, int type, const xmlChar *public_id,
                            const xmlChar *system_id, xmlChar *content)
@@ -103,11 +158,53 @@ static void declare_entity(void *ctx, const xmlChar *name, int type, const xmlCh
     xmlSAX2EntityDecl(ctx, name,
                       is_parameter ? XML_INTERNAL_PARAMETER_ENTITY : XML_INTERNAL_GENERAL_ENTITY,
                       NULL, NULL, content && !system_id ? content : (xmlChar *)"");
+
+    struct parsing *p = parsing_of(ctx);
+    if (content && !p->rc)
+        p->rc = check_attribute_counts(p, (char *)content, strlen((char *)content));
+    if (p->rc)
+        xmlStopParser(ctx);
+}
+
+static void declare_attribute(void *ctx, const xmlChar *element, const xmlChar *name, int type,
+                              int presence, const xmlChar *default_value, xmlEnumeration *values)
+{
+    xmlSAX2AttributeDecl(ctx, element, name, type, presence, default_value, values);
+
+    struct parsing *p = parsing_of(ctx);
+    measure_room(p);
+    if (default_value && ++p->default_count > p->attributes_max) {
+        p->rc = err_set(p->err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                        "a DTD can declare at most %d attribute defaults", ATTRIBUTES_MAX);
+        xmlStopParser(ctx);
+    }
+}
+
+/* Default attributes take time and memory that the length of the text does not show. They come last
+ * in `attributes`, which has five pointers for each. The last two of those enclose the value. */
+static void start_element(void *ctx, const xmlChar *name, const xmlChar *prefix, const xmlChar *uri,
+                          int namespace_count, const xmlChar **namespaces, int attribute_count,
+                          int default_count, const xmlChar **attributes)
+{
+    struct parsing *p = parsing_of(ctx);
+    for (ptrdiff_t i = attribute_count - default_count; i < attribute_count; i++)
+        p->tree_bytes +=
+            ATTRIBUTE_TREE_BYTES + (uint64_t)(attributes[5 * i + 4] - attributes[5 * i + 3]);
+
+    if (!p->rc && default_count && p->tree_bytes > p->room_bytes)
+        p->rc = err_set(p->err, ERR_OUT_OF_MEMORY, "out of memory for default XML attributes");
+    if (!p->rc)
+        p->rc = compute_check(2 + 4 * (uint32_t)(attribute_count + namespace_count), p->err);
+    if (p->rc)
+        xmlStopParser(ctx);
+    else
+        xmlSAX2StartElementNs(ctx, name, prefix, uri, namespace_count, namespaces, attribute_count,
+                              default_count, attributes);
 }
 
 static void note_problem(void *ctx, XML_ERROR_CONST xmlError *error)
 {
-    struct parsing *p = ((xmlParserCtxt *)ctx)->_private;
+    struct parsing *p = parsing_of(ctx);
     if (p && !p->problem.len && error->level >= XML_ERR_ERROR && error->code != XML_WAR_NS_URI)
         buf_printf(&p->problem, "line %d: %.*s", error->line,
                    error->message ? (int)strcspn(error->message, "\n") : 0,
@@ -120,20 +217,26 @@ static int feed(xmlParserCtxt *parser, struct parsing *p)
     xmlParseChunk(parser, "<_>", p->wraps ? 3 : 0, 0);
     for (const char *at = p->text; !rc && at < p->end && parser->wellFormed; at += CHUNK_BYTES) {
         xmlParseChunk(parser, at, p->end - at < CHUNK_BYTES ? (int)(p->end - at) : CHUNK_BYTES, 0);
-        rc = compute_check(p->end - at < CHUNK_BYTES ? 10 : CHUNK_BYTES / 8, p->err);
+        rc =
+            p->rc ? p->rc : compute_check(p->end - at < CHUNK_BYTES ? 10 : CHUNK_BYTES / 8, p->err);
     }
     if (!rc)
         xmlParseChunk(parser, "</_>", p->wraps ? 4 : 0, 1);
-    return rc;
+    return rc ? rc : p->rc;
 }
 
 static int run_parser(void *arg)
 {
     struct parsing *p = arg;
+    if (check_attribute_counts(p, p->text, (size_t)(p->end - p->text)))
+        return p->err->code;
+
     xmlSAXHandler sax;
     xmlInitParser();
     xmlSAXVersion(&sax, 2);
     sax.entityDecl = declare_entity;
+    sax.attributeDecl = declare_attribute;
+    sax.startElementNs = start_element;
     sax.externalSubset = NULL;
     sax.resolveEntity = NULL;
     sax.serror = note_problem;
@@ -150,6 +253,38 @@ static int run_parser(void *arg)
     p->has_sound_names = parser->nsWellFormed || !p->problem.len;
     xmlFreeParserCtxt(parser);
     return rc;
+}
+
+static void run_on_worker(struct task *task, void *arg)
+{
+    struct parsing *p = arg;
+    p->rc = stack_call_sized(PARSER_STACK_BYTES, run_parser, p, p->err);
+}
+
+/* The callbacks notice a cancellation by themselves. */
+static void await_callback(void *arg)
+{
+}
+
+/* A document with many attributes in one element is parsed again on a worker thread. */
+static int build_tree(struct parsing *p)
+{
+    struct parsing again = *p;
+    bool has_threshold =
+        compute_may_offload() && OPTIMIZATION(xml_worker_attributes) <= ATTRIBUTES_MAX;
+    if (has_threshold)
+        p->attributes_max = (uint32_t)OPTIMIZATION(xml_worker_attributes) - 1;
+    int rc = stack_call_roomy(PARSER_STACK_BYTES, run_parser, p, p->err);
+    if (rc != ERR_PROGRAM_LIMIT_EXCEEDED || !has_threshold)
+        return rc;
+
+    err_clear(p->err);
+    xmlFreeDoc(p->doc);
+    buf_done(&p->problem);
+    *p = again;
+    measure_room(p);
+    rc = compute_offload(&(struct compute_job){run_on_worker, await_callback, p, true}, p->err);
+    return rc ? rc : p->rc;
 }
 
 /* Returns true if the text has a DOCTYPE after any leading comments and processing instructions.
@@ -206,11 +341,13 @@ static int parse(const char *text, size_t len, enum xml_kind kind, struct arena 
                         .indented = indented,
                         .arena = arena,
                         .has_declaration = head.len > 0,
+                        .attributes_max = ATTRIBUTES_MAX,
+                        .tree_bytes = (uint64_t)len * TREE_BYTES_PER_BYTE,
                         .err = err};
     p.wraps = kind == XML_CONTENT && !has_doctype(p.text, p.end);
-    if (!mem_has_room(arena->account, (uint64_t)len * TREE_BYTES_PER_BYTE))
+    if (!mem_has_room(arena->account, p.tree_bytes))
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for XML of %zu bytes", len);
-    int rc = has_valid_declaration ? stack_call_roomy(PARSER_STACK_BYTES, run_parser, &p, err) : 0;
+    int rc = has_valid_declaration ? build_tree(&p) : 0;
     if (!rc && (!p.is_sound || (out && !p.has_sound_names))) {
         err_set(err, kind == XML_CONTENT ? ERR_INVALID_XML_CONTENT : ERR_INVALID_XML_DOCUMENT,
                 "invalid XML %s", kind == XML_CONTENT ? "content" : "document");
