@@ -37,8 +37,8 @@ static bool forbid_computing_ahead(struct op *op, uint32_t depth)
     bool reads_settings =
         op->reads_settings || (runs_again && (op->x->plan->head->flags & PLAN_READS_SETTINGS));
 
-    /* The instances of a fragment would run ahead with the settings of the first fetch. An exchange
-     * that is marked therefore runs its fragment in place. */
+    /* The instances of a fragment run ahead with the settings of the first fetch. An exchange that
+     * is marked either replaces them when a setting changes, or runs its fragment in place. */
     if (plan_exchange_reads_settings(&op->x->plan->plan, op->plan)) {
         op->reads_settings = reads_settings = true;
         struct op *in_place = op->vt->in_place(op);

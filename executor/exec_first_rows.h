@@ -11,7 +11,8 @@ struct exec;
  * nothing once rows have been requested. */
 void exec_prefer_first_rows(struct exec *x);
 /* Declares that settings may change between two requests for rows. Returns whether that would
- * affect the rows. A fragment whose rows would be affected runs on this node alone. */
+ * affect the rows. A fragment whose rows would be affected runs on this node alone, at the latest
+ * from the first change on. */
 bool exec_follow_settings(struct exec *x);
 /* Discards the gateway values (planner/opt/emit/portable.h) that may depend on a setting. The
  * caller does this before each further request for rows. */

@@ -140,10 +140,10 @@ static void apply_filter(const struct fragment_filter *filter, struct batch *b)
     b->n_sel = kept;
 }
 
-int fragment_next(struct exec *x, struct batch **out, struct err *err)
+int fragment_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err *err)
 {
     for (;;) {
-        int rc = exec_next(x, BATCH_ROWS, out, err);
+        int rc = exec_next(x, rows_max, out, err);
         if (rc || !*out)
             return rc;
         uint32_t count = batch_count(*out);

@@ -100,7 +100,8 @@ bool fragment_restrict_spans(const struct fragment_instance *instance, struct kv
                              struct arena *arena);
 /* Returns the number of the layout's key range that has the key. */
 uint32_t fragment_find_span(const struct fragment_layout *layout, const uint8_t *key, size_t len);
-/* Returns the next batch of an instance, or NULL at its end. */
-MUST_CHECK int fragment_next(struct exec *x, struct batch **out, struct err *err);
+/* Returns the next batch of an instance, with at most `rows_max` rows, or NULL at its end. */
+MUST_CHECK int fragment_next(struct exec *x, uint32_t rows_max, struct batch **out,
+                             struct err *err);
 
 #endif

@@ -41,6 +41,15 @@ void portable_env_copy(const struct type_env *session, struct type_names *names,
         ((uint8_t *)out)[f->offset] = ((const uint8_t *)from)[f->offset];
 }
 
+bool portable_env_is_current(const struct type_env *session, const struct type_env *copy)
+{
+    const struct type_env *from = session ? session : &type_env_default;
+    for (const struct format *f = formats; f < formats + FORMAT_COUNT; f++)
+        if (((const uint8_t *)copy)[f->offset] != ((const uint8_t *)from)[f->offset])
+            return false;
+    return copy->zone == from->zone;
+}
+
 void portable_env_encode(const struct type_env *session, struct buf *out)
 {
     const struct type_env *from = session ? session : &type_env_default;

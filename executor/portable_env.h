@@ -18,6 +18,8 @@
  * this module, a `session` of NULL stands for the default settings. */
 void portable_env_copy(const struct type_env *session, struct type_names *names,
                        struct type_env *out);
+/* Returns whether `copy`, which portable_env_copy has filled, has the settings of `session`. */
+bool portable_env_is_current(const struct type_env *session, const struct type_env *copy);
 void portable_env_encode(const struct type_env *session, struct buf *out);
 /* Reads the settings into *env, which must already have the node's callback for time zones. Marks
  * `in` as bad if it is malformed. Fails with connection_failure (08006) if this node does not know

@@ -403,7 +403,7 @@ static int send_rows(struct task *task, struct exec *x, struct rpc_stream *strea
     int rc = 0;
     while (!rc) {
         struct batch *b;
-        rc = fragment_next(x, &b, err);
+        rc = fragment_next(x, BATCH_ROWS, &b, err);
         if (rc || !b)
             break;
         rc = send_batch(task, stream, b, &bytes, err);

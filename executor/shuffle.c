@@ -184,7 +184,7 @@ static int add_all_rows(struct exec *x, struct shuffle_output *output, struct er
 {
     for (;;) {
         struct batch *b;
-        int rc = fragment_next(x, &b, err);
+        int rc = fragment_next(x, BATCH_ROWS, &b, err);
         if (rc || !b)
             return rc;
         rc = add_batch(x, output, b, err);

@@ -4,18 +4,21 @@
  * in place. Otherwise each leading node runs one instance (fragment.h), and this operator merges or
  * concatenates their rows. The gateway's own instance runs in the statement's fiber.
  *
- * The work of a lost node is repeated here (distributed-queries.md, D1 to D4).
+ * The work of a lost node is repeated here (distributed-queries.md, D1 to D4). This node also
+ * takes over if instances have run ahead of a cursor, and a setting then changes.
  */
 #include "executor/op/exchange.h"
 
 #include <assert.h>
 
 #include "base/config/optimization.h"
+#include "executor/exec_first_rows.h"
 #include "executor/exec_limit.h"
 #include "executor/fragment_codec.h"
 #include "executor/fragment_inputs.h"
 #include "executor/op/exchange_input.h"
 #include "executor/op/scan.h"
+#include "executor/portable_env.h"
 #include "executor/remote.h"
 #include "planner/plan/plan_fragment.h"
 #include "storage/kv_deferred_snapshot.h"
@@ -36,11 +39,19 @@ struct source {
     struct err *error;
     struct batch_reader reader;
     uint64_t row;
-    struct batch *held; /* The current batch of a merge. */
+    struct batch *held; /* The batch that is being merged or returned in parts. */
     uint32_t at;
     bool done;
     bool is_counted; /* The statistics of `here` have been added to the statement's. */
     struct buf key;  /* The sort key of the current row. */
+};
+
+/* The state of an exchange whose instances must be replaced when a setting changes. */
+struct settings_watch {
+    struct type_env settings; /* The instances compute their rows with these. */
+    struct type_names names;
+    uint64_t returned; /* The number of rows returned from the current source, or from a merge. */
+    bool has_changed;  /* All instances now run on this node, and compute no rows ahead. */
 };
 
 struct exchange_op {
@@ -55,6 +66,7 @@ struct exchange_op {
     struct source *sources;
     uint32_t current;
     bool opened;
+    struct settings_watch *watch; /* It is NULL unless the instances must follow settings. */
 };
 
 static bool is_gone(int code)
@@ -77,11 +89,12 @@ static int open_here(struct exchange_op *e, struct source *s, struct err *err)
     struct exec *x = e->op.x;
     if (x->env.txn && kv_snapshot_acquire(x->env.task, x->env.txn, err))
         return err->code;
+    bool follows_settings = e->watch && e->watch->has_changed;
     struct exec_env env = {.task = x->env.task,
                            .kv = x->env.kv,
                            .txn = x->env.txn,
                            .read = &x->read,
-                           .types = x->expr_env.env,
+                           .types = follows_settings ? &e->watch->settings : x->expr_env.env,
                            .params = x->env.params,
                            .n_params = x->env.n_params,
                            .account = x->env.account,
@@ -94,6 +107,8 @@ static int open_here(struct exchange_op *e, struct source *s, struct err *err)
         return rc;
     s->here->has_impure |= x->has_impure;
     exec_limit_share_budget(s->here, x);
+    if (follows_settings)
+        exec_follow_settings(s->here);
     return 0;
 }
 
@@ -119,17 +134,18 @@ static void count_here(struct exchange_op *e, struct source *s)
     buf_done(&actuals);
 }
 
-static int next_here(struct exchange_op *e, struct source *s, struct batch **out, struct err *err)
+static int next_here(struct exchange_op *e, struct source *s, uint32_t rows_max, struct batch **out,
+                     struct err *err)
 {
     int rc = s->here ? 0 : open_here(e, s, err);
     if (rc)
         return rc;
     exec_set_task(s->here, e->op.x->env.task);
-    rc = fragment_next(s->here, out, err);
+    rc = fragment_next(s->here, rows_max, out, err);
     while (!rc && *out && s->skip >= batch_count(*out)) {
         s->skip -= batch_count(*out);
         batch_destroy(*out);
-        rc = fragment_next(s->here, out, err);
+        rc = fragment_next(s->here, rows_max, out, err);
     }
     if (!rc && !*out)
         count_here(e, s);
@@ -170,7 +186,7 @@ static int next_of_instance(struct exchange_op *e, struct source *s, struct batc
                             struct err *err)
 {
     if (!s->remote)
-        return next_here(e, s, out, err);
+        return next_here(e, s, BATCH_ROWS, out, err);
     int rc = remote_next(e->op.x->env.task, s->remote, out, &e->op.actual, err);
     if (!rc && *out)
         s->taken += batch_count(*out);
@@ -227,7 +243,7 @@ static int pull_source(struct exchange_op *e, struct source *s, struct batch **o
         stop_instance(e, s);
         drop_rows(e, s);
         s->skip = e->plan->repeats_order ? s->taken : 0;
-        rc = next_here(e, s, out, err);
+        rc = next_here(e, s, BATCH_ROWS, out, err);
     }
     s->done = !rc && !*out;
     return rc;
@@ -235,15 +251,20 @@ static int pull_source(struct exchange_op *e, struct source *s, struct batch **o
 
 /* ---- starting the instances ---- */
 
+/* Stops an instance and discards its rows. If the source is read again, it runs on this node. */
+static void reset_source(struct exchange_op *e, struct source *s)
+{
+    batch_destroy(s->held);
+    buf_done(&s->key);
+    drop_rows(e, s);
+    stop_instance(e, s);
+    *s = (struct source){.instance = s->instance};
+}
+
 static void end_sources(struct exchange_op *e)
 {
-    for (uint32_t i = 0; i < e->n_sources; i++) {
-        struct source *s = &e->sources[i];
-        batch_destroy(s->held);
-        buf_done(&s->key);
-        drop_rows(e, s);
-        stop_instance(e, s);
-    }
+    for (uint32_t i = 0; i < e->n_sources; i++)
+        reset_source(e, &e->sources[i]);
     e->n_sources = 0;
 }
 
@@ -374,6 +395,18 @@ static bool gathers_small_table(const struct exchange_op *e)
            scan_merges_small_table(e->op.x, (const struct plan_scan *)op);
 }
 
+/* Returns whether replace_instances can find the position after the last returned row. That needs a
+ * fixed order of rows, and settings that reach the fragment only through portable_env.h. */
+static bool can_replace_instances(const struct exchange_op *e)
+{
+    const struct exec_plan *plan = e->op.x->plan;
+    for (uint32_t i = 0; i < e->plan->inputs.n; i++)
+        if (plan_child_of(&plan->plan, fragment_input_plan(plan, e->plan, i))->reads_settings)
+            return false;
+    return e->plan->merge.n ? plan_child_of(&plan->plan, e->plan)->has_unique_order
+                            : e->plan->repeats_order;
+}
+
 /* An execution builds each operator once. A fragment with inputs therefore keeps to its first
  * choice, which has built the operators of its broadcasts. */
 static bool runs_in_place(struct exchange_op *e)
@@ -381,8 +414,17 @@ static bool runs_in_place(struct exchange_op *e)
     struct fragment_layout layout;
     if (e->plan->inputs.n && (e->local || e->inputs.sources))
         return e->local != NULL;
-    /* Only exec_follow_settings marks an exchange, which has no programs of its own. */
-    return e->op.reads_settings || !lay_out(NULL, e, &layout) || gathers_small_table(e);
+    /* Only exec_follow_settings marks an exchange, which has no programs of its own. The first
+     * choice is final here too, because that function must see the operators that run in place. */
+    if (e->watch)
+        return false;
+    if (e->op.reads_settings && (e->local || !can_replace_instances(e)))
+        return true;
+    if (!lay_out(NULL, e, &layout) || gathers_small_table(e))
+        return true;
+    if (e->op.reads_settings)
+        e->watch = op_alloc(e->op.x, sizeof *e->watch);
+    return false;
 }
 
 static int open_in_place(struct exchange_op *e, struct err *err)
@@ -411,6 +453,10 @@ static int open_sources(struct exchange_op *e, struct err *err)
     struct exec *x = e->op.x;
     if (runs_in_place(e))
         return open_in_place(e, err);
+    if (e->watch) {
+        *e->watch = (struct settings_watch){0};
+        portable_env_copy(x->expr_env.env, &e->watch->names, &e->watch->settings);
+    }
     if (fragment_inputs_broadcast(&e->inputs, e->plan, err) ||
         kv_flush_writes(x->env.task, x->env.txn, err))
         return err->code;
@@ -532,6 +578,85 @@ static int next_merged(struct exchange_op *e, uint32_t rows_max, struct batch **
     return 0;
 }
 
+static bool is_merging(const struct exchange_op *e)
+{
+    return e->plan->merge.n && e->n_sources > 1;
+}
+
+/* ---- settings that change between fetches ---- */
+
+/* Stops the instances and discards the rows that they have computed ahead. Then runs the current
+ * instance here with the old settings until it has repeated the returned rows. A merge is replaced
+ * by one instance for all shards. */
+static int replace_instances(struct exchange_op *e, struct err *err)
+{
+    if (is_merging(e)) {
+        end_sources(e);
+        add_sources(e, NULL);
+    }
+    for (uint32_t i = e->current; i < e->n_sources; i++)
+        reset_source(e, &e->sources[i]);
+    e->watch->has_changed = true;
+
+    for (uint64_t left = e->watch->returned; left;) {
+        struct batch *b = NULL;
+        uint32_t rows_max = left < BATCH_ROWS ? (uint32_t)left : BATCH_ROWS;
+        int rc = next_here(e, &e->sources[e->current], rows_max, &b, err);
+        if (rc || !b)
+            return rc;
+        left -= batch_count(b);
+        batch_destroy(b);
+    }
+    return 0;
+}
+
+/* Returns at most `rows_max` rows of a source. The rest of a batch stays in the source, because
+ * op_next would return it without a check of the settings. */
+static int next_held(struct exchange_op *e, struct source *s, uint32_t rows_max, struct batch **out,
+                     struct err *err)
+{
+    int rc = refill(e, s, err);
+    if (rc || s->done)
+        return rc;
+
+    uint32_t left = batch_count(s->held) - s->at;
+    *out = batch_slice(e->op.x, s->held, s->at, left < rows_max ? left : rows_max);
+    s->at += batch_count(*out);
+    return 0;
+}
+
+/* Returns the next rows as the current settings compute them. */
+static int next_watched(struct exchange_op *e, uint32_t rows_max, struct batch **out,
+                        struct err *err)
+{
+    struct settings_watch *watch = e->watch;
+    const struct type_env *session = e->op.x->expr_env.env;
+    if (!portable_env_is_current(session, &watch->settings)) {
+        if (!watch->has_changed && replace_instances(e, err))
+            return err->code;
+        portable_env_copy(session, &watch->names, &watch->settings);
+    }
+
+    int rc = 0;
+    *out = NULL;
+    if (is_merging(e))
+        rc = next_merged(e, rows_max, out, err);
+    while (!is_merging(e) && e->current < e->n_sources) {
+        struct source *s = &e->sources[e->current];
+        rc = watch->has_changed ? next_here(e, s, rows_max, out, err)
+                                : next_held(e, s, rows_max, out, err);
+        if (rc || *out)
+            break;
+        e->current++;
+        watch->returned = 0;
+    }
+    if (!rc && *out)
+        watch->returned += batch_count(*out);
+    return rc;
+}
+
+/* ---- reading, rewinding and closing ---- */
+
 static int next_exchange(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct exchange_op *e = (struct exchange_op *)op;
@@ -544,7 +669,9 @@ static int next_exchange(struct op *op, uint32_t rows_max, struct batch **out, s
     }
     if (!e->n_sources)
         return op_next(e->local, rows_max, out, err);
-    if (e->plan->merge.n && e->n_sources > 1)
+    if (e->watch)
+        return next_watched(e, rows_max, out, err);
+    if (is_merging(e))
         return next_merged(e, rows_max, out, err);
     while (e->current < e->n_sources) {
         int rc = pull_source(e, &e->sources[e->current], out, err);

@@ -12,6 +12,8 @@ struct plan_child_fragment {
     uint8_t reads_settings; /* Its rows stream from an expression that may read a setting. */
     uint8_t division;       /* An enum kv_division. */
     uint8_t has_bounds;     /* The scan that places it reads only some key ranges. */
+    /* It only scans and filters, and no two of its rows have equal merge keys. */
+    uint8_t has_unique_order;
 };
 
 /* Returns the exchange that reads a fragment, or NULL for the root fragment. */

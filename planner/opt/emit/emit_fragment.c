@@ -13,6 +13,31 @@ static bool repeats_order(const struct pnode *n)
     return n->kind == PLAN_OP_SCAN;
 }
 
+static bool is_ordered_by(const struct pnode *scan, uint32_t column_id)
+{
+    for (uint32_t i = 0; i < scan->n_order; i++) {
+        int at = node_find(scan, scan->order[i].expr);
+        if (at >= 0 && scan->ids[at] == column_id)
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether an exchange merges the rows of a scan by all columns of the scanned key. */
+static bool has_unique_order(const struct pnode *exchange)
+{
+    if (!exchange->n_order || !repeats_order(exchange->child[0]))
+        return false;
+
+    const struct pnode *scan = exchange;
+    while (scan->child[0])
+        scan = scan->child[0];
+    for (uint32_t k = 0; k < scan->schema->n_key; k++)
+        if (!is_ordered_by(scan, scan->schema->columns[scan->schema->key[k].column].id))
+            return false;
+    return exchange->n_order == scan->n_order;
+}
+
 static bool has_joins(const struct pnode *n)
 {
     while (n && !n->child[1] && n->kind != PLAN_OP_LOOKUP_JOIN)
@@ -99,7 +124,8 @@ int emit_exchange(struct planner *p, struct pnode *n, struct plan_list merge, pl
                                         .reads_settings = streams_from_settings(p, n->child[0]),
                                         .division = (uint8_t)details->division,
                                         .has_bounds = details->division != KV_DIVIDE_BY_SHARD &&
-                                                      details->table->n_spans};
+                                                      details->table->n_spans,
+                                        .has_unique_order = has_unique_order(n)};
     p->fragments[p->n_fragments++] = plan_put(&p->pb, &child, sizeof child);
     struct fragment_draft *reader = p->draft;
     if (reader) {
