@@ -364,6 +364,60 @@ static int report_current(struct ddl *d, const char *name, const char *version)
     return 0;
 }
 
+/* Returns whether the extension lacks the type `name` and can create it. Warns if another object
+ * has the name. */
+static bool may_add_type(struct ddl *d, const struct cat_object *extension, const char *name)
+{
+    uint32_t schema = extension->namespace_oid;
+    const struct cat_object *holder = catalog_view_named(d->view, CLASS_RELATION, schema, name);
+    if (!holder)
+        holder = catalog_view_named(d->view, CLASS_TYPE, schema, name);
+    const struct cat_object *owner = holder ? extension_of_member(d->view, holder->oid) : NULL;
+    if (holder && (!owner || owner->oid != extension->oid))
+        session_notice(d->s, "WARNING", ERR_DUPLICATE_OBJECT,
+                       "type \"%s\" was not added to extension \"%s\" because its name is in use",
+                       name, extension->name);
+    return !holder;
+}
+
+/* Returns the lines of a built-in extension's script that create the types which the extension
+ * lacks, or NULL if there are none. An earlier release had fewer types in the same version. */
+static const char *find_missing_types(struct ddl *d, const struct cat_object *extension)
+{
+    static const char prefix[] = "\nCREATE TYPE ";
+    const struct cat_object *file = extension_bundled_next(extension->name, &(uint64_t){0});
+    if (!file || !cat_extension_number(extension) ||
+        !extension_is_built_in(d->view, extension->name))
+        return NULL;
+
+    const char *lines = "";
+    for (const char *at = extension_bundled_text(file); (at = strstr(at, prefix));) {
+        const char *line = at + 1, *name = at + strlen(prefix);
+        at = line + strcspn(line, "\n");
+        if (may_add_type(d, extension, arena_strndup(d->arena, name, strcspn(name, " "))))
+            lines = arena_printf(d->arena, "%s%.*s\n", lines, (int)(at - line), line);
+    }
+    return *lines ? lines : NULL;
+}
+
+/* A built-in extension has only one version, so an update only adds missing types. `obj` is NULL
+ * for plpgsql. */
+static int update_built_in(struct ddl *d, const struct ast_alter_extension_stmt *stmt,
+                           const struct cat_object *obj, struct err *err)
+{
+    const struct extension *x = extension_named(stmt->name);
+    const char *version = x ? extension_version_in(x, d->view->pg_version) : "1.0";
+    if (stmt->version && strcmp(stmt->version, version) != 0)
+        return refuse_update(stmt->name, version, stmt->version, err);
+
+    const char *missing = x && obj ? find_missing_types(d, obj) : NULL;
+    if (!missing)
+        return report_current(d, stmt->name, version);
+    struct extension_script script = {
+        x->name, NULL, x->version, obj->oid, obj->namespace_oid, .excerpt = missing};
+    return extension_script_run(d, &script, err);
+}
+
 int ddl_alter_extension(struct ddl *d, const struct ast_alter_extension_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj = NULL;
@@ -376,13 +430,8 @@ int ddl_alter_extension(struct ddl *d, const struct ast_alter_extension_stmt *st
                         KV_SHARE_UPDATE_EXCLUSIVE, false, &obj, err))
         return err->code;
     const char *version = obj ? extension_script_version(obj) : NULL;
-    if (!version) { /* A built-in extension has only one version. */
-        const struct extension *x = extension_named(stmt->name);
-        version = x ? extension_version_in(x, d->view->pg_version) : "1.0";
-        return stmt->version && strcmp(stmt->version, version) != 0
-                   ? refuse_update(stmt->name, version, stmt->version, err)
-                   : report_current(d, stmt->name, version);
-    }
+    if (!version)
+        return update_built_in(d, stmt, obj, err);
     struct request r = {.name = stmt->name, .version = stmt->version};
     struct extension_script script = {r.name, .oid = obj->oid, .namespace_oid = obj->namespace_oid};
     struct cat_texts path = {0};

@@ -16,6 +16,7 @@ struct extension_script {
     const char *from, *to; /* `from` is NULL in the step that creates the extension. */
     uint32_t oid, namespace_oid;
     struct extension_control control; /* It applies to the version `to`. */
+    const char *excerpt;              /* If it is not NULL, it runs instead of the whole file. */
 };
 
 /* Fails with insufficient_privilege (42501) unless the current user may run the script. */

@@ -243,7 +243,8 @@ int extension_script_run(struct ddl *d, const struct extension_script *script, s
     bool is_bundled = !extension_file_is_installed(d->view, script->name);
     bool needs_superuser =
         script->control.needs_superuser || extension_is_built_in(d->view, script->name);
-    const char *text = remove_echoes(d->arena, extension_file_text(file));
+    const char *text =
+        remove_echoes(d->arena, script->excerpt ? script->excerpt : extension_file_text(file));
     if (prepare(d, script, &text, &path, err))
         return err->code;
     const struct statement_params *params = s->params;

@@ -277,6 +277,13 @@ check 'a plan from before the finalization' 'ERROR:  XX000' "$(sql "$URLS" -v VE
 ends 0 'is finalized' upgrade finalize --wait
 check 'its dumps are records' 'record|1' "$(sql "$URLS" -c 'SELECT pg_typeof(d), ST_X((d).geom) FROM (SELECT ST_Dump(shape) d FROM place WHERE id = 1) t')"
 check 'its own system in GeoJSON' site:1 "$(sql "$URLS" -c "$own_system")"
+update() { sql "$URLS" -v VERBOSITY=sqlstate -c "SET client_min_messages = notice; $1; ALTER EXTENSION postgis UPDATE" -c "$2" 2>&1 | xargs; }
+types='SELECT pg_typeof(ST_Dump(shape)), pg_typeof(ST_IsValidDetail(shape)) FROM place WHERE id = 1'
+check 'an update skips a name in use' 'WARNING: 42710 record|valid_detail' "$(update "CREATE TYPE geometry_dump AS (a int);
+    CREATE VIEW piece AS SELECT id, (ST_Dump(shape)).geom FROM place" "$types")"
+check 'an update adds the missing type' 'geometry_dump|valid_detail' "$(update 'DROP TYPE geometry_dump' "$types")"
+check 'the types are members' 'NOTICE: 00000 ERROR: 2BP01' "$(update '' 'DROP TYPE geometry_dump')"
+check 'an older view of a dump' 1 "$(sql "$URLS" -c 'SELECT ST_X(geom) FROM piece WHERE id = 1')"
 stop_cluster
 
 unpack_store format11
