@@ -228,6 +228,9 @@ static struct collate_state merge_arguments(struct binder *b, const struct expr 
     struct err seen_before;
     for (uint32_t i = 1; i < call->n_args; i++)
         (void)!collate_merge(b, &common, call->args[i], &seen_before);
+    for (uint32_t i = 1; common.derivation == COLLATE_NONE && i < call->n_args; i++)
+        if (call->args[i]->collation == COLLATION_DEFAULT)
+            return collate_from_default(b, call->type);
     return common;
 }
 
@@ -344,6 +347,7 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
         return 0;
     bool differs =
         result.derivation > COLLATE_NONE || body->collation != collate_of_type(body->type);
+    is_natural |= collate_is_yielding(b, result) && body->collation == result.oid;
     if (inherits && differs)
         body = give_collation(b, body, result, is_natural);
     *call = bind_as_base(b, body);

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
-#include "planner/bind/collate.h"
+#include "planner/bind/collate_int.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/bind/stored_context.h"
 #include "planner/catalog/catalog_type.h"
@@ -16,15 +16,15 @@ const struct func_info *bind_collecting_aggregate(struct binder *b, struct expr 
     return func_info(FN_ARRAY_AGG_ANYNONARRAY);
 }
 
-/* Returns the collation of an aggregate's arguments, or 0 if they have none or conflict. */
-static uint32_t find_collation(struct binder *b, struct expr *const *args, uint32_t n)
+/* Returns the collation of an aggregate's arguments. Its OID is 0 if they have none or conflict. */
+static struct collate_state find_collation(struct binder *b, struct expr *const *args, uint32_t n)
 {
     struct collate_state common = {0};
     struct err conflict;
     for (uint32_t i = 0; i < n; i++)
         if (collate_expr(b, args[i], &conflict) || collate_merge(b, &common, args[i], &conflict))
-            return 0;
-    return common.derivation > COLLATE_NONE ? common.oid : 0;
+            return (struct collate_state){0};
+    return common.derivation > COLLATE_NONE ? common : (struct collate_state){0};
 }
 
 /* DISTINCT compares all arguments of array_agg, but a state's type need not have an equality. */
@@ -52,8 +52,10 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
         b->view, resolve_polymorphic(aggregate->info.args, args, n, f->state_type), NULL);
     for (uint32_t i = 0; i < n; i++)
         call.types[i + 1] = args[i]->type;
+    struct collate_state common = {0};
     if (f->has_full_types && !bind_must_keep_results(b))
-        call.collation = find_collation(b, args, n);
+        common = find_collation(b, args, n);
+    call.collation = common.oid;
     if (bind_stores(b))
         bind_pin_routine(b, aggregate, written);
     struct datum bytes = routine_call_encode(&call, b->arena);
@@ -80,5 +82,6 @@ int bind_fold(struct binder *b, const struct stored_func *aggregate,
     if (call.collation && collate_expr(b, fold, err))
         return err->code;
     *out = call.collation ? collate_declared(b, fold, call.collation) : fold;
+    collate_keep_strength(b, *out, common);
     return 0;
 }

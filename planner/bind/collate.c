@@ -102,6 +102,30 @@ static bool is_input(const struct expr *e, uint32_t i)
            e->op != EXPR_GROUPING;
 }
 
+/* Returns the state of `e`, whose inputs have the merged state `in`. A name that is computed from
+ * a text has the collation of the text, even if that is the default one. A domain over name has its
+ * own collation instead. */
+static struct collate_state find_result_state(const struct binder *b, const struct expr *e,
+                                              struct collate_state in)
+{
+    if (collate_of_type(e->type) != COLLATION_C)
+        return in;
+    if (e->op == EXPR_RELABEL && e->index)
+        return collate_is_yielding(b, in) ? (struct collate_state){0} : in;
+
+    for (uint32_t i = 0; in.derivation == COLLATE_NONE && i < e->n_args; i++)
+        if (is_input(e, i) && e->args[i]->collation == COLLATION_DEFAULT)
+            return collate_from_default(b, e->type);
+    return in;
+}
+
+static void derive_subquery(struct binder *b, struct expr *e)
+{
+    const struct expr *value = ((const struct sub_link *)e->extra)->query->targets[0].expr;
+    collate_declare(b, e, value->collation);
+    collate_keep_strength(b, e, (struct collate_state){value->collation, value->derivation});
+}
+
 static int answer_collation_for(struct binder *b, struct expr *e, struct err *err)
 {
     const struct expr *arg = e->args[0];
@@ -149,13 +173,15 @@ static int derive(void *arg)
             return w->err->code;
     if (e->agg && derive_child(w, e->agg->filter, w->let))
         return w->err->code;
-    collate_set_state(e, in);
+    collate_set_state(e, find_result_state(w->b, e, in));
     collate_imply_own(w->b, e);
     if (e->op == EXPR_SUBQUERY && collate_of_type(e->type))
-        collate_declare(w->b, e,
-                        ((const struct sub_link *)e->extra)->query->targets[0].expr->collation);
-    if (declared_collation(w->b, e))
-        collate_declare(w->b, e, declared_collation(w->b, e));
+        derive_subquery(w->b, e);
+    uint32_t declared = declared_collation(w->b, e);
+    if (declared)
+        collate_declare(w->b, e, declared);
+    if (e->op == EXPR_RELABEL)
+        collate_keep_strength(w->b, e, (struct collate_state){declared, COLLATE_IMPLICIT});
     if (e->op == EXPR_FUNC && e->func == FN_PG_COLLATION_FOR)
         return answer_collation_for(w->b, e, w->err);
     return collate_apply(w->b, e, in, w->err);

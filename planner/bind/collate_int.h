@@ -14,6 +14,15 @@ void collate_imply_own(const struct binder *b, struct expr *e);
 /* Gives `e` the collation `oid` that a column, field or domain was declared with. "C" may stem
  * from a name, so it is weak unless the caller knows better. */
 void collate_declare(struct binder *b, struct expr *e, uint32_t oid);
+/* Makes the weak collation "C" of `e` an implicit one if the values of `e` come from expressions
+ * with the state `source`, and that state is not weak. */
+void collate_keep_strength(const struct binder *b, struct expr *e, struct collate_state source);
+/* Returns whether `state` is the default collation that a name has got from a text or from its
+ * declaration. It yields to every other collation, also to a weak one. */
+bool collate_is_yielding(const struct binder *b, struct collate_state state);
+/* Returns the state of a result of `type` that has an input with the default collation and none
+ * with another collation. */
+struct collate_state collate_from_default(const struct binder *b, uint32_t type);
 /* Returns whether the database has c_letters (database.h). In other databases, stored values and
  * indexes depend on the collations that released versions derive. */
 bool collate_has_c_letters(const struct binder *b);

@@ -1,7 +1,7 @@
 /* collate_query.c: applies collations to the clauses that sort, group or deduplicate rows. */
 #include <string.h>
 
-#include "planner/bind/collate.h"
+#include "planner/bind/collate_int.h"
 #include "planner/bind/stored_context.h"
 #include "planner/bind/variable.h"
 #include "types/func/func_oid.h"
@@ -70,6 +70,7 @@ static void set_column(struct binder *b, struct expr *column, struct collate_sta
     struct rel *rel = bind_rel(b, column->rel);
     rel->columns[column->index].collation = state.oid;
     collate_column(b, rel, column);
+    collate_keep_strength(b, column, state);
     if (state.derivation > COLLATE_NONE && !state.oid) {
         column->collation = 0;
         column->derivation = COLLATE_UNDECIDED;
@@ -339,7 +340,9 @@ int collate_recursion(struct binder *b, const struct cte *cte, const struct quer
 {
     for (uint32_t c = 0; b->collates && c < cte->n_columns; c++) {
         const struct expr *first = q->arms[0]->targets[c].expr, *next = q->arms[1]->targets[c].expr;
-        if (next->derivation > COLLATE_WEAK && next->collation != first->collation &&
+        bool yields =
+            collate_is_yielding(b, (struct collate_state){next->collation, next->derivation});
+        if (next->derivation > COLLATE_WEAK && !yields && next->collation != first->collation &&
             (!b->view_depth || collation_is_icu(next->collation))) {
             err_set(
                 err, ERR_COLLATION_MISMATCH,

@@ -41,6 +41,26 @@ bool collate_has_c_letters(const struct binder *b)
     return b->has_locale ? database_locale_of(b->view).c_letters != NULL : b->has_weak_c;
 }
 
+void collate_keep_strength(const struct binder *b, struct expr *e, struct collate_state source)
+{
+    if (e->derivation == COLLATE_WEAK && source.derivation > COLLATE_WEAK &&
+        source.oid == COLLATION_C && collate_of_type(e->type) != COLLATION_C &&
+        collate_has_c_letters(b))
+        e->derivation = COLLATE_IMPLICIT;
+}
+
+bool collate_is_yielding(const struct binder *b, struct collate_state state)
+{
+    return state.derivation == COLLATE_IMPLICIT && state.oid == COLLATION_DEFAULT &&
+           collate_has_c_letters(b);
+}
+
+struct collate_state collate_from_default(const struct binder *b, uint32_t type)
+{
+    bool differs = collate_of_type(type) == COLLATION_C && collate_has_c_letters(b);
+    return (struct collate_state){COLLATION_DEFAULT, differs ? COLLATE_IMPLICIT : COLLATE_NONE};
+}
+
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation)
 {
     /* In other databases, indexes may rely on a value that keeps its own collation. */
@@ -73,10 +93,14 @@ static bool is_mismatch_tolerated(const struct binder *b, uint32_t x, uint32_t y
 int collate_merge(struct binder *b, struct collate_state *state, const struct expr *e,
                   struct err *err)
 {
+    struct collate_state next = {e->collation, e->derivation};
+    if (state->derivation > COLLATE_NONE && collate_is_yielding(b, next))
+        return 0;
+
     bool differs =
         e->collation != state->oid && !is_mismatch_tolerated(b, e->collation, state->oid);
-    if (e->derivation > state->derivation) {
-        *state = (struct collate_state){e->collation, e->derivation};
+    if (e->derivation > (collate_is_yielding(b, *state) ? COLLATE_NONE : state->derivation)) {
+        *state = next;
     } else if (differs && e->derivation == COLLATE_EXPLICIT) {
         err_set(err, ERR_COLLATION_MISMATCH,
                 "collation mismatch between explicit collations \"%s\" and \"%s\"",
@@ -139,6 +163,17 @@ bool collate_is_c_relation(const struct binder *b, const struct rel *rel)
            (object->oid < OID_FIRST_SYSTEM_VIEW || object->namespace_oid == OID_INFORMATION_SCHEMA);
 }
 
+/* Returns the state of the expression that fills a column of a WITH query. In a recursive query,
+ * the non-recursive term decides. */
+static struct collate_state find_cte_state(const struct cte *cte, uint32_t column)
+{
+    const struct query *q = cte->recursive ? cte->query->arms[0] : cte->query;
+    if (!q || q->in_with || column >= q->n_targets)
+        return (struct collate_state){0};
+    const struct expr *e = q->targets[column].expr;
+    return (struct collate_state){e->collation, e->derivation};
+}
+
 void collate_column(struct binder *b, const struct rel *rel, struct expr *column)
 {
     const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
@@ -159,6 +194,8 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
     if (is_declared && column->derivation == COLLATE_WEAK &&
         collate_of_type(column->type) != COLLATION_C)
         column->derivation = COLLATE_IMPLICIT;
+    collate_keep_strength(b, column,
+                          rel->kind == REL_CTE ? find_cte_state(rel->cte, column->index) : args);
     if (from && (from->derivation == COLLATE_CONFLICT || from->derivation == COLLATE_UNDECIDED))
         collate_set_state(column, (struct collate_state){0, COLLATE_UNDECIDED});
 }

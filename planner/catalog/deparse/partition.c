@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/collation.h"
 #include "planner/catalog/deparse/system_def.h"
 #include "types/stored/stored_name.h"
 #include "types/type/type.h"
@@ -123,6 +124,9 @@ static void put_limit(const struct cat_object *table, uint32_t part, const char 
         buf_put_text(out, "::");
         stored_name_put(out, column->type_oid);
     }
+    /* A literal of the type name has the collation "C", which wins over the default one. */
+    if (column && column->collation == COLLATION_DEFAULT && column->type_oid == TYPE_NAME)
+        buf_put_text(out, "::pg_catalog.text");
 }
 
 /* Appends the condition for the lower or upper bound of a range partition. MINVALUE and MAXVALUE

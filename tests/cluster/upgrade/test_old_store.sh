@@ -191,6 +191,8 @@ check 'it keeps the collation of a value in bodies and domains' 'f|Z|1' "$(in_sh
     CREATE DOMAIN early AS text CHECK (VALUE < 'b');
     SELECT is_early(x), z::early, strpos(x::citext, 'ä'::citext)
     FROM (SELECT 'Ä' COLLATE \"C\", 'Z' COLLATE \"C\") v(x, z)")"
+check 'it keeps the collations of names and of VALUES' 'Ä|ää' "$(in_shop "SELECT lower(d::name), lower(c || s)
+    FROM (VALUES ('Ä' COLLATE \"C\", 'Ä' COLLATE \"sv-x-icu\", 'Ä')) v(c, s, d)")"
 check 'a member of its extension' 'ERROR:  2BP01' "$(in_shop 'DROP FUNCTION greet')"
 check 'its installed extension' 'hello you' "$(sql "$URLS" -c 'CREATE EXTENSION greeting' -c "SELECT greet('you')")"
 check 'its event trigger' 'CREATE SCHEMA' "$(in_shop 'CREATE SCHEMA added; TABLE event')"
