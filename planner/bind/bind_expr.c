@@ -15,7 +15,8 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
-#include "planner/bind/collate.h"
+#include "planner/bind/collate_int.h"
+#include "planner/bind/schema_helper.h"
 #include "planner/bind/system_user.h"
 #include "planner/catalog/stored_tree.h"
 #include "types/func/func_oid.h"
@@ -490,6 +491,20 @@ static bool is_polymorphic_container(uint32_t type)
            type == TYPE_ANYCOMPATIBLEMULTIRANGE;
 }
 
+/* Gives a cast to information_schema.sql_identifier the collation "C" of that domain instead of the
+ * default one. A stored definition is left alone, because it keeps only a cast to name. */
+static int collate_identifier(struct binder *b, const struct ast_type_cast *c, struct expr **e,
+                              struct err *err)
+{
+    if (!b->collates || bind_stores(b) || schema_helper_find_type(c->type->names) != TYPE_NAME)
+        return 0;
+    if (collate_expr(b, *e, err))
+        return err->code;
+    if (collate_is_yielding(b, (struct collate_state){(*e)->collation, (*e)->derivation}))
+        *e = collate_declared(b, *e, COLLATION_C);
+    return 0;
+}
+
 static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_cast *c,
                      struct expr **out, struct err *err)
 {
@@ -526,7 +541,7 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
         *out = expr_new(b->arena, EXPR_RELABEL, type, typmod, 1);
         (*out)->args[0] = arg;
     }
-    return rc;
+    return rc ? rc : collate_identifier(b, c, out, err);
 }
 
 /* The subject of CASE is compared with each WHEN, but computed once. *value: NULL when it may as

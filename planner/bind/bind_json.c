@@ -51,6 +51,13 @@ static void put_value(const struct binder *b, const char *text, uint32_t type, i
                       struct buf *sql)
 {
     const char *name = type == TYPE_VARCHAR ? "varchar" : "bpchar";
+    if (type == TYPE_NAME || type == TYPE_NAME_ARRAY) {
+        /* The null has the type's collation "C", which wins over that of the text. */
+        const char *cast = type == TYPE_NAME ? "pg_catalog.name" : "pg_catalog.name[]";
+        buf_printf(sql, "COALESCE((%s)::%s, NULL::%s)", text, cast, cast);
+        return;
+    }
+
     if (typmod >= 0 && (type == TYPE_VARCHAR || type == TYPE_BPCHAR))
         buf_printf(sql, "pg_catalog.%s((%s)::pg_catalog.%s, %d, false)", name, text, name, typmod);
     else

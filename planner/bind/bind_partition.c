@@ -111,8 +111,7 @@ static int bind_over(struct binder *b, struct rel *as, const char *bound, struct
  * default one. Pruning must assume the same order. */
 static void match_condition_order(const struct binder *b, struct expr *part)
 {
-    bool has_text_limits = part->op == EXPR_COLUMN && part->type == TYPE_NAME;
-    if (!has_text_limits && collate_of_type(part->type) == COLLATION_C &&
+    if (part->op != EXPR_COLUMN && collate_of_type(part->type) == COLLATION_C &&
         collate_is_yielding(b, (struct collate_state){part->collation, part->derivation}))
         collate_set_state(part, (struct collate_state){COLLATION_C, COLLATE_WEAK});
 }

@@ -104,13 +104,13 @@ static bool is_input(const struct expr *e, uint32_t i)
 
 /* Returns the state of `e`, whose inputs have the merged state `in`. A name that is computed from
  * a text has the collation of the text, even if that is the default one. A domain over name has its
- * own collation instead. */
+ * own collation instead, and so has an array whose elements are cast one by one. */
 static struct collate_state find_result_state(const struct binder *b, const struct expr *e,
                                               struct collate_state in)
 {
     if (collate_of_type(e->type) != COLLATION_C)
         return in;
-    if (e->op == EXPR_RELABEL && e->index)
+    if ((e->op == EXPR_RELABEL && e->index) || e->op == EXPR_CAST_ARRAY)
         return collate_is_yielding(b, in) ? (struct collate_state){0} : in;
 
     for (uint32_t i = 0; in.derivation == COLLATE_NONE && i < e->n_args; i++)

@@ -194,8 +194,10 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
     if (is_declared && column->derivation == COLLATE_WEAK &&
         collate_of_type(column->type) != COLLATION_C)
         column->derivation = COLLATE_IMPLICIT;
-    collate_keep_strength(b, column,
-                          rel->kind == REL_CTE ? find_cte_state(rel->cte, column->index) : args);
+    if (rel->kind == REL_CTE)
+        collate_keep_strength(b, column, find_cte_state(rel->cte, column->index));
+    else if (rel->n_columns == 1u + rel->ordinality) /* OUT parameters ignore the arguments. */
+        collate_keep_strength(b, column, args);
     if (from && (from->derivation == COLLATE_CONFLICT || from->derivation == COLLATE_UNDECIDED))
         collate_set_state(column, (struct collate_state){0, COLLATE_UNDECIDED});
 }

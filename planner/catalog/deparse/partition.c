@@ -127,6 +127,8 @@ static void put_limit(const struct cat_object *table, uint32_t part, const char 
     /* A literal of the type name has the collation "C", which wins over the default one. */
     if (column && column->collation == COLLATION_DEFAULT && column->type_oid == TYPE_NAME)
         buf_put_text(out, "::pg_catalog.text");
+    if (column && column->collation == COLLATION_DEFAULT && column->type_oid == TYPE_NAME_ARRAY)
+        buf_put_text(out, "::pg_catalog.name[] COLLATE pg_catalog.\"default\"");
 }
 
 /* Appends the condition for the lower or upper bound of a range partition. MINVALUE and MAXVALUE
