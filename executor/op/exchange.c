@@ -52,6 +52,7 @@ struct settings_watch {
     struct type_names names;
     uint64_t returned; /* The number of rows returned from the current source, or from a merge. */
     bool has_changed;  /* All instances now run on this node, and compute no rows ahead. */
+    bool has_failed;   /* An instance of a merge has failed on a row that may lie further ahead. */
 };
 
 struct exchange_op {
@@ -548,7 +549,12 @@ static int next_merged(struct exchange_op *e, uint32_t rows_max, struct batch **
     while (n < rows_max) {
         struct source *best = NULL;
         if (refill_all(e, err)) {
-            op_fail_later(&e->op, err);
+            if (e->watch && fragment_may_defer_error(err->code)) {
+                e->watch->has_failed = true;
+                err_clear(err);
+            } else {
+                op_fail_later(&e->op, err);
+            }
             break;
         }
         for (uint32_t i = 0; i < e->n_sources; i++) {
@@ -639,9 +645,14 @@ static int next_watched(struct exchange_op *e, uint32_t rows_max, struct batch *
 
     int rc = 0;
     *out = NULL;
-    if (is_merging(e))
+    if (is_merging(e) && !watch->has_failed)
         rc = next_merged(e, rows_max, out, err);
-    while (!is_merging(e) && e->current < e->n_sources) {
+
+    /* The other instances may have rows before the failed one, and a setting may change before the
+     * cursor reaches it. One scan of all shards raises the error at the right row, if at all. */
+    if (!rc && !*out && is_merging(e) && watch->has_failed)
+        rc = replace_instances(e, err);
+    while (!rc && !is_merging(e) && e->current < e->n_sources) {
         struct source *s = &e->sources[e->current];
         rc = watch->has_changed ? next_here(e, s, rows_max, out, err)
                                 : next_held(e, s, rows_max, out, err);

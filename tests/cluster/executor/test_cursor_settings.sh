@@ -56,6 +56,14 @@ for tablets in 1 6; do
         check "the rows after an error on node $node with $tablets tablets" "$(seq 1 2 6000 | cksum)" \
             "$(fetch $node 100 "SELECT id FROM $table WHERE id % 2 = 1 AND note LIKE '%_'
                 AND 1 / ($hour <> '12' OR id < 1000)::int = 1 ORDER BY id" | cksum)"
+
+        # Each instance fails in UTC soon after row 4000, but only one of them has that row.
+        query="SELECT id FROM $table WHERE CASE WHEN id BETWEEN 4201 AND 4299 THEN 1 / ($hour <> '12')::int = 0
+            ELSE id % 500 = 0 END AND note LIKE '%_' ORDER BY id"
+        check "the sparse rows before an error on node $node with $tablets tablets" \
+            "$(seq 500 500 6000 | cksum)" "$(fetch $node 8 "$query" | cksum)"
+        check "the error of a fetched row on node $node with $tablets tablets" 'ERROR:  division by zero' \
+            "$(fetch $node 9 "$query" 2>&1 | grep -o 'ERROR: .*')"
     done
 done
 end_rounds
