@@ -464,6 +464,9 @@ static int open_sources(struct exchange_op *e, struct err *err)
     e->opened = true;
     struct fragment_layout *layout = arena_new(&e->arena, struct fragment_layout);
     if (e->inputs.is_too_large || !lay_out(x->env.task, e, layout)) {
+        /* This run follows the settings itself, because a second one might have another order. */
+        if (e->watch)
+            e->watch->has_changed = true;
         add_sources(e, NULL);
         return 0;
     }
