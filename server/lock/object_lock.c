@@ -189,9 +189,9 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
         else if (in->method == METHOD_CONFIRM)
             buf_put_u8(&out->msg, object_marks_confirm(marks, &m, now));
         else if (in->method == METHOD_RENEW)
-            object_marks_put(marks, &m.owner, m.oid, m.mode, now + mark_life_ns(node, &m), now);
+            object_marks_renew(marks, &m, now + mark_life_ns(node, &m), now);
         else
-            object_marks_drop(marks, &m.owner, m.oid, m.mode);
+            object_marks_forget(marks, &m, now + LIFE_NS);
     } while (buf_reader_left(&r));
     return 0;
 }

@@ -80,10 +80,9 @@ static struct mark *find(struct object_marks *m, const struct kv_txn_id *owner, 
     return mark;
 }
 
-uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
-                          uint8_t mode, mono_ns until, mono_ns now)
+static uint64_t put(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
+                    uint8_t mode, mono_ns until, mono_ns now)
 {
-    lock_take(&m->lock);
     struct mark *mark = find(m, owner, oid, mode);
     if (!mark) {
         mark = mem_zalloc(1, sizeof *mark);
@@ -96,9 +95,35 @@ uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner,
     if (mark->m.until <= now)
         mark->place = mark->m.number = ++m->last_number;
     mark->m.until = until;
-    uint64_t number = mark->m.number;
+    return mark->m.number;
+}
+
+uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
+                          uint8_t mode, mono_ns until, mono_ns now)
+{
+    lock_take(&m->lock);
+    uint64_t number = put(m, owner, oid, mode, until, now);
     lock_give(&m->lock);
     return number;
+}
+
+static bool is_forgotten(const struct object_marks *m, const struct object_mark *mark, mono_ns now)
+{
+    for (const struct object_mark *at = m->forgotten; at < m->forgotten + OBJECT_FORGOTTEN_MAX;
+         at++)
+        if (at->until > now && object_txn_same(&at->owner, &mark->owner) &&
+            (!at->oid || (at->oid == mark->oid && at->mode == mark->mode)))
+            return true;
+    return false;
+}
+
+void object_marks_renew(struct object_marks *m, const struct object_mark *mark, mono_ns until,
+                        mono_ns now)
+{
+    lock_take(&m->lock);
+    if (find(m, &mark->owner, mark->oid, mark->mode) || !is_forgotten(m, mark, now))
+        put(m, &mark->owner, mark->oid, mark->mode, until, now);
+    lock_give(&m->lock);
 }
 
 bool object_marks_confirm(struct object_marks *m, const struct object_mark *mark, mono_ns now)
@@ -186,6 +211,16 @@ void object_marks_drop(struct object_marks *m, const struct kv_txn_id *owner, ui
     else if (!oid)
         drop_all(m, owner, 0);
     lock_give(&m->lock);
+}
+
+void object_marks_forget(struct object_marks *m, const struct object_mark *mark, mono_ns until)
+{
+    lock_take(&m->lock);
+    struct object_mark *note = &m->forgotten[m->next_forgotten++ % OBJECT_FORGOTTEN_MAX];
+    *note = *mark;
+    note->until = until;
+    lock_give(&m->lock);
+    object_marks_drop(m, &mark->owner, mark->oid, mark->mode);
 }
 
 void object_marks_drop_old(struct object_marks *m, mono_ns now)

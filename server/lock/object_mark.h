@@ -44,12 +44,17 @@ struct object_mark {
     bool granted;
 };
 
+enum { OBJECT_FORGOTTEN_MAX = 256 };
+
 struct object_marks {
     _Atomic uint32_t count;
     struct lock lock;
     struct intmap by_oid; /* Maps an OID to the first lock request (struct mark) on that object. */
     struct list all;
     uint64_t last_number;
+    /* A ring of the last arguments of object_marks_forget. Each counts until its `until`. */
+    struct object_mark forgotten[OBJECT_FORGOTTEN_MAX];
+    uint32_t next_forgotten;
 };
 
 /* Initializes an empty table of lock requests. New requests get serial numbers above `numbers`,
@@ -75,6 +80,10 @@ bool object_modes_cover(uint32_t set, uint8_t mode);
  * number. A request that had expired gets a new number. */
 uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                           uint8_t mode, mono_ns until, mono_ns now);
+/* Works like object_marks_put, but does not bring back a request that was just forgotten. Another
+ * core of its owner's node sends the renewals, so one can arrive after the request has ended. */
+void object_marks_renew(struct object_marks *m, const struct object_mark *mark, mono_ns until,
+                        mono_ns now);
 /* Returns true if the lock request `mark` is unexpired and still has the same serial number, and in
  * that case records it as granted. Its owner holds the lock once every node has confirmed this. */
 bool object_marks_confirm(struct object_marks *m, const struct object_mark *mark, mono_ns now);
@@ -106,6 +115,8 @@ bool object_marks_take_turn(struct object_marks *m, const struct object_mark *wa
  * 0. */
 void object_marks_drop(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                        uint8_t mode);
+/* Works like object_marks_drop, and also ignores late renewals of those requests until `until`. */
+void object_marks_forget(struct object_marks *m, const struct object_mark *mark, mono_ns until);
 /* Removes the lock requests that have expired because they were not renewed. */
 void object_marks_drop_old(struct object_marks *m, mono_ns now);
 /* Returns true and sets *met if another transaction's lock request prevents the transaction `self`

@@ -53,6 +53,33 @@ static void test_keeps_out(void **state)
     object_marks_done(&m);
 }
 
+static void test_late_renewal(void **state)
+{
+    struct object_marks m;
+    const struct object_mark mark = {.owner = a, .oid = TABLE, .mode = KV_SHARE};
+    const struct object_mark all = {.owner = a},
+                             other = {.owner = c, .oid = TABLE, .mode = KV_SHARE};
+    for (int forgets_all = 0; forgets_all < 2; forgets_all++) {
+        object_marks_init(&m, 0);
+        object_marks_put(&m, &a, TABLE, KV_SHARE, LIFE, 0);
+        object_marks_forget(&m, forgets_all ? &all : &mark, LIFE);
+        object_marks_renew(&m, &mark, LIFE, 1);
+        assert_int_equal(object_marks_any(&m), 0);
+
+        /* A new request of the same transaction is renewed as usual. */
+        object_marks_put(&m, &a, TABLE, KV_SHARE, 5, 2);
+        object_marks_renew(&m, &mark, LIFE, 3);
+        assert_true(meets(&m, &b, KV_ROW_EXCLUSIVE, 0, 6));
+
+        /* A renewal still records a request that this node has missed. */
+        object_marks_drop(&m, &a, 0, 0);
+        object_marks_renew(&m, &other, LIFE, 7);
+        object_marks_renew(&m, &mark, LIFE + LIFE, LIFE);
+        assert_int_equal(object_marks_any(&m), 2);
+        object_marks_done(&m);
+    }
+}
+
 static void test_goes_by_itself(void **state)
 {
     struct object_marks m;
@@ -149,11 +176,10 @@ static void test_commit_blocks_no_request(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_modes),
-                                       cmocka_unit_test(test_keeps_out),
-                                       cmocka_unit_test(test_goes_by_itself),
-                                       cmocka_unit_test(test_turns),
-                                       cmocka_unit_test(test_commit_blocks_no_request),
-                                       cmocka_unit_test(test_owners)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_modes),        cmocka_unit_test(test_keeps_out),
+        cmocka_unit_test(test_late_renewal), cmocka_unit_test(test_goes_by_itself),
+        cmocka_unit_test(test_turns),        cmocka_unit_test(test_commit_blocks_no_request),
+        cmocka_unit_test(test_owners)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
