@@ -10,6 +10,7 @@
 #include "tests/sim/cluster/cluster_world.h"
 
 enum { PAUSES = 6, PAUSE_MS_MIN = 700, PAUSE_MS_MAX = 2500, FAILOVER_MS_MAX = 1200 };
+enum { SWITCH_MS_MAX = 2000 };
 
 static uint64_t sum_terms(const struct world *w)
 {
@@ -37,6 +38,18 @@ static bool has_leader(struct sim *sim, void *arg)
     return find_leader(arg) != NULL;
 }
 
+/* A long pause makes the other nodes look for a new path. That has a grace period of its own
+ * (links.md, N6), which a crash must not fall into. */
+static bool has_settled_paths(struct sim *sim, void *arg)
+{
+    const struct world *w = arg;
+    for (const struct machine *m = w->machines; m < w->machines + w->n; m++)
+        for (uint32_t node = 1; node <= w->n; node++)
+            if (atomic_load(&m->node->store->peers[node].is_switching))
+                return false;
+    return true;
+}
+
 void world_starve(struct world *w)
 {
     struct prng *prng = sim_prng(w->sim);
@@ -52,6 +65,8 @@ void world_starve(struct world *w)
         sim_node_pause(w->sim, n % w->n, false);
         sim_run_for(w->sim, 200 * SIM_MS);
     }
+    if (!sim_run_until(w->sim, has_settled_paths, w, SWITCH_MS_MAX * SIM_MS))
+        cluster_work_fail(w->work, "a path is still being switched long after the last pause");
     w->work->keeps_locks = false;
     struct machine *leader = find_leader(w);
     if (!leader || sum_terms(w) != terms) {
