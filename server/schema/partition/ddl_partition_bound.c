@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "planner/bind/bind_partition.h"
+#include "planner/bind/collate.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_trait.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/index_kind.h"
 #include "server/schema/common/ddl_column_name.h"
 #include "server/schema/partition/ddl_partition.h"
@@ -83,6 +85,23 @@ static bool is_own_class(struct ddl *d, enum partition_kind kind, uint32_t type,
     return false;
 }
 
+static struct ast_node *add_collation(struct ddl *d, struct ast_node *value, struct ast_list *name)
+{
+    struct ast_collate_clause *clause = ast_new(d->arena, collate_clause);
+    clause->arg = value;
+    clause->name = name;
+    return &clause->node;
+}
+
+/* Returns whether `e` computes a name with the default collation. The bounds of a range are
+ * literals, whose collation "C" would win over that one unless the key states it. */
+static bool needs_default_collation(const struct ddl *d, const struct expr *e)
+{
+    return e->op != EXPR_COLUMN && type_info(e->type)->collation == COLLATION_C &&
+           e->collation == COLLATION_DEFAULT && e->derivation == COLLATE_IMPLICIT &&
+           database_locale_of(d->view).c_letters;
+}
+
 static int read_part(struct ddl *d, struct cat_object *table, enum partition_kind kind,
                      const struct ast_index_elem *elem, const char **out, struct err *err)
 {
@@ -102,13 +121,15 @@ static int read_part(struct ddl *d, struct cat_object *table, enum partition_kin
         ref->fields = ast_name_list(d->arena, NULL, elem->name);
         written = &ref->node;
     }
-    if (ast_count(elem->collation)) {
-        struct ast_collate_clause *said = ast_new(d->arena, collate_clause);
-        said->arg = written;
-        said->name = elem->collation;
-        written = &said->node;
-    }
+    if (ast_count(elem->collation))
+        written = add_collation(d, written, elem->collation);
+
+    struct ast_node *unbound = ast_copy(d->arena, written);
     int rc = bind_table_expr(&d->po, written, table, 0, "index", d->arena, &bound, &e, err);
+    if (!rc && kind == PARTITION_RANGE && needs_default_collation(d, e)) {
+        written = add_collation(d, unbound, ast_name_list(d->arena, "pg_catalog", "default"));
+        rc = bind_table_expr(&d->po, written, table, 0, "index", d->arena, &bound, &e, err);
+    }
     if (rc == ERR_INVALID_OBJECT_DEFINITION)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                        "functions in partition key expression must be marked IMMUTABLE");
