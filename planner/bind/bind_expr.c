@@ -15,7 +15,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/bound_write.h"
 #include "planner/bind/coerce_user.h"
-#include "planner/bind/collate_int.h"
+#include "planner/bind/collate.h"
 #include "planner/bind/schema_helper.h"
 #include "planner/bind/system_user.h"
 #include "planner/catalog/stored_tree.h"
@@ -491,20 +491,6 @@ static bool is_polymorphic_container(uint32_t type)
            type == TYPE_ANYCOMPATIBLEMULTIRANGE;
 }
 
-/* Gives a cast to information_schema.sql_identifier the collation "C" of that domain instead of the
- * default one. A stored definition is left alone, because it keeps only a cast to name. */
-static int collate_identifier(struct binder *b, const struct ast_type_cast *c, struct expr **e,
-                              struct err *err)
-{
-    if (!b->collates || bind_stores(b) || schema_helper_find_type(c->type->names) != TYPE_NAME)
-        return 0;
-    if (collate_expr(b, *e, err))
-        return err->code;
-    if (collate_is_yielding(b, (struct collate_state){(*e)->collation, (*e)->derivation}))
-        *e = collate_declared(b, *e, COLLATION_C);
-    return 0;
-}
-
 static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_cast *c,
                      struct expr **out, struct err *err)
 {
@@ -517,9 +503,10 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
     uint32_t base = catalog_type_base(b->view, type, &typmod);
     if (ast_is(array_expr, c->arg) && array_element_type(base)) {
         rc = bind_array_as(b, s, ast_to(array_expr, c->arg), base, typmod, out, err);
-        if (!rc && base == type)
-            *out = bind_as_base(b, *out);
-        return rc || base == type ? rc : coerce_domain(b, *out, type, COERCE_EXPLICIT, out, err);
+        if (rc || base != type)
+            return rc ? rc : coerce_domain(b, *out, type, COERCE_EXPLICIT, out, err);
+        *out = bind_as_base(b, *out);
+        return schema_helper_collate(b, c->type, out, err);
     }
     rc = bind_expr(b, s, c->arg, &arg, err);
     if (rc)
@@ -541,7 +528,7 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
         *out = expr_new(b->arena, EXPR_RELABEL, type, typmod, 1);
         (*out)->args[0] = arg;
     }
-    return rc ? rc : collate_identifier(b, c, out, err);
+    return rc ? rc : schema_helper_collate(b, c->type, out, err);
 }
 
 /* The subject of CASE is compared with each WHEN, but computed once. *value: NULL when it may as

@@ -7,6 +7,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/collate.h"
 #include "types/type/array.h"
 
 /* Makes the parameters of a query that gets a parent of its own those of that parent. */
@@ -186,6 +187,15 @@ static struct expr *find_origin(const struct binder *b, const struct expr *e)
     return origin;
 }
 
+static struct expr *make_field(struct binder *b, struct expr *row, uint32_t index, uint32_t type,
+                               int32_t typmod)
+{
+    struct expr *field = expr_new(b->arena, EXPR_FIELD, type, typmod, 1);
+    field->args[0] = row;
+    field->index = index;
+    return field;
+}
+
 static uint32_t find_own_fields(struct binder *b, struct expr *e, struct target **fields)
 {
     const struct expr *row = find_row(e);
@@ -198,16 +208,20 @@ static uint32_t find_own_fields(struct binder *b, struct expr *e, struct target 
     bool is_call = e->op == EXPR_SRF || e->op == EXPR_FUNC;
     uint32_t n = row ? row->n_args - (row->sub != 0) : is_call ? func_outs(e->func, &outs) : 0;
     *fields = arena_array(b->arena, struct target, n + 1);
+    struct target *declared = NULL;
+    uint32_t n_declared = 0;
     for (uint32_t i = 0; i < n; i++) {
         struct target *t = &(*fields)[i];
         if (row) {
             *t = (struct target){.name = field_name(b, row, i), .expr = row->args[i]};
+            bool differs = collate_field_differs(b, row, i);
+            if (differs && !declared)
+                n_declared = bind_named_fields(b, e, &declared);
+            if (differs && i < n_declared)
+                t->expr = declared[i].expr;
             continue;
         }
-        *t = (struct target){.name = outs[i].name,
-                             .expr = expr_new(b->arena, EXPR_FIELD, outs[i].type, -1, 1)};
-        t->expr->args[0] = e;
-        t->expr->index = i;
+        *t = (struct target){.name = outs[i].name, .expr = make_field(b, e, i, outs[i].type, -1)};
     }
     return n;
 }
@@ -224,10 +238,8 @@ uint32_t bind_record_fields(struct binder *b, struct expr *e, struct target **fi
     uint32_t n = find_own_fields(b, origin ? origin : e, fields);
     for (uint32_t i = 0; origin && i < n; i++) {
         const struct expr *like = (*fields)[i].expr;
-        struct expr *field = expr_new(b->arena, EXPR_FIELD, like->type, like->typmod, 1);
-        field->args[0] = e;
-        field->index = i;
-        (*fields)[i].expr = field;
+        (*fields)[i].expr = make_field(b, e, i, like->type, like->typmod);
+        collate_field_like(b, (*fields)[i].expr, like);
     }
     return n;
 }

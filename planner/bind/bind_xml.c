@@ -2,6 +2,7 @@
 #include "planner/bind/bind_xml.h"
 
 #include "planner/bind/bind_type.h"
+#include "planner/catalog/catalog_type.h"
 
 /* These names start with a control character so that they do not collide with names in the user's
  * expressions. */
@@ -60,7 +61,16 @@ static struct ast_node *make_column(struct arena *arena, const char *name)
     return &ref->node;
 }
 
-static struct ast_node *make_cell(struct arena *arena, const struct ast_xml_column *c, uint32_t at)
+static struct ast_node *make_coalesce(struct arena *arena, struct ast_node *first,
+                                      struct ast_node *second)
+{
+    struct ast_coalesce_expr *either = ast_new(arena, coalesce_expr);
+    either->args = ast_list_add(arena, ast_list_add(arena, NULL, first), second);
+    return &either->node;
+}
+
+static struct ast_node *make_cell(struct arena *arena, const struct ast_xml_column *c,
+                                  uint32_t type, uint32_t at)
 {
     struct ast_a_indirection *cell = ast_new(arena, a_indirection);
     struct ast_a_indices *index = ast_new(arena, a_indices);
@@ -68,12 +78,16 @@ static struct ast_node *make_cell(struct arena *arena, const struct ast_xml_colu
     cell->arg = make_column(arena, CELLS_NAME);
     cell->indirection = ast_list_add(arena, NULL, index);
     struct ast_node *value = make_cast(arena, &cell->node, c->type);
-    if (c->default_value) {
-        struct ast_coalesce_expr *either = ast_new(arena, coalesce_expr);
-        either->args = ast_list_add(arena, ast_list_add(arena, NULL, value),
-                                    make_cast(arena, c->default_value, c->type));
-        value = &either->node;
+    if (c->default_value)
+        value = make_coalesce(arena, value, make_cast(arena, c->default_value, c->type));
+
+    /* The null has the type's collation "C", which wins over that of the text. */
+    if (type == TYPE_NAME || type == TYPE_NAME_ARRAY) {
+        struct ast_a_const *null = ast_new(arena, a_const);
+        null->kind = AST_CONST_NULL;
+        value = make_coalesce(arena, value, make_cast(arena, &null->node, c->type));
     }
+
     struct ast_node *args[] = {value, make_const(arena, c->name, 0)};
     return c->not_null ? make_call(arena, "cairn_xml_present", args, 2) : value;
 }
@@ -112,19 +126,20 @@ int xml_table_query(struct binder *b, const struct ast_xml_table *table, struct 
     for (uint32_t i = 0; i < ast_count(table->columns); i++) {
         const struct ast_xml_column *c = ast_to(xml_column, table->columns->items[i]);
         struct ast_res_target *target = ast_new(arena, res_target);
-        uint32_t type = 0;
+        uint32_t declared = 0;
         int32_t typmod;
         if (c->type &&
-            bind_type_name(b->opt, bind_type_meant(b, c->type), arena, &type, &typmod, err))
+            bind_declared_type(b->opt, bind_type_meant(b, c->type), arena, &declared, &typmod, err))
             return err->code;
         if (c->type) {
+            uint32_t type = catalog_type_base(b->view, declared, NULL);
             kinds[ast_count(paths)] = type == TYPE_XML                   ? 'x'
                                       : type_info(type)->category == 'N' ? 'n'
                                                                          : 't';
             paths = ast_list_add(arena, paths, c->path ? c->path : make_const(arena, c->name, 0));
         }
         target->name = c->name;
-        target->val = c->type ? make_cell(arena, c, ast_count(paths))
+        target->val = c->type ? make_cell(arena, c, declared, ast_count(paths))
                               : cast_to(arena, make_column(arena, NUMBER_NAME), "int4");
         select->targets = ast_list_add(arena, select->targets, target);
     }

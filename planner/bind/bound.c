@@ -71,7 +71,8 @@ static void pin_type(struct mark_args *a, struct ast_type_name *name)
         (type >= USER_TYPE_FIRST || extension_has(type)))
         name->names = ast_name_list(a->arena, NULL, stored_name_of_object(a->arena, type));
     type = schema_helper_find_type(name->names);
-    if (type) /* Older nodes do not know these names. */
+    /* Older nodes do not know these names. A database that needs them has no older nodes. */
+    if (type && !schema_helper_has_collation(a->opt->view, name->names))
         name->names = bound_type_name(a->arena, type)->names;
 }
 

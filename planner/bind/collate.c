@@ -65,11 +65,7 @@ static uint32_t declared_collation(struct binder *b, const struct expr *e)
     }
     if (e->op != EXPR_FIELD || !collate_of_type(e->type) || !type_is_named_row(e->args[0]->type))
         return 0;
-    const struct cat_object *row = catalog_view_object(b->view, user_type_object(e->args[0]->type));
-    for (uint32_t i = 0, at = 0; row && row->relation && i < row->relation->n_columns; i++)
-        if (!row->relation->columns[i].dropped && at++ == e->index)
-            return row->relation->columns[i].collation;
-    return 0;
+    return collate_of_field(b, e->args[0]->type, e->index);
 }
 
 /* ---- deriving collations ---- */

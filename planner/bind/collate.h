@@ -99,6 +99,13 @@ struct expr *collate_compare(struct binder *b, const char *name, struct expr *le
 const char *collate_letter_rules(const struct binder *b, uint32_t collation);
 
 /* ---- rows (collate_row.c) ---- */
+/* Returns the collation that field `index` of a composite type was declared with, or 0. */
+uint32_t collate_of_field(const struct binder *b, uint32_t type, uint32_t index);
+/* Returns whether argument `index` of a row of a composite type may have another collation than the
+ * field that it fills, so that it cannot stand for that field. */
+bool collate_field_differs(const struct binder *b, const struct expr *row, uint32_t index);
+/* Gives a field of an anonymous row the collation of the value that fills it. */
+void collate_field_like(struct binder *b, struct expr *field, const struct expr *value);
 /* Adds the collations of the fields to the rules of calls that make the keys of rows. The keys are
  * compared with each other, so all get those of the first row that has any. */
 void collate_row_describe(struct binder *b, struct expr *const *keys, uint32_t n,

@@ -1,5 +1,5 @@
 /* collate_row.c: finds the collations of the fields of rows that are compared. */
-#include "planner/bind/collate.h"
+#include "planner/bind/collate_int.h"
 #include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/func/func_oid.h"
@@ -9,6 +9,42 @@
 #include "types/type/user_type.h"
 
 enum { DESCRIPTION_BYTES_MAX = 65536 };
+
+uint32_t collate_of_field(const struct binder *b, uint32_t type, uint32_t index)
+{
+    const struct cat_object *row = catalog_view_object(b->view, user_type_object(type));
+    for (uint32_t i = 0, at = 0; row && row->relation && i < row->relation->n_columns; i++)
+        if (!row->relation->columns[i].dropped && at++ == index)
+            return row->relation->columns[i].collation;
+    return 0;
+}
+
+bool collate_field_differs(const struct binder *b, const struct expr *row, uint32_t index)
+{
+    const struct expr *value = row->args[index];
+    uint32_t of_type = collate_of_type(value->type);
+    if (!of_type || !type_is_named_row(row->type) || !collate_has_c_letters(b))
+        return false;
+
+    const struct rel *rel = value->op == EXPR_COLUMN ? bind_rel(b, value->rel) : NULL;
+    if (rel && rel->object && cat_object_type(rel->object) == row->type)
+        return false;
+
+    /* A conversion that the row has added has no collation yet. */
+    while (!value->derivation && value->n_args == 1)
+        value = value->args[0];
+    uint32_t declared = collate_of_field(b, row->type, index);
+    return (declared ? declared : of_type) !=
+           (value->collation ? value->collation : COLLATION_DEFAULT);
+}
+
+void collate_field_like(struct binder *b, struct expr *field, const struct expr *value)
+{
+    if (value->derivation <= COLLATE_NONE || !value->collation || !collate_has_c_letters(b))
+        return;
+    collate_declare(b, field, value->collation);
+    collate_keep_strength(b, field, (struct collate_state){value->collation, value->derivation});
+}
 
 static bool is_anonymous(uint32_t type)
 {

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/collate_int.h"
+#include "planner/catalog/database.h"
 
 /* All helpers take two arguments. */
 static const struct {
@@ -84,5 +86,23 @@ uint32_t schema_helper_find_type(const struct ast_list *name)
     for (size_t i = 0; i < sizeof domains / sizeof *domains; i++)
         if (strcmp(ast_string_at(name, name->count - 1), domains[i].name) == 0)
             return domains[i].base;
+    return 0;
+}
+
+bool schema_helper_has_collation(const struct catalog_view *view, const struct ast_list *name)
+{
+    return collate_of_type(schema_helper_find_type(name)) && database_locale_of(view).c_letters;
+}
+
+int schema_helper_collate(struct binder *b, const struct ast_type_name *type, struct expr **cast,
+                          struct err *err)
+{
+    if (!schema_helper_has_collation(b->view, type->names))
+        return 0;
+    if (collate_expr(b, *cast, err))
+        return err->code;
+
+    if ((*cast)->derivation != COLLATE_EXPLICIT)
+        *cast = collate_declared(b, *cast, COLLATION_C);
     return 0;
 }

@@ -6,6 +6,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_type.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/schema_helper.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/routine_def.h"
@@ -152,6 +153,13 @@ static int write_explicit_cast(struct canonical *c, const struct tree_place *pla
     if (ast_print_is_xml_cast(cast))
         return 0;
     *place->slot = cast->arg;
+    if (schema_helper_has_collation(c->reader, cast->type->names)) {
+        /* The base type has another collation, so it cannot stand for the domain. */
+        if (arg && arg->expr->type == TYPE_UNKNOWN && convert(c, place->slot, arg->expr, type, -1))
+            return c->err->code;
+        wrap(c, place->slot, type, typmod)->type = ast_print(c->arena, &cast->type->node);
+        return 0;
+    }
     if (!arg) { /* The cast of an ARRAY constructor has been applied to its elements. */
         bool is_empty = is_empty_array(cast->arg);
         if (is_empty || typmod >= 0 || catalog_domain(c->reader, type))
