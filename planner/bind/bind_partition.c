@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
+#include "planner/bind/collate_int.h"
 #include "planner/bind/datetime_path.h"
 #include "planner/catalog/deparse/inherit.h"
 
@@ -106,15 +107,26 @@ static int bind_over(struct binder *b, struct rel *as, const char *bound, struct
     return rc ? rc : expr_fold(b->arena, *out, b->opt->env, false, out, err);
 }
 
+/* A partition's condition compares a computed name with literals, whose collation "C" wins over the
+ * default one unless the stored key states that. Pruning must assume the same order. */
+static void match_condition_order(const struct binder *b, struct expr *part)
+{
+    if (part->op != EXPR_COLUMN && collate_of_type(part->type) == COLLATION_C &&
+        collate_is_yielding(b, (struct collate_state){part->collation, part->derivation}))
+        collate_set_state(part, (struct collate_state){COLLATION_C, COLLATE_WEAK});
+}
+
 int bind_partition_key(struct binder *b, const struct rel *rel, const struct cat_object *table,
                        struct expr *parts[PARTITION_KEYS_MAX], struct err *err)
 {
     const struct cat_texts *key = &table->relation->partition_key;
     struct rel *as = bind_partition_rel(b, rel, table);
-    int rc = 0;
-    for (uint32_t i = 0; !rc && i < partition_count(key); i++)
-        rc = bind_over(b, as, partition_item(key, i), &parts[i], err);
-    return rc;
+    for (uint32_t i = 0; i < partition_count(key); i++) {
+        if (bind_over(b, as, partition_item(key, i), &parts[i], err))
+            return err->code;
+        match_condition_order(b, parts[i]);
+    }
+    return 0;
 }
 
 int bind_partition_stored(struct binder *b, const struct rel *rel, const struct cat_object *table,

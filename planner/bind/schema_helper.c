@@ -102,7 +102,11 @@ int schema_helper_collate(struct binder *b, const struct ast_type_name *type, st
     if (collate_expr(b, *cast, err))
         return err->code;
 
-    if ((*cast)->derivation != COLLATE_EXPLICIT)
-        *cast = collate_declared(b, *cast, COLLATION_C);
+    if ((*cast)->derivation == COLLATE_EXPLICIT || (*cast)->collation == COLLATION_C)
+        return 0;
+
+    /* A node of its own keeps the cast from matching a sort key with the collation of its input. */
+    *cast = collate_add_clause(b, *cast, COLLATION_C);
+    collate_declare(b, *cast, COLLATION_C);
     return 0;
 }

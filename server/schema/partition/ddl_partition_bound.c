@@ -97,9 +97,10 @@ static struct ast_node *add_collation(struct ddl *d, struct ast_node *value, str
  * literals, whose collation "C" would win over that one unless the key states it. */
 static bool needs_default_collation(const struct ddl *d, const struct expr *e)
 {
+    struct database_locale locale = database_locale_of(d->view);
     return e->op != EXPR_COLUMN && type_info(e->type)->collation == COLLATION_C &&
            e->collation == COLLATION_DEFAULT && e->derivation == COLLATE_IMPLICIT &&
-           database_locale_of(d->view).c_letters;
+           locale.c_letters && locale.rules.order;
 }
 
 static int read_part(struct ddl *d, struct cat_object *table, enum partition_kind kind,
