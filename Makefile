@@ -170,9 +170,9 @@ test-fresh:
 	@tests/run.sh --fresh $(B)
 # Upgrades a cluster under load from the last two releases and the first, which are built from the history.
 # PREVIOUS_BUILD can name a directory that already has the previous release's cairnd and cairnctl.
-PREVIOUS_RELEASE := 449c3d884356fb96fb8053a861ddf43568f786c3
+PREVIOUS_RELEASE := 865042806104b70b6222070f0b8ffef48487956e
 PREVIOUS_BUILD ?= build/releases/$(PREVIOUS_RELEASE)
-OLDER_BUILD ?= build/releases/11c9618368d8f42f07d125018f0e28a865a6e9a2
+OLDER_BUILD ?= build/releases/449c3d884356fb96fb8053a861ddf43568f786c3
 FIRST_BUILD ?= build/releases/e4ac450b189528e111fed1acc9c4e1ca0a8b456f
 .PHONY: upgrade-test previous-release source-flags
 upgrade-test:
