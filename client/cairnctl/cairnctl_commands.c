@@ -439,6 +439,9 @@ const struct ctl_option ctl_options[] = {
     {"--plain", NULL, "Print only rows with tab-separated fields, for scripts."},
     {"--json", NULL, "Print the result or the error as one line of JSON."},
     {"--dry-run", NULL, "Report what would be done or refused, and change nothing."},
+    {"--accept-loss", NULL,
+     "Go on although something is lost. Without it, the command lists the loss, changes nothing "
+     "and exits with 5."},
     {"--wait", NULL, "Show progress until the work is done."},
     {"--timeout", "SECONDS", "Stop waiting after this time."},
     {"--interval", "SECONDS", "The time between two reports. Default: 2"},
