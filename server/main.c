@@ -31,6 +31,7 @@
 #include "server/node/demo_network.h"
 #include "server/node/library_memory.h"
 #include "server/node/memory_defense.h"
+#include "server/node/memory_watch.h"
 #include "server/node/node.h"
 #include "server/security/auth/proxy_protocol.h"
 #include "server/session/statement_log.h"
@@ -274,15 +275,6 @@ struct startup {
     struct env *env;
 };
 
-static void open_budget(const struct startup *s)
-{
-    struct env_memory memory;
-    uint64_t wanted = (uint64_t)s->settings->s.process_mem_limit * 1024;
-    env_memory(s->env, &memory);
-    bool is_lower = wanted && wanted < memory.system_total_bytes;
-    mem_trim_open(is_lower ? wanted : memory.system_total_bytes);
-}
-
 /* Adds the environment and the settings files to the command line. Returns an exit status. */
 static int load_config(struct startup *s)
 {
@@ -301,7 +293,7 @@ static int load_config(struct startup *s)
         say_why(&err);
         return 1;
     }
-    open_budget(s);
+    mem_trim_open(memory_watch_read_limit(s->env, s->settings));
     return 0;
 }
 

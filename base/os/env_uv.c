@@ -17,7 +17,6 @@
 #include "base/chunk_cache.h"
 #include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/mem_budget.h"
 #include "base/os/cpu_clock.h"
 #include "base/os/crash_handler.h"
 #include "base/os/env_uv_int.h"
@@ -121,11 +120,13 @@ static void get_memory(struct env *env, struct env_memory *out)
         }
         fclose(f);
     }
-    uint64_t allowed = of(env)->limits.memory_bytes;
+    struct uv_limits limits;
+    uv_limits_read("", &limits);
+    if (!limits.is_incomplete)
+        of(env)->group_memory_bytes = limits.memory_bytes;
+    uint64_t allowed = of(env)->group_memory_bytes;
     if (allowed && allowed < out->system_total_bytes)
         out->system_total_bytes = allowed;
-    if (mem_budget_limit() && mem_budget_limit() < out->system_total_bytes)
-        out->system_total_bytes = mem_budget_limit();
     struct rlimit space; /* ulimit -v */
     if (getrlimit(RLIMIT_AS, &space) == 0 && usable_bytes(space.rlim_cur) < out->system_total_bytes)
         out->system_total_bytes = usable_bytes(space.rlim_cur);

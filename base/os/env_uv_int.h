@@ -54,6 +54,7 @@ struct uv_limits {
     uint64_t memory_bytes;
     uint32_t cpus;       /* The quota of CPU time, rounded up. */
     uint32_t millicores; /* The same in thousandths of a CPU. */
+    bool is_incomplete;  /* A file that may have a limit could not be opened. */
 };
 
 struct env_uv {
@@ -63,7 +64,8 @@ struct env_uv {
     int log_fd;
     char *root;
     uint32_t cpu_count, files_max;
-    struct uv_limits limits;
+    struct uv_limits limits;             /* At the start. */
+    _Atomic uint64_t group_memory_bytes; /* The last memory limit that could be read, or 0. */
     struct uv_queue workers;
     struct uv_watch watch;
     struct uv_resolver *resolver;

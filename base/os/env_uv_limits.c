@@ -1,8 +1,9 @@
 /* env_uv_limits.c: what this process may use of the machine.
  *
  * A container or a systemd unit limits a control group; the limits of all groups above count too.
- * Version 2 has one tree (memory.max, cpu.max), version 1 one a controller. Inside a container the
+ * Version 2 has one tree (memory.max, memory.high, cpu.max), version 1 one a controller. Inside a container the
  * path in /proc/self/cgroup is often the host's: then its own group is what is mounted. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,12 +14,21 @@
 
 enum { PATH_BYTES = 1024, FILES_KEPT_MIN = 64, FILES_KEPT_MAX = 1 << 18 };
 
+/* A process that is out of descriptors or memory cannot tell whether the file has a limit. */
+static FILE *open_file(const char *path, struct uv_limits *limits)
+{
+    FILE *f = fopen(path, "re");
+    limits->is_incomplete |= !f && (errno == EMFILE || errno == ENFILE || errno == ENOMEM);
+    return f;
+}
+
 /* The first line of a file; false: there is none. */
-static bool read_line(const char *root, const char *dir, const char *name, char *out, size_t size)
+static bool read_line(const char *root, const char *dir, const char *name, char *out, size_t size,
+                      struct uv_limits *limits)
 {
     char path[2 * PATH_BYTES];
     snprintf(path, sizeof path, "%s%s/%s", root, dir, name);
-    FILE *f = fopen(path, "re");
+    FILE *f = open_file(path, limits);
     bool ok = f && fgets(out, (int)size, f);
     if (f)
         fclose(f);
@@ -51,14 +61,17 @@ static void read_group(const char *root, const char *dir, struct uv_limits *out)
 {
     char line[128], second[128];
     long long quota, period;
-    if (read_line(root, dir, "memory.max", line, sizeof line) ||
-        read_line(root, dir, "memory.limit_in_bytes", line, sizeof line))
+    if (read_line(root, dir, "memory.max", line, sizeof line, out) ||
+        read_line(root, dir, "memory.limit_in_bytes", line, sizeof line, out))
         note_memory(out, line);
-    if (read_line(root, dir, "cpu.max", line, sizeof line) &&
+    /* Above this limit, the kernel stalls the process instead of killing it. */
+    if (read_line(root, dir, "memory.high", line, sizeof line, out))
+        note_memory(out, line);
+    if (read_line(root, dir, "cpu.max", line, sizeof line, out) &&
         sscanf(line, "%lld %lld", &quota, &period) == 2)
         note_cpus(out, quota, period);
-    if (read_line(root, dir, "cpu.cfs_quota_us", line, sizeof line) &&
-        read_line(root, dir, "cpu.cfs_period_us", second, sizeof second))
+    if (read_line(root, dir, "cpu.cfs_quota_us", line, sizeof line, out) &&
+        read_line(root, dir, "cpu.cfs_period_us", second, sizeof second, out))
         note_cpus(out, strtoll(line, NULL, 10), strtoll(second, NULL, 10));
 }
 
@@ -81,7 +94,7 @@ void uv_limits_read(const char *root, struct uv_limits *out)
     char path[PATH_BYTES], line[PATH_BYTES], mount[64];
     *out = (struct uv_limits){0};
     snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
-    FILE *f = fopen(path, "re");
+    FILE *f = open_file(path, out);
     while (f && fgets(line, sizeof line, f)) { /* "4:memory:/a/b", "0::/a/b" */
         char *controllers = strchr(line, ':'), *group;
         line[strcspn(line, "\n")] = 0;

@@ -107,18 +107,26 @@ static void measure_exactly(uint64_t more_bytes)
     measure(more_bytes, 0);
 }
 
+void mem_trim_set_limit(uint64_t limit_bytes)
+{
+    mem_budget_set_limit(limit_bytes);
+
+    /* A container is charged for all of a huge page, even after most of it was returned. */
+    if (get_trim()->statm_fd && limit_bytes < HUGE_PAGES_LIMIT_MIN)
+        prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+}
+
 void mem_trim_open(uint64_t limit_bytes)
 {
     int fd = mallctl ? open("/proc/self/statm", O_RDONLY | O_CLOEXEC) : -1;
-    mem_budget_set_limit(limit_bytes);
+    if (fd > 0)
+        get_trim()->statm_fd = fd;
+    mem_trim_set_limit(limit_bytes);
     if (fd <= 0)
         return;
-    get_trim()->statm_fd = fd;
+
     mem_budget_set_meter(measure_exactly);
     mem_tag_open();
-    /* A container is charged for all of a huge page, even after most of it was returned. */
-    if (limit_bytes < HUGE_PAGES_LIMIT_MIN)
-        prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
 }
 
 void mem_trim_count_children(int64_t change_bytes)

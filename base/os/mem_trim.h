@@ -24,6 +24,8 @@
 /* Gives the budget its limit and starts measuring. Without jemalloc, as under a sanitizer, nothing
  * is measured. It must be called before the process has several threads that allocate. */
 void mem_trim_open(uint64_t limit_bytes);
+/* Changes the limit of a running process. */
+void mem_trim_set_limit(uint64_t limit_bytes);
 /* Measures before an allocation of `bytes`. Returns how much the calling thread may allocate until
  * its next call. At the brink it cancels the calling statement. It does not allocate. */
 int64_t mem_trim_before(size_t bytes);

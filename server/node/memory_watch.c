@@ -5,15 +5,17 @@
 
 #include "base/mem.h"
 #include "base/mem_budget.h"
+#include "base/os/mem_trim.h"
 #include "base/runtime/periodic.h"
 #include "server/node/memory_defense.h"
 #include "server/query/plan/cache_shrink.h"
+#include "server/statement/statement.h"
 #include "storage/lsm/lsm_cache_size.h"
 #include "storage/tablet/store_lsm.h"
 
 #define MS UINT64_C(1000000)
 
-enum { CACHE_PERCENT_MIN = 12 };
+enum { CACHE_PERCENT_MIN = 12, LIMIT_PERIOD_MS = 500 };
 
 struct memory_watch {
     struct sql_node *node;
@@ -21,10 +23,61 @@ struct memory_watch {
     struct budget_alarm alarm;
     struct core_msg alarm_msg;
     bool is_armed; /* The alarm is set, or its message has not arrived yet. */
-    uint32_t cache_percent;
+    mono_ns limit_due_at;
+    uint64_t first_cache_bytes; /* The size of the block cache under the first limit. */
+    uint32_t cache_percent;     /* Of its size under the current limit. */
     struct memory_defense defense;
     uint64_t withheld_bytes; /* The part of the statements' pool that other accounts use. */
 };
+
+/* ---- the limit ---- */
+
+uint64_t memory_watch_read_limit(struct env *env, const struct session_settings *settings)
+{
+    struct env_memory memory;
+    env_memory(env, &memory);
+
+    uint64_t wanted = (uint64_t)settings->s.process_mem_limit * 1024;
+    return wanted && wanted < memory.system_total_bytes ? wanted : memory.system_total_bytes;
+}
+
+static void resize_core(struct task *task, void *node)
+{
+    struct sql_core *core = sql_core_of(task->core);
+    core->account.limit_bytes = core->account.pool->limit_bytes;
+    plan_cache_resize(core->plans, node);
+    stat_cache_resize(core->stats, node);
+}
+
+static void resize_block_cache(const struct memory_watch *watch)
+{
+    uint64_t percent =
+        watch->cache_percent * session_cache_limit(watch->node) / watch->first_cache_bytes;
+    lsm_cache_size_set(store_lsm_node(watch->node->store), percent ? (uint32_t)percent : 1);
+}
+
+/* The shares and thresholds of mem_budget.h follow the limit by themselves. */
+static void follow_limit(struct task *task, struct memory_watch *watch)
+{
+    mono_ns now = env_mono_ns(task->env);
+    if (now < watch->limit_due_at)
+        return;
+    watch->limit_due_at = now + (LIMIT_PERIOD_MS * MS);
+
+    struct sql_node *node = watch->node;
+    uint64_t limit = memory_watch_read_limit(node->env, node->defaults);
+    if (limit == mem_budget_limit())
+        return;
+
+    mem_trim_set_limit(limit);
+    node->memory.limit_bytes = session_pool_limit(node);
+    resize_block_cache(watch);
+    lsm_memtable_budget_set(store_lsm_node(node->store), session_memtable_limit(node));
+
+    struct runtime *runtime = task->core->runtime;
+    for (uint32_t i = 0; i < runtime->core_count; i++)
+        core_call(task, runtime->cores[i], TASK_CONSENSUS, resize_core, node);
+}
 
 /* ---- caches and statements ---- */
 
@@ -42,9 +95,10 @@ static void size_caches(struct task *task, struct memory_watch *watch)
         is_short ? watch->cache_percent / 2 : watch->cache_percent + CACHE_PERCENT_MIN;
     percent = percent < CACHE_PERCENT_MIN ? CACHE_PERCENT_MIN : percent;
     percent = percent > 100 ? 100 : percent;
-    if (is_short || percent != watch->cache_percent)
-        lsm_cache_size_set(store_lsm_node(watch->node->store), percent);
+    bool has_changed = percent != watch->cache_percent;
     watch->cache_percent = percent;
+    if (is_short || has_changed)
+        resize_block_cache(watch);
     /* The last defense must not wait for busy cores more often than it has to. */
     struct runtime *runtime = task->core->runtime;
     if (is_short && mem_budget_pressure() < MEM_PRESSURE_CANCEL)
@@ -94,6 +148,7 @@ static void run_watch(struct task *task, void *arg)
 {
     struct memory_watch *watch = arg;
     do {
+        follow_limit(task, watch);
         mem_budget_measure(0);
         size_caches(task, watch);
         size_statement_pool(watch);
@@ -112,7 +167,10 @@ struct memory_watch *memory_watch_start(struct task *task, struct sql_node *node
     if (!mem_budget_limit())
         return NULL;
     struct memory_watch *watch = mem_alloc(sizeof *watch);
-    *watch = (struct memory_watch){.node = node, .alarm.ring = ring, .cache_percent = 100};
+    *watch = (struct memory_watch){.node = node,
+                                   .alarm.ring = ring,
+                                   .first_cache_bytes = session_cache_limit(node),
+                                   .cache_percent = 100};
     watch->task = task_spawn_joinable(task->core, TASK_CONSENSUS, "memory_watch", run_watch, watch);
     return watch;
 }

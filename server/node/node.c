@@ -394,7 +394,7 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     allow_fragments(node, store_identity_known(&node->dir->identity));
     struct arena arena;
     arena_init(&arena, NULL);
-    uint64_t memtable_bytes = optimization_scale(session_memtable_limit(&node->sql), 2 << 20);
+    uint64_t memtable_bytes = session_memtable_limit(&node->sql);
     struct store_config config = {
         .machine = &kv_machine_ops,
         .machine_factory = node->sql.kv,

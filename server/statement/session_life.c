@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "planner/catalog/database_template.h"
@@ -42,9 +43,12 @@ enum { MEMTABLE_BYTES_PER_CORE = 64 << 20, MEMTABLE_CORES_MAX = 32 };
 
 static uint64_t memory_limit(const struct sql_node *node)
 {
-    struct env_memory memory;
+    /* Only cairnd gives the budget a limit. */
+    struct env_memory memory = {.system_total_bytes = mem_budget_limit()};
+    if (!memory.system_total_bytes)
+        env_memory(node->env, &memory);
+
     uint64_t limit = (uint64_t)node->defaults->s.node_mem_limit * 1024;
-    env_memory(node->env, &memory);
     return limit ? limit : memory.system_total_bytes / 2;
 }
 
@@ -59,17 +63,22 @@ uint64_t session_memtable_limit(const struct sql_node *node)
 {
     uint64_t share = memory_limit(node) / 8;
     if (share < MEMTABLE_BYTES_MIN)
-        return MEMTABLE_BYTES_MIN;
+        share = MEMTABLE_BYTES_MIN;
     uint64_t cores = node->runtime->core_count;
     uint64_t most =
         (cores < MEMTABLE_CORES_MAX ? cores : MEMTABLE_CORES_MAX) * MEMTABLE_BYTES_PER_CORE;
-    return share < most ? share : most;
+    return optimization_scale(share < most ? share : most, MEMTABLE_BYTES_MIN / 2);
+}
+
+uint64_t session_pool_limit(const struct sql_node *node)
+{
+    return memory_limit(node) - session_cache_limit(node);
 }
 
 void sql_memory_open(struct sql_node *node)
 {
     uint32_t slots = (uint32_t)node->defaults->s.max_active_statements;
-    node->memory.limit_bytes = memory_limit(node) - session_cache_limit(node);
+    node->memory.limit_bytes = session_pool_limit(node);
     node->admit_queue = admit_queue_create(
         &node->memory, slots ? slots : SLOTS_PER_CORE * node->runtime->core_count);
 }

@@ -22,6 +22,8 @@ void sql_memory_open(struct sql_node *node);
 uint64_t session_memtable_limit(const struct sql_node *node);
 /* Returns the size of the block cache in bytes, which is a part of node_mem_limit. */
 uint64_t session_cache_limit(const struct sql_node *node);
+/* Returns the size of the statements' pool in bytes, which is the rest of node_mem_limit. */
+uint64_t session_pool_limit(const struct sql_node *node);
 /* Checks, once the catalog is loaded, that every table has the tablets that its descriptor lists.
  * Repairs what it can and logs the names of the remaining tables. Other tables are served
  * regardless. Sets *behind if this node's replicas are still lagging after `patience_ms`, in which

@@ -2,6 +2,7 @@
 #include "storage/lsm/lsm_backlog.h"
 
 #include "base/config/optimization.h"
+#include "storage/lsm/lsm_cache_size.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_temp.h"
 
@@ -29,8 +30,8 @@ void lsm_publish_backlog(struct lsm *lsm)
 static double flush_pressure(const struct lsm_node *node)
 {
     uint64_t frozen_bytes = atomic_load(&node->frozen_bytes);
-    double fill = (double)(atomic_load(&node->mem_bytes) + frozen_bytes) /
-                  (double)node->config.memtable_bytes_max;
+    double fill =
+        (double)(atomic_load(&node->mem_bytes) + frozen_bytes) / (double)lsm_memtable_budget(node);
     if (!frozen_bytes || fill <= 1.5)
         return 0;
     return fill < 2 ? 3.6 * (fill - 1.5) * (fill - 1.5) : 0.9 + (fill - 2) / 10;

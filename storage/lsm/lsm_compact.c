@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/lsm/lsm_cache_size.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_merge.h"
 #include "storage/lsm/lsm_steps.h"
@@ -491,7 +492,7 @@ static bool has_space_for_purge(struct task *task, const struct lsm *lsm)
     struct lsm_pick pick = pick_everything(lsm, lsm->purges_all_files);
     (void)lsm_steps_need_alignment(lsm->version, &pick, &space_bytes);
     return !fs_free_space(task, lsm->node->manifest->dir, &free_bytes, &total_bytes, &err) &&
-           free_bytes >= 2 * space_bytes + lsm->node->config.memtable_bytes_max;
+           free_bytes >= 2 * space_bytes + lsm_memtable_budget(lsm->node);
 }
 
 static void compact_in_background(struct task *task, void *arg)

@@ -209,7 +209,7 @@ void lsm_post_freeze(struct lsm *lsm)
 void lsm_enforce_budget(struct lsm_node *node)
 {
     uint64_t bytes_max =
-        node->config.memtable_bytes_max / (mem_budget_should_shrink(BUDGET_MEMTABLES) ? 4 : 1);
+        lsm_memtable_budget(node) / (mem_budget_should_shrink(BUDGET_MEMTABLES) ? 4 : 1);
     if (atomic_load(&node->mem_bytes) <= bytes_max)
         return;
     lock_take(&node->lock);
@@ -255,7 +255,7 @@ bool lsm_node_is_throttling(const struct lsm_node *node)
 {
     uint64_t bytes = atomic_load_explicit(&node->mem_bytes, memory_order_relaxed) +
                      atomic_load_explicit(&node->frozen_bytes, memory_order_relaxed);
-    return bytes > 2 * node->config.memtable_bytes_max;
+    return bytes > 2 * lsm_memtable_budget(node);
 }
 
 bool lsm_node_is_full(const struct lsm_node *node)
@@ -351,6 +351,16 @@ void lsm_slot_lend(struct task *task, struct lsm *lsm)
 void lsm_cache_size_set(struct lsm_node *node, uint32_t percent)
 {
     sst_cache_resize(sst_store_cache(node->store), percent);
+}
+
+void lsm_memtable_budget_set(struct lsm_node *node, uint64_t bytes)
+{
+    __atomic_store_n(&node->config.memtable_bytes_max, bytes, __ATOMIC_RELAXED);
+}
+
+uint64_t lsm_memtable_budget(const struct lsm_node *node)
+{
+    return __atomic_load_n(&node->config.memtable_bytes_max, __ATOMIC_RELAXED);
 }
 
 void lsm_node_stats_get(struct lsm_node *node, struct lsm_node_stats *out)

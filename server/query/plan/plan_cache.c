@@ -79,6 +79,15 @@ void plan_cache_shrink(struct plan_cache *cache)
         forget(cache, container_of(item, struct cached_plan, item));
 }
 
+void plan_cache_resize(struct plan_cache *cache, const struct sql_node *node)
+{
+    uint64_t bytes_max = core_cache_limit(node, (uint64_t)OPTIMIZATION(plan_cache_bytes));
+    bool shrinks = bytes_max < cache->policy.limits.bytes_max;
+    cache->policy.limits.bytes_max = bytes_max;
+    if (shrinks)
+        plan_cache_shrink(cache);
+}
+
 void plan_cache_destroy(struct plan_cache *cache)
 {
     for (struct cache_item *item; (item = cache_policy_any(&cache->policy));)

@@ -121,6 +121,15 @@ void stat_cache_shrink(struct stat_cache *cache)
         forget(cache, container_of(item, struct entry, item));
 }
 
+void stat_cache_resize(struct stat_cache *cache, const struct sql_node *node)
+{
+    uint64_t bytes_max = core_cache_limit(node, (uint64_t)OPTIMIZATION(statistics_cache_bytes));
+    bool shrinks = bytes_max < cache->policy.limits.bytes_max;
+    cache->policy.limits.bytes_max = cache->policy.limits.cold_bytes_max = bytes_max;
+    if (shrinks)
+        stat_cache_shrink(cache);
+}
+
 void stat_cache_destroy(struct stat_cache *c)
 {
     for (struct cache_item *item; (item = cache_policy_any(&c->policy));)

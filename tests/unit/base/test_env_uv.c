@@ -580,6 +580,12 @@ static void test_limits(void **state)
     uv_limits_read(dir, &limits);
     assert_true(limits.memory_bytes == 1000000000 && limits.cpus == 2);
     assert_int_equal(limits.millicores, 1500);
+    write_text(dir, "sys/fs/cgroup/system.slice/cairnd.service/memory.high", "900000000\n");
+    uv_limits_read(dir, &limits);
+    assert_int_equal(limits.memory_bytes, 900000000);
+    write_text(dir, "sys/fs/cgroup/memory.high", "800000000\n");
+    uv_limits_read(dir, &limits);
+    assert_int_equal(limits.memory_bytes, 800000000);
     /* Version 1 in a container: the path is the host's, its own group is mounted. */
     write_text(dir, "proc/self/cgroup", "5:cpu,cpuacct:/docker/1f\n4:memory:/docker/1f\n");
     write_text(dir, "sys/fs/cgroup/memory/memory.limit_in_bytes", "500000000\n");
