@@ -1,8 +1,9 @@
 /* env_uv_limits.c: what this process may use of the machine.
  *
  * A container or a systemd unit limits a control group; the limits of all groups above count too.
- * Version 2 has one tree (memory.max, memory.high, cpu.max), version 1 one a controller. Inside a container the
- * path in /proc/self/cgroup is often the host's: then its own group is what is mounted. */
+ * Version 2 has one tree (memory.max, memory.high, cpu.max), version 1 one a controller. Inside a
+ * container the path in /proc/self/cgroup is often the host's: then its own group is what is
+ * mounted. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* memory_watch.h: reacts to the pressure on the node's memory budget (memory-budget.md).
  *
  * One fiber wakes up every second, and at once when the pressure rises. It follows changes of the
- * memory limit, sizes the caches, takes from the statements' memory what the other accounts need, and cancels the largest sessions as the
- * last defense.
+ * memory limit, sizes the caches, takes from the statements' memory what the other accounts need,
+ * and cancels the largest sessions as the last defense.
  */
 #ifndef CAIRN_SERVER_NODE_MEMORY_WATCH_H
 #define CAIRN_SERVER_NODE_MEMORY_WATCH_H
