@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/runtime/stack.h"
+#include "parser/redact.h"
 #include "planner/bind/bind_index.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/catalog_type.h"
@@ -564,6 +565,13 @@ static void add_remote_sql(struct planner *p, const struct pnode *n, struct buf 
 {
     struct buf shown = {0};
     foreign_wrappers_find(p, n->rel)->show(sql, &shown);
+    if (p->opt->hides_constants) {
+        struct buf redacted = {0};
+        redact_constants(buf_text(&shown), shown.len, SIZE_MAX, &redacted);
+        buf_done(&shown);
+        shown = redacted;
+    }
+
     buf_put_text(details, "Remote SQL: ");
     for (const char *at = buf_text(&shown); *at; at++)
         buf_put(details, *at == '\n' ? "\\n" : at, *at == '\n' ? 2 : 1);

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
+#include "planner/bind/leakproof.h"
 #include "planner/catalog/foreign.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/node/foreign_tree.h"
@@ -39,8 +40,9 @@ int foreign_scan_plan(struct planner *p, struct rel *rel, struct expr **terms, u
     n->rel = rel;
     n->terms = arena_array(p->arena, struct expr *, n_terms + 1);
     for (uint32_t i = 0; i < n_terms; i++) {
+        /* The server evaluates its terms in any order, and before all local ones. */
         if (OPTIMIZATION(foreign_conditions) && !is_row_independent(terms[i]) &&
-            wrapper->accepts_term(&query, terms[i]))
+            term_may_run_early(p->b, terms[i]) && wrapper->accepts_term(&query, terms[i]))
             n->terms[n->n_terms++] = terms[i];
         else
             local[n_local++] = terms[i];
@@ -191,6 +193,10 @@ bool foreign_scan_write_change(struct planner *p, const struct query *q, struct 
 {
     struct foreign_query query = foreign_wrappers_begin(p, p->b->rels[q->target_rel]);
     const struct foreign_planner *wrapper = foreign_wrappers_find(p, query.rel);
+    for (uint32_t i = 0; i < n_terms; i++)
+        if (!term_may_run_early(p->b, terms[i]))
+            return false;
+
     query.term_count = n_terms;
     query.terms = terms;
     return wrapper &&
