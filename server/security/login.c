@@ -409,6 +409,8 @@ int login_check_rules(struct session *s, const char *rules, const char *maps, st
 {
     struct policy next = {&s->view, rules, maps};
     int rc = check_syntax(s, &next, err);
+    if (!rc && strcmp(rules, login_rules(s->view.catalog)) != 0)
+        rc = rule_warning_refuse(rules, err);
     if (rc)
         return rc;
     if (!s->login || predict(s, &next) != LOCKED_OUT) {

@@ -12,15 +12,35 @@ static void warn(struct session *s, const struct rule *rule, const char *word, c
                    word, problem);
 }
 
-/* PostgreSQL gives these words a meaning. Here they match only a name with that spelling. */
-static void check_names(struct session *s, const struct rule *rule, const struct rule_word *words)
+/* PostgreSQL gives these words a meaning. Here they would match only a name with that spelling, so
+ * that a later rule could admit the clients that this one is meant for. */
+static int check_names(const struct rule *rule, const struct rule_word *words, struct err *err)
 {
     for (const struct rule_word *w = words; w; w = w->next) {
-        if (w->text[0] == '/')
-            warn(s, rule, w->text, "is taken as a name, because rules have no regular expressions");
-        if (words == rule->databases && !w->is_quoted && strcmp(w->text, "samegroup") == 0)
-            warn(s, rule, w->text, "is taken as a name; the keyword is samerole");
+        bool is_pattern = w->text[0] == '/';
+        bool is_samegroup =
+            words == rule->databases && !w->is_quoted && strcmp(w->text, "samegroup") == 0;
+        if (!is_pattern && !is_samegroup)
+            continue;
+
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "login rule on line %u: %s not supported",
+                rule->line, is_pattern ? "regular expressions are" : "samegroup is");
+        return err_hint(err, is_pattern ? "List the names, or use +role." : "Use samerole.");
     }
+    return 0;
+}
+
+int rule_warning_refuse(const char *rules_text, struct err *err)
+{
+    struct arena arena;
+    struct rule *rules = NULL;
+    arena_init(&arena, NULL);
+    int rc = hba_parse(rules_text, &arena, &rules, err);
+    for (const struct rule *rule = rules; !rc && rule; rule = rule->next)
+        if (check_names(rule, rule->databases, err) || check_names(rule, rule->roles, err))
+            rc = err->code;
+    arena_done(&arena);
+    return rc;
 }
 
 static void check_options(struct session *s, const struct rule *rule, const struct user_map *maps)
@@ -45,10 +65,7 @@ void rule_warning_send(struct session *s, const char *rules_text, const char *ma
     arena_init(&arena, NULL);
     if (!hba_parse(rules_text, &arena, &rules, &ignored) &&
         !user_map_parse(maps_text, &arena, &maps, &ignored))
-        for (const struct rule *rule = rules; rule; rule = rule->next) {
-            check_names(s, rule, rule->databases);
-            check_names(s, rule, rule->roles);
+        for (const struct rule *rule = rules; rule; rule = rule->next)
             check_options(s, rule, maps);
-        }
     arena_done(&arena);
 }

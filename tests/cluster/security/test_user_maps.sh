@@ -90,8 +90,9 @@ m\0302\0240a b|no-break space
 EOF
 check 'a byte order mark is no part of the first name' 'm a b' "$(at 1 maps show)"
 while IFS='|' read -r line message; do has "the rule $line" "$message" "$(rules "$line")"; done <<'EOF'
-host "/^db" all all reject|line 2: "/^db" is taken as a name
-host samegroup all all reject|the keyword is samerole
+host "/^db" all all reject|line 2: regular expressions are not supported
+host all "/^guest" all reject|line 2: regular expressions are not supported
+host samegroup all all reject|samegroup is not supported
 hostssl all all all cert map=absent|"absent" is not a user name map
 host all all all ldap ldapurl=ldap://a/b ldapbinddn=c|has no ldapbindpasswd
 include_dir rules.d|files are not supported
