@@ -8,6 +8,7 @@
 #include "planner/bind/bind_sample.h"
 #include "planner/bind/bind_sql_json.h"
 #include "planner/bind/bind_table.h"
+#include "planner/bind/bind_trace.h"
 #include "planner/bind/bind_type.h"
 #include "planner/bind/bind_xml.h"
 #include "planner/bind/binder.h"
@@ -726,6 +727,9 @@ static int merge_columns(struct binder *b, struct scope *s, uint32_t at, uint32_
         int rc = merge_column(b, s, at, middle, names[i], j, &terms[i], &merged[i], err);
         if (rc)
             return rc;
+        if (b->trace && i < ast_count(j->using_columns))
+            bind_trace_node(b, j->using_columns->items[i],
+                            &(struct expr *){expr_clone(b->arena, merged[i].expr)});
     }
     for (uint32_t i = 0; i < n; i++)
         s->columns =

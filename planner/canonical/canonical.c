@@ -90,6 +90,16 @@ static int bind_tree(struct canonical *c, const struct cat_object *owner,
     return bind_expr(b, &s, tree, &e, c->err);
 }
 
+/* Runs a pass over a bound tree, and binds the tree again if the pass has added nodes. */
+static int run_typed_pass(struct canonical *c, const struct cat_object *owner,
+                          struct ast_node **tree, tree_pass *pass)
+{
+    c->needs_binding = false;
+    if (tree_walk(c, tree, CHILDREN_FIRST, pass))
+        return c->err->code;
+    return c->needs_binding ? bind_tree(c, owner, *tree) : 0;
+}
+
 static int canonicalize(const struct catalog_view *view, const struct cat_object *owner,
                         const char *casts, struct ast_node **tree, struct arena *arena,
                         struct err *err)
@@ -102,13 +112,17 @@ static int canonicalize(const struct catalog_view *view, const struct cat_object
         tree_walk(c, tree, PARENTS_FIRST, query_form_name_outputs) ||
         (!is_policy && tree_walk(c, tree, PARENTS_FIRST, query_form_separate_aliases)) ||
         tree_walk(c, tree, CHILDREN_FIRST, shorthand_expand) || bind_tree(c, owner, *tree) ||
-        tree_walk(c, tree, CHILDREN_FIRST, shorthand_expand_typed) ||
-        (c->needs_binding && bind_tree(c, owner, *tree)) ||
+        run_typed_pass(c, owner, tree, shorthand_expand_typed) ||
+        run_typed_pass(c, owner, tree, implied_operator_write_out) ||
         tree_walk(c, tree, CHILDREN_FIRST, casts_write_out) ||
         (is_policy && (tree_walk(c, tree, CHILDREN_FIRST, query_form_mark_own_row) ||
                        tree_walk(c, tree, PARENTS_FIRST, query_form_separate_aliases))) ||
         tree_walk(c, tree, CHILDREN_FIRST, query_form_write_clauses);
     end(c);
+
+    /* A dump has an empty search path. Other readers only look at the text. */
+    if (!has_failed && c->is_inexpressible && !view->n_search_path)
+        *tree = NULL;
     return has_failed ? (int)err->code : 0;
 }
 

@@ -14,6 +14,7 @@ struct canonical {
     struct bind_trace trace;
     struct query *query;      /* The bound form of a query. */
     bool needs_binding;       /* The tree has nodes that the trace does not know. */
+    bool is_inexpressible;    /* A comparison needs an operator that its syntax cannot qualify. */
     struct ast_list *aliases; /* The generated table aliases, each followed by its original. */
     bool was_computing;       /* For compute_close. The analysis can yield and be canceled. */
     struct err *err;
@@ -43,6 +44,7 @@ int query_form_name_outputs(struct canonical *c, const struct tree_place *place)
 int query_form_separate_aliases(struct canonical *c, const struct tree_place *place);
 int shorthand_expand(struct canonical *c, const struct tree_place *place);
 int shorthand_expand_typed(struct canonical *c, const struct tree_place *place);
+int implied_operator_write_out(struct canonical *c, const struct tree_place *place);
 int casts_write_out(struct canonical *c, const struct tree_place *place);
 /* This pass is only for the condition of a policy, whose aliases are separated after it. */
 int query_form_mark_own_row(struct canonical *c, const struct tree_place *place);

@@ -7,7 +7,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/catalog/role.h"
-#include "server/builtin/dump_warning.h"
+#include "server/builtin/dump_check.h"
 #include "server/builtin/host_access.h"
 #include "server/builtin/host_int.h"
 #include "server/builtin/host_login.h"
@@ -28,7 +28,6 @@
 
 enum {
     PG_AUTH_MEMBERS = 1261,
-    PG_DB_ROLE_SETTING = 2964,
     PG_SETTINGS = 12104,
     PG_STAT_ACTIVITY = 12222,
     PG_LOCKS = 12073,
@@ -364,11 +363,9 @@ static void add_optimizations(struct system_rows *rows)
 
 int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, struct err *err)
 {
-    if (dump_warning_send(ctx, table_oid, err))
+    if (dump_check_scan(ctx, table_oid, err))
         return err->code;
-    if (table_oid == PG_DB_ROLE_SETTING)
-        dump_warning_add_settings(ctx, rows);
-    if (table_oid == PG_AUTH_MEMBERS || table_oid == PG_DB_ROLE_SETTING || table_oid == CLASS_FDW)
+    if (table_oid == PG_AUTH_MEMBERS || table_oid == CLASS_FDW)
         return 0;
     if (session_require_origin(ctx, err))
         return err->code;

@@ -733,6 +733,16 @@ static int copy_strings(struct ast_node *node, void *arena)
     return 0;
 }
 
+static int refuse_implied_operator(const struct unmark_args *a, struct err *err)
+{
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+            "a dump would lose an extension's operator in a definition of \"%s\"",
+            a->table ? a->table->name : "?");
+    err_detail(err, "JOIN USING, a comparison of rows, and CASE, NULLIF or IS DISTINCT FROM with a "
+                    "volatile operand cannot name the schema of their operator.");
+    return err_hint(err, "Write the comparison with an operator, as in JOIN ... ON a.x = b.x.");
+}
+
 /* Nested shorthands can make the canonical form exponentially large, so its memory is limited. */
 static int canonicalize(const struct unmark_args *a, const char *casts, struct shown_tree *tree,
                         struct err *err)
@@ -742,13 +752,14 @@ static int canonicalize(const struct unmark_args *a, const char *casts, struct s
     struct err not_bindable;
     arena_init(&scratch, &budget);
     struct ast_node *root = ast_copy(&scratch, tree->root);
-    if (!a->view->analyzer->canonicalize(a->view, a->table, casts, &root, &scratch,
-                                         &not_bindable)) {
+    bool is_bound =
+        !a->view->analyzer->canonicalize(a->view, a->table, casts, &root, &scratch, &not_bindable);
+    if (is_bound && root) {
         *tree = (struct shown_tree){ast_copy(a->arena, root), true};
         ast_walk(tree->root, &scratch, copy_strings, a->arena);
     }
     arena_done(&scratch);
-    return compute_check(0, err);
+    return is_bound && !root ? refuse_implied_operator(a, err) : compute_check(0, err);
 }
 
 static int double_backslashes(struct ast_node *node, void *arena)

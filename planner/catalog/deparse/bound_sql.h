@@ -26,7 +26,8 @@ struct view_columns {
 /* What only the binder, which lies above the catalog, can say about a stored text. */
 struct bound_analyzer {
     /* Rewrites *tree for ast_print_canonical. `owner` is its table, domain, rule or routine, or
-     * NULL. `casts` is the list of its casts, or NULL. */
+     * NULL. `casts` is the list of its casts, or NULL. Sets *tree to NULL if no text would keep
+     * the meaning in a dump. */
     int (*canonicalize)(const struct catalog_view *view, const struct cat_object *owner,
                         const char *casts, struct ast_node **tree, struct arena *arena,
                         struct err *err);

@@ -21,7 +21,7 @@ void make_pg_foreign_data_wrapper(struct system_rows *rows)
         system_row_acl(rows, "fdwacl", ACL_OF_FDW, obj->oid, 0);
         add_options(rows, "fdwoptions", obj);
     }
-    /* The session adds no rows, but it stops a dump that would lose something (dump_warning.h). */
+    /* The session adds no rows, but it stops a dump that would lose something (dump_check.h). */
     if (!rows->rc && rows->source && rows->source->rows)
         rows->rc = rows->source->rows(rows->source->ctx, CLASS_FDW, rows, rows->err);
 }

@@ -178,7 +178,6 @@ static void add_settings(struct system_rows *rows, const struct cat_object *obj,
 
 void make_pg_db_role_setting(struct system_rows *rows)
 {
-    enum { PG_DB_ROLE_SETTING = 2964 };
     const struct cat_object *role, *database;
     for (uint64_t at = 0; (database = catalog_view_next(rows->view, CLASS_DATABASE, &at));)
         add_settings(rows, database, 0);
@@ -188,8 +187,6 @@ void make_pg_db_role_setting(struct system_rows *rows)
              role->n_settings && (database = catalog_view_next(rows->view, CLASS_DATABASE, &in));)
             add_settings(rows, role, database->oid);
     }
-    if (!rows->rc && rows->source && rows->source->rows) /* See dumped_grant.h. */
-        rows->rc = rows->source->rows(rows->source->ctx, PG_DB_ROLE_SETTING, rows, rows->err);
 }
 
 static void add_role(struct system_rows *rows, const struct cat_object *obj, bool authid)

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "planner/catalog/privilege/dumped_grant.h"
 #include "server/session/pg_setting.h"
 #include "storage/kv_cluster_version.h"
 
@@ -260,9 +259,6 @@ static void append_grant(const struct ddl *d, struct cat_object *member,
     *m = (struct cat_membership){c->role, c->grantor};
     m->always_inherits = ddl_tracks_grantors(d) && !r->no_inherit;
     m->never_inherits = ddl_tracks_grantors(d) && r->no_inherit;
-    /* A member can change its own settings, so they count only for a grant that allows SET ROLE. */
-    if (!c->inherit && !c->set && !d->po.has_older_nodes)
-        dumped_grant_apply(d->view, member, m);
     change_options(m, c);
     r->memberships = all;
 }
