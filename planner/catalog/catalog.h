@@ -215,6 +215,7 @@ enum {
 struct cat_role {
     bool superuser, login, create_db, create_role, no_inherit, replication, bypass_rls;
     bool expires, is_limited;
+    bool is_confined;          /* Its CREATEROLE reaches only the roles that it has ADMIN on. */
     int64_t valid_until;       /* if it expires: of its password, as a timestamptz */
     uint32_t connection_limit; /* if is_limited */
     const char *password;      /* a verifier; NULL = none */

@@ -73,7 +73,9 @@ static bool is_followed(const struct cat_role *member, const struct cat_membersh
 {
     if (reach == ROLE_INHERITED)
         return m->always_inherits || (!m->never_inherits && !member->no_inherit);
-    return reach == ROLE_ANY_CHAIN || !m->forbids_set;
+    if (reach == ROLE_ANY_CHAIN)
+        return m->grantor || !m->never_inherits || !m->forbids_set;
+    return reach == ROLE_ANY_GRANT || !m->forbids_set;
 }
 
 void role_set_init(struct role_set *set, const struct catalog_view *v, uint32_t role,
@@ -129,7 +131,10 @@ bool role_acts_as(const struct catalog_view *v, uint32_t member, uint32_t role)
 bool role_is_admin(const struct catalog_view *v, uint32_t member, uint32_t role)
 {
     struct role_set set;
-    bool is_admin = role_is_superuser(v, member);
+    bool is_admin = false;
+    if (role_is_superuser(v, member) || role_holds_admin(v, member, role))
+        return true;
+
     role_set_init(&set, v, member, ROLE_ANY_CHAIN);
     for (uint32_t i = 0; i < role_set_count(&set) && member != role; i++)
         is_admin |= role_holds_admin(v, role_set_at(&set, i), role);
@@ -144,6 +149,23 @@ bool role_holds_admin(const struct catalog_view *v, uint32_t member, uint32_t ro
         if (attributes->memberships[i].role == role && attributes->memberships[i].admin)
             return true;
     return false;
+}
+
+bool role_is_ordinary(const struct catalog_view *v, uint32_t role)
+{
+    struct role_set above;
+    bool is_special = false;
+    role_set_init(&above, v, role, ROLE_ANY_CHAIN);
+    for (uint32_t i = 0; i < role_set_count(&above); i++) {
+        uint32_t oid = role_set_at(&above, i);
+        const struct cat_role *r = role_attributes(v, oid);
+        /* Only the view's own database can make a role a member of pg_database_owner. */
+        bool owns_database = oid == ROLE_DATABASE_OWNER && oid != role;
+        is_special |= r->superuser || r->create_role || r->replication || r->bypass_rls ||
+                      (role_predefined(oid) && !owns_database);
+    }
+    role_set_done(&above);
+    return !is_special;
 }
 
 uint32_t role_find_grantor(const struct catalog_view *v, const struct cat_membership *m)

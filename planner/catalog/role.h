@@ -11,6 +11,9 @@
  * - A role *acts as* another if a chain of inherited memberships leads to it. It then has that
  *   role's privileges and counts as the owner of its objects.
  *
+ * An ADMIN option that an upgrade has given has the grantor 0, and neither INHERIT nor SET. It is
+ * no membership, so only ROLE_ANY_GRANT follows it.
+ *
  * A superuser is a member of every role and acts as every role. An OID that is not a role has only
  * the privileges of PUBLIC.
  */
@@ -42,7 +45,7 @@ static inline bool role_is_superuser(const struct catalog_view *v, uint32_t role
 struct role_set {
     struct buf oids;
 };
-enum role_reach { ROLE_INHERITED, ROLE_ANY_CHAIN, ROLE_SETTABLE };
+enum role_reach { ROLE_INHERITED, ROLE_ANY_CHAIN, ROLE_SETTABLE, ROLE_ANY_GRANT };
 void role_set_init(struct role_set *set, const struct catalog_view *v, uint32_t role,
                    enum role_reach reach);
 void role_set_done(struct role_set *set);
@@ -64,6 +67,15 @@ bool role_acts_as(const struct catalog_view *v, uint32_t member, uint32_t role);
 bool role_is_admin(const struct catalog_view *v, uint32_t member, uint32_t role);
 /* Returns true if the admin option on `role` was granted to `member` itself. */
 bool role_holds_admin(const struct catalog_view *v, uint32_t member, uint32_t role);
+/* Returns true for a role that got CREATEROLE before cluster version 16, and has not yet been given
+ * the ADMIN options that replace its reach. */
+static inline bool role_is_unconfined(const struct cat_role *role)
+{
+    return role->create_role && !role->superuser && !role->is_confined;
+}
+/* Returns false if `role`, or a role that it is a member of, is predefined or has SUPERUSER,
+ * CREATEROLE, REPLICATION or BYPASSRLS. */
+bool role_is_ordinary(const struct catalog_view *v, uint32_t role);
 /* Returns the grantor that version 18 shows. A grant under the rules of version 15 can record a
  * role without the admin option, and then counts as a grant by the cluster's first role. */
 uint32_t role_find_grantor(const struct catalog_view *v, const struct cat_membership *m);

@@ -55,6 +55,12 @@ void stamp_watch_destroy(struct task *task, struct stamp_watch *watch);
  * second. */
 void reference_watch_tick(struct task *task, struct sql_node *node);
 
+/* ---- roles ---- */
+
+/* Runs role_upgrade.h whenever the catalog needs it, until the task is canceled. Catalogs and dumps
+ * then show the ADMIN options before any role has changed. `arg` is the struct sql_node. */
+void role_watch_run(struct task *task, void *arg);
+
 /* ---- leftover temporary schemas ---- */
 
 /* temp_sweep.c: drops the temporary schemas (planner/catalog/catalog_temp.h) that releases up to

@@ -764,6 +764,8 @@ static void stop_watches(struct task *task, struct node *node)
     monitor_history_close(task, &node->sql);
     learning_close(task, &node->sql);
     temp_sweep_stop(task, &node->sql);
+    if (node->role_watch)
+        task_shut_down(task, node->role_watch);
     icu_watch_stop(task, node->icu_watch);
     notify_stop(task, &node->sql);
     encryption_close(task, node->encryption);
@@ -930,6 +932,9 @@ static int serve_clients(struct task *task, struct node *node, struct err *err)
     atomic_store(&node->sql.accepting, true);
     watch_stalls(node);
     temp_sweep_start(&node->sql);
+    if (node->config.local) /* A simulated machine has no earlier release. */
+        node->role_watch = task_spawn_joinable(task_core(task), TASK_BACKGROUND, "role_watch",
+                                               role_watch_run, &node->sql);
     notify_start(&node->sql);
     if (first_start_finish(task, node, err))
         return err->code;

@@ -98,6 +98,7 @@ struct node {
     struct memory_watch *memory_watch;
     struct icu_watch *icu_watch;
     struct stamp_watch *stamp_watch;
+    struct task *role_watch;
     struct vector_watch *vector_watch;
     struct leader_workers *workers;
     struct task *grower; /* maintenance.h; on the main fiber's core */

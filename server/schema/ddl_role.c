@@ -3,6 +3,7 @@
 
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/privilege/role_grant.h"
+#include "server/schema/privilege/role_upgrade.h"
 #include "server/security/login.h"
 
 /* ---- attributes ---- */
@@ -11,16 +12,13 @@
 static int set_password(struct ddl *d, struct cat_object *role, const char *password,
                         struct err *err)
 {
-    if (password && !ddl_need_level(d, "store a password", err))
-        return login_set_password(d->task, d->s, role, password, err);
-    role->role->password = role->role->former_keys = NULL;
-    if (!password)
+    if (!password) {
+        role->role->password = role->role->former_keys = NULL;
         return 0;
-    if (err->code != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
+    }
+    if (ddl_need_level(d, "store a password", err))
         return err->code;
-    session_notice(d->s, "WARNING", ERR_WARNING,
-                   "passwords are not stored until the upgrade is finalized");
-    return 0;
+    return login_set_password(d->task, d->s, role, password, err);
 }
 
 static int set_valid_until(struct ddl *d, struct cat_role *role, const char *text, struct err *err)
@@ -75,6 +73,7 @@ static bool has_option(const struct ast_list *options, uint32_t n, const char *n
 static int set_attributes(struct ddl *d, struct cat_object *obj, const struct ast_list *options,
                           struct err *err)
 {
+    bool was_unconfined = role_is_unconfined(obj->role);
     for (uint32_t i = 0; i < ast_count(options); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
         if (has_option(options, i, e->name)) {
@@ -84,7 +83,9 @@ static int set_attributes(struct ddl *d, struct cat_object *obj, const struct as
         if (set_attribute(d, obj, e, err))
             return err->code;
     }
-    const struct cat_role *r = obj->role;
+
+    struct cat_role *r = obj->role;
+    r->is_confined = r->create_role && !was_unconfined && role_upgrade_is_possible(d->s->node);
     bool is_recent = r->no_inherit || r->expires || r->is_limited ||
                      (!r->superuser && (r->replication || r->bypass_rls));
     return is_recent ? ddl_need_level(d, "store this role attribute", err) : 0;
@@ -109,20 +110,16 @@ static int check_passed_on(struct ddl *d, const struct cat_role *named, const ch
 
 static int check_creation(struct ddl *d, const struct cat_role *role, struct err *err)
 {
-    const char *whose = role->superuser     ? "superusers"
-                        : role->replication ? "replication users"
-                        : role->bypass_rls  ? "bypassrls users"
-                                            : NULL;
-    if (ddl_tracks_grantors(d) && check_passed_on(d, role, "create", err))
+    if (check_passed_on(d, role, "create", err))
         return err->code;
-    if (whose && !ddl_tracks_grantors(d))
-        return session_require(d->s, d->s->who.is_superuser, err, "must be superuser to create %s",
-                               whose);
     return session_require(d->s, ddl_may_create_roles(d), err, "permission denied to create role");
 }
 
 int ddl_create_role(struct ddl *d, const struct ast_create_role_stmt *stmt, struct err *err)
 {
+    if (role_upgrade_run(d, err))
+        return err->code;
+
     struct cat_object *obj = cat_object_create(CLASS_ROLE, 0, 0, stmt->name);
     obj->role = arena_new(obj->arena, struct cat_role);
     obj->role->login = stmt->kind == AST_ROLE_USER;
@@ -148,21 +145,13 @@ static int check_alteration(struct ddl *d, const struct cat_object *old,
                             const struct ast_list *options, struct err *err)
 {
     uint32_t n = ast_count(options);
-    const char *what = old->role->superuser || has_option(options, n, "superuser")
-                           ? "alter superuser roles or change superuser attribute"
-                       : old->role->replication || has_option(options, n, "isreplication")
-                           ? "alter replication roles or change replication attribute"
-                       : has_option(options, n, "bypassrls") ? "change bypassrls attribute"
-                                                             : NULL;
     struct cat_role named = {.superuser =
                                  old->role->superuser || has_option(options, n, "superuser"),
                              .create_db = has_option(options, n, "createdb"),
                              .replication = has_option(options, n, "isreplication"),
                              .bypass_rls = has_option(options, n, "bypassrls")};
-    if (ddl_tracks_grantors(d) && check_passed_on(d, &named, "alter", err))
+    if (check_passed_on(d, &named, "alter", err))
         return err->code;
-    if (what && !ddl_tracks_grantors(d))
-        return session_require(d->s, d->s->who.is_superuser, err, "must be superuser to %s", what);
     if (n == 1 && has_option(options, n, "rolemembers"))
         return 0;
     return ddl_need_role(d, old, n == 1 && has_option(options, n, "password"), err);
@@ -171,7 +160,7 @@ static int check_alteration(struct ddl *d, const struct cat_object *old,
 int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct err *err)
 {
     uint32_t oid;
-    if (ddl_role(d, stmt->role, &oid, err))
+    if (role_upgrade_run(d, err) || ddl_role(d, stmt->role, &oid, err))
         return err->code;
     /* Look up the role before waiting for the lock. If another transaction renames it meanwhile,
      * ddl_put restarts the statement. */
@@ -204,10 +193,13 @@ static int check_drop(struct ddl *d, const struct cat_object *role, struct err *
     if (session_require(d->s, s->who.is_superuser || !role->role->superuser, err,
                         "must be superuser to drop superusers"))
         return err->code;
-    if (session_require(d->s,
-                        !ddl_tracks_grantors(d) || role_is_admin(d->view, s->role_oid, role->oid),
-                        err, "permission denied to drop role"))
-        return err->code;
+    bool is_admin =
+        role_is_admin(d->view, s->role_oid, role->oid) || ddl_has_implied_admin(d, role->oid);
+    if (session_require(d->s, is_admin, err, "permission denied to drop role"))
+        return err_detail(err,
+                          "Only roles with the CREATEROLE attribute and the ADMIN option on role "
+                          "\"%s\" may drop this role.",
+                          role->name);
     if (role->oid < CATALOG_OID_FIRST)
         return err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                        "cannot drop role %s because it is required by the database system",
@@ -225,6 +217,9 @@ static int drop_role(struct ddl *d, const struct cat_object *role, struct err *e
 
 int ddl_drop_role(struct ddl *d, const struct ast_drop_role_stmt *stmt, struct err *err)
 {
+    if (role_upgrade_run(d, err))
+        return err->code;
+
     int rc = session_require(d->s, ddl_may_create_roles(d), err, "permission denied to drop role");
     for (uint32_t i = 0; !rc && i < ast_count(stmt->roles); i++) {
         const struct ast_role_spec *spec = ast_to(role_spec, stmt->roles->items[i]);

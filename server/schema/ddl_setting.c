@@ -120,7 +120,8 @@ static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t
         if (!gone && !(s->db_oid == db_oid && is_meant))
             list[n++] = *s;
         else if (!gone && !rc && ddl_setting_selects_18(s) && !(value && strcmp(value, "18") == 0))
-            rc = session_require(d->s, d->s->who.is_superuser || !ddl_may_create_roles(d), err,
+            rc = session_require(d->s,
+                                 !role_is_unconfined(role_attributes(d->view, d->s->role_oid)), err,
                                  "a role with CREATEROLE cannot remove postgresql_version = 18");
     }
     if (value)

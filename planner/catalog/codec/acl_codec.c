@@ -67,6 +67,7 @@ static Cairn__CatRole *role_out(const struct cat_role *role, struct arena *arena
     out->login = role->login;
     out->create_db = role->create_db;
     out->create_role = role->create_role;
+    out->is_confined = role->is_confined;
     out->no_inherit = role->no_inherit;
     out->replication = role->replication;
     out->bypass_rls = role->bypass_rls;
@@ -99,6 +100,7 @@ static struct cat_role *role_in(const Cairn__CatRole *stored, struct arena *aren
                               .login = stored->login,
                               .create_db = stored->create_db,
                               .create_role = stored->create_role,
+                              .is_confined = stored->is_confined,
                               .no_inherit = stored->no_inherit,
                               .replication = stored->replication,
                               .bypass_rls = stored->bypass_rls,

@@ -159,7 +159,8 @@ void make_pg_auth_members(struct system_rows *rows)
             system_row_begin(rows);
             system_row_int(rows, "roleid", m->role);
             system_row_int(rows, "member", member->oid);
-            system_row_int(rows, "grantor", is_18 ? role_find_grantor(rows->view, m) : m->grantor);
+            system_row_int(rows, "grantor",
+                           is_18 || !m->grantor ? role_find_grantor(rows->view, m) : m->grantor);
             system_row_int(rows, "oid", hash_grant(member->oid, m));
             system_row_bool(rows, "inherit_option",
                             m->always_inherits ||
@@ -169,7 +170,7 @@ void make_pg_auth_members(struct system_rows *rows)
             has_options |= m->always_inherits || m->never_inherits || m->forbids_set;
         }
     }
-    /* The session adds no rows, but it may warn that these options have no columns. */
+    /* The session adds no rows, but it stops a dump that would lose these options. */
     if (has_options && !is_18 && !rows->rc && rows->source && rows->source->rows)
         rows->rc = rows->source->rows(rows->source->ctx, PG_AUTH_MEMBERS, rows, rows->err);
 }

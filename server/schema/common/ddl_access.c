@@ -31,13 +31,11 @@ bool ddl_setting_selects_18(const struct cat_setting *setting)
            strcmp(setting->value, "18") == 0;
 }
 
-/* Returns true if the role or database `oid` is set to version 18 in the session's database. */
-static bool is_set_to_18(const struct ddl *d, uint32_t oid)
+bool ddl_is_set_to_18(const struct cat_object *obj, uint32_t db_oid)
 {
-    const struct cat_object *obj = catalog_view_object(d->view, oid);
     for (uint32_t i = 0; obj && i < obj->n_settings; i++) {
         const struct cat_setting *s = &obj->settings[i];
-        if ((!s->db_oid || s->db_oid == d->s->db_oid) && ddl_setting_selects_18(s))
+        if ((!s->db_oid || s->db_oid == db_oid) && ddl_setting_selects_18(s))
             return true;
     }
     return false;
@@ -45,9 +43,17 @@ static bool is_set_to_18(const struct ddl *d, uint32_t oid)
 
 bool ddl_tracks_grantors(const struct ddl *d)
 {
-    return d->view->pg_version >= PG_18 || d->s->node->defaults->env.pg_version >= PG_18 ||
-           is_set_to_18(d, d->s->db_oid) || is_set_to_18(d, d->s->role_oid) ||
-           is_set_to_18(d, d->s->who.login_role_oid);
+    const uint32_t holders[] = {d->s->db_oid, d->s->role_oid, d->s->who.login_role_oid};
+    for (size_t i = 0; i < sizeof holders / sizeof *holders; i++)
+        if (ddl_is_set_to_18(catalog_view_object(d->view, holders[i]), d->s->db_oid))
+            return true;
+    return d->view->pg_version >= PG_18 || d->s->node->defaults->env.pg_version >= PG_18;
+}
+
+bool ddl_has_implied_admin(const struct ddl *d, uint32_t role)
+{
+    return role_is_unconfined(role_attributes(d->view, d->s->role_oid)) &&
+           !ddl_tracks_grantors(d) && role_is_ordinary(d->view, role);
 }
 
 bool ddl_may_maintain(const struct ddl *d, const struct cat_object *table)
@@ -61,11 +67,16 @@ int ddl_need_role(struct ddl *d, const struct cat_object *role, bool own_too, st
     if (role->role->superuser)
         return session_require(d->s, d->s->who.is_superuser, err,
                                "must be superuser to alter superusers");
-    bool may_manage =
-        ddl_may_create_roles(d) &&
-        (!ddl_tracks_grantors(d) || role_is_admin(d->view, d->s->role_oid, role->oid));
-    return session_require(d->s, may_manage || (own_too && role->oid == d->s->role_oid), err,
-                           "permission denied");
+    bool is_admin =
+        role_is_admin(d->view, d->s->role_oid, role->oid) || ddl_has_implied_admin(d, role->oid);
+    if ((is_admin && ddl_may_create_roles(d)) || (own_too && role->oid == d->s->role_oid))
+        return 0;
+
+    err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to alter role");
+    return err_detail(err,
+                      "Only roles with the CREATEROLE attribute and the ADMIN option on role "
+                      "\"%s\" may alter this role.",
+                      role->name);
 }
 
 int ddl_check_role_name(const char *name, struct err *err)
@@ -195,9 +206,7 @@ int ddl_need_locks_below(struct ddl *d, const struct cat_object *view, struct er
         if (!acl_subject_find(d->view, ACL_OF_TABLE, r->depends[i], &below) || below.is_built_in ||
             below.kind != ACL_OF_TABLE || (acl_rights(d->view, role, &below) & needs))
             continue;
-        acl_refuse(d->view, role, &below, needs, err);
-        if (session_refuse(d->s, err))
-            return err->code;
+        return acl_refuse(d->view, role, &below, needs, err);
     }
     return 0;
 }

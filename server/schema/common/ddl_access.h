@@ -47,11 +47,15 @@ int ddl_need_member(struct ddl *d, uint32_t role, struct err *err) MUST_CHECK;
  * message. */
 int ddl_need_create_db(struct ddl *d, const char *what, struct err *err) MUST_CHECK;
 bool ddl_may_create_roles(const struct ddl *d);
-/* Returns true if roles are managed as in PostgreSQL 16 and later. That is so if the session, its
- * role, its database or the cluster is set to version 18, so SET cannot lift the rules. */
+/* Returns true if memberships follow PostgreSQL 16 and later. That is so if the session, its role,
+ * its database or the cluster is set to version 18, so SET cannot lift the rules. */
 bool ddl_tracks_grantors(const struct ddl *d);
 /* Returns true if a stored setting is postgresql_version = 18. */
 bool ddl_setting_selects_18(const struct cat_setting *setting);
+/* Returns true if a role or database, which may be NULL, is set to version 18 in that database. */
+bool ddl_is_set_to_18(const struct cat_object *obj, uint32_t db_oid);
+/* Returns true if the current user administers `role` only because it is unconfined (role.h). */
+bool ddl_has_implied_admin(const struct ddl *d, uint32_t role);
 /* Returns true if the current user may vacuum, reindex, cluster or refresh `table`. */
 bool ddl_may_maintain(const struct ddl *d, const struct cat_object *table);
 /* Checks the permissions that can be determined from the statement alone, before it runs. */

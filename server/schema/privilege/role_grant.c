@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/schema/privilege/role_upgrade.h"
 #include "server/session/pg_setting.h"
 #include "storage/kv_cluster_version.h"
 
@@ -33,8 +34,8 @@ static uint32_t find_admin(struct ddl *d, uint32_t role, enum role_reach reach)
 static int choose_recorded_grantor(struct ddl *d, struct membership_change *c, struct err *err)
 {
     struct session *s = d->s;
-    bool may_grant = ddl_may_create_roles(d) || find_admin(d, c->role, ROLE_INHERITED) ||
-                     find_admin(d, c->role, ROLE_SETTABLE);
+    bool may_grant = s->who.is_superuser || find_admin(d, c->role, ROLE_INHERITED) ||
+                     find_admin(d, c->role, ROLE_SETTABLE) || ddl_has_implied_admin(d, c->role);
     if (session_require(s, may_grant, err, "must have admin option on role \"%s\"",
                         role_name(d->view, c->role)))
         return err->code;
@@ -100,12 +101,12 @@ static int check_no_cycle(struct ddl *d, uint32_t role, uint32_t member, struct 
     int rc = 0;
     for (uint64_t stamp = 0; !rc && stamp != d->s->view_state.stamp;) {
         stamp = d->s->view_state.stamp;
-        role_set_init(&above, d->view, role, ROLE_ANY_CHAIN);
+        role_set_init(&above, d->view, role, ROLE_ANY_GRANT);
         for (uint32_t i = 0; !rc && i < role_set_count(&above); i++)
             rc = ddl_own(d, role_set_at(&above, i), err);
         role_set_done(&above);
     }
-    if (!rc && role_reaches(d->view, role, member, ROLE_ANY_CHAIN))
+    if (!rc && role_reaches(d->view, role, member, ROLE_ANY_GRANT))
         rc = err_set(err, ERR_INVALID_GRANT_OPERATION, "role \"%s\" is a member of role \"%s\"",
                      role_name(d->view, role), role_name(d->view, member));
     return rc;
@@ -240,11 +241,42 @@ static bool change_options(struct cat_membership *m, const struct membership_cha
     return memcmp(m, &before, sizeof before) != 0;
 }
 
+/* Returns true for the kind of grant that the creator of a role gets. */
+static bool is_creators_grant(const struct cat_membership *m)
+{
+    bool is_by_first_role = m->grantor == OID_ROLE_CAIRN || !m->grantor;
+    return is_by_first_role && m->admin && m->never_inherits && m->forbids_set;
+}
+
 static bool is_addressed(const struct ddl *d, const struct membership_change *c,
                          const struct cat_membership *m)
 {
-    return m->role == c->role &&
-           (!ddl_tracks_grantors(d) || role_find_grantor(d->view, m) == c->grantor);
+    if (m->role != c->role)
+        return false;
+    if (ddl_tracks_grantors(d))
+        return role_find_grantor(d->view, m) == c->grantor;
+
+    /* A creator that grants its role to itself, and revokes it again, keeps its ADMIN option. */
+    return d->s->who.is_superuser || !is_creators_grant(m);
+}
+
+/* Returns true if `c` makes a full membership of a grant that has only the ADMIN option. Under
+ * version 15, the creator of a role needs no options in GRANT to get that role's privileges. */
+static bool completes_grant(const struct ddl *d, const struct membership_change *c,
+                            const struct cat_role *member, const struct cat_membership *m)
+{
+    bool asks_for_all = c->grants && !c->inherit && !c->set;
+    bool is_from_upgrade = !m->grantor;
+    return asks_for_all && is_creators_grant(m) &&
+           (is_from_upgrade || (member->create_role && !ddl_tracks_grantors(d)));
+}
+
+static void set_default_options(const struct ddl *d, const struct cat_role *member,
+                                struct cat_membership *m)
+{
+    m->always_inherits = ddl_tracks_grantors(d) && !member->no_inherit;
+    m->never_inherits = ddl_tracks_grantors(d) && member->no_inherit;
+    m->forbids_set = false;
 }
 
 static void append_grant(const struct ddl *d, struct cat_object *member,
@@ -257,8 +289,7 @@ static void append_grant(const struct ddl *d, struct cat_object *member,
         all[i] = r->memberships[i];
     struct cat_membership *m = &all[r->n_memberships++];
     *m = (struct cat_membership){c->role, c->grantor};
-    m->always_inherits = ddl_tracks_grantors(d) && !r->no_inherit;
-    m->never_inherits = ddl_tracks_grantors(d) && r->no_inherit;
+    set_default_options(d, r, m);
     change_options(m, c);
     r->memberships = all;
 }
@@ -276,6 +307,10 @@ static bool change_grants(struct ddl *d, struct cat_object *member,
         bool is_meant = is_addressed(d, c, m);
         found += is_meant;
         last = is_meant ? m : last;
+        if (is_meant && completes_grant(d, c, r, m)) {
+            set_default_options(d, r, m);
+            is_changed = true;
+        }
         is_changed |= is_meant && change_options(m, c);
         if (!is_meant || !removes)
             r->memberships[kept++] = *m;
@@ -374,7 +409,7 @@ int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct
 {
     struct membership_change c = {.grants = stmt->is_grant,
                                   .cascades = stmt->behavior == AST_DROP_CASCADE};
-    if (read_membership_options(d, stmt->options, &c, err))
+    if (read_membership_options(d, stmt->options, &c, err) || role_upgrade_run(d, err))
         return err->code;
     if ((stmt->is_grant || ddl_tracks_grantors(d)) && stmt->grantor &&
         ddl_role(d, stmt->grantor, &c.grantor, err))
@@ -418,8 +453,10 @@ int role_grant_to_creator(struct ddl *d, uint32_t role, struct err *err)
 {
     struct buf value = {0};
     struct self_grant self = {0};
-    if (d->s->who.is_superuser || !ddl_tracks_grantors(d))
+    /* Before the upgrade is finalized, the creator has the option without a grant. */
+    if (d->s->who.is_superuser || ddl_has_implied_admin(d, role))
         return 0;
+
     (void)setting_value(d->s, "createrole_self_grant", &value, NULL);
     int rc = pg_setting_read_self_grant(buf_text(&value), &self, err);
     buf_done(&value);

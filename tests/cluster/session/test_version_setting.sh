@@ -70,11 +70,4 @@ check 'an operator is not its own negator' 0 "$(q 15 "CREATE OPERATOR !== (funct
 check 'statistics that are not stored' 'not stored: relpages' "$(sql "$URLS" -c "SELECT pg_restore_relation_stats(
     'schemaname', 'public', 'relname', 'span', 'relpages', 1, 'reltuples', 2::real)" 2>&1 | grep -o 'not stored.*')"
 
-q 15 'ALTER SYSTEM SET privileges = enforce'
-check 'CREATEROLE of version 15' '' "$(q 15 'CREATE ROLE maker CREATEROLE; CREATE ROLE other;
-    ALTER DATABASE cairn OWNER TO maker; SET ROLE maker; ALTER ROLE other LOGIN')"
-q 15 'ALTER DATABASE cairn SET postgresql_version = 18'
-for statement in 'ALTER ROLE other NOLOGIN' 'ALTER DATABASE cairn RESET ALL' 'ALTER DATABASE cairn SET postgresql_version = 15'; do
-    check "$statement" 'ERROR:  42501' "$(q 15 "SET ROLE maker; $statement")"
-done
 end_rounds

@@ -1,0 +1,71 @@
+#!/bin/sh
+# Checks that a dump either means in PostgreSQL what its source means in Cairn, or fails.
+. "$(dirname "$0")/../support/common.sh"
+. "$(dirname "$0")/../support/postgres_source.sh"
+use_ram_disk
+NODES=1 start_cluster "$1"
+start_postgres 'fsync = off'
+URL=$(node_url 1)
+
+# ---- implied operators ----
+# Each condition is true for citext and false for text.
+cat >"$DIR/conditions" <<'SQL'
+a IN (SELECT b FROM pair)
+NOT (a NOT IN (SELECT b FROM pair))
+a = ALL (SELECT b FROM pair)
+b >= ANY (SELECT a FROM pair)
+'ADA' IN (SELECT a FROM pair)
+mail IN (SELECT b FROM pair)
+a IN (b, 'x', 'y')
+a BETWEEN b AND b
+a IS NOT DISTINCT FROM b
+NOT (mail IS DISTINCT FROM 'ADA')
+(a, 1) IS NOT DISTINCT FROM (b, 1)
+a IS NOT DISTINCT FROM b AND a IS DISTINCT FROM nothing AND nothing IS NOT DISTINCT FROM nothing
+NULLIF(a, b) IS NULL
+NULLIF(NULLIF(a, 'x'), b) IS NULL
+(SELECT nullif IS NULL FROM (SELECT NULLIF(a, 'ADA')) s)
+CASE a WHEN 'x' THEN false WHEN b THEN true ELSE false END
+CASE mail WHEN 'ADA' THEN true ELSE false END
+SQL
+sql "$URL" -c "CREATE EXTENSION citext; CREATE DOMAIN address AS citext;
+    CREATE TABLE pair (a citext, b citext, mail address, nothing citext, CHECK (a IS NOT DISTINCT FROM b));
+    INSERT INTO pair VALUES ('ada', 'ADA', 'Ada', NULL)" || exit 1
+awk '{ print "CREATE VIEW v" NR " AS SELECT " $0 " AS holds FROM pair;" }' "$DIR/conditions" | sql "$URL" || exit 1
+pg_dump --no-owner -f "$DIR/dump" "$URL" || exit 1
+sql "$URL" -c 'CREATE DATABASE restored'
+for target in "$SOURCE" "$(database_url restored)"; do
+    check_silent 'the dump loads' sql "$target" -o /dev/null -f "$DIR/dump"
+    n=0
+    while read -r condition; do
+        n=$((n + 1))
+        check "$condition" t "$(sql "$target" -c "TABLE v$n" 2>&1)"
+    done <"$DIR/conditions"
+done
+check 'a reader that sees the operator gets the short form' 1 "$(q "SELECT pg_get_viewdef('v13')" | grep -c 'NULLIF(')"
+
+# ---- refusals ----
+# refuses PROGRAM WHAT CREATE DROP
+refuses() {
+    sql "$URL" -c "$3" || exit 1
+    $1 -d "$URL" >/dev/null 2>"$DIR/said"
+    check "$3" '1 1' "$? $(grep -c "would lose $2" "$DIR/said")"
+    sql "$URL" -c 'SET client_min_messages = warning' -c "$4" || exit 1
+}
+for query in 'SELECT a FROM pair JOIN pair other USING (a)' 'SELECT a FROM pair NATURAL JOIN pair other' \
+    'SELECT (a, 1) IN (SELECT b, 1 FROM pair) FROM pair' 'SELECT (a, 1) < (b, 2) FROM pair' \
+    "SELECT NULLIF(random()::text::citext, 'a')"; do
+    refuses pg_dump "an extension's operator" "CREATE VIEW lost AS $query" 'DROP VIEW lost'
+done
+refuses pg_dump 'the rules' "CREATE COLLATION lost (provider = icu, locale = 'und', rules = '&z < a')" 'DROP COLLATION lost'
+refuses pg_dump 'the provider' "CREATE COLLATION lost (provider = builtin, locale = 'PG_UNICODE_FAST')" 'DROP COLLATION lost'
+refuses pg_dump 'the generated' 'CREATE PUBLICATION lost WITH (publish_generated_columns = stored)' 'DROP PUBLICATION lost'
+refuses pg_dumpall 'the ICU rules' \
+    "CREATE DATABASE lost TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'und' ICU_RULES '&z < a'" 'DROP DATABASE lost'
+sql "$URL" -c 'CREATE ROLE helpdesk CREATEROLE; CREATE ROLE cautious NOINHERIT'
+for grant in 'helpdesk WITH INHERIT FALSE' 'helpdesk WITH SET FALSE' 'cautious WITH INHERIT TRUE'; do
+    refuses 'pg_dumpall -r' 'the options' "CREATE ROLE payroll; GRANT payroll TO $grant" 'DROP ROLE payroll'
+done
+refuses 'pg_dumpall -r' 'the options' 'SET ROLE helpdesk; CREATE ROLE payroll' 'SET ROLE helpdesk; GRANT payroll TO helpdesk'
+check_silent 'grants that add up to a full membership' pg_dumpall -f "$DIR/all" -d "$URL"
+end_rounds
