@@ -8,6 +8,7 @@
 #include "parser/statement_kind.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/object_class.h"
 #include "server/session/session_role.h"
 
 /* ---- the search path ---- */
@@ -30,12 +31,55 @@ static bool may_plant(const struct guarded_path *p, uint32_t role, const struct 
     struct role_set roles;
     if (may_act_as(v, role, p->owner))
         return false;
-    role_set_init(&roles, v, role, ROLE_ANY_CHAIN);
+    role_set_init(&roles, v, role, ROLE_ANY_GRANT);
     bool may_create = role_set_has(&roles, schema->owner);
     for (uint32_t i = 0; !may_create && i < role_set_count(&roles); i++)
         may_create = acl_allows(v, role_set_at(&roles, i), ACL_OF_SCHEMA, schema->oid, ACL_CREATE);
     role_set_done(&roles);
     return may_create;
+}
+
+static bool is_trusted(const struct guarded_path *p, uint32_t role)
+{
+    const struct catalog_view *v = &p->s->view;
+    const struct cat_object *database = catalog_view_object(v, v->db_oid);
+    return may_act_as(v, role == ROLE_DATABASE_OWNER && database ? database->owner : role,
+                      p->owner);
+}
+
+/* Returns true if only roles with the owner's rights can create objects in the schema, and own the
+ * objects that it has. */
+static bool is_private(const struct guarded_path *p, const struct cat_object *schema)
+{
+    const struct catalog_view *v = &p->s->view;
+    struct acl_subject subject;
+    if (!acl_subject_of(v, schema, &subject) || !is_trusted(p, subject.owner))
+        return false;
+
+    const struct acl *acl = acl_stored(schema, 0);
+    for (uint32_t i = 0; acl && i < acl->n; i++)
+        if ((acl->items[i].privileges & ACL_CREATE) && !is_trusted(p, acl->items[i].grantee))
+            return false;
+
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next_dependant(v, schema->oid, &at));) {
+        bool has_name_there =
+            obj->namespace_oid == schema->oid && obj->owner && obj->class_oid != CLASS_DEFAULT_ACL;
+        if (has_name_there && !is_trusted(p, obj->owner))
+            return false;
+    }
+    return true;
+}
+
+static bool may_stay(const struct guarded_path *p, const struct cat_object *schema)
+{
+    /* The trigger of a foreign key action belongs to an ordinary write, which PostgreSQL runs with
+     * the writer's whole path. */
+    if (p->home_schema && (schema->oid == p->home_schema || strcmp(schema->name, "public") == 0))
+        return true;
+    if (may_plant(p, p->s->role_oid, schema) || may_plant(p, p->s->session_role_oid, schema))
+        return false;
+    return p->home_schema || is_private(p, schema);
 }
 
 static void add_schema(void *arg, const char *name)
@@ -48,8 +92,7 @@ static void add_schema(void *arg, const char *name)
         name ? catalog_view_object(v, catalog_view_namespace(v, name)) : NULL;
     if (!schema || schema->oid == OID_PG_CATALOG || temp_is_schema(v, schema->oid))
         return;
-    if (schema->oid != p->home_schema && strcmp(name, "public") != 0 &&
-        (may_plant(p, p->s->role_oid, schema) || may_plant(p, p->s->session_role_oid, schema)))
+    if (!may_stay(p, schema))
         return;
     system_def_name(&p->text, name);
     buf_put_text(&p->text, ", ");
@@ -65,7 +108,7 @@ void run_as_owner_guard_path(struct session *s, uint32_t owner, uint32_t home_sc
 {
     enum { ADDED_BYTES_MAX = 3 * ACL_NAME_BYTES };
     struct guarded_path p = {s, owner, home_schema};
-    if (!acl_is_enforced(&s->view) || may_act_as(&s->view, s->role_oid, owner))
+    if (may_act_as(&s->view, s->role_oid, owner))
         return;
     (void)session_settings_list(session_settings_search_path(s->settings), add_schema, &p);
     if (p.text.len + ADDED_BYTES_MAX > SETTING_LONG_BYTES_MAX)

@@ -23,9 +23,11 @@ struct run_as_owner {
 };
 
 /* Keeps a current user that lacks the rights of `owner` from choosing what names mean in code that
- * is about to run as `owner`. The search path gets pg_catalog first and pg_temp last, and loses the
- * schemas in which the user can create objects. It always has public, and `home_schema` unless that
- * is 0. The change lasts like SET LOCAL. run_as_owner_begin includes this call. */
+ * is about to run as `owner`. The search path gets pg_catalog first and pg_temp last. If
+ * `home_schema` is 0, the path keeps only schemas that no role without those rights can add to, or
+ * has added to. For the trigger of a foreign key action, `home_schema` is its table's schema. The
+ * path then has that schema, public, and those in which the user cannot create objects. The change
+ * lasts like SET LOCAL. run_as_owner_begin includes this call. */
 void run_as_owner_guard_path(struct session *s, uint32_t owner, uint32_t home_schema);
 /* Acts as SET LOCAL search_path. */
 MUST_CHECK int run_as_owner_set_path(struct session *s, const char *path, struct err *err);
