@@ -167,7 +167,7 @@ void bind_access_refuse(struct binder *b, uint32_t role, const struct acl_subjec
 
 int bind_access_raise_denial(const struct binder *b, struct err *err)
 {
-    if (!b->refusal || !acl_is_enforced(b->view))
+    if (!b->refusal)
         return 0;
     *err = *b->refusal;
     return err->code;

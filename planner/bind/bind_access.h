@@ -107,7 +107,7 @@ void bind_access_refuse(struct binder *b, uint32_t role, const struct acl_subjec
  * or MERGE. `stmt` is NULL for COPY. */
 int bind_access_finish_write(struct binder *b, const struct ast_node *stmt, struct query *q,
                              struct err *err) MUST_CHECK;
-/* Fails with the saved "permission denied" error, if there is one and privileges are enforced. Used
+/* Fails with the saved "permission denied" error, if there is one. Used
  * for expressions that are evaluated without a plan, since the plan normally carries that error. */
 int bind_access_raise_denial(const struct binder *b, struct err *err) MUST_CHECK;
 /* Checks the privileges on all relations and adds the row security policies of those that are

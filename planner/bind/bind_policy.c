@@ -427,7 +427,7 @@ int bind_policies_of_write(struct binder *b, const struct ast_node *stmt, struct
     if (init_policy_state(b, target, &g, err))
         return err->code;
     /* The COPY lacks a privilege, and that error is more useful than the one below. */
-    if (!stmt && b->refusal && acl_is_enforced(b->view))
+    if (!stmt && b->refusal)
         return 0;
     if (!stmt) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "COPY FROM not supported with row-level security");

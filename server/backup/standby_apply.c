@@ -277,18 +277,15 @@ int standby_step_change(struct standby_step *step, const struct standby_shard *r
 
 /* ---- objects ---- */
 
-/* A standby never stops enforcing privileges because of its primary. */
-static bool is_own_setting(const struct cat_setting *setting, bool is_enforced)
+static bool is_own_setting(const struct cat_setting *setting)
 {
-    return cluster_role_owns_setting(setting->name) || cluster_role_keeps_setting(setting->name) ||
-           (is_enforced && strcmp(setting->name, "privileges") == 0);
+    return cluster_role_owns_setting(setting->name) || cluster_role_keeps_setting(setting->name);
 }
 
-static void copy_settings(struct cat_object *to, const struct cat_object *from, bool are_own,
-                          bool is_enforced)
+static void copy_settings(struct cat_object *to, const struct cat_object *from, bool are_own)
 {
     for (uint32_t i = 0; from && i < from->n_settings; i++)
-        if (is_own_setting(&from->settings[i], is_enforced) == are_own)
+        if (is_own_setting(&from->settings[i]) == are_own)
             to->settings[to->n_settings++] =
                 (struct cat_setting){0, arena_strdup(to->arena, from->settings[i].name),
                                      arena_strdup(to->arena, from->settings[i].value)};
@@ -299,13 +296,11 @@ static int put_settings(struct ddl *d, const struct cat_object *primary, struct 
     const struct cat_object *old;
     if (ddl_take(d, OID_CLUSTER, &old, err) || bug_if(!old, err))
         return err->code;
-    const char *privileges = cluster_setting(d->view->catalog, "privileges");
-    bool is_enforced = privileges && strcmp(privileges, "enforce") == 0;
     struct cat_object *new = cat_object_copy(primary ? primary : old);
     new->settings = arena_array(new->arena, struct cat_setting, new->n_settings + old->n_settings);
     new->n_settings = 0;
-    copy_settings(new, old, true, is_enforced);
-    copy_settings(new, primary, false, is_enforced);
+    copy_settings(new, old, true);
+    copy_settings(new, primary, false);
     return ddl_put(d, old, new, err);
 }
 

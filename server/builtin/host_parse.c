@@ -74,7 +74,7 @@ static int check_usage(const struct session_host *h, uint32_t schema, struct err
 {
     struct acl_subject subject;
     uint32_t role = h->session->role_oid;
-    if (!acl_is_enforced(h->view) || !acl_subject_find(h->view, ACL_OF_SCHEMA, schema, &subject) ||
+    if (!acl_subject_find(h->view, ACL_OF_SCHEMA, schema, &subject) ||
         (acl_rights(h->view, role, &subject) & ACL_USAGE))
         return 0;
     return acl_refuse(h->view, role, &subject, ACL_USAGE, err);

@@ -1,8 +1,7 @@
 /* host_privilege.c: has_*_privilege, pg_has_role, row_security_active, and those on aclitem.
  *
  * The forms of one function differ in their arguments alone, so these are read by their types: a
- * role as name or oid, an object as text or oid, a column as text or int2. The answers are by the
- * lists, also where refusals are only reported. */
+ * role as name or oid, an object as text or oid, a column as text or int2. */
 #include <string.h>
 #include <strings.h>
 

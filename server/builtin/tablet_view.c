@@ -39,8 +39,6 @@ static bool may_read_keys(const struct catalog_view *view, const struct subject 
 {
     if (policies_apply_to_role(view, s->table, view->role_oid))
         return false;
-    if (!acl_is_enforced(view))
-        return true;
 
     if (!acl_allows(view, view->role_oid, ACL_OF_SCHEMA, s->table->namespace_oid, ACL_USAGE))
         return false;

@@ -490,16 +490,6 @@ static int create_first_objects(struct task *task, struct kv_txn *txn, struct cl
     return 0;
 }
 
-static int create_cluster_settings(struct task *task, struct kv_txn *txn, struct err *err)
-{
-    struct cat_object *obj = cat_object_create(CLASS_CLUSTER, OID_CLUSTER, 0, "cluster");
-    obj->settings = arena_new(obj->arena, struct cat_setting);
-    obj->settings[obj->n_settings++] = (struct cat_setting){0, "privileges", "enforce"};
-    int rc = catalog_store_write(task, txn, NULL, obj, err);
-    cat_object_unref(obj);
-    return rc;
-}
-
 static int create_all(struct task *task, struct kv_txn *txn, struct cluster_birth birth,
                       struct err *err)
 {
@@ -519,8 +509,6 @@ static int create_all(struct task *task, struct kv_txn *txn, struct cluster_birt
     }
     if (!rc)
         rc = create_first_objects(task, txn, birth, err);
-    if (!rc && birth.is_secure)
-        rc = create_cluster_settings(task, txn, err);
     struct datum counter = datum_i64(CATALOG_COUNTER_OID), next = datum_i64(CATALOG_OID_FIRST_FREE);
     uint8_t result;
     if (!rc)

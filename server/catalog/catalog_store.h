@@ -61,7 +61,6 @@ void catalog_news_done(struct catalog_news *news);
 
 /* What determines the first objects of a new cluster. */
 struct cluster_birth {
-    bool is_secure; /* It enforces privileges from its first statement on. */
     uint32_t cluster_version;
 };
 

@@ -59,8 +59,7 @@ static void add_schema(void *ctx, const char *name)
     uint32_t oid = catalog_view_namespace(&s->view, name);
     if (!oid || temp_is_others(&s->view, oid))
         return;
-    if (!s->who.is_superuser && acl_is_enforced(&s->view) &&
-        !acl_allows(&s->view, s->role_oid, ACL_OF_SCHEMA, oid, ACL_USAGE))
+    if (!s->who.is_superuser && !acl_allows(&s->view, s->role_oid, ACL_OF_SCHEMA, oid, ACL_USAGE))
         return;
     for (uint32_t i = 0; i < w->n; i++)
         if (w->oids[i] == oid)

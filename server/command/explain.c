@@ -538,7 +538,7 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
                                       .serialize = o->serialize};
     if (!rc && !o->analyze && bytes.refusal) {
         *err = *bytes.refusal;
-        rc = session_refuse(s, err);
+        rc = err->code;
     }
     if (!rc && !o->analyze) {
         plan_explain(&bytes, NULL, &o->show, &summary, out);

@@ -468,7 +468,7 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
     bool told = false;
     for (;;) {
         int rc = wait_to_serve(task, node, err);
-        struct cluster_birth birth = {node->config.is_secure, store_level(node->sql.store)};
+        struct cluster_birth birth = {store_level(node->sql.store)};
         if (!rc)
             rc = catalog_store_bootstrap(task, node->sql.kv, birth, err);
         if (!rc)

@@ -26,9 +26,10 @@ static int refuse_value(const char *name, const char *value, const char *hint, s
 
 static int check_privileges(struct ddl *d, const char *value, struct err *err)
 {
-    if (strcmp(value, "report") == 0 || strcmp(value, "enforce") == 0)
+    if (strcmp(value, "enforce") == 0)
         return 0;
-    return refuse_value("privileges", value, "report, enforce", err);
+    refuse_value("privileges", value, "enforce", err);
+    return err_detail(err, "Privileges are always enforced.");
 }
 
 static int check_audit(struct ddl *d, const char *value, struct err *err)
@@ -201,8 +202,6 @@ static int change_setting(struct ddl *d, const char *name, const struct ast_vari
     return rc;
 }
 
-/* Privileges are enforced here even with `privileges = report`, which only logs other violations,
- * because ALTER SYSTEM is the command that changes that setting. */
 int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, struct err *err)
 {
     const struct ast_variable_set_stmt *set = stmt->set;
@@ -258,9 +257,6 @@ static int check_restored(struct ddl *d, const struct cat_object *saved, const c
         return *value ? kv_level_known(d->task, d->s->node->kv, CENTRAL_LOGIN_LEVEL,
                                        "use user name maps", err)
                       : 0;
-    if (strcmp(name, "privileges") == 0 && strcmp(value, "enforce") != 0)
-        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
-                       "it would stop privileges from being enforced");
     if (strcmp(name, "revoked_certificates") == 0)
         return check_revoked(d, value, err);
     /* A cluster is commonly made read-only for its last backup before a move. */

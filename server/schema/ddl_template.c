@@ -55,7 +55,7 @@ int ddl_find_template(struct ddl *d, const struct ast_list *options, const struc
     if (!database || (is_untouched(d, database) && !tablespace_of_database(database)))
         return 0;
     uint32_t oid = database->oid;
-    if (!database_attributes_get(database).is_template && acl_is_enforced(d->view) &&
+    if (!database_attributes_get(database).is_template &&
         !role_acts_as(d->view, d->s->role_oid, database->owner))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to copy database \"%s\"",
                        database->name);

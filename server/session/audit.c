@@ -2,18 +2,17 @@
 
 #include <string.h>
 
-#include "base/hash.h"
 #include "base/json_writer.h"
 #include "base/metric.h"
 #include "base/runtime/log_session.h"
 #include "base/utf8.h"
 #include "parser/redact.h"
 #include "planner/catalog/cluster_setting.h"
-#include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/role.h"
 #include "server/session/login_facts.h"
 #include "server/session/session_forward.h"
 
-enum { TEXT_BYTES_MAX = 2000, OBJECTS_MAX = 32, LET_PASS_EVERY_US = 1000000 };
+enum { TEXT_BYTES_MAX = 2000, OBJECTS_MAX = 32 };
 
 /* ---- classes ---- */
 
@@ -49,11 +48,7 @@ bool audit_parse_classes(const char *list, uint8_t *classes)
 const char *audit_setting(const struct catalog *catalog)
 {
     const char *list = cluster_setting(catalog, "audit");
-    if (list)
-        return list;
-    bool is_enforced =
-        acl_is_enforced(&(struct catalog_view){.catalog = (struct catalog *)catalog});
-    return is_enforced ? "login, refusal, role, ddl" : "refusal";
+    return list ? list : "login, refusal, role, ddl";
 }
 
 uint8_t audit_classes(const struct catalog *catalog)
@@ -206,7 +201,7 @@ static bool is_from_raise(const struct err *error)
     return strstr(error->file, "raise.c") != NULL;
 }
 
-static void write_refusal(struct session *s, const struct err *refusal, bool is_enforced)
+static void write_refusal(struct session *s, const struct err *refusal)
 {
     struct buf line = {0};
     bool is_raised = is_from_raise(refusal);
@@ -215,7 +210,7 @@ static void write_refusal(struct session *s, const struct err *refusal, bool is_
     put_field(&line, "reason", is_raised ? NULL : refusal->message);
     put_field(&line, "grant", is_raised ? NULL : strstr(refusal->hint, "GRANT "));
     buf_put_text(&line, is_raised ? ",\"raised\":true" : "");
-    json_printf(&line, ",\"enforced\":%s", is_enforced ? "true" : "false");
+    buf_put_text(&line, ",\"enforced\":true");
     const char *text = s->query ? s->query : s->statement_text;
     put_statement(&line, text, strlen(text));
     end_line(&line, s->node, refusal);
@@ -227,7 +222,7 @@ void audit_refusal(struct session *s, const struct err *refusal)
         return;
     metric_add(s->core->metrics, METRIC_sql_refusals, 1);
     if (s->who.audited & AUDIT_REFUSAL)
-        write_refusal(s, refusal, true);
+        write_refusal(s, refusal);
 }
 
 void audit_caught(struct session *s, const struct err *error)
@@ -247,20 +242,4 @@ int audit_keep_refused_text(struct session *s, const char *text, size_t len, int
     memcpy(s->statement_text, buf_text(&redacted), redacted.len + 1);
     buf_done(&redacted);
     return rc;
-}
-
-/* Logs a permission check that failed but was not enforced. An application without grants would
- * cause a line for every statement, so each core logs the same failure at most once a second. */
-void audit_let_pass(struct session *s, const struct err *refusal)
-{
-    if (session_require_origin(s, NULL))
-        return;
-    struct sql_core *core = s->sql_core;
-    uint64_t second = env_wall_us(s->node->env) / LET_PASS_EVERY_US;
-    uint64_t what = hash_bytes(refusal->message, strlen(refusal->message), s->role_oid);
-    uint64_t *told = &core->let_pass[what % (sizeof core->let_pass / sizeof *core->let_pass)];
-    metric_add(s->core->metrics, METRIC_sql_refusals_let_pass, 1);
-    if (*told != what + second && (s->who.audited & AUDIT_REFUSAL))
-        write_refusal(s, refusal, false);
-    *told = what + second;
 }

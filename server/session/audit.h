@@ -72,9 +72,6 @@ struct audit_statement {
 void audit_statement(struct session *s, const struct audit_statement *statement);
 /* Records that a statement has failed with insufficient_privilege (42501). */
 void audit_refusal(struct session *s, const struct err *refusal);
-/* Records that a statement would have failed with insufficient_privilege (42501), but was allowed
- * because of `privileges = report`. */
-void audit_let_pass(struct session *s, const struct err *refusal);
 /* Called when an EXCEPTION clause has caught an error. Writes an audit record if the error is one
  * with which the server denied access. */
 void audit_caught(struct session *s, const struct err *error);

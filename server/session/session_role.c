@@ -81,14 +81,6 @@ int session_role_set(struct session *s, const char *name, bool of_session, bool 
 
 /* ---- denying access ---- */
 
-int session_refuse(struct session *s, struct err *err)
-{
-    bool is_enforced = acl_is_enforced(&s->view);
-    if (!is_enforced)
-        audit_let_pass(s, err);
-    return is_enforced ? err->code : 0;
-}
-
 int session_require(struct session *s, bool allowed, struct err *err, const char *fmt, ...)
 {
     va_list args;
@@ -97,7 +89,7 @@ int session_require(struct session *s, bool allowed, struct err *err, const char
     va_start(args, fmt);
     err_vset(err, ERR_INSUFFICIENT_PRIVILEGE, fmt, args);
     va_end(args);
-    return session_refuse(s, err);
+    return err->code;
 }
 
 int session_need(struct session *s, enum acl_kind kind, uint32_t oid, uint32_t privileges,
@@ -107,13 +99,12 @@ int session_need(struct session *s, enum acl_kind kind, uint32_t oid, uint32_t p
     if (s->who.is_superuser || !acl_subject_find(&s->view, kind, oid, &subject) ||
         (acl_rights(&s->view, s->role_oid, &subject) & privileges))
         return 0;
-    acl_refuse(&s->view, s->role_oid, &subject, privileges, err);
-    return session_refuse(s, err);
+    return acl_refuse(&s->view, s->role_oid, &subject, privileges, err);
 }
 
 bool session_acts_as(const struct session *s, uint32_t role)
 {
-    return role_acts_as(&s->view, s->role_oid, role) || !acl_is_enforced(&s->view);
+    return role_acts_as(&s->view, s->role_oid, role);
 }
 
 /* ---- names ---- */

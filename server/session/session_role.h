@@ -7,10 +7,6 @@
  * Each step overrides those before it. The two SET values are stored in the settings snapshot, so
  * SET LOCAL, savepoints and rollbacks treat them like any other setting. session.role_oid and the
  * related fields are derived from them whenever the catalog view is rebuilt.
- *
- * With `privileges = report`, a denied access is counted and written to the audit log, but the
- * statement continues. Every failed check must therefore call session_refuse, and must continue if
- * that returns 0.
  */
 #ifndef CAIRN_SERVER_SESSION_SESSION_ROLE_H
 #define CAIRN_SERVER_SESSION_SESSION_ROLE_H
@@ -30,19 +26,15 @@ int session_role_set(struct session *s, const char *name, bool of_session, bool 
  * passes in to undo the change. The catalog view must be refreshed before any name is looked up. */
 uint32_t session_act_as(struct session *s, uint32_t role);
 
-/* Denies access with the insufficient_privilege error (42501) that `err` already holds. Returns its
- * code, or logs it and returns 0 under `privileges = report`. */
-int session_refuse(struct session *s, struct err *err) MUST_CHECK;
-/* Returns 0 if `allowed` is true. Otherwise it denies access with the formatted message, through
- * session_refuse. */
+/* Returns 0 if `allowed` is true. Otherwise fails with insufficient_privilege (42501) and the
+ * formatted message. */
 int session_require(struct session *s, bool allowed, struct err *err, const char *fmt, ...)
     PRINTF_LIKE(4, 5) MUST_CHECK;
 /* Checks that the current user has at least one of `privileges` on the object. Returns 0 for an
  * object that does not exist, which the caller must report itself. */
 int session_need(struct session *s, enum acl_kind kind, uint32_t oid, uint32_t privileges,
                  struct err *err) MUST_CHECK;
-/* Returns true if the current user has the privileges of `role`, or if privileges are not being
- * enforced. */
+/* Returns true if the current user has the privileges of `role`. */
 bool session_acts_as(const struct session *s, uint32_t role);
 /* Checks the USAGE privilege on every schema that the parse tree names explicitly. `skipped` is the
  * node for a name that is being created and is exempt, or NULL. */

@@ -46,7 +46,7 @@ static const char *special_value(const struct session *s, const char *name)
                    ? "on"
                    : "off";
     if (strcasecmp(name, "privileges") == 0)
-        return acl_is_enforced(&s->view) ? "enforce" : "report";
+        return "enforce";
     if (strcasecmp(name, "revoked_certificates") == 0) {
         const char *serials = cluster_setting(s->view.catalog, "revoked_certificates");
         return serials ? serials : "";

@@ -2,7 +2,7 @@
 # access.sh BUILD --matrix|--leaks FIRST_SEED LAST_SEED CASES CAIRN_URLS POSTGRESQL_URL
 #
 # For each seed, the script generates access control tests (access.c), records PostgreSQL's results
-# and compares Cairn's. Cairn must run with `privileges = enforce`. A failing seed's file is kept.
+# and compares Cairn's. A failing seed's file is kept.
 set -eu
 [ $# = 7 ] || { sed -n 2p "$0" >&2; exit 2; }
 build=$1 kind=$2 cases=$5 cairn=$6 postgresql=$7 status=0

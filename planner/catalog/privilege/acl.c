@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "planner/catalog/cluster_setting.h"
-
 /* ---- access control lists ---- */
 
 uint32_t acl_all(enum acl_kind kind)
@@ -301,10 +299,4 @@ bool acl_allows(const struct catalog_view *v, uint32_t role, enum acl_kind kind,
     struct acl_subject subject;
     return role_is_superuser(v, role) || !acl_subject_find(v, kind, oid, &subject) ||
            (acl_rights(v, role, &subject) & privileges);
-}
-
-bool acl_is_enforced(const struct catalog_view *v)
-{
-    const char *mode = cluster_setting(v->catalog, "privileges");
-    return mode && strcmp(mode, "enforce") == 0;
 }

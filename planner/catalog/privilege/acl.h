@@ -162,9 +162,6 @@ bool acl_allows(const struct catalog_view *v, uint32_t role, enum acl_kind kind,
  * access. */
 int acl_refuse(const struct catalog_view *v, uint32_t role, const struct acl_subject *subject,
                uint32_t privileges, struct err *err);
-/* Returns true if the cluster setting `privileges` makes a missing privilege an error. Otherwise it
- * is only reported. */
-bool acl_is_enforced(const struct catalog_view *v);
 
 /* ---- text forms ---- */
 

@@ -167,7 +167,6 @@ bool statistics_are_visible(const struct catalog_view *v, const struct cat_objec
     struct acl_subject subject;
     if (policies_apply_to_role(v, table, v->role_oid))
         return false;
-    return !acl_is_enforced(v) ||
-           (acl_subject_of(v, table, &subject) &&
-            (acl_column_rights(v, v->role_oid, &subject, attnum) & ACL_SELECT));
+    return acl_subject_of(v, table, &subject) &&
+           (acl_column_rights(v, v->role_oid, &subject, attnum) & ACL_SELECT);
 }

@@ -310,7 +310,7 @@ static int run_query(struct task *task, struct utility_run *u, const struct ast_
         rc = read_force_quote(c, table, &p->arena, err);
     if (!rc) /* no answer has begun yet */
         rc = portal_check_read_only(u->s, plan, err);
-    if (!rc && plan->refusal && acl_is_enforced(&u->s->view))
+    if (!rc && plan->refusal)
         rc = portal_admit(u->s, p, err);
     if (!rc)
         rc = run_copy_out(task, u, p, c, err);

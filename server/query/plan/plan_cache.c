@@ -444,14 +444,11 @@ int plan_again(struct task *task, struct session *s, struct prepared *pr,
 
 /* ---- shared plans ---- */
 
-/* Under `privileges = report`, planning writes an audit record for a missing schema privilege. A
- * shared plan would omit those records. */
 static bool may_share(const struct session *s, size_t len)
 {
     return OPTIMIZATION(shared_plan_statements) != OPTIMIZATION_NEVER && OPTIMIZATION(plan_cache) &&
            len <= PLAN_TEXT_MAX && s->settings->s.standard_conforming_strings &&
-           catalog_overlay_empty(s->txn.overlay) && !has_own_plans(s) &&
-           (s->who.is_superuser || acl_is_enforced(&s->view));
+           catalog_overlay_empty(s->txn.overlay) && !has_own_plans(s);
 }
 
 static bool suits_all_values(const struct session *s, const struct cached_plan *p)

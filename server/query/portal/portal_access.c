@@ -19,8 +19,7 @@ int portal_admit(struct session *s, const struct portal *p, struct err *err)
         s->forward->is_plain_insert = plan->flags & PLAN_PLAIN_INSERT;
     if (plan->refusal) {
         *err = *plan->refusal;
-        if (session_refuse(s, err))
-            return err->code;
+        return err->code;
     }
     if (!(s->who.audited & (AUDIT_READ | AUDIT_WRITE)) || !plan->n_depends ||
         (p->prepared && p->prepared->is_trusted))
@@ -46,8 +45,7 @@ static bool is_violation(const struct err *err)
 static bool hides_rows(const struct session *s, const struct cat_object *table)
 {
     return policies_apply_to_role(&s->view, table, s->role_oid) ||
-           (acl_is_enforced(&s->view) &&
-            !acl_allows(&s->view, s->role_oid, ACL_OF_TABLE, table->oid, ACL_SELECT));
+           !acl_allows(&s->view, s->role_oid, ACL_OF_TABLE, table->oid, ACL_SELECT);
 }
 
 void portal_cut_detail_of(const struct session *s, const struct cat_object *table, struct err *err)

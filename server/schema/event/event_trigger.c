@@ -170,7 +170,6 @@ static int create(struct ddl *d, const struct ast_define_stmt *stmt, struct err 
     const struct ast_node *function_name = ast_to(def_elem, options[filter_count + 1])->arg;
     struct ast_object_with_args named = {.name = ast_to(node_list, function_name)->items};
     const struct cat_object *function;
-    /* Superusers will run the function, so this applies under `privileges = report` too. */
     if (!d->s->who.is_superuser) {
         err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to create event trigger \"%s\"",
                 name);

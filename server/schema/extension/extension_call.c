@@ -15,7 +15,6 @@ static const char *copy_text(struct ddl *d, const struct datum *value)
 
 static int check_may_install(struct ddl *d, const char *name, struct err *err)
 {
-    /* A trusted script runs as a superuser, so this applies under `privileges = report` too. */
     if (!d->s->who.is_superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                        "must be superuser to install or uninstall an extension");

@@ -241,11 +241,8 @@ static int change_part(const struct grant *g, const struct acl_subject *subject,
     struct ddl *d = g->d;
     uint32_t privileges = asked, grantor = choose_grantor(d, subject, attnum, &privileges);
     uint32_t has = acl_column_rights(d->view, grantor, subject, attnum);
-    if (!privileges && !(has & acl_all(attnum ? ACL_OF_COLUMN : subject->kind))) {
-        acl_refuse(d->view, grantor, subject, 0, err);
-        if (session_refuse(d->s, err))
-            return err->code;
-    }
+    if (!privileges && !(has & acl_all(attnum ? ACL_OF_COLUMN : subject->kind)))
+        return acl_refuse(d->view, grantor, subject, 0, err);
     bool grants = g->stmt->is_grant;
     if (!privileges || (privileges != asked && g->stmt->privileges))
         session_notice(d->s, "WARNING",
@@ -315,23 +312,10 @@ static int change_lists(const struct grant *g, const struct acl_subject *subject
         subject->kind != ACL_OF_TYPE && subject->relation && subject->relation->kind != 'v';
     if (has_system_columns && !g->stmt->is_grant && (privileges & of_columns) &&
         !role_acts_as(g->d->view, g->d->s->role_oid, subject->owner) &&
-        !(acl_rights(g->d->view, g->d->s->role_oid, subject) & of_columns)) {
-        acl_refuse(g->d->view, g->d->s->role_oid, subject, 0, err);
-        if (session_refuse(g->d->s, err))
-            return err->code;
-    }
+        !(acl_rights(g->d->view, g->d->s->role_oid, subject) & of_columns))
+        return acl_refuse(g->d->view, g->d->s->role_oid, subject, 0, err);
     int rc = privileges ? change_part(g, subject, 0, privileges, copy, err) : 0;
     return rc || subject->kind != ACL_OF_TABLE ? rc : change_columns(g, subject, copy, err);
-}
-
-/* Returns whether the statement cannot affect any access decision, because privileges are not
- * enforced and all grantees are PUBLIC or superusers. Earlier releases accepted such statements. */
-static bool changes_nothing(const struct grant *g)
-{
-    bool nothing = true;
-    for (uint32_t i = 0; i < g->n_grantees; i++)
-        nothing &= g->grantees[i] == ROLE_PUBLIC || role_is_superuser(g->d->view, g->grantees[i]);
-    return nothing && !acl_is_enforced(g->d->view);
 }
 
 static int change_subject(const struct grant *g, struct acl_subject *subject, struct err *err)
@@ -339,13 +323,8 @@ static int change_subject(const struct grant *g, struct acl_subject *subject, st
     struct ddl *d = g->d;
     const struct cat_object *old = subject->lists;
     char name[ACL_NAME_BYTES];
-    if (ddl_need_level(d, "store privileges", err)) {
-        if (err->code != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE || !changes_nothing(g))
-            return err->code;
-        session_notice(d->s, "WARNING", ERR_WARNING,
-                       "privileges are not stored until the upgrade is finalized");
-        return 0;
-    }
+    if (ddl_need_level(d, "store privileges", err))
+        return err->code;
     acl_holder_name(subject, name);
     struct cat_object *copy =
         old ? cat_object_copy(old)

@@ -12,8 +12,7 @@ static int need_for_role(struct ddl *d, uint32_t role, enum acl_kind kind, uint3
     if (!acl_subject_find(d->view, kind, oid, &subject) ||
         (acl_rights(d->view, role, &subject) & privilege))
         return 0;
-    acl_refuse(d->view, role, &subject, privilege, err);
-    return session_refuse(d->s, err);
+    return acl_refuse(d->view, role, &subject, privilege, err);
 }
 
 static int check_new_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner,

@@ -74,8 +74,7 @@ static int need_superuser(struct ddl *d, const char *action, struct err *err)
 {
     if (d->s->who.is_superuser)
         return 0;
-    err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to %s", action);
-    return session_refuse(d->s, err);
+    return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to %s", action);
 }
 
 static int create(struct ddl *d, const struct ast_publication_stmt *stmt, struct err *err)

@@ -320,16 +320,13 @@ int ddl_publication_check_owner(struct ddl *d, const struct cat_object *publicat
     bool has_all = publication_get_options(publication).has_all_tables;
     if (role && role->role->superuser)
         return 0;
-    if (!acl_allows(d->view, owner, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE)) {
-        err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for database %s",
-                d->s->database);
-        return session_refuse(d->s, err);
-    }
+    if (!acl_allows(d->view, owner, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE))
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for database %s",
+                       d->s->database);
     if (!has_all && !lists_schema(d, publication))
         return 0;
     err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
             "permission denied to change owner of publication \"%s\"", publication->name);
-    err_hint(err, "The owner of a FOR %s publication must be a superuser.",
-             has_all ? "ALL TABLES" : "TABLES IN SCHEMA");
-    return session_refuse(d->s, err);
+    return err_hint(err, "The owner of a FOR %s publication must be a superuser.",
+                    has_all ? "ALL TABLES" : "TABLES IN SCHEMA");
 }

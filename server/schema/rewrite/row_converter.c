@@ -49,7 +49,7 @@ static int check_privileges(struct row_converter *c, struct err *err)
         return 0;
     *err = *c->refusal;
     c->refusal = NULL;
-    return session_refuse(c->d->s, err);
+    return err->code;
 }
 
 int row_converter_apply(struct row_converter *c, enum convert_action action,

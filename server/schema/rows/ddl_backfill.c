@@ -59,7 +59,7 @@ static int raise_pending_denial(struct row_source *source, struct err *err)
         return 0;
     *err = *source->refusal;
     source->refusal = NULL;
-    return session_refuse(source->d->s, err);
+    return err->code;
 }
 
 static int renumber_column(const struct row_source *source, uint32_t type, struct batch *b,

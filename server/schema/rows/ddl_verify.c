@@ -114,8 +114,7 @@ int ddl_verify_indexes(struct ddl *d, const struct cat_object *table, const bool
         return err->code;
     if (plan.refusal) { /* The owner may no longer execute a function that an index uses. */
         *err = *plan.refusal;
-        if (session_refuse(d->s, err))
-            return err->code;
+        return err->code;
     }
     if (run_retrying(d, wish.table, &plan, result, err))
         return err->code;

@@ -11,8 +11,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
-/* The node connects to other hosts and reads files, so this applies under `privileges = report`
- * too. */
+/* The node connects to other hosts and reads files, so no grant is enough. */
 static int need_superuser(struct ddl *d, const char *verb, struct err *err)
 {
     if (d->s->who.is_superuser)

@@ -7,7 +7,6 @@ start_cluster "$1"
 url=$(node_url 1)
 
 # Customer 1 has 1,000 of the 3,000 rows of each child table, and 200 others have 10 each.
-sql "$url" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
 sql "$url" -c "CREATE TABLE customer (id int PRIMARY KEY, region int, settings jsonb DEFAULT '{}');
     INSERT INTO customer SELECT i, i % 2 FROM generate_series(1, 300) i" || exit 1
 for table in purchase ticket visit; do

@@ -5,7 +5,6 @@ export NODES=1 CORES=1
 FIXED_PLANS=1 start_cluster "$1"
 url=$(node_url 1)
 
-sql "$url" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
 sql "$url" <<'SQL' || exit 1
 CREATE TABLE member (id int PRIMARY KEY);
 INSERT INTO member SELECT generate_series(1, 1000);

@@ -106,7 +106,6 @@ reads 30 '-0 1.00 2' 'SELECT min(weight::text) FROM task WHERE list = 7 AND weig
 
 # ---- Join keys through views and policies ----
 
-[ -n "${REFERENCE:-}" ] || sql "$url" -c 'ALTER SYSTEM SET privileges = enforce' || exit 1
 sql "$url" <<SQL || exit 1
 CREATE TABLE event (id int, day int, item int, tag text) PARTITION BY RANGE (day);
 CREATE TABLE event_1 PARTITION OF event FOR VALUES FROM (0) TO (10) $sharded;

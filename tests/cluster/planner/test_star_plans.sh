@@ -7,7 +7,6 @@ FIXED_PLANS=1 start_cluster "$1"
 url=$(node_url 1)
 
 # The calendar has 100 years of 100 days, and the sales cover five of them.
-sql "$url" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
 sql "$url" -c "
     CREATE TABLE day (id int PRIMARY KEY, year int, name text);
     CREATE TABLE sale (id int PRIMARY KEY, day_id int, price numeric(7, 2));

@@ -26,7 +26,6 @@ follows() {
 }
 
 run 'CREATE DATABASE other'
-run "ALTER SYSTEM SET privileges = enforce"
 run "CREATE SCHEMA early; CREATE SCHEMA late; CREATE ROLE reader; CREATE ROLE staff;
      GRANT USAGE ON SCHEMA early, late TO reader; CREATE TABLE unrelated (a int);
      SET search_path = late;

@@ -8,7 +8,6 @@ require_postgres_15
 start_postgres 'fsync = off' 'max_prepared_transactions = 1'
 on() { sql "$(node_url "$1")" -v VERBOSITY=sqlstate -c "$2" 2>&1; }
 play() { psql -X -A -t -e -v VERBOSITY=sqlstate "$1" <"$(dirname "$0")/stream_contents.sql" 2>&1; }
-on 1 'ALTER SYSTEM SET privileges = enforce'
 play "$SOURCE" >"$DIR/expected"
 check 'the statements' '' "$(play "$(node_url 2)" | diff -U 3 "$DIR/expected" -)"
 

@@ -28,7 +28,7 @@ check "a user's function named like the type wins" x "$(play -q "$(node_url 1)" 
 check "a user's type of the same name wins" '(1)' \
     "$(play -q "$(node_url 1)" -c 'CREATE TABLE event_trigger (a int)' -c "SELECT '(1)'::event_trigger")"
 
-sql "$(node_url 1)" -c 'CREATE DATABASE gated' -c 'CREATE USER visitor' -c 'ALTER SYSTEM SET privileges = enforce'
+sql "$(node_url 1)" -c 'CREATE DATABASE gated' -c 'CREATE USER visitor'
 sql "$(at_node 1 gated)" <<'SQL'
 CREATE TABLE logins (name text CHECK (name <> 'barred'));
 CREATE FUNCTION note() RETURNS event_trigger SECURITY DEFINER LANGUAGE plpgsql
@@ -40,7 +40,6 @@ check 'a login trigger commits' '1|yes' "$(log_in welcome)"
 check 'its error ends the session' 1 "$(log_in barred | grep -c 'FATAL.*logins_name_check')"
 check 'a superuser can skip it' '1|' "$(log_in 'barred&options=-cevent_triggers%3Doff')"
 check 'another role cannot' 1 "$(log_in 'barred&user=visitor&options=-cevent_triggers%3Doff' | grep -c FATAL)"
-sql "$(node_url 1)" -c 'ALTER SYSTEM SET privileges = report'
 
 # fired STATEMENT...: prints what the triggers have committed for these statements.
 fired() {

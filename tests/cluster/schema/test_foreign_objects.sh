@@ -11,7 +11,6 @@ start_cluster "$1"
 require_postgres_15
 SUPERUSER=cairn start_postgres 'fsync = off'
 start_site 4
-on 1 'ALTER SYSTEM SET privileges = enforce'
 cairn=$(node_url 4) standby=$(node_url 1)
 cairn=${cairn%/*} standby=${standby%/*} postgres=${SOURCE%/*}
 
@@ -58,7 +57,6 @@ for server in "$cairn" "$postgres"; do
     sql "$server/postgres" -c 'CREATE DATABASE origin' -c 'CREATE DATABASE loaded' || exit 1
 done
 on 4 "CREATE TABLE ticks (at timestamptz); INSERT INTO ticks VALUES (now()); CREATE EXTENSION pg_stat_statements"
-on 4 'ALTER SYSTEM SET privileges = enforce'
 on 4 "ALTER DATABASE origin SET log_statement = 'all'"
 at 4 0 'continuous=on' backup schedule "$DIR/archive" --continuous --with-indexes --pace 100 --wait
 at 1 0 'applied up to' standby follow "$DIR/archive" --wait
@@ -91,7 +89,6 @@ lists_alike 'the standby' "$standby/origin"
 # The other cluster has a role of its own first, so that the mapped roles get other OIDs.
 at 4 0 'as of' backup create "$DIR/backup"
 start_site 5
-on 5 'ALTER SYSTEM SET privileges = enforce'
 on 5 'CREATE ROLE first; CREATE ROLE reader'
 at 5 0 'restored as of' restore "$DIR/backup" --database origin --as restored
 restored=$(node_url 5)

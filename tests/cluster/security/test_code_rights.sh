@@ -202,7 +202,7 @@ run_subscription() {
 }
 
 sql "$SOURCE" -c 'CREATE PUBLICATION feed FOR ALL TABLES'
-sql "$(node_url 1)" -c 'ALTER SYSTEM SET privileges = enforce' -c 'CREATE ROLE tenant' -o /dev/null \
+sql "$(node_url 1)" -c 'CREATE ROLE tenant' -o /dev/null \
     -c "SELECT cairn_install_extension('site', '{site.control,site--1.sql}',
         ARRAY[E'default_version = 1\\ntrusted = true', 'SELECT uuidv7(), array_sort(ARRAY[1]), json_scalar(1);']::bytea[])" || exit 1
 for seed in $(seq "${FIRST_SEED:-1}" $((${FIRST_SEED:-1} + ${SEEDS:-1} - 1))); do

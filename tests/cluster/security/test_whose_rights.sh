@@ -6,7 +6,7 @@ NODES=1 start_cluster "$1"
 ask() { echo "$1" | psql -XAtq -v VERBOSITY=sqlstate "$(node_url 1)" 2>&1 | paste -sd ' ' -; }
 gives() { check "$2" "$1" "$(ask "$2")"; }
 
-gives '' "ALTER SYSTEM SET privileges = enforce; CREATE ROLE maker; CREATE ROLE app; CREATE ROLE member IN ROLE maker;
+gives '' "CREATE ROLE maker; CREATE ROLE app; CREATE ROLE member IN ROLE maker;
     GRANT CREATE ON SCHEMA public TO maker; CREATE TABLE secret (a int);
     CREATE FUNCTION common() RETURNS float LANGUAGE plpgsql AS 'BEGIN RETURN gamma(3); END';
     SET ROLE maker;

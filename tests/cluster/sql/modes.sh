@@ -10,7 +10,6 @@ export OPTIMIZATIONS="$2" OWN_DATABASE=1 CORES=2 TABLETS="${TABLETS:-3}" NODES="
 case $2 in *shuffle_ranges*) ;; *) OPTIMIZATIONS=$2,shuffle_ranges=normal ;; esac
 use_ram_disk
 FIXED_LEADERS=1 start_cluster "$1"
-sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
 
 # add_results COMMAND...: adds the command's "N passed, N failed" to the script's counts.
 add_results() {

@@ -8,7 +8,6 @@
 export FIXED_LEADERS=1 OWN_DATABASE=1
 STALL_MS=${STALL_MS:-100}
 start_cluster "$1"
-"$1/cairnsql" -q -c "ALTER SYSTEM SET privileges = enforce" "$(node_url 1)" || exit 1
 files=$({
     pg_files | awk -v every="${EVERY:-1}" 'NR % every == 0'
     pg_files | xargs grep -ilE 'parallel|worker| cores'

@@ -17,7 +17,7 @@ for n in 1 2 3; do
 done
 for n in 1 2 3; do eventually sql "$(node_url $n)" -c 'SELECT 1'; done
 
-sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce" -c "CREATE TABLE probe (a int)" || exit 1
+sql "$(node_url 1)" -c "CREATE TABLE probe (a int)" || exit 1
 origin=$(($(leader_of probe) % 3 + 1))
 URLS=$(node_url "$origin")
 
