@@ -5,9 +5,9 @@
 
 #include "base/config/optimization.h"
 #include "server/maintenance/busy_ends.h"
+#include "server/maintenance/cluster_calm.h"
 #include "server/maintenance/group_survey.h"
 #include "server/maintenance/move_survey.h"
-#include "server/maintenance/reshard_statement.h"
 #include "server/session/session.h"
 #include "storage/kv_reshard.h"
 #include "storage/placement/balancer.h"
@@ -204,10 +204,7 @@ static const char *find_obstacle(const struct auto_regroup *regroup)
 {
     if (!balancer_can_add_groups(balancer_of(regroup), regroup->node->store))
         return "its group is too large, but rebalancing is disabled";
-    if (!reshard_statement_may_run(regroup->node))
-        return "its group splits once all nodes are up and have disk space, and no replica is "
-               "moving";
-    return NULL;
+    return cluster_calm_find_obstacle(regroup->node);
 }
 
 static void plan_tablespace(struct task *task, struct auto_regroup *regroup, uint32_t tablespace)
@@ -418,7 +415,7 @@ void auto_regroup_check(struct task *task, struct auto_regroup *regroup)
     bool has_pending = false;
     for (struct regroup_move *move = regroup->moves; move < end; move++) {
         has_pending |= is_pending(move);
-        if (is_pending(move) && reshard_statement_may_run(regroup->node))
+        if (is_pending(move) && !cluster_calm_find_obstacle(regroup->node))
             attempt_move(task, regroup, move);
     }
     if (!has_pending)

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/runtime/periodic.h"
-#include "server/maintenance/reshard_statement.h"
+#include "server/maintenance/cluster_calm.h"
 #include "server/schema/rows/ddl_reshard.h"
 #include "server/session/session.h"
 #include "storage/kv_reshard.h"
@@ -31,7 +31,7 @@ void auto_split_destroy(struct auto_split *splitter)
     free(splitter);
 }
 
-/* A small cluster has nowhere to put more tablets, and a standby follows its primary. */
+/* A small cluster has nowhere to put more tablets. */
 bool auto_split_is_responsible(const struct sql_node *node)
 {
     return store_leads_roster(node->store) && ddl_tablet_bytes_max(node) &&
@@ -162,7 +162,7 @@ static uint32_t find_remnant_target(struct sql_node *node, const struct range_tr
 static bool may_move_remnants(const struct auto_regroup *regroup)
 {
     const struct sql_node *node = regroup->node;
-    return !regroup->move_count && reshard_statement_may_run(node) &&
+    return !regroup->move_count && !cluster_calm_find_obstacle(node) &&
            balancer_can_add_groups(controller_balancer(node->placement_controller), node->store);
 }
 

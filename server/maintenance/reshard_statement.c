@@ -2,11 +2,10 @@
 #include "server/maintenance/reshard_statement.h"
 
 #include "planner/catalog/deparse/system_def.h"
+#include "server/maintenance/cluster_calm.h"
 #include "server/session/session.h"
 #include "server/session/session_standby.h"
 #include "storage/placement/controller.h"
-#include "storage/tablet/place.h"
-#include "storage/tablet/store.h"
 
 enum {
     /* The free disk space that resharding requires per byte of the table, for a second copy and its
@@ -16,22 +15,7 @@ enum {
 
 bool reshard_statement_may_run(const struct sql_node *sql)
 {
-    const struct store *store = sql->store;
-    struct node_set counted = store_nodes_counted(store);
-    if (sql_node_is_in_recovery(sql))
-        return false;
-    bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_RESHARD &&
-                node_set_count(counted) >= PLACE_REPLICAS &&
-                node_set_is_empty(store_nodes_leaving(store)) &&
-                controller_is_at_rest(sql->placement_controller);
-    struct node_set needed = counted;
-    for (uint32_t group = 1; group <= store_group_count(store); group++)
-        needed = node_set_union(needed, store_group_holders(store, group));
-    for (uint32_t node = 0; calm && (node = node_set_next(needed, node));) {
-        struct store_report report = store_report_of(store, node);
-        calm = store_node_alive(store, node) && report.in_place && !report.disk_full;
-    }
-    return calm;
+    return !sql_node_is_in_recovery(sql) && !cluster_calm_find_obstacle(sql);
 }
 
 uint64_t reshard_statement_weigh(struct kv *kv, const struct cat_relation *r)

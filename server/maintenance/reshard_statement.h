@@ -9,9 +9,8 @@
 struct kv;
 struct sql_node;
 
-/* Returns true if this node should reshard tables now. It must lead the system group, and the
- * cluster must be healthy and stable. With too few nodes there is nowhere to put more tablets, and
- * while a node is missing the others have more urgent work. */
+/* Returns whether this node should copy tables now. The cluster must be calm (cluster_calm.h), and
+ * must not be a standby, whose tables have the shards of its primary. */
 bool reshard_statement_may_run(const struct sql_node *sql);
 /* Returns the estimated size of a table with its indexes. */
 uint64_t reshard_statement_weigh(struct kv *kv, const struct cat_relation *r);
