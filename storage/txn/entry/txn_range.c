@@ -143,12 +143,14 @@ struct range_map txn_range_served_map(const struct group *group, storage_id stor
 
 bool txn_range_is_releasing(const struct group *group, raft_index release_index)
 {
-    struct arena arena;
-    struct txn_move move;
-    arena_init(&arena, NULL);
-    bool has_move = txn_range_find_outgoing(group, &arena, &move) != TXN_MOVE_NONE;
-    arena_done(&arena);
-    return has_move && move.files.release_index == release_index;
+    struct outgoing outgoing;
+    if (!find_outgoing(group, &outgoing))
+        return false;
+
+    /* This is called for each tree, so it must not decode them all. */
+    (void)buf_take_varint(&outgoing.move); /* The source. */
+    (void)buf_take_varint(&outgoing.move); /* The target. */
+    return buf_take_varint(&outgoing.move) == release_index;
 }
 
 bool txn_range_keeps_keys(const struct group *group, const struct txn_move *move)
@@ -217,8 +219,9 @@ bool txn_range_kept_spans(const struct group *group, uint64_t storage, uint16_t 
     if (!map.bound_count)
         return false;
 
-    struct txn_move outgoing;
-    txn_range_find_outgoing(group, arena, &outgoing);
+    struct txn_move outgoing = {0};
+    if (txn_range_phase_of(group, storage) != TXN_MOVE_NONE)
+        txn_range_find_outgoing(group, arena, &outgoing);
     struct kv_range whole = {storage, shard, group_id(group)};
     struct kv_ranges tablets = range_map_cut(&map, &whole, false, arena);
 

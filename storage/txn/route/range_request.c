@@ -4,12 +4,21 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/runtime/fan_out.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_commit_ticket.h"
 #include "storage/txn/entry/txn_range.h"
 #include "storage/txn/route/txn_route.h"
+
+enum {
+    /* The keys of a move are blocked for a time that grows with its trees. */
+    MOVE_TREES_MAX = 64,
+    SCALED_TREES_MIN = 4,
+    /* This exceeds the remnants of a move (txn_range_gaps.c), so that they count in the next. */
+    MOVE_RANGES_MAX = 256,
+};
 
 int range_request_send(struct task *task, struct kv *kv, uint32_t group, struct buf *take_body,
                        uint64_t *answer, struct err *err)
@@ -43,19 +52,38 @@ static int compare_ranges(const void *left, const void *right)
     return key_compare(a->span.start, a->span.start_len, b->span.start, b->span.start_len);
 }
 
-static void put_sorted(struct buf *out, struct kv_ranges ranges)
+/* Returns how many of the sorted ranges one request may name (N17). */
+static uint32_t count_next_ranges(struct kv_ranges left)
 {
-    struct kv_range *sorted = mem_alloc(ranges.count * sizeof *sorted);
-    memcpy(sorted, ranges.items, ranges.count * sizeof *sorted);
-    qsort(sorted, ranges.count, sizeof *sorted, compare_ranges);
-
-    for (uint32_t i = 0; i < ranges.count; i++) {
-        assert(sorted[i].group == sorted[0].group);
-        buf_put_varint(out, sorted[i].storage);
-        buf_put_varint(out, sorted[i].shard);
-        range_span_put(out, &sorted[i].span);
+    uint32_t count = 1, tree_count = 1;
+    for (; count < left.count && count < MOVE_RANGES_MAX; count++) {
+        const struct kv_range *range = &left.items[count], *previous = range - 1;
+        tree_count += range->storage != previous->storage || range->shard != previous->shard;
+        if (tree_count > optimization_scale(MOVE_TREES_MAX, SCALED_TREES_MIN))
+            break;
     }
-    free(sorted);
+    return count;
+}
+
+/* Adds the ranges that the leader has assigned to *done_count. */
+static int send_assign(struct task *task, struct kv *kv, struct kv_ranges sorted, uint32_t target,
+                       bool may_divide, uint32_t *done_count, struct err *err)
+{
+    struct buf body = {0};
+    buf_put_u8(&body, TXN_RANGE_ASK_ASSIGN);
+    buf_put_varint(&body, target);
+    buf_put_u8(&body, may_divide);
+    for (const struct kv_range *r = sorted.items; r < sorted.items + sorted.count; r++) {
+        assert(r->group == sorted.items[0].group);
+        buf_put_varint(&body, r->storage);
+        buf_put_varint(&body, r->shard);
+        range_span_put(&body, &r->span);
+    }
+
+    uint64_t count = 0;
+    int code = range_request_send(task, kv, sorted.items[0].group, &body, &count, err);
+    *done_count += (uint32_t)count;
+    return code;
 }
 
 static int request_move(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t target,
@@ -67,15 +95,18 @@ static int request_move(struct task *task, struct kv *kv, struct kv_ranges range
     if (kv_level_known(task, kv, KV_RANGE_LEVEL, "split or move a tablet", err))
         return err->code;
 
-    struct buf body = {0};
-    buf_put_u8(&body, TXN_RANGE_ASK_ASSIGN);
-    buf_put_varint(&body, target);
-    buf_put_u8(&body, may_divide);
-    put_sorted(&body, ranges);
+    struct kv_range *sorted = mem_alloc(ranges.count * sizeof *sorted);
+    memcpy(sorted, ranges.items, ranges.count * sizeof *sorted);
+    qsort(sorted, ranges.count, sizeof *sorted, compare_ranges);
 
-    uint64_t count = 0;
-    int code = range_request_send(task, kv, ranges.items[0].group, &body, &count, err);
-    *done_count = (uint32_t)count;
+    int code = 0;
+    for (uint32_t at = 0; at < ranges.count && !code;) {
+        struct kv_ranges next = {sorted + at, ranges.count - at};
+        next.count = count_next_ranges(next);
+        code = send_assign(task, kv, next, target, may_divide, done_count, err);
+        at += next.count;
+    }
+    free(sorted);
     return code;
 }
 
