@@ -262,12 +262,6 @@ void kv_sizes_note(struct txn_group *g)
 {
     publish_changed(g);
 
-    /* A move changes the owned share of a tree that is otherwise unchanged. */
-    if (g->weighed_move_count != g->ranges.served.move_count) {
-        g->weighed_move_count = g->ranges.served.move_count;
-        owned_stats_list_trees(g, &g->unweighed);
-    }
-
     bool is_running = atomic_load(&g->kv->ready) && !atomic_load(&g->kv->stopping);
     if (g->unweighed.len && !g->is_weighing && is_running) {
         g->is_weighing = true;

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "storage/txn/group/kv_size.h"
+#include "storage/txn/group/owned_stats.h"
 #include "storage/txn/group/range_gossip.h"
 #include "storage/txn/group/txn_group.h"
 
@@ -79,6 +80,7 @@ void owned_ranges_load(struct txn_group *g)
     g->ranges.adopted_ts = txn_range_find_adopted_ts(g->group);
     copy_maps(g, 0, &g->ranges.served);
     load_outgoing(g);
+    owned_stats_list_trees(g, &g->unweighed);
 }
 
 void owned_ranges_publish(struct txn_group *g)
@@ -129,8 +131,14 @@ void owned_ranges_expect(struct txn_group *g, const struct txn_command *command)
 
 static void follow_move(struct txn_group *g, const struct txn_move *move)
 {
-    for (uint32_t t = 0; t < move->files.tree_count; t++)
-        copy_maps(g, move->files.trees[t].schema->id, &g->ranges.served);
+    for (uint32_t t = 0; t < move->files.tree_count; t++) {
+        const struct group_range_tree *tree = &move->files.trees[t];
+        copy_maps(g, tree->schema->id, &g->ranges.served);
+
+        /* A move changes the owned share of a tree that is otherwise unchanged. */
+        struct tablet_id id = {tree->schema->id, tree->shard};
+        buf_put(&g->unweighed, &id, sizeof id);
+    }
 
     /* A follower can be ahead of its leader, and must not send gateways there too early. */
     if (!g->leading)
