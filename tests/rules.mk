@@ -228,8 +228,8 @@ $(OBJ_cluster_sim): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(OBJ_cluster_sim) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group \
-		$(LIBS_SYS)
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -Wl,--wrap=malloc -o $@ $(OBJ_cluster_sim) \
+		-Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(LIBS_SYS)
 
 # Disturbs the SQL tests in a simulated cluster: build/tests/sim/disturb_sim tests/sql/walls/*.slt.
 OBJ_disturb_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/disturb/*.c)) tests/sql/slt_file.c)

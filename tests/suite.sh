@@ -251,6 +251,8 @@ list_simulations() {
     simulation kv_stack_record_ahead kv_stack --seeds 742191..742191 --ranges --followers
     simulation kv_stack_spilled_rollback kv_stack --seeds 10181..10181 --ranges
     simulation cluster_ranges cluster --seeds 1..3 --ranges --changes all --backup
+    simulation cluster_ranges_full cluster --seeds 1..4 --full-moves
+    simulation cluster_ranges_costs cluster --seeds 1..1 --move-costs
     simulation cluster_ranges_lists cluster --seeds 1..4 --ranges --lists
     simulation cluster_ranges_members cluster --seeds 1..2 --ranges --members --big --ms 6000
     simulation cluster_resharding cluster --seeds 1..2 --changes tablets

@@ -8,6 +8,7 @@
 #include "base/sort.h"
 #include "storage/lsm/deleted_ranges.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_pending.h"
 #include "storage/lsm/lsm_readers.h"
 #include "storage/lsm/lsm_temp.h"
 
@@ -218,6 +219,7 @@ void lsm_unref(struct lsm *lsm)
     }
     memtable_unref(lsm->mem);
     leave_readers(lsm);
+    lsm_pending_end(lsm, UINT64_MAX);
     lsm_version_unref(lsm->version);
     lsm_schema_unref(lsm->schema);
     mem_budget_free(BUDGET_TABLETS, lsm);
@@ -363,13 +365,14 @@ void lsm_find_gaps(const struct lsm *lsm, struct time_ranges *out)
 {
     out->count = 0;
     if (lsm->set && lsm->set->find_gaps)
-        lsm->set->find_gaps(lsm->set, lsm->id, lsm->flushed, out);
+        lsm->set->find_gaps(lsm->set, lsm->id, lsm_flushed(lsm), out);
 }
 
 bool lsm_find_kept(const struct lsm *lsm, struct arena *arena, struct lsm_spans *out)
 {
     const struct lsm_set *set = lsm->set;
-    uint64_t index = lsm->flushed > lsm->trim.index ? lsm->flushed : lsm->trim.index;
+    uint64_t flushed = lsm_flushed(lsm);
+    uint64_t index = flushed > lsm->trim.index ? flushed : lsm->trim.index;
     return set && set->find_kept && set->find_kept(set, lsm->id, index, arena, out);
 }
 
@@ -443,12 +446,14 @@ uint64_t lsm_unflushed_from(const struct lsm *lsm)
     for (size_t i = 0; i < lsm->n_frozen; i++)
         if (!from || lsm->frozen[i]->min_index < from)
             from = lsm->frozen[i]->min_index;
+    if (lsm->pending && (!from || lsm->pending->index < from))
+        from = lsm->pending->index;
     return from;
 }
 
 uint64_t lsm_flushed(const struct lsm *lsm)
 {
-    return lsm->flushed;
+    return lsm->pending ? lsm_pending_find_last(lsm, UINT64_MAX) : lsm->flushed;
 }
 
 void lsm_background_done(struct lsm *lsm)
@@ -475,6 +480,7 @@ static struct lsm_snapshot *create_snapshot(const struct lsm *lsm)
     atomic_fetch_add_explicit(&lsm->version->refs, 1, memory_order_relaxed);
     s->schema = lsm_schema_ref(lsm->schema);
     s->horizon = atomic_load(&lsm->horizon);
+    s->has_pending = lsm->pending;
     s->mems[s->n_mems++] = lsm->mem;
     for (size_t i = lsm->n_frozen; i-- > 0;)
         s->mems[s->n_mems++] = lsm->frozen[i];

@@ -4,21 +4,14 @@
 #include <assert.h>
 
 #include "base/encoding/history.h"
+#include "base/varint.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_pending.h"
 #include "storage/lsm/lsm_span_rows.h"
 #include "storage/lsm/lsm_trim.h"
 #include "storage/lsm/manifest_pin.h"
 
 /* ---- offers ---- */
-
-static void release_pins(struct lsm_node *node, const struct manifest_file *files, size_t count)
-{
-    /* After a failed edit, only recovery knows which files the trees have. */
-    for (size_t i = 0; i < count && !atomic_load(&node->failed); i++) {
-        struct manifest_pin pin = {files[i].number, files[i].uid, files[i].size_bytes};
-        manifest_pin_release(node->manifest, &pin);
-    }
-}
 
 /* The manifest changes before the tree does, so its log covers all that a snapshot lacks. */
 static bool copy_tombstones(struct lsm_offer *offer, struct tablet_id id, struct lsm_spans spans)
@@ -37,7 +30,7 @@ static bool copy_tombstones(struct lsm_offer *offer, struct tablet_id id, struct
 }
 
 bool lsm_offer_init(struct lsm_offer *offer, struct lsm_snapshot *snapshot, struct tablet_id id,
-                    struct lsm_spans spans)
+                    struct lsm_spans spans, hlc_time now)
 {
     size_t count;
     *offer =
@@ -46,7 +39,9 @@ bool lsm_offer_init(struct lsm_offer *offer, struct lsm_snapshot *snapshot, stru
            manifest_pin_named(offer->node->manifest, offer->files[offer->file_count].number))
         offer->file_count++;
 
-    if (offer->file_count == count && copy_tombstones(offer, id, spans))
+    /* The manifest lacks the tombstone log of a pending adoption. */
+    offer->tombstones.forgotten_ts = snapshot->has_pending ? now : 0;
+    if (offer->file_count == count && (snapshot->has_pending || copy_tombstones(offer, id, spans)))
         return true;
     lsm_offer_done(offer);
     return false;
@@ -62,28 +57,19 @@ void lsm_offer_init_received(struct lsm_offer *offer, struct lsm_node *node,
 
 void lsm_offer_done(struct lsm_offer *offer)
 {
-    release_pins(offer->node, offer->files, offer->file_count);
+    /* After a failed edit, only recovery knows which files the trees have. */
+    for (size_t i = 0; i < offer->file_count && !atomic_load(&offer->node->failed); i++) {
+        const struct manifest_file *file = &offer->files[i];
+        struct manifest_pin pin = {file->number, file->uid, file->size_bytes};
+        manifest_pin_release(offer->node->manifest, &pin);
+    }
     buf_done(&offer->tombstones.versions);
 }
 
 /* ---- choosing files ---- */
 
-/* The files that the tree will add, in the order of the offer. Each has a pin of its own. */
-struct chosen {
-    struct arena arena;
-    struct buf files; /* An array of struct manifest_file. */
-};
-
-static void add_chosen(struct chosen *chosen, struct lsm_node *node, struct manifest_file file)
-{
-    file.min_key = arena_memdup(&chosen->arena, file.min_key, file.min_key_len);
-    file.max_key = arena_memdup(&chosen->arena, file.max_key, file.max_key_len);
-    manifest_pin_new(node->manifest, file.number);
-    buf_put(&chosen->files, &file, sizeof file);
-}
-
 static int choose_file(struct task *task, struct lsm *lsm, const struct lsm_adoption *adoption,
-                       struct lsm_file *file, struct chosen *chosen, struct err *err)
+                       struct lsm_file *file, struct lsm_pending *chosen, struct err *err)
 {
     bool has_arriving, has_outdated;
     if (lsm_span_rows_find(task, adoption->arriving, file, &has_arriving, err) ||
@@ -92,14 +78,14 @@ static int choose_file(struct task *task, struct lsm *lsm, const struct lsm_adop
     if (!has_arriving)
         return 0;
     if (!has_outdated) {
-        add_chosen(chosen, lsm->node, file->meta);
+        lsm_pending_add_file(lsm->node, chosen, file->meta);
         return 0;
     }
 
     struct lsm_out out;
     int code = lsm_span_rows_copy(task, adoption->arriving, file, lsm, &out, err);
     for (size_t i = 0; i < out.n_files; i++)
-        add_chosen(chosen, lsm->node, out.files[i]);
+        lsm_pending_add_file(lsm->node, chosen, out.files[i]);
     lsm_out_done(&out);
     return code;
 }
@@ -123,10 +109,12 @@ static bool overlaps_last_run(const struct lsm_version *version, const struct ma
 
 /* The tree has no version of the arriving keys, so only the order among the new runs matters. Files
  * of the source's last run join the last run where they fit, and then need no compaction. */
-static void assign_runs(const struct lsm *lsm, struct manifest_file *files, size_t count,
-                        bool may_join_last)
+static void assign_runs(const struct lsm *lsm, struct manifest_file *files, size_t count)
 {
-    uint64_t source_run = 0, run = lsm_next_run(lsm);
+    /* A running flush or compaction may write to any gap in the last run, and a flush may have
+     * taken the next ID. Waiting for them would stall the group. */
+    bool may_join_last = !lsm->flushing && !lsm->compacting;
+    uint64_t source_run = 0, run = lsm_next_run(lsm) + lsm->flushing;
     for (size_t i = count; i-- > 0;) {
         run += files[i].run != source_run;
         source_run = files[i].run;
@@ -135,43 +123,65 @@ static void assign_runs(const struct lsm *lsm, struct manifest_file *files, size
     }
 }
 
-static int install(struct task *task, struct lsm *lsm, struct manifest_file *files, size_t count,
-                   uint64_t index, const struct tombstone_log *tombstones, struct err *err)
+/* Appends a struct lsm_write for each offered version. */
+static int decode_rows(struct task *task, struct buf_reader in, struct lsm_spans arriving,
+                       struct buf *writes, struct err *err)
 {
-    while (lsm->flushing)
+    while (buf_reader_left(&in)) {
+        size_t key_len = 0, row_len = 0;
+        uint8_t kind = buf_take_u8(&in);
+        hlc_time ts = buf_take_le64(&in);
+        const uint8_t *key = varint_take_sized(&in, &key_len);
+        const uint8_t *row = varint_take_sized(&in, &row_len);
+        if (in.bad || (kind != HISTORY_PUT && kind != HISTORY_DELETE) ||
+            !lsm_spans_contain(arriving, key, key_len))
+            return err_set(err, ERR_PROTOCOL_VIOLATION, "the rows of a key range are malformed");
+
+        struct lsm_write write = {.op = kind == HISTORY_PUT ? LSM_PUT : LSM_DELETE,
+                                  .key = key,
+                                  .key_len = (uint32_t)key_len,
+                                  .ts = ts,
+                                  .row = row_len ? row : NULL,
+                                  .row_len = (uint32_t)row_len};
+        buf_put(writes, &write, sizeof write);
+        task_tick(task, 1);
+    }
+    return 0;
+}
+
+static void install(struct task *task, struct lsm *lsm, struct lsm_pending *take_chosen,
+                    const struct buf *writes)
+{
+    enum { WRITE_UNITS = 12 };
+    uint64_t index = take_chosen->index;
+
+    /* A repair replaces files. None can do so later, because the adoption has outdated it. */
+    while (lsm->flushing && !lsm->flushes_memtables)
         wait_queue_wait_always(task, &lsm->idle);
-    assert(!lsm_unflushed_from(lsm) && lsm->flushed < index);
+    assert(lsm_flushed(lsm) < index);
 
-    /* The output of a running compaction may span any gap in the last run. Waiting for it would
-     * stall the group, so the files then become upper runs. */
-    bool owns_last_run = !lsm->compacting;
-    lsm->flushing = true;
-    lsm->compacting = true;
-    assign_runs(lsm, files, count, owns_last_run);
-
-    struct manifest_commit *commit = lsm_commit_flushed(task, lsm, files, count, index, tombstones);
-    int code = manifest_commit_wait(task, commit, err);
-    if (code) {
-        lsm_fail(lsm->node, err);
-    } else {
-        /* A paused scan may still read keys that have left, of which these files have versions. */
-        lsm_restart_readers(lsm);
-        lsm_install_received(lsm, files, count, NULL, 0);
-        lsm->flushed = index;
-        lsm_trim_request(lsm, index);
+    /* The offer lists the newest version first. No flush may have only a part of the entry. */
+    lsm_hold(lsm, true);
+    for (size_t i = writes->len / sizeof(struct lsm_write); i-- > 0;) {
+        lsm_write(task, lsm, index, (const struct lsm_write *)writes->data + i);
+        task_tick(task, WRITE_UNITS);
     }
 
-    lsm->flushing = false;
-    if (owns_last_run)
-        lsm->compacting = false;
-    wait_queue_wake_all(&lsm->idle);
-    return code;
+    /* A paused scan may still read keys that have left, of which these files have versions. */
+    lsm_restart_readers(lsm);
+    assign_runs(lsm, take_chosen->files, take_chosen->file_count);
+    lsm_pending_append(lsm, take_chosen);
+    lsm_install_received(lsm, take_chosen->files, take_chosen->file_count, NULL, 0);
+    lsm_trim_request(lsm, index);
+    lsm_hold(lsm, false);
+
+    lsm_freeze(lsm);
+    lsm_schedule_flush(lsm);
 }
 
 void lsm_adopt_begin(struct lsm *lsm, uint64_t index)
 {
     lsm->adoption_index = index;
-    lsm_freeze_soon(lsm);
 }
 
 int lsm_adopt(struct task *task, struct lsm *lsm, const struct lsm_adoption *adoption,
@@ -179,28 +189,39 @@ int lsm_adopt(struct task *task, struct lsm *lsm, const struct lsm_adoption *ado
 {
     assert(lsm->adoption_index == adoption->index);
     assert(lsm_spans_are_disjoint(adoption->arriving, adoption->kept));
-    if (lsm_flush(task, lsm, err) || lsm_trim_spans(task, lsm, adoption->arriving, adoption->kept,
-                                                    adoption->previous_index, err))
+    if (lsm_trim_spans(task, lsm, adoption->arriving, adoption->kept, adoption->previous_index,
+                       err))
         return err->code;
 
-    struct chosen chosen = {0};
-    int code = 0;
-    arena_init(&chosen.arena, NULL);
+    struct lsm_pending *chosen = lsm_pending_create(adoption->index, &offer->tombstones);
+    struct buf writes = {0};
+    int code = decode_rows(task, offer->rows, adoption->arriving, &writes, err);
     for (size_t i = 0; i < offer->file_count && !code; i++) {
         struct lsm_file *file = lsm_file_get(lsm->node, &offer->files[i]);
-        code = choose_file(task, lsm, adoption, file, &chosen, err);
+        code = choose_file(task, lsm, adoption, file, chosen, err);
         lsm_file_unref(file);
     }
 
-    struct manifest_file *files = (struct manifest_file *)chosen.files.data;
-    size_t count = chosen.files.len / sizeof *files;
-    if (!code)
-        code = install(task, lsm, files, count, adoption->index, &offer->tombstones, err);
-    if (!code)
-        lsm_schedule_compaction(lsm);
-
-    release_pins(lsm->node, files, count);
-    buf_done(&chosen.files);
-    arena_done(&chosen.arena);
+    if (code)
+        lsm_pending_destroy(lsm->node, chosen);
+    else
+        install(task, lsm, chosen, &writes);
+    buf_done(&writes);
     return code;
+}
+
+struct lsm_snapshot *lsm_adopt_take_durable(struct lsm *lsm, uint64_t *flushed)
+{
+    struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
+    *flushed = lsm->flushed;
+    if (!lsm->pending)
+        return snapshot;
+
+    size_t count;
+    const struct manifest_file *files = lsm_snapshot_files(snapshot, &count);
+    snapshot->n_listed = 0;
+    for (size_t i = 0; i < count; i++)
+        if (!lsm_pending_has_file(lsm, files[i].number))
+            snapshot->listed[snapshot->n_listed++] = files[i];
+    return snapshot;
 }

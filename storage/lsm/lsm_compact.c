@@ -261,7 +261,7 @@ static int make_way(struct task *task, const struct compact_job *job, struct err
     struct lsm *lsm = job->lsm;
     struct lsm_pick pick;
     lsm_slot_lend(task, lsm);
-    if (job->is_nested ||
+    if (job->is_nested || lsm->pending ||
         !lsm_pick_above(lsm->version, get_unit_bytes(lsm), job->newest_run, &pick))
         return 0;
     return run_steps(task, lsm, &pick, MERGE_NESTED, err);
@@ -459,6 +459,8 @@ uint64_t lsm_compaction_debt(const struct lsm *lsm)
 
 static bool pick_now(struct lsm *lsm, struct lsm_pick *pick)
 {
+    if (lsm->pending) /* Its flush schedules the next compaction. */
+        return false;
     if (lsm->purge_wanted && !lsm->n_frozen) {
         *pick = pick_everything(lsm, lsm->purges_all_files);
         if (pick->n_runs && !lsm_is_damaged(lsm))
@@ -546,8 +548,11 @@ int lsm_compact(struct task *task, struct lsm *lsm, struct err *err)
     if (lsm->version->n_runs && !atomic_load(&lsm->dropped)) {
         lsm->compacting = true;
         lsm_slot_take(task, lsm);
+        while (!code && lsm->pending && !atomic_load(&lsm->dropped))
+            code = lsm_flush(task, lsm, err);
         struct lsm_pick pick = pick_everything(lsm, true);
-        code = lsm_run_compaction(task, lsm, &pick, err);
+        if (!code && !lsm->pending)
+            code = lsm_run_compaction(task, lsm, &pick, err);
         lsm_slot_give(lsm->node);
         lsm->compacting = false;
     }

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_kept.h"
+#include "storage/lsm/lsm_pending.h"
 
 enum { PATH_BYTES = 600 };
 
@@ -368,6 +369,7 @@ int lsm_replace(struct task *task, struct lsm *lsm, const struct manifest_file *
     int code = manifest_commit(task, lsm->node->manifest, edit, err);
     if (code == 0) {
         drop_memtables(lsm);
+        lsm_pending_end(lsm, UINT64_MAX);
         lsm_restart_readers(lsm);
         lsm_install_received(lsm, files, n_files, old, n_old);
         lsm->excess_rows = 0;

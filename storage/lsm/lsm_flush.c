@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/mem_budget.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_pending.h"
 #include "storage/sst/sst_rows.h"
 
 /* Frozen memtables become one run. The job works on memtables nobody changes; the edit and the
@@ -254,6 +255,11 @@ struct manifest_commit *lsm_commit_flushed(struct task *task, struct lsm *lsm,
     lsm->schema_stored = true;
     for (size_t i = 0; i < n_files; i++)
         manifest_edit_file_add(edit, lsm->id, &files[i]);
+    for (const struct lsm_pending *p = lsm->pending; p && p->index <= index; p = p->next) {
+        for (size_t i = 0; i < p->file_count; i++)
+            manifest_edit_file_add(edit, lsm->id, &p->files[i]);
+        lsm_log_tombstones(lsm, edit, &p->tombstones);
+    }
     manifest_edit_flushed(edit, lsm->id, index);
     if (dropped)
         lsm_log_tombstones(lsm, edit, dropped);
@@ -283,6 +289,7 @@ static void install_flush(struct lsm *lsm, struct flush_job *job, uint64_t max_i
         lsm_file_unref(add[i]);
     free(add);
     lsm->flushed = max_index > lsm->flushed ? max_index : lsm->flushed;
+    lsm_pending_end(lsm, max_index);
     lsm_purge_note_carry(lsm, &job->out.carry);
     lsm->memtable_work = 0;
     lsm->stats.flushes++;
@@ -290,11 +297,17 @@ static void install_flush(struct lsm *lsm, struct flush_job *job, uint64_t max_i
     lsm_enforce_budget(lsm->node);
 }
 
+/* Returns the last pending adoption that precedes all rows of the live memtable, or 0. */
+static uint64_t find_due_adoption(const struct lsm *lsm)
+{
+    return lsm_pending_find_last(lsm, lsm->mem->count ? lsm->mem->min_index - 1 : UINT64_MAX);
+}
+
 static int flush_some(struct task *task, struct lsm *lsm, struct err *err)
 {
     struct flush_job job = {.node = lsm->node, .n_mems = lsm->n_frozen};
     struct memtable *mems[LSM_FROZEN_MAX];
-    uint64_t max_index = 0;
+    uint64_t max_index = find_due_adoption(lsm);
     for (size_t i = 0; i < job.n_mems; i++) {
         mems[i] = lsm->frozen[i];
         memtable_ref(mems[i]);
@@ -327,17 +340,30 @@ static int flush_some(struct task *task, struct lsm *lsm, struct err *err)
     return code;
 }
 
+static int commit_adoptions(struct task *task, struct lsm *lsm, uint64_t index, struct err *err)
+{
+    if (manifest_commit_wait(task, lsm_commit_flushed(task, lsm, NULL, 0, index, NULL), err))
+        return err->code;
+    lsm->flushed = index;
+    lsm_pending_end(lsm, index);
+    return 0;
+}
+
 int lsm_flush_frozen(struct task *task, struct lsm *lsm, struct err *err)
 {
     while (lsm->flushing)
         wait_queue_wait_always(task, &lsm->idle);
     int code = 0;
-    lsm->flushing = true;
-    while (code == 0 && lsm->n_frozen && !atomic_load(&lsm->dropped)) {
+    lsm->flushing = lsm->flushes_memtables = true;
+    while (code == 0 && (lsm->n_frozen || find_due_adoption(lsm)) && !atomic_load(&lsm->dropped)) {
+        if (!lsm->n_frozen) {
+            code = commit_adoptions(task, lsm, find_due_adoption(lsm), err);
+            continue;
+        }
         code = flush_some(task, lsm, err);
         atomic_store_explicit(&lsm->node->disk_full, code == ERR_DISK_FULL, memory_order_relaxed);
     }
-    lsm->flushing = false;
+    lsm->flushing = lsm->flushes_memtables = false;
     wait_queue_wake_all(&lsm->idle);
     if (code && code != ERR_DISK_FULL)
         lsm_fail(lsm->node, err);
@@ -395,6 +421,7 @@ int lsm_flush(struct task *task, struct lsm *lsm, struct err *err)
         if (code)
             return end_flush(lsm, code);
     }
-    int code = lsm->n_frozen || lsm->flushing ? lsm_flush_frozen(task, lsm, err) : 0;
+    bool has_work = lsm->n_frozen || lsm->pending || lsm->flushing;
+    int code = has_work ? lsm_flush_frozen(task, lsm, err) : 0;
     return end_flush(lsm, code);
 }

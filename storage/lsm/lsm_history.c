@@ -35,6 +35,8 @@ struct walk {
     size_t n_sources;
     struct buf key, row; /* `key` and `ts` identify the last version that was processed. */
     hlc_time ts;
+    bool is_for_move; /* Tombstones keep the key to which their row has moved. */
+    bool skips_files;
 };
 
 static bool is_wanted(const struct walk *w, hlc_time min_ts, hlc_time max_ts)
@@ -141,7 +143,7 @@ static int open_sources(struct walk *w, struct err *err)
             seek_wanted_node(w, &w->sources[w->n_sources++],
                              memtable_seek(m, r->after, (uint32_t)r->after_len, r->after_ts));
     }
-    for (size_t i = 0; i < snapshot->version->n_runs && !code; i++) {
+    for (size_t i = 0; i < snapshot->version->n_runs && !code && !w->skips_files; i++) {
         struct source *s = &w->sources[w->n_sources++];
         s->run = &snapshot->version->runs[i];
         code = advance(w, s, err);
@@ -176,7 +178,7 @@ static int put_version(struct walk *w, const struct source *s, struct buf *out, 
                                                      : HISTORY_PUT;
     if (v.kind == HISTORY_DELETE && v.ts <= r->floor && !w->above)
         return 0;
-    if (v.kind == HISTORY_PUT) {
+    if (v.kind == HISTORY_PUT || w->is_for_move) {
         const struct kv_schema *schema = w->snapshot->schema->schema;
         buf_reset(&w->row);
         if (lsm_found_append(w->task, w->snapshot, &s->at, schema, NULL, &w->row, err))
@@ -226,6 +228,28 @@ int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
     return read_page(w, bytes_max, out, last, err);
 }
 
+int lsm_history_read_spans(struct task *task, struct lsm_snapshot *snapshot, struct lsm_spans spans,
+                           bool skips_files, size_t bytes_max, struct buf *out, struct err *err)
+{
+    for (const struct kv_span *span = spans.items; span < spans.items + spans.count; span++) {
+        struct history_range range = {.ts = HLC_MAX,
+                                      .after_ts = HLC_MAX,
+                                      .after = span->start,
+                                      .after_len = span->start_len,
+                                      .end = span->end,
+                                      .end_len = span->end_len};
+        struct walk w = {task, snapshot, &range, .is_for_move = true, .skips_files = skips_files};
+        bool is_complete;
+        if (read_page(w, bytes_max, out, &is_complete, err))
+            return err->code;
+        if (!is_complete)
+            return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                           "the rows of physical table %llu are too large to move in memory",
+                           (unsigned long long)snapshot->schema->schema->id);
+    }
+    return 0;
+}
+
 /* ---- changes whose tombstones have been dropped ---- */
 
 static int compare_versions(const void *a, const void *b, void *ctx)
@@ -242,7 +266,8 @@ int lsm_history_read_changes(struct task *task, struct lsm *lsm, const struct hi
     struct history_version v;
     struct buf log = {0};
     bool is_last = false;
-    if (manifest_tombstones(lsm->node->manifest, lsm->id, range->known, &log))
+    if (!snapshot->has_pending &&
+        manifest_tombstones(lsm->node->manifest, lsm->id, range->known, &log))
         w.above = range->known;
     for (struct buf_reader in = buf_reader_of(log.data, log.len); history_take(&in, &v);)
         if (is_wanted(&w, v.ts, v.ts))

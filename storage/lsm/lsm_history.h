@@ -9,7 +9,7 @@
 #define CAIRN_STORAGE_LSM_LSM_HISTORY_H
 
 #include "base/encoding/history.h"
-#include "storage/lsm/lsm.h"
+#include "storage/lsm/lsm_spans.h"
 
 /* Appends row versions to `out` until it holds `bytes_max` bytes or the range is exhausted, and
  * sets *last in the latter case. range->floor must be at or above the tablet's garbage collection
@@ -23,6 +23,12 @@ int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
  * apply. range->known must be from BACKUP_HOLD_LEVEL or later. It runs on the tablet's core. */
 int lsm_history_read_changes(struct task *task, struct lsm *lsm, const struct history_range *range,
                              struct buf *out, uint8_t *flags, struct err *err) MUST_CHECK;
+/* Appends all stored versions within the spans, or only those in memtables. Unlike in history.h,
+ * the row of a tombstone is the key to which it has moved. Fails with program_limit_exceeded
+ * (54000) if `out` reaches `bytes_max` before the last version. */
+int lsm_history_read_spans(struct task *task, struct lsm_snapshot *snapshot, struct lsm_spans spans,
+                           bool skips_files, size_t bytes_max, struct buf *out,
+                           struct err *err) MUST_CHECK;
 /* Says that the next files from another replica may lack tombstones up to `ts`. */
 void lsm_history_expect_files(struct lsm *lsm, hlc_time ts);
 

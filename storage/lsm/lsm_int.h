@@ -87,6 +87,7 @@ struct lsm_snapshot {
     struct manifest_file *listed; /* lsm_snapshot_files, made on demand */
     size_t n_listed;
     hlc_time horizon; /* The tablet's horizon when the snapshot was taken. */
+    bool has_pending; /* The manifest lacked some of its files and tombstones (lsm_pending.h). */
     size_t n_mems;
     struct memtable *mems[]; /* newest first */
 };
@@ -165,6 +166,8 @@ struct lsm {
     uint64_t retained_rows;  /* The dead rows before that time that the purge had to keep. */
     struct lsm_trim trim;
     uint64_t adoption_index; /* The log entry of the last lsm_adopt_begin. */
+    struct lsm_pending *pending; /* The adoptions that the manifest lacks, oldest first. */
+    bool flushes_memtables;      /* `flushing` was set by a flush, which only adds files. */
     bool purges_partly;      /* The wanted purge may skip its sparse steps. */
     bool needs_full_purge;   /* The last purge was partial, and has left many dead rows. */
 };
@@ -297,7 +300,8 @@ uint64_t lsm_next_run(const struct lsm *lsm);
 bool lsm_lies_behind(const struct lsm_version *v, const void *key, uint32_t key_len);
 /* Returns whether files whose keys lie behind all others may join the last run now. */
 bool lsm_may_extend_last_run(const struct lsm *lsm);
-/* Queues the edit by which the tablet has these files too, and with them all up to `index`. */
+/* Queues the edit by which the tablet has these files too, and with them all up to `index`.
+ * That includes the pending adoptions up to `index`. */
 struct manifest_commit *lsm_commit_flushed(struct task *task, struct lsm *lsm,
                                            const struct manifest_file *files, size_t n_files,
                                            uint64_t index, const struct tombstone_log *dropped);

@@ -135,7 +135,7 @@ static bool may_trim(struct lsm *lsm)
 static bool needs_flush(const struct lsm *lsm)
 {
     uint64_t unflushed = lsm_unflushed_from(lsm);
-    return unflushed && unflushed <= lsm->trim.index;
+    return lsm->pending || (unflushed && unflushed <= lsm->trim.index);
 }
 
 /* Ends the request if no file has foreign keys. The caller ends the plan in any case. */
@@ -246,6 +246,11 @@ void lsm_trim_request(struct lsm *lsm, uint64_t index)
     lsm_note_change(lsm);
 }
 
+uint64_t lsm_trim_last_request(const struct lsm *lsm)
+{
+    return lsm->trim.index;
+}
+
 void lsm_trim_start(struct lsm *lsm)
 {
     if (!lsm->trim.is_wanted || lsm->trim.is_running || lsm_is_damaged(lsm) ||
@@ -307,11 +312,14 @@ int lsm_trim_spans(struct task *task, struct lsm *lsm, struct lsm_spans unwanted
                    struct lsm_spans kept, uint64_t index, struct err *err)
 {
     struct lsm_file *file;
-    int code = find_file(task, lsm, unwanted, &file, err);
+    int code = lsm_span_rows_need_flush(unwanted, lsm) ? lsm_flush(task, lsm, err) : 0;
+    if (!code)
+        code = find_file(task, lsm, unwanted, &file, err);
     if (code || !file)
         return code;
 
-    if (begin_turn(task, lsm, err))
+    /* The edits raise the flushed index to `index`. */
+    if (lsm_flush(task, lsm, err) || begin_turn(task, lsm, err))
         return err->code;
     while (!code && file) {
         code = find_file(task, lsm, unwanted, &file, err);

@@ -16,6 +16,8 @@
 
 /* Notes that the kept keys may have changed, last in the log entry `index` or before it. */
 void lsm_trim_request(struct lsm *lsm, uint64_t index);
+/* Returns the log entry of the last request, or 0. */
+uint64_t lsm_trim_last_request(const struct lsm *lsm);
 /* Starts a requested trim in the background. lsm_set_maintain repeats this until it is complete. */
 void lsm_trim_start(struct lsm *lsm);
 /* Does a requested trim without waiting for a compaction slot, and checks that the files can be
@@ -24,7 +26,8 @@ void lsm_trim_start(struct lsm *lsm);
 int lsm_trim_prepare(struct task *task, struct lsm *lsm, struct lsm_spans spans,
                      struct err *err) MUST_CHECK;
 /* Trims the files that have keys within `unwanted` to `kept`, the kept keys as of the entry
- * `index`. The tree must be flushed, and must not be written, dropped or closed meanwhile. */
+ * `index`. It writes nothing if the tree has no such key. The tree must not be written, dropped or
+ * closed meanwhile. */
 int lsm_trim_spans(struct task *task, struct lsm *lsm, struct lsm_spans unwanted,
                    struct lsm_spans kept, uint64_t index, struct err *err) MUST_CHECK;
 

@@ -1,12 +1,13 @@
 /* group_range.c: adopts the trees of a move, from the first replica that can supply each.
  *
- * Each tree is adopted by its own manifest edit, which raises its flushed index to the entry. The
- * trees proceed in parallel, so that their syncs overlap.
+ * Each tree is adopted on its own, which raises lsm_flushed to the entry. The trees proceed in
+ * parallel, so that their reads and transfers overlap.
  */
 #include "storage/tablet/group_range.h"
 
 #include <assert.h>
 
+#include "base/cluster_version.h"
 #include "base/runtime/fan_out.h"
 #include "storage/lsm/lsm_adopt.h"
 #include "storage/lsm/lsm_history.h"
@@ -44,6 +45,7 @@ struct attempt {
     struct range_files_request source;
     mono_ns patient_until_ns;
     bool is_source_dropped, has_source_forgotten;
+    bool lacks_space; /* A full disk, here or at a supplier, has stopped a transfer of files. */
     struct node_set lacking_peers; /* The replicas of the target that have said they are behind. */
 };
 
@@ -76,28 +78,65 @@ static int note_dropped_source(struct attempt *attempt, struct err *err)
     return err_set(err, ERR_UNDEFINED_OBJECT, "the tablet was dropped concurrently");
 }
 
+/* Adopts rows that come without files, and so without the log of their dropped tombstones. */
+static int adopt_rows(struct task *task, const struct attempt *attempt, const struct buf *rows,
+                      struct err *err)
+{
+    struct store *store = attempt->apply->group->store;
+    struct lsm_offer offer;
+    lsm_offer_init_received(&offer, store->lsm, NULL, 0, hlc_now(&store->hlc));
+    offer.rows = buf_reader_of(rows->data, rows->len);
+    return adopt_offer(task, attempt, &offer, err);
+}
+
+/* Sets *is_outdated, and does nothing, if a compaction of the source has just replaced a file. */
+static int adopt_pinned(struct task *task, struct attempt *attempt,
+                        const struct sent_tablet *source, const struct buf *rows, bool *is_outdated,
+                        struct err *err)
+{
+    if (!source->files)
+        return note_dropped_source(attempt, err);
+    if (attempt->source.supply == RANGE_SUPPLY_ROWS)
+        return adopt_rows(task, attempt, rows, err);
+
+    struct lsm_offer offer;
+    hlc_time now = hlc_now(&attempt->apply->group->store->hlc);
+    *is_outdated = !lsm_offer_init(&offer, source->files, source->id, attempt->source.spans, now);
+    offer.rows = buf_reader_of(rows->data, rows->len);
+    return *is_outdated ? 0 : adopt_offer(task, attempt, &offer, err);
+}
+
 static int adopt_local(struct task *task, struct attempt *attempt, struct err *err)
 {
-    struct group *group = attempt->apply->group;
     for (;;) {
         struct sent_tablet source;
-        if (range_files_pin(task, group->store, &attempt->source, attempt->patient_until_ns,
-                            &source, err))
-            return err->code;
-        if (!source.files)
-            return note_dropped_source(attempt, err);
-
-        struct lsm_offer offer;
-        bool is_pinned = lsm_offer_init(&offer, source.files, source.id, attempt->source.spans);
-        int code = is_pinned ? adopt_offer(task, attempt, &offer, err) : 0;
+        struct buf rows = {0};
+        bool is_outdated = false;
+        int code = range_files_pin(task, attempt->apply->group->store, &attempt->source,
+                                   attempt->patient_until_ns, &source, &rows, err);
+        if (!code)
+            code = adopt_pinned(task, attempt, &source, &rows, &is_outdated, err);
         tablet_unpin(&source);
-        if (is_pinned)
+        buf_done(&rows);
+        if (!is_outdated)
             return code;
 
-        /* A compaction of the source has just replaced a file. */
         if (task_sleep(task, UINT64_C(1000000), err))
             return err->code;
     }
+}
+
+static int adopt_remote_rows(struct task *task, struct attempt *attempt, uint32_t node,
+                             struct err *err)
+{
+    struct buf rows = {0};
+    bool has_tree;
+    int code = range_files_fetch_rows(task, attempt->apply->group->store, node, &attempt->source,
+                                      &rows, &has_tree, err);
+    if (!code)
+        code = has_tree ? adopt_rows(task, attempt, &rows, err) : note_dropped_source(attempt, err);
+    buf_done(&rows);
+    return code;
 }
 
 static int adopt_remote(struct task *task, struct attempt *attempt, uint32_t node, struct err *err)
@@ -107,6 +146,7 @@ static int adopt_remote(struct task *task, struct attempt *attempt, uint32_t nod
     tablets_in_init(&in, store);
     int code = range_files_fetch(task, node, &attempt->source, &in, err);
     attempt->has_source_forgotten |= code == ERR_SNAPSHOT_TOO_OLD;
+    attempt->lacks_space |= code == ERR_DISK_FULL;
     if (!code && !in.n_tablets)
         code = note_dropped_source(attempt, err);
 
@@ -226,23 +266,46 @@ static int give_up_if_gone(struct task *task, const struct attempt *attempt, str
         log_event(group->store->log, LOG_ERROR, "range_rows_lost", LOG_U64("group", group->id),
                   LOG_U64("source", attempt->source.group),
                   LOG_U64("storage", attempt->source.id.storage));
-    struct lsm_offer nothing;
-    lsm_offer_init_received(&nothing, group->store->lsm, NULL, 0, hlc_now(&group->store->hlc));
     err_clear(err);
-    return adopt_offer(task, attempt, &nothing, err);
+    return adopt_rows(task, attempt, &(struct buf){0}, err);
+}
+
+/* N18. Takes the rows into the memtable, after a full disk has stopped the adoption of files. If
+ * that fails too, `err` keeps the first error. */
+static int adopt_in_memory(struct task *task, struct attempt *attempt, struct err *err)
+{
+    const struct store *store = attempt->apply->group->store;
+    if (lsm_node_is_throttling(store->lsm))
+        return err->code;
+
+    struct err why = {0};
+    attempt->source.supply = RANGE_SUPPLY_ROWS;
+    int code = adopt_local(task, attempt, &why);
+    if (code && code != ERR_DISK_FULL && store_level(store) >= MOVE_RESERVE_LEVEL)
+        code = try_replicas(task, attempt, attempt->source.group, adopt_remote_rows, &why);
+    if (code)
+        return err->code;
+
+    err_clear(err);
+    return 0;
 }
 
 static int adopt_tree(struct task *task, struct attempt *attempt, struct err *err)
 {
     const struct group *group = attempt->apply->group;
     lsm_adopt_begin(attempt->lsm, attempt->apply->index);
+    attempt->source.supply = RANGE_SUPPLY_SHARED;
     int code = adopt_local(task, attempt, err);
     if (!code || code == ERR_DISK_FULL)
-        return code;
+        return code ? adopt_in_memory(task, attempt, err) : 0;
     attempt->has_source_forgotten = code == ERR_SNAPSHOT_TOO_OLD;
 
-    /* A leader that serves reads must not get files that are ahead of its state. */
+    attempt->source.supply = RANGE_SUPPLY_FILES;
     code = try_replicas(task, attempt, attempt->source.group, adopt_remote, err);
+    if (code && (code == ERR_DISK_FULL || attempt->lacks_space))
+        code = adopt_in_memory(task, attempt, err);
+
+    /* A leader that serves reads must not get files that are ahead of its state. */
     if (code && !group_is_leader(group))
         code = try_replicas(task, attempt, group->id, copy_from_peer, err);
 
@@ -301,6 +364,15 @@ static void create_trees(struct group_apply *apply, const struct group_range_mov
     }
 }
 
+static void wait_for_room(struct group_apply *apply)
+{
+    /* The majority that has prepared the move needs no space, even if its disks are full too. */
+    struct group *group = apply->group;
+    if (group_is_leader(group) && node_set_count(node_set_load(&group->route->holders)) > 1)
+        group_resign(group);
+    group_wait_for_room(apply);
+}
+
 bool group_range_adopt(struct group_apply *apply, const struct group_range_move *move)
 {
     struct group *group = apply->group;
@@ -330,7 +402,7 @@ bool group_range_adopt(struct group_apply *apply, const struct group_range_move 
             is_logged = true;
         }
         if (round.failure.code == ERR_DISK_FULL)
-            group_wait_for_room(apply);
+            wait_for_room(apply);
         else
             group_pause(apply->task, group, pause_ms);
         pause_ms = 2 * pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
@@ -347,87 +419,4 @@ void group_range_note_change(struct group_apply *apply, uint64_t storage, uint16
         return;
     lsm_trim_request(lsm, apply->index);
     lsm_trim_start(lsm);
-}
-
-/* ---- preparing ---- */
-
-enum { PREPARE_PASSES_MAX = 3, SLOW_PASS_NS = 50000000 };
-
-struct preparation {
-    struct store *store;
-    const struct store_route_entry *route;
-    struct group *group;
-    const struct group_range_move *move;
-    uint32_t next_tree;
-    struct err *err;
-    int code;
-};
-
-static int prepare_next_trees(struct task *task, void *arg, uint32_t fiber, struct err *err)
-{
-    struct preparation *all = arg;
-    while (all->next_tree < all->move->tree_count && !is_stopping(all->group)) {
-        const struct group_range_tree *tree = &all->move->trees[all->next_tree++];
-        struct lsm *lsm = find_lsm(all->group, tree);
-        if (!lsm || !tree->span_count)
-            continue;
-        if (lsm_is_damaged(lsm))
-            return err_set(err, ERR_DATA_CORRUPTED, "physical table %llu has a corrupt file",
-                           (unsigned long long)tree->schema->id);
-        if (lsm_trim_prepare(task, lsm, get_spans(tree), err))
-            return err->code;
-
-        /* The tree may have been dropped meanwhile. */
-        lsm = find_lsm(all->group, tree);
-        if (lsm && lsm_flush(task, lsm, err))
-            return err->code;
-    }
-    return 0;
-}
-
-static void prepare_replica(struct task *task, void *arg)
-{
-    struct preparation *all = arg;
-    if (atomic_load(&all->store->stopping)) /* The group may be closed already. */
-        return;
-
-    all->group = all->route->group;
-    all->group->busy++;
-    all->code =
-        fan_out(task, "prepare move", count_fibers(all->move), prepare_next_trees, all, all->err);
-    group_spawned_end(all->group);
-}
-
-static int prepare_group(struct task *task, struct store *store, uint32_t id,
-                         const struct group_range_move *move, struct err *err)
-{
-    struct preparation all = {
-        .store = store, .route = store_find(store, id), .move = move, .err = err};
-    if (all.route)
-        core_call_cancelable(task, store->runtime->cores[all.route->core], task->cls,
-                             prepare_replica, &all);
-    return all.code;
-}
-
-int group_range_prepare(struct task *task, struct group *group, const struct group_range_move *move,
-                        struct err *err)
-{
-    struct store *store = group->store;
-    uint32_t id = group->id;
-    if (id == move->source)
-        return prepare_group(task, store, id, move, err);
-
-    /* The target takes the files of this node's replica of the source, which need not lead. The
-     * memtables fill again during a slow pass. */
-    bool is_slow = true;
-    for (int pass = 0; is_slow && pass < PREPARE_PASSES_MAX; pass++) {
-        mono_ns began_ns = env_mono_ns(store->env);
-        if (prepare_group(task, store, id, move, err))
-            return err->code;
-
-        struct err ignored = {0}; /* Another replica of the source can supply the files. */
-        (void)prepare_group(task, store, move->source, move, &ignored);
-        is_slow = env_mono_ns(store->env) - began_ns > SLOW_PASS_NS;
-    }
-    return 0;
 }

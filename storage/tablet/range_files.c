@@ -1,11 +1,14 @@
 /* range_files.c: pins, sends and receives the files of a move. */
 #include "storage/tablet/range_files.h"
 
+#include "storage/lsm/lsm_history.h"
+#include "storage/lsm/lsm_pending.h"
 #include "storage/lsm/lsm_span_rows.h"
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/group_int.h"
 
-enum { REQUEST_VERSION = 1, PROGRESS_WAIT_NS = 200000000 };
+enum { VERSION_FILES = 1, VERSION_ROWS = 2, PROGRESS_WAIT_NS = 200000000 };
+enum { ROWS_BYTES_MAX = 32 << 20, PIECE_BYTES = 256 << 10 };
 
 static int fail_malformed(struct err *err)
 {
@@ -19,6 +22,33 @@ static int fail_unavailable(const struct range_files_request *request, struct er
                    (unsigned long long)request->index);
 }
 
+void range_files_put_spans(struct buf *out, struct lsm_spans spans)
+{
+    buf_put_le32(out, spans.count);
+    for (const struct kv_span *span = spans.items; span < spans.items + spans.count; span++) {
+        buf_put_sized(out, span->start, span->start_len);
+        buf_put_sized(out, span->end, span->end ? span->end_len : 0);
+    }
+}
+
+struct lsm_spans range_files_take_spans(struct buf_reader *in, struct arena *arena)
+{
+    uint32_t count = buf_take_le32(in);
+    in->bad |= count > buf_reader_left(in);
+    if (in->bad)
+        return (struct lsm_spans){0};
+
+    struct kv_span *spans = arena_array(arena, struct kv_span, count + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        size_t start_len = 0, end_len = 0;
+        const uint8_t *start = buf_take_sized(in, &start_len);
+        const uint8_t *end = buf_take_sized(in, &end_len);
+        spans[i] =
+            (struct kv_span){start, end_len ? end : NULL, (uint32_t)start_len, (uint32_t)end_len};
+    }
+    return (struct lsm_spans){spans, count};
+}
+
 /* ---- pinning ---- */
 
 struct pin_call {
@@ -27,6 +57,7 @@ struct pin_call {
     const struct range_files_request *request;
     mono_ns until_ns;
     struct sent_tablet *out;
+    struct buf *rows;
     struct err *err;
     int code;
 };
@@ -82,10 +113,39 @@ static void await_entry(struct task *task, struct group *group, const struct pin
     }
 }
 
-static int pin_files(struct task *task, struct group *group,
-                     const struct range_files_request *request, struct sent_tablet *out,
-                     struct err *err)
+static int pin_flushed(struct task *task, const struct group *group,
+                       const struct group_tablet *tablet, const struct pin_call *call)
 {
+    struct lsm *lsm = tablet->lsm;
+
+    /* The released keys have not been written since their entry. */
+    const struct range_files_request *request = call->request;
+    raft_index index = request->spans.count ? request->index : group->applied.complete;
+    raft_index unflushed = lsm_unflushed_from(lsm);
+    bool needs_flush = request->spans.count ? lsm_span_rows_need_flush(request->spans, lsm) ||
+                                                  lsm_pending_find_last(lsm, index)
+                                            : unflushed && unflushed <= index;
+    if (needs_flush && lsm_flush(task, lsm, call->err))
+        return call->err->code;
+
+    if (!tablet->dropped)
+        tablet_pin(lsm, index, call->out);
+    return 0;
+}
+
+static int pin_with_rows(struct task *task, struct lsm *lsm, const struct pin_call *call)
+{
+    bool is_shared = call->request->supply == RANGE_SUPPLY_SHARED;
+    call->out->id = lsm_id(lsm);
+    call->out->files = lsm_snapshot_take(lsm);
+    return lsm_history_read_spans(task, call->out->files, call->request->spans, is_shared,
+                                  is_shared ? SIZE_MAX : ROWS_BYTES_MAX, call->rows, call->err);
+}
+
+static int pin_files(struct task *task, struct group *group, const struct pin_call *call)
+{
+    const struct range_files_request *request = call->request;
+    struct err *err = call->err;
     if (has_forgotten(group, request))
         return err_set(err, ERR_SNAPSHOT_TOO_OLD, "group %u no longer has the rows of entry %llu",
                        group->id, (unsigned long long)request->index);
@@ -95,21 +155,21 @@ static int pin_files(struct task *task, struct group *group,
     if (!tablet)
         return 0;
 
-    /* The released keys have not been written since their entry. */
-    raft_index index = request->spans.count ? request->index : group->applied.complete;
-    raft_index unflushed = lsm_unflushed_from(tablet->lsm);
-    bool needs_flush = request->spans.count ? lsm_span_rows_need_flush(request->spans, tablet->lsm)
-                                            : unflushed && unflushed <= index;
     group_tablet_use(tablet);
-    int code = needs_flush ? lsm_flush(task, tablet->lsm, err) : 0;
+    int code = request->supply == RANGE_SUPPLY_FILES ? pin_flushed(task, group, tablet, call)
+                                                     : pin_with_rows(task, tablet->lsm, call);
+
+    /* Both wait. Keys that the group has forgotten meanwhile may be trimmed, or written again. */
     if (!code && (tablet->dropped || !may_supply(group, request)))
         code = fail_unavailable(request, err);
-
-    if (!code)
-        tablet_pin(tablet->lsm, index, out);
-    if (!code && request->spans.count)
-        lsm_span_rows_select_files(request->spans, out->files);
     group_tablet_unuse(tablet);
+
+    if (code) {
+        tablet_unpin(call->out);
+        *call->out = (struct sent_tablet){0};
+    } else if (request->spans.count) {
+        lsm_span_rows_select_files(request->spans, call->out->files);
+    }
     return code;
 }
 
@@ -124,15 +184,16 @@ static void pin_on_core(struct task *task, void *arg)
     struct group *group = call->route->group;
     group->busy++;
     await_entry(task, group, call);
-    call->code = pin_files(task, group, call->request, call->out, call->err);
+    call->code = pin_files(task, group, call);
     group_spawned_end(group);
 }
 
 int range_files_pin(struct task *task, struct store *store,
                     const struct range_files_request *request, mono_ns until_ns,
-                    struct sent_tablet *out, struct err *err)
+                    struct sent_tablet *out, struct buf *rows, struct err *err)
 {
-    struct pin_call call = {store, store_find(store, request->group), request, until_ns, out, err};
+    const struct store_route_entry *route = store_find(store, request->group);
+    struct pin_call call = {store, route, request, until_ns, out, rows, err};
     *out = (struct sent_tablet){0};
     if (!call.route)
         return fail_unavailable(request, err);
@@ -150,20 +211,10 @@ static bool decode_request(struct buf_reader in, struct arena *arena,
     request->id.storage = buf_take_le64(&in);
     request->id.shard = buf_take_le16(&in);
     request->index = buf_take_le64(&in);
-    uint32_t count = buf_take_le32(&in);
-    if (in.bad || version != REQUEST_VERSION || count > buf_reader_left(&in))
-        return false;
-
-    struct kv_span *spans = arena_array(arena, struct kv_span, count + 1);
-    for (uint32_t i = 0; i < count; i++) {
-        size_t start_len = 0, end_len = 0;
-        const uint8_t *start = buf_take_sized(&in, &start_len);
-        const uint8_t *end = buf_take_sized(&in, &end_len);
-        spans[i] =
-            (struct kv_span){start, end_len ? end : NULL, (uint32_t)start_len, (uint32_t)end_len};
-    }
-    request->spans = (struct lsm_spans){spans, count};
-    return !in.bad;
+    request->spans = range_files_take_spans(&in, arena);
+    request->supply = version == VERSION_ROWS ? RANGE_SUPPLY_ROWS : RANGE_SUPPLY_FILES;
+    return !in.bad &&
+           (version == VERSION_FILES || (version == VERSION_ROWS && request->spans.count));
 }
 
 static int send_files(struct task *task, struct store *store,
@@ -171,7 +222,7 @@ static int send_files(struct task *task, struct store *store,
                       struct err *err)
 {
     struct sent_tablet tablet;
-    if (range_files_pin(task, store, request, 0, &tablet, err))
+    if (range_files_pin(task, store, request, 0, &tablet, NULL, err))
         return err->code;
 
     tablet.is_urgent = request->spans.count > 0;
@@ -181,6 +232,27 @@ static int send_files(struct task *task, struct store *store,
         code = tablet_send(task, stream, &tablet, store, err);
     tablet_unpin(&tablet);
     return code ? code : tablet_send_end(task, stream, err);
+}
+
+static int send_rows(struct task *task, struct store *store,
+                     const struct range_files_request *request, struct rpc_stream *stream,
+                     struct err *err)
+{
+    struct sent_tablet tablet;
+    struct buf rows = {0};
+    int code = range_files_pin(task, store, request, 0, &tablet, &rows, err);
+    uint8_t head[1 + sizeof(uint32_t)] = {tablet.files != NULL};
+    store_le32(head + 1, (uint32_t)rows.len);
+    tablet_unpin(&tablet);
+
+    if (!code)
+        code = rpc_stream_send(task, stream, head, sizeof head, NULL, 0, err);
+    for (size_t at = 0; !code && at < rows.len; at += PIECE_BYTES) {
+        size_t len = rows.len - at < PIECE_BYTES ? rows.len - at : PIECE_BYTES;
+        code = rpc_stream_send(task, stream, NULL, 0, rows.data + at, len, err);
+    }
+    buf_done(&rows);
+    return code;
 }
 
 int group_on_range_files(struct task *task, void *ctx, const struct rpc_in *in,
@@ -194,9 +266,13 @@ int group_on_range_files(struct task *task, void *ctx, const struct rpc_in *in,
     struct arena arena;
     struct range_files_request request = {0};
     arena_init(&arena, NULL);
-    int code = decode_request(buf_reader_of(in->msg, in->msg_len), &arena, &request)
-                   ? send_files(task, store, &request, stream, err)
-                   : fail_malformed(err);
+    int code;
+    if (!decode_request(buf_reader_of(in->msg, in->msg_len), &arena, &request))
+        code = fail_malformed(err);
+    else if (request.supply == RANGE_SUPPLY_ROWS)
+        code = send_rows(task, store, &request, stream, err);
+    else
+        code = send_files(task, store, &request, stream, err);
     arena_done(&arena);
     return code;
 }
@@ -205,17 +281,12 @@ int group_on_range_files(struct task *task, void *ctx, const struct rpc_in *in,
 
 static void encode_request(const struct range_files_request *request, struct buf *out)
 {
-    buf_put_u8(out, REQUEST_VERSION);
+    buf_put_u8(out, request->supply == RANGE_SUPPLY_ROWS ? VERSION_ROWS : VERSION_FILES);
     buf_put_le32(out, request->group);
     buf_put_le64(out, request->id.storage);
     buf_put_le16(out, request->id.shard);
     buf_put_le64(out, request->index);
-    buf_put_le32(out, request->spans.count);
-    for (uint32_t i = 0; i < request->spans.count; i++) {
-        const struct kv_span *span = &request->spans.items[i];
-        buf_put_sized(out, span->start, span->start_len);
-        buf_put_sized(out, span->end, span->end ? span->end_len : 0);
-    }
+    range_files_put_spans(out, request->spans);
 }
 
 static int receive_files(struct task *task, struct rpc_stream *stream,
@@ -241,8 +312,30 @@ static int receive_files(struct task *task, struct rpc_stream *stream,
     return is_requested ? 0 : fail_malformed(err);
 }
 
-int range_files_fetch(struct task *task, uint32_t node, const struct range_files_request *request,
-                      struct tablets_in *in, struct err *err)
+static int receive_rows(struct task *task, struct rpc_stream *stream, struct buf *rows,
+                        bool *has_tree, struct err *err)
+{
+    enum rpc_recv_result result;
+    struct rpc_in got;
+    if (rpc_stream_recv(task, stream, &result, &got, err))
+        return err->code;
+    if (result != RPC_GOT || got.msg_len != 1 + sizeof(uint32_t) || got.msg[0] > 1)
+        return fail_malformed(err);
+
+    *has_tree = got.msg[0];
+    for (size_t left = load_le32(got.msg + 1); left; left -= got.payload_len) {
+        if (rpc_stream_recv(task, stream, &result, &got, err))
+            return err->code;
+        if (result != RPC_GOT || got.payload_len > left)
+            return fail_malformed(err);
+        buf_put(rows, got.payload, got.payload_len);
+    }
+    return 0;
+}
+
+static int open_stream(struct task *task, struct store *store, uint32_t node,
+                       const struct range_files_request *request, struct rpc_stream **out,
+                       struct err *err)
 {
     struct buf msg = {0};
     encode_request(request, &msg);
@@ -251,13 +344,32 @@ int range_files_fetch(struct task *task, uint32_t node, const struct range_files
                             .cls = RPC_BULK,
                             .msg = msg.data,
                             .msg_len = msg.len};
-    struct rpc_stream *stream;
-    int code = rpc_stream_open(task, in->store->rpc, &call, &stream, err);
+    int code = rpc_stream_open(task, store->rpc, &call, out, err);
     buf_done(&msg);
-    if (code)
-        return code;
+    return code;
+}
 
-    code = receive_files(task, stream, request, in, err);
+int range_files_fetch(struct task *task, uint32_t node, const struct range_files_request *request,
+                      struct tablets_in *in, struct err *err)
+{
+    struct rpc_stream *stream;
+    if (open_stream(task, in->store, node, request, &stream, err))
+        return err->code;
+
+    int code = receive_files(task, stream, request, in, err);
+    rpc_stream_close(task, stream);
+    return code;
+}
+
+int range_files_fetch_rows(struct task *task, struct store *store, uint32_t node,
+                           const struct range_files_request *request, struct buf *rows,
+                           bool *has_tree, struct err *err)
+{
+    struct rpc_stream *stream;
+    if (open_stream(task, store, node, request, &stream, err))
+        return err->code;
+
+    int code = receive_rows(task, stream, rows, has_tree, err);
     rpc_stream_close(task, stream);
     return code;
 }

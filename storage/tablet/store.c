@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "storage/tablet/group_digest.h"
 #include "storage/tablet/group_int.h"
+#include "storage/tablet/group_range_prepare.h"
 #include "storage/tablet/group_retention.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/route_visit.h"
@@ -37,6 +38,7 @@ struct store_port *store_port_create(struct rpc *rpc)
     rpc_handle(rpc, STORE_METHOD_FLOOR, "log_floor", group_retention_on_request, port);
     rpc_handle_stream(rpc, STORE_METHOD_RANGE_FILES, "range_files", group_on_range_files, port);
     rpc_handle(rpc, STORE_METHOD_CHECKPOINT, "checkpoint", group_on_checkpoint, port);
+    rpc_handle(rpc, STORE_METHOD_RANGE_PREPARE, "range_prepare", group_on_range_prepare, port);
     return port;
 }
 

@@ -6,6 +6,7 @@
 #include "base/config/optimization.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
+#include "storage/lsm/lsm_adopt.h"
 #include "storage/lsm/lsm_kept.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "storage/tablet/store_int.h"
@@ -18,11 +19,11 @@ enum { LISTED_FILE_BYTES = 16 };
 
 void tablet_pin(struct lsm *lsm, uint64_t flushed, struct sent_tablet *out)
 {
-    *out = (struct sent_tablet){.id = lsm_id(lsm), .flushed = lsm_flushed(lsm)};
+    *out = (struct sent_tablet){.id = lsm_id(lsm)};
+    out->files = lsm_adopt_take_durable(lsm, &out->flushed);
     if (out->flushed < flushed)
         out->flushed = flushed;
     kv_schema_encode(lsm_schema(lsm), &out->schema);
-    out->files = lsm_snapshot_take(lsm);
 }
 
 void tablet_unpin(struct sent_tablet *tablet)

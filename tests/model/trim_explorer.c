@@ -9,7 +9,17 @@
 
 enum { GROUPS = 2, LOG_LENGTH = 7 };
 
-enum rule { FROZEN, SOURCE_AHEAD, READ_AHEAD, TRIM_AHEAD, TRIM_FLUSH, TRIM_FIRST, SPREAD, RULES };
+enum rule {
+    FROZEN,
+    SOURCE_AHEAD,
+    READ_AHEAD,
+    TRIM_AHEAD,
+    TRIM_FLUSH,
+    TRIM_FIRST,
+    SPREAD,
+    PENDING,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
     {"frozen", "N8", "a replica gives its files only between RELEASE and FORGET"},
     {"source-ahead", "N8", "a tree that is ahead of the applied index gives no files"},
@@ -18,6 +28,7 @@ static const struct rule_words rules[RULES] = {
     {"trim-flush", "N9", "trimming first makes a flushed index at or above FORGET durable"},
     {"trim-first", "N9", "a tree is trimmed before it adopts keys again"},
     {"spread", "N9", "FORGET waits until a majority of the target has the rows"},
+    {"pending", "N18", "a checkpoint waits for the flush of an adoption"},
 };
 
 enum violation { NONE, LOST_ROW, OLD_ROW, STUCK };
@@ -107,8 +118,13 @@ static void move_majority(const bool *on, const struct state *s, int g, struct t
 static struct state adopt(const bool *on, struct state next, int g, uint8_t rows)
 {
     struct replica *replica = &next.replicas[g];
-    replica->rows = on[TRIM_FIRST] ? rows : replica->rows | rows;
-    flush(replica, replica->applied);
+    if (on[TRIM_FIRST] && (replica->rows || replica->flushed_rows)) {
+        replica->rows = 0;
+        flush(replica, replica->applied - 1);
+    }
+
+    /* The adoption itself is only in memory, like a write. */
+    replica->rows |= rows;
     return next;
 }
 
@@ -148,7 +164,8 @@ static void move_files(const bool *on, const struct state *s, int g, struct take
     /* The state store is never durable ahead of a write that is only in memory. */
     next = *s;
     replica->saved = replica->applied;
-    if (replica->rows == replica->flushed_rows)
+    bool skips_adoption = !on[PENDING] && logs[g][replica->applied].command == ADOPT;
+    if (replica->rows == replica->flushed_rows || skips_adoption)
         take(on, taker, next, g, "the state store is flushed");
 
     next = *s;
@@ -180,14 +197,14 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
 static struct world world_at(int i)
 {
     return (struct world){"files", "three moves and a node that lags and crashes", true, true,
-                          162749};
+                          194008};
 }
 
 static const struct planted planted[] = {
     {"files", {"frozen"}, LOST_ROW},     {"files", {"source-ahead"}, LOST_ROW},
     {"files", {"read-ahead"}, LOST_ROW}, {"files", {"trim-ahead"}, LOST_ROW},
     {"files", {"trim-flush"}, LOST_ROW}, {"files", {"trim-first"}, OLD_ROW},
-    {"files", {"spread"}, STUCK},
+    {"files", {"spread"}, STUCK},        {"files", {"pending"}, LOST_ROW},
 };
 
 const struct protocol protocol = PROTOCOL("trim_explorer", 1, NULL, NULL);

@@ -1,5 +1,5 @@
 /* kv_sim_range.c: the modeled groups have no files to share, so they refuse every move. */
-#include "storage/tablet/group_range.h"
+#include "storage/tablet/group_range_prepare.h"
 
 bool group_range_adopt(struct group_apply *apply, const struct group_range_move *move)
 {
@@ -11,8 +11,16 @@ void group_range_note_change(struct group_apply *apply, uint64_t storage, uint16
 {
 }
 
-int group_range_prepare(struct task *task, struct group *group, const struct group_range_move *move,
-                        struct err *err)
+int group_range_prepare_source(struct task *task, struct group *group,
+                               const struct group_range_move *move, raft_index *index,
+                               struct err *err)
+{
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "moving key ranges is not supported");
+}
+
+int group_range_prepare_target(struct task *task, struct group *group,
+                               const struct group_range_move *move, raft_index source_index,
+                               bool *is_ready, struct err *err)
 {
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "moving key ranges is not supported");
 }

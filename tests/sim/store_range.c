@@ -12,7 +12,7 @@
 #include "storage/lsm/lsm_int.h"
 #include "storage/tablet/group_follower.h"
 #include "storage/tablet/group_int.h"
-#include "storage/tablet/group_range.h"
+#include "storage/tablet/group_range_prepare.h"
 #include "storage/tablet/range_files.h"
 #include "storage/tablet/snapshot_inbox.h"
 #include "tests/sim/store_sim_int.h"
@@ -330,7 +330,7 @@ static void check_supply(struct task *task, struct world *world, struct group *g
         group->id, lsm_id(lsm), move.release_index, {&all_keys, 1}};
     struct sent_tablet tree;
     struct err refused;
-    if (range_files_pin(task, group->store, &request, 0, &tree, &refused) || !tree.files)
+    if (range_files_pin(task, group->store, &request, 0, &tree, NULL, &refused) || !tree.files)
         return;
     if (!has_rows(task, lsm_snapshot_ref(tree.files), slot, ts, hash_expected(slot, ts)))
         world_violate(world, "node %u group %u supplies the wrong rows of slot %u",
@@ -394,7 +394,8 @@ static void act_as_source(struct task *task, struct world *world, struct group *
     struct err err;
     arena_init(&arena, NULL);
     struct group_range_move files = list_trees(&state, &move, &arena);
-    if (prng_chance(prng, 0.7) || !group_range_prepare(task, group, &files, &err))
+    raft_index unused;
+    if (prng_chance(prng, 0.7) || !group_range_prepare_source(task, group, &files, &unused, &err))
         propose(task, group, OP_RELEASE, move);
     arena_done(&arena);
 }

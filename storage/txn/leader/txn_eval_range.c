@@ -1,5 +1,6 @@
 /* txn_eval_range.c: serves TXN_OP_RANGE, and refuses the keys that a group does not own. */
 #include "storage/tablet/group_follower.h"
+#include "storage/tablet/group_range_prepare.h"
 #include "storage/txn/entry/txn_lock_report.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/serial_move.h"
@@ -91,8 +92,15 @@ static bool lacks_schema_change(const struct txn_group *g, const struct txn_move
 static int get_ready(struct task *task, struct txn_group *g, const struct txn_move *move,
                      uint64_t *is_ready, struct err *err)
 {
-    *is_ready = !txn_range_keeps_keys(g->group, move) && !store_is_disk_full(g->kv->store);
-    return *is_ready ? group_range_prepare(task, g->group, &move->files, err) : 0;
+    if (txn_range_keeps_keys(g->group, move) || store_is_disk_full(g->kv->store))
+        return 0;
+
+    bool is_prepared = false;
+    raft_index source_index = move->files.release_index;
+    int code =
+        group_range_prepare_target(task, g->group, &move->files, source_index, &is_prepared, err);
+    *is_ready = is_prepared;
+    return code;
 }
 
 /* The records describe past commits, so they do no harm if the adoption fails. Returns false if

@@ -1,4 +1,5 @@
 /* txn_range_release.c: chooses the ranges that can change now, and defines or releases them. */
+#include "storage/tablet/group_range_prepare.h"
 #include "storage/txn/entry/txn_range_history.h"
 #include "storage/txn/entry/txn_stage.h"
 #include "storage/txn/leader/txn_permit.h"
@@ -128,10 +129,11 @@ static bool keep_ranges(struct assignment *a,
 /* Does the slow work in both groups while statements still run. */
 static int prepare(struct task *task, struct assignment *a, uint64_t *is_ready, struct err *err)
 {
-    if (group_range_prepare(task, a->g->group, &a->move.files, err))
+    struct txn_move offer = a->move;
+    if (group_range_prepare_source(task, a->g->group, &a->move.files, &offer.files.release_index,
+                                   err))
         return err->code;
 
-    struct txn_move offer = a->move;
     struct buf history = {0}, body = {0};
     txn_range_history_put(&history, a->g->group, &offer);
     offer.history = history.data;

@@ -18,6 +18,7 @@
 #include "tests/sim/cluster/cluster_change.h"
 #include "tests/sim/cluster/cluster_forward.h"
 #include "tests/sim/cluster/cluster_members.h"
+#include "tests/sim/cluster/cluster_moves.h"
 #include "tests/sim/cluster/cluster_work.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/store_invariants.h"
@@ -663,6 +664,7 @@ struct world *world_create(const struct cluster_config *config, struct cluster_r
     w->n = config->recovery || config->policies || (config->links && config->seed % 2 == 0)
                ? CLUSTER_NODES_MAX
                : w->n;
+    w->n = config->full_moves && config->seed % 2 == 0 ? CLUSTER_NODES_MAX : w->n;
     w->n = config->fence && config->seed % 3 == 0 ? 1 : w->n;
     w->evens_out = config->members && config->seed % 4;
     /* An Execute is forwarded only if its Sync has arrived with it, and these checks assert where
@@ -690,6 +692,10 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     }
     if (config->recovery || config->queries) {
         (config->queries ? queries_scene_run : recovery_scene_run)(w);
+        return;
+    }
+    if (config->full_moves || config->move_costs) {
+        (config->full_moves ? moves_fill_disks : moves_count_work)(w);
         return;
     }
     if (config->short_scans) {

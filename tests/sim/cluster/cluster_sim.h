@@ -70,6 +70,8 @@ struct cluster_config {
     bool ranges;      /* Tablets keep splitting, merging and moving. */
     bool costs;       /* With `round_trips`, messages are counted instead: cluster_costs.c. */
     bool buffers;     /* With `round_trips`, buffering is checked instead: cluster_buffers.c. */
+    bool full_moves;  /* With `round_trips`, disks fill during moves instead: cluster_moves.h. */
+    bool move_costs;  /* With `round_trips`, moves are measured instead: cluster_moves.h. */
 };
 
 struct cluster_result {

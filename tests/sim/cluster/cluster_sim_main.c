@@ -18,6 +18,8 @@
  *       --backup                   a backup is taken all along, and restored
  *       --big                      a few rows make a big transaction, whose files are adopted
  *       --ranges                   tablets keep splitting, merging and moving
+ *       --full-moves               all disks fill at each step of a move
+ *       --move-costs               compares the work of moves among 200 and 2,000 tables
  *       --policies                 the same in four regions, under changing placement policies
  *       --everything               members, all changes, damage, versions and backup
  *       --lists                    clients append to lists, and their history is checked
@@ -59,10 +61,21 @@
 
 #include "base/config/optimization.h"
 #include "tests/sim/cluster/cluster_change.h"
+#include "tests/sim/cluster/cluster_moves.h"
 #include "tests/sim/cluster/cluster_regions.h"
 #include "tests/sim/cluster/cluster_scale.h"
 
 enum { SEED_CPU_SECONDS_MAX = 300 };
+
+/* The linker passes the program's calls of malloc here. */
+void *real_malloc(size_t bytes) __asm__("__real_malloc");
+void *counting_malloc(size_t bytes) __asm__("__wrap_malloc");
+
+void *counting_malloc(size_t bytes)
+{
+    moves_allocation_count++;
+    return real_malloc(bytes);
+}
 
 static double seconds(void)
 {
@@ -125,6 +138,7 @@ static int usage(void)
                     "[--short-scans] [--survival] "
                     "[--scale N,...] [--high-numbers N] [--recovery] [--queries] [--freeze] "
                     "[--slow-links] [--distant] [--fence] [--gaps] [--targets] [--ranges] "
+                    "[--full-moves] [--move-costs] "
                     "[--regions] [--links] [--commit-costs] [--costs] [--load] [--verbose]\n");
     return 2;
 }
@@ -262,6 +276,10 @@ static bool take_flag(struct orders *o, const char *name)
         return c->calm = c->round_trips = c->short_scans = true;
     if (!strcmp(name, "--buffers"))
         return c->calm = c->round_trips = c->buffers = true;
+    if (!strcmp(name, "--full-moves"))
+        return c->calm = c->round_trips = c->full_moves = true;
+    if (!strcmp(name, "--move-costs"))
+        return c->calm = c->round_trips = c->move_costs = true;
     if (!strcmp(name, "--commit-costs"))
         return c->calm = c->round_trips = c->syncs = true;
     if (!strcmp(name, "--load"))

@@ -29,3 +29,16 @@ void txn_probe_refuse_recalls(struct kv *kv, bool refuses)
     else
         insert_permit_register(kv);
 }
+
+enum txn_probe_step txn_probe_find_step(struct kv *kv, uint32_t group, uint32_t *tree_count)
+{
+    const struct owned_ranges *ranges = &txn_local_group(kv, group)->ranges;
+    if (tree_count)
+        *tree_count = ranges->outgoing.files.tree_count;
+
+    if (ranges->phase != TXN_MOVE_NONE)
+        return ranges->has_released ? TXN_PROBE_RELEASED : TXN_PROBE_CONFIRMED;
+    if (ranges->fence != RANGE_FENCE_OPEN)
+        return TXN_PROBE_FENCED;
+    return ranges->arriving ? TXN_PROBE_ADOPTING : TXN_PROBE_IDLE;
+}

@@ -11,6 +11,7 @@
 #include "base/encoding/row.h"
 #include "base/hash.h"
 #include "storage/lsm/lsm_adopt.h"
+#include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_ingest.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_scan_pause.h"
@@ -99,8 +100,8 @@ static void close_trees(struct fixture *f)
     lsm_node_close(f->task, f->node);
 }
 
-static void write_rows(struct fixture *f, struct tree *tree, enum lsm_write_op op, uint32_t first,
-                       uint32_t end, hlc_time ts)
+static void write_to_memory(struct tree *tree, enum lsm_write_op op, uint32_t first, uint32_t end,
+                            hlc_time ts)
 {
     struct buf row = {0};
     tree->applied++;
@@ -116,6 +117,12 @@ static void write_rows(struct fixture *f, struct tree *tree, enum lsm_write_op o
         lsm_write(NULL, tree->lsm, tree->applied, &write);
     }
     buf_done(&row);
+}
+
+static void write_rows(struct fixture *f, struct tree *tree, enum lsm_write_op op, uint32_t first,
+                       uint32_t end, hlc_time ts)
+{
+    write_to_memory(tree, op, first, end, ts);
     rt_ok(lsm_flush(f->task, tree->lsm, &f->err), &f->err);
 }
 
@@ -125,23 +132,35 @@ static void compact(struct fixture *f, struct tree *tree, hlc_time horizon)
     rt_ok(lsm_compact(f->task, tree->lsm, &f->err), &f->err);
 }
 
-static void move_keys(struct fixture *f, struct tree *from, struct tree *to, struct lsm_spans spans)
+static void adopt_keys(struct fixture *f, struct tree *from, struct tree *to,
+                       struct lsm_spans spans)
 {
     struct lsm_snapshot *snapshot = lsm_snapshot_take(from->lsm);
     struct lsm_offer offer;
     lsm_span_rows_select_files(spans, snapshot);
-    rt_check(lsm_offer_init(&offer, snapshot, lsm_id(from->lsm), spans));
+    rt_check(lsm_offer_init(&offer, snapshot, lsm_id(from->lsm), spans, LATEST));
+    struct buf rows = {0};
+    rt_ok(lsm_history_read_spans(f->task, snapshot, spans, true, SIZE_MAX, &rows, &f->err),
+          &f->err);
+    offer.rows = buf_reader_of(rows.data, rows.len);
 
     struct lsm_adoption adoption = {spans, to->kept, to->applied, to->applied + 1};
     lsm_adopt_begin(to->lsm, adoption.index);
     rt_ok(lsm_adopt(f->task, to->lsm, &adoption, &offer, &f->err), &f->err);
     lsm_offer_done(&offer);
+    buf_done(&rows);
     lsm_snapshot_release(snapshot);
 
     to->applied++;
     to->kept = to->kept.count ? both : spans;
     from->kept = from == &f->root ? lower : (struct lsm_spans){0};
     lsm_trim_request(from->lsm, ++from->applied);
+}
+
+static void move_keys(struct fixture *f, struct tree *from, struct tree *to, struct lsm_spans spans)
+{
+    adopt_keys(f, from, to, spans);
+    rt_ok(lsm_flush(f->task, to->lsm, &f->err), &f->err);
 }
 
 static void trim(struct fixture *f, struct tree *tree)
@@ -298,6 +317,29 @@ static void check_no_room(struct fixture *f)
     rt_check(lsm_trim_prepare(f->task, f->root.lsm, upper, &f->err) == ERR_DISK_FULL);
 }
 
+/* The adoption is readable before anything is written, and a Raft snapshot lacks its files. */
+static void check_pending(struct fixture *f)
+{
+    write_to_memory(&f->root, LSM_DELETE, SPLIT - 5, SPLIT + 5, 20);
+    adopt_keys(f, &f->root, &f->guest, upper);
+    uint64_t flushed;
+    size_t file_count;
+    struct lsm_snapshot *durable = lsm_adopt_take_durable(f->guest.lsm, &flushed);
+    (void)lsm_snapshot_files(durable, &file_count);
+    lsm_snapshot_release(durable);
+    rt_check(!flushed && !file_count && lsm_unflushed_from(f->guest.lsm) == f->guest.applied);
+    rt_check(f->guest.lsm->mem->count == 0 && f->guest.lsm->frozen[0]->count == 5);
+
+    /* A compaction has to flush first. */
+    compact(f, &f->guest, 0);
+    trim(f, &f->root);
+    trim(f, &f->guest);
+    close_trees(f);
+    open_trees(f, false);
+    rt_check(count_rows(f, &f->guest, 19) == ROWS - SPLIT);
+    rt_check(count_rows(f, &f->guest, 20) == ROWS - SPLIT - 5);
+}
+
 typedef void case_fn(struct fixture *f);
 
 static void run_case(struct task *task, void *arg)
@@ -314,8 +356,8 @@ static void run_case(struct task *task, void *arg)
 
 static void test_moves(void **state)
 {
-    case_fn *cases[] = {check_cost,    check_cut_at_bounds, check_return, check_readers,
-                        check_restart, check_stamps,        check_no_room};
+    case_fn *cases[] = {check_cost,    check_cut_at_bounds, check_return,  check_readers,
+                        check_restart, check_stamps,        check_no_room, check_pending};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         rt_test_run_env(NULL, 1, run_case, (void *)&cases[i]);
 }
