@@ -191,6 +191,8 @@ static void set_headers(struct transfer *t)
                    (unsigned long long)(r->at + r->len - 1));
     if (r->only_if_new)
         add_header(t, "If-None-Match: *");
+    if (r->only_if_etag)
+        add_header(t, "If-Match: %s", r->only_if_etag);
     if (*r->method == 'P') { /* The method is PUT or POST, so the request has a body. */
         add_header(t, "Content-Type: application/octet-stream");
         curl_easy_setopt(t->curl, CURLOPT_POSTFIELDS, r->body_len ? r->body : "");
@@ -377,8 +379,9 @@ static int check_response(const struct s3 *s3, const struct s3_request *r, struc
         return 0;
     s3_xml_text(read_answer(r), "Code", name, sizeof name);
     s3_xml_text(read_answer(r), "Message", words, sizeof words);
+    bool is_conditional = r->only_if_new || r->only_if_etag;
     if ((r->may_be_missing && r->status == S3_NOT_FOUND && strcmp(name, "NoSuchBucket") != 0) ||
-        (r->only_if_new && (r->status == S3_CONDITION_FAILED || r->status == S3_NOT_IMPLEMENTED)))
+        (is_conditional && (r->status == S3_CONDITION_FAILED || r->status == S3_NOT_IMPLEMENTED)))
         return 0;
     bool is_transient = r->status == 408 || r->status == 429 ||
                         (r->status >= 500 && r->status != S3_NOT_IMPLEMENTED);

@@ -45,6 +45,8 @@ struct s3_request {
     /* Do not overwrite an object. S3_CONDITION_FAILED and S3_NOT_IMPLEMENTED are then not errors.
      */
     bool only_if_new;
+    /* Replace the object only if it has this ETag. The same statuses are then not errors. */
+    const char *only_if_etag;
     bool may_be_missing; /* Do not treat the status S3_NOT_FOUND as an error. */
 
     /* The remaining fields hold the response. */

@@ -22,40 +22,60 @@ struct s3_lease {
     sem_t given;
 };
 
-/* Reads the lease object to get its holder and age. `holder` is "" if the object does not exist. */
-static int read_holder(struct s3 *s3, const char *key, char holder[S3_HOLDER_MAX], int64_t *age_s,
-                       struct err *err)
+/* The lease object as it was read. Both texts are "" if it does not exist. */
+struct sighting {
+    char holder[S3_HOLDER_MAX];
+    char etag[sizeof(struct s3_request){0}.etag];
+    int64_t age_s;
+};
+
+static int read_holder(struct s3 *s3, const char *key, struct sighting *out, struct err *err)
 {
     struct s3_request r = {.method = "GET", .key = key, .may_be_missing = true};
     int rc = s3_ask(s3, &r, err);
-    size_t len = 0;
-    while (r.status == S3_OK && len < r.answer.len && len + 1 < S3_HOLDER_MAX &&
-           isprint(r.answer.data[len])) {
-        holder[len] = (char)r.answer.data[len];
-        len++;
+    *out = (struct sighting){.age_s = r.age_s};
+    if (r.status == S3_OK) {
+        size_t len_max = r.answer.len < S3_HOLDER_MAX ? r.answer.len : S3_HOLDER_MAX - 1;
+        for (size_t i = 0; i < len_max && isprint(r.answer.data[i]); i++)
+            out->holder[i] = (char)r.answer.data[i];
+        memcpy(out->etag, r.etag, sizeof out->etag);
     }
-    holder[len] = 0;
-    *age_s = r.age_s;
     buf_done(&r.answer);
     return rc;
 }
 
 static int check(const struct s3_lease *lease, struct s3 *s3, bool *is_held, struct err *err)
 {
-    char holder[S3_HOLDER_MAX];
-    int64_t age_s;
-    int rc = read_holder(s3, lease->key, holder, &age_s, err);
-    *is_held = !rc && strcmp(holder, lease->name) == 0;
+    struct sighting seen;
+    int rc = read_holder(s3, lease->key, &seen, err);
+    *is_held = !rc && strcmp(seen.holder, lease->name) == 0;
     return rc;
 }
 
-static int write_name(const struct s3_lease *lease, struct s3 *s3, struct err *err)
+/* Writes the holder's name, unless the object has changed since it was seen. It then updates *seen,
+ * because a refusal may also answer the repetition of a write that has succeeded. */
+static int write_name(const struct s3_lease *lease, struct s3 *s3, struct sighting *seen,
+                      struct err *err)
 {
-    struct s3_request r = {
-        .method = "PUT", .key = lease->key, .body = lease->name, .body_len = strlen(lease->name)};
+    struct s3_request r = {.method = "PUT",
+                           .key = lease->key,
+                           .body = lease->name,
+                           .body_len = strlen(lease->name),
+                           .only_if_new = !*seen->etag && !*seen->holder,
+                           .only_if_etag = *seen->etag ? seen->etag : NULL,
+                           .may_be_missing = *seen->etag};
     int rc = s3_ask(s3, &r, err);
+    if (!rc && r.status == S3_NOT_IMPLEMENTED) {
+        r.only_if_new = r.may_be_missing = false;
+        r.only_if_etag = NULL;
+        rc = s3_ask(s3, &r, err);
+    }
     buf_done(&r.answer);
-    return rc;
+    if (rc || r.status != S3_OK)
+        return rc ? rc : read_holder(s3, lease->key, seen, err);
+
+    memcpy(seen->holder, lease->name, sizeof seen->holder);
+    return 0;
 }
 
 /* The thread that renews the lease until it is released. A failed renewal is ignored, because the
@@ -66,13 +86,14 @@ static void *renew(void *arg)
     for (;;) {
         struct timespec at;
         struct err ignored;
-        bool is_held;
+        struct sighting seen;
         clock_gettime(CLOCK_MONOTONIC, &at);
         at.tv_sec += RENEW_S;
         if (sem_clockwait(&lease->given, CLOCK_MONOTONIC, &at) == 0)
             return NULL;
-        if (!check(lease, lease->renewer, &is_held, &ignored) && is_held)
-            write_name(lease, lease->renewer, &ignored);
+        if (!read_holder(lease->renewer, lease->key, &seen, &ignored) &&
+            strcmp(seen.holder, lease->name) == 0)
+            write_name(lease, lease->renewer, &seen, &ignored);
     }
 }
 
@@ -89,12 +110,14 @@ int s3_lease_take(struct s3 *s3, const struct s3_config *config, const char *key
                   struct s3_lease **out, char holder[S3_HOLDER_MAX], struct err *err)
 {
     struct s3_config quiet = *config;
-    int64_t age_s;
+    struct sighting seen;
     *out = NULL;
-    if (read_holder(s3, key, holder, &age_s, err))
+    if (read_holder(s3, key, &seen, err))
         return err->code;
-    if (*holder && age_s < S3_LEASE_S)
+    memcpy(holder, seen.holder, S3_HOLDER_MAX);
+    if (*holder && seen.age_s < S3_LEASE_S)
         return 0;
+
     struct s3_lease *lease = mem_zalloc(1, sizeof *lease);
     lease->s3 = s3;
     lease->key = key;
@@ -103,10 +126,12 @@ int s3_lease_take(struct s3 *s3, const struct s3_config *config, const char *key
     sem_init(&lease->given, 0, 0);
     int rc = s3_open(&quiet, &lease->renewer, err);
     if (!rc)
-        rc = write_name(lease, s3, err);
-    if (!rc && pthread_create(&lease->thread, NULL, renew, lease))
+        rc = write_name(lease, s3, &seen, err);
+    memcpy(holder, seen.holder, S3_HOLDER_MAX);
+    bool is_held = !rc && strcmp(holder, lease->name) == 0;
+    if (is_held && pthread_create(&lease->thread, NULL, renew, lease))
         rc = err_set(err, ERR_OUT_OF_MEMORY, "could not start a thread");
-    if (rc) {
+    if (rc || !is_held) {
         s3_close(lease->renewer);
         free(lease);
         return rc;

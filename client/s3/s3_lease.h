@@ -2,9 +2,10 @@
  * rewrites every few seconds.
  *
  * The lock is free if the object is missing or is at least S3_LEASE_S seconds old by the store's
- * own clock. A holder that stalls for that long may lose it, and two processes that take it at the
- * same time may both believe that they hold it. Call s3_lease_check before each critical step. Only
- * the process that wrote the object last passes that check.
+ * own clock. A holder that stalls for that long may lose it. Its writes are conditional, but on a
+ * store that ignores conditions, two processes may both believe that they hold it. Call
+ * s3_lease_check before each critical step. Only the process that wrote the object last passes that
+ * check.
  */
 #ifndef CAIRN_CLIENT_S3_S3_LEASE_H
 #define CAIRN_CLIENT_S3_S3_LEASE_H
