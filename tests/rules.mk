@@ -309,7 +309,7 @@ $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/programs/crowd.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
-PRELOADED := $(patsubst %,$(B)/tests/cluster/%.so,clock crash_on jitter kill_at oauth_hook other_icu steady)
+PRELOADED := $(patsubst %,$(B)/tests/cluster/%.so,clock crash_on jitter kill_at name_cache oauth_hook other_icu steady)
 test-programs: $(PRELOADED)
 $(PRELOADED): $(B)/tests/cluster/%.so: tests/cluster/programs/%.c
 $(B)/tests/bench/relay_connect.so: tests/bench/relay_connect.c
@@ -317,6 +317,7 @@ $(PRELOADED) $(B)/tests/bench/relay_connect.so:
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(C_STANDARD) -O2 -Wall -Werror -fPIC -shared -o $@ $< $(PRELOAD_FLAGS)
+$(B)/tests/cluster/name_cache.so: PRELOAD_FLAGS := -D_GNU_SOURCE
 $(B)/tests/cluster/other_icu.so: PRELOAD_FLAGS := -D_GNU_SOURCE -Wl,--no-as-needed -licui18n
 $(B)/tests/cluster/steady.so: PRELOAD_FLAGS := -D_GNU_SOURCE -pthread
 

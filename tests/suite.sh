@@ -173,6 +173,8 @@ list_cluster_scripts() {
         colocation | console_incidents | follower_reads | reference_tables | group_recovery | leader_check | leaders | lost_group | machines | members | pause | rolling_restart | shares | stall | tablespace_regions | tablets | transfers | range_soak | range_transfers | zones)
             script sensitive "$name"
             ;;
+        # This one expects a running primary to archive within each write lease.
+        promotion_series) script sensitive "$name" ;;
         # These mount file systems and check what the nodes report about their disks.
         full_disk | status) script alone "$name" ;;
         # These depend on how soon a statement starts to wait.

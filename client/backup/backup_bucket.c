@@ -251,6 +251,30 @@ static int read_file(struct backup_store *s, uint64_t number, uint64_t at, size_
     return rc;
 }
 
+/* Only the response to a GET has a body, which tells a missing object from a missing route. */
+static int fetch_file(struct backup_store *s, uint64_t number, size_t len, struct buf *out,
+                      bool *is_found, struct err *err)
+{
+    struct bucket *b = bucket_of(s);
+    struct key key = key_of(b, number);
+    struct s3_request r = {.method = "GET", .key = key.s, .may_be_missing = true};
+    int rc = s3_ask(b->s3, &r, err);
+
+    char code[80];
+    s3_xml_text(buf_reader_of(r.answer.data, r.answer.len), "Code", code, sizeof code);
+    *is_found = r.status == S3_OK;
+    if (!rc && *is_found) {
+        buf_put(out, r.answer.data, r.answer.len < len ? r.answer.len : len);
+    } else if (!rc && strcmp(code, "NoSuchKey") != 0) {
+        rc = err_set(err, ERR_IO_ERROR,
+                     "%s answered a request for %s with status 404, but not with NoSuchKey",
+                     s->endpoint, s->place);
+        err_hint(err, "Check the endpoint, and the routes of a gateway in front of the store.");
+    }
+    buf_done(&r.answer);
+    return rc;
+}
+
 /* ---- writing ---- */
 
 static int lock_bucket(struct backup_store *s, struct err *err)
@@ -397,6 +421,7 @@ int backup_bucket_open(const char *place, const struct s3_config *config, struct
                                                 .commit = commit_file,
                                                 .end = end_file,
                                                 .list_folders = list_folders,
+                                                .fetch = fetch_file,
                                                 .remove = remove_file,
                                                 .remove_folder = remove_folder,
                                                 .persist = persist,

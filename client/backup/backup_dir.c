@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
@@ -79,6 +80,12 @@ static int find_size(struct backup_store *s, uint64_t number, bool fresh, uint64
                      struct err *err)
 {
     struct path path = path_of(s, backup_store_name_of(number).s);
+    /* An NFS client remembers a missing name for up to a minute, or until the directory is opened.
+     * If that fails, stat reports the reason. */
+    DIR *listing = fresh ? opendir(s->place) : NULL;
+    if (listing)
+        closedir(listing);
+
     struct stat st;
     bool found = stat(path.s, &st) == 0;
     *bytes = found ? (uint64_t)st.st_size : BACKUP_MISSING;
@@ -107,6 +114,41 @@ static int read_file(struct backup_store *s, uint64_t number, uint64_t at, size_
     int rc = read_open(fd, path.s, at, len, out, err);
     close(fd);
     return rc;
+}
+
+/* Searches a listing, because network file systems cache the lookups of single names. */
+static int find_entry(const char *directory, const char *name, bool *is_found, bool *is_empty,
+                      struct err *err)
+{
+    DIR *listing = opendir(directory);
+    if (!listing)
+        return backup_fail_system("open", directory, err);
+
+    *is_found = false;
+    *is_empty = true;
+    for (const struct dirent *e; errno = 0, (e = readdir(listing));) {
+        *is_found |= strcmp(e->d_name, name) == 0;
+        *is_empty &= *e->d_name == '.';
+    }
+    int rc = errno ? backup_fail_system("read", directory, err) : 0;
+    closedir(listing);
+    return rc;
+}
+
+static int fetch_file(struct backup_store *s, uint64_t number, size_t len, struct buf *out,
+                      bool *is_found, struct err *err)
+{
+    struct path head = path_of(s, ""), tail = head;
+    const char *parent = dirname(head.s);
+    bool is_empty = false;
+    if (find_entry(parent, basename(tail.s), is_found, &is_empty, err))
+        return err->code;
+    if (is_empty)
+        return err_set(err, ERR_IO_ERROR, "%s is empty, and may not be mounted", parent);
+
+    if (*is_found && find_entry(s->place, backup_store_name_of(number).s, is_found, &is_empty, err))
+        return err->code;
+    return *is_found ? read_file(s, number, 0, len, out, err) : 0;
 }
 
 /* ---- writing ---- */
@@ -232,6 +274,7 @@ struct backup_store *backup_dir_open(const char *path)
                                                 .commit = commit_file,
                                                 .end = end_file,
                                                 .list_folders = list_folders,
+                                                .fetch = fetch_file,
                                                 .remove = remove_file,
                                                 .remove_folder = remove_folder,
                                                 .close = close_dir};

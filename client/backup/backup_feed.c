@@ -448,6 +448,11 @@ void backup_feed_look_again(struct backup_feed *feed)
     feed->search_due_us = feed->listing_due_us = 0;
 }
 
+hlc_time backup_feed_get_newest_ts(const struct backup_feed *feed)
+{
+    return feed->step.newest_ts;
+}
+
 /* ---- reading a step ---- */
 
 static bool is_staged(const struct backup_file *file, uint64_t storage)

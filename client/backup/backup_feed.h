@@ -67,6 +67,8 @@ int backup_feed_next(struct backup_feed *feed, hlc_time applied, hlc_time until,
 /* The feed searches the destination only now and then. After this call, the next backup_feed_next
  * does so in full, and "no step" means that the archive has nothing more. */
 void backup_feed_look_again(struct backup_feed *feed);
+/* Returns the latest timestamp that the feed has seen in the archive, even beyond `until`. */
+hlc_time backup_feed_get_newest_ts(const struct backup_feed *feed);
 
 /* Returns false if the reader must discard what it holds of the table, and read the table with
  * BACKUP_HOLDS_NOTHING. For BACKUP_HOLDS_ROWS, that happens only in a reload. */

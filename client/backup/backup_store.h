@@ -58,9 +58,14 @@ struct backup_store_ops {
     int (*commit)(struct backup_store *s, struct err *err);
     void (*end)(struct backup_store *s);
 
-    /* The following three operations exist only in a directory or a bucket, not in a wrapper.
+    /* The following four operations exist only in a directory or a bucket, not in a wrapper.
      * `list_folders` appends the names of possible folders and of data files, each with a NUL. */
     int (*list_folders)(struct backup_store *s, struct buf *names, struct err *err);
+    /* Appends up to `len` bytes of a small file to `out`. It sets *is_found to false only if the
+     * store itself has just said that the file is missing. A gateway without a route, a file system
+     * that is not mounted and a cached lookup prove nothing. */
+    int (*fetch)(struct backup_store *s, uint64_t number, size_t len, struct buf *out,
+                 bool *is_found, struct err *err);
     /* Deletes a numbered file if it exists. The caller holds the lock. */
     int (*remove)(struct backup_store *s, uint64_t number, struct err *err);
     /* Tries to delete what unfinished writers left, and then the folder if it is empty. */

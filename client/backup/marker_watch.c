@@ -4,7 +4,6 @@
 #include <libpq-fe.h>
 #include <stdio.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "client/backup/backup_env.h"
 #include "client/backup/backup_marker.h"
@@ -12,9 +11,10 @@
 struct watch {
     const struct backup_link *link;
     struct backup_schedule schedule;
-    struct backup_markers markers;
+    struct backup_markers markers, completions;
     uint64_t generation, interval_us;
     char successor[BACKUP_MARKER_ID_BYTES];
+    bool is_complete; /* The cluster knows that its successor has every commit. */
 };
 
 static void print_line(const char *word, const char *text)
@@ -30,11 +30,6 @@ static int look(struct watch *w, struct err *err)
     clock_gettime(CLOCK_BOOTTIME, &now);
     snprintf(began_ns, sizeof began_ns, "%lld", now.tv_sec * 1000000000LL + now.tv_nsec);
 
-    /* A file system that is not mounted yet must not pass for an archive without a marker. */
-    const char *place = w->schedule.values[SCHEDULE_TO];
-    if (!backup_place_is_bucket(place) && access(place, F_OK))
-        return backup_fail_system("open", place, err);
-
     char writer[BACKUP_MARKER_ID_BYTES] = "";
     bool is_foreign = false;
     if (backup_markers_read(&w->markers, w->generation + 1, writer, err) ||
@@ -47,11 +42,12 @@ static int look(struct watch *w, struct err *err)
     return 0;
 }
 
-static int set_role(const struct watch *w, const char *name, struct err *err)
+/* `cluster` is the ID for a third argument, or "". */
+static int set_role(const struct watch *w, const char *name, const char *cluster, struct err *err)
 {
-    char sql[80];
-    snprintf(sql, sizeof sql, "CALL cairn_set_role('%s', '%llu')", name,
-             (unsigned long long)w->generation);
+    char sql[128];
+    snprintf(sql, sizeof sql, "CALL cairn_set_role('%s', '%llu%s%s')", name,
+             (unsigned long long)w->generation, *cluster ? "', '" : "", cluster);
     PGconn *conn = w->link->connect(w->link->ctx, 0);
     PGresult *result = PQexec(conn, sql);
 
@@ -68,13 +64,27 @@ static int set_role(const struct watch *w, const char *name, struct err *err)
 /* The receipt follows the demotion, so a node without a majority keeps no standby waiting. */
 static int hand_over(const struct watch *w, struct err *err)
 {
-    if (set_role(w, "replaced", err))
+    if (set_role(w, "replaced", "", err))
         return err->code;
 
     char writer[BACKUP_MARKER_ID_BYTES];
     int rc = backup_marker_claim(&w->schedule, BACKUP_RECEIPTS, w->generation + 1, w->link->cluster,
                                  writer, err);
-    return set_role(w, "drained", err) ? (int)err->code : rc;
+    return set_role(w, "drained", "", err) ? (int)err->code : rc;
+}
+
+/* Tells the cluster once the promoted one is known to have all its commits. */
+static int look_for_completion(struct watch *w, struct err *err)
+{
+    char writer[BACKUP_MARKER_ID_BYTES];
+    if (backup_markers_read(&w->completions, w->generation + 1, writer, err))
+        return err->code;
+    if (strcmp(writer, w->successor) != 0)
+        return 0;
+
+    int rc = set_role(w, "applied", writer, err);
+    w->is_complete = !rc;
+    return rc;
 }
 
 static int open_watch(struct watch *w, const char *text, struct err *err)
@@ -85,8 +95,10 @@ static int open_watch(struct watch *w, const char *text, struct err *err)
     w->generation = load_le64(input);
     w->interval_us = load_le64(input + 8);
 
-    int rc = backup_schedule_parse(text, &w->schedule, err);
-    return rc ? rc : backup_markers_open(&w->markers, &w->schedule, BACKUP_PROMOTIONS, err);
+    bool has_failed = backup_schedule_parse(text, &w->schedule, err) ||
+                      backup_markers_open(&w->markers, &w->schedule, BACKUP_PROMOTIONS, err) ||
+                      backup_markers_open(&w->completions, &w->schedule, BACKUP_COMPLETIONS, err);
+    return has_failed ? err->code : 0;
 }
 
 void marker_watch_run(const char *text, const struct backup_link *link)
@@ -96,6 +108,7 @@ void marker_watch_run(const char *text, const struct backup_link *link)
     if (open_watch(&w, text, &err)) {
         print_line("failed", err.message);
         backup_markers_close(&w.markers);
+        backup_markers_close(&w.completions);
         return;
     }
 
@@ -105,6 +118,8 @@ void marker_watch_run(const char *text, const struct backup_link *link)
             rc = hand_over(&w, &err);
             has_handed_over = !rc;
         }
+        if (has_handed_over && !w.is_complete)
+            rc = look_for_completion(&w, &err);
         if (rc)
             print_line("failed", err.message);
         err_clear(&err);

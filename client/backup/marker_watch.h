@@ -7,7 +7,8 @@
  *     found    the ID of the promoted cluster
  *     failed   an error message
  *
- * After "found", it demotes the cluster, writes the receipt, and has the cluster drained.
+ * After "found", it demotes the cluster, writes the receipt, and has the cluster drained. It
+ * then looks for the completion.
  */
 #ifndef CAIRN_CLIENT_BACKUP_MARKER_WATCH_H
 #define CAIRN_CLIENT_BACKUP_MARKER_WATCH_H

@@ -387,9 +387,16 @@ static int follow(struct follower *f, struct err *err)
                       backup_feed_open(get_value(f, SCHEDULE_TO), &f->access, &f->feed, err))))
         return err->code;
     for (;;) {
+        if (standby_takeover_prepare(&f->takeover, f->hurry, f->hurry_aim, err))
+            return err->code;
+        struct standby_look look = {.began_us = backup_clock_us()};
+        if (find_step(f, err) || (f->step && take_step(f, err)))
+            return err->code;
+
         bool has_reached_aim;
-        if (standby_takeover_advance(&f->takeover, f->hurry, f->hurry_aim, &has_reached_aim, err) ||
-            find_step(f, err) || (f->step && take_step(f, err)))
+        look.newest_ts = backup_feed_get_newest_ts(f->feed);
+        if (standby_takeover_judge(&f->takeover, f->hurry, f->hurry_aim, look, &has_reached_aim,
+                                   err))
             return err->code;
         f->failure_count = 0;
         /* A primary that is still writing would otherwise keep the HURRY waiting forever. */

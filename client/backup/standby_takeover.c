@@ -1,12 +1,16 @@
 /* standby_takeover.c: claims the marker for a promotion, and waits for the old primary. */
 #include "client/backup/standby_takeover.h"
 
+#include <stdio.h>
+
 #include "client/backup/backup_env.h"
 
 /* A primary that has written its receipt has this many leases of time for its final file. */
 enum { FINAL_FILE_LEASES = 6 };
-/* Two files of a relayed primary may have been under way when it was lost. */
-enum { RELAY_LEASES = 2, RELAY_ADVANCES_MAX = 2 };
+/* A primary has this many leases to see the marker, which outlasts the default caches of NFS. */
+enum { BLIND_LEASES = 8 };
+/* The news of a primary that another standby relays take two rounds of archiving. */
+enum { RELAY_LEASES = 2 };
 
 static int ask_state(struct standby_takeover *t, struct err *err)
 {
@@ -52,82 +56,158 @@ static int look_for_successor(struct standby_takeover *t, struct err *err)
     return is_known ? report_successor(t, successor, err) : 0;
 }
 
-/* The wait is a little longer than the leases, because clocks run at different rates. */
-static bool have_leases_passed(const struct standby_takeover *t, uint64_t since_us, uint32_t count)
+/* The result is a little more than the leases, because clocks run at different rates. */
+static uint64_t leases_to_us(const struct standby_takeover *t, uint32_t count)
 {
-    return backup_clock_us() - since_us >= count * t->state.lease_ms * 1010;
+    return count * t->state.lease_ms * 1010;
 }
 
-/* A primary does not read the archives of its standbys, so it must have stopped by itself. */
-static int check_relayed_primary(struct standby_takeover *t, struct err *err)
-{
-    t->advance_count += t->state.primary_ts > t->primary_ts;
-    t->primary_ts = t->state.primary_ts;
-    if (t->advance_count <= RELAY_ADVANCES_MAX)
-        return 0;
-    err_set(err, ERR_OBJECT_IN_USE, "the source is another standby, whose primary is running");
-    return err_hint(err, "Follow the archive of the primary first.");
-}
+/* ---- the marker ---- */
 
-static bool has_primary_ended(struct standby_takeover *t, enum standby_aim aim)
-{
-    if (aim == STANDBY_AIM_MARKER || t->state.is_source_final || t->state.is_source_standby)
-        return true;
-    if (!have_leases_passed(t, t->marked_us, 1))
-        return false;
-
-    char primary[BACKUP_MARKER_ID_BYTES];
-    bool expects_file =
-        aim == STANDBY_AIM_FINAL_FILE && read_next(t, BACKUP_RECEIPTS, primary) && *primary;
-    return !expects_file || have_leases_passed(t, t->marked_us, FINAL_FILE_LEASES);
-}
-
-static int claim_marker(struct standby_takeover *t, enum standby_aim aim, bool *is_done,
-                        struct err *err)
+static int claim_marker(struct standby_takeover *t, enum standby_aim aim, struct err *err)
 {
     char writer[BACKUP_MARKER_ID_BYTES];
-    struct err ignored;
-    if (backup_marker_claim(t->archive, BACKUP_PROMOTIONS, t->generation + 1, t->link->cluster,
-                            writer, &ignored)) {
-        /* A read-only archive must not prevent a promotion, which then prints a warning. */
-        *is_done = aim == STANDBY_AIM_MARKER || have_leases_passed(t, t->began_us, 1);
-        return 0;
+    struct err failure;
+    bool has_failed = backup_marker_claim(t->archive, BACKUP_PROMOTIONS, t->generation + 1,
+                                          t->link->cluster, writer, &failure);
+    /* Without its marker, this cluster would share the role with a primary that returns, or with
+     * the next standby. Only an immediate promotion takes that risk. */
+    if (has_failed && aim != STANDBY_AIM_MARKER) {
+        t->marked_us = 0;
+        if (backup_clock_us() < t->began_us + leases_to_us(t, 1))
+            return 0;
+        *err = failure;
+        return err->code;
     }
 
-    bool is_own = strcmp(writer, t->link->cluster) == 0;
-    t->marked_us = is_own ? backup_clock_us() : 0;
-    *is_done = !is_own;
-    return report_successor(t, is_own ? "" : writer, err);
+    bool is_own = !has_failed && strcmp(writer, t->link->cluster) == 0;
+    t->is_given_up = !is_own;
+    if (is_own && !t->marked_us)
+        t->marked_us = backup_clock_us();
+    return *writer ? report_successor(t, is_own ? "" : writer, err) : 0;
 }
 
-int standby_takeover_advance(struct standby_takeover *t, uint64_t hurry, enum standby_aim aim,
-                             bool *is_done, struct err *err)
+static bool is_pending(const struct standby_takeover *t, uint64_t hurry)
 {
-    *is_done = true;
+    return t->state.is_standby && t->state.answered != hurry;
+}
+
+int standby_takeover_prepare(struct standby_takeover *t, uint64_t hurry, enum standby_aim aim,
+                             struct err *err)
+{
     if (aim == STANDBY_AIM_FILES)
         return t->link->level >= ONE_WRITER_LEVEL ? look_for_successor(t, err) : 0;
     if (ask_state(t, err))
         return err->code;
-    if (!t->state.is_standby || t->state.answered == hurry)
+    if (!is_pending(t, hurry))
         return 0;
 
     if (hurry != t->hurry || t->state.generation != t->generation) {
         t->hurry = hurry;
         t->generation = t->state.generation;
-        t->began_us = backup_clock_us();
-        t->primary_ts = t->state.primary_ts;
-        t->marked_us = t->advance_count = 0;
+        t->began_us = t->file_us = t->relayed_us = backup_clock_us();
+        t->marked_us = t->receipt_us = t->file_ts = t->relayed_ts = 0;
+        t->is_given_up = false;
     }
 
+    /* A relayed primary never reads this marker, so it is written only after the silence. */
+    bool is_due = aim == STANDBY_AIM_MARKER || !t->state.is_source_standby;
+    return is_due && !t->marked_us && !t->is_given_up ? claim_marker(t, aim, err) : 0;
+}
+
+/* ---- the old primary ---- */
+
+static void note_life(struct standby_takeover *t, struct standby_look look)
+{
+    uint64_t now_us = backup_clock_us();
+    if (look.newest_ts > t->file_ts) {
+        t->file_ts = look.newest_ts;
+        t->file_us = now_us;
+    }
+    if (t->state.primary_ts > t->relayed_ts) {
+        t->relayed_ts = t->state.primary_ts;
+        t->relayed_us = now_us;
+    }
+}
+
+/* The source is another standby. Its files show whether it still receives data from its primary,
+ * which never reads this marker. */
+static int judge_relayed_primary(const struct standby_takeover *t, uint64_t looked_us,
+                                 bool *has_ended, struct err *err)
+{
+    uint64_t wait_us = leases_to_us(t, RELAY_LEASES);
+    *has_ended = t->file_us >= t->relayed_us + wait_us;
+    bool is_running = t->relayed_us >= t->began_us + wait_us;
+    bool is_unknown = looked_us >= t->file_us + wait_us;
+    if (*has_ended || (!is_running && !is_unknown))
+        return 0;
+
+    err_set(err, ERR_OBJECT_IN_USE, "the source is another standby, %s",
+            is_running ? "whose primary is running"
+                       : "which has stopped, so its primary may be running");
+    return err_hint(err, "Follow the archive of the primary first.");
+}
+
+static int judge_primary(struct standby_takeover *t, enum standby_aim aim, uint64_t looked_us,
+                         bool *has_ended, struct err *err)
+{
+    /* A primary that has written its receipt is demoted, but it keeps adding files. */
+    char primary[BACKUP_MARKER_ID_BYTES];
+    if (!t->receipt_us && read_next(t, BACKUP_RECEIPTS, primary) && *primary)
+        t->receipt_us = backup_clock_us();
+    if (t->receipt_us) {
+        uint32_t count = aim == STANDBY_AIM_FINAL_FILE ? FINAL_FILE_LEASES : 1;
+        *has_ended = looked_us >= t->receipt_us + leases_to_us(t, count);
+        return 0;
+    }
+
+    /* Only a look that began after the whole wait shows that no file has arrived in it. */
+    uint64_t since_us = t->file_us > t->marked_us ? t->file_us : t->marked_us;
+    *has_ended = looked_us >= since_us + leases_to_us(t, 1);
+    if (*has_ended || t->file_us < t->marked_us + leases_to_us(t, BLIND_LEASES))
+        return 0;
+
+    err_set(err, ERR_OBJECT_IN_USE, "the primary is running, and does not see the marker");
+    return err_hint(err, "Stop the primary and repeat the command, or switch over with --from.");
+}
+
+/* Without the completion, the old primary only needs a confirmation before it follows. */
+static void write_completion(const struct standby_takeover *t)
+{
+    char writer[BACKUP_MARKER_ID_BYTES];
+    struct err failure;
+    if (backup_marker_claim(t->archive, BACKUP_COMPLETIONS, t->generation + 1, t->link->cluster,
+                            writer, &failure))
+        fprintf(stderr, "cairnctl: %s\n", failure.message);
+}
+
+int standby_takeover_judge(struct standby_takeover *t, uint64_t hurry, enum standby_aim aim,
+                           struct standby_look look, bool *is_done, struct err *err)
+{
+    *is_done = true;
+    if (aim <= STANDBY_AIM_MARKER || !is_pending(t, hurry) || t->is_given_up)
+        return 0;
+
     *is_done = false;
-    bool watches_relay = aim == STANDBY_AIM_FINAL_FILE && t->state.is_source_standby &&
-                         !have_leases_passed(t, t->began_us, RELAY_LEASES);
-    if (watches_relay)
-        return check_relayed_primary(t, err);
-    if (!t->marked_us && claim_marker(t, aim, is_done, err))
+    if (ask_state(t, err))
         return err->code;
-    if (t->marked_us)
-        *is_done = has_primary_ended(t, aim);
+    note_life(t, look);
+    /* If the step has brought another generation, the takeover begins again. */
+    bool is_relayed = t->state.is_source_standby;
+    if ((!t->marked_us && !is_relayed) || t->state.generation != t->generation)
+        return 0;
+
+    bool has_ended = t->state.is_source_final;
+    if (!has_ended && (is_relayed ? judge_relayed_primary(t, look.began_us, &has_ended, err)
+                                  : judge_primary(t, aim, look.began_us, &has_ended, err)))
+        return err->code;
+
+    /* The marker is read again, because a standby of release 0.15 writes no claim. */
+    if (has_ended && claim_marker(t, aim, err))
+        return err->code;
+    *is_done = has_ended && (t->marked_us || t->is_given_up);
+    if (*is_done && !t->is_given_up && t->state.is_source_final)
+        write_completion(t);
     return 0;
 }
 

@@ -1,6 +1,9 @@
 /* standby_takeover.h: the follower's work on the markers of its archive (standby.md, SB12).
  *
- *     write the marker ──> wait for the old primary's final file, or for its leases to expire
+ *     write the marker ──> wait for the old primary's final file, or until it is silent for a lease
+ *
+ * A running primary adds a file every few seconds, and may fail to see the marker. Each new file
+ * therefore begins the wait again.
  *
  * Outside a promotion, the follower only tells its cluster which standby has the next marker.
  */
@@ -20,16 +23,31 @@ struct standby_takeover {
     uint64_t look_due_us;
     /* The remaining fields belong to one HURRY in one generation. */
     uint64_t hurry, generation;
-    uint64_t began_us, marked_us; /* The second is 0 until this cluster has the marker. */
-    hlc_time primary_ts;          /* The time of the primary's data at the beginning. */
-    uint32_t advance_count;       /* How often that time has advanced. */
+    bool is_given_up; /* The HURRY ends without the marker. */
+    /* When the HURRY began, this cluster got the marker, and the receipt appeared, or 0. */
+    uint64_t began_us, marked_us, receipt_us;
+    /* The newest file, the newest data that another standby has relayed, and when each was seen. */
+    hlc_time file_ts, relayed_ts;
+    uint64_t file_us, relayed_us;
 };
 
-/* Works toward the aim of the HURRY with that number, and sets *is_done once it is reached or given
- * up. The caller applies the archive between the calls. Errors of the archive are left to the steps
- * and to standby_takeover_finish. The function fails if a running primary would miss the marker. */
-int standby_takeover_advance(struct standby_takeover *t, uint64_t hurry, enum standby_aim aim,
-                             bool *is_done, struct err *err) MUST_CHECK;
+/* The follower calls these two functions before and after each look at the archive and its step.
+ * `hurry` is the number of the current HURRY, or 0.
+ *
+ * The first one writes the marker if the aim needs it. It fails if that stays impossible, unless
+ * the aim is STANDBY_AIM_MARKER. */
+int standby_takeover_prepare(struct standby_takeover *t, uint64_t hurry, enum standby_aim aim,
+                             struct err *err) MUST_CHECK;
+
+struct standby_look {
+    uint64_t began_us;
+    hlc_time newest_ts; /* That of the archive's newest file. */
+};
+
+/* Sets *is_done if the aim is reached, or if another cluster has the marker. Fails with
+ * object_in_use (55006) if the primary may still be running. */
+int standby_takeover_judge(struct standby_takeover *t, uint64_t hurry, enum standby_aim aim,
+                           struct standby_look look, bool *is_done, struct err *err) MUST_CHECK;
 /* Writes the marker of a cluster that has been promoted, unless it exists or the cluster is
  * detached. Fails with object_in_use (55006) if another cluster has the marker. */
 int standby_takeover_finish(const struct standby_takeover *t, const struct standby_state *state,

@@ -210,6 +210,13 @@ static int drain_replaced(struct call *c, struct cluster_role *role, struct err 
     return 0;
 }
 
+static int note_applied(struct call *c, struct cluster_role *role, struct err *err)
+{
+    if (role->is_replaced && role->generation == c->number && role->final_ts && !*role->successor)
+        role->successor = c->successor;
+    return 0;
+}
+
 static int undo_demotion(struct call *c, struct cluster_role *role, struct err *err)
 {
     if (role->kind == CLUSTER_STANDBY)
@@ -269,8 +276,11 @@ bool role_call_is(const struct ast_node *stmt)
 static transition_fn *find_transition(const char *name, const struct call *c, uint32_t arg_count)
 {
     enum { CLUSTER_ID_CHARS = 32 };
-    if (strcmp(name, "handed over") == 0 && arg_count == 3)
-        return c->number && strlen(c->successor) == CLUSTER_ID_CHARS ? hand_over : NULL;
+    bool names_cluster = arg_count == 3 && c->number && strlen(c->successor) == CLUSTER_ID_CHARS;
+    if (strcmp(name, "handed over") == 0)
+        return names_cluster ? hand_over : NULL;
+    if (strcmp(name, "applied") == 0)
+        return names_cluster ? note_applied : NULL;
     if (strcmp(name, "replaced") == 0)
         return arg_count == (c->number ? 2 : 1) ? replace : NULL;
     if (strcmp(name, "drained") == 0)

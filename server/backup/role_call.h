@@ -9,6 +9,8 @@
  *                   no effect on a cluster that has passed that generation.
  *     'drained', generation
  *                   Stores the final_ts of a cluster that a marker has replaced in that generation.
+ *     'applied', generation, successor
+ *                   Records that the standby with the marker has every commit up to final_ts.
  *     'primary'     Undoes a demotion, unless the cluster has been handed over or replaced.
  *     'reinstated'  Makes a demoted cluster a primary in any case, because its standby is lost.
  *

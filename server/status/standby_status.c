@@ -54,8 +54,8 @@ static bool describe_problem(struct sql_node *node, const struct report *r, char
         snprintf(text, size, "the standby cannot follow its archive: %s", role->error);
     else if (strcmp(role->successor, own) == 0)
         snprintf(text, size,
-                 "the promotion of this standby was interrupted, and its primary "
-                 "accepts no writes: run cairnctl standby promote again");
+                 "the promotion of this standby has not finished, and its primary stops "
+                 "accepting writes once it sees the marker: run cairnctl standby promote again");
     else if (*role->successor)
         snprintf(text, size,
                  "cluster %.8s has replaced the standby's primary: run cairnctl "

@@ -3,7 +3,10 @@
  *
  * A primary commits, archives, stops, is killed and starts again. Two standbys are promoted at any
  * time. Time can pass between any two actions, which covers a pause and the loss of a majority. The
- * archive is always reachable.
+ * archive is always reachable. It ignores the conditions of writes, and a marker can arrive late.
+ *
+ * In the scenario "blind", a look can also miss the marker. The primary then adds a file in every
+ * tick for as long as it runs, and does not start again.
  */
 #include <string.h>
 
@@ -11,14 +14,30 @@
 
 enum { STANDBYS = 2, WRITES = 2, LEASE_TICKS = 2 };
 
-enum rule { COLD, START, BORROW, CONFIRM, EXCLUSIVE, WAIT, DRAIN, RECEIPT, SUSPEND, ROUND, RULES };
+enum rule {
+    COLD,
+    START,
+    BORROW,
+    CONFIRM,
+    CLAIM,
+    WAIT,
+    SILENCE,
+    DRAIN,
+    RECEIPT,
+    SUSPEND,
+    ROUND,
+    RULES
+};
+/* The model has one more element than there are rules. */
+enum { IS_BLIND = RULES };
 static const struct rule_words rules[RULES] = {
     {"cold", "SB11", "a node starts without a lease"},
     {"start", "SB11", "a lease counts from the start of the look for the marker"},
     {"borrow", "SB11", "a lease from another node ends no later than that node's"},
     {"confirm", "SB11", "a commit also needs the lease when it is acknowledged"},
-    {"exclusive", "SB12", "only one standby gets the marker"},
+    {"claim", "SB12", "a standby sends its marker only if it has listed no other claim"},
     {"wait", "SB12", "without a final file, a promotion waits until the leases have expired"},
+    {"silence", "SB12", "each new file of the primary begins that wait again"},
     {"drain", "SB12", "the final file follows the commits under way, or the end of the lease"},
     {"receipt", "SB12", "after a receipt, a promotion waits for the final file"},
     {"suspend", "SB13", "a stopping cluster suspends commits before its last round"},
@@ -33,14 +52,15 @@ static const char *const violations[] = {"none", "two clusters acknowledge write
 enum life { RUNNING, STOPPING, ARCHIVING, STOPPED, KILLED };
 enum role { PRIMARY, DEMOTED, DRAINED };
 enum commit { IDLE, ADMITTED, DURABLE };
-enum phase { FOLLOWING, MARKED, PROMOTED };
+enum phase { FOLLOWING, CLAIMED, SENT, MARKED, PROMOTED };
 
 struct state {
     uint8_t life, role, commit;
     uint8_t written, acknowledged, due, archived; /* These count writes. */
     uint8_t lease_ticks, is_looking, look_ticks;
     uint8_t peer_ticks; /* The lease of another node. */
-    uint8_t has_marker, has_receipt, has_final_file;
+    uint8_t marker;     /* It is 0, or 1 more than the index of its last writer. */
+    uint8_t has_receipt, has_final_file, has_file_in_tick;
     uint8_t phases[STANDBYS], wait_ticks[STANDBYS];
     uint8_t violation;
 };
@@ -51,8 +71,12 @@ static bool is_at_rest(const void *model, const void *state)
     return s->phases[0] == PROMOTED || s->phases[1] == PROMOTED;
 }
 
-static void pass_time(struct state s, struct taker *taker)
+static void pass_time(const bool *on, struct state s, struct taker *taker)
 {
+    if (on[IS_BLIND] && s.life < STOPPED && !s.has_file_in_tick && !is_at_rest(on, &s))
+        return;
+
+    s.has_file_in_tick = false;
     s.lease_ticks -= s.lease_ticks > 0;
     s.peer_ticks -= s.peer_ticks > 0;
     s.look_ticks -= s.look_ticks > 0;
@@ -86,11 +110,18 @@ static void move_watcher(const bool *on, struct state s, struct taker *taker)
         s.lease_ticks = on[START] ? s.look_ticks : LEASE_TICKS;
         s.is_looking = s.look_ticks = 0;
         taker->take(taker, &s, "the node renews its lease");
-    } else if (!s.has_marker) {
-        s.is_looking = true;
-        s.look_ticks = LEASE_TICKS;
-        taker->take(taker, &s, "the watcher finds no marker");
-    } else if (s.role == PRIMARY) {
+        return;
+    }
+
+    struct state looking = s;
+    looking.is_looking = true;
+    looking.look_ticks = LEASE_TICKS;
+    if (!s.marker || (on[IS_BLIND] && s.role == PRIMARY))
+        taker->take(taker, &looking, "the watcher finds no marker");
+    if (!s.marker)
+        return;
+
+    if (s.role == PRIMARY) {
         s.role = DEMOTED;
         taker->take(taker, &s, "the watcher demotes the primary");
     } else if (!s.has_receipt) {
@@ -106,7 +137,7 @@ static void move_peer(const bool *on, struct state s, struct taker *taker)
 {
     struct state renewed = s;
     renewed.peer_ticks = LEASE_TICKS;
-    if (!s.has_marker)
+    if (!s.marker)
         taker->take(taker, &renewed, "another node finds no marker");
 
     if (!s.lease_ticks && s.peer_ticks) {
@@ -115,8 +146,13 @@ static void move_peer(const bool *on, struct state s, struct taker *taker)
     }
 }
 
-static void archive(struct state s, struct taker *taker)
+static void archive(const bool *on, struct state s, struct taker *taker)
 {
+    for (int i = 0; i < STANDBYS; i++)
+        if (on[SILENCE] && s.phases[i] == MARKED && !s.has_receipt)
+            s.wait_ticks[i] = LEASE_TICKS;
+
+    s.has_file_in_tick = on[IS_BLIND];
     s.archived = s.written;
     s.has_final_file = s.role == DRAINED;
     taker->take(taker, &s, "the primary archives a file");
@@ -140,7 +176,7 @@ static void move_life(const bool *on, struct state s, struct taker *taker)
         taker->take(taker, &s, "the primary asks for a last round");
     } else if (s.life == ARCHIVING && (s.archived >= s.due || !on[ROUND])) {
         end_process(s, STOPPED, taker);
-    } else if (s.life >= STOPPED) {
+    } else if (s.life >= STOPPED && !on[IS_BLIND]) {
         s.life = RUNNING;
         s.lease_ticks = on[COLD] ? 0 : LEASE_TICKS;
         taker->take(taker, &s, "the primary starts");
@@ -151,12 +187,20 @@ static void move_standby(const bool *on, struct state s, int i, struct taker *ta
 {
     bool is_handing_over = s.has_receipt && s.life < STOPPED;
     bool has_waited = (!s.wait_ticks[i] || !on[WAIT]) && (!is_handing_over || !on[RECEIPT]);
-    if (s.phases[i] == FOLLOWING && (!s.has_marker || !on[EXCLUSIVE])) {
-        s.has_marker = true;
+    bool has_rival = s.marker || (on[CLAIM] && s.phases[1 - i] != FOLLOWING);
+    if (s.phases[i] == FOLLOWING && !s.marker) {
+        s.phases[i] = CLAIMED;
+        taker->take(taker, &s, "a standby writes its claim");
+    } else if (s.phases[i] == CLAIMED) {
+        s.phases[i] = has_rival ? FOLLOWING : SENT;
+        taker->take(taker, &s,
+                    has_rival ? "the standby withdraws" : "the standby sends its marker");
+    } else if (s.phases[i] == SENT) {
+        s.marker = (uint8_t)(i + 1);
         s.phases[i] = MARKED;
         s.wait_ticks[i] = LEASE_TICKS;
-        taker->take(taker, &s, "a standby writes the marker");
-    } else if (s.phases[i] == MARKED && (s.has_final_file || has_waited)) {
+        taker->take(taker, &s, "the marker arrives");
+    } else if (s.phases[i] == MARKED && s.marker == i + 1 && (s.has_final_file || has_waited)) {
         bool must_have_all = is_handing_over || s.life == STOPPED;
         if (must_have_all && s.archived < s.acknowledged)
             s.violation = LOST_WRITE;
@@ -170,7 +214,7 @@ static void move_standby(const bool *on, struct state s, int i, struct taker *ta
 static void make_moves(const void *model, const void *from, struct taker *taker)
 {
     const struct state *s = from;
-    pass_time(*s, taker);
+    pass_time(model, *s, taker);
     move_life(model, *s, taker);
     for (int i = 0; i < STANDBYS; i++)
         move_standby(model, *s, i, taker);
@@ -182,7 +226,7 @@ static void make_moves(const void *model, const void *from, struct taker *taker)
     move_peer(model, *s, taker);
     end_process(*s, KILLED, taker);
     if (!is_at_rest(model, s)) /* The new primary reads no later file. */
-        archive(*s, taker);
+        archive(model, *s, taker);
 }
 
 static void start(const void *model, void *state)
@@ -192,15 +236,26 @@ static void start(const void *model, void *state)
 
 static struct world world_at(int i)
 {
-    return (struct world){"promotion", "two writes, a primary and two standbys", true, true, 16748};
+    if (i)
+        return (struct world){"blind", "a primary whose looks are stale", true, true, 42508};
+    return (struct world){"promotion", "two writes, a primary and two standbys", true, true, 46504};
+}
+
+static const void *make_model(int i, const bool *on)
+{
+    static bool model[RULES + 1];
+    memcpy(model, on, RULES * sizeof *on);
+    model[IS_BLIND] = i;
+    return model;
 }
 
 static const struct planted planted[] = {
     {"promotion", {"cold"}, TWO_WRITERS},    {"promotion", {"start"}, TWO_WRITERS},
-    {"promotion", {"confirm"}, TWO_WRITERS}, {"promotion", {"exclusive"}, TWO_WRITERS},
+    {"promotion", {"confirm"}, TWO_WRITERS}, {"promotion", {"claim"}, TWO_WRITERS},
     {"promotion", {"wait"}, TWO_WRITERS},    {"promotion", {"drain"}, TWO_WRITERS},
     {"promotion", {"receipt"}, LOST_WRITE},  {"promotion", {"suspend"}, LOST_WRITE},
     {"promotion", {"round"}, LOST_WRITE},    {"promotion", {"borrow"}, TWO_WRITERS},
+    {"blind", {"silence"}, TWO_WRITERS},
 };
 
-const struct protocol protocol = PROTOCOL("promotion_explorer", 1, start, NULL);
+const struct protocol protocol = PROTOCOL("promotion_explorer", 2, start, make_model);

@@ -3,7 +3,7 @@
 # Site 4 is its standby, and site 5 is a standby of site 4.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/standby.sh"
-: "${OPTIMIZATIONS:=backup_round_ms=1000}"
+: "${OPTIMIZATIONS:=backup_round_ms=1000,write_lease_ms=4000}"
 for name in $(env | sed -n 's/^\(AWS_[A-Z0-9_]*\)=.*/\1/p'); do unset "$name"; done
 export no_proxy='*' AWS_ACCESS_KEY_ID=me AWS_SECRET_ACCESS_KEY=secret
 use_ram_disk
@@ -24,6 +24,9 @@ follow 4 1
 schedule 4
 follow 5 4
 at 5 5 'whose primary is running' standby promote
+stop_node 4
+at 5 5 'which has stopped' standby promote
+start_site 4
 
 writers=
 for node in 1 2 3; do

@@ -9,6 +9,10 @@
  *     flaky     every fifth request gets 503; every seventh is executed but gets no response
  *     out       every request gets 503
  *     old       If-None-Match is not implemented
+ *     careless  If-None-Match is ignored
+ *     unrouted  contains a text; every request whose path has it gets 404 without a body
+ *     stale     a GET of a promotion's marker gets NoSuchKey, as from a cache or a lagging replica
+ *     late      contains the seconds after which a PUT of such a marker takes effect
  *     once      contains "METHOD STATUS CODE"; the next such request gets that error, and
  *               the file is removed
  *     data      contains "STATUS CODE"; every PUT of a backup's data file gets that error
@@ -215,6 +219,19 @@ static bool check_injected_faults(struct exchange *x)
     return x->status == 200;
 }
 
+static bool check_marker_faults(struct exchange *x)
+{
+    struct text unrouted = read_fault_file("unrouted");
+    bool is_marker = strstr(x->path, "/promoted/0");
+    if (*unrouted.s && strstr(x->path, unrouted.s))
+        x->status = 404;
+    else if (is_marker && strcmp(x->method, "PUT") == 0)
+        sleep((unsigned)strtoul(read_fault_file("late").s, NULL, 10));
+    else if (is_marker && exists("stale"))
+        refuse(x, 404, "NoSuchKey");
+    return x->status == 200;
+}
+
 /* ---- temporary credentials ---- */
 
 static void issue_credentials(struct exchange *x)
@@ -271,7 +288,7 @@ static bool load(const char *path, long long at, long long len, struct buf *out)
 static void save(struct exchange *x, char *path, const struct buf *bytes)
 {
     char temporary[64];
-    bool only_if_new = *find_header(x, "if-none-match").s;
+    bool only_if_new = *find_header(x, "if-none-match").s && !exists("careless");
     if (only_if_new && (exists("old") || exists(path))) {
         refuse(x, exists("old") ? 501 : 412,
                exists("old") ? "NotImplemented" : "PreconditionFailed");
@@ -422,7 +439,8 @@ static void list_uploads(struct exchange *x)
 static void serve(struct exchange *x)
 {
     bool is_bucket = !strchr(x->path, '/');
-    if (!check_injected_faults(x) || !check_issued_token(x) || !check_signature(x) || !check_md5(x))
+    if (!check_marker_faults(x) || !check_injected_faults(x) || !check_issued_token(x) ||
+        !check_signature(x) || !check_md5(x))
         return;
     if (strstr(x->path, "..") || !exists(find(x->path, "", "/").s))
         refuse(x, 404, "NoSuchBucket");

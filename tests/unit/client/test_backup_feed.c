@@ -314,8 +314,23 @@ static void test_marker(void **state)
     }
     assert_int_equal(restart_and_follow(f), 0);
     assert_int_equal(f->applied, 50);
-    assert_int_equal(markers.store->ops->lock(markers.store, &f->err), 0);
     assert_int_equal(markers.store->ops->remove(markers.store, 2, &f->err), 0);
+
+    /* The claim alone excludes another cluster, because its marker may still arrive. */
+    assert_int_equal(backup_marker_claim(&archive, BACKUP_PROMOTIONS, 2, "4567", writer, &f->err),
+                     ERR_OBJECT_IN_USE);
+    assert_string_equal(writer, "0123abcd");
+
+    struct buf claims = {0};
+    assert_int_equal(markers.store->ops->list_folders(markers.store, &claims, &f->err), 0);
+    size_t claim_count = 0;
+    for (size_t at = 0; at < claims.len; at += strlen(buf_text(&claims) + at) + 1) {
+        uint64_t claim = backup_store_data_number_of(buf_text(&claims) + at);
+        claim_count += claim != 0;
+        assert_int_equal(markers.store->ops->remove(markers.store, claim, &f->err), 0);
+    }
+    assert_int_equal(claim_count, 1);
+    buf_done(&claims);
     markers.store->ops->remove_folder(markers.store);
     backup_markers_close(&markers);
 }
