@@ -3,6 +3,7 @@
  * The objects are stored as the primary has them, without the checks and the side effects of
  * ddl_put. No other transaction of a standby writes them.
  */
+#include "base/crypto/cert.h"
 #include "planner/catalog/cluster_setting.h"
 #include "server/backup/restore/origin_rows.h"
 #include "server/backup/standby_rows.h"
@@ -11,6 +12,7 @@
 #include "server/job/job_archive.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_cluster_role.h"
+#include "server/security/login.h"
 #include "storage/kv_schema.h"
 
 enum { TICK_OBJECT = 200, ROLE_POLL_NS = 100000000 };
@@ -291,6 +293,37 @@ static void copy_settings(struct cat_object *to, const struct cat_object *from, 
                                      arena_strdup(to->arena, from->settings[i].value)};
 }
 
+/* The clusters may share a certificate authority, so the primary's revocations are added to the
+ * standby's. `to` has room for one more setting. */
+static int add_revocations(struct ddl *d, struct cat_object *to, const struct cat_object *primary,
+                           struct err *err)
+{
+    static const char name[] = "revoked_certificates";
+    const char *theirs = "";
+    for (uint32_t i = 0; primary && i < primary->n_settings; i++)
+        if (strcmp(primary->settings[i].name, name) == 0)
+            theirs = primary->settings[i].value;
+    uint32_t at = 0;
+    while (at < to->n_settings && strcmp(to->settings[at].name, name) != 0)
+        at++;
+
+    const char *own = at < to->n_settings ? to->settings[at].value : "";
+    struct buf all = {0};
+    buf_put_text(&all, own);
+    char *rest = arena_strdup(d->arena, theirs);
+    for (const char *serial; (serial = strsep(&rest, ", \t\r\n")); task_tick(d->task, 1))
+        if (*serial && !cert_serials_have(own, serial))
+            buf_printf(&all, "%s%s", all.len ? "," : "", serial);
+    const char *value = arena_strdup(to->arena, buf_text(&all));
+    buf_done(&all);
+    if (strcmp(value, own) == 0)
+        return 0;
+
+    to->n_settings += at == to->n_settings;
+    to->settings[at] = (struct cat_setting){0, arena_strdup(to->arena, name), value};
+    return revocation_check(d->task, d->s, value, err);
+}
+
 static int put_settings(struct ddl *d, const struct cat_object *primary, struct err *err)
 {
     const struct cat_object *old;
@@ -301,7 +334,7 @@ static int put_settings(struct ddl *d, const struct cat_object *primary, struct 
     new->n_settings = 0;
     copy_settings(new, old, true);
     copy_settings(new, primary, false);
-    return ddl_put(d, old, new, err);
+    return add_revocations(d, new, primary, err) ? (int)err->code : ddl_put(d, old, new, err);
 }
 
 /* Copies the LSN from the primary's row, which the step has written. A restore into the primary can
