@@ -278,27 +278,30 @@ const struct ctl_subcommand ctl_subcommands[] = {
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --database app --as before\n",
      ctl_backup_main},
     {"standby follow", "SOURCE", "Make this cluster a standby of an archive.",
-     "--url --json --delay --replace --wait --timeout " STORE_OPTIONS,
+     "--url --json --delay --replace --accept-loss --wait --timeout " STORE_OPTIONS,
      "SOURCE is the destination of the primary's \"backup schedule --continuous\n"
      "--with-indexes\". The nodes read it, so they all need the directory, or $AWS_* and\n"
      "the file of --key. The cluster must have no tables, or be a demoted primary. Its\n"
      "roles, databases and data are replaced when the first load ends, which --wait waits\n"
-     "for. Run the command again to change the delay or the source. Repeat the other\n"
-     "options then, because one that is left out returns to its default.\n"
+     "for. A demoted primary that may have commits or slots of its own needs --accept-loss.\n"
+     "Run the command again to change the source or an option. The others keep their\n"
+     "values. --delay 0 removes the delay, and an empty value removes another option.\n"
      "\n"
      "Example\n"
      "  cairnctl standby follow s3://dr/east --delay 1h\n",
      ctl_standby_follow_main},
     {"standby promote", "", "Make a standby accept writes.",
-     "--url --json --now --as-of --detach --from --timeout",
+     "--url --json --now --as-of --detach --from --timeout --accept-loss",
      "The standby first applies the rest of the archive, or its files up to --as-of TIME.\n"
      "A delayed standby needs --now, --as-of TIME or --as-of latest. A primary that can\n"
-     "reach its archive demotes itself and hands over its last commits. The command waits\n"
-     "10 seconds for one that does not answer. Use --detach for a rehearsal.\n"
+     "reach its archive demotes itself and hands over its last commits. One that does not\n"
+     "answer must be silent for 10 seconds. The exit status is 3 if --now has promoted the\n"
+     "standby without a marker in the archive. Use --detach for a rehearsal.\n"
      "\n"
      "If the primary is running, --from ADDRESS switches over without losing a write, and\n"
      "the old primary becomes the standby. Repeat the command if it is interrupted. It\n"
      "gives up if the standby makes no progress for --timeout, by default 60 seconds.\n"
+     "It needs --accept-loss to end a delay, or a slot whose consumer is far behind.\n"
      "The same login and the same file of CA certificates serve for both clusters.\n"
      "\n"
      "Example\n"
@@ -459,7 +462,8 @@ const struct ctl_option ctl_options[] = {
     {"--marker-timeout", "INTERVAL",
      "How long commits wait after a start if a standby's archive is unreachable. Default: 30s"},
     {"--markers", NULL, "Only watch for the marker of a promotion."},
-    {"--replace", NULL, "Load the archive again, even if it belongs to an unrelated cluster."},
+    {"--replace", NULL,
+     "Discard the standby's data, and load the archive even if it is of an unrelated cluster."},
     {"--detach", NULL,
      "Print the ID of the job and return, while the job continues. With standby promote, make an "
      "independent copy and leave the primary alone."},

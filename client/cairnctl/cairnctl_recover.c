@@ -21,6 +21,7 @@ static const char risks[] =
     "    rewritten or resharded after the replica last heard from its leader. Large tables are\n"
     "    resharded automatically.\n"
     "  - Parts of prepared transactions. These transactions can then only be rolled back.\n"
+    "  - All replication slots. Their consumers must copy their data again.\n"
     "If the nodes that are down return later, their replicas of these groups are deleted. If you\n"
     "can start them now, do that instead, and nothing is lost.\n";
 

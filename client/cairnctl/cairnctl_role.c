@@ -80,6 +80,17 @@ enum ctl_exit ctl_role_hand_over(struct ctl_role *r, uint64_t final_ts, const ch
     return call(r, sql);
 }
 
+enum ctl_exit ctl_pass_gate(enum ctl_exit status, struct loss_gate *gate, bool json)
+{
+    struct err err;
+    if (!status && loss_gate_pass(gate, &err)) {
+        ctl_print_error(err.message, err.hint, err_sqlstate(err.code), json);
+        status = CTL_REFUSED;
+    }
+    loss_gate_done(gate);
+    return status;
+}
+
 /* ---- showing ---- */
 
 bool ctl_role_has(const struct ctl_role *r, const char *name)

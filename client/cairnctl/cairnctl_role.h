@@ -3,6 +3,7 @@
 #define CAIRN_CLIENT_CAIRNCTL_CAIRNCTL_ROLE_H
 
 #include "base/buf.h"
+#include "client/backup/loss_gate.h"
 #include "client/cairnctl/cairnctl_cluster.h"
 #include "client/cairnctl/cairnctl_exit.h"
 
@@ -28,6 +29,8 @@ uint64_t ctl_role_timestamp(const struct ctl_role *r, const char *name);
 /* These functions call cairn_set_role (server/backup/role_call.h), and refresh. */
 enum ctl_exit ctl_role_set(struct ctl_role *r, const char *name);
 enum ctl_exit ctl_role_hand_over(struct ctl_role *r, uint64_t final_ts, const char *successor);
+/* Passes the gate, unless `status` says that its list could not be completed. Frees the list. */
+enum ctl_exit ctl_pass_gate(enum ctl_exit status, struct loss_gate *gate, bool json);
 void ctl_role_print(const struct ctl_role *r);
 /* Prints the line of `cairnctl status` about the role. A primary has none. */
 void ctl_role_print_line(const char *status);

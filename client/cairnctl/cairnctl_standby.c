@@ -10,13 +10,17 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "client/backup/backup_env.h"
+#include "client/backup/backup_series.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl/admin_command.h"
 #include "client/cairnctl/cairnctl_contact.h"
+#include "client/cairnctl/cairnctl_json.h"
 #include "client/cairnctl/cairnctl_sql.h"
+#include "client/cairnctl/cairnctl_streams.h"
 #include "client/cairnctl/cairnctl_switchover.h"
 
 enum { POLL_MS = 200, PATIENCE_MS = 60000, FIRST_REPORT_MS = 20000, MARKER_MS = 10000 };
+enum { SUCCESSOR_MS = 5000 };
 /* An immediate promotion waits briefly for the archive. A switchover is an outage meanwhile. */
 enum { IMMEDIATE_MS = 5000, IMMEDIATE_POLL_MS = 50 };
 
@@ -145,7 +149,7 @@ static int await_follower(struct contact *c, bool is_for_load, uint64_t until_ms
         return 0;
     err_set(&c->err, ERR_IO_ERROR, "%s", state->error);
     return err_hint(&c->err, "The cluster is a standby now, and keeps trying. To correct the "
-                             "source or its options, run this command again with all options.");
+                             "source or its options, run this command again.");
 }
 
 enum ctl_exit ctl_standby_follow(const struct ctl_cluster *cluster, const char *source,
@@ -204,44 +208,112 @@ static void print_following(const struct standby_state *state, const char *place
                place);
 }
 
-/* The options have the syntax of a schedule's. */
-static enum ctl_exit read_source(const struct ctl_arguments *a, struct buf *text, uint64_t *delay_s)
+static enum ctl_exit read_delay(const struct ctl_arguments *a, uint64_t *delay_s)
+{
+    const char *delay = ctl_argument(a, "--delay");
+    if (!delay)
+        return CTL_DONE;
+    *delay_s = 0;
+    if (strcmp(delay, "0") == 0 || strcmp(delay, "0s") == 0)
+        return CTL_DONE;
+
+    struct buf text = {0};
+    struct backup_schedule parsed;
+    struct err err;
+    backup_schedule_put(&text, SCHEDULE_TO, "/");
+    backup_schedule_put(&text, SCHEDULE_EVERY, delay);
+    bool is_valid = !backup_schedule_parse(buf_text(&text), &parsed, &err) &&
+                    parsed.every_us / 1000000 <= INT32_MAX;
+    buf_done(&text);
+    if (!is_valid)
+        return ctl_arguments_refuse(a, "--delay must be 0 or a duration such as 30s, 15min, 6h or "
+                                       "7d");
+    *delay_s = parsed.every_us / 1000000;
+    return CTL_DONE;
+}
+
+/* The options have the syntax of a schedule's. One that is left out has its value in `earlier`, and
+ * an empty one has none. */
+static enum ctl_exit read_source(const struct ctl_arguments *a,
+                                 const struct backup_schedule *earlier, struct buf *text)
 {
     static const enum backup_schedule_field fields[] = {SCHEDULE_KEY, SCHEDULE_ENDPOINT,
                                                         SCHEDULE_REGION, SCHEDULE_ADDRESSING};
-    const char *delay = ctl_argument(a, "--delay");
     struct backup_schedule parsed;
     struct err err;
-    if (delay && strcmp(delay, "0") != 0 && strcmp(delay, "0s") != 0) {
-        backup_schedule_put(text, SCHEDULE_TO, "/");
-        backup_schedule_put(text, SCHEDULE_EVERY, delay);
-        if (backup_schedule_parse(buf_text(text), &parsed, &err) ||
-            parsed.every_us / 1000000 > INT32_MAX)
-            return ctl_arguments_refuse(a, "--delay must be 0 or a duration such as 30s, 15min, "
-                                           "6h or 7d");
-        *delay_s = parsed.every_us / 1000000;
-        buf_reset(text);
-    }
+    buf_reset(text);
     backup_schedule_put(text, SCHEDULE_TO, a->operands[0]);
     if (backup_schedule_parse(buf_text(text), &parsed, &err))
         return ctl_arguments_refuse(a, "the source must be an absolute directory or "
                                        "s3://BUCKET/PREFIX, with at most 511 bytes");
+
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
         char option[32];
         snprintf(option, sizeof option, "--%s", backup_schedule_field_name(fields[i]));
-        if (ctl_argument(a, option))
-            backup_schedule_put(text, fields[i], ctl_argument(a, option));
+        const char *value = ctl_argument(a, option);
+        bool applies = fields[i] == SCHEDULE_KEY || backup_place_is_bucket(a->operands[0]);
+        if (!value && applies)
+            value = earlier->values[fields[i]];
+        if (value && *value)
+            backup_schedule_put(text, fields[i], value);
     }
     if (backup_schedule_parse(buf_text(text), &parsed, &err))
         return ctl_arguments_refuse(a, "invalid option%s", strchrnul(err.message, ':'));
     return CTL_DONE;
 }
 
+/* Completes the options with those that the standby has. */
+static enum ctl_exit keep_options(const struct ctl_arguments *a, const struct ctl_role *role,
+                                  struct buf *source, uint64_t *delay_s)
+{
+    char declaration[STANDBY_SOURCE_BYTES];
+    struct backup_schedule earlier;
+    struct err err;
+    json_text(role->standby, "declaration", declaration, sizeof declaration);
+    if (backup_schedule_parse(declaration, &earlier, &err)) {
+        ctl_print_error(err.message, err.hint, err_sqlstate(err.code), role->json);
+        return CTL_REFUSED;
+    }
+
+    if (!ctl_argument(a, "--delay"))
+        *delay_s = json_number(role->standby, "delay_seconds");
+    return read_source(a, &earlier, source);
+}
+
+/* A cluster has a successor once that is known to have every commit. */
+static bool may_have_own_commits(const struct ctl_role *role)
+{
+    return ctl_role_is(role, "demoted") && !ctl_role_has(role, "successor");
+}
+
+/* The first load replaces all that a former primary has. */
+static enum ctl_exit pass_gate(const struct ctl_arguments *a, struct ctl_role *role)
+{
+    /* The node refuses a cluster whose switchover can still be finished or canceled. */
+    if (ctl_role_is(role, "demoted") && !json_true(role->standby, "replaced"))
+        return CTL_DONE;
+
+    /* A primary that has just handed over learns of its successor with its next look. */
+    struct loss_gate gate = {.is_accepted = ctl_argument(a, LOSS_GATE_OPTION)};
+    enum ctl_exit status = CTL_DONE;
+    uint64_t until_ms = ctl_clock_ms() + (gate.is_accepted ? 0 : SUCCESSOR_MS);
+    while (!status && may_have_own_commits(role) && ctl_clock_ms() < until_ms) {
+        ctl_sleep_ms(POLL_MS);
+        status = ctl_role_refresh(role);
+    }
+    if (status)
+        return status;
+
+    if (may_have_own_commits(role))
+        loss_gate_add(&gate, "any commits of this former primary that the promoted standby had not "
+                             "applied; they can still be read here");
+    return ctl_pass_gate(ctl_streams_add_missing(role, NULL, &gate), &gate, role->json);
+}
+
 int ctl_standby_follow_main(int argc, char **argv)
 {
     struct ctl_arguments a;
-    struct ctl_cluster cluster = {0};
-    struct buf source = {0}, status_text = {0};
+    struct buf source = {0};
     uint64_t delay_s = 0;
     char *end = NULL;
     if (ctl_arguments_read(argc, argv, 1, 1, &a))
@@ -252,11 +324,19 @@ int ctl_standby_follow_main(int argc, char **argv)
     if (timeout && (!waits || end == timeout || *end || !(seconds >= 0 && seconds <= 1e9)))
         return ctl_arguments_refuse(&a,
                                     "--timeout requires --wait and must be a number of seconds");
-    enum ctl_exit status = read_source(&a, &source, &delay_s);
+
+    struct ctl_role role = {.url = ctl_argument(&a, "--url"), .json = json};
+    enum ctl_exit status = read_delay(&a, &delay_s);
     if (!status)
-        status = ctl_contact(ctl_argument(&a, "--url"), json, &cluster, &status_text);
+        status = read_source(&a, &(struct backup_schedule){0}, &source);
+    if (!status)
+        status = ctl_role_refresh(&role);
+    if (!status)
+        status = ctl_role_is(&role, "standby") ? keep_options(&a, &role, &source, &delay_s)
+                                               : pass_gate(&a, &role);
+
     if (!status) {
-        struct contact *c = open_contact(&cluster);
+        struct contact *c = open_contact(&role.cluster);
         uint64_t until_ms = ctl_clock_ms() + (waits ? (uint64_t)(seconds * 1000) : FIRST_REPORT_MS);
         int rc = follow(c, buf_text(&source), delay_s, &a, until_ms);
         if (!rc)
@@ -264,7 +344,7 @@ int ctl_standby_follow_main(int argc, char **argv)
         status = close_contact(c, rc, json);
     }
     buf_done(&source);
-    buf_done(&status_text);
+    ctl_role_done(&role);
     return status;
 }
 
@@ -303,7 +383,9 @@ static int catch_up(struct contact *c, hlc_time until, enum standby_aim aim)
     err_set(&c->err, ERR_IO_ERROR, "the standby was not promoted: %s", state->answer);
     if (!state->applied_ts)
         return c->err.code;
-    return err_hint(&c->err, "With --now, it is promoted with its data as of %s.",
+    return err_hint(&c->err,
+                    "With --now, it is promoted with its data as of %s, but another cluster may "
+                    "then accept writes too.",
                     backup_text_timestamp(state->applied_ts).s);
 }
 
@@ -385,7 +467,7 @@ static void print_promotion(const struct standby_state *state, const struct ctl_
     print_note(state);
 }
 
-/* The cluster keeps trying to write the marker, so the promotion does not depend on it. */
+/* An immediate promotion does not depend on the marker, which the cluster keeps trying to write. */
 static void await_marker(struct contact *c)
 {
     uint64_t until_ms = ctl_clock_ms() + MARKER_MS;
@@ -467,5 +549,8 @@ int ctl_standby_promote_main(int argc, char **argv)
     if (status)
         return status;
     struct contact *c = open_contact(&cluster);
-    return close_contact(c, promote(c, &how, as_of || how.is_immediate), how.json);
+    int rc = promote(c, &how, as_of || how.is_immediate);
+    bool lacks_marker = !rc && !c->state.is_detached && *c->state.source;
+    status = close_contact(c, rc, how.json);
+    return lacks_marker ? CTL_NOT_HEALTHY : status;
 }

@@ -24,9 +24,9 @@ static struct pg_conn *connect_node(const void *ctx, size_t at)
     return ctl_sql_connect(c->cluster, c->nodes[at], NULL);
 }
 
-/* Appends the response to `answer`, unless the cluster is too old for the request. */
+/* Appends the response to `answer`. Clears *is_supported if the cluster is too old to be asked. */
 static int ask_once(const struct ctl_cluster *cluster, uint8_t request, struct buf_reader arguments,
-                    struct buf *answer, struct err *err)
+                    struct buf *answer, bool *is_supported, struct err *err)
 {
     struct contact c = {.cluster = cluster};
     struct backup_link link = {
@@ -39,7 +39,8 @@ static int ask_once(const struct ctl_cluster *cluster, uint8_t request, struct b
     }
 
     int rc = backup_link_connect(&link, err);
-    if (!rc && link.level >= STREAM_HANDOVER_LEVEL) {
+    *is_supported = !rc && link.level >= STREAM_HANDOVER_LEVEL;
+    if (*is_supported) {
         buf_put(backup_link_request(&link, request), arguments.at, buf_reader_left(&arguments));
         rc = backup_link_ask(&link, err);
         if (!rc && answer)
@@ -52,40 +53,52 @@ static int ask_once(const struct ctl_cluster *cluster, uint8_t request, struct b
     return rc;
 }
 
+/* Passes the streams on to `new`, unless that is NULL. */
 static int carry_once(const struct ctl_role *old, const struct ctl_role *new,
                       struct ctl_carried_slots *carried, struct err *err)
 {
     struct buf answer = {0};
-    int rc = ask_once(&old->cluster, BACKUP_ASK_LIST_STREAMS, buf_reader_of("", 0), &answer, err);
+    int rc = ask_once(&old->cluster, BACKUP_ASK_LIST_STREAMS, buf_reader_of("", 0), &answer,
+                      &carried->has_streams, err);
     struct buf_reader in = buf_reader_of(buf_text(&answer), answer.len);
     struct buf_reader streams = backup_list_take(&in);
-    carried->has_streams = !rc && buf_reader_left(&streams);
-    if (carried->has_streams)
-        rc = ask_once(&new->cluster, BACKUP_ASK_STAGE_STREAMS, streams, NULL, err);
+    if (!rc && carried->has_streams && new)
+        rc = ask_once(&new->cluster, BACKUP_ASK_STAGE_STREAMS, streams, NULL, &carried->has_streams,
+                      err);
     if (!rc && !in.bad)
         buf_put(&carried->names, in.at, buf_reader_left(&in));
     buf_done(&answer);
     return rc;
 }
 
+static int carry(const struct ctl_role *old, const struct ctl_role *new,
+                 struct ctl_carried_slots *carried, struct err *err)
+{
+    uint64_t until_ms = ctl_clock_ms() + PATIENCE_MS;
+    int rc;
+    while (backup_link_may_retry(rc = carry_once(old, new, carried, err)) &&
+           ctl_clock_ms() < until_ms)
+        ctl_sleep_ms(POLL_MS);
+    carried->is_known = !rc;
+    return rc;
+}
+
+static enum ctl_exit fail(const struct err *err, const char *hint, bool json)
+{
+    ctl_print_error(err->message, hint, err_sqlstate(err->code), json);
+    return backup_link_may_retry(err->code) ? CTL_NOT_YET : CTL_REFUSED;
+}
+
 enum ctl_exit ctl_streams_carry(const struct ctl_role *old, const struct ctl_role *new,
                                 struct ctl_carried_slots *carried)
 {
     struct err err = {0};
-    uint64_t until_ms = ctl_clock_ms() + PATIENCE_MS;
-    int rc;
-    while (backup_link_may_retry(rc = carry_once(old, new, carried, &err)) &&
-           ctl_clock_ms() < until_ms)
-        ctl_sleep_ms(POLL_MS);
-    carried->is_known = !rc;
-    if (!rc)
+    if (!carry(old, new, carried, &err))
         return CTL_DONE;
-
-    ctl_print_error(err.message,
-                    "The old primary stays demoted. Repeat the command. Without --from, it "
-                    "promotes the standby without replication slots and subscriptions.",
-                    err_sqlstate(err.code), new->json);
-    return backup_link_may_retry(rc) ? CTL_NOT_YET : CTL_REFUSED;
+    return fail(&err,
+                "The old primary stays demoted. Repeat the command. Without --from, it "
+                "promotes the standby without replication slots and subscriptions.",
+                new->json);
 }
 
 /* ---- reporting ---- */
@@ -98,7 +111,8 @@ static enum ctl_exit list_streams(struct ctl_role *r, PGresult **rows)
     static const char sql[] =
         "SELECT format('replication slot \"%s\"', slot_name), "
         "'Create it again, and let its consumer copy the tables again.', slot_name "
-        "FROM pg_catalog.pg_replication_slots WHERE wal_status <> 'lost' UNION ALL "
+        "FROM pg_catalog.pg_replication_slots WHERE wal_status <> 'lost' AND NOT temporary UNION "
+        "ALL "
         "SELECT format('subscription \"%s\" of database \"%s\"', subname, datname), "
         "format('Set its slot_name to %L, enable it, and refresh it with "
         "copy_data = false.', subslotname), NULL "
@@ -134,6 +148,68 @@ static bool has_slot(const struct ctl_carried_slots *carried, const char *slot)
             return true;
     }
     return false;
+}
+
+static void add_uncarried(const PGresult *rows, const struct ctl_carried_slots *carried,
+                          struct loss_gate *gate)
+{
+    for (int i = 0; i < PQntuples(rows); i++) {
+        const char *name = PQgetvalue(rows, i, COLUMN_NAME);
+        const char *slot = PQgetvalue(rows, i, COLUMN_SLOT);
+        if (!carried->has_streams)
+            loss_gate_add(gate, "%s, which needs cluster version 15 to continue", name);
+        else if (*slot && !has_slot(carried, slot))
+            loss_gate_add(gate, "%s, whose consumer is too far behind; let it catch up first",
+                          name);
+    }
+}
+
+enum ctl_exit ctl_streams_add_uncarried(struct ctl_role *old,
+                                        const struct ctl_carried_slots *carried,
+                                        struct loss_gate *gate)
+{
+    PGresult *rows = NULL;
+    enum ctl_exit status = list_streams(old, &rows);
+    if (!status)
+        add_uncarried(rows, carried, gate);
+    PQclear(rows);
+    return status;
+}
+
+enum ctl_exit ctl_streams_foresee_losses(struct ctl_role *old, struct loss_gate *gate)
+{
+    PGresult *rows = NULL;
+    struct ctl_carried_slots fitting = {0};
+    struct err err = {0};
+    enum ctl_exit status = list_streams(old, &rows);
+    int rc = !status && PQntuples(rows) ? carry(old, NULL, &fitting, &err) : 0;
+
+    /* A node of release 0.15 answers only after the handover, where the gate is passed again. */
+    if (rc && rc != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
+        status = fail(&err, err.hint, old->json);
+    if (fitting.is_known)
+        add_uncarried(rows, &fitting, gate);
+    buf_done(&fitting.names);
+    PQclear(rows);
+    return status;
+}
+
+enum ctl_exit ctl_streams_add_missing(struct ctl_role *old, struct ctl_role *new,
+                                      struct loss_gate *gate)
+{
+    PGresult *before = NULL, *after = NULL;
+    enum ctl_exit status = list_streams(old, &before);
+    if (!status && new && PQntuples(before))
+        status = list_streams(new, &after);
+
+    for (int i = 0; !status && i < PQntuples(before); i++) {
+        const char *name = PQgetvalue(before, i, COLUMN_NAME);
+        if (!has_stream(after, name))
+            loss_gate_add(gate, "%s of the former primary", name);
+    }
+    PQclear(before);
+    PQclear(after);
+    return status;
 }
 
 /* A slot's name on the new primary proves nothing, because its consumer may have created it. */

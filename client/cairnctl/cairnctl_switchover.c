@@ -19,7 +19,7 @@ struct switchover {
     struct ctl_role old, new;
     struct ctl_carried_slots carried;
     uint64_t stall_ms; /* A wait fails if the standby makes no progress for this long. */
-    bool json;
+    bool json, accepts_loss;
 };
 
 static enum ctl_exit refuse(const struct switchover *s, const char *message, const char *hint)
@@ -115,6 +115,35 @@ static void restore_delay(struct switchover *s, uint64_t delay_s)
         fputs("The standby has no delay now. Set it again with cairnctl standby follow.\n", stderr);
 }
 
+/* ---- losses ---- */
+
+static enum ctl_exit foresee_losses(struct switchover *s, uint64_t delay_s)
+{
+    struct loss_gate gate = {.is_accepted = s->accepts_loss};
+    if (delay_s)
+        loss_gate_add(&gate, "the standby's delay of %llu s, because it must apply every change",
+                      (unsigned long long)delay_s);
+
+    /* After the handover, the real list of the streams follows at once. */
+    bool has_handed_over = json_true(s->old.standby, "replaced");
+    enum ctl_exit status = has_handed_over ? CTL_DONE : ctl_streams_foresee_losses(&s->old, &gate);
+    return ctl_pass_gate(status, &gate, s->json);
+}
+
+static enum ctl_exit carry_streams(struct switchover *s)
+{
+    enum ctl_exit status = ctl_streams_carry(&s->old, &s->new, &s->carried);
+    if (status || s->accepts_loss)
+        return status;
+
+    struct loss_gate gate = {0};
+    status = ctl_pass_gate(ctl_streams_add_uncarried(&s->old, &s->carried, &gate), &gate, s->json);
+    if (status)
+        fputs("The old primary stays demoted, and its slots can be read. Repeat the command.\n",
+              stderr);
+    return status;
+}
+
 /* ---- exchanging the roles ---- */
 
 static void undo(struct switchover *s)
@@ -140,6 +169,9 @@ static enum ctl_exit hand_over(struct switchover *s)
         tell(s, "demoted the primary");
         status = await_standby(s, final_ts);
     }
+    /* A consumer may have fallen behind meanwhile, and the demotion can still be undone. */
+    if (!status && !s->accepts_loss)
+        status = foresee_losses(s, 0);
     if (status) {
         undo(s);
         return status;
@@ -152,8 +184,8 @@ static enum ctl_exit promote(struct switchover *s)
 {
     struct ctl_promotion how = {.is_immediate = true, .json = s->json, .is_quiet = true};
     uint64_t delay_s = (uint64_t)json_number(s->new.standby, "delay_seconds");
-    enum ctl_exit status = delay_s ? set_delay(s, 0) : CTL_DONE;
-    if (status)
+    enum ctl_exit status = foresee_losses(s, delay_s);
+    if (status || (delay_s && (status = set_delay(s, 0))))
         return status;
     /* The primary keeps serving during the first wait, which keeps the outage short. The lag
      * behind a demoted one may only grow, so any applied file ends that wait. */
@@ -161,7 +193,7 @@ static enum ctl_exit promote(struct switchover *s)
     if (((status = await_standby(s, first_ts)) || (status = hand_over(s))) && delay_s)
         restore_delay(s, delay_s);
     if (!status)
-        status = ctl_streams_carry(&s->old, &s->new, &s->carried);
+        status = carry_streams(s);
     how.adopts_streams = s->carried.has_streams;
     if (!status && (status = ctl_standby_promote(&s->new.cluster, &how)))
         fputs("The old primary stays demoted. Repeat the command.\n", stderr);
@@ -224,7 +256,13 @@ static enum ctl_exit run(struct switchover *s)
         return refuse(
             s, "this cluster was promoted without a switchover",
             "Run cairnctl standby demote and cairnctl standby follow on the old primary.");
-    status = ctl_streams_report(&s->old, &s->new, &s->carried);
+
+    /* An earlier command has promoted the standby, perhaps without the streams. */
+    struct loss_gate gate = {.is_accepted = s->accepts_loss};
+    if (!s->carried.is_known)
+        status = ctl_pass_gate(ctl_streams_add_missing(&s->old, &s->new, &gate), &gate, s->json);
+    if (!status)
+        status = ctl_streams_report(&s->old, &s->new, &s->carried);
     return status ? status : follow_in_turn(s);
 }
 
@@ -241,6 +279,7 @@ enum ctl_exit ctl_switchover(const struct ctl_arguments *a)
         return ctl_arguments_refuse(a, "--from cannot be combined with --detach");
     struct switchover *s = mem_zalloc(1, sizeof *s);
     s->json = s->old.json = s->new.json = ctl_argument(a, "--json");
+    s->accepts_loss = ctl_argument(a, LOSS_GATE_OPTION);
     s->old.url = ctl_argument(a, "--from");
     s->new.url = ctl_argument(a, "--url");
     s->stall_ms = (uint64_t)(seconds * 1000);

@@ -127,6 +127,14 @@ static int serve_state(struct standby_call *c, struct buf_reader *in, struct err
 
 /* ---- following ---- */
 
+/* The tables of large objects are stored in pg_catalog, once a database has had one. */
+static bool holds_user_data(const struct cat_object *obj)
+{
+    return obj->relation &&
+           (obj->namespace_oid != OID_PG_CATALOG || strcmp(obj->name, "pg_largeobject") == 0) &&
+           !obj->relation->system;
+}
+
 static int check_replaceable(struct standby *sb, const struct cluster_role *role, struct err *err)
 {
     const struct cat_object *obj;
@@ -140,7 +148,7 @@ static int check_replaceable(struct standby *sb, const struct cluster_role *role
     for (uint64_t at = 0;
          role->kind == CLUSTER_PRIMARY && (obj = catalog_next(sb->d.view->catalog, &at));
          task_tick(sb->task, 1)) {
-        if (!obj->relation || obj->namespace_oid == OID_PG_CATALOG)
+        if (!holds_user_data(obj))
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "cannot make this cluster a standby, because it is a primary with relation \"%s\"",

@@ -78,12 +78,12 @@ static int list_slots(struct task *task, struct sql_node *node, struct stream_li
 }
 
 /* A consumer that confirms in time needs no backlog, and gets no change twice. */
-static int await_slots(struct task *task, struct sql_node *node, struct stream_list *streams,
-                       struct buf *entries, struct err *err)
+static int await_slots(struct task *task, struct sql_node *node, bool may_wait,
+                       struct stream_list *streams, struct buf *entries, struct err *err)
 {
     mono_ns until = env_mono_ns(task->env) + (OPTIMIZATION(switchover_drain_ms) * SLOT_MS);
     struct slot_backlog_export to = {.entries = entries};
-    bool is_draining = true;
+    bool is_draining = may_wait;
     while (is_draining && env_mono_ns(task->env) < until)
         if (list_slots(task, node, streams, to, &is_draining, err) ||
             (is_draining && task_sleep(task, POLL_MS * SLOT_MS, err)))
@@ -112,11 +112,14 @@ static int list_subscriptions(struct task *task, struct sql_node *node, struct c
     return rc;
 }
 
-static int put_response(const struct stream_list *streams, struct buf *out, struct err *err)
+/* Streams that go on must not be staged, so only the names are sent before the handover. */
+static int put_response(const struct stream_list *streams, bool has_handed_over, struct buf *out,
+                        struct err *err)
 {
     struct buf_reader in = streams->entries, value;
     size_t begun = buf_begin_sized(out);
-    stream_list_encode(streams, out);
+    if (has_handed_over)
+        stream_list_encode(streams, out);
     buf_end_sized(out, begun);
 
     for (uint32_t tag; stream_list_take_entry(&in, &tag, &value);) {
@@ -139,15 +142,13 @@ int stream_handover_list(struct task *task, struct sql_node *node, struct buf *o
     store_cluster_text(store_cluster_id(node->store), streams.cluster);
 
     struct buf entries = {0};
-    int rc = role.kind == CLUSTER_DEMOTED && role.final_ts && role.is_replaced
-                 ? await_slots(task, node, &streams, &entries, err)
-                 : err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                           "the cluster has not handed over to a standby");
+    bool has_handed_over = role.kind == CLUSTER_DEMOTED && role.final_ts && role.is_replaced;
+    int rc = await_slots(task, node, has_handed_over, &streams, &entries, err);
     rc = rc ? rc : list_subscriptions(task, node, catalog, &entries, err);
     catalog_unref(catalog);
 
     streams.entries = buf_reader_of(buf_text(&entries), entries.len);
-    rc = rc ? rc : put_response(&streams, out, err);
+    rc = rc ? rc : put_response(&streams, has_handed_over, out, err);
     buf_done(&entries);
     return rc;
 }

@@ -13,12 +13,13 @@
 #include "server/session/replication_hooks.h"
 
 /* Appends the streams that can continue, as the response to LIST_STREAMS. It waits a limited time
- * for connected consumers. Fails with object_not_in_prerequisite_state (55000) before the
- * handover. */
+ * for connected consumers. Before the handover, it does not wait, and only names the slots that
+ * would be carried. */
 int stream_handover_list(struct task *task, struct sql_node *node, struct buf *out,
                          struct err *err) MUST_CHECK;
 /* Stores the streams for a promotion in the next minutes, and raises the LSN to the old primary's.
- * Fails with 55000 unless this cluster is a standby that has all writes of that primary. */
+ * Fails with object_not_in_prerequisite_state (55000) unless this cluster is a standby that has all
+ * writes of that primary. */
 int stream_handover_stage(struct task *task, struct sql_node *node, struct buf_reader streams,
                           struct err *err) MUST_CHECK;
 /* Starts the staged streams, if any, in the transaction that promotes to `generation`. Their slots

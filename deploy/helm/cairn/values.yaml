@@ -90,7 +90,7 @@ backup:
 # auth.existingSecret and, with app.username, in app.existingSecret. Remove the source after a promotion.
 standby:
   source: "" # The primary's backup.destination.
-  delay: "" # For example, 1h.
+  delay: "" # For example, 1h. The value 0s removes an earlier delay.
 
 # These objects need the Prometheus Operator.
 metrics:

@@ -10,13 +10,19 @@ rows_of() { on "$1" 'SELECT n FROM t ORDER BY n' | xargs; }
 has_problem() { on "$1" "SELECT cairn_status() #>> '{standby,problem}'" | grep -F "$2"; }
 schedule() { at "$1" 0 'with-indexes=on' backup schedule "$DIR/$1/archive" --continuous --with-indexes --pace 100 --wait --marker-timeout "$2"; }
 
-mkdir "$DIR/1" "$DIR/4" "$DIR/6"
+mkdir "$DIR/1" "$DIR/4" "$DIR/5" "$DIR/6"
 for n in 4 5 6; do start_site $n; done
 on 1 'CREATE TABLE t AS SELECT 1 AS n'
+on 1 "ALTER SYSTEM SET revoked_certificates = '11,12'"
 on 6 'CREATE TABLE t AS SELECT 60 AS n'
 schedule 1 1min
 schedule 6 1s
 for n in 4 5; do at $n 0 'applied up to' standby follow "$DIR/1/archive" --wait; done
+
+check "the standby has the primary's revocations" 11,12 "$(on 4 'SHOW revoked_certificates')"
+on 4 "ALTER SYSTEM SET revoked_certificates = '11,12,13'"
+on 1 "ALTER SYSTEM SET revoked_certificates = '12,14'"
+eventually holds 4 "SELECT current_setting('revoked_certificates') = '11,12,13,14'"
 
 # ---- an unrelated archive ----
 at 4 5 'keeps its data and its earlier source' standby follow "$DIR/6/archive" --wait
@@ -49,8 +55,20 @@ on 4 'INSERT INTO t VALUES (3)'
 at 5 0 'promoted to generation 3' standby promote
 check 'the primary has handed over' '1 2 3 ERROR:  25006' "$(rows_of 5) $(state_of 4 'DELETE FROM t')"
 
+schedule 5 1min
+at 4 0 'applied up to' standby follow "$DIR/5/archive" --wait # It has no commit of its own.
+
+# ---- a standby that cannot write the marker ----
+touch "$DIR/5/archive/promoted"
+at 4 5 'the standby was not promoted' standby promote
+check 'the primary goes on' '4 t' "$(on 5 'INSERT INTO t VALUES (4) RETURNING n') $(on 4 'SELECT pg_is_in_recovery()')"
+
 # ---- a confirmed replacement, and a rehearsal ----
 start_site 7
+on 7 'CREATE DATABASE files'
+on 7 'SELECT lo_create(0)' files >/dev/null
+at 7 5 'it is a primary with relation "pg_largeobject"' standby follow "$DIR/1/archive"
+on 7 'DROP DATABASE files'
 at 7 0 'applied up to' standby follow "$DIR/1/archive" --wait
 at 7 0 'applied up to' standby follow "$DIR/6/archive" --wait --replace
 at 7 0 'promoted to generation 2' standby promote --detach

@@ -31,8 +31,10 @@ at 1 5 'before it has loaded' standby promote --now
 schedule --key "$KEY"
 at 1 5 'encrypted' standby follow "$DEST" --wait
 at 1 0 'applied up to' standby follow "$DEST" --key "$KEY" --wait
-at 1 5 'encrypted' standby follow "$DEST" --delay 1h # A loaded standby reports wrong options too.
-at 1 0 'applied up to' standby follow "$DEST" --key "$KEY"
+at 1 5 'encrypted' standby follow "$DEST" --key '' --delay 1h # A loaded standby reports wrong options too.
+at 1 0 '"delay_seconds":3600' standby follow "$DEST" --key "$KEY" --json
+at 1 0 '"delay_seconds":0' standby follow "$DEST" --delay 0 --json
+check 'an option that is left out stays' "to=$DEST key=$KEY" "$(on 1 "SELECT cairn_status() #>> '{standby,declaration}'")"
 at 5 0 'applied up to' standby follow "$DEST" --key "$KEY" --wait
 
 # ---- the follower dies within a step ----
@@ -76,7 +78,7 @@ at 1 5 "$last" standby promote --as-of latest
 check 'the standby stops before the corrupt file' '2|2|500' "$(state_of 1)"
 await_archive
 rm "$last"
-"$BUILD/cairnctl" standby follow "$DEST" --key "$KEY" --url "$(node_http 1)" >/dev/null 2>&1
+"$BUILD/cairnctl" standby follow "$DEST" --delay 0 --url "$(node_http 1)" >/dev/null 2>&1
 eventually has_error 1 "$last"
 check 'the standby stops before the missing file' '2|2|500' "$(state_of 1)"
 cp "$DIR/intact" "$last"
@@ -94,7 +96,7 @@ write 4
 eventually has_error 1 "$DEST"
 check 'the old data stays' '3|3|500' "$(state_of 1)"
 schedule
-"$BUILD/cairnctl" standby follow "$DEST" --url "$(node_http 1)" >/dev/null 2>&1
+"$BUILD/cairnctl" standby follow "$DEST" --key '' --url "$(node_http 1)" >/dev/null 2>&1
 await_applied 1 4
 check 'the reload' '4|4|400 1' "$(state_of 1) $(grep -ac standby_reloads "$DIR/nodes/n1.log")"
 same_dumps 'after the reload' 4 1
@@ -125,7 +127,7 @@ start_node 1
 eventually holds 1 'SELECT true'
 at 1 5 'With --now' standby promote
 touch "$DEST"
-at 1 0 '"generation":2' standby promote --now --json
+at 1 3 '"generation":2' standby promote --now --json
 eventually has_error 1 "$DEST"
 at 1 0 'no marker of the promotion' standby status
 check 'the promoted cluster accepts writes' '4|4|400' "$(on 1 'INSERT INTO a VALUES (0, 0)')$(state_of 1)"

@@ -108,9 +108,12 @@ at 1 0 '' check
 start_site 4
 eventually holds 4 "SELECT role = 'demoted' FROM cairn_stat_standby"
 at 1 0 'continuous=on' backup schedule "$DIR/return" --continuous --with-indexes --pace 100 --wait
-at 4 5 'transaction "undecided" is prepared' standby follow "$DIR/return"
+at 4 5 'any commits of this former primary' standby follow "$DIR/return"
+check 'the refusal names the slot' 1 "$(grep -c 'replication slot "old"' "$DIR/said")"
+check 'the refusal changes nothing' demoted "$(on 4 'SELECT role FROM cairn_stat_standby')"
+at 4 5 'transaction "undecided" is prepared' standby follow "$DIR/return" --accept-loss
 change "ROLLBACK PREPARED 'undecided'"
-at 4 5 "the archive is this cluster's own" standby follow "$DEST" --wait
+at 4 5 "the archive is this cluster's own" standby follow "$DEST" --wait --accept-loss
 at 4 0 'applied up to' standby follow "$DIR/return" --wait
 await_applied 4 1
 same_dumps 'the failback' 1 4

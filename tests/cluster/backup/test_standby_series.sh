@@ -18,7 +18,7 @@ draw() {
     drawn=$1
 }
 others() { printf '%s\n' 4 5 6 | grep -vx "$1"; }
-follow() { at "$1" 0 'applied up to' standby follow "$RUN/archive.$primary" --wait; }
+follow() { at "$1" 0 'applied up to' standby follow "$RUN/archive.$primary" --wait ${2:+"$2"}; }
 # The archive may still end with a file from before the promotion.
 await_archive() {
     since=$(on "$primary" 'SELECT extract(epoch FROM clock_timestamp()) * 1e6')
@@ -88,7 +88,8 @@ promote() {
     at $((15 - old - primary)) 5 'has already been promoted' standby promote
     eventually holds "$old" "SELECT role = 'demoted' FROM cairn_stat_standby"
     await_archive
-    for n in $(others "$primary"); do follow "$n"; done
+    if [ "$2" = none ]; then follow "$old"; else follow "$old" --accept-loss; fi
+    follow $((15 - old - primary))
 }
 
 switch_over() {

@@ -56,12 +56,13 @@ check 'a snapshot stays while files are applied' '1 2 500500 -500500 read' "$(xa
 # ---- switchovers that do not take place ----
 on 4 "BEGIN; INSERT INTO acked VALUES (-1); PREPARE TRANSACTION 'open'"
 at 1 0 'following' standby follow "$DIR/east" --delay 1h
-switch 1 4 5 'transaction "open" is prepared'
+switch 1 4 5 "the standby's delay of 3600 s"
+switch 1 4 5 'transaction "open" is prepared' --accept-loss
 check 'the delay stays' 3600 "$(on 2 'SELECT delay_seconds FROM cairn_stat_standby')"
 on 4 "ROLLBACK PREPARED 'open'"
 at 4 0 'none' backup unschedule
 eventually holds 4 "SELECT count(*) = 0 FROM pg_stat_activity WHERE query = 'CALL cairn_backup()'"
-switch 1 4 6 'the standby does not advance' --timeout 1
+switch 1 4 6 'the standby does not advance' --timeout 1 --accept-loss
 check 'the primary after the undo' f "$(on 4 'SELECT pg_is_in_recovery()')"
 at 4 0 'with-indexes=on' backup schedule "$DIR/east" --continuous --with-indexes --pace 100
 
@@ -80,7 +81,7 @@ has_more() { [ "$(wc -l <"$DIR/acked.$1")" -gt "$2" ]; }
 await_write() { eventually has_more "$1" "$(wc -l <"$DIR/acked.$1")"; }
 eventually test -s "$DIR/acked.4"
 
-switch 1 4 0 'the old primary now follows the new one'
+switch 1 4 0 'the old primary now follows the new one' --accept-loss
 switch 1 4 0 'already taken place'
 await_write 2
 printf '%s\n' 'INSERT INTO acked VALUES (0) RETURNING id;' '\echo wrote' >&8

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Subscriptions and slots continue over a switchover and back, and get each change once. The command
-# names a slot whose consumer is too far behind. Node 1 is a third cluster, which publishes to the primary
+# ends a slot that is too far behind only if told to. Node 1 is a third cluster, which publishes to the primary
 # and subscribes to it. Sites 4 and 5 exchange roles.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/standby.sh"
@@ -42,12 +42,12 @@ done &
 writer=$!
 await_echo() { eventually holds 1 "SELECT max(id) >= $(on 1 'SELECT coalesce(max(id), 1) FROM sent') FROM echoed"; }
 
-# switch NEW OLD TEXT
+# switch NEW OLD TEXT [OPTION]
 switch() {
     await_echo
     confirmed=$(on "$2" "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'polled'")
     changes=$(unread "$2")
-    at "$1" 0 "$3" standby promote --from "$(node_http "$2")"
+    at "$1" 0 "$3" standby promote --from "$(node_http "$2")" ${4:+"$4"}
     check 'the carried streams' 'outward polled slow inward resting' "$(grep '^carried over' "$DIR/said" | cut -d '"' -f 2 | xargs)"
     check 'the position stays' "$confirmed|t" \
         "$(on "$1" "SELECT confirmed_flush_lsn, restart_lsn <= '$confirmed' FROM pg_replication_slots WHERE slot_name = 'polled'")"
@@ -58,11 +58,15 @@ switch() {
     on 1 "ALTER SUBSCRIPTION outward CONNECTION '$(address_of "$(free_port "$1")")'"
 }
 
+at 5 5 'replication slot "behind", whose consumer is too far behind' standby promote --from "$(node_http 4)"
+check 'only that slot is listed' 1 "$(grep -c '^  - ' "$DIR/said")"
+check 'the primary was never demoted' 'primary 0' "$(on 4 'SELECT role FROM cairn_stat_standby') $(grep -c demoted "$DIR/said")"
+
 # Some consumers create a missing slot as soon as they can. It must not pass for the old one.
 while [ -d "$DIR" ] && ! holds 5 "SELECT lsn IS NOT NULL FROM pg_create_logical_replication_slot('behind', 'test_decoding')"; do
     sleep 0.2
 done &
-switch 5 4 'replication slot "behind" was not carried over'
+switch 5 4 'replication slot "behind" was not carried over' --accept-loss
 eventually holds 5 "SELECT NOT active FROM pg_replication_slots WHERE slot_name = 'behind'"
 at 5 0 'with-indexes=on' backup schedule "$DIR/west" --continuous --with-indexes --pace 100 --wait
 at 5 0 'the old primary now follows the new one' standby promote --from "$(node_http 4)"
