@@ -29,6 +29,7 @@ struct contact {
     const struct ctl_node *nodes[CTL_NODES_MAX]; /* The nodes whose SQL address is known. */
     struct backup_link link;
     bool has_answered;
+    bool lacks_marker; /* The cluster was promoted, but its archive may not say so. */
     struct standby_state state;
     uint64_t shown_us;
     struct err err;
@@ -467,13 +468,16 @@ static void print_promotion(const struct standby_state *state, const struct ctl_
     print_note(state);
 }
 
-/* An immediate promotion does not depend on the marker, which the cluster keeps trying to write. */
-static void await_marker(struct contact *c)
+/* The new primary writes its marker if that is missing, and then forgets its source. `was_claimed`
+ * says that the promotion has waited for the marker, so that only an error can disprove it. */
+static void await_marker(struct contact *c, bool was_claimed)
 {
     uint64_t until_ms = ctl_clock_ms() + MARKER_MS;
     while (*c->state.source && !*c->state.error && ctl_clock_ms() < until_ms && !ask_state(c))
         ctl_sleep_ms(*c->state.source ? POLL_MS : 0);
-    if (*c->state.source)
+
+    c->lacks_marker = *c->state.source && (*c->state.error || !was_claimed);
+    if (c->lacks_marker)
         fprintf(stderr,
                 "warning: the archive has no marker of the promotion yet%s%s\n"
                 "Stop the clients of the old primary, which may still accept writes.\n",
@@ -513,7 +517,7 @@ static int promote(struct contact *c, const struct ctl_promotion *how, bool acce
 
     if (is_new && !how->is_quiet && !how->json)
         warn_of_old_primary(&standby);
-    await_marker(c);
+    await_marker(c, is_new && !how->is_immediate);
     return 0;
 }
 
@@ -550,7 +554,7 @@ int ctl_standby_promote_main(int argc, char **argv)
         return status;
     struct contact *c = open_contact(&cluster);
     int rc = promote(c, &how, as_of || how.is_immediate);
-    bool lacks_marker = !rc && !c->state.is_detached && *c->state.source;
+    bool lacks_marker = c->lacks_marker;
     status = close_contact(c, rc, how.json);
     return lacks_marker ? CTL_NOT_HEALTHY : status;
 }
