@@ -8,7 +8,7 @@
  * endian. The formats of range, page and versions are defined in history.h. `storage` is the ID of
  * a physical table, and `level` is the cluster version.
  *
- *     HELLO    nothing                             -> cluster (sized text), u32 level (rpc.h),
+ *     HELLO    u8 has key (absent: 0)              -> cluster (sized text), u32 level (rpc.h),
  *                                                     u64 ts of the node's start
  *     OPEN     u64 floor (0: ts), u64 ts (0: now)  -> u64 ts, u64 from, table x n
  *     READ     u64 storage, u16 shard, range       -> page
@@ -54,6 +54,9 @@
  *     table := u64 storage, u16 shards, name (sized; empty: a part of the catalog)
  *     splits := u64 storage, u16 shard, ascending keys (sized; each sized)
  *     drop  := u64 commit timestamp, u8 enum backup_drop, name of the table (sized)
+ *
+ * An encrypted cluster refuses every kind of OPEN unless HELLO has said that the client encrypts
+ * the backup. Nodes before release 0.16 ignore that byte.
  *
  * OPEN protects the row versions above `floor` from garbage collection until the next OPEN. In its
  * response, `from` is the latest time in [floor, ts] at which a table or a column was dropped. The

@@ -47,7 +47,7 @@ int backup_link_handshake(struct backup_link *l, struct err *err)
     size_t len;
     char peer[300];
     backup_env_peer(l, peer, sizeof peer);
-    backup_link_request(l, BACKUP_ASK_HELLO);
+    buf_put_u8(backup_link_request(l, BACKUP_ASK_HELLO), l->has_key);
     int rc = backup_link_ask(l, err);
     if (rc == ERR_FEATURE_NOT_SUPPORTED)
         return err_set(err, rc,

@@ -23,6 +23,7 @@ struct backup_link {
     struct pg_conn *(*connect)(const void *ctx, size_t at);
     const void *ctx;
     size_t n_nodes, turn;
+    bool has_key; /* Whether the rows that are read go into encrypted files. */
     /* How long to wait for a silent node, or 0 to wait forever. It doubles after each timeout, in
      * case the request itself is slow. */
     int silence_ms_max;

@@ -160,6 +160,7 @@ static struct backup_job *open_job(const struct run *r, const char *place, struc
                                .is_scheduled = true,
                                .wants_indexes = r->schedule.has_indexes,
                                .supersedes = !r->archive};
+    job->link.has_key = r->series.access->keys;
     if (!backup_chain_open(&job->chain, store, err) && !backup_link_connect(&job->link, err))
         return job;
     close_job(job);
@@ -520,8 +521,10 @@ static int write_assigned(const struct run *r, const struct backup_access *acces
     int rc = store->ops->size(store, 1, true, &size_bytes, err);
     if (!rc && size_bytes == BACKUP_MISSING)
         rc = err_set(err, ERR_IO_ERROR, "there is no backup in %s", store->place);
+    struct backup_link link = *r->link;
+    link.has_key = access->keys;
     if (!rc)
-        rc = backup_write_data_file(store, r->link, assignment, number, err);
+        rc = backup_write_data_file(store, &link, assignment, number, err);
     store->ops->close(store);
     return rc;
 }

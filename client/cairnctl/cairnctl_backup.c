@@ -247,6 +247,7 @@ static int connect_cluster(const struct ctl_arguments *a, struct arena *arena,
     if (status && cluster_learn(&c->cluster, status))
         list_nodes(c, link);
     buf_done(&in);
+    link->has_key = ctl_argument(a, "--key");
     if (link->cluster)
         return backup_link_connect(link, err);
     err_set(err, ERR_CONNECTION_FAILURE, "%s", failure.message);

@@ -4,6 +4,7 @@
 #include <stddef.h>
 
 #include "client/cairnctl/cairnctl_backup.h"
+#include "client/cairnctl/cairnctl_backup_probe.h"
 #include "client/cairnctl/cairnctl_backup_run.h"
 #include "client/cairnctl/cairnctl_bundle.h"
 #include "client/cairnctl/cairnctl_check.h"
@@ -246,6 +247,8 @@ const struct ctl_subcommand ctl_subcommands[] = {
     {"backup verify", "DIR", "Read and check every byte. This needs no cluster.",
      "--json " STORE_OPTIONS, STORE_HELP "The exit status is 5 if the backup is corrupt.\n",
      ctl_backup_main},
+    {"backup probe", "ACTION FILE", "Test a shared directory. Only cairnd uses this.", "",
+     "ACTION is write, find or remove.\n", ctl_backup_probe_main},
     {"backup run", "ARGUMENT...", "Run a schedule once. Only cairnd uses this.",
      "--user --database --verify --worker --markers",
      "The arguments are the value of backup_schedule, the node's Unix socket or SQL\n"
@@ -486,10 +489,11 @@ const struct ctl_option ctl_options[] = {
     {"--as", "[SCHEMA.]NAME",
      "The name for the restored table, schema or database. With --tables, their schema."},
     {"--complete", NULL,
-     "Restore the table's whole definition, not only its rows, keys and indexes."},
+     "Give a copy of a table its whole definition, not only its rows, keys and indexes."},
     {"--no-settings", NULL, "Do not restore the cluster's settings and login rules."},
     {"--no-tablespaces", NULL, "Ignore where the backup's tablespaces had placed the tables."},
-    {"--key", "KEY", "The backup's encryption key: file:PATH or command:LINE."},
+    {"--key", "KEY",
+     "The backup's encryption key: file:PATH or command:LINE. An encrypted cluster needs one."},
     {"--endpoint", "URL", "The object store's address. Default: $AWS_ENDPOINT_URL"},
     {"--region", "NAME", "Its region. Default: $AWS_REGION, or else us-east-1"},
     {"--addressing", "path|virtual", "Name the bucket in the path (the default) or in the host."},

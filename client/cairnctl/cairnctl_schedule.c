@@ -212,9 +212,6 @@ int ctl_schedule_main(int argc, char **argv)
     enum ctl_exit status = read_schedule(&v.arguments, &text);
     if (!status)
         status = declare(&v, buf_text(&text));
-    if (!status && *v.arguments.operands[0] == '/' && v.cluster.n_nodes > 1)
-        fprintf(stderr, "note: any node may take the backup, so all nodes must share %s\n",
-                v.arguments.operands[0]);
     if (!status && waits)
         status = await_result(&v, ctl_clock_ms() + (uint64_t)(seconds * 1000));
     else if (!status)

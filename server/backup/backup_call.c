@@ -27,6 +27,7 @@
 #include "server/session/session_admission.h"
 #include "server/status/backup_groups.h"
 #include "server/status/backup_status.h"
+#include "server/status/encryption.h"
 #include "storage/kv_availability.h"
 #include "storage/kv_counter.h"
 #include "storage/kv_hold.h"
@@ -56,6 +57,7 @@ struct call {
     struct standby_call *standby; /* It is NULL before the first request of a standby. */
     bool has_origins;             /* The last OPEN has listed BACKUP_ORIGINS. */
     bool has_ended;
+    bool has_key;          /* The client has said that it encrypts what it reads. */
     bool is_audited;       /* True once this backup has been written to the audit log. */
     struct job_pace *pace; /* It is NULL before the first PACE request. */
     bool has_delegated;
@@ -143,9 +145,10 @@ static void put_unavailable(struct call *c)
     buf_done(&tables);
 }
 
-static int serve_hello(struct call *c)
+static int serve_hello(struct call *c, struct buf_reader *in)
 {
     char cluster[33];
+    c->has_key = buf_take_u8(in);
     store_cluster_text(store_cluster_id(c->s->node->store), cluster);
     buf_put_sized(&c->answer, cluster, strlen(cluster));
     buf_put_le32(&c->answer, store_level(c->s->node->store));
@@ -264,6 +267,8 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
                       (needs_all || store_level(c->s->node->store) >= BACKUP_PARTIAL_LEVEL);
     if (in->bad || c->restore || !is_allowed)
         return refuse_request(err);
+    if (!c->keeper && !c->has_key && encryption_check_plain_backup(c->task, c->s->node, err))
+        return err->code;
 
     if (!c->keeper)
         c->keeper = kv_txn_begin(c->s->node->kv, &options);
@@ -683,7 +688,7 @@ static int serve(struct call *c, struct err *err)
         return refuse_request(err);
     switch (request) {
     case BACKUP_ASK_HELLO:
-        return serve_hello(c);
+        return serve_hello(c, &in);
     case BACKUP_ASK_OPEN:
     case BACKUP_ASK_OPEN_HELD:
     case BACKUP_ASK_OPEN_INDEXED:

@@ -11,6 +11,7 @@
 #include "server/backup/last_round.h"
 #include "server/backup/standby_runner.h"
 #include "server/backup/write_lease.h"
+#include "server/status/backup_directory.h"
 #include "server/status/backup_status.h"
 #include "storage/kv_hold.h"
 #include "storage/tablet/store.h"
@@ -19,7 +20,7 @@
 
 enum { METHOD_BACKUP_EVENTS = 227, CLUSTER_ID_BYTES = 16, HASH_BYTES = 8 };
 enum { STARTUP_S = 3 };
-enum { GOSSIP_S = 5, HEARTBEAT_S = 10, TAKEOVER_S = 30, POLLS_PER_S = 10 };
+enum { GOSSIP_S = 5, HEARTBEAT_S = 10, TAKEOVER_S = 30, RECHECK_S = 20, POLLS_PER_S = 10 };
 
 struct backup_scheduler {
     struct sql_node *node;
@@ -152,6 +153,9 @@ struct run {
     struct buf output;
     bool has_result;
     struct backup_event success; /* The last success of a continuous run, which goes on after it. */
+    /* While a node lacks the directory, the run takes its backups but is reported as failed. */
+    struct err unshared;
+    struct buf withheld; /* The place of the last success that was not reported for that reason. */
     struct err err;
 };
 
@@ -164,6 +168,23 @@ static void note(struct sql_node *node, enum backup_event_kind kind, const char 
         log_event(node->log, LOG_ERROR, "backup_damaged", LOG_TEXT("reason", text));
     else if (kind == BACKUP_EVENT_SUCCEEDED)
         log_event(node->log, LOG_INFO, "backup_done", LOG_TEXT("place", text));
+}
+
+static void take_success(struct sql_node *node, struct run *run, const char *place)
+{
+    if (run->unshared.code) {
+        buf_reset(&run->withheld);
+        buf_put_text(&run->withheld, place);
+        note(node, BACKUP_EVENT_FAILED, run->unshared.message);
+    } else {
+        note(node, BACKUP_EVENT_SUCCEEDED, place);
+        run->success = node->backups->events.last[BACKUP_EVENT_SUCCEEDED];
+    }
+
+    if (node->backups->schedule.is_continuous)
+        note(node, BACKUP_EVENT_RUNNING, "");
+    else
+        run->has_result = true;
 }
 
 /* Handles the complete lines of the child's output. */
@@ -189,16 +210,35 @@ static void take_output(struct sql_node *node, struct run *run)
         for (int kind = 0; text && kind < BACKUP_EVENT_COUNT; kind++) {
             if (!words[kind] || strcmp(word, words[kind]) != 0)
                 continue;
-            note(node, kind, text);
-            if (kind == BACKUP_EVENT_SUCCEEDED && node->backups->schedule.is_continuous) {
-                run->success = node->backups->events.last[kind];
-                note(node, BACKUP_EVENT_RUNNING, "");
-            } else {
-                run->has_result |= kind == BACKUP_EVENT_SUCCEEDED || kind == BACKUP_EVENT_FAILED;
-            }
+            if (kind == BACKUP_EVENT_SUCCEEDED)
+                take_success(node, run, text);
+            else
+                note(node, kind, text);
+            run->has_result |= kind == BACKUP_EVENT_FAILED;
         }
         buf_consume(&run->output, (size_t)(end + 1 - word));
     }
+}
+
+/* Sets run->unshared. Returns whether a backup would outlive this node, or no node can tell. */
+static bool check_directory(struct task *task, struct sql_node *node, struct run *run)
+{
+    char place[SCHEDULE_VALUE_BYTES]; /* The schedule can change during the check. */
+    bool has_witness;
+    memcpy(place, node->backups->schedule.values[SCHEDULE_TO], sizeof place);
+    if (!backup_directory_check(task, node, place, &has_witness, &run->unshared))
+        err_clear(&run->unshared);
+    return has_witness || !run->unshared.code;
+}
+
+/* A continuous run does not end, so it must notice that the directory has been repaired. */
+static void recheck_directory(struct task *task, struct sql_node *node, struct run *run)
+{
+    if (!run->unshared.code || !run->withheld.len || run->has_result)
+        return;
+    check_directory(task, node, run);
+    if (!run->unshared.code && backup_status_get(node)->schedule_hash == run->schedule_hash)
+        take_success(node, run, buf_text(&run->withheld));
 }
 
 static int start_child(struct task *task, struct backup_scheduler *b, struct run *run)
@@ -239,6 +279,8 @@ static bool follow_child(struct task *task, struct backup_scheduler *b, struct r
             break;
         if (polls % (HEARTBEAT_S * POLLS_PER_S) == 0 && !run->has_result)
             note(b->node, BACKUP_EVENT_RUNNING, "");
+        if (polls % (RECHECK_S * POLLS_PER_S) == 0)
+            recheck_directory(task, b->node, run);
         publish_events(task, b);
         if (task_sleep(task, SECOND_NS / POLLS_PER_S, &run->err))
             break;
@@ -250,7 +292,13 @@ static void run_backup(struct task *task, struct backup_scheduler *b)
 {
     struct run run = {.schedule_hash = b->node->backups->schedule_hash};
     int status = 0;
-    if (start_child(task, b, &run)) {
+    bool is_safe = check_directory(task, b->node, &run);
+    if (task_is_cancelled(task) || backup_status_get(b->node)->schedule_hash != run.schedule_hash)
+        return;
+
+    if (!is_safe) {
+        note(b->node, BACKUP_EVENT_FAILED, run.unshared.message);
+    } else if (start_child(task, b, &run)) {
         note(b->node, BACKUP_EVENT_FAILED, run.err.message);
     } else if (!follow_child(task, b, &run, &status)) {
         backup_child_kill(task, &run.child);
@@ -261,6 +309,7 @@ static void run_backup(struct task *task, struct backup_scheduler *b)
         note(b->node, BACKUP_EVENT_FAILED, text);
     }
     buf_done(&run.output);
+    buf_done(&run.withheld);
 }
 
 /* ---- choosing the time and the node ---- */
@@ -329,6 +378,7 @@ struct backup_scheduler *backup_scheduler_create(struct sql_node *node, const ch
     b->follower = (struct standby_runner){node, buf_text(&b->address)};
     b->workers = (struct backup_worker_host){node, buf_text(&b->address)};
     backup_worker_serve(&b->workers);
+    backup_directory_serve(node);
     b->lease = (struct write_lease){node, buf_text(&b->address)};
     write_lease_serve(&b->lease);
     b->last_round = (struct last_round){node};

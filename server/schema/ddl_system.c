@@ -13,6 +13,8 @@
 #include "server/session/audit.h"
 #include "server/session/node_settings.h"
 #include "server/session/pg_setting.h"
+#include "server/status/backup_directory.h"
+#include "server/status/encryption.h"
 #include "storage/kv_cluster_version.h"
 #include "storage/kv_fence.h"
 #include "storage/tablet/place_policy.h"
@@ -41,14 +43,9 @@ static int check_audit(struct ddl *d, const char *value, struct err *err)
                         "all, none, or some of login, refusal, role, ddl, read, write", err);
 }
 
-/* A schedule sends all data to a place of the caller's choice, so a grant is not enough. */
-static int check_backup_schedule(struct ddl *d, const char *value, struct err *err)
+static int check_schedule_version(struct ddl *d, const struct backup_schedule *schedule,
+                                  struct err *err)
 {
-    if (!role_is_superuser(d->view, d->s->role_oid))
-        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to schedule backups");
-    struct backup_schedule *schedule = arena_new(d->arena, struct backup_schedule);
-    if (backup_schedule_parse(value, schedule, err))
-        return err->code;
     if (*schedule->values[SCHEDULE_MARKER_TIMEOUT])
         return kv_level_known(d->task, d->s->node->kv, ONE_WRITER_LEVEL, "set a marker timeout",
                               err);
@@ -59,6 +56,22 @@ static int check_backup_schedule(struct ddl *d, const char *value, struct err *e
         return kv_level_known(d->task, d->s->node->kv, BACKUP_HOLD_LEVEL,
                               "schedule continuous backups", err);
     return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OPERATIONS, "schedule backups", err);
+}
+
+/* A schedule sends all data to a place of the caller's choice, so a grant is not enough. */
+static int check_backup_schedule(struct ddl *d, const char *value, struct err *err)
+{
+    if (!role_is_superuser(d->view, d->s->role_oid))
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to schedule backups");
+    struct backup_schedule *schedule = arena_new(d->arena, struct backup_schedule);
+    if (backup_schedule_parse(value, schedule, err) || check_schedule_version(d, schedule, err))
+        return err->code;
+
+    if (!*schedule->values[SCHEDULE_KEY] && encryption_check_plain_backup(d->task, d->s->node, err))
+        return err->code;
+    bool has_witness;
+    return backup_directory_check(d->task, d->s->node, schedule->values[SCHEDULE_TO], &has_witness,
+                                  err);
 }
 
 static int check_login_rules(struct ddl *d, const char *value, struct err *err)

@@ -10,12 +10,15 @@
 #include "base/mem.h"
 #include "server/monitor/history/journal.h"
 #include "server/monitor/ledger.h"
+#include "storage/tablet/node_fan_out.h"
 #include "storage/tablet/store_reencrypt.h"
 
 enum { METHOD_ENCRYPTION = 190 };
 enum { IS_ON = 1, IS_RENEWED = 2, IS_REWRITING = 4, HAS_CHANGED = 8 };
 /* The RPC timeout. An external key command may take up to half of it. */
 #define ANSWER_NS (UINT64_C(60) * 1000000000)
+/* A backup waits no longer for a node that may just have failed. */
+#define INQUIRY_NS (UINT64_C(5) * 1000000000)
 
 struct encryption {
     struct sql_node *node;
@@ -263,6 +266,42 @@ static int ask(struct task *task, struct sql_node *node, uint32_t to, const uint
                            (int)buf_reader_left(&in), (const char *)in.at);
     rpc_reply_done(&reply);
     return rc;
+}
+
+/* Fails if the node answers that its store is encrypted. */
+static int check_node_plain(struct task *task, void *arg, uint32_t to, struct err *err)
+{
+    struct sql_node *node = arg;
+    const uint8_t msg[] = {ENCRYPTION_STATUS, true};
+    struct rpc_call call = {.to = to,
+                            .method = METHOD_ENCRYPTION,
+                            .cls = RPC_STATEMENT,
+                            .msg = msg,
+                            .msg_len = sizeof msg,
+                            .timeout_ns = INQUIRY_NS};
+    struct rpc_reply reply;
+    struct err lost;
+    bool is_encrypted = false;
+    if (to == store_node_id(node->store)) {
+        is_encrypted = keyring_of(node->env);
+    } else if (store_node_alive(node->store, to) &&
+               !rpc_call(task, node->rpc, &call, &reply, &lost)) {
+        struct buf_reader in = buf_reader_of(reply.msg, reply.msg_len);
+        is_encrypted = buf_take_u8(&in) & IS_ON;
+        rpc_reply_done(&reply);
+    }
+    if (!is_encrypted)
+        return task_check(task, err);
+
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "the backup needs a key, because the store of node %u is encrypted", to);
+    return err_hint(err, "Make a key with \"openssl rand -hex 32\", and give it with --key "
+                         "file:PATH. A backup that has no key yet needs a new directory.");
+}
+
+int encryption_check_plain_backup(struct task *task, struct sql_node *node, struct err *err)
+{
+    return node_fan_out(task, "encryption", store_nodes(node->store), check_node_plain, node, err);
 }
 
 static const char *truth(bool value)

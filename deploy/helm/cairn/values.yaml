@@ -83,7 +83,7 @@ backup:
   # Instead, a Secret whose key "credentials" has the format of ~/.aws/credentials. The nodes read a
   # changed file without a restart.
   credentialsFileSecret: ""
-  keySecret: "" # A Secret like storeKeySecret, which encrypts the backups.
+  keySecret: "" # A Secret like storeKeySecret, which encrypts the backups. storeKeySecret requires it.
   existingClaim: "" # A ReadWriteMany claim, which all pods mount at /backups.
 
 # A new release with a source is a standby. It gets the primary's roles, so give it their passwords in

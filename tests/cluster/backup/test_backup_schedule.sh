@@ -33,14 +33,18 @@ has 'the age of a manual backup' 'old, and none is scheduled' "$(at 2 status)"
 
 # ---- a failure is reported, and ends by itself ----
 DEST="$DIR/mount/it's here"
+has 'a missing mount' 'cannot write backups to' "$(at 2 backup schedule "$DEST")"
+mkdir "$DIR/mount"
 at 2 backup schedule "$DEST" --every 1s --pace 100 --wait >"$DIR/out"
-check 'a failing schedule' 5 $?
-has 'its cause' 'could not create directory' "$(cat "$DIR/out")"
+check 'a schedule' 0 $?
+mv "$DIR/mount" "$DIR/unmounted"
+has_cause() { field 2 problem | grep 'cannot write backups to'; }
+eventually has_cause
 check 'its metrics' '1 1' "$(metric 2 failing) $(metric 2 interval_seconds)"
 check 'one warning' 1 "$(at 2 status | grep -c '^warning: .*the scheduled backup failed')"
 at 2 backup status >/dev/null
 check 'backup status' 3 $?
-mkdir "$DIR/mount"
+mv "$DIR/unmounted" "$DIR/mount"
 eventually field_is 2 last_result success
 has 'a manual backup into the destination' 'holds scheduled backups' "$(at 1 backup create "$DEST")"
 

@@ -85,6 +85,7 @@ eventually status encryption rewrite --wait
 ends 0 'have all data encrypted with their newest key' encryption status
 check 'mended' true "$(grep -q 'mended' "$(node_store 3).log" && echo true)"
 
+for verb in create archive schedule; do ends 5 'the backup needs a key' backup $verb "$DIR/backup"; done
 ends 0 '' backup create "$DIR/backup" --key "file:$DIR/old" --pace 100
 fill 901 910
 cat "$KEY" "$DIR/old" >"$DIR/both"

@@ -192,6 +192,7 @@ int backup_job_open(struct task *task, struct cluster_work *w, struct backup_job
     job->link = (struct backup_link){.cluster = w->cluster,
                                      .connect = connect_node,
                                      .n_nodes = w->n_nodes,
+                                     .has_key = true, /* The files exist only in memory. */
                                      .turn = prng_below(&w->prng, w->n_nodes)};
     if (backup_chain_open(&job->chain, &store, err))
         return err->code;

@@ -41,6 +41,9 @@
 {{- fail (printf "The directory %s must be below /backups, and needs backup.existingClaim." .) }}
 {{- end }}
 {{- end }}
+{{- if and .Values.storeKeySecret .Values.backup.destination (not .Values.backup.keySecret) }}
+{{- fail "The backups of a cluster with storeKeySecret need backup.keySecret." }}
+{{- end }}
 {{- if and .Values.backup.credentialsSecret .Values.backup.credentialsFileSecret }}
 {{- fail "backup.credentialsSecret cannot be combined with backup.credentialsFileSecret." }}
 {{- end }}
