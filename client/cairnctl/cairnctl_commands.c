@@ -316,7 +316,7 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_backup_run_main},
     {"import postgresql://...", "", "Move a running PostgreSQL database in.",
      "--url --database --dry-run --once --cutover --abandon --jobs --no-owner --skip-unsupported "
-     "--on-switch --max-pause --follow-back --revert --force",
+     "--on-switch --max-pause --follow-back --revert --force --accept-loss",
      "The command reports what is incompatible, copies the schema and the rows into a new\n"
      "database, compares checksums, and follows the source's changes until you stop it.\n"
      "Run it again to resume. The source keeps its log until --cutover or --abandon.\n"

@@ -7,6 +7,7 @@
 
 #include "base/err_text.h"
 #include "base/mem.h"
+#include "client/backup/loss_gate.h"
 #include "client/cairnctl/admin_command.h"
 #include "client/cairnctl/cairnctl_target.h"
 #include "client/migrate/migrate.h"
@@ -73,6 +74,7 @@ static enum ctl_exit read_options(const struct ctl_arguments *a, struct migrate_
     o->switch_command = ctl_argument(a, "--on-switch");
     o->database = ctl_argument(a, "--database");
     o->follows_back = ctl_argument(a, "--follow-back");
+    o->accepts_loss = ctl_argument(a, LOSS_GATE_OPTION);
     o->is_forced = ctl_argument(a, "--force");
     if (o->is_forced && (pause || !ctl_argument(a, "--revert")))
         return ctl_arguments_refuse(a, "--force needs --revert, and cannot have --max-pause");

@@ -6,7 +6,7 @@
 
 #include "client/migrate/migrate_int.h"
 
-enum { PROBE_MS = 2000 };
+enum { PROBE_MS = 2000, ACCESS_MS = 10000 };
 
 /* These variables describe the login to Cairn, and libpq must not offer them to the source. */
 static void hide_credentials(struct migrate *m)
@@ -106,12 +106,28 @@ static bool wants_switch(const struct migrate *m)
            (!m->is_reverse && m->options->goal == MIGRATE_CUTOVER);
 }
 
+/* The copy is readable already, so a revocation cannot wait for the cutover. */
+static int follow_access(struct migrate *m, struct err *err)
+{
+    int64_t hash = 0;
+    if (migrate_roles_commit(m, MIGRATE_ROLES_SCHEMA, err) || migrate_access_probe(m, &hash, err))
+        return err->code;
+    return hash == m->access_hash ? 0 : migrate_additions_take(m, err);
+}
+
 static int follow_forever(struct migrate *m, struct err *err)
 {
-    for (int64_t probed_ms = migrate_clock_ms();;) {
+    for (int64_t probed_ms = migrate_clock_ms(), access_ms = probed_ms;;) {
         int64_t hash = 0;
         if (migrate_follow(m, err))
             return err->code;
+
+        if (migrate_clock_ms() - access_ms >= ACCESS_MS && !m->is_batch_open) {
+            if (follow_access(m, err))
+                return err->code;
+            access_ms = migrate_clock_ms();
+        }
+
         if (migrate_clock_ms() - probed_ms < PROBE_MS)
             continue;
         if (migrate_dump_probe(m, &hash, err) ||
@@ -152,8 +168,9 @@ static int resume(struct migrate *m, struct err *err)
     migrate_print("resume", "Continuing the import into %s\"%s\".",
                   m->is_reverse ? "PostgreSQL's database " : "", PQdb(m->target.conn));
     if (m->source_state != MIGRATE_SWITCHED && !m->is_finished)
-        return migrate_reverse_remove(m, err) || migrate_additions_create(m, err) ||
-                       migrate_fence_close_target(m, err)
+        return migrate_reverse_remove(m, err) ||
+                       migrate_roles_commit(m, MIGRATE_ROLES_SCHEMA, err) ||
+                       migrate_additions_create(m, err) || migrate_fence_close_target(m, err)
                    ? err->code
                    : move_rows(m, true, err);
     if (!wants_switch(m) && !m->is_finished)

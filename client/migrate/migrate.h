@@ -23,7 +23,7 @@ struct migrate_options {
         *database; /* Cairn's database, or NULL. It is created unless it is the connected one. */
     enum migrate_goal goal;
     int jobs, pause_ms_max;
-    bool omits_owners, skips_unsupported, follows_back;
+    bool omits_owners, skips_unsupported, follows_back, accepts_loss;
     bool is_forced;             /* A revert does not involve Cairn. */
     const char *switch_command; /* A shell command, or NULL. */
 };

@@ -1,12 +1,24 @@
 /* migrate_additions.c: takes in the objects that the source gains during an import.
  *
  * The target's table cairn_import.objects has a hash of each known object. An object of a later
- * dump with another hash is new. A hash that the dump lacks means a change or a drop.
+ * dump with another hash is new. A hash that the dump lacks means a change or a drop. Changed
+ * privileges and policies are undone and then created as new objects, in one transaction.
  */
 #include <stdlib.h>
 
 #include "base/hash.h"
 #include "client/migrate/migrate_int.h"
+
+/* The columns of the query in read_known. */
+enum {
+    KNOWN_HASH,
+    KNOWN_NAME,
+    KNOWN_KIND,
+    KNOWN_TABLES,
+    KNOWN_QUOTED,
+    KNOWN_UNDO,
+    KNOWN_DEFINITION
+};
 
 /* A table that was dropped and created again is another table. */
 static uint64_t hash_object(const struct migrate_object *o)
@@ -69,16 +81,20 @@ int migrate_additions_record(struct migrate *m, struct err *err)
         find_tables(m, o);
         if (o->is_known || !*o->sql)
             continue;
-        buf_printf(&rows, "%s (%" PRIu64 ", %s, %s, '%s', %s)",
+        /* An object that was skipped has no access to change. */
+        bool has_undo = o->undo && !o->cause;
+        buf_printf(&rows, "%s (%" PRIu64 ", %s, %s, '%s', %s, %s, %" PRIu64 ")",
                    rows.len ? "," : "INSERT INTO cairn_import.objects VALUES", hash_object(o),
                    migrate_sql_quote(o->kind, '\'', &m->dump_arena),
                    migrate_sql_quote(o->name, '\'', &m->dump_arena), o->tables,
-                   migrate_sql_quote(find_quoted_name(m, o), '\'', &m->dump_arena));
+                   migrate_sql_quote(find_quoted_name(m, o), '\'', &m->dump_arena),
+                   migrate_sql_quote(has_undo ? o->undo : "", '\'', &m->dump_arena),
+                   o->cause ? 0 : o->definition_hash);
     }
     int rc = migrate_sql_run(&m->target, err,
                              "CREATE TABLE IF NOT EXISTS cairn_import.objects"
                              " (hash bigint PRIMARY KEY, kind text, name text, tables text,"
-                             " quoted text); %s %s",
+                             " quoted text, undo text, definition_hash bigint); %s %s",
                              buf_text(&rows), rows.len ? "ON CONFLICT DO NOTHING" : "");
     buf_done(&rows);
     return rc;
@@ -93,7 +109,8 @@ int migrate_additions_refuse(const struct migrate *m, const char *name, struct e
                     m->is_reverse ? "stay on Cairn" : "start again");
 }
 
-/* Release 0.12 stored only a hash of the whole schema. */
+/* Release 0.12 stored only a hash of the whole schema, and releases before 0.16 stored no undo.
+ * Privileges are listed so that a grantor still has its own while its grants are undone. */
 static int read_known(struct migrate *m, struct err *err)
 {
     struct migrate_sql *s = &m->target;
@@ -105,11 +122,20 @@ static int read_known(struct migrate *m, struct err *err)
                                              ? migrate_additions_record(m, err)
                                              : migrate_additions_refuse(m, "an object", err)))
         return err->code;
+    if (migrate_sql_run(s, err,
+                        "SELECT FROM pg_attribute WHERE attrelid = "
+                        "'cairn_import.objects'::regclass AND attname = 'undo'") ||
+        (!PQntuples(s->result) &&
+         migrate_sql_run(
+             s, err, "ALTER TABLE cairn_import.objects ADD undo text, ADD definition_hash bigint")))
+        return err->code;
     return migrate_sql_run(
         s, err,
-        "SELECT hash, name, kind, tables, c.oid::regclass FROM cairn_import.objects"
+        "SELECT hash, name, kind, tables, c.oid::regclass, undo, definition_hash"
+        " FROM cairn_import.objects o"
         " LEFT JOIN pg_class c ON c.oid = to_regclass(nullif(quoted, ''))"
-        " AND (kind = 'TABLE' OR NOT relispartition) ORDER BY kind <> 'TABLE'");
+        " AND (kind = 'TABLE' OR NOT relispartition)"
+        " ORDER BY kind <> 'ACL', name !~ '[.]COLUMN ', name ~ '^SCHEMA ', kind <> 'TABLE'");
 }
 
 static bool has_dropped_table(const struct intmap *relations, const char *tables)
@@ -139,18 +165,19 @@ static void remove_table(struct migrate *m, uint32_t oid)
 static void forget(struct migrate *m, int row, struct buf *sql, struct buf *table_names)
 {
     const struct migrate_sql *s = &m->target;
-    const char *name = migrate_sql_text(s, row, 1), *kind = migrate_sql_text(s, row, 2);
-    const char *quoted = migrate_sql_text(s, row, 4);
+    const char *name = migrate_sql_text(s, row, KNOWN_NAME),
+               *kind = migrate_sql_text(s, row, KNOWN_KIND);
+    const char *quoted = migrate_sql_text(s, row, KNOWN_QUOTED);
     migrate_print("dropped", "%s %s", kind, name);
     buf_printf(sql,
                "DELETE FROM cairn_import.objects WHERE hash = %s;"
                "DELETE FROM cairn_import.deferred WHERE name = %s;",
-               migrate_sql_text(s, row, 0), migrate_sql_quote(name, '\'', &m->dump_arena));
+               migrate_sql_text(s, row, KNOWN_HASH), migrate_sql_quote(name, '\'', &m->dump_arena));
     if (*quoted && strcmp(kind, "INDEX") == 0)
         buf_printf(sql, "DROP INDEX IF EXISTS %s;", quoted);
     if (strcmp(kind, "TABLE") != 0)
         return;
-    uint32_t oid = (uint32_t)migrate_sql_number(s, row, 3);
+    uint32_t oid = (uint32_t)migrate_sql_number(s, row, KNOWN_TABLES);
     remove_table(m, oid);
     intmap_put(&m->skipped, oid, m);
     buf_printf(sql,
@@ -166,11 +193,12 @@ static void forget(struct migrate *m, int row, struct buf *sql, struct buf *tabl
 static bool accept_enum(struct migrate *m, int row, struct buf *sql)
 {
     const struct migrate_sql *s = &m->target;
-    if (strcmp(migrate_sql_text(s, row, 2), "TYPE") != 0)
+    if (strcmp(migrate_sql_text(s, row, KNOWN_KIND), "TYPE") != 0)
         return false;
     for (size_t i = 0; i < m->objects.count; i++) {
         struct migrate_object *o = m->objects.entries[i].value;
-        if (strcmp(o->kind, "TYPE") != 0 || strcmp(o->name, migrate_sql_text(s, row, 1)) != 0)
+        if (strcmp(o->kind, "TYPE") != 0 ||
+            strcmp(o->name, migrate_sql_text(s, row, KNOWN_NAME)) != 0)
             continue;
         const char *at = o->sql + measure_name(o->sql, "(");
         if (at - o->sql < 5 || strncmp(at - 5, "ENUM (", 6) != 0)
@@ -178,42 +206,102 @@ static bool accept_enum(struct migrate *m, int row, struct buf *sql)
         for (bool is_quoted = false; *at && (is_quoted || *at != ';'); at++)
             is_quoted ^= *at == '\'';
         buf_printf(sql, "UPDATE cairn_import.objects SET hash = %" PRIu64 " WHERE hash = %s%s",
-                   hash_object(o), migrate_sql_text(s, row, 0), at);
+                   hash_object(o), migrate_sql_text(s, row, KNOWN_HASH), at);
         o->is_known = true;
         return true;
     }
     return false;
 }
 
-/* Marks the known objects, and appends the statements that drop what is gone. */
+/* Returns true if the changed object in a row of read_known has kept its definition. Appends the
+ * statements that set its owner and its forced row security. */
+static bool accept_owner(struct migrate *m, int row, const struct intmap *definitions,
+                         struct buf *sql)
+{
+    const struct migrate_sql *s = &m->target;
+    uint64_t definition_hash = (uint64_t)migrate_sql_number(s, row, KNOWN_DEFINITION);
+    struct migrate_object *o = definition_hash ? intmap_get(definitions, definition_hash) : NULL;
+    if (!o)
+        return false;
+
+    migrate_print("changed", "%s %s", o->kind, o->name);
+    if (strcmp(o->kind, "TABLE") == 0)
+        buf_printf(sql, "ALTER TABLE ONLY %s NO FORCE ROW LEVEL SECURITY;", find_quoted_name(m, o));
+    buf_printf(sql, "%s UPDATE cairn_import.objects SET hash = %" PRIu64 " WHERE hash = %s;",
+               o->access_sql ? o->access_sql : "", hash_object(o),
+               migrate_sql_text(s, row, KNOWN_HASH));
+    o->is_known = true;
+    return true;
+}
+
+/* Appends the statements that remove the privileges or the policy in a row of read_known. If the
+ * dump still has the object, it counts as new. */
+static void undo_access(struct migrate *m, int row, struct buf *sql)
+{
+    const struct migrate_sql *s = &m->target;
+    migrate_print("changed", "%s %s", migrate_sql_text(s, row, KNOWN_KIND),
+                  migrate_sql_text(s, row, KNOWN_NAME));
+    buf_printf(sql, "%s DELETE FROM cairn_import.objects WHERE hash = %s;",
+               migrate_sql_text(s, row, KNOWN_UNDO), migrate_sql_text(s, row, KNOWN_HASH));
+}
+
+static bool is_privilege_on(const struct migrate_sql *s, int row, const char *noun)
+{
+    return strcmp(migrate_sql_text(s, row, KNOWN_KIND), "ACL") == 0 &&
+           strstr(migrate_sql_text(s, row, KNOWN_NAME), noun);
+}
+
+/* Revoking a privilege on a table also revokes it on the columns, which must then get theirs again.
+ */
+static bool undoes_table_privileges(const struct migrate_sql *s, const struct intmap *dumped,
+                                    const struct intmap *relations)
+{
+    for (int row = 0; row < PQntuples(s->result); row++)
+        if (is_privilege_on(s, row, ".TABLE ") &&
+            !intmap_get(dumped, (uint64_t)migrate_sql_number(s, row, KNOWN_HASH)) &&
+            !has_dropped_table(relations, migrate_sql_text(s, row, KNOWN_TABLES)))
+            return true;
+    return false;
+}
+
+/* Marks the known objects, and appends the statements that drop what is gone or has changed. */
 static int compare(struct migrate *m, struct buf *drops, struct err *err)
 {
     struct migrate_sql *s = &m->target;
-    struct intmap dumped, relations;
+    struct intmap dumped, relations, definitions;
     struct buf table_names = {0};
     intmap_init(&dumped);
     intmap_init(&relations);
+    intmap_init(&definitions);
     int rc = read_known(m, err);
     for (size_t i = 0; i < m->objects.count; i++) {
         struct migrate_object *o = m->objects.entries[i].value;
         intmap_put(&relations, o->relation, o);
+        intmap_put(&definitions, o->definition_hash, o);
         o->is_known = !*o->sql || intmap_get(&dumped, hash_object(o));
         if (!o->is_known)
             intmap_put(&dumped, hash_object(o), o);
     }
+
+    bool repeats_columns = !rc && undoes_table_privileges(s, &dumped, &relations);
     for (int i = 0; !rc && i < PQntuples(s->result); i++) {
-        struct migrate_object *o = intmap_get(&dumped, (uint64_t)migrate_sql_number(s, i, 0));
-        if (has_dropped_table(&relations, migrate_sql_text(s, i, 3)) ||
-            (!o && strstr(migrate_sql_text(s, i, 2), "INDEX")))
+        struct migrate_object *o =
+            intmap_get(&dumped, (uint64_t)migrate_sql_number(s, i, KNOWN_HASH));
+        bool is_stale = !o || (repeats_columns && is_privilege_on(s, i, ".COLUMN "));
+        if (has_dropped_table(&relations, migrate_sql_text(s, i, KNOWN_TABLES)) ||
+            (!o && strstr(migrate_sql_text(s, i, KNOWN_KIND), "INDEX")))
             forget(m, i, drops, &table_names);
+        else if (is_stale && *migrate_sql_text(s, i, KNOWN_UNDO))
+            undo_access(m, i, drops);
         else if (o)
             o->is_known = true;
-        else if (!accept_enum(m, i, drops))
-            rc = migrate_additions_refuse(m, migrate_sql_text(s, i, 1), err);
+        else if (!accept_owner(m, i, &definitions, drops) && !accept_enum(m, i, drops))
+            rc = migrate_additions_refuse(m, migrate_sql_text(s, i, KNOWN_NAME), err);
     }
     if (table_names.len)
         buf_printf(drops, "DROP TABLE %s", buf_text(&table_names));
     buf_done(&table_names);
+    intmap_done(&definitions);
     intmap_done(&relations);
     intmap_done(&dumped);
     return rc;
@@ -262,6 +350,8 @@ static int create_additions(struct migrate *m, const char *drops, struct err *er
     }
     if (!has_work || m->options->goal == MIGRATE_REPORT)
         return migrate_sql_run(&m->target, err, "ROLLBACK");
+    if (migrate_roles_copy(m, MIGRATE_ROLES_SCHEMA, err))
+        return err->code;
     if (migrate_sql_run(&m->target, err, "%s", drops))
         return err->code != ERR_DEPENDENT_OBJECTS_STILL_EXIST
                    ? err->code

@@ -219,6 +219,24 @@ static int check_obstacles(struct migrate *m, struct err *err)
     return err_hint(err, "Close that session, or connect to the source as a superuser.");
 }
 
+/* Access can be revoked until the pause, long after the last dump and the last copy of the roles.
+ */
+static int finish_access(struct migrate *m, struct err *err)
+{
+    int64_t hash = 0;
+    if (migrate_access_probe(m, &hash, err))
+        return err->code;
+    if (hash != m->access_hash) {
+        err_set(err, ERR_SERIALIZATION_FAILURE,
+                "the source's privileges or definitions changed during the cutover");
+        return err_hint(err, "Run the command again.");
+    }
+
+    if (migrate_roles_commit(m, MIGRATE_ROLES_PAUSE, err))
+        return err->code;
+    return m->options->accepts_loss ? 0 : migrate_access_check(m, err);
+}
+
 static int switch_over(struct migrate *m, struct sequences *sequences, struct err *err)
 {
     int64_t deadline_ms = migrate_clock_ms() + m->options->pause_ms_max;
@@ -228,7 +246,8 @@ static int switch_over(struct migrate *m, struct sequences *sequences, struct er
     migrate_print("pause", "%s is closed to writers.", m->source_name);
     if (stop_writers(m, deadline_ms, err) || check_published(m, err) ||
         migrate_follow_until(m, 0, deadline_ms, err) || copy_sequences(m, sequences, err) ||
-        migrate_reverse_mark(m, err) || migrate_source_set_state(m, MIGRATE_SWITCHED, err))
+        finish_access(m, err) || migrate_reverse_mark(m, err) ||
+        migrate_source_set_state(m, MIGRATE_SWITCHED, err))
         return err->code;
     m->target.deadline_ms = 0;
     return 0;
@@ -263,13 +282,12 @@ int migrate_cutover(struct migrate *m, struct err *err)
     struct sequences sequences = {0};
     hashmap_init(&sequences.sent);
     migrate_print("cutover", "Refreshing materialized views and setting sequences.");
-    bool has_failed =
-        migrate_additions_take(m, err) || refresh_views(m, err) ||
-        migrate_sql_run(&m->target, err, "BEGIN") ||
-        migrate_roles_copy(m, MIGRATE_ROLES_CUTOVER, err) ||
-        migrate_sql_run(&m->target, err, "COMMIT") || migrate_reverse_prepare(m, err) ||
-        list_sequences(m, &sequences.queries, err) || copy_sequences(m, &sequences, err) ||
-        reduce_lag(m, err) || check_obstacles(m, err) || switch_or_reopen(m, &sequences, err);
+    bool has_failed = migrate_additions_take(m, err) || refresh_views(m, err) ||
+                      migrate_roles_commit(m, MIGRATE_ROLES_CUTOVER, err) ||
+                      migrate_access_check(m, err) || migrate_reverse_prepare(m, err) ||
+                      list_sequences(m, &sequences.queries, err) ||
+                      copy_sequences(m, &sequences, err) || reduce_lag(m, err) ||
+                      check_obstacles(m, err) || switch_or_reopen(m, &sequences, err);
     hashmap_done(&sequences.sent);
     buf_done(&sequences.queries);
     return has_failed ? err->code : migrate_cutover_finish(m, err);

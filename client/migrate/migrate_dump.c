@@ -198,7 +198,7 @@ static int64_t read_script(struct migrate *m, FILE *script)
             if (o && !starts_with(buf_text(&statement), "SET default_table")) {
                 if (m->is_reverse && o->relation)
                     remove_sharding(&statement);
-                o->sql = arena_printf(&m->dump_arena, "%s%s\n", o->sql, buf_text(&statement));
+                migrate_statement_add(o, buf_text(&statement), &m->dump_arena);
                 hash += hash_bytes(statement.data, statement.len, 0);
             }
             buf_reset(&statement);
@@ -244,7 +244,8 @@ static int read_archive(struct migrate *m, FILE *archive, FILE *script, FILE *co
     const char *list[] = {"pg_restore", "--list", "--verbose", NULL};
     intmap_clear(&m->objects);
     arena_reset(&m->dump_arena);
-    if (migrate_dump_probe(m, &m->relations_hash, err) || write_script(m, archive, script, err))
+    if (migrate_dump_probe(m, &m->relations_hash, err) ||
+        migrate_access_probe(m, &m->access_hash, err) || write_script(m, archive, script, err))
         return err->code;
     int64_t hash = read_script(m, script);
     if (hash < 0) {

@@ -17,6 +17,16 @@
     " 'information_schema', 'cairn_import', 'cairn_late')) AND NOT EXISTS (SELECT FROM"            \
     " pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') "
 
+/* Defines `used` as the roles that the database d mentions, the logins that may connect to it, the
+ * roles in d.recorded, and their groups. pg_shdepend omits the first superuser, whose OID is 10. */
+#define MIGRATE_USED_ROLES                                                                         \
+    " used (oid) AS (SELECT a.oid FROM pg_roles a, d WHERE rolname = ANY (recorded) OR has_owners" \
+    " AND (a.oid = 10 OR rolcanlogin AND NOT rolsuper"                                             \
+    " AND has_database_privilege(a.oid, d.oid, 'CONNECT')) UNION SELECT refobjid"                  \
+    " FROM pg_shdepend, d WHERE (dbid = d.oid OR dbid = 0 AND objid = d.oid)"                      \
+    " AND (has_owners OR deptype = 'r')"                                                           \
+    " UNION SELECT roleid FROM pg_auth_members JOIN used ON member = used.oid) "
+
 /* The key of the advisory lock that a run holds on both servers. */
 #define MIGRATE_LOCK "hashtextextended('cairnctl import', 0)"
 
@@ -38,6 +48,10 @@ struct migrate_object {
     const char *kind, *name, *sql;
     const char *dependencies; /* IDs, separated by spaces. */
     const char *tables;       /* The OIDs of the tables that it is part of, each after a space. */
+    const char *undo;         /* Removes privileges, a policy or row security, or is NULL. */
+    const char *access_sql;   /* The part of `sql` that sets the owner and forces row security. */
+    uint64_t definition_hash; /* It covers the rest of `sql`, and is 0 if that is empty. */
+    const char *grantor_sql;  /* The last SET SESSION AUTHORIZATION in `sql`. */
     enum migrate_stage stage;
     bool is_known;                /* An earlier dump had it. */
     const char *failure;          /* Why Cairn refused it, or NULL. */
@@ -96,7 +110,8 @@ struct migrate {
     /* Gives a transaction the source's default search path, which functions in indexes and
      * constraints may need. Queries on the source must then qualify their functions. */
     const char *search_path_sql;
-    char **environment; /* The environment with which the program started. */
+    const char *own_verifier; /* Of the source's login, once it has been computed. */
+    char **environment;       /* The environment with which the program started. */
 
     const char *slot;     /* The name of both the replication slot and the publication. */
     const char *database; /* The source's quoted name. */
@@ -116,6 +131,7 @@ struct migrate {
     struct intmap skipped;         /* The OIDs of the relations that are left out or dropped. */
     struct arena dump_arena;       /* Holds the objects until the next dump. */
     int64_t relations_hash;        /* The result of migrate_dump_probe before that dump. */
+    int64_t access_hash;           /* That of migrate_access_probe. */
     struct apply_batch batch;
     bool is_batch_open; /* The target has an open transaction. */
     struct migrate_stream stream;
@@ -138,9 +154,26 @@ int migrate_database_check(struct migrate *m, int *unsupported_count, struct err
 
 /* migrate_roles.c */
 
-enum migrate_roles_step { MIGRATE_ROLES_REPORT, MIGRATE_ROLES_SCHEMA, MIGRATE_ROLES_CUTOVER };
-/* Works in the target's open transaction, and prints a note for what Cairn refuses. */
+/* Only the report and the cutover print notes. They and the pause also copy the settings. */
+enum migrate_roles_step {
+    MIGRATE_ROLES_SCHEMA,
+    MIGRATE_ROLES_REPORT,
+    MIGRATE_ROLES_CUTOVER,
+    MIGRATE_ROLES_PAUSE,
+};
+/* Applies what has changed on the source since the last copy, in the target's open transaction. */
 int migrate_roles_copy(struct migrate *m, enum migrate_roles_step step, struct err *err) MUST_CHECK;
+/* Acts as migrate_roles_copy, in a transaction of its own. */
+int migrate_roles_commit(struct migrate *m, enum migrate_roles_step step,
+                         struct err *err) MUST_CHECK;
+
+/* migrate_access.c */
+
+/* Computes a number that changes with the owners, privileges, policies, views, routines, triggers
+ * and constraints of the source's database. */
+int migrate_access_probe(struct migrate *m, int64_t *hash, struct err *err) MUST_CHECK;
+/* Passes the gate (loss_gate.h) with the access that the target would give beyond the source's. */
+int migrate_access_check(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_additions.c */
 
@@ -150,7 +183,7 @@ int migrate_additions_record(struct migrate *m, struct err *err) MUST_CHECK;
 int migrate_additions_refuse(const struct migrate *m, const char *name, struct err *err) MUST_CHECK;
 /* Reads the schema and the tables, and creates or defers the new objects. Fails with 55000 if a
  * known object has changed, unless it is an index, an enum type with more labels, or its table was
- * dropped. */
+ * dropped. Owners, privileges and policies may change too. */
 int migrate_additions_create(struct migrate *m, struct err *err) MUST_CHECK;
 /* Creates, publishes, copies and indexes what is new while the import is following. */
 int migrate_additions_take(struct migrate *m, struct err *err) MUST_CHECK;
@@ -196,6 +229,12 @@ int migrate_spawn(const char *const *argv, char **environment, const int fds[3],
 int migrate_dump_probe(struct migrate *m, int64_t *hash, struct err *err) MUST_CHECK;
 /* Reads the source's schema into m->objects. */
 int migrate_dump_read(struct migrate *m, struct err *err) MUST_CHECK;
+
+/* migrate_statement.c */
+
+/* Appends a statement with its semicolon to the object, and updates the fields derived from `sql`.
+ */
+void migrate_statement_add(struct migrate_object *o, const char *sql, struct arena *arena);
 
 /* migrate_tables.c */
 

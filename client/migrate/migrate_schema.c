@@ -108,6 +108,25 @@ static int defer_unstable_checks(struct migrate *m, struct err *err)
     return 0;
 }
 
+/* Without a restrictive policy, the permissive ones would show more rows than they do on the
+ * source. One that admits no row takes its place. */
+static int replace_restriction(struct migrate *m, const struct migrate_object *o, struct err *err)
+{
+    const char *end = strcmp(o->kind, "POLICY") == 0 ? strstr(o->sql, " AS RESTRICTIVE") : NULL;
+    if (!end)
+        return 0;
+
+    int rc = migrate_sql_run(&m->target, err,
+                             "SAVEPOINT policy; %.*s AS RESTRICTIVE USING (false); RELEASE policy",
+                             (int)(end - o->sql), o->sql);
+    if (rc == ERR_UNDEFINED_TABLE) /* The table is left out too. */
+        return migrate_sql_run(&m->target, err, "ROLLBACK TO policy; RELEASE policy");
+    if (!rc)
+        migrate_print("note", "The restrictive policy %s hides all rows until you replace it.",
+                      o->name);
+    return rc;
+}
+
 static int create_object(struct migrate *m, const struct migrate_object *o, struct err *err)
 {
     struct migrate_sql *s = &m->target;
@@ -115,15 +134,41 @@ static int create_object(struct migrate *m, const struct migrate_object *o, stru
         migrate_print("skipped", "%s %s", o->kind, o->name);
         return o->relation ? migrate_sql_run(s, err, "INSERT INTO cairn_import.skipped VALUES (%u)",
                                              o->relation)
-                           : 0;
+                           : replace_restriction(m, o, err);
     }
     return o->stage == MIGRATE_BEFORE_COPY ? migrate_sql_run(s, err, "%s", o->sql)
                                            : defer(m, o->stage, o->name, o->sql, err);
 }
 
+/* Returns statements that revoke what the user's default privileges add, and that grant it again.
+ */
+static const char default_privileges_sql[] =
+    "SELECT string_agg(format('%s REVOKE %s FROM %s;', head, what, who), ''),"
+    " string_agg(format('%s GRANT %s TO %s%s;', head, what, who, CASE"
+    " WHEN is_grantable THEN ' WITH GRANT OPTION' END), '') FROM pg_default_acl"
+    " JOIN pg_roles r ON r.oid = defaclrole, aclexplode(defaclacl),"
+    " concat('ALTER DEFAULT PRIVILEGES', ' IN SCHEMA ' || nullif(defaclnamespace,"
+    " 0)::regnamespace::text) head, concat(privilege_type, ' ON ', CASE defaclobjtype"
+    " WHEN 'r' THEN 'TABLES' WHEN 'S' THEN 'SEQUENCES' WHEN 'f' THEN 'FUNCTIONS'"
+    " WHEN 'T' THEN 'TYPES' ELSE 'SCHEMAS' END) what, coalesce(nullif(grantee, 0)::regrole::text,"
+    " 'PUBLIC') who"
+    " WHERE rolname = current_user AND grantee <> defaclrole AND defaclobjtype <> 'L'"
+    " AND NOT (grantee = 0 AND defaclnamespace = 0 AND defaclobjtype IN ('f', 'T'))";
+
+/* The import's user creates all objects, so its default privileges would be added to theirs. */
+static int suspend_default_privileges(struct migrate *m, const char **resumption, struct err *err)
+{
+    struct migrate_sql *s = &m->target;
+    if (migrate_sql_run(s, err, "%s", default_privileges_sql))
+        return err->code;
+    *resumption = arena_strdup(&m->dump_arena, migrate_sql_text(s, 0, 1));
+    return migrate_sql_run(s, err, "%s", migrate_sql_text(s, 0, 0));
+}
+
 int migrate_schema_add(struct migrate *m, struct err *err)
 {
-    if (migrate_roles_copy(m, MIGRATE_ROLES_SCHEMA, err))
+    const char *resumption = "";
+    if (!m->omits_owners && suspend_default_privileges(m, &resumption, err))
         return err->code;
     for (size_t i = 0; i < m->objects.count; i++) {
         struct migrate_object *o = m->objects.entries[i].value;
@@ -133,7 +178,9 @@ int migrate_schema_add(struct migrate *m, struct err *err)
         if (create_object(m, o, err))
             return err_detail(err, "%s %s could not be created.", o->kind, o->name);
     }
-    return migrate_additions_record(m, err) ? err->code : migrate_fence_close_target(m, err);
+    if (migrate_additions_record(m, err) || migrate_fence_close_target(m, err))
+        return err->code;
+    return migrate_sql_run(&m->target, err, "%s", resumption);
 }
 
 int migrate_schema_begin(struct migrate *m, struct err *err)
@@ -162,7 +209,8 @@ int migrate_schema_create(struct migrate *m, struct err *err)
         migrate_sql_run(s, err, "ALTER DATABASE %s SET cairn.postgresql_version = 18",
                         migrate_sql_quote(PQdb(s->conn), '"', &m->arena)))
         return err->code;
-    if (migrate_schema_add(m, err) || defer_unstable_checks(m, err))
+    if (migrate_roles_copy(m, MIGRATE_ROLES_SCHEMA, err) || migrate_schema_add(m, err) ||
+        defer_unstable_checks(m, err))
         return err->code;
     if (migrate_sql_run(s, err, "COMMIT"))
         return err->code;
