@@ -36,6 +36,10 @@
  * When all shards are saved, the first connection sends BEGIN, then ROWS and INDEX of backup_wire.h
  * for the catalog's tables, and COMMIT. Without START, all tables are sent in that way. The
  * response to COMMIT has the notes, which are sized sentences about differences from the backup.
+ *
+ * With RESTORE_REFUSES_LOSS, PLAN, BEGIN and COMMIT fail with RESTORE_LOSS_ERROR if the result
+ * would lack a constraint or a protection of the backup. The error's detail has a line for each
+ * loss.
  */
 #ifndef CAIRN_BASE_ENCODING_RESTORE_WIRE_H
 #define CAIRN_BASE_ENCODING_RESTORE_WIRE_H
@@ -69,6 +73,9 @@ enum restore_flags {
     RESTORE_WITH_SETTINGS = 1,
     RESTORE_WITHOUT_TABLESPACES = 2, /* It needs cluster version 14. */
     RESTORE_WITH_ORIGINS = 4,        /* The backup has the table BACKUP_ORIGINS. */
+    RESTORE_REFUSES_LOSS = 8,        /* Nodes before release 0.16 ignore it. */
 };
+
+#define RESTORE_LOSS_ERROR ERR_INTEGRITY_CONSTRAINT_VIOLATION
 
 #endif

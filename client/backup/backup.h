@@ -48,6 +48,7 @@ struct backup_job {
     enum restore_scope scope;
     bool omits_settings;    /* Whether a restored cluster keeps its own settings and login rules. */
     bool omits_tablespaces; /* Whether a restore ignores where the backup's tables were placed. */
+    bool accepts_loss;      /* Otherwise a restore can fail with RESTORE_LOSS_ERROR. */
     uint32_t stream_count;  /* The connections that restore rows, or 0 for the default. */
     /* What to restore, and its new name. A database has no schema, and the cluster has no name. */
     struct backup_name table, as;

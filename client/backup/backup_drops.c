@@ -107,7 +107,7 @@ void backup_drops_hint(const struct backup_job *job, const char *database, struc
         int len = (int)strcspn(best->table, ".");
         err_hint(err,
                  "A table of that name was dropped. To bring it back, use: --database %.*s --table "
-                 "%s --complete --as-of '%s'",
+                 "%s --as-of '%s'",
                  len, best->table, best->table + len + 1, format_moment_before(best).s);
     }
     buf_done(&list);

@@ -10,6 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/encoding/restore_wire.h"
+
 enum { SECOND_US = 1000000, PROBE_AFTER_MS = 10000, REFUSAL_US_MAX = 2 * SECOND_US };
 
 static volatile sig_atomic_t *stop_flag;
@@ -67,12 +69,15 @@ static int expect(struct backup_link *l, ExecStatusType status, struct err *err)
     PGresult *result = PQgetResult(l->conn);
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
+    const char *detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
     int rc = 0;
     if (state)
         rc = err_set(err, err_code_of_sqlstate(state), "%s",
                      PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY));
     else if (PQresultStatus(result) != status)
         rc = fail_connection(l, err);
+    if (rc == RESTORE_LOSS_ERROR && detail)
+        err_detail(err, "%s", detail);
     if (rc && hint)
         err_hint(err, "%s", hint);
     PQclear(result);

@@ -5,10 +5,12 @@
  */
 #include <stdio.h>
 
+#include "base/err_text.h"
 #include "base/hash.h"
 #include "base/utf8.h"
 #include "client/backup/backup_env.h"
 #include "client/backup/backup_partial.h"
+#include "client/backup/loss_gate.h"
 #include "client/backup/restore_send.h"
 
 enum { RETRY_US = 500000, PATIENCE_US = 120000000, ABANDON_MS_MAX = 20000, LIST_BYTES_MAX = 200 };
@@ -233,7 +235,8 @@ static bool may_resume(int code)
 {
     return is_transient(code) || strncmp(err_sqlstate(code), "53", 2) == 0 ||
            code == ERR_IO_ERROR || code == ERR_DUPLICATE_TABLE || code == ERR_DUPLICATE_DATABASE ||
-           code == ERR_LOCK_NOT_AVAILABLE || code == ERR_INVALID_AUTHORIZATION_SPECIFICATION;
+           code == ERR_LOCK_NOT_AVAILABLE || code == ERR_INVALID_AUTHORIZATION_SPECIFICATION ||
+           code == RESTORE_LOSS_ERROR;
 }
 
 static bool is_interrupted(const struct backup_link *link)
@@ -267,6 +270,26 @@ static int persist(struct attempts *a, struct err *err)
     return rc;
 }
 
+/* Turns the node's RESTORE_LOSS_ERROR into the refusal of the gate. */
+static int refuse_loss(const struct attempts *a, struct err *err)
+{
+    struct loss_gate gate = {0};
+    struct buf scratch = {0};
+    for (const char *line = err_text_get(err, ERR_FIELD_DETAIL, &scratch); *line;) {
+        int len = (int)strcspn(line, "\n");
+        loss_gate_add(&gate, "%.*s", len, line);
+        line += len + (line[len] != 0);
+    }
+    buf_done(&scratch);
+
+    int rc = loss_gate_pass(&gate, err);
+    if (!a->r.job_id)
+        return rc;
+    return err_detail(
+        err, "The loaded rows are kept until you resume, or run \"cairnctl job cancel %llu\".",
+        (unsigned long long)a->r.job_id);
+}
+
 static int run(struct attempts *a, struct err *err)
 {
     struct backup_link *link = &a->r.job->link;
@@ -288,6 +311,8 @@ static int run(struct attempts *a, struct err *err)
                 "cairnctl: interrupted after the commit; foreign keys may remain NOT VALID\n");
     if (!rc || a->has_succeeded)
         return 0;
+    if (rc == RESTORE_LOSS_ERROR && *err->detail)
+        return refuse_loss(a, err);
     if (a->is_committing)
         return err_detail(
             err, "The failure occurred during the commit, so either everything or nothing was "
@@ -366,7 +391,7 @@ static int check_version(struct backup_job *job, struct err *err)
         return 0;
     const char *feature = is_set                           ? "restoring several tables"
                           : job->scope == RESTORE_DATABASE ? "restoring one database"
-                          : job->scope == RESTORE_TABLE    ? "--complete"
+                          : job->scope == RESTORE_TABLE    ? "restoring a complete table"
                           : job->detaches                  ? "--detach"
                           : job->stream_count > 1          ? "--jobs"
                                                            : NULL;

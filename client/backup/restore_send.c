@@ -100,11 +100,10 @@ static int ask_plan(struct restoring *r, struct backup_link *link, struct err *e
         backup_link_request(link, RESTORE_ASK_PLAN);
         buf_put_u8(request, job->scope);
         buf_put_u8(request, strcmp(r->file->cluster, link->cluster) == 0);
-        /* The releases that wrote older backups promised that no setting comes back. */
-        bool has_settings = !job->omits_settings && r->file->level >= KV_LEVEL_LIVE_DATA;
         bool omits_tablespaces = job->omits_tablespaces && job->link.level >= REGION_LEVEL;
         bool has_origins = r->file->level >= BACKUP_ORIGINS_LEVEL && find_run(r, BACKUP_ORIGINS, 0);
-        buf_put_u8(request, (has_settings ? RESTORE_WITH_SETTINGS : 0) |
+        buf_put_u8(request, (job->omits_settings ? 0 : RESTORE_WITH_SETTINGS) |
+                                (job->accepts_loss ? 0 : RESTORE_REFUSES_LOSS) |
                                 (has_origins ? RESTORE_WITH_ORIGINS : 0) |
                                 (omits_tablespaces ? RESTORE_WITHOUT_TABLESPACES : 0));
         buf_put_le64(request, r->moment);

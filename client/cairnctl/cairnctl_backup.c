@@ -16,6 +16,7 @@
 #include "client/backup/backup_series.h"
 #include "client/backup/backup_text.h"
 #include "client/backup/backup_tracker.h"
+#include "client/backup/loss_gate.h"
 #include "client/cairnctl/cairnctl_arguments.h"
 #include "client/cairnctl/cairnctl_contact.h"
 #include "client/cairnctl/cairnctl_exit.h"
@@ -89,7 +90,8 @@ static bool read_schema(const char *text, struct backup_name *out)
            (size_t)snprintf(out->schema, sizeof out->schema, "%s", text) < sizeof out->schema;
 }
 
-static bool read_tables(const char *list, struct backup_job *job)
+/* Sets *is_copy if a table goes to another schema than its own. */
+static bool read_tables(const char *list, struct backup_job *job, bool *is_copy)
 {
     job->table_list = list;
     do {
@@ -99,6 +101,7 @@ static bool read_tables(const char *list, struct backup_job *job)
         if ((size_t)snprintf(item, sizeof item, "%.*s", len, list) >= sizeof item ||
             !read_name(item, "public", &name))
             return false;
+        *is_copy |= *job->as.schema && strcmp(job->as.schema, name.schema) != 0;
         if (list == job->table_list) {
             job->table = name;
         } else {
@@ -108,6 +111,12 @@ static bool read_tables(const char *list, struct backup_job *job)
         list += len;
     } while (*list++);
     return true;
+}
+
+/* A table that takes the place of the original must enforce what that one did. */
+static enum restore_scope choose_table_scope(const struct ctl_arguments *a, bool is_copy)
+{
+    return is_copy && !ctl_argument(a, "--complete") ? RESTORE_BARE_TABLE : RESTORE_TABLE;
 }
 
 /* Reads --tables or --schema. */
@@ -121,15 +130,15 @@ static int read_set(const struct ctl_arguments *a, struct backup_job *job)
             return complain("--tables and --schema cannot be combined with", excluded[i]);
     if (tables && schema)
         return complain("--tables cannot be combined with", "--schema");
-    if (tables && !read_tables(tables, job))
-        return complain("--tables must be a comma-separated list of [SCHEMA.]NAME, not", tables);
     if (schema && !read_schema(schema, &job->table))
         return complain("--schema must have 1 to 63 bytes:", schema);
     if (as && !read_schema(as, &job->as))
         return complain("--as must have 1 to 63 bytes:", as);
-    job->scope = schema                          ? RESTORE_SCHEMA
-                 : ctl_argument(a, "--complete") ? RESTORE_TABLE
-                                                 : RESTORE_BARE_TABLE;
+
+    bool is_copy = false;
+    if (tables && !read_tables(tables, job, &is_copy))
+        return complain("--tables must be a comma-separated list of [SCHEMA.]NAME, not", tables);
+    job->scope = schema ? RESTORE_SCHEMA : choose_table_scope(a, is_copy);
     return 0;
 }
 
@@ -144,6 +153,7 @@ static int read_scope(const struct ctl_arguments *a, struct backup_job *job)
         (!read_number(jobs, 1, BACKUP_STREAMS_MAX, &streams) || streams != (uint32_t)streams))
         return complain("--jobs must be between 1 and 64, not", jobs);
     job->stream_count = (uint32_t)streams;
+    job->accepts_loss = ctl_argument(a, LOSS_GATE_OPTION);
     job->omits_tablespaces = ctl_argument(a, "--no-tablespaces");
     if (ctl_argument(a, "--tables") || ctl_argument(a, "--schema"))
         return read_set(a, job);
@@ -155,7 +165,7 @@ static int read_scope(const struct ctl_arguments *a, struct backup_job *job)
             return complain("--table must be NAME or SCHEMA.NAME, not", table);
         if (!read_name(as, job->table.schema, &job->as))
             return complain("--as must be NAME or SCHEMA.NAME, not", as);
-        job->scope = ctl_argument(a, "--complete") ? RESTORE_TABLE : RESTORE_BARE_TABLE;
+        job->scope = choose_table_scope(a, memcmp(&job->table, &job->as, sizeof job->as) != 0);
     } else if (ctl_argument(a, "--complete")) {
         return complain("--complete requires", "--table");
     } else if (as) {

@@ -269,14 +269,15 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_standby_cancel_main},
     {"restore", "DIR", "Restore a whole cluster, a database, a schema or tables.",
      "--url --json --dry-run --as-of --table --tables --schema --as --complete --no-settings "
-     "--no-tablespaces --database --jobs --detach --allow-partial " STORE_OPTIONS,
+     "--no-tablespaces --database --jobs --detach --allow-partial --accept-loss " STORE_OPTIONS,
      STORE_HELP
      "\n"
      "A whole cluster needs new, empty nodes. Run an interrupted command again to resume.\n"
-     "Ctrl-C cancels it.\n"
+     "Ctrl-C cancels it. A restore that would lose a constraint, a policy or the login\n"
+     "rules lists them, and needs --accept-loss.\n"
      "\n"
      "Examples: a dropped table, a copy of a table's rows, and a copy of a database\n"
-     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --complete\n"
+     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders\n"
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as before\n"
      "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --database app --as before\n",
      ctl_backup_main},

@@ -189,6 +189,7 @@ static int serve_plan(struct restore_call *c, struct buf_reader *in, struct err 
     c->request.has_settings = flags & RESTORE_WITH_SETTINGS;
     c->request.omits_tablespaces = flags & RESTORE_WITHOUT_TABLESPACES;
     c->request.has_origins = flags & RESTORE_WITH_ORIGINS;
+    c->request.refuses_loss = flags & RESTORE_REFUSES_LOSS;
     c->request.moment = buf_take_le64(in);
     if (scope > RESTORE_SCHEMA || !c->request.moment)
         return refuse_request(err);
@@ -528,6 +529,8 @@ static int serve_commit(struct restore_call *c, struct buf_reader *in, struct er
         rc = restore_check_rows(&c->restore->plan, err);
     if (!rc)
         rc = restore_foreign_create(&c->restore->plan, &unchecked, err);
+    if (!rc)
+        rc = restore_check_losses(c->restore, err);
     if (!rc)
         rc = restore_capture_rows(c->restore, err);
     if (!rc)

@@ -280,6 +280,42 @@ static int check_restored(struct ddl *d, const struct cat_object *saved, const c
     return check_name(name, err) ? err->code : check_value(d, name, value, err);
 }
 
+/* Returns the value that a restore stores for a setting of the backup, or NULL if it stores none.
+ */
+static const char *find_restored_value(const struct ddl *d, const struct cat_setting *setting)
+{
+    const char *here = find_own_value(d, setting->name);
+    if (cluster_role_owns_setting(setting->name))
+        return NULL;
+    if (!here)
+        return setting->value;
+
+    /* The revocations of both clusters apply. Any other value of the new cluster is kept. */
+    if (strcmp(setting->name, "revoked_certificates") != 0 || !*setting->value)
+        return NULL;
+    return *here ? arena_printf(d->arena, "%s,%s", here, setting->value) : setting->value;
+}
+
+int ddl_check_restored_protection(struct ddl *d, const struct cat_object *saved,
+                                  const struct cat_setting *setting, bool has_settings,
+                                  struct err *err)
+{
+    const char *name = setting->name, *here = find_own_value(d, name);
+    bool is_revocation = strcmp(name, "revoked_certificates") == 0;
+    bool protects = strcmp(name, "login_rules") == 0 || strcmp(name, "login_maps") == 0 ||
+                    strcmp(name, "audit") == 0 || (is_revocation && *setting->value);
+    if (!protects || (here && strcmp(here, setting->value) == 0))
+        return 0;
+
+    if (!has_settings)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "--no-settings was given");
+    const char *value = find_restored_value(d, setting);
+    if (!value)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "this cluster has another value, which ALTER SYSTEM RESET would remove");
+    return check_restored(d, saved, name, value, err);
+}
+
 /* The warning may be the only copy of a value that is left, so as much as possible is shown. */
 static const char *hide_secrets(const struct ddl *d, const char *name, const char *value)
 {
@@ -293,15 +329,11 @@ int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err
 {
     int rc = 0;
     for (uint32_t i = 0; !rc && i < saved->n_settings; i++) {
-        const char *name = saved->settings[i].name, *value = saved->settings[i].value;
-        const char *here = find_own_value(d, name);
+        const char *name = saved->settings[i].name;
+        const char *value = find_restored_value(d, &saved->settings[i]);
         struct err reason;
-        if (cluster_role_owns_setting(name))
+        if (!value)
             continue;
-        if (here && (strcmp(name, "revoked_certificates") != 0 || !*value))
-            continue;
-        if (here && *here)
-            value = arena_printf(d->arena, "%s,%s", here, value);
         if (check_restored(d, saved, name, value, &reason))
             session_notice(d->s, "WARNING", ERR_WARNING,
                            "setting \"%s\" was not restored: %s. Its value was:\n%s", name,

@@ -351,8 +351,6 @@ void login_done(struct login *login)
 
 /* ---- checking new rules and maps ---- */
 
-enum prospect { LOCKED_OUT, NEEDS_PASSWORD, ADMITTED };
-
 /* A directory or a provider cannot be asked without the client. The session's user is therefore
  * assumed to pass only the method that it has used, and only if the rule's map exists. */
 static bool may_pass_central(const struct session *s, const struct policy *policy,
@@ -366,25 +364,21 @@ static bool may_pass_central(const struct session *s, const struct policy *polic
                       user_map_exists(maps, name)));
 }
 
-/* Predicts what the session's client would meet if it logged in again. */
-static enum prospect predict(struct session *s, const struct policy *policy)
+/* Predicts whether the session's client could log in again. */
+static bool would_admit(struct session *s, const struct policy *policy)
 {
     struct login_facts facts = *s->login;
     struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
     struct err ignored;
-    enum prospect prospect = ADMITTED;
     /* The session does not keep the name that its person gave, but a certificate has it too. */
     if (strcmp(facts.method, rule_method_name(RULE_LDAP)) == 0 && facts.tls.has_peer)
         login.person = facts.tls.peer_name;
-    if (authenticate(s->task, s->node, policy, &login, &ignored))
-        prospect = LOCKED_OUT;
-    else if (login.wants_password)
-        prospect = (rule_is_central(login.rule) ? may_pass_central(s, policy, &login)
-                                                : login.verifier.is_real)
-                       ? NEEDS_PASSWORD
-                       : LOCKED_OUT;
+    bool is_admitted = !authenticate(s->task, s->node, policy, &login, &ignored);
+    if (is_admitted && login.wants_password)
+        is_admitted = rule_is_central(login.rule) ? may_pass_central(s, policy, &login)
+                                                  : login.verifier.is_real;
     login_done(&login);
-    return prospect;
+    return is_admitted;
 }
 
 static int check_syntax(struct session *s, const struct policy *policy, struct err *err)
@@ -413,7 +407,7 @@ int login_check_rules(struct session *s, const char *rules, const char *maps, st
         rc = rule_warning_refuse(rules, err);
     if (rc)
         return rc;
-    if (!s->login || predict(s, &next) != LOCKED_OUT) {
+    if (!s->login || would_admit(s, &next)) {
         rule_warning_send(s, rules, maps);
         return 0;
     }
@@ -425,15 +419,7 @@ int login_check_rules(struct session *s, const char *rules, const char *maps, st
 int login_check_restored_rules(struct session *s, const char *rules, const char *maps,
                                struct err *err)
 {
-    struct policy present = policy_of(&s->view), next = {&s->view, rules, maps};
-    int rc = login_check_rules(s, rules, maps, err);
-    if (rc || !s->login || strcmp(s->login->method, rule_method_name(RULE_SCRAM)) == 0)
-        return rc;
-    /* A restored password can be needed under the present rules too. */
-    if (predict(s, &present) != ADMITTED || predict(s, &next) == ADMITTED)
-        return 0;
-    return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                   "these login rules ask for a password, which the current session has not given");
+    return check_syntax(s, &(struct policy){&s->view, rules, maps}, err);
 }
 
 /* ---- the result ---- */

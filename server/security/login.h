@@ -104,8 +104,8 @@ const char *login_revoked(const struct catalog *catalog);
  * out, and like kv_level_known if they need a newer cluster version. */
 MUST_CHECK int login_check_rules(struct session *s, const char *rules, const char *maps,
                                  struct err *err);
-/* Acts as login_check_rules, but also fails if the rules would newly ask this client for a
- * password. */
+/* Acts as login_check_rules, but accepts rules that lock the current session out. The node's own
+ * user can always log in. */
 MUST_CHECK int login_check_restored_rules(struct session *s, const char *rules, const char *maps,
                                           struct err *err);
 /* Applies PASSWORD 'text' to a role that is being built. An empty password removes the verifier,

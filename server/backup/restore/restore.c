@@ -102,6 +102,17 @@ static int plan_database(struct restore_plan *p, struct err *err)
     return 0;
 }
 
+static void plan_protections(struct restore_plan *p)
+{
+    const struct cat_object *saved = restore_plan_saved(p, OID_CLUSTER);
+    for (uint32_t i = 0; saved && i < saved->n_settings; i++) {
+        const struct cat_setting *setting = &saved->settings[i];
+        struct err reason;
+        if (ddl_check_restored_protection(p->d, saved, setting, p->request->has_settings, &reason))
+            restore_plan_lose(p, "the setting %s, because %s", setting->name, reason.message);
+    }
+}
+
 static int plan_objects(struct restore *r, struct err *err)
 {
     const struct restore_request *request = r->plan.request;
@@ -110,6 +121,7 @@ static int plan_objects(struct restore *r, struct err *err)
         for (size_t at = 0; (obj = restore_plan_next(request->backup, &at));)
             if (obj->oid != OID_CLUSTER)
                 restore_plan_add(&r->plan, obj);
+        plan_protections(&r->plan);
         return check_unused(r, NULL, err);
     }
     if (request->scope == RESTORE_DATABASE ? plan_database(&r->plan, err)
@@ -171,7 +183,8 @@ int restore_open(struct task *task, struct session *s, const struct restore_requ
             row_id_choose_shift(store_hlc(s->node->store), hlc_micros(request->moment));
     s->txn.isolation = KV_READ_COMMITTED;
     s->txn.ran_statement = true;
-    if (ddl_begin(&r->d, err) || plan_objects(r, err) || restore_tablespace_plan(&r->plan, err)) {
+    if (ddl_begin(&r->d, err) || plan_objects(r, err) || restore_tablespace_plan(&r->plan, err) ||
+        restore_plan_check_losses(&r->plan, err)) {
         restore_close(r);
         return err->code;
     }
@@ -426,6 +439,26 @@ int restore_finish_target(struct restore *r, storage_id saved_id, struct err *er
         rc = fill_late_indexes(r, true, err);
     int back = ddl_switch_database(&r->d, own, rc ? &later : err);
     return rc ? rc : back;
+}
+
+int restore_check_losses(struct restore *r, struct err *err)
+{
+    struct restore_plan *p = &r->plan;
+    const struct cat_object *planned;
+    if (p->request->scope == RESTORE_BARE_TABLE)
+        return 0;
+
+    /* A late index stays invalid if its expression fails or has become ambiguous. */
+    for (size_t at = 0; (planned = restore_plan_next(&p->objects, &at)); task_tick(r->d.task, 10)) {
+        const struct cat_object *table = catalog_view_object(r->d.view, planned->oid);
+        for (uint32_t i = 0; table && table->relation && i < planned->relation->n_indexes; i++) {
+            const struct cat_index *x = &planned->relation->indexes[i];
+            if (x->valid && (x->unique || x->constraint_oid) && !table->relation->indexes[i].valid)
+                restore_plan_lose(p, "the constraint of index \"%s\", which could not be built",
+                                  x->name);
+        }
+    }
+    return restore_plan_check_losses(p, err);
 }
 
 int restore_capture_rows(struct restore *r, struct err *err)

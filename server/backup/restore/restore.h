@@ -45,5 +45,7 @@ int restore_finish_target(struct restore *r, storage_id saved_id, struct err *er
 int restore_capture_rows(struct restore *r, struct err *err) MUST_CHECK;
 /* Fails with data_corrupted (XX001) if a target remains. */
 int restore_check_whole(const struct restore *r, struct err *err) MUST_CHECK;
+/* Acts as restore_plan_check_losses, after all rows have been checked and all indexes built. */
+int restore_check_losses(struct restore *r, struct err *err) MUST_CHECK;
 
 #endif

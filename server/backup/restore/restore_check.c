@@ -61,9 +61,8 @@ static int leave_out_domain(struct check *c, const char *name, struct err *err)
     const struct cat_object *table, *other;
     struct intmap related;
     int rc = 0;
-    restore_plan_note(
-        c->p, "left out: the domain of column \"%s\" of \"%s\", because some rows violate it", name,
-        c->table->name);
+    restore_plan_lose(c->p, "the domain of column \"%s\" of \"%s\", because some rows violate it",
+                      name, c->table->name);
     intmap_init(&related);
     intmap_put(&related, c->table->oid, (void *)c->table);
     for (size_t next = 0; !rc && (table = restore_plan_next(&related, &next));) {

@@ -89,10 +89,19 @@ static bool check_possible(struct restore_plan *p, const struct planned_key *pla
                            struct cat_constraint *key)
 {
     const char *obstacle = find_obstacle(p, planned, key);
-    if (obstacle)
-        restore_plan_note(p, "left out: foreign key \"%s\" of \"%s\", because %s",
-                          planned->key->name, planned->saved[CHILD]->name, obstacle);
-    return !obstacle;
+    if (!obstacle)
+        return true;
+
+    /* Nothing is lost if the referencing table is gone, or still has a key of that name. */
+    const struct cat_object *saved = planned->saved[CHILD], *child = find_table(p, planned, CHILD);
+    const char *name = planned->key->name;
+    if (restore_plan_has(p, saved->oid) || (child && !cat_constraint_named(child, name)))
+        restore_plan_lose(p, "foreign key \"%s\" of \"%s\", because %s", name, saved->name,
+                          obstacle);
+    else
+        restore_plan_note(p, "left out: foreign key \"%s\" of \"%s\", because %s", name,
+                          saved->name, obstacle);
+    return false;
 }
 
 void restore_foreign_plan(struct restore_plan *p, const struct cat_object *child,

@@ -19,7 +19,7 @@
 #include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 
-enum { TICK_OBJECT = 400, PARENTS_MAX = 32 };
+enum { TICK_OBJECT = 400, PARENTS_MAX = 32, NOTE_BYTES = 600 };
 
 void restore_plan_init(struct restore_plan *p, struct ddl *d, const struct restore_request *request)
 {
@@ -52,6 +52,7 @@ void restore_plan_done(struct restore_plan *p)
     buf_done(&p->used_oids);
     buf_done(&p->foreign_keys);
     buf_done(&p->notes);
+    buf_done(&p->losses);
 }
 
 struct cat_object *restore_plan_next(const struct intmap *objects, size_t *at)
@@ -111,12 +112,31 @@ void restore_plan_use(struct restore_plan *p, uint32_t saved_oid, uint32_t oid)
 
 void restore_plan_note(struct restore_plan *p, const char *format, ...)
 {
-    char text[600];
+    char text[NOTE_BYTES];
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     buf_put_sized(&p->notes, text, strlen(text));
+}
+
+void restore_plan_lose(struct restore_plan *p, const char *format, ...)
+{
+    char text[NOTE_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    restore_plan_note(p, "left out: %s", text);
+    buf_printf(&p->losses, "%s%s", p->losses.len ? "\n" : "", text);
+}
+
+int restore_plan_check_losses(struct restore_plan *p, struct err *err)
+{
+    if (!p->losses.len || !p->request->refuses_loss)
+        return 0;
+    err_set(err, RESTORE_LOSS_ERROR, "the restore would leave out a part of the backup");
+    return err_detail(err, "%s", buf_text(&p->losses));
 }
 
 const char *restore_plan_noun(const struct cat_object *obj)

@@ -24,6 +24,7 @@ struct restore_request {
     bool is_same_cluster; /* Whether an OID of the backup means the same object here. */
     bool has_settings;    /* Whether a whole cluster gets the backup's settings. */
     bool omits_tablespaces;
+    bool refuses_loss;
     bool has_origins; /* Whether the backup has replication origins for a whole cluster. */
     hlc_time moment;  /* The point in time, or 0 if the client has not named it. */
 };
@@ -36,6 +37,7 @@ struct restore_plan {
     struct buf used_oids;    /* The existing objects that the new ones refer to, as a u32 each. */
     struct buf foreign_keys; /* They belong to restore_foreign.h. */
     struct buf notes;        /* They are encoded as in restore_wire.h. */
+    struct buf losses;       /* The notes that the operator must accept, one on each line. */
     struct cat_conversion conversion; /* It belongs to restore_values.h. */
 
     /* The remaining fields are for tables and schemas. The keys are the backup's OIDs. */
@@ -86,6 +88,10 @@ struct cat_object *restore_plan_add(struct restore_plan *p, const struct cat_obj
 /* Makes references to `saved_oid` refer to the existing object `oid`. */
 void restore_plan_use(struct restore_plan *p, uint32_t saved_oid, uint32_t oid);
 void restore_plan_note(struct restore_plan *p, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Notes that the result lacks a constraint or a protection which the backup has. */
+void restore_plan_lose(struct restore_plan *p, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Fails with RESTORE_LOSS_ERROR if the plan has losses that the operator has not accepted. */
+int restore_plan_check_losses(struct restore_plan *p, struct err *err) MUST_CHECK;
 /* Returns the word for the object's kind, such as "view". */
 const char *restore_plan_noun(const struct cat_object *obj);
 void restore_plan_add_fingerprint(struct restore_plan *p, const void *data, size_t len);

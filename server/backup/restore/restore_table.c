@@ -41,8 +41,7 @@ static bool leaves_out(struct selection *s, const struct cat_object *table, cons
     if (s->is_bare && intmap_get(&s->p->request->tables, table->oid))
         restore_plan_note(s->p, "left out: %s \"%s\"", noun, name);
     else if (missing && !s->is_bare)
-        restore_plan_note(s->p,
-                          "left out: %s \"%s\" of \"%s\", because \"%s\" is missing or has changed",
+        restore_plan_lose(s->p, "%s \"%s\" of \"%s\", because \"%s\" is missing or has changed",
                           noun, name, table->name, missing);
     return s->is_bare || missing;
 }
@@ -141,17 +140,27 @@ static void note_tie(struct selection *s, const char *tie, uint32_t oid)
         restore_plan_note(s->p, "left out: %s \"%s\"", tie, other->name);
 }
 
+/* A tie that constrains or carries rows is a loss, unless the original still has it. */
+static void lose_tie(struct selection *s, const char *tie, uint32_t oid)
+{
+    const struct cat_object *other = restore_plan_saved(s->p, oid);
+    if (s->is_in_place && other && !is_planned(s, oid))
+        restore_plan_lose(s->p, "%s \"%s\"", tie, other->name);
+    else
+        note_tie(s, tie, oid);
+}
+
 /* Separates the table from the objects outside the plan whose definition it would have to match. */
 static void detach(struct selection *s, struct cat_object *table)
 {
     struct cat_relation *r = table->relation;
     uint32_t kept = 0;
-    note_tie(s, "the attachment as a partition of", table->parent_oid);
+    lose_tie(s, "the attachment as a partition of", table->parent_oid);
     note_tie(s, "the tie to type", r->of_type);
     if (s->is_bare || !is_planned(s, r->of_type))
         r->of_type = 0;
     for (uint32_t i = 0; i < r->n_parents; i++) {
-        note_tie(s, "the inheritance from", r->parents[i]);
+        lose_tie(s, "the inheritance from", r->parents[i]);
         if (!s->is_bare && is_planned(s, r->parents[i]))
             r->parents[kept++] = r->parents[i];
     }
@@ -351,7 +360,7 @@ static void add_attached(struct selection *s)
         else if (table ? obj->class_oid == CLASS_PUBLICATION_TABLE
                        : obj->class_oid == CLASS_PUBLICATION_SCHEMA &&
                              obj->parent_oid == s->p->request->root->oid)
-            note_tie(s, "the membership in publication", obj->n_uses ? obj->uses[0] : 0);
+            lose_tie(s, "the membership in publication", obj->n_uses ? obj->uses[0] : 0);
         else if (table && is_inherited_trigger(s, obj))
             restore_plan_note(s->p, "left out: trigger \"%s\", which ATTACH PARTITION adds",
                               obj->name);
@@ -392,7 +401,7 @@ static int note_subscriptions(struct selection *s, struct err *err)
         rc = job_store_run(s->d->task, s->d->s->node, read_subscribed, &list, err);
         for (size_t at = 0; !rc && (table = restore_plan_next(&s->p->objects, &at));)
             if (intmap_get(&list.tables, table->oid))
-                restore_plan_note(s->p, "left out: the membership of \"%s\" in subscription \"%s\"",
+                restore_plan_lose(s->p, "the membership of \"%s\" in subscription \"%s\"",
                                   table->name, obj->name);
     }
     intmap_done(&list.tables);

@@ -117,6 +117,11 @@ int ddl_check_role_unused(struct ddl *d, const struct cat_object *role, struct e
  * this cluster has set its own, and merges the revoked certificates. The login rules and the
  * privilege enforcement mode of this cluster are kept. */
 int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err *err) MUST_CHECK;
+/* Fails with the reason if a setting of `saved` restricts or records access, and would not be in
+ * effect after the restore. `has_settings` says whether ddl_restore_system will be called. */
+int ddl_check_restored_protection(struct ddl *d, const struct cat_object *saved,
+                                  const struct cat_setting *setting, bool has_settings,
+                                  struct err *err) MUST_CHECK;
 /* Drops the given objects as if a single DROP statement listed them all. Defined in ddl_drop.c. */
 int ddl_drop_all(struct ddl *d, const uint32_t *oids, uint32_t n, bool cascade,
                  struct err *err) MUST_CHECK;

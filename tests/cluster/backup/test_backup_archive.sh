@@ -39,7 +39,7 @@ q 'DROP TABLE wide'
 kill "$ARCHIVE"
 wait "$ARCHIVE"
 check 'a paused archive ends with a last fetch' '0 succeeded' "$? $(job_field "$JOB" state)"
-ends 0 '500 rows, keys and indexes; no defaults, checks or foreign keys' restore "$DIR/late/backup" --table wide --as-of "$BEFORE"
+ends 0 '500 rows, keys and indexes; complete' restore "$DIR/late/backup" --table wide --as-of "$BEFORE"
 check 'the rows' "$SUM" "$(sum_of wide)"
 q 'ALTER TABLE wide ADD c int, ADD d text'
 check 'new columns are empty' '0|0' "$(q 'SELECT count(c), count(d) FROM wide')"

@@ -24,7 +24,7 @@ stop_cluster
 rm -r "$DIR/nodes"
 NODES=1 start_cluster "$1"
 ends 0 'restored as of' restore "$HERE/format-3" --as-of '2026-12-29 01:39:45+00'
-check 'no setting comes back from before cluster version 13' 0 "$(q 'SHOW lock_timeout')"
+check 'settings come back from before cluster version 13' 77s "$(q 'SHOW lock_timeout')"
 
 for format in 4 5 6; do
     stop_cluster

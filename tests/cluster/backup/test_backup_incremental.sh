@@ -77,11 +77,14 @@ check 'the revocations of both clusters' 678,12345 "$(q 'SHOW revoked_certificat
 ends 0 'visitor all ldap map=corp ldapserver=127.0.0.1 ldapprefix=cn=' rules show
 ends 0 'corp group:guests visitor' maps show
 new_cluster
-ends 0 'setting "login_rules" was not restored' restore "$DIR/strict"
-check 'the warning has the rules without their secrets' "$VISITORS ldapbindpasswd=\"...\"" "$(grep 'ldap\|hush' "$DIR/said")"
-check 'the client is not locked out' 77min "$(q 'SHOW statement_timeout')"
-check_silent 'the cluster accepts writes' q 'DROP TABLE many'
+q "ALTER SYSTEM SET login_rules = 'host all all all trust'"
+ends 5 '  - the setting login_rules, because this cluster has another value' restore "$DIR/strict"
+q 'ALTER SYSTEM RESET login_rules'
+ends 0 'restored as of' restore "$DIR/strict"
+check 'the rules apply to the restoring client too' 1 "$(q 'SELECT' | grep -c -m 1 'FATAL')"
+check_silent 'the cluster accepts writes' sql -h "$(node_store 1)" -p "$PORT" -U cairn -c 'DROP TABLE many'
 new_cluster
-ends 0 'restored as of' restore "$BAK" --no-settings
+ends 5 '  - the setting login_rules, because --no-settings' restore "$BAK" --no-settings
+ends 0 'restored as of' restore "$BAK" --no-settings --accept-loss
 check 'no setting has come back' 0 "$(q 'SHOW statement_timeout')"
 end_rounds

@@ -15,7 +15,8 @@ ends 0 'whole as of' backup create "$DIR/backup" --pace 100
 stop_cluster
 mv "$DIR/nodes" "$DIR/source"
 start_cluster "$1"
-ends 0 'restored as of' restore "$DIR/backup"
+ends 5 '  - the constraint of index "duplicated"' restore "$DIR/backup"
+ends 0 'restored as of' restore "$DIR/backup" --accept-loss
 check 'warnings' 5 "$(grep -c 'in database "doubtful" was restored as invalid' "$DIR/said")"
 for database in cairn shop; do
     check_silent "invalid indexes in $database" invalid_in $database

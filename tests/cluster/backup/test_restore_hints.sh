@@ -22,13 +22,13 @@ q 'DROP DATABASE crm'
 is_archived() { status backup ls "$DEST" | grep crm.public.leads; }
 eventually is_archived
 for name in shop.t public.t; do
-    ends 5 "table $name --complete" restore "$DEST" --table $name
+    ends 5 "table $name" restore "$DEST" --table $name
 done
 for name in orders shop.orders cairn.shop.orders; do
-    ends 5 'use: --database cairn --table shop.orders --complete --as-of' restore "$DEST" --table $name
+    ends 5 'use: --database cairn --table shop.orders --as-of' restore "$DEST" --table $name
 done
 hinted_time() { sed -n "s/.*--as-of '\(.*\)'.*/\1/p" "$DIR/said"; }
-ends 0 ' 1 rows' restore "$DEST" --table shop.orders --complete --as-of "$(hinted_time)"
+ends 0 ' 1 rows' restore "$DEST" --table shop.orders --as-of "$(hinted_time)"
 ends 5 'Specify its database' restore "$DEST" --table ders
 ends 5 'use --database crm --as crm' restore "$DEST" --database crm
 ends 5 'was dropped just after' restore "$DEST" --database crm --as crm

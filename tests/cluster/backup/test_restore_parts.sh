@@ -34,8 +34,8 @@ ends 0 'restored database first' restore "$BAK" --database cairn --as first
 check 'a copy of the initial database' 1 "$(ask first 'CREATE TABLE t AS SELECT 1; TABLE t')"
 
 ask shop 'DROP TABLE orders, event CASCADE' >/dev/null
-table ': 9 rows, keys and indexes; complete' orders --complete
-table '"tables":4,"rows":20,"dry_run":false,"notes":[]' event --complete --json
+table ': 9 rows, keys and indexes; complete' orders
+table '"tables":4,"rows":20,"dry_run":false,"notes":[]' event --as public.event --json
 is_whole 'dropped tables' shop
 check 'an insert' '10|10|14|new!' "$(ask shop 'SET ROLE clerk; INSERT INTO orders (customer, amount) VALUES (1, 7) RETURNING id, number, doubled, note')"
 check 'the outgoing key' 'ERROR:  23503' "$(ask shop 'DELETE FROM customer WHERE id = 2')"
@@ -46,11 +46,14 @@ check 'bare partitions' 'bare_1|9 bare_later_0|11' "$(ask shop 'SELECT tableoid:
 table '; complete' event --as twin --complete
 check 'a twin has its own sequence' '21|x!|21' "$(ask shop "INSERT INTO twin (day, note) VALUES (50, 'x') RETURNING id, note, nextval('event_id_seq')")"
 ask shop 'DROP TABLE twin, bare, event_1'
-table 'left out: the attachment as a partition of "event"' event_1 --complete
+ends 5 '  - the attachment as a partition of "event"' restore "$BAK" --database shop --table event_1
+table 'left out: the attachment as a partition of "event"' event_1 --accept-loss
 check 'a partition can be attached' 20 "$(ask shop 'ALTER TABLE event ATTACH PARTITION event_1 FOR VALUES FROM (0) TO (10); SELECT count(*) FROM event')"
 
 ask shop 'DROP TABLE orders CASCADE; DROP FUNCTION stamp, allowed CASCADE; DELETE FROM customer WHERE id = 2; DROP TABLE item' >/dev/null
-table 'complete except as noted above' orders --complete
+ends 5 '  - trigger "stamped" of "orders"' restore "$BAK" --database shop --table orders
+check 'the refusal has changed nothing' t "$(ask shop "SELECT to_regclass('orders') IS NULL")"
+table 'complete except as noted above' orders --accept-loss
 said 'left out: trigger "stamped" of "orders", because "stamp" is missing'
 said 'left out: foreign key "item_order_id_fkey" of "item"'
 said 'NOT VALID: foreign key "orders_customer_fkey"'

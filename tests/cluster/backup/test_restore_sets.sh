@@ -41,7 +41,7 @@ restores 'into schema copies' --tables k.orders,k.users --as copies --complete
 check 'copies refer to each other' 'copies.users|t' "$(parent_of copies.orders)"
 change 'ALTER TABLE k.users RENAME TO users_bad; ALTER TABLE k.orders RENAME TO orders_bad'
 restores 'renamed: view k.names still uses table k.users_bad' --table k.users --complete
-restores '; complete' --table k.orders --complete
+restores '; complete' --tables k.orders --as k
 check 'the parent first' 'k.users|t' "$(parent_of k.orders)"
 check 'its policy' f "$(q "SELECT qual ~ 'bad' FROM pg_policies WHERE (schemaname, tablename) = ('k', 'orders')")"
 restores ': 4 rows' --table k.listed --as listed2
@@ -62,7 +62,8 @@ restores 'kept: the name of schema "g" in function "by_path"' --schema g --as g2
 said 'kept: the name of schema "g" in function "by_name"'
 change "DROP TABLE g.secret, g.allowed; DROP TYPE g.level; DROP SEQUENCE g.counter; CREATE SEQUENCE g.counter;
     CREATE TABLE g.allowed (who name); ALTER TABLE g.allowed OWNER TO clerk; CREATE TYPE g.level AS ENUM ('top'); ALTER TYPE g.level OWNER TO clerk"
-restores 'left out: policy "listed"' --table g.secret --complete
+fails 5 '  - policy "listed" of "secret"' --table g.secret
+restores 'left out: policy "listed"' --table g.secret --accept-loss
 said 'created: type "level" as "g.level1"'
 said 'kept: the value of sequence g.counter'
 change 'DROP SCHEMA g, g2 CASCADE'
@@ -73,10 +74,13 @@ change "DROP TABLE t.stock, t.fine, t.nested, t.job, t.split, t.indexed;
     ALTER DOMAIN t.quantity ADD CHECK (VALUE > 0); ALTER DOMAIN t.quantity SET NOT NULL;
     ALTER TYPE t.spot RENAME ATTRIBUTE x TO latitude; ALTER TYPE t.state RENAME VALUE 'new' TO 'fresh'"
 restores '"notes":[]' --table t.fine --complete --json
-restores 'left out: the domain of column "n"' --table t.stock --complete
+fails 5 '  - the domain of column "n"' --table t.stock
+check 'a late refusal shows no table' t "$(q "SELECT to_regclass('t.stock') IS NULL")"
+restores 'left out: the domain of column "n"' --table t.stock --accept-loss
+said 'resuming job'
 check 'all partitions lose the violated domains' 'integer,integer,integer[],t.quantity' "$(q "SELECT DISTINCT string_agg(atttypid::regtype::text, ',' ORDER BY attnum)
     FROM pg_attribute WHERE attrelid::regclass::text ~ 't.stock' AND attnum > 0 GROUP BY attrelid")"
-fails 5 'outside its domain' --table t.nested
+fails 5 'outside its domain' --table t.nested --accept-loss
 job() { q "BEGIN; INSERT INTO t.job (id) VALUES (0); SELECT s, history, to_json(at), late FROM t.job WHERE id = 0 OR (s, id) = ('paid', 7) ORDER BY id; ROLLBACK" | tr '\n' ' '; }
 restores '"notes":[]' --table t.job --complete --json
 check 'renamed labels and fields' "held|{paid}|{\"latitude\":\"it's\",\"s\":\"held\"}|paid paid|{fresh,held}|{\"latitude\":\"a\",\"s\":\"paid\"}|paid " "$(job)"

@@ -42,7 +42,7 @@ eventually reports 'replication_slot_stalled{slot="idle"} 1'
 warns 'slot "idle" has no consumer'
 ends 0 'as of' backup create "$DIR/backup" --pace 100
 sub 'DROP TABLE t'
-ends 0 'left out: the membership of "t" in subscription "feed"' restore "$DIR/backup" --database copy --table t --complete
+ends 0 'left out: the membership of "t" in subscription "feed"' restore "$DIR/backup" --database copy --table t --accept-loss
 sub 'TRUNCATE t'
 sub 'ALTER SUBSCRIPTION feed REFRESH PUBLICATION'
 is_copied() { [ "$(sub 'SELECT count(*) FROM t')" = 2 ]; }

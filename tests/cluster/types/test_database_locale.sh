@@ -112,8 +112,9 @@ for table in checked typed computed listed ranged; do
     check "$table is invalid under the locale" '1 t' "$(status restore "$DIR/backup" --database plain --complete --table $table 2>&1 |
         grep -c 'another locale\|"early_check"') $(DB=plain q "SELECT to_regclass('$table') IS NULL")"
 done
-ends 0 'restored' restore "$DIR/backup" --database plain --table checked
-check 'an index that is no longer unique' '1 f' "$(status restore "$DIR/backup" --database plain --complete --table sole 2>&1 |
+ends 0 'restored' restore "$DIR/backup" --database plain --table checked --as checked_rows
+ends 5 '  - the constraint of index "sole_expr_idx"' restore "$DIR/backup" --database plain --table sole
+check 'an index that is no longer unique' '1 f' "$(status restore "$DIR/backup" --database plain --accept-loss --table sole 2>&1 |
     grep -c sole_expr_idx) $(DB=plain q "SELECT indisvalid FROM pg_index WHERE indrelid = 'sole'::regclass; DROP TABLE sole")"
 ends 0 'findings: 0, skipped: 0' check
 
