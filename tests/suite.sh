@@ -429,6 +429,7 @@ list_upgrade() {
     alone cluster/upgrade/upgrade_replication.sh \
         tests/cluster/upgrade/upgrade_replication.sh "$B" "$PREVIOUS_BUILD"
     alone cluster/upgrade/upgrade_grids.sh tests/cluster/upgrade/upgrade_grids.sh "$B" "$PREVIOUS_BUILD"
+    alone cluster/upgrade/upgrade_access.sh tests/cluster/upgrade/upgrade_access.sh "$B" "$PREVIOUS_BUILD"
 
     suite 'upgrade from older releases'
     alone cluster/upgrade/upgrade.sh:older tests/cluster/upgrade/upgrade.sh "$B" "${OLDER_BUILD:?}"
