@@ -542,7 +542,8 @@ const struct ctl_option ctl_options[] = {
     {"--format", "NAME",
      "The file's format: csv, tsv, jsonl, parquet, geojson, geojsonl, geojsons or, to import, "
      "sqlite."},
-    {"--encoding", "NAME", "The encoding of a file that is not Unicode, such as windows-1252."},
+    {"--encoding", "NAME",
+     "The encoding of text that is not UTF-8 and has no byte-order mark, such as windows-1252."},
     {"--delimiter", "CHARACTER", "The character between fields, or the word tab."},
     {"--quote", "double|single|none", "The quotation marks around fields. The default is double."},
     {"--header", "LINE|none", "The number of the line with the column names."},

@@ -9,7 +9,6 @@
 
 #include "client/files/footer.h"
 #include "client/files/header_choice.h"
-#include "client/files/legacy_encoding.h"
 #include "client/files/output.h"
 #include "client/files/spelling.h"
 #include "client/files/unfinished.h"
@@ -261,30 +260,6 @@ static int read_sheet(struct workbook *w, const char *name, struct source *s, st
     return err->code;
 }
 
-static bool is_ascii(const char *text, size_t len)
-{
-    while (len && !(text[len - 1] & 0x80))
-        len--;
-    return !len;
-}
-
-/* Returns true if only the skipped lines of a CSV file depend on its encoding. */
-static bool has_ascii_table(const struct source *s)
-{
-    struct import_options options = *s->options;
-    struct err ignored; /* The caller reports the encoding instead. */
-    options.notes = NULL;
-    struct source *t = source_create_trial(s, &options);
-    bool is_plain = !header_choice_open(t, NULL, &ignored) && !footer_find(t, &ignored) &&
-                    !t->rewind(t, &ignored);
-    for (int i = 0; is_plain && i < t->column_count; i++)
-        is_plain = is_ascii(t->columns[i].name, strlen(t->columns[i].name));
-    for (t->has_row = true; is_plain && t->has_row;)
-        is_plain = !t->next(t, &ignored) && (!t->has_row || is_ascii(t->raw.text, t->raw.len));
-    source_destroy(t);
-    return is_plain;
-}
-
 int data_file_read(struct data_file *f, const char *member, struct source *s, struct err *err)
 {
     if (f->is_one_of_several) {
@@ -301,6 +276,10 @@ int data_file_read(struct data_file *f, const char *member, struct source *s, st
         return source_sqlite_open(s, f->db, member, err);
     if (f->workbook)
         return read_sheet(f->workbook, member, s, err);
+
+    /* An invalid byte casts doubt on the encoding of all lines, so it is not just a bad row. */
+    if (input_check_text(f->fd, s->encoding, err))
+        return err->code;
     if (is_format(f, "geojson"))
         return source_geojson_open(s, err);
     if (is_format(f, "jsonl")) {
@@ -310,8 +289,6 @@ int data_file_read(struct data_file *f, const char *member, struct source *s, st
                            "EXTENSION postgis, --format geojson loads its features.");
         return 0;
     }
-    if (!s->encoding && legacy_encoding_recognize(f->fd, &s->encoding, err) && !has_ascii_table(s))
-        return err->code;
     return header_choice_open(s, NULL, err) ? err->code : footer_find(s, err);
 }
 

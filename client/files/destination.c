@@ -54,11 +54,9 @@ int destination_name_columns(struct mapping *m, struct err *err)
     for (int i = 0; i < s->column_count; i++) {
         struct mapping_column *c = &m->columns[i];
         const char *heading = s->columns[i].name;
-        if (heading[utf8_valid_prefix(heading, strlen(heading))]) {
-            err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the name of column %d has an invalid byte",
-                    i + 1);
-            return err_hint(err, "If this is a text file, give --encoding, such as windows-1252.");
-        }
+        if (heading[utf8_valid_prefix(heading, strlen(heading))])
+            return err_set(err, ERR_BAD_COPY_FILE_FORMAT,
+                           "the name of column %d has an invalid byte", i + 1);
         c->is_loaded = *heading || c->filled || !s->delimiter || is_positional(s);
         destination_simplify_name(heading, c->name);
         memcpy(c->stem, c->name, sizeof c->stem);

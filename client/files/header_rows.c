@@ -40,7 +40,7 @@ static enum kind kind_of(struct field f)
 {
     if (!f.len)
         return EMPTY;
-    if (spelling_is_missing(f) || spelling_is_one_of(f, "-|--|–|—|…|.|..|...|. .|:|*|?|nan|"))
+    if (spelling_is_missing(f) || spelling_is_one_of(f, "nan|"))
         return PLACEHOLDER;
     if (!spelling_is_number_or_date(f))
         return WORD;

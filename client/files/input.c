@@ -4,6 +4,7 @@
 #include <archive.h>
 #include <archive_entry.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unicode/ucnv.h>
@@ -13,7 +14,13 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 
-enum { BLOCK_BYTES = 256 << 10 };
+enum { BLOCK_BYTES = 256 << 10, PIVOT_UNITS = 1024 };
+
+/* The state of ucnv_convertEx between two blocks. */
+struct conversion {
+    UConverter *from, *to;
+    UChar pivot[PIVOT_UNITS], *pivot_at, *pivot_end;
+};
 
 /* zlib verifies the checksum of a gzip file, and passes other files through. */
 static la_ssize_t read_block(struct archive *archive, void *context, const void **data)
@@ -82,26 +89,39 @@ int input_open(struct input *in, int fd, struct err *err)
     return input_fill(in, err);
 }
 
-/* Moves complete characters to the window. An invalid sequence becomes the byte 0xFF, so that its
- * row is rejected with a line number. */
+/* Converts the bytes from *at to `end` into the window, and returns false at an invalid one. */
+static bool convert_bytes(struct input *in, const char **at, const char *end, bool is_last)
+{
+    struct conversion *c = in->conversion;
+    UErrorCode status;
+    do {
+        buf_reserve(&in->window, BLOCK_BYTES);
+        char *start = (char *)in->window.data + in->window.len, *to = start;
+        status = U_ZERO_ERROR;
+        ucnv_convertEx(c->to, c->from, &to, start + BLOCK_BYTES, at, end, c->pivot, &c->pivot_at,
+                       &c->pivot_end, c->pivot + PIVOT_UNITS, false, is_last, &status);
+        in->window.len += to - start;
+    } while (status == U_BUFFER_OVERFLOW_ERROR);
+    return U_SUCCESS(status);
+}
+
+/* Moves the encoded text to the window, up to its first invalid byte. */
 static void convert(struct input *in)
 {
-    enum { CHARACTER_BYTES_MAX = 16 };
-    const char *start = buf_text(&in->encoded), *at = start, *end = at + in->encoded.len;
-    while (in->is_at_end || end - at > CHARACTER_BYTES_MAX) {
-        UErrorCode status = U_ZERO_ERROR;
-        UChar32 code = ucnv_getNextUChar(in->converter, &at, end, &status);
-        char bytes[4] = "\xff";
-        if (status == U_INDEX_OUTOFBOUNDS_ERROR)
-            break;
-        size_t len = U_SUCCESS(status) ? utf8_encode(code, bytes) : 1;
-        buf_put(&in->window, bytes, len ? len : 1);
+    const char *at = buf_text(&in->encoded);
+    in->is_invalid = !convert_bytes(in, &at, at + in->encoded.len, in->is_at_end);
+    if (in->is_invalid) {
+        (void)convert_bytes(in, &at, at, false); /* The pivot still has the text before the byte. */
+        in->is_at_end = false;
     }
-    buf_consume(&in->encoded, at - start);
+    buf_reset(&in->encoded);
+    buf_text(&in->window);
 }
 
 int input_fill(struct input *in, struct err *err)
 {
+    if (in->is_invalid)
+        return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the text is not valid %s", in->encoding);
     if (in->at)
         buf_consume(&in->window, in->at);
     in->at = 0;
@@ -113,7 +133,7 @@ int input_fill(struct input *in, struct err *err)
     size_t wanted = in->window.len > BLOCK_BYTES ? in->window.len : BLOCK_BYTES;
     if (wanted > INPUT_ROW_BYTES_MAX - in->window.len)
         wanted = INPUT_ROW_BYTES_MAX - in->window.len;
-    struct buf *to = in->converter ? &in->encoded : &in->window;
+    struct buf *to = in->conversion ? &in->encoded : &in->window;
     if (to->cap <= to->len + wanted) { /* buf_reserve could take twice the limit of a row. */
         to->cap = to->len + wanted + 1;
         to->data = mem_resize(to->data, to->cap);
@@ -133,34 +153,122 @@ int input_fill(struct input *in, struct err *err)
         to->len += len;
         wanted -= len;
     }
-    if (in->converter)
+    if (in->conversion)
         convert(in);
     buf_text(&in->window);
+    return 0;
+}
+
+static int start_conversion(struct input *in, struct err *err)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    struct conversion *c = in->conversion = mem_zalloc(1, sizeof *c);
+    c->pivot_at = c->pivot_end = c->pivot;
+    c->from = ucnv_open(in->encoding, &status);
+    c->to = ucnv_open("UTF-8", &status);
+    ucnv_setToUCallBack(c->from, UCNV_TO_U_CALLBACK_STOP, NULL, NULL, NULL, &status);
+    ucnv_setFromUCallBack(c->to, UCNV_FROM_U_CALLBACK_STOP, NULL, NULL, NULL, &status);
+    if (U_FAILURE(status)) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "the encoding \"%s\" is unknown", in->encoding);
+        return err_hint(err, "Give --encoding with an IANA name, such as windows-1252.");
+    }
+
+    /* ICU would assume a byte order. */
+    UConverterType type = ucnv_getType(c->from);
+    if (type == UCNV_UTF16 || type == UCNV_UTF32) {
+        const char *name = type == UCNV_UTF16 ? "UTF-16" : "UTF-32";
+        err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line 1: the text has no byte-order mark");
+        return err_hint(err, "Give --encoding %sLE or --encoding %sBE.", name, name);
+    }
+
+    in->encoded = in->window;
+    buf_init(&in->window);
+    convert(in);
     return 0;
 }
 
 int input_decode(struct input *in, const char *encoding, struct err *err)
 {
     UErrorCode status = U_ZERO_ERROR;
-    const char *text = buf_text(&in->window);
-    if (!encoding)
-        encoding = ucnv_detectUnicodeSignature(text, in->window.len, NULL, &status);
-    if (!encoding && in->window.len >= 4 && !text[0] != !text[1] && !text[2] != !text[3])
-        encoding = text[0] ? "UTF-16LE" : "UTF-16BE";
-    in->encoding = encoding ? encoding : "UTF-8";
-    if (ucnv_compareNames(in->encoding, "UTF-8") != 0) {
-        in->converter = ucnv_open(encoding, &status);
-        if (!in->converter)
-            return err_set(err, ERR_INVALID_PARAMETER_VALUE, "the encoding \"%s\" is unknown",
-                           in->encoding);
-        ucnv_setToUCallBack(in->converter, UCNV_TO_U_CALLBACK_STOP, NULL, NULL, NULL, &status);
-        in->encoded = in->window;
-        buf_init(&in->window);
-        convert(in);
-    }
+    const char *marked =
+        ucnv_detectUnicodeSignature(buf_text(&in->window), (int32_t)in->window.len, NULL, &status);
+    /* The signature of UTF-7 is ordinary text. */
+    in->has_mark = marked && strcmp(marked, "UTF-7") != 0;
+    in->encoding = in->has_mark ? marked : encoding ? encoding : "UTF-8";
+    if (ucnv_compareNames(in->encoding, "UTF-8") != 0 && start_conversion(in, err))
+        return err->code;
+
     while (strncmp(buf_text(&in->window) + in->at, "\xef\xbb\xbf", 3) == 0)
         in->at += 3;
     return 0;
+}
+
+/* Returns the length of the valid UTF-8 at the start of a text. Unlike in SQL, NUL is valid. */
+static size_t measure_valid(const char *text, size_t len)
+{
+    size_t valid = utf8_valid_prefix(text, len);
+    while (valid < len && !text[valid])
+        valid += 1 + utf8_valid_prefix(text + valid + 1, len - valid - 1);
+    return valid;
+}
+
+/* Counts the line ends in a text that is followed by at least one more byte. */
+static uint64_t count_lines(const char *text, size_t len)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < len; i++)
+        count += (text[i] == '\n') + ((text[i] == '\r') & (text[i + 1] != '\n'));
+    return count;
+}
+
+static int refuse_text(const struct input *in, uint64_t line, struct err *err)
+{
+    err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line %" PRIu64 ": the text is not valid %s", line,
+            in->encoding);
+    if (in->has_mark)
+        return err_hint(err, "The file's byte-order mark names this encoding. Correct the line, or "
+                             "remove the mark and give --encoding.");
+    return err_hint(err, "Give the file's encoding with --encoding, such as windows-1252, "
+                         "windows-1251 or shift_jis.");
+}
+
+static int check_lines(struct input *in, struct err *err)
+{
+    enum { CHARACTER_BYTES_MAX = 4 };
+
+    /* UTF-16 and UTF-32 can be valid UTF-8, but have a NUL byte beside each line end. */
+    const char *first = buf_text(&in->window) + in->at;
+    size_t first_len = strcspn(first, "\r\n"), left = in->window.len - in->at;
+    if (!in->has_mark && memchr(first, 0, first_len + 2 < left ? first_len + 2 : left)) {
+        err_set(err, ERR_BAD_COPY_FILE_FORMAT, "line 1: the text has a NUL character");
+        return err_hint(err, "Give the file's encoding with --encoding, such as UTF-16LE.");
+    }
+
+    for (uint64_t line = 1;;) {
+        const char *text = buf_text(&in->window) + in->at;
+        size_t len = in->window.len - in->at, valid = measure_valid(text, len);
+        bool has_more = !in->is_at_end && !in->is_invalid;
+        if (!has_more && valid == len && !in->is_invalid)
+            return 0;
+        if (!has_more || len - valid >= CHARACTER_BYTES_MAX)
+            return refuse_text(in, line + count_lines(text, valid), err);
+
+        /* The next block may complete the last character or the last line end. */
+        valid -= valid && text[valid - 1] == '\r';
+        line += count_lines(text, valid);
+        in->at += valid;
+        if (input_fill(in, err))
+            return err->code;
+    }
+}
+
+int input_check_text(int fd, const char *encoding, struct err *err)
+{
+    struct input in;
+    bool has_failed =
+        input_open(&in, fd, err) || input_decode(&in, encoding, err) || check_lines(&in, err);
+    input_close(&in);
+    return has_failed ? (int)err->code : 0;
 }
 
 void input_name_spool(char *path, size_t size)
@@ -195,7 +303,11 @@ void input_close(struct input *in)
 {
     archive_read_free(in->archive);
     gzclose(in->gzip);
-    ucnv_close(in->converter);
+    if (in->conversion) {
+        ucnv_close(in->conversion->from);
+        ucnv_close(in->conversion->to);
+        free(in->conversion);
+    }
     buf_done(&in->window);
     buf_done(&in->block);
     buf_done(&in->encoded);

@@ -72,8 +72,9 @@ struct mapping_column {
     int date_separator; /* That of the dates which decide or need an order. */
     /* The whole numbers of three digits that differ from the one before, and the last. */
     uint64_t short_whole_count, last_short_whole;
-    bool has_long_whole, has_final_zero; /* A value is like 1250, and one is like 1.250. */
-    uint64_t pairs;                      /* The values like "1,2", which may be lists. */
+    uint64_t small_whole_count, last_small_whole; /* The same for one to three digits. */
+    bool has_long_whole, has_final_zero;          /* A value is like 1250, and one is like 1.250. */
+    uint64_t pairs;                               /* The values like "1,2", which may be lists. */
     bool has_comma, has_cents, has_short_value, would_change;
     const char *null_word; /* A value of the sample that other programs write for NULL. */
     unsigned noted_changes, noted_losses; /* The spellings that have had a note. */

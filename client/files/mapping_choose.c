@@ -2,7 +2,8 @@
  *
  * A proof is a value that has only one reading, such as "4,5" or "25/03/2024". A single proof
  * may be a typing error, so it is only a guess if it multiplies values by 1,000 or decides for
- * another column.
+ * another column. A guess for another column also needs the support of the file's delimiter, or
+ * dates with the same separator.
  */
 
 #include "client/files/mapping.h"
@@ -64,8 +65,52 @@ static bool has_mixed_columns(const struct mapping *m)
     return has_zero && whole_count >= MAPPING_PROOFS_MIN && s->delimiter && !s->is_export;
 }
 
+static bool may_have_lists(const struct mapping_column *c)
+{
+    return c->is_inferred && c->lists && c->lists == c->grouped;
+}
+
+static bool has_numbers(const struct mapping_column *c)
+{
+    return c->kind == MAPPING_INTEGER || c->kind == MAPPING_NUMBER || c->kind == MAPPING_MONEY;
+}
+
+/* Returns true if a column has counts such as 776 and 8,720, whose mark separates thousands. A
+ * program that printed fractions would give all or none of them final zeros. */
+static bool has_thousands(const struct source *s, const struct mapping_column *c)
+{
+    const struct mapping_evidence *e = &c->number;
+    bool has_only_counts = has_numbers(c) && c->scale != 3 && !c->has_long_whole &&
+                           e->ambiguous >= MAPPING_PROOFS_MIN && !mapping_proofs(e, 0) &&
+                           !mapping_proofs(e, 1) && !may_have_lists(c);
+    if (!has_only_counts || !s->delimiter || s->sheet || s->is_export || is_usual(s, c->has_comma))
+        return false;
+
+    /* A single whole number may stand for a missing value. */
+    bool has_hundreds = c->short_whole_count >= MAPPING_PROOFS_MIN;
+    if (!c->has_comma || !is_usual(s, 0))
+        return c->has_final_zero && has_hundreds;
+    /* A comma-separated file rarely has decimal commas, so less evidence is enough. */
+    return c->has_final_zero ? c->small_whole_count > 1
+                             : has_hundreds && e->ambiguous >= VALUES_PER_PROOF;
+}
+
+/* Returns the decimal mark that columns with thousands imply, or 0 if there are none or if other
+ * values contradict them. */
+static char find_implied_mark(const struct mapping *m, const uint64_t all[2])
+{
+    bool is_implied[2] = {0};
+    for (const struct mapping_column *c = m->columns; c < m->columns + m->source->column_count; c++)
+        is_implied[!c->has_comma] |= has_thousands(m->source, c);
+    for (int reading = 0; reading < 2; reading++)
+        if (is_implied[reading] && !is_implied[!reading] && !all[!reading])
+            return ".,"[reading];
+    return 0;
+}
+
+/* `known_mark` is the mark that the column's total or the file's thousands show, or 0. */
 static void choose_mark(const struct source *s, struct mapping_column *c, const uint64_t all[2],
-                        char total_mark, bool has_mixed)
+                        char known_mark, bool has_mixed)
 {
     struct mapping_evidence *e = &c->number;
     int reading = e->valid[1] > e->valid[0];
@@ -77,14 +122,13 @@ static void choose_mark(const struct source *s, struct mapping_column *c, const 
             return;
         e->choice = ".,"[reading];
         e->certainty = weigh_own_marks(s, e, reading);
-    } else if (total_mark) {
-        e->choice = total_mark;
+    } else if (known_mark) {
+        e->choice = known_mark;
         e->certainty = MAPPING_CERTAIN;
     } else if (!all[0] != !all[1]) {
         reading = all[1] > 0;
         e->choice = ".,"[reading];
-        bool may_be_lists = c->is_inferred && c->lists && c->lists == c->grouped;
-        if (is_usual(s, reading) && all[reading] >= MAPPING_PROOFS_MIN && !may_be_lists)
+        if (is_usual(s, reading) && all[reading] >= MAPPING_PROOFS_MIN && !may_have_lists(c))
             e->certainty = MAPPING_CERTAIN;
         else if (all[reading] > 1 || is_usual(s, reading) || (!reading && !is_usual(s, 1)))
             e->certainty = MAPPING_LIKELY;
@@ -92,15 +136,11 @@ static void choose_mark(const struct source *s, struct mapping_column *c, const 
         /* The declared type can show that the column has fractions. */
         bool has_fractions = c->kind == MAPPING_NUMBER && !c->is_inferred &&
                              (c->scale == 3 || (c->scale < 0 && !is_usual(s, 1)));
-        if (is_usual(s, 0) || has_fractions) {
+        bool may_have_thousands = has_mixed && is_mixed(c);
+        if ((is_usual(s, 0) || has_fractions) && !may_have_thousands) {
             e->choice = '.';
             e->certainty = MAPPING_LIKELY;
         }
-        if (e->choice && has_mixed && is_mixed(c))
-            source_note(s,
-                        "Column \"%s\" is read with a decimal point. If its points separate "
-                        "thousands, give --decimal comma.",
-                        c->name);
     }
 }
 
@@ -137,20 +177,15 @@ static void allow_guess(struct mapping_evidence *e, const uint64_t all[2], const
 static void allow_guesses(const struct mapping *m, struct mapping_column *c,
                           const struct proofs *all)
 {
-    uint64_t orders[2] = {0};
-    for (int i = 0; i < SPELLING_SEPARATORS; i++) {
-        orders[0] += all->orders[i][0];
-        orders[1] += all->orders[i][1];
-    }
-    if (c->number.choice)
-        allow_guess(&c->number, all->marks, ".,");
-    if (c->date.ambiguous || m->is_partial)
-        allow_guess(&c->date, orders, "dm");
-}
+    uint64_t marks[2] = {0};
+    int reading = all->marks[1] > 0;
+    if (!all->marks[!reading] && is_usual(m->source, reading))
+        marks[reading] = all->marks[reading];
 
-static bool has_numbers(const struct mapping_column *c)
-{
-    return c->kind == MAPPING_INTEGER || c->kind == MAPPING_NUMBER || c->kind == MAPPING_MONEY;
+    if (c->number.choice)
+        allow_guess(&c->number, marks, ".,");
+    if (c->date.ambiguous || m->is_partial)
+        allow_guess(&c->date, all->orders[c->date_separator], "dm");
 }
 
 static void note_choices(const struct source *s, const struct mapping_column *c)
@@ -187,8 +222,12 @@ void mapping_choose(struct mapping *m)
     for (int i = 0; i < s->column_count; i++)
         marks[1] += s->columns[i].decimal_mark == ',' && !m->columns[i].has_comma;
     bool has_mixed = has_mixed_columns(m);
+    char implied_mark = find_implied_mark(m, marks);
     for (struct mapping_column *c = m->columns; c < end; c++) {
-        choose_mark(s, c, marks, s->columns[c - m->columns].decimal_mark, has_mixed);
+        char known_mark = s->columns[c - m->columns].decimal_mark;
+        if (!known_mark && !may_have_lists(c))
+            known_mark = implied_mark;
+        choose_mark(s, c, marks, known_mark, has_mixed);
         choose_order(s, c, &all);
         if (mapping_may_guess(m))
             allow_guesses(m, c, &all);

@@ -46,9 +46,8 @@ static int put_text(struct mapping *m, const struct mapping_column *c, struct fi
     size_t valid = utf8_valid_prefix(f.text, f.len);
     if (valid < f.len)
         return reject(m, c, f,
-                      f.text[valid]
-                          ? "is followed by an invalid byte; give --encoding, such as windows-1252"
-                          : "is followed by a NUL character, which text cannot contain");
+                      f.text[valid] ? "is followed by a byte that is not valid UTF-8"
+                                    : "is followed by a NUL character, which text cannot contain");
     uint8_t *to = out->data + out->len;
     for (size_t i = 0; i < f.len; i++) {
         char byte = f.text[i];

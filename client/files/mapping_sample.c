@@ -68,6 +68,10 @@ static void observe_whole(struct mapping_column *c, struct field f)
         value = value * 10 + (f.text[i] - '0');
     }
     c->has_long_whole |= f.len > 3;
+    if (f.len <= 3) {
+        c->small_whole_count += value != c->last_small_whole;
+        c->last_small_whole = value;
+    }
     if (f.len == 3) {
         c->short_whole_count += value != c->last_short_whole;
         c->last_short_whole = value;

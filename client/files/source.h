@@ -47,7 +47,7 @@ struct source {
     const struct import_options *options;
     int fd;
     struct input input;
-    const char *encoding; /* NULL for Unicode. */
+    const char *encoding; /* As for input_decode. */
     const char *label;    /* The name of the file if it is one of several, or NULL. */
     FILE *sheet;   /* The temporary CSV of a sheet, which client/workbook/workbook.h describes. */
     bool is_trial; /* It has borrowed `fd` and `sheet` from another source. */

@@ -387,13 +387,40 @@ static int next_csv(struct source *s, struct err *err)
     return s->is_export ? 0 : check_row(s, err);
 }
 
+static const char delimiters[] = "\t,;|";
+enum { DELIMITER_COUNT = sizeof delimiters - 1 };
+
 /* How the first rows look with one delimiter. */
 struct shape {
     int rows, agreeing, width, filled_max;
     int shorter;   /* The rows that have several fields, but fewer than the first row. */
     int value_end; /* Where the values of all rows after the first end, or 0. */
     bool splits_first_row;
+    int value_count;       /* The fields that are numbers or dates. */
+    bool has_comma_number; /* One of them has a comma. */
+    /* A field has this delimiter, although it is neither quoted, nor a number, nor prose. */
+    bool has_stray[DELIMITER_COUNT];
 };
+
+/* Notes whether the other delimiters make sense as parts of the current row's fields. */
+static void weigh_fields(const struct source *s, struct shape *shape)
+{
+    const struct csv *c = s->state;
+    for (const struct field *f = s->fields; f < s->fields + c->count; f++) {
+        if (!f->len || f->is_quoted)
+            continue;
+        if (spelling_is_number_or_date(*f)) {
+            shape->value_count++;
+            shape->has_comma_number |= memchr(f->text, ',', f->len) != NULL;
+            continue;
+        }
+        for (size_t at = 0; at < f->len; at++) {
+            const char *other = memchr(delimiters, f->text[at], DELIMITER_COUNT);
+            if (other && (at + 1 == f->len || f->text[at + 1] != ' '))
+                shape->has_stray[other - delimiters] = true;
+        }
+    }
+}
 
 static int probe(struct source *s, char delimiter, struct shape *out, struct err *err)
 {
@@ -411,6 +438,8 @@ static int probe(struct source *s, char delimiter, struct shape *out, struct err
             continue;
         if (!out->rows++)
             first_width = c->count;
+        if (!s->sheet && !s->options->delimiter)
+            weigh_fields(s, out);
         int end = find_value_end(s);
         out->value_end = out->rows <= 2 || out->value_end == end ? end : 0;
         out->splits_first_row = first_width > 1;
@@ -429,6 +458,51 @@ static int probe(struct source *s, char delimiter, struct shape *out, struct err
     return 0;
 }
 
+/* Returns true if delimiter `a` fits the file better than `b`, which splits at least as many rows
+ * into equal numbers of fields. */
+static bool fits_better(const struct shape *shapes, int a, int b)
+{
+    const struct shape *own = &shapes[a], *other = &shapes[b];
+    bool explains_other = !own->has_stray[b] && other->has_stray[a];
+    if (own->agreeing == other->agreeing)
+        return explains_other || (own->width >= 2 * other->width &&
+                                  own->value_count > other->value_count && other->has_stray[a]);
+
+    /* A title with a comma agrees with rows that have one decimal comma. */
+    return explains_other && own->has_comma_number && own->agreeing * 2 > other->agreeing &&
+           own->agreeing + TITLE_ROWS_MAX >= other->agreeing;
+}
+
+/* Returns the index of the delimiter that fits best. Sets *rival to another that fits as well, or
+ * to -1. */
+static int choose_delimiter(const struct shape *shapes, int *rival)
+{
+    int chosen = 0;
+    *rival = -1;
+    for (int i = 1; i < DELIMITER_COUNT; i++)
+        if (shapes[i].agreeing > shapes[chosen].agreeing)
+            chosen = i;
+
+    /* Malformed rows must not pass as a file with one column. */
+    if (!shapes[chosen].agreeing) {
+        for (int i = DELIMITER_COUNT - 1; i >= 0; i--)
+            if (shapes[i].splits_first_row)
+                return i;
+        return (int)(strchr(delimiters, ',') - delimiters);
+    }
+    if (delimiters[chosen] == '\t')
+        return chosen;
+
+    for (int i = 0; i < DELIMITER_COUNT; i++)
+        if (i != chosen && fits_better(shapes, i, chosen))
+            chosen = i;
+    for (int i = 0; i < DELIMITER_COUNT; i++)
+        if (i != chosen && shapes[i].agreeing == shapes[chosen].agreeing &&
+            !fits_better(shapes, chosen, i))
+            *rival = i;
+    return chosen;
+}
+
 static int find_delimiter(struct source *s, struct shape *best, struct err *err)
 {
     if (s->sheet)
@@ -440,26 +514,19 @@ static int find_delimiter(struct source *s, struct shape *best, struct err *err)
     const char *text = (char *)s->input.window.data + s->input.at;
     if (strncmp(text, "sep=", 4) == 0 && text[4] && strchr(",;\t|:", text[4]))
         return probe(s, text[4], best, err);
-    char chosen = ',', rival = 0;
-    int agreeing = 0;
-    for (const char *d = "\t,;|"; *d; d++) {
-        if (probe(s, *d, best, err))
+
+    struct shape shapes[DELIMITER_COUNT];
+    for (int i = 0; i < DELIMITER_COUNT; i++)
+        if (probe(s, delimiters[i], &shapes[i], err))
             return err->code;
-        if (best->agreeing > agreeing) {
-            agreeing = best->agreeing;
-            chosen = *d;
-            rival = 0;
-        } else if (agreeing && best->agreeing == agreeing && chosen != '\t') {
-            rival = *d;
-        } else if (!agreeing && best->splits_first_row) {
-            chosen = *d; /* Malformed rows must not pass as a file with one column. */
-        }
-    }
-    if (!rival)
-        return probe(s, chosen, best, err);
-    err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the delimiter could be \"%c\" or \"%c\"", chosen,
-            rival);
-    return err_hint(err, "Give --delimiter '%c' or --delimiter '%c'.", chosen, rival);
+
+    int rival, chosen = choose_delimiter(shapes, &rival);
+    if (rival < 0)
+        return probe(s, delimiters[chosen], best, err);
+    err_set(err, ERR_BAD_COPY_FILE_FORMAT, "the delimiter could be \"%c\" or \"%c\"",
+            delimiters[chosen], delimiters[rival]);
+    return err_hint(err, "Give --delimiter '%c' or --delimiter '%c'.", delimiters[chosen],
+                    delimiters[rival]);
 }
 
 static int ask_for_header(struct source *s, uint64_t line, struct err *err)

@@ -1,6 +1,7 @@
 /* spelling.c: parses regional spellings of numbers and dates. */
 #include "client/files/spelling.h"
 
+#include <ctype.h>
 #include <strings.h>
 
 static inline bool take(struct field *f, const char *text)
@@ -41,7 +42,9 @@ bool spelling_is_one_of(struct field f, const char *words)
 
 bool spelling_is_missing(struct field f)
 {
-    return !f.len || (f.len <= 4 && spelling_is_one_of(f, "na|n/a|#n/a|null|\\N|"));
+    static const char markers[] = "na|n/a|n.a.|#n/a|null|\\N|-|--|---|–|—|…|.|..|...|. .|:|*|?|";
+    return !f.len ||
+           (f.len <= 4 && !isdigit((uint8_t)f.text[f.len - 1]) && spelling_is_one_of(f, markers));
 }
 
 /* Copies the groups after the first. Groups of two occur in India, as in 12,34,567. */

@@ -43,7 +43,7 @@ bool spelling_is_number_or_date(struct field f);
 enum spelling_fate spelling_predict(struct field f, struct buf *scratch);
 /* Compares without case with each word of a list in which "|" ends every word. */
 bool spelling_is_one_of(struct field f, const char *words);
-/* Returns true for an empty field and for markers such as "n/a". */
+/* Returns true for an empty field and for markers such as "n/a" and "...". */
 bool spelling_is_missing(struct field f);
 
 static inline struct field spelling_trim(struct field f)

@@ -7,7 +7,6 @@
 
 #include "base/mem.h"
 #include "base/utf8.h"
-#include "client/files/legacy_encoding.h"
 #include "client/files/mapping.h"
 #include "tests/fuzz/fuzz_main.h"
 
@@ -46,8 +45,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     assert(written == size);
     struct mapping *m = mem_zalloc(1, sizeof *m);
     struct source *s = m->source = source_create(fd, &options);
-    if (size % 13 == 0 && legacy_encoding_recognize(fd, &s->encoding, &err))
-        assert(s->encoding == options.encoding);
+    if (size % 13 == 0 && input_check_text(fd, s->encoding, &err))
+        assert(*err.message);
     if (size && (*data == '{' || *data == '['))
         source_json_open(s);
     if ((s->is_json || !source_csv_open(s, &err)) && !mapping_sample(m, &err) &&

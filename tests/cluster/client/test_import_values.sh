@@ -48,15 +48,13 @@ stops() { # COLUMNS MESSAGE CONTENT OPTION...
 
 # ---- decimal marks and date orders ----
 counts='a,b\nu,7.850\nv,2.131\nw,1.863\nx,594\ny,833\nz,22\n'
-loads '' '(u,7.850)(v,2.131)(w,1.863)(x,594)(y,833)(z,22)(zz,100)' "${counts}zz,100"
-says 'give --decimal comma'
+stops '' '"7.850" in column "b" is ambiguous' "${counts}zz,100"
+loads '' '(u,7.850)(v,2.131)(w,1.863)(x,594)(y,833)(z,22)(zz,100)' "${counts}zz,100" --decimal point
 stops '' ambiguous "$(printf '%s' "$counts" | tr , ';')"
 counts 6 'gross,net\n7.850,7.125\n2.131,2.005\n1.863,1.500\n12,11\n15,14\n22,20\n'
 loads '' '(u,7850)(v,2131)(w,1863)(x,594)(y,833)(z,22)' "${counts}Gesamtergebnis,13.293"
 loads '' '(u,7850)(v,2131)(w,1863)(x,594)(y,833)(z,22)' "$counts" --decimal comma
-loads '' '(2.441,9.156)(204,3.945)(3.098,8.170)(3.557,9.315)(36,110)(785,8.094)' \
-    'a,b\n3.098,8.170\n3.557,9.315\n2.441,9.156\n785,8.094\n204,3.945\n36,110\n'
-says 'give --decimal comma'
+stops '' ambiguous 'a,b\n3.098,8.170\n3.557,9.315\n2.441,9.156\n785,8.094\n204,3.945\n36,110\n'
 loads '' '(x,4.5)(y,3)' 'a,b\nx,"4,5"\ny,3\n'
 says 'read with a decimal comma'
 loads '' '(x,1,2)(y,3)' 'a,b\nx,"1,2"\ny,3\n'
@@ -70,20 +68,20 @@ loads '' '(0.02,x)(1.14,y)' 'a,b\n"0,02",x\n"1,14",y\n'
 next 'a numeric, b int'
 imports 3 'a,b\n1.250,3\n2.500,"4,5"\n' --rejects "$DIR/rejects"
 check 'a rejected cell decides nothing' '(1.250,3)' "$(rows "t$number")"
-guesses 'a numeric, b numeric' '(1250,3)(2500,4.5)' 'a,b\n1.250,3\n2.500,"4,5"\n'
+stops 'a numeric, b numeric' ambiguous 'a,b\n1.250,3\n2.500,"4,5"\n'
 guesses 'a numeric' '(1250)(2500)(4.5)' 'a\n1.250\n2.500\n"4,5"\n'
 guesses '' '(1250,3)(2500,4.5)' 'a;b\n1.250;3\n2.500;4,5\n'
-guesses '' '(1.250,4.5)' 'a,b\n"1,250","4,5"\n'
+stops '' ambiguous 'a,b\n"1,250","4,5"\n'
 stops '' '"1.250" in column "a" is ambiguous' 'a;b;c\n1.250;4,5;4.5\n'
 stops '' ambiguous 'a,b,c\nu,7.850,1.125\nv,2.131,2.250\nw,594,3.125\nTotal,10.575,\n'
-guesses '' '(1250,3)(2500,4.5)' 'a;b\n1,250;3\n2,500;4.5\n'
+stops '' ambiguous 'a;b\n1,250;3\n2,500;4.5\n'
 loads '' '(1250,3.5)(2,4.5)(3,0.5)' 'a;b\n1.250;3,5\n2;4,5\n3;0,5\n'
 loads '' '(101,102,103,1234500)(7,12300)' 'a,b\n"101,102,103","1,234,500"\n7,"12,300"\n'
-guesses '' '(2024-03-25,2024-01-02)(2024-03-26,2024-01-02)' 'a,b\n03/25/2024,01.02.2024\n03/26/2024,01.02.2024\n'
+stops '' ambiguous 'a,b\n03/25/2024,01.02.2024\n03/26/2024,01.02.2024\n'
 guesses '' '(2024-01-02)(2024-03-25)' 'a\n03/25/2024\n01.02.2024\n'
 guesses '' '(2024-03-25,2024-01-02)' 'a,b\n03/25/2024,01/02/2024\n'
 guesses '' '(2024-03-25,2024-01-02)' 'a,b\n03.25.2024,01.02.2024\n'
-guesses '' '(2024-03-25,2024-02-01)' 'a,b\n25/03/2024,01.02.2024\n'
+stops '' ambiguous 'a,b\n25/03/2024,01.02.2024\n'
 counts 13 "a\n$(seq -f %02g/01/2024 13)"
 says 'the day first, but'
 stops '' ambiguous 'a,b,c\n03/25/2024,25/03/2024,01/02/2024\n'
@@ -211,26 +209,63 @@ loads '' '(x,1,2)(y,3,4)' 'land,2024-01-01,2024-02-01\nx,1,2\ny,3,4\n'
 stops '' 'whether line 1 has' 'Ash,2010,2019\nElm,1820,1830\nOak,1700,1710\n'
 stops '' 'whether line 1 has' 'Ash,2024-01-01,2024-02-01\nElm,,\nOak,2024-03-01,\n'
 stops '' 'unclear whether line 1' 'ann,2000,2001,2002\nbob,1990,1995,2011\n'
-loads '' '(1,Müller)(2,Größe)' 'a,b\n1,M\0374ller\n2,Gr\0366\0337e\n'
-loads '' '(1,España)' 'a,b\n1,Espa\0361a\n'
-stops '' 'windows-1250  Gdańsk' 'a,b\n1,Gda\0361sk\n'
-says 'windows-1252  Gdañsk'
-loads '' '(1,2,3)' 'in \0346g\na,b,c\n1,2,3\n'
-stops '' 'does not settle' 'a,b,\0346g\n1,2,3\n'
-loads '' '(1,não)' 'a,b\n1,n\0343o\n'
-stops '' 'does not settle' "$(printf 'a\nRío\nDévote\nMálaga\nKärnten\nLeón\nGenève\n' | iconv -f UTF-8 -t CP1252)"
-loads '' '(종로구 용산구 성동구 광진구 동대문구 중랑구 노원구 은평구 마포구 양천구)' \
-    "$(printf 'a\n종로구 용산구 성동구 광진구 동대문구 중랑구 노원구 은평구 마포구 양천구\n' | iconv -f UTF-8 -t EUC-KR)"
-stops '' 'line 3' 'a,b\n1,Müller\n2,M\0374ller\n'
 
-recoded() { printf '%b' "$2" | iconv -f UTF-8 -t "$1"; }
-loads '' '(节点编号,坐标数量)' "$(recoded GB18030 'a,b\n节点编号,坐标数量')"
-loads '' '(臺北市人口,出生數)' "$(recoded BIG5 'a,b\n臺北市人口,出生數')"
-loads '' '(행정동코드,총생활인구수)' "$(recoded EUC-KR 'a,b\n행정동코드,총생활인구수')"
-stops '' 'does not settle' "$(recoded GB18030 'a,b\n节点,1')"
-words='el número de los alumnos que estudian en las escuelas de España es el mayor de la historia'
-loads '' "($words)" "$(recoded CP1252 "a\n$words")"
-stops '' 'does not settle' "$(recoded CP1250 'a\nthe list of the names of the people in the town has Kovač in it')"
+# No encoding is guessed, however plausible it is.
+recodes() { # ENCODING WORD
+    content=$(printf 'a,b\n1,x\n2,%s\n' "$2" | iconv -f UTF-8 -t "$1" | od -A n -v -t o1 | tr -d '\n' | sed 's/ /\\0/g')
+    case $1 in UTF-*) line=1 ;; *) line=3 ;; esac
+    stops '' "line $line: the text" "$content"
+    says --encoding
+    imports 0 "$content" --encoding "$1"
+    check "the rows in $1" "(1,x)(2,$2)" "$(rows "t$number")"
+}
+recodes windows-1252 Müller
+recodes KOI8-U Київ
+recodes cp857 Gümüşhane
+recodes GB18030 节点编号
+recodes UTF-16LE plain
+recodes UTF-32BE 😀
+stops '' 'line 1: the text is not valid UTF-8' 'in \0346g\na,b,c\n1,2,3\n'
+stops '' 'line 2: the text is not valid UTF-8' '{"a":"x"}\n{"a":"\0374"}\n'
+stops '' 'line 3: the text is not valid UTF-8' 'a,b\r1,x\r2,\0303'
+stops 'a int, b text' 'line 3' 'a,b\n1,Müller\n2,M\0374ller\n' --rejects "$DIR/unused"
+check 'an invalid byte is more than a bad row' 0 "$(q "SELECT count(*) FROM t$number")"
+stops '' 'line 3: the text is not valid shift_jis' 'a,b\n1,x\n2,\0201 \n' --encoding shift_jis
+stops '' 'line 2: the text is not valid UTF-16LE' '\0377\0376a\0\n\0\0\0330x\0'
+stops '' '--encoding UTF-16LE or' 'a\0\n\0x\0' --encoding UTF-16
+loads '' '(é)' '\0357\0273\0277a\né\n' --encoding windows-1252
+loads '' '(+AGE-)' '+/v8\n+AGE-\n'
+# Characters and line ends cross the borders of blocks.
+for encoding in UTF-8 GB18030; do
+    next
+    { echo a,b && seq -f '%g,€节点😀' 99999; } | sed 's/$/\r/' | iconv -f UTF-8 -t $encoding >"$DIR/long"
+    tool import "$DIR/long" --into "t$number" --encoding $encoding
+    check "a long file in $encoding" 99999 "$(q "SELECT count(*) FROM t$number WHERE b = '€节点😀'")"
+    printf '0,\377\r\n1,x\r\n' >>"$DIR/long"
+    tool import "$DIR/long" --into "t$number" --encoding $encoding
+    says 'line 100001: the text is not valid'
+done
+
+# ---- published layouts: thousands, placeholders, and commas beside semicolons ----
+loads '' '(u,8728,12345)(v,1250,54321)(w,59001,1001)(x,776,2002)(y,95,3003)' \
+    'a,b,c\nu,"8,728","12,345"\nv,"1,250","54,321"\nw,"59,001","1,001"\nx,776,"2,002"\ny,95,"3,003"\n'
+loads '' "$(seq -f '(r,%g001)' 11 20 | tr -d '\n')(s,101)(s,102)(s,103)" "a,b\n$(seq -f 'r,"%g,001"' 11 20)\n$(seq -f s,%g 101 103)"
+for columns in '' 'a text, b numeric' 'a text, b int'; do
+    loads "$columns" '(u,8728)(v,1250)(w,59001)(x,776)(y,195)(z,300)' 'a;b\nu;8.728\nv;1.250\nw;59.001\nx;776\ny;195\nz;300\n'
+done
+stops '' ambiguous 'a,b\nu,"8,728"\nv,"1,250"\nw,"59,001"\nx,999\ny,999\n'
+stops '' ambiguous 'a,b\nu,"33,333"\nv,"66,667"\nw,"12,125"\nx,100\ny,200\nz,300\n'
+stops '' ambiguous 'a,b\nu,"101,102"\nv,"103,110"\nw,"105,106"\nx,107\ny,108\nz,109\n'
+for marker in … ... .. - – : n.a.; do
+    loads '' '(w,,)(x,1.25,2024-01-31)(y,2.50,2024-02-01)(z,,)' "a,b,c\nw,$marker,$marker\nx,1.25,2024-01-31\ny,2.50,2024-02-01\nz,$marker,\n"
+done
+loads '' '(-,1)(x,2)' 'a,b\n-,1\nx,2\n'
+loads '' '(K1,Meier,1.50,EUR)(K2,Kurz,2.50,EUR)' 'Konto;Name;Betrag, netto;Art\nK1;Meier;1,50;EUR\nK2;Kurz;2,50;EUR\n'
+loads '' '(K1,Meier,1.50,7)(K2,Kurz,2.50,9)' 'Konto;Name;Betrag,netto;Zahl\nK1;Meier;1,50;7\nK2;Kurz;2,50;9\n'
+loads '' '(1.5,2.5)(3.5,4.5)' 'Preis, netto;Preis, brutto\n1,5;2,5\n3,5;4,5\n'
+loads '' '(K1,x,1.50)(K2,y,2.50)' 'Konten, Stand Mai\nKonto;Name;Betrag, netto\nK1;x;1,50\nK2;y;2,50\n'
+loads '' '(1,10;20;30;40)(2,11;21;31;41)' 'id,sizes\n1,10;20;30;40\n2,11;21;31;41\n'
+stops '' 'the delimiter could be' 'a,b;c\n1,2;3\n'
 
 # ---- headers of several rows, totals, notes and uneven rows ----
 columns() { q "SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 't$number'::regclass AND attnum > 0"; }
