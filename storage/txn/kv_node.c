@@ -22,6 +22,7 @@
 #include "storage/txn/leader/txn_range_move.h"
 #include "storage/txn/leader/txn_reclaim.h"
 #include "storage/txn/recovery/commit_notice.h"
+#include "storage/txn/recovery/gateway_inquiry.h"
 #include "storage/txn/recovery/read_report.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/insert_permit.h"
@@ -244,6 +245,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     txn_reclaim_register(kv);
     commit_notice_register(kv);
     txn_deadlock_register(kv);
+    gateway_inquiry_register(kv);
     read_report_register(kv);
     kv_export_register(kv);
     kv_clock_register(kv);

@@ -9,6 +9,9 @@
  *   - bulk rows and spilled rows of transactions that are no more
  *   - the collection threshold: the oldest read in use anywhere, at most `retention` ago
  *   - the gaps between the reads in use
+ *
+ * This work waits for other nodes and grows with the load. What must be renewed in time therefore
+ * has a second fiber, which waits for nothing.
  */
 #include <assert.h>
 
@@ -25,6 +28,7 @@
 #include "storage/txn/group/leader_handover.h"
 #include "storage/txn/group/read_leases.h"
 #include "storage/txn/group/txn_prepared_set.h"
+#include "storage/txn/recovery/gateway_inquiry.h"
 #include "storage/txn/recovery/gc_plan.h"
 #include "storage/txn/recovery/read_report.h"
 #include "storage/txn/recovery/txn_recovery.h"
@@ -44,6 +48,43 @@ static hlc_time ago(hlc_time now, uint64_t us)
 {
     uint64_t micros = hlc_micros(now);
     return hlc_make(micros > us ? micros - us : 0, 0);
+}
+
+/* ---- state whose transaction may have ended ------------------------------------------------- */
+
+/* Something that a group keeps for a transaction, and that `drop` removes if that has ended. */
+struct suspect {
+    struct txn_group *g;
+    raft_term term;
+    struct kv_txn_id id;
+    void (*drop)(struct task *task, struct txn_group *g, const struct kv_txn_id *id);
+};
+
+/* The suspects of all groups of a core share one inquiry for each turn. */
+struct suspects {
+    struct buf list;
+    struct gateway_inquiry inquiry;
+};
+
+static void add_suspect(struct suspects *suspects, struct suspect suspect)
+{
+    buf_put(&suspects->list, &suspect, sizeof suspect);
+    gateway_inquiry_add(&suspects->inquiry, &suspect.id);
+}
+
+/* Drops the suspects whose transactions have ended, and frees the list. */
+static void settle_suspects(struct task *task, struct kv *kv, struct suspects *suspects)
+{
+    const struct suspect *list = (const struct suspect *)suspects->list.data;
+    gateway_inquiry_run(task, kv, &suspects->inquiry);
+    for (size_t i = 0; i < suspects->list.len / sizeof *list; i++) {
+        const struct suspect *s = &list[i];
+        if (txn_group_is_leading(s->g, s->term) &&
+            gateway_inquiry_has_ended(&suspects->inquiry, &s->id))
+            s->drop(task, s->g, &s->id);
+    }
+    gateway_inquiry_done(&suspects->inquiry);
+    buf_done(&suspects->list);
 }
 
 /* ---- locks and prepared transactions -------------------------------------------------------- */
@@ -88,77 +129,84 @@ static bool is_silent_long(struct kv *kv, struct lock_txn *txn, uint64_t now)
            now - txn->heard_ns >= SILENT_NS;
 }
 
-/* Copies the ids, since asking waits and the table moves meanwhile. */
-static uint32_t list_txns(struct txn_group *g, bool active, struct kv_txn_id *ids)
+/* Releases the locks of a transaction that has ended, or whose gateway is gone. */
+static void drop_locks(struct task *task, struct txn_group *g, const struct kv_txn_id *id)
+{
+    struct lock_txn *txn = lock_table_txn(&g->locks, id);
+    if (!txn || txn->parked || txn->phase != LOCK_ACTIVE)
+        return;
+    /* Since the list was made, the gateway may have gone. */
+    if (is_gateway_gone(g->kv, id) && has_lease(g->kv, txn, env_mono_ns(g->kv->env)))
+        return;
+    assert(txn->kept || !txn->gated); /* what is in the log goes by an entry (S20) */
+    if (!txn->kept) {
+        txn_group_end(g, txn, ERR_SERIALIZATION_FAILURE);
+        return;
+    }
+    if (txn->gated)
+        log_event(g->kv->env->log, LOG_INFO, "table_lock_dropped", LOG_U64("gateway", id->gateway),
+                  LOG_U64("number", id->number), LOG_U64("group", group_id(g->group)));
+    txn->dropping = true;
+    txn_drop_kept(kv_core_of(g->kv, task), id, group_id(g->group));
+}
+
+/* Copies the ids of the running transactions whose gateways are gone, since their removal waits and
+ * the table moves meanwhile. The others become suspects from time to time. */
+static void list_active(struct txn_group *g, struct buf *orphans, struct suspects *suspects)
 {
     uint64_t now = env_mono_ns(g->kv->env);
-    uint32_t n = 0;
-    for (size_t i = 0; i < g->locks.txns.entry_count && n < UPKEEP_BATCH; i++) {
+    for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
         struct lock_txn *txn = g->locks.txns.entries[i].value;
-        if (!txn || txn->parked || (txn->phase == LOCK_ACTIVE) != active)
+        if (!txn || txn->parked || txn->phase != LOCK_ACTIVE)
             continue;
-        if (active && is_gateway_gone(g->kv, &txn->id)) {
-            if (!is_silent_long(g->kv, txn, now))
-                continue;
-        } else if (active) {
-            txn->heard_ns = now;
-            if (!txn->published_ns)
-                txn->published_ns =
-                    now; /* while active: when its gateway was last known to know it */
-            if (!txn->in_the_way && now - txn->published_ns < LOCK_ASK_NS)
-                continue;
-            txn->in_the_way = false;
-            txn->published_ns = now;
-        }
-        ids[n++] = txn->id;
-    }
-    return n;
-}
-
-/* Returns how many went. */
-static uint32_t tend_some_locks(struct task *task, struct txn_group *g, raft_term term)
-{
-    struct kv_txn_id ids[UPKEEP_BATCH];
-    uint32_t n = list_txns(g, true, ids), ended = 0;
-    for (uint32_t i = 0; i < n && txn_group_is_leading(g, term); i++) {
-        bool is_gone = is_gateway_gone(g->kv, &ids[i]);
-        bool keep = is_gone ? !gateway_fence_exclude(task, g, &ids[i])
-                            : txn_gateway_knows(task, g->kv, &ids[i]);
-        struct lock_txn *txn = keep ? NULL : lock_table_txn(&g->locks, &ids[i]);
-        if (!txn || txn->parked || txn->phase != LOCK_ACTIVE || !txn_group_is_leading(g, term))
-            continue;
-        /* Since the list was made, the gateway may have gone, or renewed the lock. */
-        if ((is_gone || is_gateway_gone(g->kv, &ids[i])) &&
-            has_lease(g->kv, txn, env_mono_ns(g->kv->env)))
-            continue;
-        assert(txn->kept || !txn->gated); /* what is in the log goes by an entry (S20) */
-        if (!txn->kept) {
-            txn_group_end(g, txn, ERR_SERIALIZATION_FAILURE);
-            ended++;
+        if (is_gateway_gone(g->kv, &txn->id)) {
+            if (is_silent_long(g->kv, txn, now))
+                buf_put(orphans, &txn->id, sizeof txn->id);
             continue;
         }
-        if (txn->gated)
-            log_event(g->kv->env->log, LOG_INFO, "table_lock_dropped",
-                      LOG_U64("gateway", ids[i].gateway), LOG_U64("number", ids[i].number),
-                      LOG_U64("group", group_id(g->group)));
-        txn->dropping = true;
-        txn_drop_kept(kv_core_of(g->kv, task), &ids[i], group_id(g->group));
+        txn->heard_ns = now;
+        if (!txn->published_ns)
+            txn->published_ns = now; /* while active: when its gateway was last known to know it */
+        if (!txn->in_the_way && now - txn->published_ns < LOCK_ASK_NS)
+            continue;
+        txn->in_the_way = false;
+        txn->published_ns = now;
+        add_suspect(suspects, (struct suspect){g, g->term, txn->id, drop_locks});
     }
-    return ended;
 }
 
-/* A node that dies may leave thousands. */
-static void tend_locks(struct task *task, struct txn_group *g, raft_term term)
+static void tend_locks(struct task *task, struct txn_group *g, raft_term term,
+                       struct suspects *suspects)
 {
-    while (tend_some_locks(task, g, term) == UPKEEP_BATCH)
-        task_yield(task);
+    struct buf orphans = {0};
+    list_active(g, &orphans, suspects);
+    const struct kv_txn_id *ids = (const struct kv_txn_id *)orphans.data;
+    for (size_t i = 0; i < orphans.len / sizeof *ids; i++) {
+        if (i % UPKEEP_BATCH == UPKEEP_BATCH - 1) /* A node that dies may leave thousands. */
+            task_yield(task);
+        if (!txn_group_is_leading(g, term))
+            break;
+        if (!is_gateway_gone(g->kv, &ids[i]) || !gateway_fence_exclude(task, g, &ids[i]) ||
+            !txn_group_is_leading(g, term))
+            continue;
+        /* Since the list was made, the gateway may have returned and renewed the lock. */
+        const struct lock_txn *txn = lock_table_txn(&g->locks, &ids[i]);
+        if (txn && !has_lease(g->kv, txn, env_mono_ns(g->kv->env)))
+            drop_locks(task, g, &ids[i]);
+    }
+    buf_done(&orphans);
 }
 
 static void tend_prepared(struct txn_group *g)
 {
     struct kv_txn_id ids[UPKEEP_BATCH];
     uint64_t now = env_mono_ns(g->kv->env);
-    uint32_t n = list_txns(g, false, ids);
+    uint32_t n = 0;
+    for (size_t i = 0; i < g->locks.txns.entry_count && n < UPKEEP_BATCH; i++) {
+        const struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (txn && !txn->parked && txn->phase != LOCK_ACTIVE)
+            ids[n++] = txn->id;
+    }
     for (uint32_t i = 0; i < n; i++) {
         struct lock_txn *txn = lock_table_txn(&g->locks, &ids[i]);
         if (!txn->published_ns)
@@ -214,38 +262,40 @@ static void tend_parked(struct task *task, struct txn_group *g, raft_term term)
     buf_done(&result.body);
 }
 
-static uint32_t list_enrolled(struct txn_group *g, struct kv_txn_id *ids)
+/* V6. While it has locks here it may yet commit rows here. */
+static void drop_enrolled(struct task *task, struct txn_group *g, const struct kv_txn_id *id)
+{
+    struct serial_txn *txn = serial_find(&g->serial, id);
+    bool was_just_stamped = txn && !txn->asked_ns;
+    if (!txn || was_just_stamped || lock_table_txn(&g->locks, id))
+        return;
+    serial_abandon(&g->serial, txn, hlc_now(g->kv->hlc));
+    wait_queue_wake_all(&g->serial_news);
+}
+
+static void tend_enrolled(struct task *task, struct txn_group *g, raft_term term,
+                          struct suspects *suspects)
 {
     uint64_t now = env_mono_ns(g->kv->env);
-    uint32_t n = 0;
+    struct buf orphans = {0};
     list_each(struct serial_txn, txn, &g->serial.open, link)
     {
         uint64_t patience_ns = txn->phase == SERIAL_STAMPED ? UPKEEP_NS / 2 : LOCK_ASK_NS;
+        bool is_gone = is_gateway_gone(g->kv, &txn->id);
         if (!txn->asked_ns)
             txn->asked_ns = now;
-        if (n == UPKEEP_BATCH ||
-            (now - txn->asked_ns < patience_ns && !is_gateway_gone(g->kv, &txn->id)))
+        if (now - txn->asked_ns < patience_ns && !is_gone)
             continue;
         txn->asked_ns = now;
-        ids[n++] = txn->id;
+        if (is_gone)
+            buf_put(&orphans, &txn->id, sizeof txn->id);
+        else
+            add_suspect(suspects, (struct suspect){g, term, txn->id, drop_enrolled});
     }
-    return n;
-}
-
-/* V6. While it has locks here it may yet commit rows here. */
-static void tend_enrolled(struct task *task, struct txn_group *g, raft_term term)
-{
-    struct kv_txn_id ids[UPKEEP_BATCH];
-    uint32_t n = list_enrolled(g, ids);
-    for (uint32_t i = 0; i < n && txn_group_is_leading(g, term); i++) {
-        bool keep = !is_gateway_gone(g->kv, &ids[i]) && txn_gateway_knows(task, g->kv, &ids[i]);
-        struct serial_txn *txn = keep ? NULL : serial_find(&g->serial, &ids[i]);
-        bool was_just_stamped = txn && !txn->asked_ns;
-        if (!txn || was_just_stamped || lock_table_txn(&g->locks, &ids[i]))
-            continue;
-        serial_abandon(&g->serial, txn, hlc_now(g->kv->hlc));
-        wait_queue_wake_all(&g->serial_news);
-    }
+    const struct kv_txn_id *ids = (const struct kv_txn_id *)orphans.data;
+    for (size_t i = 0; i < orphans.len / sizeof *ids && txn_group_is_leading(g, term); i++)
+        drop_enrolled(task, g, &ids[i]);
+    buf_done(&orphans);
 }
 
 void txn_upkeep_check_carried(struct task *task, struct txn_group *g)
@@ -255,7 +305,9 @@ void txn_upkeep_check_carried(struct task *task, struct txn_group *g)
         if (txn->moves.len && txn->phase == SERIAL_ENROLLED)
             txn->asked_ns = SERIAL_ASK_SOON;
     }
-    tend_enrolled(task, g, g->term);
+    struct suspects suspects = {0};
+    tend_enrolled(task, g, g->term, &suspects);
+    settle_suspects(task, g->kv, &suspects);
 }
 
 /* ---- records and markers -------------------------------------------------------------------- */
@@ -395,15 +447,12 @@ static bool find_orphan(struct txn_group *g, struct kv_txn_id *owner, uint32_t *
     return false;
 }
 
-static void tend_bulk(struct task *task, struct txn_group *g, raft_term term)
+static void drop_bulk(struct task *task, struct txn_group *g, const struct kv_txn_id *id)
 {
-    struct kv_txn_id owner, again;
-    uint64_t storage, storage_again;
+    struct kv_txn_id owner;
+    uint64_t storage;
     uint32_t filling;
-    if (!find_orphan(g, &owner, &filling, &storage) ||
-        (!is_gateway_gone(g->kv, &owner) && txn_gateway_knows(task, g->kv, &owner)) ||
-        !txn_group_is_leading(g, term) || !find_orphan(g, &again, &filling, &storage_again) ||
-        storage != storage_again)
+    if (!find_orphan(g, &owner, &filling, &storage) || !kv_txn_id_equal(&owner, id))
         return;
     struct buf command = {0}, bytes = {0};
     for (uint32_t shard = 0; shard < UINT16_MAX && !bytes.len; shard++) {
@@ -424,6 +473,19 @@ static void tend_bulk(struct task *task, struct txn_group *g, raft_term term)
                                               .data_len = (uint32_t)bytes.len});
     txn_group_try_propose(task, g, &command);
     buf_done(&bytes);
+}
+
+static void tend_bulk(struct task *task, struct txn_group *g, struct suspects *suspects)
+{
+    struct kv_txn_id owner;
+    uint64_t storage;
+    uint32_t filling;
+    if (!find_orphan(g, &owner, &filling, &storage))
+        return;
+    if (is_gateway_gone(g->kv, &owner))
+        drop_bulk(task, g, &owner);
+    else
+        add_suspect(suspects, (struct suspect){g, g->term, owner, drop_bulk});
 }
 
 /* A transaction without locks here cannot commit what it spilled here. */
@@ -530,7 +592,7 @@ static void tend_threshold(struct task *task, struct txn_group *g)
         g->gc_applied = group_applied(g->group);
 }
 
-/* ---- the fiber ------------------------------------------------------------------------------ */
+/* ---- the fibers ----------------------------------------------------------------------------- */
 
 /* A quiescent group has no lease, and the first statement after a pause would wait for one from
  * another region. */
@@ -545,23 +607,21 @@ static void keep_awake(const struct txn_group *g)
         group_keep_awake(g->group);
 }
 
-static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
+static void tend_group(struct task *task, struct txn_group *g, uint32_t turn,
+                       struct suspects *suspects)
 {
     raft_term term = g->term;
     if (turn % 2 == 0)
         kv_sizes_tell(g, task_core(task));
-    keep_awake(g);
     replaced_log_expire(&g->replaced, group_gc_threshold(g->group));
-    if (group_id(g->group) == PLACE_SYSTEM_GROUP)
-        clock_service_maintain(g);
     if (g->serial.expects_late)
         serial_table_set_horizon(&g->serial, read_report_find_oldest(g->kv));
     tend_prepared(g);
     if (g->grace != GRACE_OVER || !gateway_fence_raise(task, g, gateway_fence_missing(g)))
         return;
-    tend_locks(task, g, term);
+    tend_locks(task, g, term, suspects);
     tend_parked(task, g, term);
-    tend_enrolled(task, g, term);
+    tend_enrolled(task, g, term, suspects);
     tend_spilled(task, g, term);
     read_leases_maintain(task, g);
     if (turn % 8 || !txn_group_is_leading(g, term))
@@ -569,25 +629,53 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
     tend_records(task, g);
     tend_markers(task, g, term);
     if (txn_group_is_leading(g, term))
-        tend_bulk(task, g, term);
+        tend_bulk(task, g, suspects);
     if (txn_group_is_leading(g, term) && inherit_holds(task, g) && txn_group_is_leading(g, term))
         tend_threshold(task, g);
 }
 
-static void run_upkeep(struct task *task, void *arg)
+static void await_turn(struct task *task, struct kv *kv)
+{
+    struct err err;
+    for (uint32_t i = 0; i < UPKEEP_NS / (100 * TXN_MS) && !atomic_load(&kv->stopping); i++)
+        (void)!periodic_sleep(task, 100 * TXN_MS, &err);
+}
+
+/* Renews what expires. Nothing here may wait: the other nodes drop the row versions of a node whose
+ * read reports are late (R27). */
+static void run_renewals(struct task *task, void *arg)
 {
     struct kv_core *core = arg;
     struct kv *kv = core->kv;
-    struct err err;
     for (uint32_t turn = 1; !atomic_load(&kv->stopping); turn++) {
-        for (uint32_t i = 0; i < UPKEEP_NS / (100 * TXN_MS) && !atomic_load(&kv->stopping); i++)
-            (void)!periodic_sleep(task, 100 * TXN_MS, &err);
+        await_turn(task, kv);
         if (clock_service_is_used(kv))
             core->clock.required_until_ns = env_mono_ns(kv->env) + READ_REPORT_NS;
         kv_clock_maintain(core);
         read_report_sample(core, read_index_maintain(core));
         if (core->index == 0 && turn % 2 == 0)
             read_report_send(kv, core->core);
+
+        uint32_t n_groups = store_group_count(kv->store);
+        for (uint32_t id = 1; id <= n_groups && !atomic_load(&kv->stopping); id++) {
+            struct txn_group *g = atomic_load(&kv->groups[id]);
+            if (!g || store_group_core(kv->store, id) != core->core || !g->leading)
+                continue;
+            keep_awake(g);
+            if (id == PLACE_SYSTEM_GROUP)
+                clock_service_maintain(g);
+        }
+    }
+    txn_background_done(kv);
+}
+
+static void run_upkeep(struct task *task, void *arg)
+{
+    struct kv_core *core = arg;
+    struct kv *kv = core->kv;
+    for (uint32_t turn = 1; !atomic_load(&kv->stopping); turn++) {
+        await_turn(task, kv);
+        struct suspects suspects = {0};
         uint32_t n_groups = store_group_count(kv->store);
         for (uint32_t id = 1; id <= n_groups && !atomic_load(&kv->stopping); id++) {
             struct txn_group *g = atomic_load(&kv->groups[id]);
@@ -601,8 +689,9 @@ static void run_upkeep(struct task *task, void *arg)
             if (turn % 8 == 0)
                 owned_ranges_prune(g);
             if (g->leading)
-                tend_group(task, g, turn);
+                tend_group(task, g, turn, &suspects);
         }
+        settle_suspects(task, kv, &suspects);
     }
     txn_background_done(kv);
 }
@@ -610,6 +699,7 @@ static void run_upkeep(struct task *task, void *arg)
 static void start_here(struct task *task, void *arg)
 {
     struct kv_core *core = arg;
+    txn_background(core->kv, task_core(task), "kv_renewals", run_renewals, core);
     txn_background(core->kv, task_core(task), "kv_upkeep", run_upkeep, core);
 }
 
