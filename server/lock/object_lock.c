@@ -15,7 +15,7 @@
  *                                        The mode OBJECT_COMMITTING gets an empty reply.
  *     CONFIRM  X, oid, mode, number   -> u8, true if that mark has stayed in place
  *     RENEW    n x (X, oid, mode)     no reply
- *     FORGET   X, oid (0: all), mode  no reply
+ *     FORGET   X, oid (0: all), mode  -> nothing. It is one-way if it ends no lock request.
  *
  * A message may have several requests, whose replies are then concatenated.
  */
@@ -788,35 +788,95 @@ int object_locks_check(struct task *task, struct session *s, struct err *err)
 
 /* ---- releasing locks ---- */
 
-static void forget(struct task *task, struct session *s, uint32_t oid, uint8_t mode)
+struct release {
+    struct sql_node *node;
+    const struct buf *msg;
+};
+
+/* A node that gives no answer is not asked again, because its marks expire within the timeout. */
+static int release_on_node(struct task *task, void *arg, uint32_t to, struct err *err)
 {
-    const struct kv_txn_id *id = &s->txn.locks->id;
-    struct buf msg = {0};
-    object_marks_drop(&s->node->locks->marks, id, oid, mode);
-    put_mark(&msg, id, oid, mode);
-    send_to_other_nodes(task, s->node, METHOD_FORGET, &msg);
-    buf_done(&msg);
+    const struct release *release = arg;
+    const struct sql_node *node = release->node;
+    struct rpc_call call = {.to = to,
+                            .method = METHOD_FORGET,
+                            .cls = RPC_STATEMENT,
+                            .msg = release->msg->data,
+                            .msg_len = release->msg->len,
+                            .timeout_ns = LIFE_NS + (store_patience_us(node->store, to) * 1000)};
+    struct rpc_reply reply;
+    struct err unanswered;
+    if (!rpc_call(task, node->rpc, &call, &reply, &unanswered))
+        rpc_reply_done(&reply);
+    return 0;
+}
+
+/* Sends a FORGET message to the other nodes. If it ends a lock request, waits for their answers, so
+ * that a client that learns of the release finds the object free on every node (S38). */
+static void forget_elsewhere(struct task *task, struct sql_node *node, const struct buf *msg,
+                             bool ends_request)
+{
+    if (!ends_request) {
+        send_to_other_nodes(task, node, METHOD_FORGET, msg);
+        return;
+    }
+
+    struct node_set others = node_set_without(all_nodes(node), kv_self(node->kv));
+    struct err impossible; /* No call fails, and the task cannot be canceled. */
+    task_mask(task);
+    (void)!node_fan_out(task, "object_unlock", others, release_on_node,
+                        &(struct release){node, msg}, &impossible);
+    task_unmask(task);
+}
+
+/* Returns whether the request for this lock may have set marks on the other nodes. */
+static bool sets_marks(const struct object_hold *hold)
+{
+    return hold->mode > KV_SHARE_UPDATE_EXCLUSIVE ||
+           (hold->mode == KV_SHARE_UPDATE_EXCLUSIVE && !hold->storage);
 }
 
 void object_unlock_to(struct task *task, struct session *s, uint32_t n)
 {
     struct object_locks *l = s->txn.locks;
-    if (l && l->n > n)
-        schema_commit_note_tables(s);
-    while (l && l->n > n) {
+    if (!l || l->n <= n)
+        return;
+
+    struct buf msg = {0};
+    schema_commit_note_tables(s);
+    while (l->n > n) {
         const struct object_hold *h = &l->held[--l->n];
-        if (h->mode > KV_ROW_EXCLUSIVE && l->id.number && !session_catalog_find(s, h->oid))
-            forget(task, s, h->oid, h->mode);
+        if (!sets_marks(h) || !l->id.number || session_catalog_find(s, h->oid))
+            continue;
+        object_marks_drop(&s->node->locks->marks, &l->id, h->oid, h->mode);
+        put_mark(&msg, &l->id, h->oid, h->mode);
     }
+
+    if (msg.len)
+        forget_elsewhere(task, s->node, &msg, true);
+    buf_done(&msg);
 }
 
 void object_unlock_all(struct task *task, struct session *s)
 {
-    if (s->txn.locks && s->txn.locks->id.number)
-        forget(task, s, 0, 0);
+    const struct object_locks *l = s->txn.locks;
+    bool is_known_elsewhere = l && l->id.number;
+    if (is_known_elsewhere)
+        object_marks_drop(&s->node->locks->marks, &l->id, 0, 0);
     schema_commit_note_tables(s);
-    s->view_state.stamp += object_locks_kept(s->txn.locks) != NULL; /* Plans must omit them now. */
+    s->view_state.stamp += object_locks_kept(l) != NULL; /* Plans must omit them now. */
     s->txn.locks = NULL;
+    if (!is_known_elsewhere)
+        return;
+
+    bool ends_request = false;
+    for (uint32_t i = 0; i < l->n; i++)
+        ends_request |= sets_marks(&l->held[i]);
+
+    struct buf msg = {0};
+    put_mark(&msg, &l->id, 0, 0);
+    forget_elsewhere(task, s->node, &msg, ends_request);
+    buf_done(&msg);
 }
 
 /* ---- marks without a lock ---- */
@@ -835,7 +895,12 @@ void object_announce(struct task *task, struct session *s, uint32_t oid, uint8_t
 
 void object_retract(struct task *task, struct session *s, uint32_t oid, uint8_t mode)
 {
-    forget(task, s, oid, mode);
+    const struct kv_txn_id *id = &s->txn.locks->id;
+    struct buf msg = {0};
+    object_marks_drop(&s->node->locks->marks, id, oid, mode);
+    put_mark(&msg, id, oid, mode);
+    forget_elsewhere(task, s->node, &msg, false);
+    buf_done(&msg);
 }
 
 static bool is_reserved(struct session *s, uint32_t oid, struct kv_txn_id *owner)

@@ -18,8 +18,8 @@
  * Invariants:
  * 1. A statement takes its weak locks before it reads the catalog that it is planned with, or else
  *    it is planned again.
- * 2. When a transaction ends, its marks are removed from its own node at once. On other nodes they
- *    are gone within a second.
+ * 2. The functions that release strong locks return only when every node that answers has removed
+ *    their marks. On a node that does not answer, they expire within a second.
  */
 #ifndef CAIRN_SERVER_LOCK_OBJECT_LOCK_H
 #define CAIRN_SERVER_LOCK_OBJECT_LOCK_H
