@@ -5,7 +5,7 @@
 #include "storage/kv.h"
 
 /* Up to this many rows, kv_write_unchanged and kv_write with KV_INSERT wait for locks in one Raft
- * group after another, as kv_lock always does. A batch that combines several shards must not be
+ * group after another, as kv_lock does. A batch that combines several shards must not be
  * longer. */
 enum { KV_ORDERED_ROWS = 512 };
 /* With this lock timeout, a request waits only for transactions that are ending. It cannot be part
@@ -20,6 +20,11 @@ uint32_t kv_lock_rank(struct kv *kv, const struct kv_schema *schema, uint32_t sh
 /* Returns the rank of the key's tablet in the high 32 bits, and the shard in the low ones. */
 uint64_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
                           const struct bytes_view *key);
+/* Acts as kv_lock, but waits for the rows in the order of the request, also if their keys turn out
+ * to be in several groups. Each change of the group between two rows then costs a round trip. */
+MUST_CHECK int kv_lock_in_order(struct task *task, struct kv_txn *txn,
+                                const struct kv_lock_request *request, uint8_t *results,
+                                struct batch **changed, struct err *err);
 /* Sets how long a request waits for a lock, and returns the previous limit. 0 means no limit. */
 uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns);
 

@@ -30,7 +30,8 @@ struct lock_op {
     uint32_t n_rels;
     struct relock *rels;
     const struct plan_lock_rel **plans; /* The plan node of each element of `rels`. */
-    /* The rows are sorted, come from several tablets, and their locks may have to be waited for. */
+    bool is_sorted; /* The rows are sorted, and their locks may have to be waited for. */
+    /* They also come from several tablets. A move can make this true while the statement runs. */
     bool keeps_order;
     struct lock_batch *locked; /* The batches that have yet to be returned. */
     struct stored_rows stored;
@@ -504,6 +505,8 @@ static int lock_next(struct lock_op *l, uint32_t rows_max, struct err *err)
     if (l->stored.store)
         return take_stored(l, err);
 
+    l->keeps_order =
+        l->is_sorted && (l->n_rels > 1 || kv_is_divided(l->op.x->env.kv, l->rels->schema));
     int64_t wanted = count_read_ahead(l, rows_max);
     int rc = read_input(l, &wanted, err);
     if (rc || !l->locked)
@@ -570,7 +573,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
     const struct plan *bytes = &x->plan->plan;
     const struct plan_col *cols = plan_at(bytes, plan->op.cols, struct plan_col);
     l->op.pure = false;
-    l->keeps_order = is_sorted(x->plan, &plan->op);
+    l->is_sorted = !plan->choice && plan->rels.n && is_sorted(x->plan, &plan->op);
     if (plan->presorted_keys)
         sort_incrementally(l->op.child[0], plan->presorted_keys);
     l->n_rels = plan->rels.n;
@@ -579,7 +582,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
     for (uint32_t i = 0; i < l->n_rels; i++) {
         const struct plan_lock_rel *r = l->plans[i] =
             plan_at(bytes, plan_list_get(bytes, plan->rels, i), struct plan_lock_rel);
-        l->keeps_order &= r->wait == KV_WAIT;
+        l->is_sorted &= r->wait == KV_WAIT;
         uint32_t *types = op_alloc(x, sizeof *types * (r->columns.n + 1));
         for (uint32_t c = 0; c < r->columns.n; c++)
             types[c] = cols[plan_list_get(bytes, r->columns, c)].type_oid;
@@ -600,8 +603,8 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
             .n_columns = r->columns.n,
             .types = types};
     }
-    l->keeps_order &=
-        !plan->choice && l->n_rels && (l->n_rels > 1 || kv_is_divided(x->env.kv, l->rels->schema));
+    for (uint32_t i = 0; i < l->n_rels; i++)
+        l->rels[i].is_sorted = l->is_sorted;
     /* MERGE locks only the rows for which it has chosen an action. */
     if (l->n_rels == 1 && !plan->choice && !l->plans[0]->partition)
         scan_expect_locks(l->op.child[0], l->rels[0].schema, l->rels[0].mode, l->rels[0].wait,

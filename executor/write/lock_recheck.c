@@ -5,6 +5,7 @@
 #include "executor/write/lock_backoff.h"
 #include "executor/write/writers.h"
 #include "storage/kv_key_lock.h"
+#include "storage/kv_lock_order.h"
 #include "types/type/numeric/numeric_vec.h"
 #include "types/type/type.h"
 
@@ -200,17 +201,21 @@ struct lock_call {
     const struct kv_lock_request *request;
     uint8_t *results;
     struct batch **changed;
+    bool is_sorted;
 };
 
 static int call_lock(void *arg, struct err *err)
 {
     const struct lock_call *c = arg;
+    if (c->is_sorted)
+        return kv_lock_in_order(c->env->task, c->env->txn, c->request, c->results, c->changed, err);
     return kv_lock(c->env->task, c->env->txn, c->request, c->results, c->changed, err);
 }
 
 static int request_locks(const struct relock *l, struct lock_call call, struct err *err)
 {
     struct lock_backoff rows = {l, call.request->keys, call.request->n_rows};
+    call.is_sorted = l->is_sorted;
     return lock_backoff_run(rows, call_lock, &call, err);
 }
 

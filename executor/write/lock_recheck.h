@@ -32,6 +32,7 @@ struct relock {
     /* The keys are the present ones of locked rows, and must not be followed again. */
     bool has_locked_input;
     bool is_locking_clause; /* The locks are those of FOR UPDATE or a similar clause. */
+    bool is_sorted;         /* The rows must be waited for in their order (transactions.md, W7). */
     uint8_t with_writes;    /* An enum relock_with_writes. */
 };
 

@@ -46,6 +46,12 @@ uint64_t kv_key_lock_rank(struct kv *kv, const struct kv_schema *schema,
     return (uint64_t)kv_lock_rank(kv, schema, shard) << 32 | shard;
 }
 
+int kv_lock_in_order(struct task *task, struct kv_txn *txn, const struct kv_lock_request *request,
+                     uint8_t *results, struct batch **changed, struct err *err)
+{
+    return kv_lock(task, txn, request, results, changed, err);
+}
+
 /* This store never waits for a lock. */
 uint64_t kv_exchange_lock_timeout(struct kv_txn *txn, uint64_t timeout_ns)
 {

@@ -155,6 +155,7 @@ struct share_work {
     uint8_t *results;
     struct batch **changed;
     struct share *shares;
+    bool keeps_row_order; /* kv_lock_in_order */
 };
 
 static int write_share(struct task *task, const struct share_work *work, struct share *share,
@@ -225,7 +226,8 @@ static const struct kv_schema *schema_of(const struct share_work *work)
 static void order_shares(const struct share_work *work, struct shares *shares)
 {
     enum { EXTRA_RUNS_MAX = 2 };
-    if (schema_of(work)->n_shards == 1 && count_runs(shares) <= shares->n + EXTRA_RUNS_MAX)
+    if (work->keeps_row_order ||
+        (schema_of(work)->n_shards == 1 && count_runs(shares) <= shares->n + EXTRA_RUNS_MAX))
         share_by_run(shares);
     else
         qsort(shares->list, shares->n, sizeof *shares->list, compare_shares);
@@ -731,9 +733,11 @@ static int lock_share(struct task *task, const struct share_work *work, struct s
     return code;
 }
 
-int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request *request,
-            uint8_t *results, struct batch **changed, struct err *err)
+static int lock_rows(struct task *task, struct share_work work, struct batch **changed,
+                     struct err *err)
 {
+    struct kv_txn *txn = work.txn;
+    const struct kv_lock_request *request = work.request;
     struct arena arena;
     struct shares shares;
     struct batch *batch = NULL;
@@ -744,11 +748,10 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
     if (request->n_rows > BATCH_ROWS)
         return err_set(err, ERR_INTERNAL_ERROR, "kv_lock of more than a batch of rows");
     if (kv_is_temp(request->schema->id))
-        return kv_temp_lock(task, txn, request, results, err);
+        return kv_temp_lock(task, txn, request, work.results, err);
     arena_init(&arena, mem_budget_for_arena(BUDGET_STATEMENTS));
     shares = split_rows(txn->kv, request->schema, request->keys, NULL, request->n_rows, &arena);
-    struct share_work work = {
-        .txn = txn, .request = request, .results = results, .changed = &batch};
+    work.changed = &batch;
     int code = do_shares(task, &work, shares, &arena, err);
     arena_done(&arena);
     scan_memory_charge_batch(batch);
@@ -757,6 +760,21 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
     else
         *changed = batch;
     return code;
+}
+
+int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request *request,
+            uint8_t *results, struct batch **changed, struct err *err)
+{
+    struct share_work work = {.txn = txn, .request = request, .results = results};
+    return lock_rows(task, work, changed, err);
+}
+
+int kv_lock_in_order(struct task *task, struct kv_txn *txn, const struct kv_lock_request *request,
+                     uint8_t *results, struct batch **changed, struct err *err)
+{
+    struct share_work work = {
+        .txn = txn, .request = request, .results = results, .keeps_row_order = true};
+    return lock_rows(task, work, changed, err);
 }
 
 /* ---- storage changes ------------------------------------------------------------------------ */
