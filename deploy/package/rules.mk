@@ -11,7 +11,7 @@ sysconfdir = $(if $(filter /usr /usr/,$(prefix)),,$(prefix))/etc
 unitdir = $(prefix)/lib/systemd/system
 
 INSTALLED_PROGRAMS := cairnd cairnctl cairnsql
-INSTALLED_TEXTS := README.md CONTRIBUTING.md SECURITY.md LICENSE NOTICE deploy/packages.txt
+INSTALLED_TEXTS := README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE NOTICE deploy/packages.txt
 SOURCE_DATE_EPOCH ?= $(or $(word 2,$(SOURCE_STAMP)),$(shell date +%s))
 # The time of the commit makes a later build sort after an earlier one.
 PACKAGE_VERSION = $(RELEASE)+git$(shell date -u -d @$(SOURCE_DATE_EPOCH) +%Y%m%d.%H%M%S).$(COMMIT)

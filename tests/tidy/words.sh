@@ -7,7 +7,7 @@
 set -u
 WORDS='steward|roster|lull|annex|heirs?|upkeep|mended|anew|nobody|somebody|its kin|gives? way|lies in'
 
-find README.md CONTRIBUTING.md docs base client deploy executor extensions parser planner raft server \
+find README.md CHANGELOG.md CONTRIBUTING.md docs base client deploy executor extensions parser planner raft server \
     storage tests tools types \( -name '*.c' -o -name '*.h' -o -name '*.md' \) \
     ! -path 'tests/tidy/bad/*' ! -name glossary.md | LC_ALL=C sort |
     grep -vxFf tests/tidy/older.txt |
