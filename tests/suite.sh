@@ -428,11 +428,11 @@ list_upgrade() {
     alone cluster/upgrade/upgrade.sh tests/cluster/upgrade/upgrade.sh "$B" "${PREVIOUS_BUILD:?}"
     alone cluster/upgrade/upgrade_replication.sh \
         tests/cluster/upgrade/upgrade_replication.sh "$B" "$PREVIOUS_BUILD"
-    alone cluster/upgrade/upgrade_grids.sh tests/cluster/upgrade/upgrade_grids.sh "$B" "$PREVIOUS_BUILD"
     alone cluster/upgrade/upgrade_access.sh tests/cluster/upgrade/upgrade_access.sh "$B" "$PREVIOUS_BUILD"
 
     suite 'upgrade from older releases'
     alone cluster/upgrade/upgrade.sh:older tests/cluster/upgrade/upgrade.sh "$B" "${OLDER_BUILD:?}"
+    alone cluster/upgrade/upgrade_grids.sh tests/cluster/upgrade/upgrade_grids.sh "$B" "$OLDER_BUILD"
     alone cluster/upgrade/upgrade_first.sh tests/cluster/upgrade/upgrade_first.sh "$B" "${FIRST_BUILD:?}"
 }
 
