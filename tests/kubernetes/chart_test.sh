@@ -50,6 +50,9 @@ check 'a numeric tag stays as it is' prints registry.example/cairn:20270101 quer
 check 'the certificate has the name that Prometheus expects' grep -xF \
     "$(query ServiceMonitor '.spec.endpoints[0].tlsConfig.serverName')" <(query Certificate '.spec.dnsNames[]?')
 check 'a load balancer can leave out the HTTP port' prints sql query Service 'select(.spec.type == "LoadBalancer").spec.ports[].name'
+http_ports() { render -s templates/services.yaml "$@" | sed '/^  name: .*-nodes/,$d' | grep -c 'name: http' || true; }
+check 'by default, only a ClusterIP has it' prints '1 0 1' echo "$(http_ports) $(http_ports --set service.type=NodePort)" \
+    "$(http_ports --set service.type=LoadBalancer,service.publishHttp=true)"
 check 'the schedule can be continuous' grep -xe --continuous <(query Job '.spec.template.spec.containers[0].command[]')
 job_pods() { query Job ".spec.template.metadata.$1 // \"none\"" | sort -u; }
 secret_key() { query Secret ".data[\"$1\"] // empty | @base64d" | sed 's/.*?//' | xargs; }
@@ -67,7 +70,7 @@ check 'with existing Secrets, two renderings are equal' prints "$(render --set $
 check 'a new version of the password runs the Job again' \
     test "$(app_job --set $existing)" != "$(app_job --set $existing,app.passwordVersion=2)"
 check 'an upgrade can reuse values that lack the newer keys' is_valid \
-    --set app=null,upgrade=null,service.publishHttp=null,backup.continuous=null,backup.withIndexes=null,standby=null \
+    --set app=null,upgrade=null,backup.continuous=null,backup.withIndexes=null,standby=null \
     --set serviceAccount=null,service.proxyFrom=null,backup.credentialsFileSecret=null
 standby=standby.source=s3://a/east,standby.delay=1h,backup.endpoint=https://s3.example,auth.existingSecret=auth
 check 'a standby' is_valid --set $standby,app.username=shop,app.existingSecret=app \

@@ -58,7 +58,8 @@ spread: preferred
 service:
   type: ClusterIP
   port: 7432
-  publishHttp: true # Whether the Service also has port 7480, for the console and cairnctl.
+  # Whether the Service also has port 7480, for the console and cairnctl. By default, only a ClusterIP has it.
+  # publishHttp: true
   annotations: {}
   # The addresses or networks of a load balancer that uses the PROXY protocol. They must not include
   # those of other pods, whose connections have no such header.

@@ -2,6 +2,11 @@
 {{ .Release.Name }}{{ if not (contains "cairn" .Release.Name) }}-cairn{{ end }}
 {{- end }}
 
+{{/* Is not empty if the Service has the HTTP port. By default, that port stays inside Kubernetes. */}}
+{{- define "cairn.publishesHttp" -}}
+{{ if dig "publishHttp" (eq .Values.service.type "ClusterIP") .Values.service }}true{{ end }}
+{{- end }}
+
 {{- define "cairn.labels" -}}
 app.kubernetes.io/name: cairn
 app.kubernetes.io/instance: {{ quote .Release.Name }}

@@ -9,7 +9,7 @@ spec:
     {{- include "cairn.selector" . | nindent 4 }}
   ports:
     - {name: sql, port: {{ .Values.service.port }}, targetPort: sql}
-    {{- if dig "publishHttp" true .Values.service }}
+    {{- if include "cairn.publishesHttp" . }}
     - {name: http, port: 7480, targetPort: http}
     {{- end }}
 ---
