@@ -83,7 +83,8 @@ static const char help_text[] =
     "  --cores N              The number of worker threads. Default: the setting core_count,\n"
     "                         or else one for each CPU, the last for long statements only.\n"
     "  --store-key KEY        Encrypt the store. KEY is file:PATH or command:LINE, and must\n"
-    "                         yield 64 hexadecimal digits.\n"
+    "                         yield 64 hexadecimal digits. With \"none\", a node without a key\n"
+    "                         may join nodes that have one.\n"
     "  --names NAME,...       More host names for the certificate, such as a load balancer's.\n"
     "  --certs DIR            Use your own certificates: ca.crt, node.crt and node.key.\n"
     "  --socket-dir DIR       The directory of the Unix socket.\n"
@@ -297,17 +298,10 @@ static int load_config(struct startup *s)
     return 0;
 }
 
-static bool is_loopback(const char *address)
-{
-    bool is_numeric = !address[strspn(address, "0123456789.:")];
-    return (is_numeric && strncmp(address, "127.", 4) == 0) ||
-           strncmp(address, "localhost:", 10) == 0 || strncmp(address, "[::1]", 5) == 0;
-}
-
 static void warn_of_insecure(const struct options *o)
 {
-    const char *reached = !is_loopback(o->sql) ? o->sql : !is_loopback(o->rpc) ? o->rpc : NULL;
-    if (reached || !is_loopback(o->http))
+    const char *reached = !addresses_is_loopback(o->sql) ? o->sql : !addresses_is_loopback(o->rpc) ? o->rpc : NULL;
+    if (reached || !addresses_is_loopback(o->http))
         fprintf(stderr, "cairnd: warning: --insecure on %s: anyone who can reach this address %s\n",
                 reached ? reached : o->http,
                 reached ? "has full access" : "can see the node's status");
@@ -362,6 +356,13 @@ static int read_security(const struct options *o, struct node_config *config)
     config->socket_dir = o->socket_dir;
     config->tell = say_line;
     return 0;
+}
+
+static struct encryption_config read_store_key(const struct options *o)
+{
+    if (o->store_key && strcmp(o->store_key, "none") == 0)
+        return (struct encryption_config){.is_declined = true};
+    return (struct encryption_config){o->store_key, key_source_read};
 }
 
 static int check_zone(const char *zone)
@@ -458,7 +459,7 @@ static int start_server(struct startup *s, char **argv)
                                               .zone = o->zone,
                                               .command_line = &s->command_line,
                                               .options = o,
-                                              .store_key = {o->store_key, key_source_read},
+                                              .store_key = read_store_key(o),
                                               .accept_loss = o->accept_loss,
                                               .recover = o->recover,
                                               .ready = say_ready,
@@ -475,7 +476,7 @@ static int start_server(struct startup *s, char **argv)
         .core_count = (uint32_t)(o->cores ? o->cores : s->settings->s.core_count),
         .stall_ns = (uint64_t)s->settings->s.core_stall_ms * 1000000};
     struct runtime *runtime;
-    if (o->store_key)
+    if (server.node.config.store_key.source)
         keyring_install(server.node.env);
     crash_handler_open(server.node.env, (struct crash_config){o->store, statement_log_crash,
                                                               job_crash_find, job_crash_announce});

@@ -18,6 +18,13 @@ bool addresses_is_wildcard(const char *host)
     return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0 || !*host;
 }
 
+bool addresses_is_loopback(const char *address)
+{
+    bool is_numeric = !address[strspn(address, "0123456789.:")];
+    return (is_numeric && strncmp(address, "127.", 4) == 0) ||
+           strncmp(address, "localhost:", 10) == 0 || strncmp(address, "[::1]", 5) == 0;
+}
+
 /* A name or a wildcard may stand for any address of the machine. */
 static bool is_single_address(const char *host)
 {

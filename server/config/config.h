@@ -41,6 +41,8 @@ bool config_reads_variable(const char *name);
 MUST_CHECK int addresses_complete(struct options *options, struct arena *arena, struct err *err);
 /* Returns true if the host stands for all interfaces. */
 bool addresses_is_wildcard(const char *host);
+/* Returns true if only this machine can reach the address HOST:PORT. */
+bool addresses_is_loopback(const char *address);
 
 /* ---- pg_file_settings ---- */
 

@@ -325,7 +325,9 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
                                          .rpc_address = node->config.advertised_rpc,
                                          .sql_address = node->config.advertised_sql,
                                          .http_address = node->config.advertised_http,
-                                         .n_data_groups = node->config.data_groups};
+                                         .n_data_groups = node->config.data_groups,
+                                         .is_encrypted = node->config.store_key.source != NULL,
+                                         .may_be_plain = node->config.store_key.is_declined};
     rc = placement_create(&placement, &node->placement, err);
     node->sql.rpc = node->rpc;
     node->sql.placement = node->placement;

@@ -21,6 +21,7 @@ struct encryption_config {
     /* Reads the operator's keys from `source`. It is called in a worker job. If `source` is set,
      * the env must have a keyring (keyring_install). */
     int (*read)(const char *source, struct operator_keys *out, struct err *err);
+    bool is_declined; /* The operator has chosen a store in plain text, with --store-key none. */
 };
 
 /* Opens the store's keys, or creates them. Call it before anything else in the store is read. This

@@ -50,10 +50,29 @@ static int check_others(const struct join_list *list, int self, const struct boo
     return 0;
 }
 
+static int check_encryption(const struct join_list *list, int self, const struct bootstrap_stand *me,
+                            const struct bootstrap_stand *others, struct err *err)
+{
+    if (me->complete || me->is_encrypted || me->may_be_plain)
+        return 0;
+
+    for (uint32_t i = 0; i < list->count; i++) {
+        if ((int)i == self || !others[i].answered || !others[i].is_encrypted)
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "node at %s encrypts its store, but this node has no key", list->addresses[i]);
+        return err_hint(err, "Give this node a key with --store-key, or choose to store its rows "
+                             "in plain text with --store-key none.");
+    }
+    return 0;
+}
+
 enum bootstrap_action bootstrap_decide(const struct join_list *list, int self,
                                        const struct bootstrap_stand *me,
                                        const struct bootstrap_stand *others, struct err *err)
 {
+    if (check_encryption(list, self, me, others, err))
+        return BOOTSTRAP_FAIL;
     for (uint32_t i = 0; i < list->count && !me->has_identity; i++)
         if ((int)i != self && others[i].answered && others[i].complete)
             return BOOTSTRAP_JOIN;
@@ -141,6 +160,7 @@ void bootstrap_put_stand(struct buf *out, const struct bootstrap_stand *stand,
     buf_put_sized(out, stand->sql, strlen(stand->sql));
     buf_put_sized(out, stand->http, strlen(stand->http));
     buf_put_le32(out, stand->level);
+    buf_put_u8(out, stand->is_encrypted);
 }
 
 void bootstrap_put_offer(struct buf *out, const struct store_identity *identity)
@@ -195,6 +215,7 @@ int bootstrap_take_stand(const void *msg, size_t len, const struct join_list *li
     store_text_take(&in, s.sql, sizeof s.sql);
     store_text_take(&in, s.http, sizeof s.http);
     s.level = buf_reader_left(&in) ? buf_take_le32(&in) : 0;
+    s.is_encrypted = buf_reader_left(&in) && buf_take_u8(&in);
     if (in.bad)
         return refuse_message(err);
     *out = s;

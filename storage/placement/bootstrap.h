@@ -16,13 +16,16 @@
  *    never voted, and none of these identities is given to an empty store afterwards (its votes and
  *    log would be forgotten). Such a store joins as a new node (controller.h).
  * 4. Lists that differ form nothing.
+ * 5. A node without a store key does not become a member beside a listed node that has one, unless
+ *    its operator has chosen that. Its disk would hold the cluster's rows in plain text.
  *
  * What ends the attempt with an error: a listed node that belongs to another cluster; a
  * coordinator that lost its store midway. What only makes it wait: silence, a differing list.
  *
  *     ASK     u8 version=1, u8 kind=1, u64 nonce, list
  *     STAND u8 version, u8 kind=2, u64 nonce, u8 has identity, u8 complete, u8[16] cluster id, u32
- *     node id, list, sized rpc, sql, http address of the answering node, u32 level of its program
+ *     node id, list, sized rpc, sql, http address of the answering node, u32 level of its program,
+ *     u8 its store is encrypted
  *     OFFER   u8 version, u8 kind=3, sized identity (store_dir.h) of the receiving node
  *     (list = varint count, sized addresses; nonce: drawn at start, tells a node its own address in
  *     the list)
@@ -39,6 +42,8 @@ struct bootstrap_stand {
     bool same_list;
     bool has_identity;
     bool complete;
+    bool is_encrypted;
+    bool may_be_plain; /* It was started with --store-key none. This is not sent. */
     uint64_t nonce;
     uint8_t cluster_id[16];
     uint32_t node_id;

@@ -56,6 +56,8 @@ static void fill_own_stand(const struct placement *p, struct bootstrap_stand *me
     const struct store_identity *id = &p->config.dir->identity;
     *me = (struct bootstrap_stand){.answered = true, .same_list = true, .nonce = p->nonce};
     me->level = rpc_own_level(p->config.rpc);
+    me->is_encrypted = p->config.is_encrypted;
+    me->may_be_plain = p->config.may_be_plain;
     me->has_identity = p->config.dir->has_identity;
     me->complete = me->has_identity && id->complete;
     if (me->has_identity) {

@@ -39,6 +39,7 @@ struct placement_config {
      * that fails (it listens on 0.0.0.0) it finds itself by asking. */
     const char *rpc_address, *sql_address, *http_address;
     uint32_t n_data_groups; /* 0 = PLACE_DATA_GROUPS_DEFAULT; counts when the cluster is formed */
+    bool is_encrypted, may_be_plain; /* as in struct bootstrap_stand */
 };
 
 int placement_create(const struct placement_config *config, struct placement **out,

@@ -72,6 +72,12 @@ check 'KEYS lost' 'missing from this store' "$(refused --store-key "file:$KEY")"
 mv "$DIR"/aside/KEYS* "$(node_store 3)"
 check 'and nothing was changed' "$before" "$(cat "$(node_store 3)"/manifest/0* "$(node_store 3)"/KEYS | cksum)"
 
+join_plain() {
+    timeout 20 "$BUILD/cairnd" start --store "$DIR/plain" --sql "127.0.0.1:$(free_port 1)" --rpc "127.0.0.1:$(free_port 2)" \
+        --http "127.0.0.1:$(free_port 3)" --insecure --join "$(of_node 1 rpc)" 2>&1
+}
+check 'a new node without a key is refused' 1 "$(join_plain | grep -c 'encrypts its store, but this node has no key')"
+
 # Corrupt one KEYS file and every table file. The node must replay its WAL and fetch the tables from
 # the other nodes.
 for file in "$(node_store 3)"/KEYS "$(node_store 3)"/sst/*.sst; do

@@ -130,6 +130,7 @@ static int read_key(const char *source, struct operator_keys *out, struct err *e
  * their second. Older programs know nothing of that. */
 static void give_key(struct world *w, uint32_t i, struct node *node)
 {
+    node->config.store_key.is_declined = true;
     if (w->config->seed % 5 || w->config->versions || (i && !sim_node_boots(w->sim, i)))
         return;
     keyring_remove(node->env);
