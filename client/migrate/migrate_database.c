@@ -2,12 +2,14 @@
 #include "client/migrate/migrate_int.h"
 
 /* Returns the options of CREATE DATABASE, a name for the sort order, and whether that is an order
- * of the C library. The columns of pg_database differ between versions. */
+ * of the C library. The options name UTF-8, to which the import converts all text. The columns of pg_database differ between versions. */
 static const char locale_sql[] =
     "SELECT CASE provider WHEN 'i' THEN concat('LOCALE_PROVIDER icu ICU_LOCALE ', "
     "quote_literal(name),"
     " ' ICU_RULES ' || quote_literal(rules)) WHEN 'b' THEN format('LOCALE_PROVIDER builtin"
-    " BUILTIN_LOCALE %L', name) ELSE format('LC_COLLATE %L LC_CTYPE %L', name, ctype) END,"
+    " BUILTIN_LOCALE %L', name) ELSE format('LC_COLLATE %L LC_CTYPE %L',"
+    " regexp_replace(name, '[.](?!utf8)[^@]*', '.UTF-8'),"
+    " regexp_replace(ctype, '[.](?!utf8)[^@]*', '.UTF-8')) END,"
     " CASE WHEN name ~ '^(C|POSIX|PG_UNICODE_FAST)($|[.])' THEN 'C'"
     " ELSE concat(replace(split_part(name, '.', 1), '_', '-'), rules) END, provider = 'c'"
     " FROM (SELECT coalesce(j->>'datlocprovider', 'c'), coalesce(j->>'datlocale',"
@@ -56,7 +58,7 @@ int migrate_database_create(struct migrate *m, struct err *err)
     const char *locale = migrate_sql_text(&m->source, 0, 0);
     migrate_print("database", "Creating \"%s\" with %s.", m->options->database, locale);
     if (run_outside(m, "CREATE", arena_printf(&m->arena, "TEMPLATE template0 %s", locale), err))
-        return err->code;
+        return err_hint(err, "To choose another locale, create the database before the import.");
     struct buf conninfo = {0};
     buf_put_text(&conninfo, m->first_conninfo);
     migrate_sql_put_option(&conninfo, "dbname", m->options->database);

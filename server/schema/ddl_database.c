@@ -42,12 +42,12 @@ int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *st
     const struct cat_object *template = NULL;
     if (ddl_database_apply_options(d, obj, stmt->options, &unused, err) ||
         ddl_find_template(d, stmt->options, &template, err) ||
-        ddl_database_choose_tablespace(d, obj, template, stmt->options, err)) {
+        ddl_database_choose_tablespace(d, obj, template, stmt->options, err) ||
+        ddl_database_locale_apply(d, obj, template, stmt->options, err)) {
         cat_object_unref(obj);
         return err->code;
     }
     uint32_t template_oid = template ? template->oid : 0;
-    ddl_database_locale_apply(d, obj, template, stmt->options, &unused);
     rc = ddl_put(d, NULL, obj, err);
     if (!rc)
         rc = template_oid ? ddl_copy_database(d, template_oid, oid, err)

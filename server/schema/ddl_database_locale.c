@@ -8,6 +8,7 @@
 #include "planner/catalog/database.h"
 #include "server/schema/common/ddl_collation_use.h"
 #include "server/schema/ddl_icu_move.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/tablet/store.h"
 #include "types/type/icu_library.h"
 
@@ -21,7 +22,6 @@ struct request {
     struct arena *arena;
     const char *values[OPTION_COUNT]; /* NULL for an option that is absent or DEFAULT. */
     struct database_locale locale;    /* At first, this is the template's locale. */
-    const char *obstacle;             /* The reason why the options cannot take effect. */
 };
 
 static const char *choose_name(const struct request *r, int option, const char *inherited)
@@ -31,67 +31,85 @@ static const char *choose_name(const struct request *r, int option, const char *
     return r->values[LOCALE] ? r->values[LOCALE] : inherited;
 }
 
-static void note_unknown(struct request *r, const char *name)
+/* Reads LC_COLLATE or LC_CTYPE. `name` has the template's name, and gets the one to store. */
+static int read_libc(struct request *r, int option, const char **name, struct locale_rules *rules,
+                     struct err *err)
 {
-    r->obstacle = name ? arena_printf(r->arena, "locale \"%s\" is not known", name)
-                       : "the locale provider needs a locale";
+    const char *given = choose_name(r, option, NULL), *chosen = given ? given : *name;
+    if (chosen && !locale_name_read_libc(chosen, r->arena, rules)) {
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "invalid %s locale name: \"%s\"",
+                option == COLLATE ? "LC_COLLATE" : "LC_CTYPE", chosen);
+        return err_hint(err, "If the locale name is specific to ICU, use ICU_LOCALE.");
+    }
+    if (given && !locale_name_is_installable(given)) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "locale \"%s\" is not available", given);
+        return err_hint(err, "Name a language and a country with the encoding UTF-8, as in "
+                             "\"en_US.UTF-8\".");
+    }
+
+    if (chosen && strcmp(chosen, "POSIX") == 0)
+        *name = "C";
+    else
+        *name = chosen && strcmp(chosen, DATABASE_LOCALE_DEFAULT) != 0 ? chosen : NULL;
+    return 0;
 }
 
-static const char *read_libc(struct request *r, int option, const char *inherited,
-                             struct locale_rules *rules)
-{
-    const char *name = choose_name(r, option, inherited);
-    if (name && !locale_name_read_libc(name, r->arena, rules))
-        note_unknown(r, name);
-    if (name && strcmp(name, "POSIX") == 0)
-        return "C";
-    return name && strcmp(name, DATABASE_LOCALE_DEFAULT) != 0 ? name : NULL;
-}
-
-static void add_tailoring(struct request *r, const char *tailoring)
+static int add_tailoring(struct request *r, const char *tailoring, struct err *err)
 {
     const char *rules = arena_printf(r->arena, "%s\n%s", r->locale.rules.order, tailoring);
     if (strlen(rules) >= COLLATOR_DEFINITION_MAX)
-        r->obstacle = "the ICU rules are too long";
-    else if (!collator_version(rules))
-        r->obstacle = "the ICU rules are not valid";
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the ICU rules are too long");
+    if (!collator_version(rules))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "the ICU rules are not valid");
+
     r->locale.rules.order = rules;
+    return 0;
 }
 
-static void read_locale(struct request *r, const char *provider)
+static int read_icu(struct request *r, struct err *err)
+{
+    struct database_locale *locale = &r->locale;
+    const char *given = choose_name(r, ICU_LOCALE, NULL);
+    const char *name = given ? given : locale->icu_locale;
+    const char *tailoring = r->values[RULES] ? r->values[RULES] : database_locale_tailoring(locale);
+    if (!name)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "ICU locale must be specified");
+    if (!locale_name_read_icu(name, r->arena, &locale->rules) ||
+        (given && !locale_name_has_icu_language(given)))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "ICU locale \"%s\" is not known", name);
+
+    locale->icu_locale = *name ? name : "und";
+    locale->collate = choose_name(r, COLLATE, locale->collate);
+    locale->ctype = choose_name(r, CTYPE, locale->ctype);
+    return tailoring && *tailoring ? add_tailoring(r, tailoring, err) : 0;
+}
+
+static int read_locale(struct request *r, const char *provider, struct err *err)
 {
     struct database_locale *locale = &r->locale;
     struct locale_rules collate = {0}, ctype = {0};
     const char *builtin = locale->builtin ? locale->builtin : DATABASE_LOCALE_DEFAULT;
     locale->builtin = NULL;
-    if (strcasecmp(provider, "icu") == 0) {
-        const char *name = choose_name(r, ICU_LOCALE, locale->icu_locale);
-        const char *tailoring =
-            r->values[RULES] ? r->values[RULES] : database_locale_tailoring(locale);
-        if (!name || !locale_name_read_icu(name, r->arena, &locale->rules))
-            note_unknown(r, name);
-        else if (tailoring && *tailoring)
-            add_tailoring(r, tailoring);
-        locale->icu_locale = name && !*name ? "und" : name;
-        locale->collate = choose_name(r, COLLATE, locale->collate);
-        locale->ctype = choose_name(r, CTYPE, locale->ctype);
-        return;
-    }
+    if (strcasecmp(provider, "icu") == 0)
+        return read_icu(r, err);
+
     /* The tools of PostgreSQL 15 do not know this provider, so its locales become those of libc. */
     if (strcasecmp(provider, "builtin") == 0) {
         const char *name = choose_name(r, BUILTIN_LOCALE, builtin);
-        if (!locale_name_read_builtin(name, &ctype)) {
-            note_unknown(r, name);
-            return;
-        }
+        if (!locale_name_read_builtin(name, &ctype))
+            return err_set(err, ERR_WRONG_OBJECT_TYPE,
+                           "invalid locale name \"%s\" for builtin provider", name);
         r->values[COLLATE] = r->values[CTYPE] = locale->builtin = name;
     }
+
     locale->icu_locale = NULL;
-    locale->collate = read_libc(r, COLLATE, locale->collate, &collate);
-    locale->ctype = read_libc(r, CTYPE, locale->ctype, &ctype);
+    if (read_libc(r, COLLATE, &locale->collate, &collate, err) ||
+        read_libc(r, CTYPE, &locale->ctype, &ctype, err))
+        return err->code;
     locale->rules = (struct locale_rules){collate.order, ctype.letters};
     if (locale->builtin && !ctype.letters)
         locale->rules.letters = COLLATOR_SIMPLE;
+    return 0;
 }
 
 static bool has_tables(const struct ddl *d, const struct cat_object *database)
@@ -117,18 +135,18 @@ static void complete_for_empty(struct ddl *d, struct database_locale *locale)
         locale->library = ddl_choose_library(d);
 }
 
-/* Fills r->values, and returns one bit for each option that has a value. */
-static uint32_t read_values(struct request *r, const struct ast_list *options)
+/* Fills r->values, and returns whether any option has a value. */
+static bool read_values(struct request *r, const struct ast_list *options)
 {
-    uint32_t given = 0;
+    bool has_any = false;
     for (uint32_t i = 0; i < ast_count(options); i++) {
         const struct ast_def_elem *option = ast_to(def_elem, options->items[i]);
         for (int k = 0; k < OPTION_COUNT; k++)
             if (strcmp(option->name, option_names[k]) == 0 &&
                 (r->values[k] = option_value(option, r->arena)))
-                given |= 1u << k;
+                has_any = true;
     }
-    return given;
+    return has_any;
 }
 
 static const char *choose_provider(const struct request *r)
@@ -140,40 +158,54 @@ static const char *choose_provider(const struct request *r)
     return r->locale.icu_locale ? "icu" : "libc";
 }
 
-void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
-                               const struct cat_object *template, const struct ast_list *options,
-                               struct unused_options *unused)
+static int check_provider(const struct request *r, const char *provider, struct err *err)
+{
+    bool is_icu = strcasecmp(provider, "icu") == 0;
+    if (!is_icu && (r->values[ICU_LOCALE] || r->values[RULES]))
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "ICU %s cannot be specified unless locale provider is ICU",
+                       r->values[ICU_LOCALE] ? "locale" : "rules");
+    if (r->values[BUILTIN_LOCALE] && strcasecmp(provider, "builtin") != 0)
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                       "BUILTIN_LOCALE cannot be specified unless locale provider is builtin");
+    return 0;
+}
+
+int ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
+                              const struct cat_object *template, const struct ast_list *options,
+                              struct err *err)
 {
     struct database_locale inherited = database_locale_get(template);
     struct request r = {.arena = d->arena, .locale = inherited};
-    uint32_t given = read_values(&r, options), ignored = 0;
+    bool has_options = read_values(&r, options);
     const char *provider = choose_provider(&r);
-    ignored |= strcasecmp(provider, "icu") != 0 ? 1u << ICU_LOCALE | 1u << RULES : 0;
-    ignored |= strcasecmp(provider, "builtin") != 0 ? 1u << BUILTIN_LOCALE : 0;
-    if (given)
-        read_locale(&r, provider);
+    if (has_options && (check_provider(&r, provider, err) || read_locale(&r, provider, err)))
+        return err->code;
 
-    bool differs = !r.obstacle && !database_locale_is_alike(&r.locale, &inherited);
-    bool may_store = store_level(d->s->node->store) >= DATABASE_LOCALE_LEVEL;
-    if (differs && template && has_tables(d, template))
-        r.obstacle = "a template that has tables determines the locale; use TEMPLATE template0";
-    else if (differs && !may_store)
-        r.obstacle = "a database can have a locale only after the upgrade has been finalized";
-    if (!r.obstacle && !(template && has_tables(d, template)))
+    /* The template's indexes and partitions are ordered by its own locale. */
+    bool differs = !database_locale_is_alike(&r.locale, &inherited);
+    bool copies_tables = template && has_tables(d, template);
+    if (differs && copies_tables) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                "new locale is incompatible with the locale of the template database");
+        return err_hint(err, "Use the same locale as in the template database, or use template0 "
+                             "as template.");
+    }
+    if ((differs || r.values[VERSION]) &&
+        kv_level_known(d->task, d->s->node->kv, DATABASE_LOCALE_LEVEL, "give a database a locale",
+                       err))
+        return err->code;
+
+    if (!copies_tables)
         complete_for_empty(d, &r.locale);
-
     if (r.values[VERSION])
         r.locale.version = r.values[VERSION];
     else if (differs || !r.locale.version)
         r.locale.version = database_locale_actual_version(&r.locale, d->arena);
-    ignored |= may_store ? 0 : 1u << VERSION;
-    database_locale_set(database, r.obstacle || !may_store ? &inherited : &r.locale);
 
-    if (r.obstacle)
-        session_notice(d->s, "NOTICE", ERR_OK, "%s", r.obstacle);
-    for (int k = 0; k < OPTION_COUNT; k++)
-        if ((r.obstacle ? given : given & ignored) >> k & 1)
-            unused_options_add(unused, option_names[k], true);
+    bool may_store = store_level(d->s->node->store) >= DATABASE_LOCALE_LEVEL;
+    database_locale_set(database, may_store ? &r.locale : &inherited);
+    return 0;
 }
 
 int ddl_database_locale_refresh(struct ddl *d, const struct cat_object *database, struct err *err)

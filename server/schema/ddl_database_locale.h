@@ -6,11 +6,10 @@
 #include "server/session/option.h"
 
 /* Gives `database` the locale of `template`, which may be NULL, as changed by the options of CREATE
- * DATABASE. Options that cannot take effect are added to `unused`, and a notice gives the reason.
- * They are not refused, because released versions accept every locale with that warning. */
-void ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
-                               const struct cat_object *template, const struct ast_list *options,
-                               struct unused_options *unused);
+ * DATABASE. Fails if an option cannot take effect. */
+MUST_CHECK int ddl_database_locale_apply(struct ddl *d, struct cat_object *database,
+                                         const struct cat_object *template,
+                                         const struct ast_list *options, struct err *err);
 /* Executes ALTER DATABASE ... REFRESH COLLATION VERSION, which also moves the database to the ICU
  * library of this node's system. Indexes keep their own versions. */
 MUST_CHECK int ddl_database_locale_refresh(struct ddl *d, const struct cat_object *database,

@@ -71,8 +71,7 @@ static int check_fixed(struct ddl *d, const struct ast_def_elem *option,
     return refuse_unknown(d, option, err);
 }
 
-static int check_encoding(struct ddl *d, const struct ast_def_elem *option,
-                          struct unused_options *unused, struct err *err)
+static int check_encoding(struct ddl *d, const struct ast_def_elem *option, struct err *err)
 {
     enum { SERVER_ENCODING_LAST = 34 }; /* Encodings with higher numbers are client-only. */
     const char *value = option_value(option, d->arena);
@@ -81,9 +80,12 @@ static int check_encoding(struct ddl *d, const struct ast_def_elem *option,
         charset = charset_find(value, strlen(value));
     if (charset < 0 || charset > SERVER_ENCODING_LAST)
         return err_set(err, ERR_UNDEFINED_OBJECT, "%s is not a valid encoding name", value);
-    if (charset != CHARSET_UTF8)
-        unused_options_add(unused, "ENCODING", true);
-    return 0;
+    if (charset == CHARSET_UTF8)
+        return 0;
+
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "a database with the encoding %s is not supported",
+            value);
+    return err_hint(err, "Use ENCODING 'UTF8'. Clients can keep their own client_encoding.");
 }
 
 static int set_owner(struct ddl *d, struct cat_object *database, const char *name, struct err *err)
@@ -145,7 +147,7 @@ int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
         else if (is_named(option, "owner"))
             rc = set_owner(d, database, option_value(option, d->arena), err);
         else if (is_named(option, "encoding"))
-            rc = check_encoding(d, option, unused, err);
+            rc = check_encoding(d, option, err);
         else if (!is_named(option, "template") && !is_named(option, "tablespace"))
             rc = check_fixed(d, option, unused, err);
     }

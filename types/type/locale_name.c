@@ -1,6 +1,7 @@
 /* locale_name.c: parses locale names. */
 #include "types/type/locale_name.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unicode/uloc.h>
@@ -23,12 +24,17 @@ bool locale_name_read_builtin(const char *name, struct locale_rules *out)
     return false;
 }
 
-static bool is_language(const char *code)
+static bool is_listed(const char *const *known, const char *code)
 {
-    for (const char *const *known = uloc_getISOLanguages(); *known; known++)
+    for (; *known; known++)
         if (strcmp(*known, code) == 0)
             return true;
     return false;
+}
+
+static bool is_language(const char *code)
+{
+    return is_listed(uloc_getISOLanguages(), code);
 }
 
 /* Returns the script subtag for a name's modifier, or NULL if the modifier is unknown. */
@@ -58,6 +64,32 @@ bool locale_name_read_libc(const char *name, struct arena *arena, struct locale_
     bool has_dotless_i = strcmp(language, "tr") == 0 || strcmp(language, "az") == 0;
     *out = (struct locale_rules){rules, has_dotless_i ? rules : NULL};
     return true;
+}
+
+bool locale_name_is_installable(const char *name)
+{
+    char country[ULOC_COUNTRY_CAPACITY] = "";
+    const char *separator = name + strcspn(name, "_-.@"), *codeset = strchr(name, '.');
+    if (locale_name_read_builtin(name, &(struct locale_rules){0}))
+        return true;
+
+    if (*separator == '_' || *separator == '-')
+        (void)snprintf(country, sizeof country, "%.2s", separator + 1);
+    if (*country && !is_listed(uloc_getISOCountries(), country))
+        return false;
+
+    size_t len = codeset ? strcspn(codeset, "@") : 0;
+    return !codeset || (len == strlen(".utf8") && strncasecmp(codeset, ".utf8", len) == 0) ||
+           (len == strlen(".utf-8") && strncasecmp(codeset, ".utf-8", len) == 0);
+}
+
+bool locale_name_has_icu_language(const char *name)
+{
+    static const char *const neutral[] = {"", "c", "posix", "root", "und", NULL};
+    char language[ULOC_LANG_CAPACITY];
+    UErrorCode status = U_ZERO_ERROR;
+    uloc_getLanguage(name, language, sizeof language, &status);
+    return status == U_ZERO_ERROR && (is_listed(neutral, language) || is_language(language));
 }
 
 bool locale_name_read_icu(const char *name, struct arena *arena, struct locale_rules *out)

@@ -19,5 +19,10 @@ bool locale_name_read_builtin(const char *name, struct locale_rules *out);
 bool locale_name_read_libc(const char *name, struct arena *arena, struct locale_rules *out);
 /* Reads the name of an ICU locale. Returns false if ICU rejects it. */
 bool locale_name_read_icu(const char *name, struct arena *arena, struct locale_rules *out);
+/* Returns whether a name that locale_name_read_libc accepts has no unknown country, and no encoding
+ * other than UTF-8. */
+bool locale_name_is_installable(const char *name);
+/* Returns whether ICU knows the language of a locale. ICU gives any other one the root order. */
+bool locale_name_has_icu_language(const char *name);
 
 #endif

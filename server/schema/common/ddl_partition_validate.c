@@ -143,9 +143,8 @@ static int check_row_triggers(struct ddl *d, const struct cat_object *old,
     return 0;
 }
 
-/* Checks that an index which enforces a constraint includes the partition key. Released versions
- * accept a deferrable key without it, and their dumps must restore. Under version 15, such a key
- * therefore gets only a warning. */
+/* Checks that an index which enforces a constraint includes the partition key. A store or a backup
+ * can have a deferrable key without it, which stays as it is. */
 static int check_key(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                      const struct cat_index *x, struct err *err)
 {
@@ -154,15 +153,7 @@ static int check_key(struct ddl *d, const struct cat_object *old, const struct c
         return check_unique(new, x, err);
     if (!c || d->restores_all || (is_partitioned(old) && index_constraint(old->relation, x)))
         return 0;
-    int rc = check_unique(new, x, err);
-    if (!rc || d->view->pg_version >= PG_18)
-        return rc;
-    err_clear(err);
-    session_notice(d->s, "WARNING", ERR_WARNING,
-                   "constraint \"%s\" is enforced only within each partition, because it lacks a "
-                   "partitioning column",
-                   c->name);
-    return 0;
+    return check_unique(new, x, err);
 }
 
 int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,

@@ -48,14 +48,8 @@ int ddl_foreign_table_set_options(struct ddl *d, struct cat_object *table,
                                   struct cat_column *column, const struct ast_list *changes,
                                   struct err *err)
 {
-    if (!is_foreign_table(table) && d->view->pg_version >= PG_18)
+    if (!is_foreign_table(table))
         return refuse_action(table, "ALTER COLUMN ... OPTIONS", err);
-    if (!is_foreign_table(table)) { /* Released versions accept the options of any column. */
-        session_notice(d->s, "WARNING", ERR_WARNING,
-                       "OPTIONS has no effect here, because \"%s\" is not a foreign table",
-                       table->name);
-        return 0;
-    }
     struct cat_texts *options = column ? &column->foreign_options : &table->foreign->options;
     if (foreign_option_apply(changes, options, table->arena, err))
         return err->code;

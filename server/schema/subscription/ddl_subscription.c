@@ -168,11 +168,12 @@ static int check_restored_slot(struct subscription_draft *draft, struct publishe
     if (find_restored_lsn(draft, &lsn, err))
         return err->code;
     if (!lsn) {
-        session_notice(draft->d->s, "WARNING", ERR_WARNING,
-                       "subscription \"%s\" was restored without a position, so it can skip or "
-                       "repeat changes",
-                       draft->obj->name);
-        return 0;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "subscription \"%s\" was restored without a position", draft->obj->name);
+        err_detail(err, "It could skip or repeat changes.");
+        return err_hint(err,
+                        "Empty the tables and refresh with copy_data = true, or set the position "
+                        "with pg_replication_origin_advance().");
     }
 
     int rc = publisher_find_slot(p, draft->control.slot, &slot_lsn, err);
@@ -187,17 +188,20 @@ static int check_restored_slot(struct subscription_draft *draft, struct publishe
                          "with pg_replication_origin_advance().");
 }
 
-static int resume_restored(struct subscription_draft *draft, struct publisher *p, bool is_copied,
-                           struct err *err)
+static int resume_restored(struct subscription_draft *draft, struct publisher *p,
+                           const struct ast_list *options, struct err *err)
 {
     cat_set_attribute(draft->obj, "restored", NULL);
-    if (!is_copied)
+    if (option_is_off(options, "copy_data"))
         return check_restored_slot(draft, p, err);
 
-    session_notice(draft->d->s, "WARNING", ERR_WARNING,
-                   "restored subscription \"%s\" copies all tables again, and adds to the rows "
-                   "that they have",
-                   draft->obj->name);
+    /* A new copy adds to the rows that the tables have, so it must not happen by default. */
+    if (!option_is_on(options, "copy_data")) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "restored subscription \"%s\" needs the option copy_data", draft->obj->name);
+        return err_hint(err, "Continue from its position with copy_data = false, or empty the "
+                             "tables and copy them again with copy_data = true.");
+    }
     draft->progress = (struct subscription_progress){0};
     return subscription_store_remove(&draft->txn, draft->obj->oid, err);
 }
@@ -278,7 +282,7 @@ static int refresh(struct subscription_draft *draft, const struct ast_subscripti
     rc = rc ? rc : publisher_open(draft->d->task, draft->d->s, draft->obj, &p, err);
     bool is_copied = !option_is_off(stmt->options, "copy_data");
     if (!rc && cat_attribute(draft->obj, "restored"))
-        rc = resume_restored(draft, &p, is_copied, err);
+        rc = resume_restored(draft, &p, stmt->options, err);
     rc = rc ? rc : refresh_tables(draft, &p, is_copied, err);
     publisher_close(&p);
     return rc;

@@ -68,9 +68,8 @@ static int check_order(struct ddl *d, const struct ast_def_elem *const *said,
         return err->code;
     if (collation_of_order(d->view, base->type_oid, base->collation) == COLLATION_DATABASE &&
         !range_has_strings(user_range_oid(base->type_oid, 0)))
-        session_notice(d->s, "WARNING", ERR_WARNING,
-                       "the database's locale has no effect on this range type, which compares its "
-                       "bounds bytewise");
+        return session_unsupported(
+            err, "a range type whose bounds contain text in the database's locale");
     return collation_is_icu(base->collation)
                ? session_unsupported(err, "a range type with an ICU collation")
                : 0;

@@ -50,12 +50,13 @@ detach 5
 check 'the slot has moved on' 1 "$(resume 6 | grep -c 'no longer has the changes')"
 
 on 6 'TRUNCATE log'
-check 'it starts over' 1 "$(on 6 'ALTER SUBSCRIPTION feed REFRESH PUBLICATION' | grep -c 'copies all tables')"
+check 'no second copy by default' 1 "$(on 6 'ALTER SUBSCRIPTION feed REFRESH PUBLICATION' | grep -c 'needs the option copy_data')"
+on 6 'ALTER SUBSCRIPTION feed REFRESH PUBLICATION WITH (copy_data = true)'
 on 4 'INSERT INTO log VALUES (4)'
 await_rows 6 1,2,3,4
 detach 6
 
 at 6 0 restored restore "$DIR/early" --database cairn --as single
 attach 6 single
-check 'a single database has no position' 1 "$(resume 6 single | grep -c 'without a position')"
+check 'a single database has no position' 1 "$(resume 6 single | grep -c 'ERROR.*without a position')"
 end_rounds

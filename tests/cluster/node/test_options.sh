@@ -100,7 +100,7 @@ check 'within the limit' shut "$(as_app shut -c 'SELECT current_database()')"
 has 'the owner of a new database' 'must be member of role "other"' "$(as_app cairn -c 'CREATE DATABASE gift OWNER other')"
 has 'no template' 'permission denied to copy' "$(as_app cairn -c 'CREATE DATABASE copied TEMPLATE shut')"
 ask 1 'ALTER DATABASE shut IS_TEMPLATE true'
-check 'IS_TEMPLATE' "WARNING:  ENCODING, STRATEGY have no effect here" \
-    "$(as_app cairn -c "CREATE DATABASE copied TEMPLATE shut ENCODING 'LATIN1' LOCALE 'de_DE' STRATEGY wal_log")"
+check 'IS_TEMPLATE' "WARNING:  STRATEGY has no effect here" \
+    "$(as_app cairn -c "CREATE DATABASE copied TEMPLATE shut ENCODING 'UTF8' LOCALE 'de_DE' STRATEGY wal_log")"
 
 end_rounds

@@ -41,16 +41,12 @@ check 'an index with a newer method' 1 "$(q 18 "DROP INDEX doc_j_idx; CREATE IND
     SELECT count(*) FROM pg_indexes WHERE indexname = 'dated'")"
 
 key='(a int, b int UNIQUE DEFERRABLE) PARTITION BY LIST (a)'
-check 'a deferrable key without the partition key' 'WARNING:  01000 ERROR:  0A000' \
+check 'a deferrable key without the partition key' 'ERROR:  0A000 ERROR:  0A000' \
     "$(q 15 "CREATE TABLE loose $key") $(q 18 "CREATE TABLE strict $key")"
+q 15 'CREATE TABLE loose (a int, b int) PARTITION BY LIST (a)'
 for kind in UNIQUE 'PRIMARY KEY'; do
-    check "adding a deferrable $kind without it" 'ERROR:  0A000' "$(q 18 "ALTER TABLE loose ADD $kind (b) DEFERRABLE")"
+    check "adding a deferrable $kind without it" 'ERROR:  0A000' "$(q 15 "ALTER TABLE loose ADD $kind (b) DEFERRABLE")"
 done
-q 15 'CREATE TABLE loose_1 PARTITION OF loose DEFAULT'
-q 15 'CREATE DATABASE again'
-pg_dump -t 'loose*' "$URLS" | psql -Xq -o /dev/null "${URLS%/*}/again" 2>"$DIR/restored"
-check 'its dump restores' '0 2' "$(grep -c ERROR "$DIR/restored") $(sql "${URLS%/*}/again" \
-    -c "SELECT count(*) FROM pg_constraint WHERE conname ~ '^loose'")"
 
 check 'a repeated key under version 15' 'twice_pkey' "$(q 15 "CREATE TABLE twice (a int PRIMARY KEY, CONSTRAINT again UNIQUE (a));
     ALTER TABLE twice DROP CONSTRAINT again; SELECT conname FROM pg_constraint WHERE conrelid = 'twice'::regclass")"

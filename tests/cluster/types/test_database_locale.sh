@@ -12,7 +12,10 @@ shown() {
         FROM pg_database WHERE datname = current_database()"
 }
 created() { # NAME OPTIONS WANTED
-    check "$2" "$3" "$(q "CREATE DATABASE $1 $2" | sed -n 's/^WARNING: *\(.*\) ha.* no effect here/without \1: /p; /ERROR/p')$(shown "$1")"
+    check "$2" "$3" "$(q "CREATE DATABASE $1 $2")$(shown "$1")"
+}
+refused() { # OPTIONS SQLSTATE
+    check "$1" "ERROR:  $2" "$(psql -XAtq -v VERBOSITY=sqlstate "$(node_url 1)" -c "CREATE DATABASE refused $1" 2>&1)"
 }
 plain='c|C.UTF-8|C.UTF-8||Zbä|ÉßI|t'
 english='c|en_US.UTF-8|en_US.UTF-8||äbZ|ÉßI|t'
@@ -23,8 +26,18 @@ created c "LOCALE 'POSIX'" 'c|C|C||Zbä|éßI|f'
 created mixed "LC_COLLATE 'sv_SE.utf8' LC_CTYPE 'C'" 'c|sv_SE.utf8|C||bZä|éßI|f'
 created icu "LOCALE_PROVIDER icu ICU_LOCALE 'sv'" "$swedish"
 created fast "LOCALE_PROVIDER builtin LOCALE 'PG_UNICODE_FAST'" 'c|PG_UNICODE_FAST|PG_UNICODE_FAST||Zbä|ÉSSI|t'
-created unknown "LOCALE 'nowhere'" "without LOCALE: $plain"
-created stray "ICU_LOCALE 'sv'" "without ICU_LOCALE: $plain"
+refused "LOCALE 'nowhere'" 42809
+refused "LC_CTYPE 'nowhere'" 42809
+refused "LOCALE 'en_XY.UTF-8'" 22023
+refused "LOCALE 'de_DE.ISO-8859-1'" 22023
+refused "LOCALE_PROVIDER icu ICU_LOCALE 'nowhere'" 22023
+refused "LOCALE_PROVIDER icu ICU_LOCALE 'sv' ICU_RULES '&&'" 22023
+refused 'LOCALE_PROVIDER icu' 22023
+refused "LOCALE_PROVIDER builtin LOCALE 'sv_SE'" 42809
+refused "ICU_LOCALE 'sv'" 42P17
+refused "BUILTIN_LOCALE 'C'" 42P17
+refused "TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C'" 0A000
+refused "TEMPLATE template0 ENCODING LATIN1 LOCALE 'C'" 0A000
 created tailored "LOCALE_PROVIDER icu ICU_LOCALE 'sv' ICU_RULES '&Z < b' COLLATION_VERSION '1.2'" 'i|C.UTF-8|C.UTF-8|sv|Zbä|ÉSSI|t'
 created simple "LOCALE_PROVIDER builtin LOCALE 'C.UTF-8'" "$plain"
 check 'the built-in provider' "σ|é O'Neil" "$(DB=simple q "SELECT casefold('ς'), upper('é' COLLATE \"C\")") $(DB=fast q "SELECT initcap('o''neil')")"
@@ -77,7 +90,8 @@ is_whole() {
         (SELECT count(*) FROM visit WHERE k < 'c'), (SELECT count(*) FROM part WHERE k < 'c'), count(*) FROM hashed JOIN shop USING (k)")"
 }
 is_whole en
-created copied "TEMPLATE en LOCALE 'C'" "without LOCALE: $english"
+refused "TEMPLATE en LOCALE 'C'" 22023
+created copied 'TEMPLATE en' "$english"
 is_whole copied
 created inherited 'TEMPLATE icu' "$swedish"
 pg_dump --create "$(url_of copied)" >"$DIR/dump" && q 'DROP DATABASE copied' && sql "$(node_url 1)" -f "$DIR/dump" >/dev/null
