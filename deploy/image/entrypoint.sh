@@ -49,20 +49,26 @@ has_first_start_work() {
     compgen -G '/docker-entrypoint-initdb.d/*' >/dev/null
 }
 
-# Sets `options` to the arguments of "postgres" in the form that cairnd takes.
-translate_postgres_options() {
-    local name
+# Sets `options` to the arguments in the form that cairnd takes. After the word "postgres", all of them are
+# PostgreSQL's. Without it, PostgreSQL's -c, -p and -N can be mixed with the options of cairnd.
+translate_options() {
+    local name is_postgres=''
     options=()
+    [ "$1" != postgres ] || { is_postgres=yes && shift; }
     while [ $# -gt 0 ]; do
         [[ $1 != -[cpN]?* ]] || set -- "${1:0:2}" "${1:2}" "${@:2}"
-        [[ $1 != --*=* ]] || set -- -c "${1#--}" "${@:2}"
-        [[ $1 == -[cpN] && $# -gt 1 ]] || fail "\"postgres $1\" is not supported. Use -c NAME=VALUE, -p PORT or -N COUNT."
+        [[ -z $is_postgres || $1 != --*=* ]] || set -- -c "${1#--}" "${@:2}"
+        if [[ $1 != -[cpN] || $# -lt 2 ]]; then
+            [ -z "$is_postgres" ] || fail "\"postgres $1\" is not supported. Use -c NAME=VALUE, -p PORT or -N COUNT."
+            options+=("$1")
+            shift
+            continue
+        fi
+
         name=${2%%=*}
         case "$1 $2" in
-        '-p '* | '-c port='*) export CAIRN_SQL=0.0.0.0:${2#*=} ;;
+        '-p '* | '-c port='*) export CAIRN_SQL=0.0.0.0:${2#*=} && options+=(-c "port=${2#*=}") ;;
         '-N '*) options+=(-c "max_connections=$2") ;;
-        '-c listen_addresses=*' | '-c listen_addresses=0.0.0.0') ;; # The image listens on all interfaces.
-        '-c config'[-_]'file='*) options+=(--settings "${2#*=}") ;;
         *) options+=(-c "${name//-/_}${2#"$name"}") ;;
         esac
         shift 2
@@ -82,7 +88,6 @@ choose_store() {
     fi
     CAIRN_STORE=$(cairn-store)
     export CAIRN_STORE
-    [[ -e $CAIRN_STORE/IDENTITY || $* != *data_directory=* ]] || fail "data_directory is not supported. Use PGDATA."
     mkdir -p "${CAIRN_STORE%/*}/"
 }
 
@@ -102,8 +107,8 @@ replaces_postgres() {
 
 if [[ $* =~ ^postgres\ (--version|-V)$ ]]; then
     set -- version
-elif [ "${1:-}" = postgres ]; then
-    translate_postgres_options "${@:2}"
+elif [[ ${1:-} == postgres || ${1:-} == -* ]]; then
+    translate_options "$@"
     set -- "${options[@]}"
 fi
 case ${1:-} in

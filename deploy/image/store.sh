@@ -125,8 +125,8 @@ choose_in_volumes() {
         return
     fi
     [ "${stores[0]}" != $OWN ] ||
-        note "warning: the data is in $OWN, and not in the volume at ${volumes[0]}. Unless $OWN is a named volume" \
-            "too, the data will be lost with the container. To move it, stop the node and copy $OWN to ${volumes[0]}/cairn."
+        fail "the data is in $OWN, and not in the volume at ${volumes[0]}, so it could be lost with the container." \
+            "Copy $OWN to ${volumes[0]}/cairn. If $OWN is a named volume too, set CAIRN_STORE=$OWN instead."
     echo "${stores[0]}"
 }
 

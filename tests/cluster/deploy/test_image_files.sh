@@ -116,11 +116,12 @@ test_own_volume() {
     container own:/var/lib/cairn
     check 'a node starts on a volume at /var/lib/cairn' stores_order
     check 'its socket is in that volume' test -S "$WORK/volume-own/.s.PGSQL.$PORT"
-    container own:/var/lib/cairn empty:$DATA TZ=Asia/Tokyo LANG=en_US.utf8
-    check 'its data is preferred to an empty volume' has_order
-    check 'the log warns of that' grep -F "not in the volume at $DATA" "$WORK/log"
-    check 'an existing cluster keeps its zone and its order' prints 'UTC|t' sql "SELECT current_setting('TimeZone'), 'Z' < 'a'"
+    container own:/var/lib/cairn empty:$DATA
+    check 'data beside an empty volume is refused' is_refused "not in the volume at $DATA"
     USER_ID=1000 check 'another user does not start an empty database instead' is_refused 'may hold a database'
+    container own:/var/lib/cairn empty:$DATA CAIRN_STORE=/var/lib/cairn TZ=Asia/Tokyo LANG=en_US.utf8
+    check 'unless CAIRN_STORE names it' has_order
+    check 'an existing cluster keeps its zone and its order' prints 'UTC|t' sql "SELECT current_setting('TimeZone'), 'Z' < 'a'"
     container own:$DATA
     check "the volume can move to $DATA" has_order
     container own:/var/lib/cairn own:$DATA
@@ -149,7 +150,9 @@ test_new_stores() {
     chown 7432 "$WORK/volume-root"
     check 'after chown, it is used' prints /data/postgres/cairn inside cairn-store
     container root:/data
-    check 'data_directory is refused' is_refused 'Use PGDATA' postgres -c data_directory=/data
+    check 'data_directory is refused' is_refused 'takes it from PGDATA' postgres -c data_directory=/data
+    check 'a file of login rules is refused' is_refused 'cairnctl rules set' -c hba_file=/etc/hba.conf
+    check 'a narrower address is refused' is_refused 'contradicts' postgres -c listen_addresses=localhost
 
     container old:$DATA
     touch "$WORK/volume-old/pg_hba.conf"
@@ -196,12 +199,12 @@ test_initdb_arguments() {
         check "$value is refused" is_refused "$message"
     done <<'END'
 TZ=Asia/Nowhere|which comes from TZ
-LANG=xx_YY.utf8|"xx_YY.utf8" is not known
+LANG=xx_YY.utf8|locale name: "xx_YY.utf8"
 LC_ALL=de_DE.ISO-8859-1|needs another encoding
 POSTGRES_INITDB_ARGS=--encoding=LATIN1|the encoding LATIN1
 POSTGRES_INITDB_ARGS=--wal-segsize=64|cannot have --wal-segsize
 POSTGRES_INITDB_ARGS=-A trust|the method trust
-POSTGRES_INITDB_ARGS=--locale=sv_SE.utf8 --icu-locale=de|ICU_LOCALE has no effect
+POSTGRES_INITDB_ARGS=--locale=sv_SE.utf8 --icu-locale=de|unless locale provider is ICU
 POSTGRES_INITDB_WALDIR=/wal|POSTGRES_INITDB_WALDIR is not supported
 END
 

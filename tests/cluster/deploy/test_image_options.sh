@@ -12,12 +12,14 @@ enter() {
 check 'no arguments' '0.0.0.0:7432|start|' "$(enter)"
 check 'settings' '0.0.0.0:7432|start|-c|search_path=a, b-c|-c|work_mem=8MB|-c|lock_timeout=1s|-c|max_connections=9|' \
     "$(enter -c 'search_path=a, b-c' -cwork_mem=8MB --lock-timeout=1s -N 9)"
-check 'the port and the file' '0.0.0.0:5432|start|--settings|/a.conf|' \
+check 'the port and the file' '0.0.0.0:5432|start|-c|port=5432|-c|listen_addresses=*|-c|config_file=/a.conf|' \
     "$(enter -p 5432 -c 'listen_addresses=*' -c config_file=/a.conf)"
 check 'the version' '|version|' "$(enter --version)"
 check 'the port in a variable' '0.0.0.0:5433|start|' "$(PORT=5433 enter)"
-check 'an option overrides the variable' '0.0.0.0:5432|start|' "$(PORT=5433 enter -p 5432)"
+check 'an option overrides the variable' '0.0.0.0:5432|start|-c|port=5432|' "$(PORT=5433 enter -p 5432)"
 check 'another option is refused' 1 "$(enter -D /data | grep -c '"postgres -D" is not supported')"
+check 'options without the word postgres' '0.0.0.0:5433|start|-c|port=5433|--zone=a|--cores|2|-c|ssl=on|' \
+    "$(env -i PATH="$DIR:$PATH" CAIRN_STORE="$DIR" bash deploy/image/entrypoint.sh -p 5433 --zone=a --cores 2 -c ssl=on 2>&1)"
 
 printf '#!/bin/sh\necho "${CAIRN_EXTRA_SQL:-none}"\n' >"$DIR/cairnd"
 printf '#!/bin/sh\necho %s/store\n' "$DIR" >"$DIR/cairn-store"
