@@ -24,10 +24,12 @@ static const struct format {
     {offsetof(struct type_env, pg_version), 0, PG_VERSION_COUNT - 1},
     {offsetof(struct type_env, has_older_nodes), 0, 1},
     {offsetof(struct type_env, missing_formats), 0, LOCALE_USE_ALL},
+    {offsetof(struct type_env, needs_xml_document), 0, 1},
 };
 enum { FORMAT_COUNT = sizeof formats / sizeof *formats };
 
-static_assert(offsetof(struct type_env, has_older_nodes) + 1 == sizeof(struct tz *) + FORMAT_COUNT,
+static_assert(offsetof(struct type_env, needs_xml_document) + 1 ==
+                  sizeof(struct tz *) + FORMAT_COUNT,
               "every format setting must be listed");
 
 void portable_env_copy(const struct type_env *session, struct type_names *names,

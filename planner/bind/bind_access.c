@@ -39,6 +39,22 @@ void bind_access_named(struct binder *b, struct rel *rel)
     access->is_scanned = true;
 }
 
+int bind_access_check_kind(const struct catalog_view *view, const struct cat_object *relation,
+                           struct err *err)
+{
+    if (!view->restricted_kinds || view->is_trusted || relation->oid < CATALOG_OID_FIRST)
+        return 0;
+
+    if (relation->relation->is_foreign && (view->restricted_kinds & RESTRICTS_FOREIGN_TABLES))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "access to non-system foreign table is restricted");
+    if (cat_relkind(relation->relation) == RELKIND_VIEW &&
+        (view->restricted_kinds & RESTRICTS_VIEWS))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "access to non-system view \"%s\" is restricted", relation->name);
+    return 0;
+}
+
 void bind_access_target(struct rel *rel, const char *verb)
 {
     if (!rel->access)

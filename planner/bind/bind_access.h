@@ -57,6 +57,10 @@ struct rel_access {
 /* Starts recording the use of a relation that was looked up by name. The relation is assumed to be
  * read until bind_access_target says otherwise. */
 void bind_access_named(struct binder *b, struct rel *rel);
+/* Fails with object_not_in_prerequisite_state (55000) if restrict_nonsystem_relation_kind forbids
+ * the relation. */
+MUST_CHECK int bind_access_check_kind(const struct catalog_view *view,
+                                      const struct cat_object *relation, struct err *err);
 /* Records that `rel` is the target of a write instead of being read. `verb` names the command, as
  * for bind_dml_target. */
 void bind_access_target(struct rel *rel, const char *verb);

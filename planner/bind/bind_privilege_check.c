@@ -144,6 +144,9 @@ int bind_access_check_all(struct binder *b, struct err *err)
     /* Policies can add relations while this loop runs, and the loop checks those too. */
     for (uint32_t i = 0; i < b->n_rels; i++) {
         struct rel *rel = b->rels[i];
+        if (rel->object && rel->object->relation &&
+            bind_access_check_kind(b->view, rel->object, err))
+            return err->code;
         if (!rel->access || rel->access->rel != rel)
             continue;
         check_privileges(b, rel->access);

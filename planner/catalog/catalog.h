@@ -328,6 +328,8 @@ uint32_t catalog_overlay_changes(const struct catalog_overlay *o, struct arena *
 
 /* ---- what a statement sees ------------------------------------------------------------------- */
 
+enum { RESTRICTS_VIEWS = 1, RESTRICTS_FOREIGN_TABLES = 2 };
+
 struct catalog_view {
     struct catalog *catalog;
     const struct catalog_overlay *overlay; /* NULL = none */
@@ -335,6 +337,7 @@ struct catalog_view {
     uint32_t role_oid;
     bool refuses_policies; /* row_security = off: a statement that they would filter fails */
     bool is_trusted;   /* the server's own statement: neither privileges on tables nor policies */
+    uint8_t restricted_kinds; /* restrict_nonsystem_relation_kind, as RESTRICTS_ bits */
     uint32_t temp_oid; /* the session's schema (catalog_temp.h), searched first unless listed */
     uint32_t n_search_path;
     const uint32_t *search_path; /* namespace OIDs; pg_catalog is searched first unless listed */

@@ -98,6 +98,7 @@ static void refresh_formats(struct type_env *env, const struct type_env *session
     env->abbrev_set = session->abbrev_set;
     env->pg_version = session->pg_version;
     env->missing_formats = session->missing_formats;
+    env->needs_xml_document = session->needs_xml_document;
 }
 
 static int answer_set_config(struct host_answer *a, struct err *err)

@@ -118,6 +118,7 @@ static int follow_role(struct session *s, struct err *err)
     bool role_exists = session_role_follow(s);
     s->view.role_oid = s->role_oid;
     s->view.pg_version = s->settings->env.pg_version;
+    s->view.restricted_kinds = s->settings->restricted_kinds;
     s->view.refuses_policies = s->settings->n_custom &&
                                session_settings_plain(s->settings, "row_security", on, sizeof on) &&
                                strcmp(on, "off") == 0;

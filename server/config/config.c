@@ -9,6 +9,7 @@
 #include "base/config/setting_file.h"
 #include "base/err_text.h"
 #include "base/runtime/env.h"
+#include "server/config/agreement.h"
 #include "server/session/pg_setting.h"
 
 #define OPTION_PREFIX "CAIRN_"
@@ -123,6 +124,8 @@ static int add_entry(struct loader *l, const struct config_entry *given, struct 
     entry->next = NULL;
     *l->tail = entry;
     l->tail = &entry->next;
+    if (setting_find(entry->name) == SETTING_ID_ssl) /* agreement_check compares it. */
+        return 0;
     int id = option_find(entry->name);
     return id < 0 ? apply_setting(l, entry, err) : apply_option(l, id, entry, err);
 }
@@ -136,6 +139,20 @@ struct open_file {
 };
 
 static int read_file(struct loader *l, const char *path, bool is_required, struct err *err);
+
+static bool is_config_file(const char *name)
+{
+    return strcasecmp(name, "config_file") == 0;
+}
+
+/* Reads the files that a list of variables or flags names with PostgreSQL's config_file. */
+static int read_config_files(struct loader *l, const struct config_entry *list, struct err *err)
+{
+    for (const struct config_entry *e = list; e; e = e->next)
+        if (is_config_file(e->name) && read_file(l, e->value, true, err))
+            return locate_error(l, e, err);
+    return 0;
+}
 
 static int compare_names(const void *a, const void *b)
 {
@@ -172,6 +189,10 @@ static int read_line(void *context, const char *name, const char *value, struct 
     bool is_include = strcasecmp(name, "include") == 0;
     if (is_include || strcasecmp(name, "include_if_exists") == 0)
         return read_file(l, resolve_path(l, file->path, value), is_include, err);
+    bool names_other_file = is_config_file(name) && *value &&
+                            strcmp(resolve_path(l, file->path, value), file->path) != 0;
+    if (names_other_file)
+        return read_file(l, resolve_path(l, file->path, value), true, err);
     if (strcasecmp(name, "include_dir") == 0)
         return read_directory(l, resolve_path(l, file->path, value), err);
     struct config_entry entry = {name, value, CONFIG_FILE, file->path, file->parser.line};
@@ -259,6 +280,24 @@ static int default_store(struct options *o, struct err *err)
 
 /* ---- all sources ---- */
 
+/* Returns the first entry with this name, starting at `entry`, or NULL. */
+static const struct config_entry *find_entry(const struct config_entry *entry, const char *name)
+{
+    while (entry && strcasecmp(entry->name, name) != 0)
+        entry = entry->next;
+    return entry;
+}
+
+static int check_agreement(struct loader *l, struct err *err)
+{
+    for (const struct config_entry *e = l->config->entries; e; e = e->next) {
+        bool is_overridden = find_entry(e->next, e->name) != NULL;
+        if (!is_overridden && agreement_check(&l->config->options, e->name, e->value, err))
+            return locate_error(l, e, err);
+    }
+    return 0;
+}
+
 int config_load(struct task *task, struct config *config, const struct options *command_line,
                 struct session_settings **settings, struct zone_cache *zones, struct err *err)
 {
@@ -272,6 +311,9 @@ int config_load(struct task *task, struct config *config, const struct options *
             return err->code;
     if (o->settings && read_file(&l, o->settings, true, err))
         return err->code;
+    if (read_config_files(&l, variables, err) || read_config_files(&l, o->assignments, err))
+        return err->code;
+
     for (const struct config_entry *e = variables; e; e = e->next)
         if (strcmp(e->name, "settings") != 0 && add_entry(&l, e, err))
             return locate_error(&l, e, err);
@@ -283,7 +325,7 @@ int config_load(struct task *task, struct config *config, const struct options *
         o->token_file = NULL;
         o->given[OPTION_ID_token_file] = (struct config_entry){0};
     }
-    return default_store(o, err);
+    return default_store(o, err) ? err->code : check_agreement(&l, err);
 }
 
 void config_done(struct config *config)
@@ -292,14 +334,6 @@ void config_done(struct config *config)
 }
 
 /* ---- reports ---- */
-
-/* Returns the first entry with this name, starting at `entry`, or NULL. */
-static const struct config_entry *find_entry(const struct config_entry *entry, const char *name)
-{
-    while (entry && strcasecmp(entry->name, name) != 0)
-        entry = entry->next;
-    return entry;
-}
 
 /* Returns the reason why this entry or a later one with its name has no effect, or NULL. */
 static const char *find_reason(const struct config_entry *entry)

@@ -124,8 +124,11 @@ void audit_login(struct sql_node *node, const struct catalog *catalog,
                  const struct audit_login *login)
 {
     struct buf line = {0};
-    if (!(audit_classes(catalog) & AUDIT_LOGIN))
+    char logs[sizeof "off"] = "";
+    session_settings_plain(node->defaults, "log_connections", logs, sizeof logs);
+    if (!(audit_classes(catalog) & AUDIT_LOGIN) && strcmp(logs, "on") != 0)
         return;
+
     begin_line(&line, node, AUDIT_LOGIN);
     put_field(&line, "login", login->role);
     put_field(&line, "system_user", login->identity);

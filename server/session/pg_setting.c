@@ -5,7 +5,11 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/catalog/extension_bundled.h"
+#include "server/session/session_setting.h"
 #include "server/session/tenant_setting.h"
+#include "types/type/extension.h"
+#include "types/type/scalar/locale_use.h"
 
 static const struct pg_group auto_explain = {
     "Customized Options", "logged plans have a fixed severity and level of detail"};
@@ -106,6 +110,28 @@ static const struct pg_group recovery_target = {"Write-Ahead Log / Recovery Targ
 static const struct pg_group settings = {"Write-Ahead Log / Settings",
                                          "every commit is durable on a majority of its replicas"};
 
+static const char remedy_grants[] = "Only superusers and roles with a grant can run ALTER SYSTEM.";
+static const char remedy_scram[] = "To use more iterations, hash the password in the client.";
+static const char remedy_reserve[] = "Use superuser_reserved_connections.";
+static const char remedy_login_rules[] =
+    "Decide who can connect with \"cairnctl rules set FILE\" and \"cairnctl maps set FILE\".";
+static const char remedy_certificates[] = "Give the node its certificates with --certs DIR.";
+static const char remedy_revocations[] = "List the serial numbers in revoked_certificates.";
+static const char remedy_ciphers[] = "Cairn accepts TLS 1.2 and 1.3, with a fixed list of ciphers.";
+static const char remedy_schedule[] = "Archive with \"cairnctl backup schedule --continuous\".";
+static const char remedy_restore[] = "Restore a backup with \"cairnctl restore\".";
+static const char remedy_standby[] = "Set up a standby with \"cairnctl standby follow\".";
+static const char remedy_replicas[] =
+    "Run three or more nodes. Every commit then waits for a majority of its replicas.";
+static const char remedy_slots[] = "Limit what a slot retains with max_slot_wal_keep_size.";
+static const char remedy_strings[] = "Leave standard_conforming_strings on, and use parameters.";
+
+#define TUNING .class = PG_CLASS_TUNING
+#define MEANING .class = PG_CLASS_MEANING
+#define PROTECTION(name) .class = PG_CLASS_PROTECTION, .remedy = remedy_##name
+#define LIBRARIES .class = PG_CLASS_LIBRARIES
+#define NODE .class = PG_CLASS_NODE
+
 /* When a change is allowed, and pg_settings' word for it. */
 #define IN_user .context = "user", .info.when = WHEN_USER
 #define IN_superuser .context = "superuser", .info.when = WHEN_USER
@@ -148,7 +174,7 @@ const char *pg_setting_why_no_effect(const char *name)
         return NULL;
     const struct pg_setting *known = pg_setting_find(name);
     if (known)
-        return pg_setting_effect(known) ? NULL : known->group->no_effect;
+        return known->class == PG_CLASS_TUNING ? known->group->no_effect : NULL;
     for (size_t i = 0; i < sizeof modules / sizeof *modules; i++)
         if (strncasecmp(name, modules[i], strlen(modules[i])) == 0)
             return misspelled;
@@ -184,18 +210,92 @@ const struct pg_setting *pg_setting_find(const char *name)
     return NULL;
 }
 
-/* Another value than the default would change what statements answer. */
-static bool has_meaning(const struct pg_setting *p)
+bool pg_setting_has_library(const char *name)
 {
-    static const char *const names[] = {
-        "allow_system_table_mods", "array_nulls",       "default_table_access_method",
-        "default_with_oids", "ignore_checksum_failure",
-        "quote_all_identifiers",   "transform_null_equals",
-        "allow_alter_system",      "scram_iterations",  "reserved_connections"};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcmp(p->info.name, names[i]) == 0)
+    static const char folder[] = "$libdir/";
+    static const char *const modules[] = {"auto_explain", "pgoutput", "plpgsql", "test_decoding",
+                                          "wal2json"};
+    if (strncmp(name, folder, strlen(folder)) == 0)
+        name += strlen(folder);
+
+    for (size_t i = 0; i < sizeof modules / sizeof *modules; i++)
+        if (strcmp(name, modules[i]) == 0)
             return true;
-    return false;
+    return extension_named(name) || extension_is_bundled(name);
+}
+
+static void note_missing_library(void *missing, const char *name)
+{
+    /* PostGIS names its library after its major version. */
+    if (!pg_setting_has_library(strcmp(name, "postgis-3") == 0 ? "postgis" : name))
+        (void)snprintf(missing, SETTING_TEXT_MAX, "%s", name);
+}
+
+static int refuse_list(const char *name, const char *value, struct err *err)
+{
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid value for parameter \"%s\": \"%s\"",
+                   name, value);
+}
+
+static int check_libraries(const struct pg_setting *p, const char *value, struct err *err)
+{
+    char missing[SETTING_TEXT_MAX] = "";
+    if (strcmp(value, "\"\"") == 0) /* SET quotes an empty list. */
+        return 0;
+    if (!session_settings_list(value, note_missing_library, missing))
+        return refuse_list(p->info.name, value, err);
+    if (!*missing)
+        return 0;
+
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "library \"%s\" in %s is not supported", missing,
+            p->info.name);
+    return err_hint(err, "Cairn loads no libraries. List only those that are built in.");
+}
+
+static int check_protection(const struct pg_setting *p, const char *value, struct err *err)
+{
+    char item[SETTING_TEXT_MAX + 2];
+    (void)snprintf(item, sizeof item, "|%s|", value);
+    if (p->met && strstr(p->met, item))
+        return 0;
+
+    /* A text may be a command or a connection string with a password, so it is not shown. */
+    if (p->info.type == SETTING_TEXT)
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not supported", p->info.name);
+    else
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s = %s is not supported", p->info.name, value);
+    return err_hint(err, "%s", p->remedy);
+}
+
+static int check_class(const struct pg_setting *p, const char *value, struct err *err)
+{
+    if (strcmp(value, p->boot) == 0)
+        return 0;
+
+    switch (p->class) {
+    case PG_CLASS_MEANING:
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s = %s is not supported", p->info.name,
+                       value);
+    case PG_CLASS_PROTECTION:
+        return check_protection(p, value, err);
+    case PG_CLASS_LIBRARIES:
+        return check_libraries(p, value, err);
+    default:
+        return 0;
+    }
+}
+
+static void note_relation_kind(void *kinds, const char *name)
+{
+    *(int *)kinds |= strcasecmp(name, "view") == 0            ? RESTRICTS_VIEWS
+                     : strcasecmp(name, "foreign-table") == 0 ? RESTRICTS_FOREIGN_TABLES
+                                                              : -1;
+}
+
+int pg_setting_read_restricted_kinds(const char *value)
+{
+    int kinds = 0;
+    return session_settings_list(value, note_relation_kind, &kinds) ? kinds : -1;
 }
 
 int pg_setting_read_self_grant(const char *value, struct self_grant *out, struct err *err)
@@ -223,10 +323,10 @@ int pg_setting_check(const struct pg_setting *p, const char *value, char out[SET
     int rc = setting_check(&p->info, value, out, err);
     if (!rc && strcmp(p->info.name, "createrole_self_grant") == 0)
         return pg_setting_read_self_grant(out, &(struct self_grant){0}, err);
-    if (!rc && has_meaning(p) && strcmp(out, p->boot) != 0)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s = %s is not supported", p->info.name,
-                       out);
-    return rc;
+    if (!rc && strcmp(p->info.name, "restrict_nonsystem_relation_kind") == 0 &&
+        pg_setting_read_restricted_kinds(out) < 0)
+        return refuse_list(p->info.name, out, err);
+    return rc ? rc : check_class(p, out, err);
 }
 
 bool pg_setting_is_for_superusers(const char *name)
@@ -289,14 +389,36 @@ const char *pg_setting_effect(const struct pg_setting *p)
     if (strcmp(p->info.name, "xmlbinary") == 0)
         return "How bytea is written in xml: base64 or hex.";
     if (strcmp(p->info.name, "xmloption") == 0)
-        return "Whether xml_is_well_formed requires a document. Casts to xml ignore it.";
+        return "Whether text must be a whole document to become xml.";
+    if (strcmp(p->info.name, "restrict_nonsystem_relation_kind") == 0)
+        return "The kinds of relations, view and foreign-table, that statements cannot use.";
+    if (strcmp(p->info.name, "config_file") == 0)
+        return "A further settings file.";
+    if (strcmp(p->info.name, "log_connections") == 0)
+        return "Writes every login to the audit log, whatever the setting audit says.";
+    if (locale_use_of_setting(p->info.name))
+        return "A locale. What needs formats other than those of C and en_US fails with 0A000.";
     return p->effect;
 }
 
 static const char *describe(const struct pg_setting *p, struct arena *arena)
 {
     const char *effect = pg_setting_effect(p);
-    return effect ? effect : arena_printf(arena, "No effect here: %s.", p->group->no_effect);
+    if (effect)
+        return effect;
+
+    switch (p->class) {
+    case PG_CLASS_MEANING:
+        return "Not supported: only the default is accepted.";
+    case PG_CLASS_PROTECTION:
+        return arena_printf(arena, "Not supported: %s", p->remedy);
+    case PG_CLASS_LIBRARIES:
+        return "Not supported: only built-in libraries are accepted.";
+    case PG_CLASS_NODE:
+        return "Not supported: only a value that agrees with the node's options is accepted.";
+    default:
+        return arena_printf(arena, "No effect here: %s.", p->group->no_effect);
+    }
 }
 
 static int compare_lines(const void *a, const void *b)

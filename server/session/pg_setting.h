@@ -2,8 +2,7 @@
  *
  * Programs set them, dumps set them, tools read them: each is known with its type, unit and range,
  * so that a wrong value is refused as PostgreSQL refuses it, and SHOW gives back what was set.
- * settings.md lists them. A few would change answers: those keep their default, and another
- * value is 0A000.
+ * settings.md lists them. The class of a setting decides whether a value can be ignored.
  */
 #ifndef CAIRN_SERVER_SESSION_PG_SETTING_H
 #define CAIRN_SERVER_SESSION_PG_SETTING_H
@@ -17,6 +16,15 @@ struct pg_group {
     const char *name, *no_effect;
 };
 
+enum pg_setting_class {
+    PG_CLASS_NONE,       /* The setting has an effect, or cannot be changed. */
+    PG_CLASS_TUNING,     /* Any value is ignored, because no data, access or answer depends on it. */
+    PG_CLASS_MEANING,    /* A value other than the default would change answers, and is refused. */
+    PG_CLASS_PROTECTION, /* A value that asks for protection which Cairn does not give is refused. */
+    PG_CLASS_LIBRARIES,  /* A library that is not built in is refused, because it may protect. */
+    PG_CLASS_NODE,       /* The value must agree with the node's options (config/agreement.h). */
+};
+
 struct pg_setting {
     struct setting_info info; /* offset, int_default and real_default are not used */
     const char *context;      /* "user", "sighup", ... */
@@ -25,6 +33,9 @@ struct pg_setting {
     const char *effect; /* The description of a setting that an extension reads, or NULL. */
     bool is_time_zone;
     uint8_t unlisted_in; /* A bit for each enum pg_version that lacks the setting. */
+    enum pg_setting_class class;
+    const char *remedy; /* For PG_CLASS_PROTECTION, the hint that says what to use instead. */
+    const char *met;    /* The values besides the default that Cairn meets, each between bars. */
 };
 
 const struct pg_setting *pg_setting_find(const char *name); /* NULL = none */
@@ -35,9 +46,15 @@ const char *pg_setting_effect(const struct pg_setting *p);
 const char *pg_setting_why_no_effect(const char *name);
 /* Returns the reason why a value for one of pgvector's limits is not followed, or NULL. */
 const char *pg_setting_why_not_followed(const char *name, const char *value);
-/* The value in its plain form. 22023 invalid, 0A000 for a value with a meaning that is missing. */
+/* The value in its plain form. 22023 invalid, 0A000 for a value that its class refuses. */
 int pg_setting_check(const struct pg_setting *p, const char *value, char out[SETTING_TEXT_MAX],
                      struct err *err) MUST_CHECK;
+
+/* Returns whether the library with this name, as LOAD takes it, is built in. */
+bool pg_setting_has_library(const char *name);
+/* Parses a value of restrict_nonsystem_relation_kind into the bits RESTRICTS_VIEWS and
+ * RESTRICTS_FOREIGN_TABLES. Returns -1 if the value is invalid. */
+int pg_setting_read_restricted_kinds(const char *value);
 
 struct self_grant {
     bool inherits, sets;

@@ -37,7 +37,7 @@ static uint64_t hash_for_plans(const struct session_settings *s)
                                s->s.unnest_subqueries,  s->s.cost_model,
                                s->s.plan_seed,          s->explain_min_ms >= 0,
                                s->env.abbrev_set,       s->env.missing_formats,
-                               s->env.pg_version};
+                               s->env.pg_version,s->env.needs_xml_document,s->restricted_kinds};
     return hash_bytes(numbers, sizeof numbers, h);
 }
 
@@ -75,6 +75,13 @@ static void derive(struct session_settings *s, const struct tz *zone)
         session_settings_plain(s, "timezone_abbreviations", abbrevs, sizeof abbrevs);
     enum abbrev_set set = abbrev_set_named(abbrevs);
     s->env.abbrev_set = (uint8_t)(set < ABBREV_SET_COUNT ? set : ABBREV_SET_DEFAULT);
+    char text[SETTING_TEXT_MAX] = "";
+    if (s->n_custom)
+        session_settings_plain(s, "xmloption", text, sizeof text);
+    s->env.needs_xml_document = strcmp(text, "document") == 0;
+    if (s->n_custom)
+        session_settings_plain(s, "restrict_nonsystem_relation_kind", text, sizeof text);
+    s->restricted_kinds = (uint8_t)pg_setting_read_restricted_kinds(text);
     derive_version(s);
     s->plan_hash = hash_for_plans(s);
 }
@@ -110,6 +117,7 @@ static struct session_settings *copy_settings(const struct session_settings *fro
     s->env = from->env;
     s->plan_hash = from->plan_hash;
     s->explain_min_ms = from->explain_min_ms;
+    s->restricted_kinds = from->restricted_kinds;
     s->role_oid = from->role_oid;
     s->session_role_oid = from->session_role_oid;
     memcpy(s->source, from->source, sizeof s->source);
@@ -358,8 +366,7 @@ static int set_without_effect(const struct session_settings *from,
     int rc = setting_check_when(&p->info, allowed, err);
     if (!rc && value)
         rc = pg_setting_check(p, value, plain, err);
-    if (!rc && value && allowed == WHEN_REPORT &&
-        strcmp(p->info.name, "timezone_abbreviations") == 0 &&
+    if (!rc && value && strcmp(p->info.name, "timezone_abbreviations") == 0 &&
         abbrev_set_named(plain) == ABBREV_SET_COUNT)
         rc = refuse(p->info.name, plain, err);
     if (rc)
@@ -367,11 +374,8 @@ static int set_without_effect(const struct session_settings *from,
     const struct session_custom *at_start = find_custom(start, p->info.name);
     *out = copy_settings(from);
     put_custom(*out, p->info.name, value ? plain : at_start ? at_start->value : p->boot);
-    /* A settings file that was copied from PostgreSQL names the machine's locale. The node warns
-     * that the setting has no effect, and so does ALTER SYSTEM. */
-    if (allowed == WHEN_REPORT)
-        take_missing_formats(*out, p->info.name,
-                             value ? locale_use_missing(plain) : start->env.missing_formats);
+    take_missing_formats(*out, p->info.name,
+                         value ? locale_use_missing(plain) : start->env.missing_formats);
     derive(*out, from->env.zone);
     return 0;
 }

@@ -38,6 +38,7 @@ enum { SETTING_PORTABLE_BYTES_MAX = 1 << 20 };
 
 struct session_settings {
     _Atomic int32_t refs;
+    uint8_t restricted_kinds;  /* restrict_nonsystem_relation_kind, as RESTRICTS_ bits */
     struct settings s;
     struct type_env env;       /* zone and styles; names and now_us left empty */
     uint64_t plan_hash;        /* of what plans depend on */

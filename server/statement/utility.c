@@ -25,7 +25,6 @@
 #include "server/statement/forward.h"
 #include "server/statement/statement_int.h"
 #include "types/type/datetime/datetime.h"
-#include "types/type/extension.h"
 #include "types/type/scalar/text.h"
 
 static const char *spelled_setting(struct session *s, const char *name)
@@ -322,13 +321,7 @@ static int run_checkpoint(struct task *task, struct utility_run *u,
 static int run_load(struct task *task, struct utility_run *u, const struct ast_load_stmt *stmt,
                     struct err *err)
 {
-    static const char folder[] = "$libdir/";
-    const char *name = stmt->filename;
-    if (strncmp(name, folder, sizeof folder - 1) == 0)
-        name += sizeof folder - 1;
-    bool is_built_in =
-        strcmp(name, "auto_explain") == 0 || strcmp(name, "plpgsql") == 0 || extension_named(name);
-    return is_built_in ? 0 : session_unsupported(err, "LOAD");
+    return pg_setting_has_library(stmt->filename) ? 0 : session_unsupported(err, "LOAD");
 }
 
 static int try_set_constraints(struct task *task, void *arg, struct err *err)

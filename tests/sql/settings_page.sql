@@ -17,13 +17,25 @@
 \echo '|---|---|---|---|'
 SELECT '| `' || name || '` | ' || coalesce(nullif(replace(boot_val, '|', '\|'), ''), '(empty)') || coalesce(' ' || unit, '') || ' | '
     || context || ' | ' || replace(short_desc, '|', '\|') || ' |'
-FROM pg_settings WHERE short_desc NOT LIKE 'No effect here:%' ORDER BY lower(name);
+FROM pg_settings WHERE short_desc !~ '^(No effect here|Not supported):' ORDER BY lower(name);
+\echo
+\echo '`lc_monetary`, `lc_numeric` and `lc_time` accept any locale. If its formats differ from those of `C` and `en_US`, the operations that need them fail with 0A000: conversions of `money`, and the patterns `L`, `D`, `G` and `TM`.'
+\echo
+\echo '## Refused settings'
+\echo
+\echo 'In PostgreSQL, these settings change answers or protect data and access, so Cairn never ignores them. A value that Cairn does not meet'
+\echo 'stops the start of a node, and SET and ALTER SYSTEM refuse it with `feature_not_supported` (0A000). The default is always accepted,'
+\echo 'except that `port`, `listen_addresses`, `data_directory`, `unix_socket_directories` and `ssl` must agree with the [options](commands.md#cairnd) if they are given.'
+\echo
+\echo '| Settings | What applies |'
+\echo '|---|---|'
+SELECT '| ' || string_agg('`' || name || '`', ', ' ORDER BY lower(name)) || ' | '
+    || upper(substring(short_desc from 16 for 1)) || substring(short_desc from 17) || ' |'
+FROM pg_settings WHERE short_desc LIKE 'Not supported:%' GROUP BY short_desc ORDER BY min(lower(name));
 \echo
 \echo '## Settings without effect'
 \echo
-\echo 'Programs and dumps can set these. A value out of range is refused, and `SHOW` returns what was set. If a value would change the'
-\echo 'results of statements in PostgreSQL, as for `array_nulls`, it is refused with `feature_not_supported` (0A000).'
-\echo '`lc_monetary`, `lc_numeric` and `lc_time` accept any locale. If its formats differ from those of `C` and `en_US`, the operations that need them fail with 0A000: conversions of `money`, and the patterns `L`, `D`, `G` and `TM`. A locale from the settings file or ALTER SYSTEM is ignored with a warning.'
+\echo 'Programs and dumps can set these. A value out of range is refused, and `SHOW` returns what was set.'
 \echo 'In the settings file, each setting below gives the warning `setting_has_no_effect` in the log, as does a setting that is given twice.'
 \echo
 SELECT '- ' || category || ' (' || rtrim(substring(short_desc from 17), '.') || '): '

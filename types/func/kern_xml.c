@@ -20,11 +20,16 @@ static int check_arg(struct kern_row *r, enum xml_kind kind, struct err *err)
     return xml_check(chars_of(&r->arg[0]), row_len(r, 0), kind, r->arena, err);
 }
 
-/* XMLPARSE. The optional second argument is true if the text must be a document rather than
- * content. */
+static bool needs_document(const struct kern_row *r)
+{
+    return r->call->env && r->call->env->needs_xml_document;
+}
+
+/* XMLPARSE, whose second argument is true if the text must be a document rather than content. The
+ * cast from text has no such argument, and follows the setting xmloption. */
 ROW_KERNEL(xmlparse)
 {
-    bool whole = r->n_args == 2 && r->arg[1].u.b;
+    bool whole = r->n_args == 2 ? r->arg[1].u.b : needs_document(r);
     return check_arg(r, whole ? XML_DOCUMENT : XML_CONTENT, err) ? err->code : give(r, r->arg[0]);
 }
 
@@ -47,11 +52,7 @@ ROW_KERNEL(xml_is_content)
 
 ROW_KERNEL(xml_is_well_formed)
 {
-    const char *option = NULL;
-    if (kern_row_setting(r, "xmloption", &option, err))
-        return err->code;
-    bool whole = option && strcasecmp(option, "document") == 0;
-    return give_well_formed(r, whole ? XML_DOCUMENT : XML_CONTENT, err);
+    return give_well_formed(r, needs_document(r) ? XML_DOCUMENT : XML_CONTENT, err);
 }
 
 ROW_KERNEL(xmlserialize)

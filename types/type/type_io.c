@@ -602,6 +602,7 @@ int type_in_stored(const struct type_env *env, uint32_t oid, int32_t typmod, con
 {
     struct type_env plain = env ? *env : type_env_default;
     plain.missing_formats = 0;
+    plain.needs_xml_document = false;
     plain.pg_version = INPUT_RULES_STORED;
     /* A stored row has passed the constraints of its fields' domains. Checking them again would
      * run their owner's functions as whichever role plans a statement. */

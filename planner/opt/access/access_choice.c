@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "base/config/optimization.h"
+#include "planner/bind/bind_access.h"
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/access/access_nearest.h"
 #include "planner/opt/node/advice.h"
@@ -193,7 +194,9 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
         return 0;
     }
     if (r->is_foreign)
-        return foreign_scan_plan(p, rel, terms, n_terms, out, err);
+        return bind_access_check_kind(p->opt->view, rel->object, err) /* It may be a partition. */
+                   ? err->code
+                   : foreign_scan_plan(p, rel, terms, n_terms, out, err);
     struct search s = {.rel = rel,
                        .n_terms = n_terms,
                        .terms = order_terms(p, terms, n_terms),

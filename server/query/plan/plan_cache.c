@@ -247,6 +247,7 @@ static int plan_and_load(struct task *task, struct session *s, struct prepared *
         host.host.env.interval_style = then->interval_style;
         host.host.env.abbrev_set = then->abbrev_set;
         host.host.env.missing_formats = then->missing_formats;
+        host.host.env.needs_xml_document = then->needs_xml_document;
     }
     session_planner_options(s, &host.host.env, pr->whole, pr->whole_len, &options);
     if (pr->settings && pr->settings != s->settings) {

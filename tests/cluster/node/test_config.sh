@@ -58,7 +58,46 @@ settings = other|include
 include absent|does not exist
 include_dir absent|does not exist
 include cairnd.conf|includes itself
+config_file = absent|does not exist
+hba_file = pg_hba.conf|cairnctl rules set
+ident_file = pg_ident.conf|cairnctl maps set
+ssl_min_protocol_version = TLSv1.3|TLSv1.3 is not supported
+ssl_ca_file = root.crt|--certs
+ssl_crl_file = root.crl|revoked_certificates
+unix_socket_group = db|is not supported
+archive_mode = on|backup schedule
+archive_command = true|backup schedule
+recovery_min_apply_delay = 1h|standby follow
+recovery_target_time = 2027-01-01|cairnctl restore
+synchronous_standby_names = '*'|three or more nodes
+shared_preload_libraries = 'pg_stat_statements, pgaudit'|"pgaudit" in shared_preload_libraries
+exit_on_error = on|is not supported
+port = 5432|--sql HOST:PORT
+listen_addresses = ''|contradicts
+sql = 0.0.0.0:7432\nlisten_addresses = localhost|contradicts
+extra_sql = 192.0.2.1:5432\nlisten_addresses = '192.0.2.2, localhost'|contradicts
+insecure = on\nssl = on|unless it has the option --insecure
+ssl = off|contradicts
+store = /srv/cairn2\ndata_directory = /srv/cairn|--store
+unix_socket_directories = ''|--socket-dir
 END
+
+# ---- PostgreSQL's settings that Cairn meets ----
+while read -r text; do
+    got=$(checked "$text")
+    check "$text is accepted" 0 "${got%% *}"
+done <<END
+port = 7432\nlisten_addresses = localhost\nssl = on
+sql = 0.0.0.0:7432\nextra_sql = 0.0.0.0:5432\nport = 1\nport = 5432\nlisten_addresses = '*'
+store = /srv/data/cairn\ndata_directory = /srv/data/
+ssl_min_protocol_version = TLSv1.1\nssl_max_protocol_version = TLSv1.3\narchive_mode = off\nhba_file = ''
+shared_preload_libraries = 'pg_stat_statements,auto_explain, \$libdir/pg_cron'
+config_file = cairnd.conf
+END
+check 'a refused text is not shown' 0 "$(checked "primary_conninfo = 'password=hidden'" | grep -c hidden)"
+printf 'lock_timeout = 1s\nzone = file\n' >"$DIR/postgresql.conf"
+check 'flags override a config_file' "0 zone = 'file' lock_timeout = '2s' config_file = '$DIR/postgresql.conf'" \
+    "$(checked '' -c lock_timeout=2s -c "config_file=$DIR/postgresql.conf")"
 
 # ---- includes and precedence ----
 mkdir "$DIR/conf.d"

@@ -36,7 +36,8 @@ for node in 1 2 3; do
     gives '0A000 0A000 1,234.5' 'lc_numeric = de_DE' "SELECT max(to_char(id, '9G999')) FROM price" \
         "SELECT to_number('1,5', '9D9')" "SELECT to_char(1234.5, '9,999.9')"
     gives '0A000 0A000 March March' 'lc_time = fr_FR' "$month" "SELECT to_date('mars', 'TMMonth')" \
-        "SELECT to_char(min(day), 'Month') FROM price" 'RESET lc_time' "$month"
+        "SELECT to_char(min(day), 'Month') FROM price" 'SET lc_time = "C"' "$month"
+    gives 'March 0A000' 'lc_time = "C"' "$month" 'RESET lc_time' "$month" # The settings file has de_DE.
     gives 'March March 0A000' 'lc_time = en_GB' "$month" "$month" 'SET lc_time = fr_FR' "$month"
     gives '06:30:00 06:30:00' 'timezone_abbreviations = India' 'SELECT max(at::timestamptz)::time FROM price' \
         'SELECT at::timestamptz::time FROM price WHERE id = 1'

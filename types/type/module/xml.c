@@ -430,7 +430,8 @@ void xml_put_name(const char *name, size_t len, struct buf *out)
 
 static int xml_in(const struct type_module_input *in, struct datum *out, struct err *err)
 {
-    int rc = xml_check(in->text, in->len, XML_CONTENT, in->arena, err);
+    bool is_document = in->env && in->env->needs_xml_document;
+    int rc = xml_check(in->text, in->len, is_document ? XML_DOCUMENT : XML_CONTENT, in->arena, err);
     if (!rc)
         *out = form_bytes(in->text, in->len, in->arena);
     return rc;

@@ -60,6 +60,7 @@ struct type_env {
     uint8_t pg_version;      /* An enum pg_version. */
     uint8_t missing_formats; /* Bits of enum locale_use. */
     bool has_older_nodes;    /* Some node may not know the values of cluster version 13. */
+    bool needs_xml_document; /* The setting xmloption is document. */
     /* The start time of the transaction, used for inputs such as 'now' and 'today'. */
     int64_t now_us;
     /* If not NULL, *read_now is set when a parsed value depends on now_us or on type_env_is_on. */
