@@ -15,7 +15,7 @@ eventually has_leaders
 leader=$(leader_of cart)
 other=$((leader % 3 + 1))
 
-feed 8 sql "$(node_url "$leader")" >"$DIR/answers" 2>&1
+feed 8 sql "$(node_url "$leader")" -v ON_ERROR_STOP=0 >"$DIR/answers" 2>&1
 report=$!
 echo 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(n) FROM counter;' >&8
 eventually test -s "$DIR/answers"
