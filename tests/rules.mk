@@ -25,7 +25,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The model checkers and benchmark programs are standalone. They link no library of the server.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-PROTOCOLS := reclaim cutover subscription txid journal enlist position release shared archive feed retention clock follower shard_lease sync floor restore parts txn snapshot stream schema roster recovery reuse lock_order deadlock removal overlap copy serial park permit keys lease sequence buffer forward fragment value job backfill rewrite stage hold fence validation vector
+PROTOCOLS := reclaim cutover subscription txid journal enlist ledger position release shared archive feed retention clock follower shard_lease sync floor restore parts txn snapshot stream schema roster recovery reuse lock_order deadlock removal overlap copy serial park permit keys lease sequence buffer forward fragment value job backfill rewrite stage hold fence validation vector
 PROTOCOLS += relay closed_port piggyback reference leased_key leased_scan short_scan
 PROTOCOLS += switchover promotion refill
 PROTOCOLS += tablespace foreign lock_record replay_lsn
