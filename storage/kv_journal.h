@@ -29,6 +29,11 @@ int kv_journal_prepend(struct task *task, struct kv_txn *txn, const void *record
  * LSNs, but no space. Nothing may be appended afterward. */
 int kv_journal_skip(struct task *task, struct kv_txn *txn, uint64_t lsn_count,
                     struct err *err) MUST_CHECK;
+/* Gives a transaction without records a change set that brings the LSNs of `scope` and of scope 0
+ * together, by raising the lower one (J16). The two LSNs differ, and are from one timestamp after
+ * the scope's last alignment. If own_lsn was lower, another alignment remains due. */
+int kv_journal_align(struct task *task, struct kv_txn *txn, uint32_t scope, uint64_t own_lsn,
+                     uint64_t shared_lsn, struct err *err) MUST_CHECK;
 /* From now on, kv_journal_account_for must follow the transaction's writes to this physical table.
  * Otherwise its commit fails with internal_error (XX000). */
 void kv_journal_watch(struct kv_txn *txn, storage_id table);
@@ -42,36 +47,44 @@ enum {
     KV_JOURNAL_KEY_BYTES = 24,
 };
 
-/* A place between two change sets. It may be stored. */
+/* A place between two change sets, as the readers of one scope see it. It may be stored. */
 struct kv_journal_position {
     /* A commit timestamp and a transaction ID, in big-endian order. The change sets at or below
      * this key come before the position. */
     uint8_t key[KV_JOURNAL_KEY_BYTES];
-    uint64_t lsn;   /* The size of those change sets, in all scopes. */
+    uint64_t lsn;   /* The size of those that count for the scope (J6). */
     uint64_t count; /* Their number. */
 };
 
 hlc_time kv_journal_position_ts(const struct kv_journal_position *position);
 /* Returns the position after the commits that a snapshot at `ts` sees. It waits for the change sets
- * that are being committed at or below `ts`. */
-int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
+ * that are being committed at or below `ts`. Scope 0 has the LSN of the cluster. */
+int kv_journal_position_at(struct task *task, struct kv *kv, uint32_t scope, hlc_time ts,
                            struct kv_journal_position *out, struct err *err) MUST_CHECK;
-/* Files a change set of scope 0 if the last one is older than `written_ts` or than a commit of a
- * data group, or a write to `table` of the system group. The position of a later snapshot then has
- * advanced since each of these. It can fail like any commit, and `uses_reserve` is for a full disk
- * (kv_full_disk.h). */
+/* Appends the scopes whose positions can differ from that of scope 0, in ascending order (u32). */
+int kv_journal_list_scopes(struct task *task, struct kv *kv, struct buf *scopes,
+                           struct err *err) MUST_CHECK;
+/* Files a change set of scope 0 if the last shared one is older than `written_ts` or than a commit
+ * of a data group, or a write to `table` of the system group. The position of a later snapshot then
+ * has advanced since each of these. It can fail like any commit, and `uses_reserve` is for a full
+ * disk (kv_full_disk.h). */
 int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, storage_id table,
                         bool uses_reserve, struct err *err) MUST_CHECK;
 /* Lets all groups remove the change sets below `floor`. Positions below it may then fail with
  * snapshot_too_old (72000). It also frees what aborted transactions have left, so call it regularly
- * while anybody appends, and until *kept_bytes is zero. A group without a leader is an error, but
- * the other groups are trimmed anyway. */
+ * while anybody appends, and until *kept_bytes is zero. A group without a leader is an error if all
+ * readers need it, but the other groups are trimmed anyway. */
 int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *kept_bytes,
                     struct err *err) MUST_CHECK;
 
 /* Ensures that readers need a group that is added from now on only once a transaction has chosen it
  * for a change set (J13). It does nothing below JOURNAL_GROUPS_LEVEL. */
 int kv_journal_exempt_new_groups(struct task *task, struct kv *kv, struct err *err) MUST_CHECK;
+
+/* Frees the readers of each scope from the groups that have no table of it any more (J15). Call it
+ * regularly while *had_open is true. It does nothing below JOURNAL_DATABASE_LEVEL. */
+int kv_journal_retire_ledgers(struct task *task, struct kv *kv, bool *had_open,
+                              struct err *err) MUST_CHECK;
 
 /* Returns whether a physical table is a segment of a journal. */
 bool kv_journal_is_segment(storage_id storage);

@@ -161,7 +161,7 @@ int host_publication_emit_message(struct task *task, struct host_answer *a, stru
     if (has_slot(s) && (a->args[0].u.b ? append_message(task, a, session_kv(s), err)
                                        : commit_message(task, a, &ts, err)))
         return err->code;
-    if (kv_journal_position_at(task, s->node->kv, ts, &position, err))
+    if (kv_journal_position_at(task, s->node->kv, s->db_oid, ts, &position, err))
         return err->code;
     answer_int(a, (int64_t)(SLOT_LSN_BASE + position.lsn));
     return 0;

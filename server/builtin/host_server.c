@@ -39,7 +39,8 @@ static int answer_current_lsn(struct host_answer *a, struct err *err)
 {
     struct sql_node *node = a->host->session->node;
     uint64_t lsn = 0;
-    int rc = node->replication->current_lsn(task_running(), node, &lsn, err);
+    int rc =
+        node->replication->current_lsn(task_running(), node, a->host->session->db_oid, &lsn, err);
     answer_int(a, lsn ? (int64_t)lsn : find_log_position(node));
     return rc;
 }

@@ -6,6 +6,7 @@
 #include "server/catalog/node_catalog.h"
 #include "server/job/job_archive.h"
 #include "server/job/job_store.h"
+#include "server/replication/lsn_align.h"
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_create.h"
 #include "server/replication/slot_watch.h"
@@ -38,7 +39,7 @@ static int raise_end(struct job_txn *t, void *floor, struct err *err)
     struct slot_list slots;
     struct kv_journal_position end = {0};
     int rc = slot_store_lock_list(t, &slots, err);
-    rc = rc ? rc : slot_current_position(t->task, t->node, &end, err);
+    rc = rc ? rc : slot_current_position(t->task, t->node, 0, &end, err);
     bool has_valid_slot = !rc && slot_create_has_valid_slot(t->node, &slots);
     free(slots.items);
     if (rc || slot_lsn(&end) >= floor_lsn)
@@ -55,12 +56,12 @@ static int find_end(struct task *task, struct sql_node *node, uint64_t floor_lsn
                     struct err *err)
 {
     struct kv_journal_position end;
-    if (slot_current_position(task, node, &end, err))
+    if (slot_current_position(task, node, 0, &end, err))
         return err->code;
 
     if (slot_lsn(&end) < floor_lsn) {
         if (job_store_run(task, node, raise_end, &floor_lsn, err) ||
-            slot_current_position(task, node, &end, err))
+            slot_current_position(task, node, 0, &end, err))
             return err->code;
         slot_watch_wake(node);
     }
@@ -68,19 +69,21 @@ static int find_end(struct task *task, struct sql_node *node, uint64_t floor_lsn
     return 0;
 }
 
-/* Files a change set if an uncaptured commit is newer than the last one (J6). */
-static int cover_writes(struct task *task, struct sql_node *node, struct err *err)
+/* Moves the cluster's LSN past the changes in tablespaces (J16) and the uncaptured commits (J6). */
+static int cover_writes(struct task *task, struct sql_node *node, uint32_t db_oid, struct err *err)
 {
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     hlc_time ddl_ts = catalog_version(catalog);
     catalog_unref(catalog);
 
-    int rc = slot_capture_advance(task, node, ddl_ts, err);
+    int rc = lsn_align_all(task, node, db_oid, err);
+    rc = rc ? rc : slot_capture_advance(task, node, ddl_ts, err);
     slot_watch_wake(node); /* Without slots, nothing else would trim the journal. */
     return rc;
 }
 
-int current_lsn_get(struct task *task, struct sql_node *node, uint64_t *lsn, struct err *err)
+int current_lsn_get(struct task *task, struct sql_node *node, uint32_t db_oid, uint64_t *lsn,
+                    struct err *err)
 {
     uint64_t archived_lsn = 0;
     if (job_store_run(task, node, read_archived, &archived_lsn, err))
@@ -101,7 +104,8 @@ int current_lsn_get(struct task *task, struct sql_node *node, uint64_t *lsn, str
     if (needs_end && find_end(task, node, archived_lsn, &end_lsn, err))
         return err->code;
     if (role == CLUSTER_PRIMARY)
-        return cover_writes(task, node, err) ? (int)err->code : find_end(task, node, 0, lsn, err);
+        return cover_writes(task, node, db_oid, err) ? (int)err->code
+                                                     : find_end(task, node, 0, lsn, err);
 
     /* A demoted cluster cannot cover its last writes. The next primary's first change set does. */
     *lsn = end_lsn + 1;

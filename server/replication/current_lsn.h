@@ -9,8 +9,9 @@
 #include "server/session/session.h"
 
 /* Returns the end of the change journal, or 0 if the cluster has had neither a slot nor an archive
- * for a standby. A standby returns the LSN that it has applied. */
-int current_lsn_get(struct task *task, struct sql_node *node, uint64_t *lsn,
+ * for a standby. A standby returns the LSN that it has applied. It fails if the slots of the
+ * caller's database need an unavailable group. */
+int current_lsn_get(struct task *task, struct sql_node *node, uint32_t db_oid, uint64_t *lsn,
                     struct err *err) MUST_CHECK;
 /* Stores the end of the journal for the round of an archive that begins next. If that fails or
  * takes too long, it logs the reason, and the round has the previous LSN. */

@@ -75,7 +75,7 @@ static int identify_system(struct task *task, struct session *s, struct err *err
     static const char *const names[] = {"systemid", "timeline", "xlogpos", "dbname"};
     unsigned long long identifier = load_le64(store_cluster_id(s->node->store)) >> 1;
     uint64_t lsn;
-    if (current_lsn_get(task, s->node, &lsn, err))
+    if (current_lsn_get(task, s->node, s->db_oid, &lsn, err))
         return err->code;
     const char *cells[] = {
         arena_printf(&s->message_arena, "%llu", identifier), "1",

@@ -303,7 +303,7 @@ static int seek(struct task *task, struct sender *x, uint64_t lsn, struct err *e
     struct kv_journal_position end;
     if (lsn <= x->decoder.start_lsn)
         return 0;
-    if (slot_current_position(task, x->s->node, &end, err))
+    if (slot_current_position(task, x->s->node, x->slot.db_oid, &end, err))
         return err->code;
     x->decoder.start_lsn = lsn < slot_lsn(&end) ? lsn : slot_lsn(&end);
     if (lsn > slot_lsn(&end) + EXCESS_MAX)

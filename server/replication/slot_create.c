@@ -7,6 +7,7 @@
 
 #include "server/job/job_store.h"
 #include "server/lock/object_users.h"
+#include "server/replication/lsn_align.h"
 #include "server/replication/plugin.h"
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_watch.h"
@@ -105,7 +106,7 @@ static int reserve(struct job_txn *t, const struct slot_list *slots, struct slot
                    struct err *err)
 {
     struct kv_journal_position *end = &slot->progress.restart;
-    int rc = slot_current_position(t->task, t->node, end, err);
+    int rc = slot_current_position(t->task, t->node, slot->db_oid, end, err);
     if (rc || store_level(t->node->store) < STREAM_LEVEL)
         return rc;
     slot->flags |= SLOT_FORMAT_2;
@@ -121,12 +122,13 @@ static int choose_start(struct task *task, struct session *s, struct kv_txn *sna
 {
     struct kv_read read;
     if (slot_capture_update(task, s->node, s->db_oid, err) || object_await_writers(task, s, err) ||
-        await_prepared(task, s, err) || slot_capture_advance(task, s->node, HLC_MAX, err))
+        await_prepared(task, s, err) || slot_capture_advance(task, s->node, HLC_MAX, err) ||
+        lsn_align_database(task, s->node, s->db_oid, err))
         return err->code;
     if (!snapshot)
-        return slot_current_position(task, s->node, start, err);
+        return slot_current_position(task, s->node, s->db_oid, start, err);
     int rc = kv_stmt_begin(task, snapshot, NULL, 0, NULL, &read, err);
-    return rc ? rc : kv_journal_position_at(task, s->node->kv, read.read_ts, start, err);
+    return rc ? rc : kv_journal_position_at(task, s->node->kv, s->db_oid, read.read_ts, start, err);
 }
 
 int slot_create(struct task *task, struct session *s, const struct slot_request *request,

@@ -83,7 +83,7 @@ static int pass_changes(struct task *task, struct session *s, struct kv_journal_
                         struct err *err)
 {
     struct kv_journal_position end, at = progress->restart;
-    if (slot_current_position(task, s->node, &end, err))
+    if (slot_current_position(task, s->node, s->db_oid, &end, err))
         return err->code;
     if (upto_lsn > slot_lsn(&end))
         upto_lsn = slot_lsn(&end);

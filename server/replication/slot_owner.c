@@ -33,8 +33,8 @@ void slot_audit(struct session *s, uint8_t class, const char *command, const cha
                                                  .failure = failure});
 }
 
-int slot_current_position(struct task *task, struct sql_node *node, struct kv_journal_position *out,
-                          struct err *err)
+int slot_current_position(struct task *task, struct sql_node *node, uint64_t db_oid,
+                          struct kv_journal_position *out, struct err *err)
 {
     /* A snapshot includes what was committed through nodes whose clocks are ahead. */
     struct kv_txn_options options = {.isolation = KV_REPEATABLE_READ, .class_ = TASK_TXN};
@@ -42,7 +42,8 @@ int slot_current_position(struct task *task, struct sql_node *node, struct kv_jo
     struct kv_read read;
     int rc = kv_stmt_begin(task, txn, NULL, 0, NULL, &read, err);
     kv_abort(task, txn);
-    return rc ? rc : kv_journal_position_at(task, node->kv, read.read_ts, out, err);
+    return rc ? rc
+              : kv_journal_position_at(task, node->kv, (uint32_t)db_oid, read.read_ts, out, err);
 }
 
 uint64_t slot_history_id_at(const struct sql_node *node, uint64_t generation)

@@ -14,9 +14,9 @@ bool slot_is_permitted(const struct session *s);
 /* Writes an audit record of an enum audit_class about a slot. `failure` may be NULL. */
 void slot_audit(struct session *s, uint8_t class, const char *command, const char *name,
                 const struct err *failure);
-/* Returns the end of the journal. */
-int slot_current_position(struct task *task, struct sql_node *node, struct kv_journal_position *out,
-                          struct err *err) MUST_CHECK;
+/* Returns the end of the journal for the slots of a database, or for the cluster if db_oid is 0. */
+int slot_current_position(struct task *task, struct sql_node *node, uint64_t db_oid,
+                          struct kv_journal_position *out, struct err *err) MUST_CHECK;
 /* Acts as slot_store_list, after removing the owners and the slots that are gone. */
 int slot_list_live(struct task *task, struct sql_node *node, struct slot_list *out,
                    struct err *err) MUST_CHECK;

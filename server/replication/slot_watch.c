@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/catalog/node_catalog.h"
+#include "server/replication/lsn_align.h"
 #include "server/replication/replication.h"
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_space.h"
@@ -25,7 +26,8 @@ struct slot_watch {
     struct sql_node *node;
     struct task *fiber;
     bool is_running, has_lost_log, has_failed;
-    bool has_journal; /* Whether anything may ever have been captured. */
+    bool has_journal;   /* Whether anything may ever have been captured. */
+    bool tends_ledgers; /* Whether this node leads the system group, and ledgers can exist. */
     _Atomic bool is_due;
     uint64_t catalog_number;
     struct buf capturing; /* The OIDs of the databases that capture changes, a u32 each. */
@@ -127,26 +129,64 @@ static int find_loss(struct task *task, struct slot_space *space, const struct s
     return 0;
 }
 
+/* The end of the journal at one timestamp. */
+struct journal_end {
+    hlc_time ts;
+    struct kv_journal_position shared;
+    struct buf scopes; /* The databases whose LSN can be above the shared one, a u32 each. */
+    bool is_known;
+};
+
+/* Returns false if the slot needs an unavailable group. *out is then a lower bound. */
+static bool find_end(struct task *task, struct sql_node *node, const struct journal_end *end,
+                     const struct slot *slot, struct kv_journal_position *out)
+{
+    *out = end->shared;
+    for (size_t at = 0; end->is_known && at < end->scopes.len; at += sizeof(uint32_t)) {
+        struct err ignored;
+        uint32_t scope = load_le32(end->scopes.data + at);
+        if (scope != slot->db_oid)
+            continue;
+
+        struct kv_journal_position own;
+        bool is_known = !kv_journal_position_at(task, node->kv, scope, end->ts, &own, &ignored);
+        *out = is_known ? own : end->shared;
+        begin_step(task);
+        return is_known;
+    }
+    return end->is_known;
+}
+
 static int check_slots(struct task *task, struct slot_watch *w, struct slot_list *slots,
                        struct err *err)
 {
+    /* The scopes are listed afterward, so they include all that have a change set up to then. */
     struct sql_node *node = w->node;
-    struct kv_journal_position end = {0};
+    struct journal_end all = {.ts = hlc_now(store_hlc(node->store))};
+    all.is_known = slots->count &&
+                   !kv_journal_position_at(task, node->kv, 0, all.ts, &all.shared, err) &&
+                   !kv_journal_list_scopes(task, node->kv, &all.scopes, err);
+
     struct slot_space *space = mem_zalloc(1, sizeof *space);
     uint64_t lost_count = 0, lag_max = 0;
-    /* While a group is unavailable, the lag is unknown, but the other groups' journals grow. */
-    bool is_known = slots->count && !kv_journal_position_at(
-                                        task, node->kv, hlc_now(store_hlc(node->store)), &end, err);
     int rc = 0;
     space->node = node;
     begin_step(task);
     for (size_t i = 0; !rc && i < slots->count; i++) {
         struct slot *slot = &slots->items[i];
-        uint64_t lag = is_known ? find_lag(slot, end.lsn) : 0;
-        const char *reason = NULL;
-        if (slot->flags & SLOT_LOST)
+        if (slot->flags & SLOT_LOST) {
             lost_count++;
-        else if (find_loss(task, space, slot, is_known ? &end : NULL, &reason, err))
+            continue;
+        }
+
+        struct kv_journal_position end;
+        bool is_known = find_end(task, node, &all, slot, &end);
+        uint64_t lag = all.is_known ? find_lag(slot, end.lsn) : 0;
+        const char *reason = NULL;
+
+        /* While a group is unavailable, the journals of the others still grow for this slot. */
+        if ((all.is_known && find_loss(task, space, slot, &end, &reason, err)) ||
+            (!is_known && !reason && find_loss(task, space, slot, NULL, &reason, err)))
             rc = err->code;
         else if (reason)
             rc = invalidate(task, node, slot, reason, err);
@@ -156,11 +196,13 @@ static int check_slots(struct task *task, struct slot_watch *w, struct slot_list
             lag_max = lag;
     }
     free(space);
+    buf_done(&all.scopes);
+
     w->slot_count = slots->count;
     w->lost_count = lost_count;
-    if (is_known || !slots->count) {
+    if (all.is_known || !slots->count) {
         w->lag_bytes = lag_max;
-        w->end_lsn = end.lsn;
+        w->end_lsn = all.shared.lsn;
     }
     return rc;
 }
@@ -227,6 +269,20 @@ static int trim(struct task *task, struct slot_watch *w, const struct slot_list 
     return rc;
 }
 
+/* Without the alignment, the slots of idle databases would never move, and would hold the floor. */
+static int tend_ledgers(struct task *task, struct slot_watch *w, const struct slot_list *slots,
+                        struct err *err)
+{
+    bool had_open = false;
+    begin_step(task);
+    int rc = kv_journal_retire_ledgers(task, w->node->kv, &had_open, err);
+    if (had_open)
+        w->is_due = true;
+
+    begin_step(task);
+    return rc || !slots->count ? rc : lsn_align_all(task, w->node, 0, err);
+}
+
 static void run_check(struct task *task, void *arg)
 {
     struct slot_watch *w = arg;
@@ -245,6 +301,8 @@ static void run_check(struct task *task, void *arg)
         begin_step(task);
         has_failed |= trim(task, w, &slots, floor, &err) != 0;
     }
+    if (w->tends_ledgers)
+        has_failed |= tend_ledgers(task, w, &slots, &err) != 0;
     if (has_failed && w->has_journal && !w->has_failed && !w->node->stopping)
         log_event(w->node->log, LOG_WARN, "replication_slots_unchecked", LOG_ERR(&err));
     if (has_failed)
@@ -276,6 +334,14 @@ void slot_watch_tick(struct task *task, struct sql_node *node)
     w->fiber = NULL;
     if (w->catalog_number != node_catalog_number(node->catalog))
         list_capturing(task, w);
+
+    /* A new leader, or the first one at this cluster version, looks for ledgers to retire. */
+    bool tended_ledgers = w->tends_ledgers;
+    w->tends_ledgers =
+        store_level(node->store) >= JOURNAL_DATABASE_LEVEL && store_leads_roster(node->store);
+    if (w->tends_ledgers && !tended_ledgers)
+        w->is_due = true;
+
     w->is_running = atomic_exchange(&w->is_due, false) || w->capturing.len;
     if (w->is_running)
         w->fiber = task_spawn_joinable(task->core, TASK_TXN, "slot_watch", run_check, w);

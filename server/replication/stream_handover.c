@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "planner/catalog/cluster_role.h"
 #include "server/catalog/node_catalog.h"
+#include "server/replication/lsn_align.h"
 #include "server/replication/slot_backlog.h"
 #include "server/replication/slot_capture.h"
 #include "server/replication/slot_watch.h"
@@ -45,12 +46,7 @@ static int list_slots(struct task *task, struct sql_node *node, struct stream_li
                       struct slot_backlog_export to, bool *is_draining, struct err *err)
 {
     struct slot_list slots;
-    struct kv_journal_position end = {0};
     int rc = slot_list_live(task, node, &slots, err);
-    if (!rc && slots.count)
-        rc = slot_current_position(task, node, &end, err);
-
-    to.end_lsn = end.lsn;
     buf_reset(to.entries);
     streams->restart_lsn = streams->end_lsn = 0;
     *is_draining = false;
@@ -60,8 +56,11 @@ static int list_slots(struct task *task, struct sql_node *node, struct stream_li
         if (!is_lasting(node, slot) || (!to.bytes_max && !slot->owner_pid))
             continue;
 
-        bool is_complete;
-        rc = slot_backlog_export(task, node, slot, &to, &is_complete, err);
+        struct kv_journal_position end = {0};
+        bool is_complete = false;
+        rc = slot_current_position(task, node, slot->db_oid, &end, err);
+        to.end_lsn = end.lsn;
+        rc = rc ? rc : slot_backlog_export(task, node, slot, &to, &is_complete, err);
         *is_draining |= !is_complete && slot->owner_pid;
         if (!is_complete)
             continue;
@@ -70,7 +69,8 @@ static int list_slots(struct task *task, struct sql_node *node, struct stream_li
             streams->restart_lsn = end.lsn;
         if (!slot->backlog_id && slot->progress.restart.lsn < streams->restart_lsn)
             streams->restart_lsn = slot->progress.restart.lsn;
-        streams->end_lsn = end.lsn;
+        if (end.lsn > streams->end_lsn)
+            streams->end_lsn = end.lsn;
         stream_list_put_slot(to.entries, slot);
     }
     free(slots.items);
@@ -171,7 +171,7 @@ static int raise_lsn(struct job_txn *t, void *lsn, struct err *err)
 {
     uint64_t target = *(const uint64_t *)lsn;
     struct kv_journal_position end;
-    if (slot_store_begin_creation(t, err) || slot_current_position(t->task, t->node, &end, err))
+    if (slot_store_begin_creation(t, err) || slot_current_position(t->task, t->node, 0, &end, err))
         return err->code;
     return target > end.lsn ? kv_journal_skip(t->task, t->kv, target - end.lsn, err) : 0;
 }
@@ -189,10 +189,13 @@ static int choose_start(struct task *task, struct sql_node *node, struct staging
 {
     uint64_t first = s->streams.restart_lsn > GAP_EXCESS ? s->streams.restart_lsn - GAP_EXCESS : 0;
     uint64_t last = s->streams.end_lsn + 1;
-    int rc = job_store_run(task, node, raise_lsn, &first, err);
-    rc = rc ? rc : slot_current_position(task, node, &s->start, err);
+
+    /* The positions must hold for all databases, also if this cluster was a primary before. */
+    int rc = lsn_align_all(task, node, LSN_ALIGN_NEEDS_ALL, err);
+    rc = rc ? rc : job_store_run(task, node, raise_lsn, &first, err);
+    rc = rc ? rc : slot_current_position(task, node, 0, &s->start, err);
     rc = rc ? rc : job_store_run(task, node, raise_lsn, &last, err);
-    return rc ? rc : slot_current_position(task, node, &s->backlog_end, err);
+    return rc ? rc : slot_current_position(task, node, 0, &s->backlog_end, err);
 }
 
 /* Stores the rows of the backlogs, and appends the other entries. */

@@ -17,7 +17,8 @@ struct replication_hooks {
     int (*add_rows)(struct session *s, uint32_t table_oid, struct system_rows *rows,
                     struct err *err);
     /* Returns the end of the change journal, or 0 if the cluster has never used it. */
-    int (*current_lsn)(struct task *task, struct sql_node *node, uint64_t *lsn, struct err *err);
+    int (*current_lsn)(struct task *task, struct sql_node *node, uint32_t db_oid, uint64_t *lsn,
+                       struct err *err);
     /* Stores that LSN for standbys. It precedes the timestamp of a round of their archive. */
     void (*archive_lsn)(struct task *task, struct sql_node *node);
     /* Follows the last write of a transaction that commits or is prepared. */

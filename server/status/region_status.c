@@ -96,7 +96,7 @@ static const char *describe_streams(const struct cluster_survival *s)
     /* This node does not know which groups have a journal, or which tables a backup is reading. */
     if (s->tablespaces[0].survival.level == SURVIVAL_REGION)
         return "a lost region could stop backups, the archive and standbys if it stops a "
-               "tablespace in use, and replication slots if changes were ever captured there";
+               "tablespace in use, and the replication slots of the databases that use it";
     return "a lost region could stop backups, the archive, standbys and replication slots";
 }
 

@@ -1,5 +1,6 @@
 /* kv_work_journal.c: writes change sets, follows the change journal on every node, and trims it.
  * All readers must find exactly the committed records, at the same LSNs. */
+#include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/route/txn_route.h"
 #include "tests/sim/kv_work_int.h"
 
@@ -60,6 +61,11 @@ int kv_work_journal_write(struct client *c, struct kv_txn *txn, uint32_t id)
             (append(c, txn, id, RECORDS) || kv_rollback_to(c->task, txn, savepoint, &c->err)))
             return c->err.code;
     }
+
+    /* No group is in a tablespace here, and none seems to have a table. Readers thus retire each
+     * ledger as soon as they can, while writers open it again (J14, J15). */
+    if (draw(c, 2))
+        txn->writes.change_set->audience = AUDIENCE_OWN;
     return 0;
 }
 
@@ -99,13 +105,26 @@ static int follow(struct client *c, struct kv_journal_position *position)
             *position = kv_journal_reached(reader);
     }
     kv_journal_close(reader);
-    if (code ||
-        kv_journal_position_at(c->task, c->kv, kv_journal_position_ts(position), &total, &c->err))
+    if (code || kv_journal_position_at(c->task, c->kv, SCOPE, kv_journal_position_ts(position),
+                                       &total, &c->err))
         return c->err.code;
     if (!memcmp(total.key, position->key, sizeof total.key) &&
         (total.lsn != position->lsn || total.count != position->count))
         kv_work_fail(c->w, "a reader's LSN differs from the total");
     return 0;
+}
+
+/* The difference is arbitrary, because all readers must agree on the LSNs whatever it is (J16). */
+static int align(struct client *c)
+{
+    struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
+    struct kv_txn *txn = kv_txn_begin(c->kv, &options);
+    uint32_t scope = SCOPE + draw(c, 2);
+    uint64_t own_lsn = (2 * draw(c, RECORD_BYTES_MAX)) + 1;
+    if (!kv_journal_align(c->task, txn, scope, own_lsn, RECORD_BYTES_MAX, &c->err))
+        return kv_commit(c->task, txn, NULL, &c->err);
+    kv_abort(c->task, txn);
+    return c->err.code;
 }
 
 int kv_work_journal_read(struct client *c)
@@ -115,6 +134,11 @@ int kv_work_journal_read(struct client *c)
     uint64_t kept_bytes;
     if (start_list(c) || follow(c, &slots[kv_self(c->kv) - 1]))
         return c->err.code;
+
+    bool had_open;
+    if (kv_journal_retire_ledgers(c->task, c->kv, &had_open, &c->err) || (draw(c, 2) && align(c)))
+        return c->err.code;
+
     for (int i = 0; i < JOURNAL_READERS; i++)
         if (kv_journal_position_ts(&slots[i]) < floor)
             floor = kv_journal_position_ts(&slots[i]);

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "base/encoding/row.h"
+#include "storage/txn/entry/txn_ledger.h"
 
 enum { SEGMENT_KEY_BYTES = 5, NUMBERED_KEY_BYTES = TXN_KEY_MAX + 4 };
 /* IDs of segments are far above those that kv_storage_id_next returns. */
@@ -16,14 +17,35 @@ bool txn_change_set_decode(const uint8_t *bytes, size_t len, struct txn_change_s
     struct buf_reader in = buf_reader_of(bytes, len);
     size_t chunks_len = 0;
     out->scope = buf_take_le32(&in);
-    out->size = buf_take_le64(&in) + KV_JOURNAL_MARGIN + KV_JOURNAL_MARGIN;
+    uint64_t length = buf_take_le64(&in);
+    out->audience = (enum txn_audience)(length >> TXN_AUDIENCE_SHIFT);
+    length %= UINT64_C(1) << TXN_AUDIENCE_SHIFT;
+    out->size = length + KV_JOURNAL_MARGIN + KV_JOURNAL_MARGIN;
     const uint8_t *chunks = buf_take_sized(&in, &chunks_len);
-    if (in.bad)
+    if (in.bad || (out->audience != AUDIENCE_ALL && !out->scope))
         return false;
     out->chunks = buf_reader_of(chunks, chunks_len);
     out->writer = buf_take(&out->chunks, chunks_len ? TXN_KEY_MAX : 0);
     out->tail = in;
     return !out->chunks.bad && buf_reader_left(&out->chunks) % TXN_CHUNK_REF_BYTES == 0;
+}
+
+bool txn_change_set_counts_for(const struct txn_change_set *set, uint32_t scope)
+{
+    if (set->audience == AUDIENCE_ALL)
+        return true;
+    return set->audience == AUDIENCE_OTHERS ? set->scope != scope : set->scope == scope;
+}
+
+bool txn_change_set_has_records_for(const struct txn_change_set *set, uint32_t scope)
+{
+    return set->scope == scope && (set->audience == AUDIENCE_ALL || set->audience == AUDIENCE_OWN);
+}
+
+/* A gap is filed in a group that all readers need. */
+uint32_t txn_change_set_ledger(const struct txn_change_set *set)
+{
+    return set->audience == AUDIENCE_OWN ? set->scope : 0;
 }
 
 void txn_journal_key_after(uint8_t *key, hlc_time ts)
@@ -64,6 +86,8 @@ struct txn_journal txn_journal_get(const struct group *group)
     journal.newest_ts = buf_take_le64(&in);
     journal.floor = buf_take_le64(&in);
     journal.last_segment = buf_take_le64(&in);
+    journal.own_count = buf_reader_left(&in) ? buf_take_le64(&in) : 0;
+    journal.shared_ts = journal.own_count ? buf_take_le64(&in) : journal.newest_ts;
     return journal;
 }
 
@@ -93,8 +117,10 @@ static void put_numbers(struct group_apply *apply, const void *key, size_t key_l
 
 static void put_journal(struct group_apply *apply, const struct txn_journal *j)
 {
-    uint64_t numbers[] = {j->size, j->count, j->newest_ts, j->floor, j->last_segment};
-    put_numbers(apply, "Z", 1, numbers, sizeof numbers);
+    uint64_t numbers[] = {j->size,         j->count,     j->newest_ts, j->floor,
+                          j->last_segment, j->own_count, j->shared_ts};
+    size_t omitted_bytes = j->own_count ? 0 : sizeof j->own_count + sizeof j->shared_ts;
+    put_numbers(apply, "Z", 1, numbers, sizeof numbers - omitted_bytes);
 }
 
 static const uint8_t *make_segment_key(uint8_t *key, uint32_t number)
@@ -227,6 +253,29 @@ static void keep_chunks(struct group_apply *apply, struct txn_change_set *set, h
     }
 }
 
+/* The position of a scope is the sum of the shared totals and those of its ledger (J6). */
+static void add_to_totals(struct group_apply *apply, struct txn_journal *journal,
+                          const struct txn_change_set *set, hlc_time ts)
+{
+    bool is_shared = txn_change_set_counts_for(set, 0);
+    journal->newest_ts = ts > journal->newest_ts ? ts : journal->newest_ts;
+    if (is_shared) {
+        journal->size += set->size;
+        journal->count++;
+        journal->shared_ts = ts > journal->shared_ts ? ts : journal->shared_ts;
+    } else {
+        journal->own_count++;
+    }
+    if (set->audience == AUDIENCE_ALL)
+        return;
+
+    struct txn_ledger ledger = txn_ledger_get_own(group_apply_group(apply), set->scope);
+    ledger.size = is_shared ? ledger.size - set->size : ledger.size + set->size;
+    ledger.count = is_shared ? ledger.count - 1 : ledger.count + 1;
+    ledger.newest_ts = ts > ledger.newest_ts ? ts : ledger.newest_ts;
+    txn_ledger_put_own(apply, &ledger);
+}
+
 void txn_journal_file(struct group_apply *apply, const struct kv_txn_id *txn,
                       const struct txn_item *item, hlc_time ts)
 {
@@ -243,15 +292,14 @@ void txn_journal_file(struct group_apply *apply, const struct kv_txn_id *txn,
         assert(segment.number); /* It has a commit at or above this one, so it was not dropped. */
         txn_key_make(name + sizeof ts, 0, txn);
         store_be64(name + 1, ts);
-        struct datum values[] = {
-            datum_bytes(name, sizeof name), datum_i64((int64_t)journal.count + 1),
-            datum_i64((int64_t)set.size), datum_bytes(item->data, item->data_len)};
+        struct datum values[] = {datum_bytes(name, sizeof name),
+                                 datum_i64((int64_t)(journal.count + journal.own_count) + 1),
+                                 datum_i64((int64_t)set.size),
+                                 datum_bytes(item->data, item->data_len)};
         segment.needed_ts = ts > segment.needed_ts ? ts : segment.needed_ts;
         put_row(apply, &segment, ts, values);
     }
-    journal.size += set.size;
-    journal.count++;
-    journal.newest_ts = ts > journal.newest_ts ? ts : journal.newest_ts;
+    add_to_totals(apply, &journal, &set, ts);
     put_journal(apply, &journal);
 }
 
@@ -312,8 +360,10 @@ void txn_journal_apply(struct group_apply *apply, const struct txn_command *comm
     answer->verdict = TXN_DONE;
     if (command->kind == TXN_CHUNK)
         answer->first = store_chunk(apply, command);
-    else if (command->kind == TXN_ENLIST)
+    else if (command->kind == TXN_ENLIST && command->epoch)
         enlist(apply, command);
+    else if (command->kind == TXN_ENLIST)
+        txn_ledger_apply(apply, command);
     else
         trim(apply, command);
 }

@@ -4,6 +4,7 @@
  *     chunks     := nothing, or the writer's 'W' key followed by chunk x n
  *     chunk      := segment, number, length in use (u32 each)
  *
+ * The two highest bits of the length are an enum txn_audience.
  * The records are the used parts of the chunks followed by the tail. Each has a length (u32).
  * A COMMIT or PREPARE with the flag TXN_CHANGE_SET has the change set as its last item.
  *
@@ -11,13 +12,16 @@
  * in `first`. TXN_TRIM has the floor in `ts`, and the pins to remove as the keys of its items.
  * TXN_ENLIST adds the group `epoch` to the system group's list (J13). The first such entry also
  * fixes the base, which it has in `session`. Until then, there is no list, and all groups count.
+ * Without a group, the entry is about a ledger (txn_ledger.h).
  *
  *     list := base, up to which all groups are enlisted, and then further group x n (u32 each)
  *
  * State store:
  *
- *     'Z'                          struct txn_journal (u64 each)
+ *     'Z'                          struct txn_journal (u64 each), without its last two members
+ *                                  while own_count is 0
  *     'ZG'                         the list, from JOURNAL_GROUPS_LEVEL on
+ *     'ZL', 'ZO'                   ledgers (txn_ledger.h)
  *     'X' + segment                struct txn_segment without its number (u64 each)
  *     'W' + transaction + segment  a pin, without a value
  *
@@ -38,18 +42,24 @@ enum { SEGMENT_NAME = 1, SEGMENT_ORDINAL, SEGMENT_SIZE, SEGMENT_DATA };
 /* The first byte of a TXN_OP_JOURNAL request. Its response has this head, and then the rest:
  *
  *     head := closed timestamp, newest commit (u64 each), number of groups (u32)
+ *
+ * Except for JOURNAL_READ, the newest commit is that of a shared change set. If the system group
+ * lists ledgers that concern the request, the number of groups has the flag JOURNAL_HAS_LEDGERS,
+ * and they precede the rest (sized). These are the ledgers of scope 0 and of the request's scope,
+ * or all for JOURNAL_LAST_COMMIT.
  */
 enum txn_journal_request {
     /* key, scope, byte limit (u32 each). Response: whether the page is cut short (u8), then key and
      * change set (sized) x n. A change set of another scope has no chunks and no tail. */
     JOURNAL_READ = 1,
     JOURNAL_CHUNK, /* segment (u32), the row's name. Response: the bytes. */
-    /* timestamp (u64). Response: the size and count up to there (u64 each), if it is closed. */
+    /* timestamp (u64), scope (u32, or nothing for 0). Response: the size and count up to there (u64
+     * each), if it is closed. */
     JOURNAL_TOTAL,
     JOURNAL_TRIM, /* floor (u64). Response: the bytes in all segments (u64). */
     /* A physical table, or 0 (u64). Response: a timestamp at or above all commits (u64), and from
      * JOURNAL_GROUPS_LEVEL on, whether a change set is being committed (u8) and the table's last
-     * write (u64). */
+     * write (u64). The group's own ledgers follow. */
     JOURNAL_LAST_COMMIT,
 
     /* The remaining requests need JOURNAL_GROUPS_LEVEL. */
@@ -58,14 +68,34 @@ enum txn_journal_request {
     JOURNAL_ENLIST,
     /* timestamp (u64). Response: the same, if all commits that begin later will be above it. */
     JOURNAL_PASS,
+
+    /* These need JOURNAL_DATABASE_LEVEL. Each has a ledger (txn_ledger.h). */
+
+    /* To the system group. Response: the open version that is listed, and a timestamp above all
+     * that were closed without it (u64 each). */
+    JOURNAL_OPEN,
+    /* To the ledger's group. Response: the ledger, if it is closed and has its final totals. */
+    JOURNAL_CLOSE,
+    JOURNAL_RETIRE, /* To the system group, with that response. */
+
     /* With this flag on a request, the list follows the head (sized; empty if there is none). */
     JOURNAL_WITH_LIST = 0x80,
 };
 
+enum { JOURNAL_HEAD_BYTES = 20 };
+#define JOURNAL_HAS_LEDGERS (UINT32_C(1) << 31)
+
+/* The scopes for which a change set occupies LSNs (J6). All but the first need
+ * JOURNAL_DATABASE_LEVEL, and the last two have no records. */
+enum txn_audience { AUDIENCE_ALL, AUDIENCE_OWN, AUDIENCE_OTHERS, AUDIENCE_OWN_GAP };
+enum { TXN_AUDIENCE_SHIFT = 62 };
+
 struct txn_journal {
-    uint64_t size, count; /* Of all change sets that were ever filed in the group. */
+    uint64_t size, count; /* Of the shared change sets, which are those that count for scope 0. */
     hlc_time newest_ts, floor;
     uint64_t last_segment;
+    uint64_t own_count; /* The number of all other change sets. */
+    hlc_time shared_ts; /* The commit of the newest shared one. */
 };
 
 struct txn_segment {
@@ -77,12 +107,17 @@ struct txn_segment {
 
 struct txn_change_set {
     uint32_t scope;
+    enum txn_audience audience;
     uint64_t size; /* The number of LSNs that it occupies. */
     const uint8_t *writer;
     struct buf_reader chunks, tail;
 };
 
 bool txn_change_set_decode(const uint8_t *bytes, size_t len, struct txn_change_set *out);
+bool txn_change_set_counts_for(const struct txn_change_set *set, uint32_t scope);
+bool txn_change_set_has_records_for(const struct txn_change_set *set, uint32_t scope);
+/* Returns the scope of the ledger that must be open when its commit begins (J14). */
+uint32_t txn_change_set_ledger(const struct txn_change_set *set);
 /* Makes the key of the position after all commits at `ts`. */
 void txn_journal_key_after(uint8_t *key, hlc_time ts);
 

@@ -54,7 +54,7 @@ void kv_change_set_encode(const struct kv_txn *txn, struct buf *out)
 {
     const struct kv_change_set *set = txn->writes.change_set;
     buf_put_le32(out, set->scope);
-    buf_put_le64(out, set->len);
+    buf_put_le64(out, set->len | (uint64_t)set->audience << TXN_AUDIENCE_SHIFT);
     buf_put_sized(out, set->chunks.data, set->chunks.len);
     buf_put(out, set->tail.data, set->tail.len);
 }
@@ -68,6 +68,7 @@ int kv_change_set_adopt(struct kv_txn *txn, uint32_t group, const struct bytes_v
     struct kv_change_set *set = txn->writes.change_set =
         arena_new(&txn->arena, struct kv_change_set);
     set->scope = stored.scope;
+    set->audience = stored.audience;
     set->group = group;
     set->is_adopted = true;
     set->len = stored.size - KV_JOURNAL_MARGIN - KV_JOURNAL_MARGIN;

@@ -2,12 +2,14 @@
 #ifndef CAIRN_STORAGE_TXN_KV_CHANGE_SET_H
 #define CAIRN_STORAGE_TXN_KV_CHANGE_SET_H
 
+#include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 enum { KV_DEFINITION_SLOTS = 61 };
 
 struct kv_change_set {
     uint32_t scope, group, chunk_number;
+    enum txn_audience audience;
     uint64_t len;      /* Of all records. */
     struct buf chunks; /* In the format of txn_journal.h. */
     struct buf tail;
@@ -20,6 +22,9 @@ struct kv_change_set {
  * is stored as a chunk. */
 int kv_change_set_seal(struct task *task, struct kv_txn *txn, size_t tail_max,
                        struct err *err) MUST_CHECK;
+/* Ensures that readers will find the change set in its group (J13, J14). It must succeed before the
+ * commit, and is a part of kv_change_set_seal. */
+int kv_change_set_enlist(struct task *task, struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* Returns the group that files the change set, or 0 if there is none. It is the anchor group for a
  * change set that was not sealed. */
 uint32_t kv_change_set_group(const struct kv_txn *txn);

@@ -13,7 +13,6 @@
 #include "storage/txn/gateway/kv_certify.h"
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_deciders.h"
-#include "storage/txn/gateway/kv_journal_groups.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_leased_keys.h"
 #include "storage/txn/route/kv_clock.h"
@@ -579,8 +578,7 @@ void kv_send_postponed_commit(struct task *task, struct kv_txn *txn)
     struct err ignored; /* kv_commit tries again, and reports the failure. */
     if (!txn->writes.postponed || txn->writes.postponed->commit || txn->n_parts != 1 ||
         txn->parts[0].request || kv_journal_watch_check(txn, NULL) ||
-        (txn->writes.change_set &&
-         kv_journal_enlist(task, txn->kv, kv_change_set_group(txn), &ignored)) ||
+        (txn->writes.change_set && kv_change_set_enlist(task, txn, &ignored)) ||
         !kv_fence_is_open(txn))
         return;
     struct commit *c = txn->writes.postponed->commit = arena_new(&txn->arena, struct commit);

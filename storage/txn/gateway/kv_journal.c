@@ -1,4 +1,4 @@
-/* kv_journal.c: merges, measures and trims the change journals of all groups (journal.md). */
+/* kv_journal.c: merges the change journals of the groups for a reader (journal.md, J5). */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -6,8 +6,6 @@
 #include "base/mem.h"
 #include "base/mem_tag.h"
 #include "base/runtime/fan_out.h"
-#include "storage/kv_availability.h"
-#include "storage/kv_full_disk.h"
 #include "storage/txn/entry/txn_journal.h"
 #include "storage/txn/gateway/kv_journal_groups.h"
 
@@ -24,156 +22,6 @@ enum {
     SKIP_WORK_UNITS = 4,
 };
 
-struct group_set {
-    uint8_t bits[(TXN_GROUP_ID_MAX / 8) + 1];
-};
-
-/* Returns false if the set already has the group. */
-static bool add_member(struct group_set *set, uint32_t group)
-{
-    uint8_t bit = (uint8_t)(1U << (group % 8));
-    bool is_new = !(set->bits[group / 8] & bit);
-    set->bits[group / 8] |= bit;
-    return is_new;
-}
-
-/* ---- sums over all groups ---- */
-
-struct sum {
-    struct kv *kv;
-    uint8_t request;
-    uint64_t argument;
-    uint32_t group_count;
-    struct group_set asked;
-    struct buf batch; /* The groups that are being asked, as a u32 each. */
-    uint64_t bytes, count;
-    hlc_time filed_ts, written_ts; /* The last change set, and the last commit of a data group. */
-    struct err failure;
-};
-
-static void add_response(struct sum *sum, uint32_t group, struct kv_journal_response *response)
-{
-    uint64_t value = buf_take_le64(&response->rest);
-    if (sum->request == JOURNAL_LAST_COMMIT && group == PLACE_SYSTEM_GROUP) {
-        /* Only the named table counts, because the positions of slots are commits there too. */
-        buf_take_u8(&response->rest);
-        value = buf_reader_left(&response->rest) ? buf_take_le64(&response->rest) : 0;
-    }
-
-    if (sum->request != JOURNAL_LAST_COMMIT)
-        sum->bytes += value;
-    else if (value > sum->written_ts)
-        sum->written_ts = value;
-    if (sum->request == JOURNAL_TOTAL)
-        sum->count += buf_take_le64(&response->rest);
-    if (response->newest_ts > sum->filed_ts)
-        sum->filed_ts = response->newest_ts;
-    if (response->group_count > sum->group_count)
-        sum->group_count = response->group_count;
-}
-
-/* A group that is not listed has no change sets, so only its other commits can matter. */
-static bool is_needed(const struct sum *sum, uint32_t group)
-{
-    return kv_journal_is_listed(sum->kv, group) ||
-           (sum->request == JOURNAL_LAST_COMMIT && kv_group_has_quorum(sum->kv, group));
-}
-
-/* Returns whether the group has filed a change set, or may be about to. */
-static bool has_journal(const struct sum *sum, const struct kv_journal_response *response)
-{
-    bool has_flag =
-        sum->request == JOURNAL_LAST_COMMIT && buf_reader_left(&response->rest) > sizeof(hlc_time);
-    return response->newest_ts || (has_flag && response->rest.at[sizeof(hlc_time)]);
-}
-
-static int add_group(struct task *task, void *arg, uint32_t index, struct err *err)
-{
-    struct sum *sum = arg;
-    struct kv_journal_response response = {0};
-    uint32_t group = load_le32(sum->batch.data + (index * sizeof group));
-    int code = kv_journal_await(task, sum->kv, group, sum->request, sum->argument, &response, err);
-
-    /* A recovered system group may have lost a part of its list. */
-    if (!code && has_journal(sum, &response) && !kv_journal_is_listed(sum->kv, group))
-        code = kv_journal_enlist(task, sum->kv, group, err);
-
-    if (!code)
-        add_response(sum, group, &response);
-    else if (is_needed(sum, group)) /* The other groups continue. */
-        sum->failure = *err;
-    buf_done(&response.result.body);
-    return 0;
-}
-
-/* Collects the needed groups that have not been asked, and returns their number. */
-static uint32_t choose_batch(struct sum *sum)
-{
-    buf_reset(&sum->batch);
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= sum->group_count; group++)
-        if (is_needed(sum, group) && add_member(&sum->asked, group))
-            buf_put_le32(&sum->batch, group);
-    return (uint32_t)(sum->batch.len / sizeof(uint32_t));
-}
-
-static int add_all_groups(struct task *task, struct sum *sum, struct err *err)
-{
-    int code = 0;
-    sum->group_count = store_group_count(sum->kv->store);
-    for (uint32_t count; !code && (count = choose_batch(sum));)
-        code = fan_out(task, "journal_sum", count, add_group, sum, err);
-    buf_done(&sum->batch);
-    if (code)
-        return code;
-
-    if (sum->failure.code)
-        *err = sum->failure;
-    return sum->failure.code;
-}
-
-hlc_time kv_journal_position_ts(const struct kv_journal_position *position)
-{
-    return load_be64(position->key);
-}
-
-int kv_journal_position_at(struct task *task, struct kv *kv, hlc_time ts,
-                           struct kv_journal_position *out, struct err *err)
-{
-    struct sum sum = {.kv = kv, .request = JOURNAL_TOTAL, .argument = ts};
-    (void)!hlc_merge(kv->hlc, ts); /* Otherwise the leaders' clocks get there by themselves. */
-    int code = add_all_groups(task, &sum, err);
-    *out = (struct kv_journal_position){.lsn = sum.bytes, .count = sum.count};
-    txn_journal_key_after(out->key, ts);
-    return code;
-}
-
-int kv_journal_catch_up(struct task *task, struct kv *kv, hlc_time written_ts, storage_id table,
-                        bool uses_reserve, struct err *err)
-{
-    struct sum sum = {
-        .kv = kv, .request = JOURNAL_LAST_COMMIT, .argument = table, .written_ts = written_ts};
-    int code = add_all_groups(task, &sum, err);
-    if (code || sum.filed_ts >= sum.written_ts)
-        return code;
-    struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
-    struct kv_txn *txn = kv_txn_begin(kv, &options);
-    if (uses_reserve)
-        kv_full_disk_use_reserve(txn);
-    if (!kv_journal_skip(task, txn, 0, err))
-        return kv_commit(task, txn, NULL, err);
-    kv_abort(task, txn);
-    return err->code;
-}
-
-int kv_journal_trim(struct task *task, struct kv *kv, hlc_time floor, uint64_t *kept_bytes,
-                    struct err *err)
-{
-    struct sum sum = {.kv = kv, .request = JOURNAL_TRIM, .argument = floor};
-    int code = add_all_groups(task, &sum, err);
-    *kept_bytes = sum.bytes;
-    return code;
-}
-
 /* ---- merging ---- */
 
 /* The journal of one group. `page.rest` has its next change sets. */
@@ -188,8 +36,8 @@ struct kv_journal_reader {
     struct kv_core *core;
     uint32_t scope, source_count, stuck_rounds;
     struct source *sources; /* The first is the system group. */
-    struct group_set groups;
-    bool may_lack_sources;
+    struct journal_group_set groups;
+    bool has_new_list; /* Whether the system group has answered since the sources were chosen. */
     struct kv_journal_position position;
     hlc_time newest_ts;
     uint64_t round_ns; /* When the last round began. */
@@ -207,23 +55,43 @@ struct kv_journal_reader {
     struct buf_reader backlog_rest;
 };
 
-/* Adds the listed groups up to `last`. Those that the system group's earlier answers have left out
- * have no change set up to the position (J13). */
-static void add_sources(struct kv_journal_reader *r, uint32_t last)
+/* A group that the system group's earlier answers have left out has nothing up to the position. */
+static void add_source(struct kv_journal_reader *r, uint32_t group)
 {
-    hlc_time reached_ts = kv_journal_position_ts(&r->position);
-    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= last; group++) {
-        if (!kv_journal_is_listed(r->core->kv, group) || !add_member(&r->groups, group))
-            continue;
+    if (journal_group_set_has(&r->groups, group))
+        return;
+    journal_group_set_put(&r->groups, group, true);
 
-        r->sources = mem_resize(r->sources, (r->source_count + 1) * sizeof *r->sources);
-        struct source *source = &r->sources[r->source_count++];
-        *source = (struct source){.group = group, .page.rest = buf_reader_of("", 0)};
-        memcpy(source->passed, r->position.key, KV_JOURNAL_KEY_BYTES);
-        if (r->newest_ts <= reached_ts)
-            r->newest_ts = reached_ts + 1; /* The next round is due at once. */
+    r->sources = mem_resize(r->sources, (r->source_count + 1) * sizeof *r->sources);
+    struct source *source = &r->sources[r->source_count++];
+    *source = (struct source){.group = group, .page.rest = buf_reader_of("", 0)};
+    memcpy(source->passed, r->position.key, KV_JOURNAL_KEY_BYTES);
+
+    hlc_time reached_ts = kv_journal_position_ts(&r->position);
+    if (r->newest_ts <= reached_ts)
+        r->newest_ts = reached_ts + 1; /* The next round is due at once. */
+}
+
+/* Makes the sources those that the system group's last answer calls for (J13, J15). */
+static void choose_sources(struct kv_journal_reader *r)
+{
+    struct journal_group_set needed;
+    uint32_t last = kv_journal_find_needed(r->core->kv, &r->sources[0].page, r->scope,
+                                           r->position.key, &needed);
+    r->has_new_list = false;
+
+    for (uint32_t i = r->source_count - 1; i > 0; i--) {
+        struct source *source = &r->sources[i];
+        if (journal_group_set_has(&needed, source->group))
+            continue;
+        journal_group_set_put(&r->groups, source->group, false);
+        buf_done(&source->page.result.body);
+        *source = r->sources[--r->source_count];
     }
-    r->may_lack_sources = false;
+
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= last; group++)
+        if (journal_group_set_has(&needed, group))
+            add_source(r, group);
 }
 
 struct kv_journal_reader *kv_journal_open(struct task *task, struct kv *kv, uint32_t scope,
@@ -233,7 +101,11 @@ struct kv_journal_reader *kv_journal_open(struct task *task, struct kv *kv, uint
     r->core = kv_core_of(kv, task);
     r->scope = scope;
     r->position = *from;
-    add_sources(r, store_group_count(kv->store));
+
+    /* This saves a round. Only the system group can tell which tablespaces are needed. */
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= store_group_count(kv->store); group++)
+        if (kv_journal_is_listed(kv, group) && !kv_journal_is_in_tablespace(kv, group))
+            add_source(r, group);
     atomic_fetch_add(&r->core->journal_reader_count, 1);
     return r;
 }
@@ -289,7 +161,7 @@ static int refill(struct task *task, void *arg, uint32_t index, struct err *err)
     }
     if (code)
         return code;
-    r->may_lack_sources |= source->group == PLACE_SYSTEM_GROUP;
+    r->has_new_list |= source->group == PLACE_SYSTEM_GROUP;
     source->is_cut = buf_take_u8(&source->page.rest);
     pass_closed(source);
     if (source->page.newest_ts > r->newest_ts)
@@ -345,8 +217,8 @@ static int advance_in_backlog(struct task *task, struct kv_journal_reader *r, bo
 /* Moves the position up to the next change set of the scope, or to the lowest bound (J5). */
 static int advance(struct task *task, struct kv_journal_reader *r, bool *found, struct err *err)
 {
-    if (r->may_lack_sources)
-        add_sources(r, r->sources[0].page.group_count);
+    if (r->has_new_list)
+        choose_sources(r);
     for (*found = false; !*found; task_tick(task, SKIP_WORK_UNITS)) {
         struct source *source = find_lowest(r);
         size_t len = 0;
@@ -362,12 +234,15 @@ static int advance(struct task *task, struct kv_journal_reader *r, bool *found, 
         if (!bytes || !txn_change_set_decode(bytes, len, &r->set))
             return kv_journal_fail_malformed(err);
         pass_closed(source);
+        if (!txn_change_set_counts_for(&r->set, r->scope))
+            continue;
+
         r->group = source->group;
         r->piece = buf_reader_of("", 0);
         r->record_lsn = r->position.lsn + KV_JOURNAL_MARGIN;
         r->position.lsn += r->set.size;
         r->position.count++;
-        *found = r->set.scope == r->scope;
+        *found = txn_change_set_has_records_for(&r->set, r->scope);
     }
     return 0;
 }

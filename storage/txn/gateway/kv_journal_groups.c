@@ -3,7 +3,9 @@
 
 #include "base/cluster_version.h"
 #include "storage/kv_commit_ticket.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/txn/entry/txn_journal.h"
+#include "storage/txn/entry/txn_ledger.h"
 
 enum { GROUP_LISTED = 1, GROUP_WRITABLE = 2 };
 enum { PAUSE_MS_MAX = 32, LEVEL_POLLS_MAX = 300 };
@@ -29,6 +31,40 @@ static void add_flags(struct kv *kv, uint32_t group, uint8_t flags)
 bool kv_journal_is_listed(const struct kv *kv, uint32_t group)
 {
     return group == PLACE_SYSTEM_GROUP || has_flags(kv, group, GROUP_LISTED);
+}
+
+bool kv_journal_is_in_tablespace(const struct kv *kv, uint32_t group)
+{
+    return group > PLACE_SYSTEM_GROUP &&
+           store_group_tablespace(kv->store, group) != TABLESPACE_DEFAULT;
+}
+
+/* J15 */
+static bool is_passed(const struct txn_ledger *ledger, const uint8_t *key)
+{
+    uint8_t last[KV_JOURNAL_KEY_BYTES];
+    txn_journal_key_after(last, ledger->newest_ts);
+    return !txn_ledger_is_open(ledger) &&
+           (!ledger->newest_ts || memcmp(key, last, sizeof last) >= 0);
+}
+
+uint32_t kv_journal_find_needed(const struct kv *kv, const struct kv_journal_response *system,
+                                uint32_t scope, const uint8_t *key, struct journal_group_set *out)
+{
+    uint32_t last = system->group_count;
+    *out = (struct journal_group_set){0};
+    for (uint32_t group = PLACE_SYSTEM_GROUP; group <= last; group++)
+        journal_group_set_put(out, group, kv_journal_is_listed(kv, group));
+
+    /* The ledgers of scope 0 come first. They override the list of groups. */
+    struct buf_reader in = system->ledgers;
+    for (struct txn_ledger ledger; txn_ledger_take(&in, &ledger);) {
+        bool is_needed = !is_passed(&ledger, key);
+        if (!ledger.scope || (ledger.scope == scope && is_needed))
+            journal_group_set_put(out, ledger.group, is_needed);
+        last = ledger.group > last ? ledger.group : last;
+    }
+    return last;
 }
 
 static bool may_file(const struct kv *kv, uint32_t group)
@@ -80,7 +116,7 @@ int kv_journal_ask(struct task *task, struct kv *kv, uint32_t group, struct buf 
                             .deadline_ns = deadline_ns,
                             .body = take_request->data,
                             .body_len = take_request->len};
-    out->rest = buf_reader_of("", 0);
+    out->ledgers = out->rest = buf_reader_of("", 0);
     int code = txn_send(task, kv, &call, true, &out->result, err);
     buf_done(take_request);
     if (code)
@@ -92,6 +128,12 @@ int kv_journal_ask(struct task *task, struct kv *kv, uint32_t group, struct buf 
     uint32_t group_count = buf_take_le32(&out->rest);
     size_t len = 0;
     const uint8_t *list = wants_list ? buf_take_sized(&out->rest, &len) : out->rest.at;
+    if (group_count & JOURNAL_HAS_LEDGERS) {
+        size_t ledgers_len = 0;
+        const uint8_t *ledgers = buf_take_sized(&out->rest, &ledgers_len);
+        out->ledgers = ledgers ? buf_reader_of(ledgers, ledgers_len) : out->ledgers;
+        group_count ^= JOURNAL_HAS_LEDGERS;
+    }
     if (out->rest.bad || group_count > TXN_GROUP_ID_MAX ||
         (group == PLACE_SYSTEM_GROUP && !learn_list(kv, buf_reader_of(list, len), &group_count)))
         return kv_journal_fail_malformed(err);
@@ -100,12 +142,14 @@ int kv_journal_ask(struct task *task, struct kv *kv, uint32_t group, struct buf 
 }
 
 int kv_journal_await(struct task *task, struct kv *kv, uint32_t group, uint8_t request,
-                     uint64_t argument, struct kv_journal_response *out, struct err *err)
+                     uint64_t argument, uint32_t scope, struct kv_journal_response *out,
+                     struct err *err)
 {
     for (uint64_t pause_ms = 1;; pause_ms += pause_ms < PAUSE_MS_MAX) {
         struct buf body = {0};
         buf_put_u8(&body, request);
         buf_put_le64(&body, argument);
+        buf_put_le32(&body, scope);
         int code = kv_journal_ask(task, kv, group, &body, 0, out, err);
         if (code || buf_reader_left(&out->rest))
             return code;
@@ -120,12 +164,12 @@ static int enlist(struct task *task, struct kv *kv, uint32_t group, struct err *
 {
     struct kv_journal_response response = {0};
     int code =
-        kv_journal_await(task, kv, PLACE_SYSTEM_GROUP, JOURNAL_ENLIST, group, &response, err);
+        kv_journal_await(task, kv, PLACE_SYSTEM_GROUP, JOURNAL_ENLIST, group, 0, &response, err);
 
     /* Readers may have got up to this timestamp without the group. */
     if (!code && !may_file(kv, group)) {
         hlc_time ts = buf_take_le64(&response.rest);
-        code = kv_journal_await(task, kv, group, JOURNAL_PASS, ts, &response, err);
+        code = kv_journal_await(task, kv, group, JOURNAL_PASS, ts, 0, &response, err);
     }
 
     if (!code)

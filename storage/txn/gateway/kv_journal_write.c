@@ -1,6 +1,7 @@
 /* kv_journal_write.c: appends records to a change set, and stores it in chunks if it is large. */
 #include <assert.h>
 
+#include "base/cluster_version.h"
 #include "base/config/optimization.h"
 #include "base/mem_tag.h"
 #include "storage/tablet/store_regions.h"
@@ -10,8 +11,9 @@
 #include "storage/txn/gateway/kv_journal_groups.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 
-/* All readers will need the group (J13). It should therefore be in the tablespace of a captured
- * table, or else in the default one. Returns 0 if the transaction has no lock in a data group. */
+/* The database's readers will need the group (J5). It should therefore be in the tablespace of a
+ * captured table, or else in the default one. Returns 0 if the transaction has no lock in a data
+ * group. */
 static uint32_t find_locked_group(const struct kv_txn *txn)
 {
     uint32_t first = 0, first_default = 0;
@@ -31,6 +33,20 @@ static uint32_t find_locked_group(const struct kv_txn *txn)
     return first_default ? first_default : first;
 }
 
+int kv_change_set_enlist(struct task *task, struct kv_txn *txn, struct err *err)
+{
+    struct kv_change_set *set = txn->writes.change_set;
+    uint32_t group = kv_change_set_group(txn);
+    bool may_have_ledger = set->scope && group > PLACE_SYSTEM_GROUP &&
+                           store_level(txn->kv->store) >= JOURNAL_DATABASE_LEVEL;
+    if (may_have_ledger && set->audience == AUDIENCE_ALL &&
+        kv_journal_is_in_tablespace(txn->kv, group))
+        set->audience = AUDIENCE_OWN;
+
+    /* The group's leader opens a ledger by itself. */
+    return set->audience == AUDIENCE_OWN ? 0 : kv_journal_enlist(task, txn->kv, group, err);
+}
+
 /* Chooses a data group in which the transaction holds locks, because they protect its chunks. */
 static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
 {
@@ -40,7 +56,7 @@ static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
     if (!set->group)
         set->group = find_locked_group(txn);
     if (set->group)
-        return kv_journal_enlist(task, txn->kv, set->group, err);
+        return kv_change_set_enlist(task, txn, err);
     uint8_t no_rows[] = {0, 0, KV_LOCK_NONE, KV_WAIT, 0};
     struct buf body = {.data = no_rows, .len = sizeof no_rows};
     struct txn_result result = {0};
@@ -48,7 +64,7 @@ static int choose_group(struct task *task, struct kv_txn *txn, struct err *err)
                               &body, NULL, &result, err);
     buf_done(&result.body);
     set->group = code ? 0 : PLACE_DATA_GROUP_FIRST;
-    return code ? code : kv_journal_enlist(task, txn->kv, set->group, err);
+    return code ? code : kv_change_set_enlist(task, txn, err);
 }
 
 static void put_tail(struct kv_change_set *set, const void *bytes, size_t len)
@@ -195,6 +211,26 @@ int kv_journal_skip(struct task *task, struct kv_txn *txn, uint64_t lsn_count, s
     int code = append(task, txn, FILLER_SCOPE, "", 1, err);
     txn->writes.change_set->len += code ? 0 : lsn_count;
     return code;
+}
+
+int kv_journal_align(struct task *task, struct kv_txn *txn, uint32_t scope, uint64_t own_lsn,
+                     uint64_t shared_lsn, struct err *err)
+{
+    enum { MARGINS = 2 * KV_JOURNAL_MARGIN };
+    assert(scope && own_lsn != shared_lsn && !kv_journal_has_records(txn));
+    if (append(task, txn, scope, "", 1, err))
+        return err->code;
+
+    /* A gap can exceed a small difference. The next alignment then has enough to share. */
+    struct kv_change_set *set = txn->writes.change_set;
+    if (own_lsn > shared_lsn + MARGINS) {
+        set->audience = AUDIENCE_OTHERS;
+        set->len = own_lsn - shared_lsn - MARGINS;
+    } else {
+        set->audience = AUDIENCE_OWN_GAP;
+        set->len += shared_lsn > own_lsn ? shared_lsn - own_lsn : 0;
+    }
+    return 0;
 }
 
 int kv_change_set_seal(struct task *task, struct kv_txn *txn, size_t tail_max, struct err *err)

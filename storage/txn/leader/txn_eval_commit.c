@@ -4,9 +4,11 @@
 #include "base/config/optimization.h"
 #include "storage/txn/entry/txn_copy.h"
 #include "storage/txn/entry/txn_journal.h"
+#include "storage/txn/entry/txn_ledger.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/move_history.h"
 #include "storage/txn/group/read_leases.h"
+#include "storage/txn/leader/txn_eval_ledger.h"
 #include "storage/txn/leader/txn_leader.h"
 
 struct committing {
@@ -17,6 +19,7 @@ struct committing {
     uint64_t gates; /* the number the transaction's table locks here should have */
     hlc_time deadline;
     struct buf_reader change_set;
+    uint32_t ledger_scope; /* Of the change set. */
     const uint8_t *groups; /* The participants in the request, as 32-bit numbers. */
 };
 
@@ -35,8 +38,11 @@ static int decode_body(struct committing *c, struct err *err)
         c->gates = buf_take_le64(&in);
     c->deadline = flags & TXN_COMMIT_HAS_DEADLINE ? buf_take_le64(&in) : HLC_MAX;
     c->change_set = in;
-    if (c->head.flags & TXN_CHANGE_SET)
-        in.bad |= !txn_change_set_decode(in.at, buf_reader_left(&in), &(struct txn_change_set){0});
+    if (c->head.flags & TXN_CHANGE_SET) {
+        struct txn_change_set set = {0};
+        in.bad |= !txn_change_set_decode(in.at, buf_reader_left(&in), &set);
+        c->ledger_scope = txn_change_set_ledger(&set);
+    }
     c->head.kind = c->prepare ? TXN_PREPARE : TXN_COMMIT;
     c->head.txn = c->call->txn;
     c->head.session = c->call->session;
@@ -204,6 +210,14 @@ int txn_wait_for_floor(struct task *task, struct txn_group *g, struct err *err)
     }
 }
 
+static bool has_closed_ledger(const struct committing *c)
+{
+    if (!(c->head.flags & TXN_CHANGE_SET))
+        return false;
+    struct txn_ledger ledger = txn_ledger_get_own(c->g->group, c->ledger_scope);
+    return !txn_ledger_is_open(&ledger);
+}
+
 static int propose_entry(struct task *task, struct committing *c, struct lock_txn *txn,
                          struct txn_result *result, struct txn_answer *answer, struct err *err)
 {
@@ -211,6 +225,10 @@ static int propose_entry(struct task *task, struct committing *c, struct lock_tx
     struct buf entry = {0};
     raft_term term = g->term;
     assert(txn->phase != LOCK_PUBLISHED && !txn->settling && !txn->spilling);
+    if (has_closed_ledger(c)) { /* J14. No wait may separate this from the timestamp. */
+        result->status = TXN_BUSY;
+        return 0;
+    }
     bool was_prepared =
         txn->phase == LOCK_PREPARED; /* re-staged: the first prepare goes on standing */
     replaced_rows_roll_back(txn->replaced, c->call->voided, c->call->n_void);
@@ -251,6 +269,8 @@ int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_cal
     struct txn_answer answer;
     raft_term term = g->term;
     int code = decode_body(&c, err);
+    if (!code && has_closed_ledger(&c))
+        code = txn_eval_ledger_open(task, g, c.ledger_scope, call->deadline_ns, err);
     if (!code && g->read_floor)
         code = txn_wait_for_floor(task, g, err);
     if (!code)

@@ -3,7 +3,9 @@
 #include "base/encoding/row.h"
 #include "storage/lsm/lsm_count.h"
 #include "storage/txn/entry/txn_journal.h"
+#include "storage/txn/entry/txn_ledger.h"
 #include "storage/txn/group/txn_prepared_set.h"
+#include "storage/txn/leader/txn_eval_ledger.h"
 #include "storage/txn/leader/txn_leader.h"
 
 enum { SCAN_ROWS = 256, ROW_WORK_UNITS = 2, PINS_PER_ENTRY = 1024 };
@@ -17,21 +19,22 @@ struct walk {
     struct buf *page;                            /* It is NULL for a walk that subtracts. */
     uint32_t scope, page_bytes;
     uint64_t size, count;
+    bool has_ledgers; /* Otherwise every change set counts for every scope. */
     bool is_done, is_cut;
 };
 
 /* J4. Later commits of this leader are above its clock, and those of its successors above the read
  * limit. */
-static hlc_time find_passed_ts(const struct txn_group *g)
+hlc_time txn_eval_journal_passed_ts(const struct txn_group *g)
 {
     hlc_time now = hlc_now(g->kv->hlc), limit = group_read_limit(g->group);
     return now < limit ? now : limit;
 }
 
 /* A transaction that is moving its spilled rows has filed its change set already. */
-static hlc_time close_journal(const struct txn_group *g)
+hlc_time txn_eval_journal_closed_ts(const struct txn_group *g)
 {
-    hlc_time ts = find_passed_ts(g);
+    hlc_time ts = txn_eval_journal_passed_ts(g);
     for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (txn && txn->has_change_set && txn->phase != LOCK_ACTIVE && !txn->settling &&
@@ -67,6 +70,21 @@ static void copy_change_set(struct walk *w, const struct bytes_view *name,
     w->is_done = w->is_cut = w->page->len >= w->page_bytes;
 }
 
+static bool is_in_totals(const struct walk *w, const struct batch *batch, uint32_t row)
+{
+    /* Others were filed meanwhile. */
+    uint64_t ordinal = (uint64_t)vec_datum(&batch->cols[0], row).u.i64;
+    if (ordinal > w->journal.count + w->journal.own_count)
+        return false;
+    if (!w->has_ledgers)
+        return true;
+
+    struct datum bytes = vec_datum(&batch->cols[2], row);
+    struct txn_change_set set;
+    return txn_change_set_decode(view_data(&bytes.u.bytes), bytes.u.bytes.len, &set) &&
+           txn_change_set_counts_for(&set, w->scope);
+}
+
 static void visit_batch(struct walk *w, struct batch *batch)
 {
     for (uint32_t c = 0; c < batch->n_cols; c++)
@@ -76,7 +94,7 @@ static void visit_batch(struct walk *w, struct batch *batch)
         struct datum second = vec_datum(&batch->cols[1], batch_row(batch, i));
         if (w->page) {
             copy_change_set(w, &first.u.bytes, &second.u.bytes);
-        } else if ((uint64_t)first.u.i64 <= w->journal.count) { /* Others were filed meanwhile. */
+        } else if (is_in_totals(w, batch, batch_row(batch, i))) {
             w->size -= (uint64_t)second.u.i64;
             w->count--;
         }
@@ -86,7 +104,7 @@ static void visit_batch(struct walk *w, struct batch *batch)
 static int walk_segment(struct task *task, struct walk *w, struct lsm *lsm, struct err *err)
 {
     static const uint32_t copied[] = {SEGMENT_NAME, SEGMENT_DATA};
-    static const uint32_t subtracted[] = {SEGMENT_ORDINAL, SEGMENT_SIZE};
+    static const uint32_t subtracted[] = {SEGMENT_ORDINAL, SEGMENT_SIZE, SEGMENT_DATA};
     struct buf start = {0}, end = {0};
     struct arena arena;
     arena_init(&arena, NULL);
@@ -95,7 +113,7 @@ static int walk_segment(struct task *task, struct walk *w, struct lsm *lsm, stru
     struct kv_span span = {start.data, end.data, (uint32_t)start.len, (uint32_t)end.len};
     struct lsm_scan_spec spec = {.schema = kv_schema_copy(lsm_schema(lsm), &arena),
                                  .column_ids = w->page ? copied : subtracted,
-                                 .n_columns = 2,
+                                 .n_columns = w->has_ledgers ? 3 : 2,
                                  .spans = &span,
                                  .n_spans = 1,
                                  .ts = HLC_MAX};
@@ -140,7 +158,7 @@ static int read_page(struct task *task, struct walk *w, struct buf_reader in, st
                      struct err *err)
 {
     const uint8_t *key = buf_take(&in, KV_JOURNAL_KEY_BYTES);
-    w->scope = buf_take_le32(&in);
+    buf_take_le32(&in); /* The walk has the scope already. */
     w->page_bytes = buf_take_le32(&in);
     w->page = out;
     if (in.bad || !key)
@@ -153,14 +171,18 @@ static int read_page(struct task *task, struct walk *w, struct buf_reader in, st
     return code;
 }
 
-static int read_total(struct task *task, struct walk *w, hlc_time ts, struct buf *out,
+static int read_total(struct task *task, struct walk *w, struct buf_reader in, struct buf *out,
                       struct err *err)
 {
+    hlc_time ts = buf_take_le64(&in);
     if (w->closed_ts < ts)
         return 0;
+
+    struct txn_ledger ledger = txn_ledger_get_own(w->g->group, w->scope);
     txn_journal_key_after(w->after + 1, ts);
-    w->size = w->journal.size;
-    w->count = w->journal.count;
+    w->has_ledgers = txn_ledger_has_own(w->g->group);
+    w->size = w->journal.size + ledger.size;
+    w->count = w->journal.count + ledger.count;
     int code = walk_segments(task, w, err);
     buf_put_le64(out, w->size);
     buf_put_le64(out, w->count);
@@ -277,24 +299,64 @@ static int enlist(struct task *task, struct txn_group *g, uint64_t id, struct tx
     return code;
 }
 
+static uint32_t find_scope(uint8_t request, struct buf_reader in)
+{
+    if (request != JOURNAL_READ && request != JOURNAL_TOTAL)
+        return 0;
+    buf_take(&in, request == JOURNAL_READ ? KV_JOURNAL_KEY_BYTES : sizeof(hlc_time));
+    return buf_reader_left(&in) ? buf_take_le32(&in) : 0;
+}
+
+/* The lists are as new as the closed timestamp (J13). Every node that can be in a cluster with
+ * ledgers reads them, even if it has not learned of the cluster version yet. */
+static void put_head(const struct walk *w, uint8_t request, bool with_list, struct buf *out)
+{
+    const struct group *group = w->g->group;
+    struct buf ledgers = {0};
+    if (request <= JOURNAL_LAST_COMMIT)
+        txn_ledger_collect(group, LEDGER_LISTED,
+                           request == JOURNAL_LAST_COMMIT ? NULL : &(uint32_t){0}, &ledgers);
+    if (w->scope)
+        txn_ledger_collect(group, LEDGER_LISTED, &w->scope, &ledgers);
+
+    buf_put_le64(out, w->closed_ts);
+    buf_put_le64(out, request == JOURNAL_READ ? w->journal.newest_ts : w->journal.shared_ts);
+    buf_put_le32(out, store_group_count(w->g->kv->store) | (ledgers.len ? JOURNAL_HAS_LEDGERS : 0));
+    if (with_list) {
+        struct buf_reader list = txn_journal_get_list(group);
+        buf_put_sized(out, list.at, buf_reader_left(&list));
+    }
+    if (ledgers.len)
+        buf_put_sized(out, ledgers.data, ledgers.len);
+    buf_done(&ledgers);
+}
+
+static void put_last_commit(const struct txn_group *g, storage_id storage, struct buf *out)
+{
+    buf_put_le64(out, find_last_commit(g));
+    bool has_ledgers = txn_ledger_has_own(g->group);
+    if (store_level(g->kv->store) < JOURNAL_GROUPS_LEVEL && !has_ledgers)
+        return;
+
+    /* A change set of a database's ledger is no reason for all readers to need the group. */
+    const struct lsm *table = group_tablet(g->group, storage, 0);
+    buf_put_u8(out, !has_ledgers && has_unfiled_change_set(g));
+    buf_put_le64(out, table ? lsm_count_newest_ts(table) : 0);
+    txn_ledger_collect(g->group, LEDGER_OWN, NULL, out);
+}
+
 int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_call *call,
                      struct txn_result *result, struct err *err)
 {
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
-    struct walk w = {g, txn_journal_get(g->group), close_journal(g), {'S'}};
+    struct walk w = {g, txn_journal_get(g->group), txn_eval_journal_closed_ts(g), {'S'}};
     raft_term term = g->term;
-    uint8_t request = buf_take_u8(&in);
+    uint8_t first_byte = buf_take_u8(&in), request = first_byte % JOURNAL_WITH_LIST;
     int code = 0;
     if (!txn_is_serving(g, result)) /* The leader may have been paused before it closed (R5). */
         return 0;
-    buf_put_le64(&result->body, w.closed_ts);
-    buf_put_le64(&result->body, w.journal.newest_ts);
-    buf_put_le32(&result->body, store_group_count(g->kv->store));
-    if (request & JOURNAL_WITH_LIST) {
-        struct buf_reader list = txn_journal_get_list(g->group);
-        buf_put_sized(&result->body, list.at, buf_reader_left(&list));
-        request ^= JOURNAL_WITH_LIST;
-    }
+    w.scope = find_scope(request, in);
+    put_head(&w, request, first_byte & JOURNAL_WITH_LIST, &result->body);
 
     if (request == JOURNAL_READ && node_id_is_valid(call->txn.gateway)) {
         node_set_add(&g->journal_readers, call->txn.gateway);
@@ -302,22 +364,19 @@ int txn_eval_journal(struct task *task, struct txn_group *g, const struct txn_ca
     } else if (request == JOURNAL_CHUNK) {
         code = read_chunk(task, g->group, in, &result->body, err);
     } else if (request == JOURNAL_TOTAL) {
-        code = read_total(task, &w, buf_take_le64(&in), &result->body, err);
+        code = read_total(task, &w, in, &result->body, err);
     } else if (request == JOURNAL_TRIM) {
         code = trim(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_LAST_COMMIT) {
-        buf_put_le64(&result->body, find_last_commit(g));
-        if (store_level(g->kv->store) >= JOURNAL_GROUPS_LEVEL) {
-            const struct lsm *table = group_tablet(g->group, buf_take_le64(&in), 0);
-            buf_put_u8(&result->body, has_unfiled_change_set(g));
-            buf_put_le64(&result->body, table ? lsm_count_newest_ts(table) : 0);
-        }
+        put_last_commit(g, buf_take_le64(&in), &result->body);
     } else if (request == JOURNAL_ENLIST) {
         code = enlist(task, g, buf_take_le64(&in), result, err);
     } else if (request == JOURNAL_PASS) {
         hlc_time ts = buf_take_le64(&in);
-        if (find_passed_ts(g) >= ts)
+        if (txn_eval_journal_passed_ts(g) >= ts)
             buf_put_le64(&result->body, ts);
+    } else if (request >= JOURNAL_OPEN && request <= JOURNAL_RETIRE) {
+        code = txn_eval_ledger(task, g, request, in, result, err);
     } else {
         code = fail_malformed(err);
     }

@@ -11,6 +11,7 @@
 #include "storage/kv_lock_lease.h"
 #include "storage/tablet/group_recovery.h"
 #include "storage/tablet/store_link.h"
+#include "storage/tablet/store_regions.h"
 #include "storage/tablet/store_requests.h"
 #include "storage/tablet/store_stall.h"
 #include "storage/txn/group/range_gossip.h"
@@ -273,6 +274,10 @@ static bool is_leader_overdue(struct kv *kv, const struct txn_call *call, int64_
      * out. The loss may show only now, because a resigned leader stays in the route until asked. */
     bool is_impatient =
         call->op == TXN_OP_GATE || call->op == TXN_OP_CHANGE || call->op == TXN_OP_RANGE_STATS;
+
+    /* The LSNs of other databases leave out a lost tablespace (journal.md, J16). */
+    is_impatient |= call->op == TXN_OP_JOURNAL && !call->deadline_ns &&
+                    store_group_tablespace(kv->store, call->group) != TABLESPACE_DEFAULT;
     if (is_impatient && kv_group_is_lost(kv, call->group))
         return true;
 

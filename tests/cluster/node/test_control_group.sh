@@ -18,7 +18,7 @@ grep -q '^0::' /proc/self/cgroup || skip 'this kernel has no control groups of v
 
 # The file is replaced, because the node must never see it empty.
 set_limit() { echo "$2" >$GROUP/next && mv $GROUP/next "$GROUP/memory.$1"; }
-metric() { curl -sS "http://$(node_http 1)/metrics" | awk -v name="cairn_$1" '$1 == name { printf "%d\n", $2 / 1048576 }'; }
+metric() { curl -sS --noproxy '*' "http://$(node_http 1)/metrics" | awk -v name="cairn_$1" '$1 == name { printf "%d\n", $2 / 1048576 }'; }
 has_limit() { [ "$(metric memory_limit_bytes)" = "$1" ]; }
 cache_is_below() { [ "$(metric block_cache_bytes)" -le "$1" ]; }
 scan_share() { q "SELECT round(limit_bytes / $MB.0) FROM cairn_memory WHERE account = 'scans'"; }

@@ -21,6 +21,8 @@ for url in "$SOURCE" "$CAIRN" "$SINK"; do
 done
 BODY="(SELECT string_agg(md5(i::text), '') FROM generate_series(1, 200) i)"
 on "$CAIRN" 'ALTER TABLE doc SET (tablets = 3)'
+on "$CAIRN" "CREATE TABLESPACE side LOCATION ''"
+on "$CAIRN" 'ALTER TABLE log SET TABLESPACE side'
 on "$SOURCE" "INSERT INTO doc VALUES (0, 0, $BODY)"
 on "$CAIRN" "INSERT INTO doc SELECT generate_series(1, 3), 0, $BODY"
 on "$CAIRN" "SELECT FROM pg_create_logical_replication_slot('unread', 'test_decoding')"
@@ -72,6 +74,7 @@ eventually is_named
 eventually status upgrade finalize
 on "$CAIRN" 'ALTER TABLE log DROP CONSTRAINT obstacle'
 await_flow
+eventually grep -aq 'event=journal_group_retired .*database=0' "$DIR"/nodes/*.log
 on "$CAIRN" "SELECT FROM pg_create_logical_replication_slot('finalized', 'test_decoding')"
 kill_node 2
 wait "$(node_pid 2)" 2>/dev/null
