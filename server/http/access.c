@@ -68,7 +68,8 @@ void access_identify(struct task *task, const struct http_request *r, struct htt
     *out = (struct http_client){.facts.method = "trust", .database = HTTP_DEFAULT_DATABASE};
     if (r->node->login)
         login_facts_collect(r->node, r->sock, &out->facts);
-    if (out->facts.peer.has_user && !origin_is_own_host(r))
+    /* The kernel reports the user that runs a proxy, who is not the sender of the request. */
+    if (out->facts.peer.has_user && (r->head.is_forwarded || !origin_is_own_host(r)))
         out->facts.peer.has_user = out->facts.peer.is_own_user = false;
     out->role = r->node->login || *r->head.authorization ? out->facts.tls.peer_name : "cairn";
     if (basic)
@@ -221,6 +222,10 @@ bool access_authenticate(struct task *task, const struct http_request *r,
     } else if (!*client->role) {
         http_refuse(a, 401, "%sauthenticate with a role and its password",
                     r->node->login ? "this node runs in secure mode: " : "");
+    } else if (*r->head.role && strcmp(r->head.role, client->role) != 0) {
+        http_refuse(a, 400,
+                    "the header X-Cairn-Role names another role than the credentials: it chooses "
+                    "the role only for a token of an identity provider");
     } else if (log_in(task, r->node, client, &err)) {
         access_audit_login(r, client, &err);
         metric_add(task->core->metrics, METRIC_logins_refused, 1);

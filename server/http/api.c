@@ -141,6 +141,14 @@ void api_sql(struct task *task, const struct http_request *r, struct http_answer
     struct http_client client;
     struct api_body body;
     struct arena arena;
+    /* If "?database=shop" were ignored, the statements would run in another database. */
+    if (*r->head.query && strcmp(r->head.query, API_ERROR_IN_BODY) != 0) {
+        http_refuse(a, 400,
+                    "the only query string is \"" API_ERROR_IN_BODY
+                    "\": put the database and other options into the body");
+        return;
+    }
+
     arena_init(&arena, mem_budget_for_arena(BUDGET_CONNECTIONS));
     if (api_parse_body(task, r, API_BODY_SQL, &arena, &body, a)) {
         access_identify(task, r, &client);

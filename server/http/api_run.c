@@ -289,9 +289,16 @@ bool api_run(struct task *task, const struct http_request *r, const struct http_
     task_cancel(watcher, ERR_QUERY_CANCELED, "the request has ended");
     task_join(task, watcher);
     http->session_count--;
-    json_result_end(&run->result, env_mono_ns(task->env) - start);
     const struct err *failure = &run->result.failure;
     int code = failure->code;
+
+    /* Once status 200 has been sent, only a broken transfer makes every client notice a failure.
+     * HTTP/1.0 has no chunks to leave out, so its document stays unfinished instead. */
+    a->is_aborted = code && a->is_streaming && strcmp(r->head.query, API_ERROR_IN_BODY) != 0;
+    r->conn->is_closing |= a->is_aborted;
+    json_result_end(&run->result, env_mono_ns(task->env) - start);
+    if (!a->is_aborted || !r->head.is_http_1_0)
+        buf_put_text(&a->body, "}\n");
     a->status = code ? http_status_of(failure) : 200;
     if (!run->has_session)
         http_refuse_error(a, code == ERR_INVALID_AUTHORIZATION_SPECIFICATION ? 401 : a->status,

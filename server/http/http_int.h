@@ -12,6 +12,8 @@
 #define HTTP_SECOND_NS UINT64_C(1000000000)
 #define HTTP_TIMEOUT_NS (30 * HTTP_SECOND_NS)
 #define HTTP_DEFAULT_DATABASE "cairn"
+/* With this query string, a client promises to look for the member "error" under status 200. */
+#define API_ERROR_IN_BODY "late_error=body"
 
 enum { HTTP_SMALL_BODY_BYTES = 64 * 1024, HTTP_BODY_BYTES_MAX = 16 << 20, HTTP_RATE_SLOTS = 1024 };
 
@@ -65,6 +67,7 @@ struct http_answer {
     bool is_api; /* Refusals are written as JSON. */
     bool may_cache;
     bool is_streaming; /* The head has been sent, and `body` has only the unsent bytes. */
+    bool is_aborted;   /* The request failed after status 200 was sent, so no last chunk follows. */
     /* For the audit log: the role that access_check authenticated, or "" for the operating system
      * user that runs the node. */
     char role[64];

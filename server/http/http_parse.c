@@ -119,6 +119,8 @@ static struct http_error parse_field(char *line, const struct field *fields, str
     for (size_t len = strlen(value); len && strchr(" \t", value[len - 1]); len--)
         value[len - 1] = 0;
     out->has_tool_header |= strcasecmp(name, "X-Cairn") == 0;
+    out->is_forwarded |= http_list_has("Forwarded, Via, X-Real-IP", name) ||
+                         strncasecmp(name, "X-Forwarded-", strlen("X-Forwarded-")) == 0;
     if (strcasecmp(name, "Connection") == 0) {
         out->wants_close |= http_list_has(value, "close");
         out->wants_keep_alive |= http_list_has(value, "keep-alive");

@@ -26,6 +26,7 @@ struct http_head {
     bool is_http_1_0, is_chunked;
     bool wants_continue, wants_close, wants_keep_alive;
     bool has_tool_header; /* It has the X-Cairn header. */
+    bool is_forwarded;    /* It has a header that an HTTP proxy adds. */
 };
 
 /* Returns the size of the head including its final empty line, or 0 if the head is incomplete. An

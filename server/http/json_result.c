@@ -87,11 +87,13 @@ static void close_result(struct session_client *client, const char *tag)
     const char *last_word = strrchr(tag, ' ');
     uint64_t affected = last_word ? strtoull(last_word, NULL, 10) : 0;
     open_result(client, &(struct result_shape){0});
+    bool has_failed = !*tag && result->failure.code;
+    bool is_limited = result->rows_max && result->row_count > result->rows_max;
     buf_put_u8(result->out, ']');
     put_member(result->out, "command", tag);
     json_printf(result->out, ",\"row_count\":%" PRIu64 ",\"truncated\":%s}",
                 affected ? affected : result->row_count,
-                result->rows_max && result->row_count > result->rows_max ? "true" : "false");
+                has_failed || is_limited ? "true" : "false");
     result->result_offset = offset_of(result);
     result->has_results = true;
     result->is_in_result = false;
@@ -317,6 +319,5 @@ void json_result_end(struct json_result *result, uint64_t duration_ns)
         buf_put_text(out, ",\"error\":");
         json_result_put_error(out, &result->failure, "ERROR");
     }
-    buf_put_text(out, "}\n");
     buf_done(&result->notices);
 }

@@ -37,7 +37,7 @@ struct json_result {
 };
 
 void json_result_begin(struct json_result *result);
-/* Completes the document and frees the notices. */
+/* Writes the rest of the document except for its closing brace, and frees the notices. */
 void json_result_end(struct json_result *result, uint64_t duration_ns);
 /* Appends an error or a notice as a JSON object. */
 void json_result_put_error(struct buf *out, const struct err *err, const char *severity);

@@ -149,8 +149,10 @@ int http_send(struct task *task, const struct http_request *r, struct http_answe
     if (is_chunked && len)
         buf_printf(&out, "%zx\r\n", len);
     buf_put(&out, a->body.data, len);
-    if (is_chunked)
-        buf_printf(&out, "%s%s", len ? "\r\n" : "", is_last ? "0\r\n\r\n" : "");
+    if (is_chunked && len)
+        buf_put_text(&out, "\r\n");
+    if (is_chunked && is_last && !a->is_aborted)
+        buf_put_text(&out, "0\r\n\r\n");
     /* The task's own deadline may be in use for statement_timeout. */
     core_timer_start(task->core, &r->conn->write_timer, env_mono_ns(task->env) + HTTP_TIMEOUT_NS);
     int rc = sock_write(task, r->sock, out.data, out.len, err);

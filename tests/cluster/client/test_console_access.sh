@@ -16,7 +16,7 @@ check "only a monitoring role can connect to a user's database" '200 403' \
 are_sleeping() { [ "$(ask 1 "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'")" = "$1" ]; }
 sleepers=
 occupy() { # ROLE COUNT TOTAL
-    curl -s --noproxy '*' -Z --parallel-immediate --parallel-max "$2" -u "$1:" "$base/api/v1/sql?[1-$2]" \
+    curl -s --noproxy '*' -Z --parallel-immediate --parallel-max "$2" -u "$1:" "$base/api/v1/sql#[1-$2]" \
         --json '{"sql": "SELECT pg_sleep(600)"}' >/dev/null 2>&1 &
     sleepers="$sleepers $!"
     eventually are_sleeping "$3"

@@ -54,10 +54,24 @@ check 'a syntax error' '400 42601 8' "$(fails '{"sql": "SELECT )"}') $(value err
 check 'a timeout' '400 57014' "$(fails '{"sql": "SELECT pg_sleep(999)", "settings": {"statement_timeout": 10}}')"
 check 'COPY' '400 0A000 400 0A000' "$(fails '{"sql": "COPY t FROM STDIN"}') $(fails '{"sql": "COPY t TO STDOUT"}')"
 check 'an unknown database' '400 3D000' "$(fails '{"sql": "", "database": "none"}')"
-for version in --http1.1 --http1.0; do
-    check "an error in a stream, $version" '200 22012 10000' \
-        "$(fails '{"sql": "SELECT i, 1 / (20000 - i) FROM generate_series(1, 20000) i"}' $version) $(value results,0,rows,9999,0)"
+# These requests fail after status 200 has been sent. The exit status 18 of curl is a broken transfer.
+ask 1 'CREATE TABLE deferred (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)'
+many='SELECT i FROM generate_series(1, 20000) i'
+late='SELECT i, 1 / (20000 - i) FROM generate_series(1, 20000) i'
+for format in json text; do
+    body="{\"sql\": \"$late\", \"format\": \"$format\"}"
+    check "an error in a stream of $format" '200 18 22012 10000 true' \
+        "$(post "$body"; echo " $?") $(value error,code results,0,rows,9999,0 results,0,truncated)"
+    check "the same with HTTP/1.0, in $format" '200 22012' "$(fails "$body" --http1.0)"
+    has "its document is unfinished, in $format" 'invalid input syntax for type json' "$(value error)"
+    check "the same for a client that reads the error, in $format" '200 0 22012' \
+        "$(get '/api/v1/sql?late_error=body' --json "$body"; echo " $?") $(value error,code)"
 done
+check 'a later statement fails' '200 18' "$(post "{\"sql\": \"$many; SELECT 1 / 0\"}"; echo " $?")"
+check 'the commit fails' '200 18 23505' \
+    "$(post "{\"sql\": \"INSERT INTO deferred VALUES (1), (1); $many\"}"; echo " $?") $(value error,code)"
+check 'a stream without an error' '200 0 false' "$(post "{\"sql\": \"$many\"}"; echo " $?") $(value results,0,truncated)"
+check 'a database in the query string' 400 "$(get '/api/v1/sql?database=shop' --json '{"sql": "SELECT 1"}')"
 for body in '' '[]' '{}' '{"sql": 1}' '{"sql": "", "sql": ""}' '{"query": ""}' '{"sql": "", "params": [1]}' \
     '{"sql": "", "max_rows": -1}' '{"statements": [1]}'; do
     check "the body $body" '400 08P01' "$(fails "$body")"
@@ -97,6 +111,12 @@ ask 2 "CREATE ROLE ann LOGIN PASSWORD 'one'; CREATE ROLE bob LOGIN; CREATE TABLE
 check 'no credentials' '401 28000' "$(fails "$who")"
 check 'a wrong password' '401 28P01 401' "$(fails "$who" -u ann:two) $(get /api/v1/login --json '{"user": "ann"}')"
 check 'the right password' '[["ann"]]' "$(rows "$who" -u ann:one)"
+check 'a role that the credentials do not choose' '400 08P01' "$(fails "$who" -u ann:one -H 'X-Cairn-Role: bob')"
+check "the node's own user" '200 200' "$(post "$who" -u cairn:) $(get /status)"
+for header in 'X-Forwarded-For: 192.0.2.1' 'Forwarded: for=192.0.2.1' 'Via: 1.1 proxy' 'x-real-ip: 192.0.2.1'; do
+    check "a proxy of that user, with $header" '401 401 200' \
+        "$(post "$who" -u cairn: -H "$header") $(get /status -H "$header") $(post "$who" -u ann:one -H "$header")"
+done
 check 'a wildcard certificate names the node' '200 401' \
     "$(get /status -H 'Host: a.pods.example.test') $(get /status -H 'Host: a.b.pods.example.test')"
 log_in '{"user": "ann", "password": "one"}'
