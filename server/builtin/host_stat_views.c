@@ -33,6 +33,7 @@ static const struct {
     {"cairn_stat_statements_without_text", view_statements, VIEW_WITHOUT_TEXT},
     {"pg_stat_statements_info", view_statements_info},
     {"cairn_node_stat_statements", view_statements, VIEW_BY_NODE},
+    {"cairn_stat_statement_errors", view_statements, VIEW_FAILED},
     {"cairn_stat_statement_examples", view_statement_examples},
     {"cairn_stat_plans", view_statements, VIEW_BY_PLAN},
     {"cairn_stat_plan_changes", add_plan_changes},

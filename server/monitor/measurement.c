@@ -225,6 +225,7 @@ static void record_call(struct session *s, const struct measurement *m, const ch
         counters_set_example(s, record, m->example_index, &m->example);
     if (m->has_failed) {
         values[STATEMENT_ERRORS]++;
+        values[STATEMENT_ERROR_MS] += (double)m->elapsed_ns / 1e6;
         return;
     }
     latency_add(record, m->elapsed_ns);

@@ -48,6 +48,7 @@ enum statement_value {
     STATEMENT_SAMPLED_US,
     STATEMENT_LATENCIES, /* The first bucket of the histogram (latency.h). */
     STATEMENT_MINMAX_RESET_US = STATEMENT_LATENCIES + LATENCY_BUCKET_COUNT,
+    STATEMENT_ERROR_MS, /* The time of the calls that failed. */
     STATEMENT_VALUE_COUNT
 };
 

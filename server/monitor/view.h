@@ -16,6 +16,7 @@ enum view_flags {
     VIEW_TRANSACTION = 8, /* It shows the counts of the current transaction. */
     VIEW_BY_PLAN = 16,
     VIEW_WITHOUT_TEXT = 32,
+    VIEW_FAILED = 64, /* It lists the statements that have failed. */
 };
 
 enum { VIEW_NAME_SLOTS = 251 };

@@ -1,6 +1,7 @@
 /* view_relations.c: the pg_stat and pg_statio views of tables and indexes. */
 #include "server/monitor/transaction_counts.h"
 #include "server/monitor/view_rows.h"
+#include "storage/kv_range_stats.h"
 
 struct sources {
     const struct session *session;
@@ -80,6 +81,15 @@ static void set_sizes(struct view *v, const struct record_set *tablets,
     view_set_number(v, "index_bytes", index_bytes);
 }
 
+/* Counts the ranges of all shards, as cairn_tablets lists them. `schema` may be NULL. */
+static uint32_t count_tablets(struct kv *kv, const struct kv_schema *schema)
+{
+    uint32_t count = 0;
+    for (uint16_t shard = 0; schema && shard < schema->n_shards; shard++)
+        count += kv_range_count(kv, &(struct kv_range){.storage = schema->id, .shard = shard});
+    return count;
+}
+
 static void add_table(struct view *v, const struct sources *from, const struct cat_object *table)
 {
     const struct cat_relation *relation = table->relation;
@@ -103,7 +113,8 @@ static void add_table(struct view *v, const struct sources *from, const struct c
         view_set_numbers(v, index_columns, of_indexes);
     if (from->tablets)
         set_sizes(v, from->tablets, relation);
-    view_set_int(v, "tablets", relation->schema ? relation->schema->n_shards : 0);
+    if (view_wants(v, "tablets"))
+        view_set_int(v, "tablets", count_tablets(v->session->node->kv, relation->schema));
 }
 
 static void add_indexes(struct view *v, const struct sources *from, const struct cat_object *table)

@@ -1,4 +1,4 @@
-/* view_statements.c: pg_stat_statements, its form by node, its plans and its examples. */
+/* view_statements.c: pg_stat_statements, its form by node, its plans, errors and examples. */
 #include <math.h>
 
 #include "planner/catalog/role_predefined.h"
@@ -49,6 +49,7 @@ static const struct view_column columns[] = {
     {"jit_deform_time", VIEW_ZERO},
     {"rows_read", STATEMENT_ROWS_READ},
     {"errors", STATEMENT_ERRORS},
+    {"total_error_time", STATEMENT_ERROR_MS},
     {NULL, 0},
 };
 
@@ -102,7 +103,8 @@ static struct record_key without_plan(struct record_key key)
     return key;
 }
 
-/* Adds a row for each statement that has succeeded. The tag of a sum is its number of plans. */
+/* Adds a row for each statement that has succeeded or, with VIEW_FAILED, has failed. The tag of a
+ * sum is its number of plans. */
 static void add_sums(struct view *v, const struct record_set *plans)
 {
     struct record_set sums;
@@ -119,7 +121,7 @@ static void add_sums(struct view *v, const struct record_set *plans)
         struct stat_record *sum = record_find(&sums, without_plan(plan->key));
         if (!sum || plan->values[STATEMENT_LAST_US] < sum->values[STATEMENT_LAST_US])
             continue;
-        if (sum->values[STATEMENT_CALLS] > 0)
+        if (sum->values[v->flags & VIEW_FAILED ? STATEMENT_ERRORS : STATEMENT_CALLS] > 0)
             add_row(v, sum, plan);
         record_remove(&sums, sum);
     }

@@ -40,7 +40,10 @@ static void put_values(const struct log_field *fields, struct buf *out)
 {
     for (const struct log_field *f = fields; f->key; f++) {
         const char *gap = out->len ? ", " : "";
-        if (f->kind == LOG_KIND_U64)
+        /* The log says "peer" because its field "node" is the node that writes it. */
+        if (f->kind == LOG_KIND_U64 && strcmp(f->key, "peer") == 0)
+            buf_printf(out, "%snode %" PRIu64, gap, f->u64);
+        else if (f->kind == LOG_KIND_U64)
             buf_printf(out, "%s%s %" PRIu64, gap, f->key, f->u64);
         else if (f->kind == LOG_KIND_I64)
             buf_printf(out, "%s%s %" PRId64, gap, f->key, f->i64);
