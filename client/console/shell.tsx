@@ -8,7 +8,7 @@ import { type Cluster, consoleAddress, loadCluster } from "./model/cluster";
 import { judge } from "./model/health";
 import { loadInsights } from "./model/insights";
 import type { Context } from "./pages/context";
-import { editorPage } from "./pages/editor";
+import { Workbench } from "./pages/editor";
 import { insightsPage } from "./pages/insights";
 import { jobsPage } from "./pages/jobs";
 import { nodePage, nodesPage } from "./pages/nodes";
@@ -44,7 +44,11 @@ const SECTIONS: Section[] = [
   { name: "sessions", title: "Sessions", pages: { sessions: sessionsPage } },
   { name: "jobs", title: "Jobs", pages: { jobs: jobsPage } },
   { name: "insights", title: "Insights", pages: { insights: insightsPage } },
-  { name: "sql", title: "SQL editor", pages: { sql: editorPage } },
+  {
+    name: "sql",
+    title: "SQL editor",
+    pages: { sql: ({ workbench, signal }) => workbench.show(signal) },
+  },
   { name: "history", title: "History", pages: { history: historyPage } },
 ];
 
@@ -71,16 +75,17 @@ function iconButton(icon: IconName, label: string, onclick: () => void): JSX.Ele
 }
 
 /** Says when the figures are stale or incomplete, and where else to look. */
-function banner({ value, error }: Source<Cluster>): Child {
+function banner({ value, error, failureCount }: Source<Cluster>): Child {
   const nodes = value?.nodes ?? [];
-  if (error?.status === 0) {
-    const others = nodes.filter(({ self }) => !self);
+  // A busy node can be too late for one request.
+  if (error?.status === 0 && failureCount > 1) {
+    const others = nodes.filter(({ self, status }) => !self && status);
     return (
       <Notice tone="critical">
         <strong>The node that serves this console is not answering.</strong>{" "}
-        {others.length > 0 && "Continue on "}
+        {others.length > 0 && "These answered last: "}
         {others.map((node, index) => [
-          index > 0 && " or ",
+          index > 0 && ", ",
           <a href={consoleAddress(node)}>node {node.id}</a>,
         ])}
       </Notice>
@@ -106,7 +111,8 @@ export class Shell {
   private readonly topBar = (<header class="top" />);
   private readonly banner = (<div class="optional" />);
   private readonly main = (<main tabindex="-1" />);
-  private readonly sources: Omit<Context, "signal">;
+  private readonly sources: Pick<Context, "cluster" | "insights">;
+  private readonly workbench: Workbench;
   private page?: AbortController;
   private readonly shortcuts = [
     ...SECTIONS.map(({ name, title }, index) => ({
@@ -134,6 +140,7 @@ export class Shell {
       cluster: new Source(signal, CLUSTER_REFRESH_MS, loadCluster),
       insights: new Source(signal, INSIGHTS_REFRESH_MS, loadInsights),
     };
+    this.workbench = new Workbench(signal);
   }
 
   show(): void {
@@ -171,7 +178,8 @@ export class Shell {
     this.page = new AbortController();
     document.querySelector("dialog")?.close();
     const build = currentSection()?.pages[currentRoute().page] ?? missingPage;
-    this.main.replaceChildren(this.banner, build({ ...this.sources, signal: this.page.signal }));
+    const context = { ...this.sources, workbench: this.workbench, signal: this.page.signal };
+    this.main.replaceChildren(this.banner, build(context));
     document.title = `${this.main.querySelector("h1")?.textContent} · Cairn`;
     this.drawFrame();
     this.main.focus({ preventScroll: true });
@@ -219,11 +227,21 @@ export class Shell {
         {iconButton("keyboard", "Keyboard shortcuts", () => this.showShortcuts())}
         {secure && [
           <strong class="wide">{user}</strong>,
-          iconButton("logout", "Log out", this.onLogout),
+          iconButton("logout", "Log out", () => this.logOut()),
         ]}
       </div>,
     ]);
     patch(this.banner, banner(cluster));
+  }
+
+  private logOut(): void {
+    const run = async (): Promise<void> => {
+      this.workbench.cancelRuns();
+      this.onLogout();
+    };
+    const loss = <p>A statement is still running in the SQL editor.</p>;
+    if (!this.workbench.isRunning) this.onLogout();
+    else showDialog("Log out?", loss, { label: "Cancel it and log out", run });
   }
 
   private togglePause(): void {

@@ -22,7 +22,7 @@ const FLAGS = [
   // Chromium's sandbox does not start as root.
   ...(process.getuid() === 0 ? ["--no-sandbox"] : []),
 ];
-const KEY_CODES = { Tab: 9, Enter: 13, Escape: 27, " ": 32 };
+const KEY_CODES = { Tab: 9, Enter: 13, Escape: 27, " ": 32, ArrowDown: 40 };
 export const CONTROL = 2;
 
 export class Browser {
@@ -107,7 +107,11 @@ export class Browser {
       return location.href === href;
     }, url);
     await (isOpen ? this.send("Page.reload") : this.send("Page.navigate", { url }));
-    await this.until(
+    await this.#waitForData();
+  }
+
+  #waitForData() {
+    return this.until(
       () => document.querySelector("h1") && !document.querySelector("[aria-busy=true]"),
     );
   }
@@ -128,6 +132,19 @@ export class Browser {
     );
   }
 
+  text(selector = "main") {
+    return this.run((one) => document.querySelector(one).textContent, selector);
+  }
+
+  /** Goes to another page of the console without loading the console again. */
+  async visit(page) {
+    await this.run((hash) => {
+      document.querySelector("h1").remove();
+      location.hash = hash;
+    }, `#/${page}`);
+    await this.#waitForData();
+  }
+
   count(selector) {
     return this.run((among) => document.querySelectorAll(among).length, selector);
   }
@@ -146,6 +163,44 @@ export class Browser {
       text,
       selector,
     );
+  }
+
+  choose(value, selector = "select") {
+    return this.until(
+      (wanted, one) => {
+        const select = document.querySelector(one);
+        if (![...select.options].some((option) => option.value === wanted)) return false;
+        select.value = wanted;
+        return select.dispatchEvent(new Event("change"));
+      },
+      value,
+      selector,
+    );
+  }
+
+  async logIn(user, password) {
+    await this.see("Log in to Cairn");
+    await this.run(() => document.querySelector("input").select());
+    await this.type(user);
+    await this.press("Tab");
+    await this.type(password);
+    await this.press("Enter");
+  }
+
+  /** Replaces the editor's text. A "|" in its first line is the place of the cursor. */
+  write(text) {
+    return this.run((value) => {
+      const editor = document.querySelector(".CodeMirror").CodeMirror;
+      editor.setValue(value.replace("|", ""));
+      editor.setCursor(0, value.indexOf("|"));
+      editor.focus();
+    }, text);
+  }
+
+  async execute(text, button = "Run") {
+    await this.write(text);
+    await this.click(button, ".toolbar button");
+    await this.see("Took", ".toolbar");
   }
 
   type(text) {

@@ -52,6 +52,11 @@ function repeat(query) {
   return openSession(second.sql, `\\o /dev/null\n${query} \\watch 0.01`);
 }
 
+function freeze({ pid }) {
+  process.on("exit", () => process.kill(pid, "SIGCONT"));
+  process.kill(pid, "SIGSTOP");
+}
+
 async function demoLogin() {
   await open("overview");
   await browser.click("Log in");
@@ -154,16 +159,73 @@ async function fillingDisk() {
   rmSync(filler);
 }
 
+const cellsOf = (name) =>
+  browser.run(
+    (wanted) =>
+      [...document.querySelectorAll("tbody tr")]
+        .map((row) => [...row.cells].map((cell) => cell.textContent))
+        .find(([table]) => table === `public.${wanted}`),
+    name,
+  );
+const openTable = (name) => browser.visit(`table?database=cairn&schema=public&name=${name}`);
+
+async function splitTable() {
+  sql(
+    first.sql,
+    `CREATE TABLE words (word text PRIMARY KEY);
+     INSERT INTO words SELECT repeat(chr(g), 150) FROM generate_series(97, 122) g;`,
+  );
+  await openTable("words");
+  await browser.see("n3", "td .chip");
+  sql(first.sql, "SELECT cairn_tablet_split('words', ARRAY[word]) FROM words WHERE word ~ '^[gnt]'");
+  await browser.see("') to end", "td");
+  await browser.resize(1280);
+  await browser.until(() =>
+    [...document.querySelectorAll(".scroll")].every((box) => box.scrollWidth <= box.clientWidth),
+  );
+  await browser.resize(1400);
+}
+
+async function tabletCounts() {
+  sql(
+    first.sql,
+    `CREATE TABLE logs (day int PRIMARY KEY) PARTITION BY RANGE (day);
+     CREATE TABLE old_logs PARTITION OF logs FOR VALUES FROM (0) TO (10) WITH (tablets = 2);
+     CREATE TABLE new_logs PARTITION OF logs DEFAULT PARTITION BY RANGE (day);
+     CREATE TABLE newest_logs PARTITION OF new_logs DEFAULT;
+     INSERT INTO logs SELECT generate_series(0, 29);
+     SELECT cairn_tablet_split('old_logs', '{5}');`,
+  );
+  // A node learns of a split shortly after the group has made it.
+  await eventually("the node knows the split", () =>
+    sql(first.sql, "SELECT 1 FROM cairn_tablets WHERE relation = 'old_logs'::regclass OFFSET 3"),
+  );
+  await browser.visit("tables");
+  assert.equal((await cellsOf("words")).at(-1), "4");
+  const [rows, size, , tablets] = (await cellsOf("logs")).slice(-4);
+  assert.deepEqual([rows, size, tablets], ["30", "16 KiB", "5"]);
+  await openTable("logs");
+  for (const name of ["old_logs", "newest_logs", "logs_pkey"]) await browser.see(name, "td");
+}
+
+async function regionCards() {
+  sql(first.sql, "CREATE TABLESPACE worldwide LOCATION '' WITH (regions = 'fra,ams,iad', survive = 'region')");
+  await browser.visit("nodes");
+  for (const text of ["To iad", "1 of 1 up", "worldwide"]) await browser.see(text, "table");
+}
+
 async function frozenNode() {
   await open("overview");
   await browser.see("All 3 nodes are up");
   await browser.see("survives the loss of any one node, or of any one zone");
-  process.on("exit", () => process.kill(third.pid, "SIGCONT"));
-  process.kill(third.pid, "SIGSTOP");
+  await openTable("accounts");
+  freeze(third);
+  await browser.see("n3", "td .chip.missing");
   await manualFinds("A frozen node", /^3\|f/m);
 
   await followAlert("Node 3 is not answering");
   await browser.see("may be frozen");
+  await browser.see("cairnctl node replace 3");
   await browser.see("Under-replicated");
   await screenshots("frozen-node");
   const pages = {
@@ -179,5 +241,49 @@ async function frozenNode() {
   }
 }
 
+async function eventSearch() {
+  await browser.visit("history?events=node&search=Node+lost");
+  await browser.see("considered down. node 3", "td");
+  await browser.click("Hour");
+  await browser.see("Hour", "[aria-pressed=true]");
+  await browser.until(() => location.hash === "#/history?period=hour&events=node&search=Node+lost");
+  await browser.see("Nodes", "[aria-pressed=true]");
+}
+
+/** The page's requests for the status wait until it gives up, as on a very busy node. */
+async function lateAnswers() {
+  await browser.visit("nodes");
+  await browser.run(() => {
+    const { fetch } = globalThis;
+    globalThis.fetch = (path, options) =>
+      path.startsWith("status")
+        ? new Promise((_, reject) => options.signal.addEventListener("abort", reject))
+        : fetch(path, options);
+  });
+  const firstReport = await browser.until(() => {
+    const text = document.querySelector("main").textContent;
+    return text.includes("did not answer a request in time") && text;
+  });
+  assert.doesNotMatch(firstReport, /serves this console/);
+  await browser.see("serves this console is not answering");
+  assert.match(await browser.text("[role=alert]"), /answered last: node 2$/);
+}
+
+async function lostMajority() {
+  await open("nodes");
+  freeze(second);
+  await browser.click("Node 2");
+  await browser.see("No majority of the nodes is up");
+  assert.doesNotMatch(await browser.text(), /node replace/);
+
+  const log = () => readFileSync(`${first.store}.log`, "utf8");
+  await eventually("the node reports a problem", () => / event=trouble .*majority/.test(log()));
+  for (const { pid } of [second, third]) process.kill(pid, "SIGCONT");
+  await browser.visit("history?events=health");
+  await browser.see("The node has a new health problem. kind: ", "td");
+}
+
 const withHistory = scope === "all" && { fillingDisk, missingIndex, planRegression };
-await runSteps({ demoLogin, lockChain, ...withHistory, frozenNode }, browser);
+const tables = { splitTable, tabletCounts, regionCards };
+const outage = { frozenNode, eventSearch, lateAnswers, lostMajority };
+await runSteps({ demoLogin, lockChain, ...withHistory, ...tables, ...outage }, browser);

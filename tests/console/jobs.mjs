@@ -1,10 +1,13 @@
-// Tests the Jobs page. If SCREENSHOTS names a folder, a picture of the page is saved there.
-// Usage: node jobs.mjs SCRATCH_DIR CONSOLE_URL SQL_URL
+// Tests the Jobs page and the overview of a standby. If SCREENSHOTS names a folder, a picture of the page is saved there.
+// Usage: node jobs.mjs SCRATCH_DIR CONSOLE_URL SQL_URL CAIRNCTL STANDBY_CONSOLE_URL
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { Browser } from "./browser.mjs";
 import { runSteps, sql } from "./support.mjs";
 
-const [directory, site, database] = process.argv.slice(2);
+const [directory, site, database, cairnctl, standby] = process.argv.slice(2);
+const archive = `${directory}/nightly`;
+const command = (url, ...words) => execFileSync(cairnctl, [...words, "--url", new URL(url).host]);
 sql(
   database,
   `CREATE ROLE ada LOGIN SUPERUSER PASSWORD 'secret';
@@ -31,11 +34,7 @@ await runSteps(
   {
     async "running jobs show their progress"() {
       await browser.open(`${site}/#/jobs`);
-      await browser.run(() => document.querySelector("input").select());
-      await browser.type("ada");
-      await browser.press("Tab");
-      await browser.type("secret");
-      await browser.press("Enter");
+      await browser.logIn("ada", "secret");
       await browser.see('check of table public."<u>orders"');
       await browser.see("75% of", ".meter");
       assert.equal(await browser.count("u"), 0);
@@ -75,6 +74,19 @@ await runSteps(
       await browser.see("Could not connect to the publisher");
     },
 
+    async "a slot that has no consumer is listed"() {
+      sql(database, "SELECT pg_create_logical_replication_slot('audit_feed', 'pgoutput')");
+      await browser.see("audit_feedpgoutput in cairnInactive", "tr");
+    },
+
+    async "the last backup is shown"() {
+      await browser.see("No backup is recorded");
+      sql(database, "SELECT cairn_job_cancel(id) FROM cairn_jobs WHERE finished IS NULL");
+      command(site, "backup", "schedule", archive, "--continuous", "--with-indexes", "--wait");
+      await browser.see("nightly", ".facts");
+      await browser.until(() => !document.querySelector(".facts").textContent.includes("backupNone"));
+    },
+
     async "the page fits wide and narrow windows"() {
       for (const width of [1280, 400]) {
         await browser.resize(width);
@@ -87,6 +99,13 @@ await runSteps(
         if (process.env.SCREENSHOTS)
           await browser.screenshot(`${process.env.SCREENSHOTS}/jobs-${width}.png`);
       }
+    },
+
+    async "the overview of a standby has its lag"() {
+      command(standby, "standby", "follow", archive, "--wait");
+      await browser.open(`${standby}/#/overview`);
+      await browser.logIn("ada", "secret");
+      await browser.until(() => /Standby lag\d.*behind the primary/.test(document.body.textContent));
     },
   },
   browser,

@@ -5,6 +5,7 @@ import { mergeGroups } from "../../client/console/model/cluster";
 import { toCsv } from "../../client/console/model/csv";
 import { describeSurvival, groupState, judge } from "../../client/console/model/health";
 import { buildChains } from "../../client/console/model/locks";
+import { countParameters } from "../../client/console/model/parameters";
 import { listRegions, regionState, roundTripUs } from "../../client/console/model/regions";
 import { timeline } from "../../client/console/model/timeline";
 import { runSteps } from "./support.mjs";
@@ -108,10 +109,20 @@ await runSteps({
   },
 
   "CSV has no formulas"() {
-    assert.equal(
-      toCsv([[null, "", "-1.5", "=1+1", "-1+1", " @x", 'a"\nb']]),
-      `,"",-1.5,"'=1+1","'-1+1","' @x","a""\nb"\r\n`,
-    );
+    const row = [null, "", "-1.5", "=1+1", "-1+1", " @x", 'a"\nb'];
+    const columns = row.map(() => ({ name: "+", type_oid: 25 }));
+    assert.deepEqual(toCsv({ columns, rows: [row] }, "spreadsheet").split("\r\n"), [
+      row.map(() => `"'+"`).join(),
+      `,"",-1.5,"'=1+1","'-1+1","' @x","a""\nb"`,
+      "",
+    ]);
+  },
+
+  parameters() {
+    for (const text of ["SELECT $12, $2", "SELECT '--', $$'$$, a=$12", "SELECT '\\', $12"])
+      assert.equal(countParameters(text), 12, text);
+    for (const text of ["SELECT '$1', a$1, \"$1\" -- $1", "/* $1 */ SELECT $f$ $1 $f$, E'\\' $1'"])
+      assert.equal(countParameters(text), 0, text);
   },
 
   numbers() {

@@ -2,6 +2,8 @@
 // Usage: node pages.mjs SCRATCH_DIR CONSOLE_URL SQL_URL
 import assert from "node:assert/strict";
 import { Browser, CONTROL } from "./browser.mjs";
+import { editorSteps } from "./editor.mjs";
+import { roleSteps } from "./roles.mjs";
 import { eventually, openSession, runSteps, sql } from "./support.mjs";
 
 const [directory, site, database] = process.argv.slice(2);
@@ -41,15 +43,6 @@ await openSession(database, `SET application_name = $$${MARKUP}$$;`);
 const browser = await new Browser().start(`${directory}/profile`);
 const open = (page) => browser.open(`${site}/#/${page}`);
 
-async function logIn(user, password) {
-  await browser.see("Log in to Cairn");
-  await browser.run(() => document.querySelector("input").select());
-  await browser.type(user);
-  await browser.press("Tab");
-  await browser.type(password);
-  await browser.press("Enter");
-}
-
 /** Checks that the text appears, that no markup took effect, and that nothing is too wide. */
 async function shows(text, selector = "main") {
   await browser.see(text, selector);
@@ -57,32 +50,17 @@ async function shows(text, selector = "main") {
   await browser.until(() => document.documentElement.scrollWidth <= innerWidth);
 }
 
-function write(text) {
-  return browser.run((value) => {
-    const editor = document.querySelector(".CodeMirror").CodeMirror;
-    editor.setValue(value.replace("|", ""));
-    editor.setCursor(0, value.indexOf("|"));
-    editor.focus();
-  }, text);
-}
-
-async function run(text, button = "Run") {
-  await write(text);
-  await browser.click(button, ".toolbar button");
-  await browser.see("Took", ".toolbar");
-}
-
 await runSteps(
   {
     async "a wrong password is refused"() {
       await open("nodes");
-      await logIn(MARKUP, "wrong");
+      await browser.logIn(MARKUP, "wrong");
       await shows("password", "[role=alert]");
       assert.equal(await browser.count("nav"), 0);
     },
 
     async "the login leads to the requested page"() {
-      await logIn(MARKUP, "secret");
+      await browser.logIn(MARKUP, "secret");
       await shows("Nodes", "h1");
       await shows(MARKUP, ".top");
     },
@@ -135,22 +113,22 @@ await runSteps(
     },
 
     async "the editor keeps large integers, and says when it omits rows"() {
-      await run("SELECT 9007199254740993; SELECT generate_series(1, 10001)");
+      await browser.execute("SELECT 9007199254740993; SELECT generate_series(1, 10001)");
       await shows("9007199254740993", "td");
       await shows("The first 10,000 of 10,001 rows");
     },
 
     async "the editor shows notices and errors, and marks the position"() {
-      await run(`DO $do$ BEGIN RAISE NOTICE '%', $$${MARKUP}$$; END $do$`);
+      await browser.execute(`DO $do$ BEGIN RAISE NOTICE '%', $$${MARKUP}$$; END $do$`);
       await shows(MARKUP, ".notice.info");
-      await run(`SELECT ${NAME}`);
+      await browser.execute(`SELECT ${NAME}`);
       await shows(MARKUP, "[role=alert]");
-      await run("SELECT '😀😀😀', absent");
+      await browser.execute("SELECT '😀😀😀', absent");
       await shows("absent", ".sql-error");
     },
 
     async "a result becomes a chart"() {
-      await run(`SELECT id, height_m AS ${NAME} FROM mountains`);
+      await browser.execute(`SELECT id, height_m AS ${NAME} FROM mountains`);
       await browser.click("Bars");
       await shows(MARKUP, ".legend");
       await browser.until(() => {
@@ -163,9 +141,9 @@ await runSteps(
     },
 
     async "explaining changes no data"() {
-      await run("DELETE FROM mountains", "Explain analyze");
+      await browser.execute("DELETE FROM mountains", "Explain analyze");
       await shows("120", ".plan td:nth-child(3)");
-      await run("SELECT 1; DELETE FROM mountains; COMMIT", "Explain");
+      await browser.execute("SELECT 1; DELETE FROM mountains; COMMIT", "Explain");
       await shows("multiple commands", "[role=alert]");
       assert.equal(sql(database, "SELECT count(*) FROM mountains"), "120");
     },
@@ -175,13 +153,13 @@ await runSteps(
         ["SELECT * FROM moun|", "mountains"],
         ["SELECT m.he| FROM mountains AS m", "height_m"],
       ]) {
-        await write(text);
+        await browser.write(text);
         await browser.press(" ", CONTROL);
         await shows(name, ".CodeMirror-hint-active");
         await browser.press("Enter");
         await shows(name, ".CodeMirror-code");
       }
-      await write("TABLE public.|");
+      await browser.write("TABLE public.|");
       await browser.press(" ", CONTROL);
       await shows(MARKUP, ".CodeMirror-hint");
       await browser.press("Escape");
@@ -190,7 +168,7 @@ await runSteps(
     async "Stop cancels the statement"() {
       const sleepers = () =>
         sql(database, "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'");
-      await write("SELECT pg_sleep(600)");
+      await browser.write("SELECT pg_sleep(600)");
       await browser.click("Run");
       await eventually("the statement runs", () => sleepers() === "1");
       await browser.click("Stop");
@@ -238,17 +216,64 @@ await runSteps(
       assert.equal(await browser.count("html[data-theme=dark]"), 1);
     },
 
+    async "a statement that only times out is listed with its time"() {
+      for (let call = 0; call < 3; call++)
+        assert.throws(
+          () => sql(database, "SET statement_timeout = 400; SELECT pg_sleep(600) AS too_slow"),
+          /statement timeout/,
+        );
+      await browser.visit("statements?search=too_slow");
+      await shows("3", "tbody td:last-child");
+      // The three calls have taken at least 1.2 seconds.
+      assert.match(await browser.text("tbody .meter"), /^[\d.]+ s$|min/);
+      await browser.click("too_slow", "td a");
+      await shows("in failed calls");
+    },
+
+    async "History explains a statement whose text was reset"() {
+      await browser.visit("statements");
+      await browser.click("Reset…");
+      await browser.click("Reset", "dialog button");
+      await browser.until(() => !document.querySelector("dialog"));
+      await browser.visit("history");
+      await shows("whose text was removed");
+      assert.doesNotMatch(await browser.text(), /Query -?\d/);
+    },
+
+    async "Cancel spares a statement that began after the question"() {
+      const session = await openSession(database, "SELECT pg_sleep(600) AS first;");
+      const isRunning = (name) =>
+        sql(database, `SELECT state, query FROM pg_stat_activity WHERE pid = ${session.pid}`) ===
+        `active|SELECT pg_sleep(600) AS ${name};`;
+      await eventually("the first statement runs", () => isRunning("first"));
+      await browser.visit("sessions");
+      await browser.click(`Cancel ${session.pid}`);
+      session.send("SELECT pg_sleep(600) AS second;");
+      sql(database, `SELECT pg_cancel_backend(${session.pid})`);
+      await eventually("the second statement runs", () => isRunning("second"));
+      await browser.click("Cancel the statement");
+      await shows("Nothing was canceled", "dialog");
+      assert.ok(isRunning("second"));
+      await browser.press("Escape");
+      sql(database, `SELECT pg_terminate_backend(${session.pid})`);
+    },
+
+    ...editorSteps(browser, database),
+
     async "a role without pg_monitor gets an explanation, and can use the editor"() {
       await browser.click("Log out");
-      await logIn("plain", "secret");
+      await browser.logIn("plain", "secret");
+      await browser.click("Nodes", "nav a");
       await shows("GRANT pg_monitor");
       await open("statements");
       assert.equal(await browser.run(() => document.body.textContent.includes("mountains")), false);
       await open("sql");
       assert.equal(await browser.count(".CodeMirror-empty"), 1);
-      await run("TABLE mountains");
+      await browser.execute("TABLE mountains");
       await shows("permission denied", "[role=alert]");
     },
+
+    ...roleSteps(browser, database),
 
     async "a login that the node has forgotten leads back to the form"() {
       await browser.run(() => {

@@ -217,6 +217,15 @@ await runSteps(
       await configure({ id_token_claims: {} });
     },
 
+    async "a provider that fails or hangs leads back to the form"() {
+      for (const outage of ["error", "hang"]) {
+        await configure({ outage });
+        await signIn("bob");
+        await fails("issuer_unavailable");
+      }
+      await configure({ outage: null });
+    },
+
     async "only the log says why the node cannot use the provider"() {
       await useRules(`client_id=public ca_file=${directory}/absent.crt`);
       await browser.click("Sign in with");

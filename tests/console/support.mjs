@@ -25,12 +25,13 @@ export function sql(url, input) {
 
 /** Starts the statements in a session that stays open, and collects its output in `output`. */
 export async function openSession(url, statements) {
-  const child = spawn("psql", [...PSQL, url]);
-  const session = { output: "", close: () => child.kill() };
+  const child = spawn("psql", [...PSQL, "-v", "ON_ERROR_STOP=0", url]);
+  const send = (text) => child.stdin.write(`${text}\n`);
+  const session = { output: "", send, close: () => child.kill() };
   process.on("exit", session.close);
   for (const stream of [child.stdout, child.stderr])
     stream.on("data", (data) => (session.output += data));
-  child.stdin.write(`SELECT pg_backend_pid();\n${statements}\n`);
+  send(`SELECT pg_backend_pid();\n${statements}`);
   session.pid = await eventually("the session starts", () => parseInt(session.output));
   return session;
 }

@@ -4,6 +4,8 @@ export const APPLICATION_NAME = "cairn console";
 const STATEMENT_TIMEOUT = "10s";
 const QUERY_TIMEOUT_MS = 15_000;
 const GET_TIMEOUT_MS = 6_000;
+// A browser discards the end of a broken transfer, and with it the error.
+const SQL_PATH = "api/v1/sql?late_error=body";
 
 export interface Report {
   message: string;
@@ -11,6 +13,7 @@ export interface Report {
   code?: string;
   detail?: string;
   hint?: string;
+  context?: string;
   position?: number;
 }
 
@@ -33,7 +36,7 @@ export class ApiError extends Error {
 }
 
 export interface Result<Value> {
-  columns: { name: string; type: string }[];
+  columns: { name: string; type: string; type_oid: number }[];
   rows: Value[][];
   command?: string;
   row_count?: number;
@@ -95,7 +98,9 @@ async function send<T>(
     });
     text = await response.text();
   } catch {
-    throw new ApiError(0, { message: `The node at ${location.host} does not answer.` });
+    const isLate = request.signal.aborted && !signal?.aborted;
+    const problem = isLate ? "did not answer a request in time" : "does not answer";
+    throw new ApiError(0, { message: `The node at ${location.host} ${problem}.` });
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", abort);
@@ -156,7 +161,7 @@ export async function logOut(): Promise<void> {
 }
 
 export interface QueryOptions {
-  params?: (string | number)[];
+  params?: (string | number | null)[];
   database?: string;
   signal?: AbortSignal;
 }
@@ -173,7 +178,7 @@ export async function query<Row>(
     "cairn.tool_session": "administrative",
     search_path: "pg_catalog", // A load balancer may choose a node of an older version.
   };
-  const { results = [] } = await call<SqlResponse<unknown>>("api/v1/sql", {
+  const { results = [] } = await call<SqlResponse<unknown>>(SQL_PATH, {
     body: { sql, params, database, settings },
     signal,
   });
@@ -184,8 +189,18 @@ export async function query<Row>(
   );
 }
 
+/** Returns a text that changes when the role gains or loses a role or a database. */
+export async function describeRights(signal: AbortSignal): Promise<string> {
+  const rows = await query(
+    `SELECT oid FROM pg_roles WHERE pg_has_role(oid, 'USAGE') UNION ALL
+     SELECT oid FROM pg_database WHERE has_database_privilege(oid, 'CONNECT') ORDER BY 1`,
+    { signal },
+  );
+  return JSON.stringify(rows);
+}
+
 /** `sql` may hold several statements. Each element of `statements` must hold exactly one. */
-export type Script = { sql: string } | { statements: { sql: string }[] };
+export type Script = { sql: string } | { statements: { sql: string; params?: null[] }[] };
 
 /** Runs the user's statements without a time limit. An SQL error is part of the response. */
 export async function execute(
@@ -196,6 +211,6 @@ export async function execute(
 ): Promise<SqlResponse<string | null>> {
   const settings = { application_name: "cairn SQL editor" };
   const body = { ...script, database, settings, format: "text", max_rows: maxRows };
-  const [, response] = await send<SqlResponse<string | null>>("api/v1/sql", { body, signal });
+  const [, response] = await send<SqlResponse<string | null>>(SQL_PATH, { body, signal });
   return response;
 }

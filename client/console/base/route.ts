@@ -1,4 +1,5 @@
 // Addresses of the form #/PAGE?NAME=VALUE, so that every view can be bookmarked and shared.
+import { loginDatabase } from "./api";
 
 export function link(page: string, params: Record<string, string | number> = {}): string {
   const search = String(
@@ -18,6 +19,11 @@ export function setParam(name: string, value: string): void {
   if (value) params.set(name, value);
   else params.delete(name);
   history.replaceState(null, "", link(page, Object.fromEntries(params)));
+}
+
+/** Returns the database of the address, or else the one that the user has chosen last. */
+export function chosenDatabase(): string {
+  return getParam("database") || (sessionStorage.getItem("chosen database") ?? loginDatabase());
 }
 
 export function getParam(name: string): string {

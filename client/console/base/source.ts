@@ -1,6 +1,6 @@
 // Data that is loaded again at an interval. Each source has its own requests, so a slow or failing
 // one does not hold up the rest of a page. Nothing is loaded in a hidden tab or during a pause.
-import { ApiError } from "./api";
+import { ApiError, describeRights } from "./api";
 
 const RETRY_MS = 5_000;
 const resumeEvents = new EventTarget();
@@ -16,9 +16,13 @@ export function setPaused(value: boolean): void {
 }
 
 export class Source<T> {
-  /** The last value that was loaded. It remains when a later attempt fails. */
+  /** The last value that was loaded. It remains when a later attempt fails, unless that is refused. */
   value?: T;
   error?: ApiError;
+  /** How many attempts in a row have failed. */
+  failureCount = 0;
+  /** The role's rights before the last attempt, if that attempt repeated a refused one. */
+  private triedRights?: string;
   private readonly events = new EventTarget();
   private request?: AbortController;
   private timer?: number;
@@ -52,18 +56,42 @@ export class Source<T> {
       const value = await this.load(signal);
       if (signal.aborted) return;
       this.value = value;
-      this.error = undefined;
+      this.error = this.triedRights = undefined;
+      this.failureCount = 0;
     } catch (cause) {
       if (signal.aborted) return;
       this.error = ApiError.from(cause);
+      this.failureCount++;
+      if (this.error.isForbidden) this.value = undefined;
     }
     this.schedule();
     this.events.dispatchEvent(new Event("change"));
   }
 
+  /** Forgets the value and loads again, because the user has asked for something else. */
+  restart(): void {
+    this.value = this.error = undefined;
+    this.events.dispatchEvent(new Event("change"));
+    void this.refresh();
+  }
+
+  /** Each refusal is written to the audit log, so a request is repeated only with other rights. */
+  private async refreshIfRightsChanged(): Promise<void> {
+    this.stop();
+    this.request = new AbortController();
+    const { signal } = this.request;
+    const rights = await describeRights(signal).catch(() => this.triedRights);
+    if (signal.aborted) return;
+
+    if (rights === this.triedRights) {
+      this.schedule();
+    } else {
+      this.triedRights = rights;
+      await this.refresh();
+    }
+  }
+
   private schedule(): void {
-    // Repeating a refused request would only fill the audit log.
-    if (this.error?.isForbidden) return;
     const delayMs = this.error ? RETRY_MS : this.intervalMs;
     if (!delayMs) return;
     this.timer = setTimeout(() => {
@@ -73,7 +101,8 @@ export class Source<T> {
   }
 
   private refreshIfDue(): void {
-    if (this.isDue && !paused && !document.hidden) void this.refresh();
+    if (!this.isDue || paused || document.hidden) return;
+    void (this.error?.isForbidden ? this.refreshIfRightsChanged() : this.refresh());
   }
 
   private stop(): void {

@@ -1,6 +1,7 @@
 // Arranges lock waits as trees, each under a session that blocks others and does not wait itself.
 import { query } from "../base/api";
 import { groupBy } from "../base/lists";
+import { IS_SHOWN } from "./sessions";
 
 export interface Wait {
   pid: number;
@@ -19,11 +20,15 @@ export interface ChainLink {
   wait?: Wait;
 }
 
+/** Returns the waits in which a session takes part that the console shows to the role. */
 export function loadWaits(signal: AbortSignal): Promise<Wait[]> {
   return query(
-    `SELECT pid, blocking_pid, locktype, relname, mode,
+    `WITH shown AS (SELECT pid FROM pg_stat_activity WHERE ${IS_SHOWN})
+     SELECT pid, blocking_pid, locktype, relname, mode,
             date_part('epoch', clock_timestamp() - waitstart) * 1000 AS wait_ms
-     FROM cairn_lock_waits ORDER BY waitstart, pid`,
+     FROM cairn_lock_waits
+     WHERE pid IN (TABLE shown) OR blocking_pid IN (TABLE shown)
+     ORDER BY waitstart, pid`,
     { signal },
   );
 }

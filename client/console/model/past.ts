@@ -172,7 +172,9 @@ export function loadEvents(
     SELECT *, event_time::text AS exact_time, count(*) OVER () AS total FROM cairn_history_events
     WHERE ${IN_PERIOD}
       AND (category = $3 OR $3 = 'main' AND event NOT IN ('group_leads', 'node_alive'))
-      AND strpos(lower(concat_ws(' ', event, object, detail, query, usename, datname)), lower($4)) > 0
+      AND strpos(lower(concat_ws(' ', event, replace(event, '_', ' '), detail, object, query,
+                                 usename, 'in ' || datname, application_name, 'n' || node_id)),
+                 lower($4)) > 0
     ORDER BY event_time DESC LIMIT ${EVENTS_SHOWN}`;
   return ask(signal, period, sql, category, search);
 }

@@ -30,7 +30,8 @@ export class Completer {
     private readonly signal: AbortSignal,
   ) {}
 
-  async suggest(editor: Editor): Promise<Hints> {
+  /** With `isOnlyOffering`, no entry looks selected. */
+  async suggest(editor: Editor, isOnlyOffering: boolean): Promise<Hints> {
     const to = editor.getCursor();
     const before = editor.getLine(to.line).slice(0, to.ch).slice(-CONTEXT_LENGTH);
     const [, qualifier, word = ""] = AT_CURSOR.exec(before) ?? [];
@@ -45,6 +46,7 @@ export class Completer {
     // After a complete word, Enter must start a new line and not pick a longer word.
     const isComplete = matches.some(({ text }) => text.toLowerCase() === word.toLowerCase());
     const list = isComplete ? [] : [...new Map(matches.map((hint) => [hint.text, hint])).values()];
+    if (isOnlyOffering && list[0]) list[0].className = `${list[0].className ?? ""} offered`;
     return {
       list: list.slice(0, SUGGESTIONS_MAX),
       from: { line: to.line, ch: to.ch - word.length },

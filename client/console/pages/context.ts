@@ -2,6 +2,7 @@
 import type { Source } from "../base/source";
 import type { Cluster } from "../model/cluster";
 import type { Insight } from "../model/insights";
+import type { Workbench } from "./editor";
 
 export interface Context {
   /** Aborts when the user leaves the page. */
@@ -9,4 +10,5 @@ export interface Context {
   /** These sources outlive the page, because the navigation also shows them. */
   cluster: Source<Cluster>;
   insights: Source<Insight[]>;
+  workbench: Workbench;
 }

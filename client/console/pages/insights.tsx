@@ -63,7 +63,7 @@ function evidenceView({ query: text, ...facts }: Record<string, unknown>): Child
 }
 
 /** Advice may end with a statement, which the user can take to the editor. */
-function adviceView(advice: string, database: string): JSX.Element {
+function adviceView(advice: string, database: string | null): JSX.Element {
   const [, lead = advice, text] = /^(.*? run )((?:CREATE|DROP) INDEX .*;)$/s.exec(advice) ?? [];
   return (
     <p>
@@ -71,7 +71,7 @@ function adviceView(advice: string, database: string): JSX.Element {
       {text && [
         <Sql text={text} />,
         " ",
-        <a href={link("sql", { database, text })}>Open in the editor</a>,
+        database && <a href={link("sql", { database, text })}>Open in the editor</a>,
       ]}
     </p>
   );
@@ -85,7 +85,7 @@ export function insightCard(insight: Insight, tools?: Child): JSX.Element {
     <Card title={title} note={capitalize(note.filter(Boolean).join(", "))} tools={tools}>
       <div class="prose">
         <p>{summary}</p>
-        {advice && adviceView(advice, database ?? "")}
+        {advice && adviceView(advice, database)}
       </div>
       {evidenceView(evidence ?? {})}
     </Card>

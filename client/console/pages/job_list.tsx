@@ -3,11 +3,13 @@ import { query } from "../base/api";
 import { type Child, h } from "../base/dom";
 import { bytes, capitalize, compact, dateTime, duration, plural } from "../base/format";
 import type { Tone } from "../model/health";
+import { IS_SUPERUSER } from "../model/sessions";
 import { showDialog } from "../ui/dialog";
 import { Badge, Card, Empty, Meter } from "../ui/parts";
 import { type Column, numberColumn, Table } from "../ui/table";
 
 const FINISHED_SHOWN = 20;
+const HIDDEN = "<insufficient privilege>";
 
 interface Job {
   id: number;
@@ -22,6 +24,8 @@ interface Job {
   work_done: number;
   work_total: number | null;
   resumptions: number;
+  may_control: boolean;
+  sqlstate: string | null;
   error: string | null;
   detail: string | null;
   hint: string | null;
@@ -47,11 +51,14 @@ const EFFECTS = {
   cancel: "The job ends and its progress is lost. A statement that waits for it fails.",
 };
 
+/** A role without pg_read_all_stats sees only the jobs that it may control. */
 export function loadJobs(signal: AbortSignal): Promise<Job[]> {
   return query(
     `SELECT id::float8, kind, state, left(description, 200) AS description, usename, datname,
             node_id, phase, unit, work_done::float8, work_total::float8, resumptions, error,
-            detail, hint,
+            detail, hint, sqlstate,
+            ${IS_SUPERUSER} OR NOT pg_has_role('pg_read_all_stats', 'USAGE')
+              OR kind NOT IN ('backup', 'restore') AND pg_has_role(usename, 'USAGE') AS may_control,
             CASE WHEN kind = 'check' AND pg_has_role(usename, 'USAGE')
                  THEN json_array_length(cairn_job_result(id) -> 'findings') END AS finding_count,
             date_part('epoch', time_remaining) * 1000 AS remaining_ms,
@@ -64,6 +71,13 @@ export function loadJobs(signal: AbortSignal): Promise<Job[]> {
   );
 }
 
+/** A message can quote a row, so pg_monitor does not reveal it. */
+function describeError({ error, state: outcome, sqlstate }: Job): string | null {
+  if (error !== HIDDEN) return error;
+  if (outcome.startsWith("cancel")) return null;
+  return `It failed with SQLSTATE ${sqlstate}. The job's role can see the message.`;
+}
+
 function describe(job: Job): Child {
   const facts = [
     `${capitalize(job.kind)} job ${job.id}`,
@@ -74,7 +88,7 @@ function describe(job: Job): Child {
   const findings =
     job.finding_count &&
     `${plural(job.finding_count, "finding")}. See cairnctl job show ${job.id}.`;
-  const note = job.error || job.phase || findings;
+  const note = describeError(job) || job.phase || findings;
   return [
     <strong>{job.description}</strong>,
     <small>{facts.filter(Boolean).join(" · ")}</small>,
@@ -118,7 +132,7 @@ function button(job: Job, action: keyof typeof EFFECTS, reload: () => void): Chi
 }
 
 function actions(job: Job, reload: () => void): Child {
-  if (["finishing", "failing", "canceling"].includes(job.state)) return null;
+  if (!job.may_control || ["finishing", "failing", "canceling"].includes(job.state)) return null;
   const toggle = job.state.startsWith("paus") ? "resume" : "pause";
   return [button(job, toggle, reload), " ", button(job, "cancel", reload)];
 }

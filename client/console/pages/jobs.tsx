@@ -4,6 +4,7 @@ import { type Child, h } from "../base/dom";
 import { capitalize, compact, dateTime, duration } from "../base/format";
 import { Source } from "../base/source";
 import type { BackupEvent, Cluster } from "../model/cluster";
+import { STOP_TARGET_COLUMNS, type StopTarget } from "../model/sessions";
 import { live, optional } from "../ui/live";
 import { Card, Empty, Facts, Meter, Notice, Page } from "../ui/parts";
 import { type Column, numberColumn, Table } from "../ui/table";
@@ -16,11 +17,10 @@ import { loadSubscriptionErrors, subscriptionCard } from "./subscription_list";
 
 const REFRESH_MS = 2_000;
 
-interface Command {
-  pid: number;
+interface Command extends StopTarget {
   node_id: number;
   datname: string;
-  command: string | null;
+  command: string;
   relname: string | null;
   phase: string | null;
   tuples_done: number | null;
@@ -30,9 +30,11 @@ interface Command {
 
 function loadCommands(signal: AbortSignal): Promise<Command[]> {
   return query(
-    `SELECT pid, node_id, datname, command, relname, phase, tuples_done, tuples_total,
+    `SELECT ${STOP_TARGET_COLUMNS},
+            node_id, p.datname, command, relname, phase, tuples_done, tuples_total,
             date_part('epoch', clock_timestamp() - started) * 1000 AS elapsed_ms
-     FROM cairn_stat_progress p WHERE NOT EXISTS (SELECT FROM cairn_jobs j WHERE j.pid = p.pid)
+     FROM cairn_stat_progress p JOIN pg_stat_activity USING (pid)
+     WHERE command IS NOT NULL AND NOT EXISTS (SELECT FROM cairn_jobs j WHERE j.pid = p.pid)
      ORDER BY started, pid`,
     { signal },
   );
@@ -56,7 +58,7 @@ function commandTable(commands: Command[], reload: () => void): Child {
       </Empty>
     );
   const nameOf = ({ command, relname }: Command): string =>
-    [command ?? "Another role's command", relname].filter(Boolean).join(" on ");
+    [command, relname].filter(Boolean).join(" on ");
   const columns: Column<Command>[] = [
     {
       title: "Command",
@@ -74,9 +76,10 @@ function commandTable(commands: Command[], reload: () => void): Child {
     {
       title: "Actions",
       style: "number",
-      cell: (row) => (
-        <StopButton action="cancel" pid={row.pid} text={nameOf(row)} onDone={reload} />
-      ),
+      cell: (row) =>
+        row.may_stop && (
+          <StopButton action="cancel" target={row} text={nameOf(row)} onDone={reload} />
+        ),
     },
   ];
   return <Table columns={columns} rows={commands} />;

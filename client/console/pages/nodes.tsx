@@ -151,7 +151,27 @@ export function nodesPage({ signal, cluster }: Context): JSX.Element {
   );
 }
 
-function problems({ id, status, why }: ClusterNode): Child {
+/** The advice is that of cairnctl status. A replacement changes the membership, so it needs quorums. */
+function adviseOnLoss({ nodes, groups }: Cluster, id: number): Child {
+  const voters = nodes.filter(({ votes }) => votes);
+  if (2 * voters.filter(({ status }) => status).length <= voters.length)
+    return [
+      "No majority of the nodes is up, so start the others. If they are lost for good, see ",
+      <code>--recover</code>,
+      " in ",
+      <code>cairnd --help</code>,
+      ". Nodes that are only cut off from here may still be serving, so check them first.",
+    ];
+  if (groups.some(({ usable, replicas }) => 2 * usable.length <= replicas.length))
+    return [
+      "A Raft group has lost its majority. If its nodes are lost for good, run ",
+      <code>cairnctl group recover</code>,
+      " first.",
+    ];
+  return ["If it is lost for good, run ", <code>cairnctl node replace {id}</code>, "."];
+}
+
+function problems(cluster: Cluster, { id, status, why }: ClusterNode): Child {
   if (status) {
     return [
       status.troubles.map(({ text }) => <Notice tone="critical">{capitalize(text)}</Notice>),
@@ -167,8 +187,7 @@ function problems({ id, status, why }: ClusterNode): Child {
         {why?.includes("refused")
           ? "Its machine is reachable, but cairnd is not running there."
           : "Its process may be frozen, or its disk, machine or network may have failed."}{" "}
-        The node catches up by itself when it returns. If it is lost for good, run{" "}
-        <code>cairnctl node replace {id}</code>.
+        The node catches up by itself when it returns. {adviseOnLoss(cluster, id)}
       </p>
     </Notice>
   );
@@ -272,10 +291,10 @@ function memoryCard({ status }: ClusterNode): Child {
 
 export function nodePage({ signal, cluster }: Context): JSX.Element {
   const id = Number(getParam("id")) || 0;
-  const render = ({ nodes }: Cluster): Child => {
-    const node = nodes.find((candidate) => candidate.id === id);
+  const render = (value: Cluster): Child => {
+    const node = value.nodes.find((candidate) => candidate.id === id);
     return node ? (
-      [problems(node), nodeDetails(node), linkCard(node), storageCard(node), memoryCard(node)]
+      [problems(value, node), [nodeDetails, linkCard, storageCard, memoryCard].map((card) => card(node))]
     ) : (
       <Empty icon="nodes" title="There is no such node">
         It may have been decommissioned.

@@ -12,7 +12,14 @@ import { live } from "../ui/live";
 import { Badge, Card, Page } from "../ui/parts";
 import { type Column, numberColumn, Table } from "../ui/table";
 import type { Context } from "./context";
-import { deadlockCard, describeActor, periodLink, pileUpCards, recordedSql } from "./past_locks";
+import {
+  deadlockCard,
+  describeActor,
+  historyLink,
+  periodLink,
+  pileUpCards,
+  recordedSql,
+} from "./past_locks";
 
 const REFRESH_MS = 30_000;
 const ZOOM_BARS = 5;
@@ -54,7 +61,7 @@ function periodPicker({ from, to, preset }: Period): JSX.Element {
     if (start.reportValidity() && end.reportValidity()) location.hash = periodLink(first, last);
   };
   const choose = (period: Preset): void => {
-    location.hash = link("history", { period });
+    location.hash = historyLink({ period });
   };
   return (
     <div class="period">
@@ -114,7 +121,9 @@ const STATEMENT_COLUMNS: Column<past.PastStatement>[] = [
           {recordedSql(query)}
         </a>
       ) : (
-        `Query ${id}`
+        <p class="muted" title={`Query ID ${id}`}>
+          A statement whose text was removed from the statistics
+        </p>
       ),
   },
   numberColumn("Calls", "calls", compact),
@@ -162,7 +171,7 @@ function eventsCard(signal: AbortSignal, source: Source<past.PastEvent[]>): JSX.
   const reload = (): void => void source.refresh();
   const choose = (category: Category): void => {
     setParam("events", category);
-    reload();
+    source.restart();
   };
   const tools = (
     <div class="period">
@@ -171,7 +180,11 @@ function eventsCard(signal: AbortSignal, source: Source<past.PastEvent[]>): JSX.
     </div>
   );
   const render = (rows: past.PastEvent[]): Child => [
-    tableOf(EVENT_COLUMNS, rows),
+    !rows.length && getParam("search") ? (
+      <footer class="pager muted">No event of this category and period matches.</footer>
+    ) : (
+      tableOf(EVENT_COLUMNS, rows)
+    ),
     (rows[0]?.total ?? 0) > rows.length && (
       <footer class="pager muted">
         These are the latest of {integer(rows[0]?.total)} events. Search, or shorten the period.

@@ -2,7 +2,7 @@
 import { type Child, h } from "../base/dom";
 import { dateTime, duration, integer, plural } from "../base/format";
 import { groupBy } from "../base/lists";
-import { link } from "../base/route";
+import { getParam, link } from "../base/route";
 import type { Actor, Blocked, DeadlockMember } from "../model/past";
 import { Badge, Card, Notice } from "../ui/parts";
 import { Sql } from "../ui/sql_text";
@@ -10,8 +10,14 @@ import { type Column, numberColumn, Table } from "../ui/table";
 
 const MARGIN_MS = 10_000;
 
+/** Returns the address of the History page for another period, with the same filter of events. */
+export function historyLink(period: Record<string, string>): string {
+  const filter = ["events", "search"].filter(getParam).map((name) => [name, getParam(name)]);
+  return link("history", { ...period, ...Object.fromEntries(filter) });
+}
+
 export function periodLink(from: number, to: number): string {
-  return link("history", { from: new Date(from).toISOString(), to: new Date(to).toISOString() });
+  return historyLink({ from: new Date(from).toISOString(), to: new Date(to).toISOString() });
 }
 
 export function describeActor({ usename, datname, application_name: application }: Actor): string {
@@ -82,12 +88,15 @@ function pileUpCard(rows: Blocked[]): Child {
   const [root] = rows;
   if (!root) return null;
   const name = root.root_pid ? `Session ${root.root_pid}` : "A prepared transaction";
-  const zoom = periodLink(Date.parse(root.began) - MARGIN_MS, Date.parse(root.ended) + MARGIN_MS);
+  const zoom = (): void => {
+    const [began, ended] = [Date.parse(root.began), Date.parse(root.ended)];
+    location.hash = periodLink(began - MARGIN_MS, ended + MARGIN_MS);
+  };
   return (
     <Card
       title={`${name} blocked ${plural(root.all_sessions, "session")}`}
       note={`${dateTime(root.began)} to ${dateTime(root.ended)} · ${duration(root.all_ms)} of waiting in total`}
-      tools={<a href={zoom}>Zoom in</a>}
+      tools={<button onclick={zoom}>Zoom in</button>}
     >
       <Notice tone="warning">{describeRoot(root)}</Notice>
       <Table columns={BLOCKED_COLUMNS} rows={arrange(rows)} />

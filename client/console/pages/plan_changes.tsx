@@ -6,8 +6,8 @@ import { link } from "../base/route";
 import { Source } from "../base/source";
 import { live } from "../ui/live";
 import { Badge, Card } from "../ui/parts";
-import { Sql } from "../ui/sql_text";
 import { type Column, numberColumn, PAGE_ROWS, Table } from "../ui/table";
+import { recordedSql } from "./past_locks";
 
 const REFRESH_MS = 15_000;
 
@@ -15,7 +15,7 @@ interface PlanChange {
   id: string;
   database: string;
   role: string;
-  query: string;
+  query: string | null;
   status: string;
   time_before: number | null;
   time_after: number | null;
@@ -26,7 +26,7 @@ interface PlanChange {
 
 const CHANGES_QUERY = `
   SELECT queryid::text AS id, datname AS database, pg_get_userbyid(userid) AS role,
-         coalesce(query, queryid::text) AS query, status, time_before, time_after, total_time_saved,
+         query, status, time_before, time_after, total_time_saved,
          coalesce(sum(total_time_saved) OVER (), 0) AS all_time_saved,
          count(*) OVER () AS total_rows
   FROM cairn_stat_plan_changes JOIN pg_database d ON d.oid = dbid
@@ -45,7 +45,7 @@ const COLUMNS: Column<PlanChange>[] = [
     style: "fill",
     cell: ({ id, database, role, query: text }) => (
       <a class="plain" href={link("statement", { id, database, role })}>
-        <Sql text={text} isBrief />
+        {recordedSql(text)}
         <small>
           {role} in {database}
         </small>

@@ -2,7 +2,7 @@
 import type { Result } from "../base/api";
 import { type Child, h, patch } from "../base/dom";
 import { compact, integer, plural } from "../base/format";
-import { toCsv } from "../model/csv";
+import { type CsvStyle, toCsv } from "../model/csv";
 import { ChartView } from "../ui/chart";
 import { Choice } from "../ui/controls";
 import { showDialog } from "../ui/dialog";
@@ -94,11 +94,10 @@ function showChart(
   });
 }
 
-function download({ columns, rows }: Result<Value>): void {
-  const href = URL.createObjectURL(
-    new Blob([toCsv([columns.map(({ name }) => name), ...rows])], { type: "text/csv" }),
-  );
-  (<a href={href} download="result.csv" />).click();
+function download(result: Result<Value>, style: CsvStyle): void {
+  const href = URL.createObjectURL(new Blob([toCsv(result, style)], { type: "text/csv" }));
+  const file = result.truncated ? `first-${result.rows.length}-rows.csv` : "result.csv";
+  (<a href={href} download={file} />).click();
   URL.revokeObjectURL(href);
 }
 
@@ -122,7 +121,12 @@ export function resultCard(result: Result<Value>, signal: AbortSignal): Child {
       : showChart(body, result, view, signal);
   const tools = [
     <Choice label="View" options={VIEWS} value="table" onChange={onChange} />,
-    <button onclick={() => download(result)}>Download CSV</button>,
+    <button title="For a spreadsheet" onclick={() => download(result, "spreadsheet")}>
+      Download CSV
+    </button>,
+    <button title="For COPY and other programs" onclick={() => download(result, "exact")}>
+      Download exact CSV
+    </button>,
   ];
   const title = truncated
     ? `The first ${integer(rows.length)} of ${integer(result.row_count)} rows`

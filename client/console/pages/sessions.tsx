@@ -6,6 +6,7 @@ import { getParam } from "../base/route";
 import { Source } from "../base/source";
 import type { State } from "../model/health";
 import { buildChains, type ChainLink, loadWaits, type Wait } from "../model/locks";
+import { IS_SHOWN, STOP_TARGET_COLUMNS, type StopTarget } from "../model/sessions";
 import { Search } from "../ui/controls";
 import { live } from "../ui/live";
 import { Badge, Card, Empty, Notice, Page } from "../ui/parts";
@@ -19,8 +20,7 @@ const REFRESH_MS = 3_000;
 const CHAINS_SHOWN = 10;
 const LINKS_SHOWN = 20;
 
-interface Session {
-  pid: number;
+interface Session extends StopTarget {
   node_id: number;
   usename: string;
   datname: string;
@@ -42,18 +42,19 @@ interface Blocking {
 }
 
 const SESSIONS_QUERY = `
-  SELECT pid, cairn_backend_node(pid) AS node_id, usename, datname, application_name,
+  SELECT ${STOP_TARGET_COLUMNS},
+         cairn_backend_node(pid) AS node_id, usename, datname, application_name,
          host(client_addr::inet) AS client, state, wait_event_type, wait_event, query,
          date_part('epoch', clock_timestamp() - state_change) * 1000 AS state_ms,
          date_part('epoch', clock_timestamp() - xact_start) * 1000 AS transaction_ms,
          count(*) OVER () AS total_rows
-  FROM pg_stat_activity`;
+  FROM pg_stat_activity WHERE ${IS_SHOWN}`;
 
 /** Any client can use the console's name, so only the viewer's own brief sessions are left out. */
 function loadSessions(signal: AbortSignal, clauses: string): Promise<Session[]> {
   return query(
     `${SESSIONS_QUERY}
-     WHERE NOT (application_name = $2 AND usename = session_user
+       AND NOT (application_name = $2 AND usename = session_user
                 AND backend_start > now() - interval '10 s')
        AND strpos(lower(concat_ws(' ', pid, usename, datname, application_name, client_addr, state,
                                   query)), lower($1)) > 0
@@ -68,7 +69,7 @@ async function loadBlocking(signal: AbortSignal): Promise<Blocking> {
     .slice(0, CHAINS_SHOWN)
     .flatMap((chain) => chain.slice(0, LINKS_SHOWN).map(({ pid }) => pid ?? 0));
   const sessions = pids.length
-    ? await query<Session>(`${SESSIONS_QUERY} WHERE pid = ANY ($1::int[])`, {
+    ? await query<Session>(`${SESSIONS_QUERY} AND pid = ANY ($1::int[])`, {
         params: [`{${pids}}`],
         signal,
       })
@@ -88,7 +89,7 @@ function describe(session: Session): Child {
     <p>
       <strong>{pid}</strong> <Badge {...stateOf(session)} />
     </p>,
-    <Sql text={session.query} isBrief />,
+    session.state && <Sql text={session.query} isBrief />,
     <small>
       {[`${usename} in ${datname}`, application, client, `node ${node}`]
         .filter(Boolean)
@@ -97,8 +98,10 @@ function describe(session: Session): Child {
   ];
 }
 
-function actions({ pid, state, query: text }: Session, onDone: () => void): JSX.Element {
-  const props = { pid, text, onDone };
+function actions(target: Session, onDone: () => void): Child {
+  const { state, query: text, may_stop: mayStop } = target;
+  const props = { target, text: state ? text : "", onDone };
+  if (!mayStop) return null;
   return (
     <div class="actions">
       {state === "active" && <StopButton action="cancel" {...props} />}
@@ -169,7 +172,7 @@ function chainCard(chain: ChainLink[], { sessions }: Blocking, reload: () => voi
 
 function chainCards(blocking: Blocking, reload: () => void): Child {
   const { chains } = blocking;
-  if (!chains.length) return <Notice tone="good">No session is waiting for a lock.</Notice>;
+  if (!chains.length) return <Notice tone="good">No session that you can see is waiting for a lock.</Notice>;
   return [
     chains.slice(0, CHAINS_SHOWN).map((chain) => chainCard(chain, blocking, reload)),
     chains.length > CHAINS_SHOWN && (
@@ -202,7 +205,7 @@ export function sessionsPage(context: Context): JSX.Element {
     ) : (
       <Empty
         icon="sessions"
-        title={getParam("search") ? "No session matches" : "No client is connected"}
+        title={getParam("search") ? "No session matches" : "No session that you can see is connected"}
       />
     );
   return (

@@ -16,11 +16,13 @@ import { insightCard } from "./insights";
 
 const REFRESH_MS = 15_000;
 const NOTABLE_SLOWDOWN = 2;
+/** The statistics cut a text shortly before 16 kB. */
+const CUT_TEXT_BYTES = 16_000;
 
 interface UsedPlan {
   planid: string;
   calls: number;
-  mean_exec_time: number;
+  mean_exec_time: number | null;
   first_call: string;
   last_call: string;
   is_latest: boolean;
@@ -78,21 +80,31 @@ function summary({ statement }: Details): Child {
         They may have been reset, or evicted by other statements.
       </Empty>
     );
-  const { query: text, database, role } = statement;
+  const { query: text, database, role, total_error_time: errorMs } = statement;
+  // The start of a statement can be a statement with another effect.
+  const mayBeCut = new Blob([text]).size >= CUT_TEXT_BYTES;
   return (
     <Card
       title={`${role} in ${database}`}
       tools={
-        <a class="button" href={link("sql", { database, text })}>
-          Open in the editor
-        </a>
+        mayBeCut ? (
+          <Badge tone="neutral" label="The end of the text may be missing" />
+        ) : (
+          <a class="button" href={link("sql", { database, text })}>
+            Open in the editor
+          </a>
+        )
       }
     >
       <div class="code">
         <Sql text={text} />
       </div>
       <div class="figures">
-        <Figure label="Total time" value={duration(statement.total_exec_time)} />
+        <Figure
+          label="Total time"
+          value={duration(statement.total_exec_time)}
+          note={errorMs !== null && `${duration(errorMs)} in failed calls`}
+        />
         <Figure
           label="Calls"
           value={compact(statement.calls)}
@@ -118,7 +130,7 @@ function planCards({ plans }: Details): Child {
   const bestMs = Math.min(...plans.map((plan) => plan.mean_exec_time || Infinity));
   const best = plans.findIndex((plan) => plan.mean_exec_time === bestMs);
   const card = (used: UsedPlan, index: number): JSX.Element => {
-    const slowdown = used.mean_exec_time / bestMs;
+    const slowdown = (used.mean_exec_time ?? 0) / bestMs;
     const note = `${plural(used.calls, "call")} of ${duration(used.mean_exec_time)} on average, from ${dateTime(used.first_call)} to ${dateTime(used.last_call)}. Actual rows are those of one sampled call.`;
     const badges = [
       slowdown >= NOTABLE_SLOWDOWN && (

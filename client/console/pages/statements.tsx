@@ -8,7 +8,7 @@ import type { Insight } from "../model/insights";
 import { type Statement, STATEMENTS_QUERY } from "../model/statements";
 import { Search } from "../ui/controls";
 import { showDialog } from "../ui/dialog";
-import { live } from "../ui/live";
+import { live, optional } from "../ui/live";
 import { Badge, Empty, Meter, Page } from "../ui/parts";
 import { Sql } from "../ui/sql_text";
 import { type Column, Listing, numberColumn } from "../ui/table";
@@ -53,6 +53,16 @@ function loadStatements(signal: AbortSignal, clauses: string): Promise<RankedSta
      ${clauses}`,
     { params: [getParam("search")], signal },
   );
+}
+
+async function mayReset(signal: AbortSignal): Promise<boolean> {
+  const rows = await query(
+    `SELECT 1 FROM pg_proc
+     WHERE proname = 'pg_stat_statements_reset' AND pronamespace = 'pg_catalog'::regnamespace
+       AND has_function_privilege(oid, 'EXECUTE')`,
+    { signal },
+  );
+  return rows.length > 0;
 }
 
 function noStatements(): JSX.Element {
@@ -108,12 +118,16 @@ export function statementsPage(context: Context): JSX.Element {
     );
   const tools = [
     <Search label="Search statements" onChange={restart} />,
-    <button onclick={reset}>Reset…</button>,
+    optional(
+      context.signal,
+      new Source(context.signal, REFRESH_MS, mayReset),
+      (isAllowed) => isAllowed && <button onclick={reset}>Reset…</button>,
+    ),
   ];
   return (
     <Page
       title="Statements"
-      note="Totals of all nodes since the last reset. Select a statement for its history and plans."
+      note="Totals of all nodes since the last reset, with the time of failed calls. Select a statement for its history and plans."
       tools={tools}
     >
       <section class="card">

@@ -1,8 +1,8 @@
 // Input controls that keep their own state.
-import { loginDatabase, query } from "../base/api";
+import { query } from "../base/api";
 import { h, patch, valueOf } from "../base/dom";
 import { getParam, setParam } from "../base/route";
-import { Source } from "../base/source";
+import type { Source } from "../base/source";
 
 const TYPING_PAUSE_MS = 150;
 
@@ -59,34 +59,33 @@ export function Search({ label, onChange }: { label: string; onChange: () => voi
   );
 }
 
-export function chosenDatabase(): string {
-  return getParam("database") || (sessionStorage.getItem("chosen database") ?? loginDatabase());
+export function loadDatabases(signal: AbortSignal): Promise<string[]> {
+  return query<{ datname: string }>(
+    `SELECT datname FROM pg_database
+     WHERE datallowconn AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT')`,
+    { signal },
+  ).then((rows) => rows.map(({ datname }) => datname));
 }
 
-export function DatabasePicker(props: { signal: AbortSignal; onChange: () => void }): JSX.Element {
-  const onchange = (event: Event): void => {
-    setParam("database", valueOf(event));
-    sessionStorage.setItem("chosen database", valueOf(event));
-    props.onChange();
-  };
-  const select = <select aria-label="Database" onchange={onchange} />;
-  const databases = new Source(props.signal, 0, (signal) =>
-    query<{ datname: string }>(
-      `SELECT datname FROM pg_database
-       WHERE datallowconn AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT')`,
-      { signal },
-    ),
-  );
+interface PickerProps {
+  signal: AbortSignal;
+  databases: Source<string[]>;
+  value: string;
+  onChange: (database: string) => void;
+}
+
+/** The chosen database stays in the list even if it is dropped, so only the user changes it. */
+export function DatabasePicker({ signal, databases, value, onChange }: PickerProps): JSX.Element {
+  let chosen = value;
+  const onchange = (event: Event): void => onChange((chosen = valueOf(event)));
+  const select = (<select aria-label="Database" onchange={onchange} />) as HTMLSelectElement;
   databases.watch(() => {
-    const chosen = chosenDatabase();
-    const names = new Set([chosen, ...(databases.value ?? []).map(({ datname }) => datname)]);
-    select.replaceChildren(
-      ...[...names].sort().map((name) => (
-        <option value={name} selected={name === chosen}>
-          {name}
-        </option>
-      )),
+    const names = [...new Set([chosen, ...(databases.value ?? [])])].sort();
+    patch(
+      select,
+      names.map((name) => <option value={name}>{name}</option>),
     );
-  });
+    select.value = chosen;
+  }, signal);
   return <label class="inline">Database {select}</label>;
 }

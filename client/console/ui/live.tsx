@@ -23,13 +23,17 @@ export function live<T>(
   return region;
 }
 
-/** Like live, for secondary content that is simply absent until its source has a value. */
+/** Like live, for secondary content that is absent unless its source has a current value. */
 export function optional<T>(
   signal: AbortSignal,
   source: Source<T>,
   render: (value: T) => Child,
 ): JSX.Element {
   const region = <div class="optional" />;
-  source.watch(() => patch(region, source.value !== undefined && render(source.value)), signal);
+  const draw = (): void => {
+    const { value, error } = source;
+    patch(region, value !== undefined && !error && render(value));
+  };
+  source.watch(draw, signal);
   return region;
 }

@@ -108,6 +108,7 @@ export function ServerMessage({
       {tone === "critical" && report.code && <code>{report.code}</code>}
       {report.detail && <p>{report.detail}</p>}
       {report.hint && <p>{report.hint}</p>}
+      {report.context && <p class="context">{report.context}</p>}
       {children}
     </Notice>
   );

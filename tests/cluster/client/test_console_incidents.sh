@@ -1,5 +1,5 @@
 #!/bin/sh
-# Diagnoses a lock chain and a frozen node in the web console (tests/console/incidents.mjs).
+# Diagnoses a lock chain, splits and frozen nodes in the web console (tests/console/incidents.mjs).
 #
 #   tests/cluster/client/test_console_incidents.sh BUILD_DIR [all]
 #
@@ -9,8 +9,10 @@
 . tests/console/find_chromium.sh
 . "$(dirname "$0")/../support/common.sh"
 DIR=$(mktemp -d)
+SETTINGS='tablet_size_max = 0' # The tablets that the steps split by hand must not merge again.
 if [ "${2:-}" = all ]; then
-    export SETTINGS='history_interval = 300'
+    SETTINGS="$SETTINGS
+history_interval = 300"
     mkdir -p "$DIR/nodes/n2"
     mount -t tmpfs -o size=2G,mode=700 cairn "$DIR/nodes/n2" || exit 1
     clean_up() {
@@ -20,5 +22,5 @@ if [ "${2:-}" = all ]; then
     }
     trap 'clean_up $?; finish' EXIT
 fi
-ZONES=a,b,c start_cluster "$1"
+ZONES=a,b,c REGIONS=fra,ams,iad start_cluster "$1"
 node tests/console/incidents.mjs "$DIR" "${2:-}"

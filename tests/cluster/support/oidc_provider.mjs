@@ -22,7 +22,7 @@ const HOUR_S = 3600;
 const GROUPS = { alice: ["admins", "analysts"], bob: ["analysts"], carol: [] };
 
 // These can be changed through /test/configure.
-const options = { groups: GROUPS, id_token_ttl: HOUR_S, id_token_claims: {} };
+const options = { groups: GROUPS, id_token_ttl: HOUR_S, id_token_claims: {}, outage: null };
 const requestCounts = {};
 
 const claimsOf = (name) => ({
@@ -174,7 +174,9 @@ async function serve(request, response) {
   const [, folder, name] = pathname.split("/");
   requestCounts[pathname] = (requestCounts[pathname] ?? 0) + 1;
   try {
-    if (folder === "interaction") await interact(request, response);
+    if (pathname === "/token" && options.outage === "hang") return;
+    if (pathname === "/token" && options.outage === "error") response.writeHead(502).end();
+    else if (folder === "interaction") await interact(request, response);
     else if (folder !== "test") await serveProvider(request, response);
     else response.end(await TEST_ROUTES[name](new URLSearchParams(await text(request))));
   } catch (error) {
