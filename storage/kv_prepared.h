@@ -41,12 +41,30 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
 int kv_prepared_xact_list(struct task *task, struct kv *kv, const struct kv_schema *names,
                           struct arena *arena, struct kv_prepared_xact **out, uint32_t *n,
                           struct err *err) MUST_CHECK;
-/* Commits a prepared transaction, or rolls it back if `commits` is false. Sets *found to false if
- * another session has already ended it. After any error other than statement_completion_unknown
- * (40003), the transaction remains prepared. A commit fails with object_not_in_prerequisite_state
- * (55000) if a recovered group has lost its part of the transaction. */
+
+/* How a prepared transaction ends. */
+struct kv_finish {
+    bool commits;
+    bool passes_fence; /* See kv_fence.h. */
+    /* Unless this is NULL, each attempt calls it from BACKUP_PREPARED_LEVEL on. It may write rows
+     * of the system group in `txn`. They commit with the outcome, even if that is a rollback (K7).
+     * The `names` table must then be in the system group. */
+    int (*write)(struct task *task, struct kv_txn *txn, void *ctx, struct err *err);
+    void *ctx;
+};
+
+/* Commits a prepared transaction, or rolls it back. Sets *found to false if another session has
+ * already ended it. After any error other than statement_completion_unknown (40003), the
+ * transaction remains prepared. A commit fails with object_not_in_prerequisite_state (55000) if a
+ * recovered group has lost its part of the transaction. */
 int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_options *options,
-                       const struct kv_prepared_xact *parked, bool commits, bool *found,
-                       struct err *err) MUST_CHECK;
+                       const struct kv_prepared_xact *parked, const struct kv_finish *how,
+                       bool *found, struct err *err) MUST_CHECK;
+
+/* Begins a transaction that repeats the locks and writes of one that another cluster had prepared,
+ * and reserves its name. It passes the fence and never spills. The caller ends it with
+ * kv_prepare_transaction or kv_abort. Sets *out to NULL if the name is in use. */
+int kv_prepared_begin_copy(struct task *task, struct kv *kv, const struct kv_schema *names,
+                           struct bytes_view name, struct kv_txn **out, struct err *err) MUST_CHECK;
 
 #endif

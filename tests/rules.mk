@@ -27,7 +27,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
 PROTOCOLS := reclaim cutover subscription txid journal enlist ledger position release shared archive feed retention clock follower shard_lease sync floor restore parts txn snapshot stream schema roster recovery reuse lock_order deadlock removal overlap copy serial park permit keys lease sequence buffer forward fragment value job backfill rewrite stage hold fence validation vector
 PROTOCOLS += relay closed_port piggyback reference leased_key leased_scan short_scan
-PROTOCOLS += switchover promotion refill
+PROTOCOLS += switchover promotion refill prepared
 PROTOCOLS += tablespace foreign lock_record replay_lsn
 PROTOCOLS += standby cron gap range trim spread remnant
 PROTOCOLS += delegate advisory_home advisory_family yield publish
@@ -353,7 +353,7 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 
 # Fuzzers for client input, which an in-process node handles, for notifications from other nodes,
 # and for calibrations.
-FUZZ_SERVER := helper_response cron_schedule polyline jwt change conninfo foreign_answer restore_layout standby stream_list plan_memory http metric_history normalize statistics login pgwire notes cost_machine fragment job journal replication rewrite_plan report_table vector_index proxy_protocol
+FUZZ_SERVER := helper_response cron_schedule polyline jwt change conninfo foreign_answer prepared_image restore_layout standby stream_list plan_memory http metric_history normalize statistics login pgwire notes cost_machine fragment job journal replication rewrite_plan report_table vector_index proxy_protocol
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

@@ -33,6 +33,10 @@
  * Cluster version 15 adds SHARE, the response to SAVE, and the interval in that to STAGE. SHARE
  * loads any rows of a shard, and leaves its checkpoint to a later ROWS without versions.
  *
+ * From BACKUP_PREPARED_LEVEL on, a restore of less than the cluster sends PREPARED before PLAN. It
+ * has versions of BACKUP_ORIGINS, among which the node finds the prepared transactions. Its
+ * response is empty.
+ *
  * When all shards are saved, the first connection sends BEGIN, then ROWS and INDEX of backup_wire.h
  * for the catalog's tables, and COMMIT. Without START, all tables are sent in that way. The
  * response to COMMIT has the notes, which are sized sentences about differences from the backup.
@@ -57,6 +61,7 @@ enum restore_ask {
     RESTORE_ASK_ABANDON,
     RESTORE_ASK_BLOCKS,
     RESTORE_ASK_SHARE,
+    RESTORE_ASK_PREPARED,
 };
 
 enum { RESTORE_BLOCK_BYTES_MAX = 1 << 20 }; /* A node decompresses a frame without yielding. */

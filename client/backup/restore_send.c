@@ -89,11 +89,27 @@ static int send_whole_shard(struct restoring *r, struct restore_stream s, struct
 
 /* ---- planning ---- */
 
+/* The node needs these rows to say which prepared transactions a copy of tables loses. */
+static int send_prepared(struct restoring *r, struct backup_link *link, struct err *err)
+{
+    if (r->job->scope == RESTORE_CLUSTER || r->file->level < BACKUP_PREPARED_LEVEL)
+        return 0;
+
+    struct restore_stream s = {link, .table.storage = BACKUP_ORIGINS};
+    int rc = open_shard(r, &s, err);
+    while (!rc && s.row)
+        if (!(rc = put_rows(r, &s, backup_link_request(link, RESTORE_ASK_PREPARED), err)))
+            rc = backup_link_send(link, err);
+    close_shard(&s);
+    return rc;
+}
+
 static int ask_plan(struct restoring *r, struct backup_link *link, struct err *err)
 {
     const struct backup_job *job = r->job;
     const char *names[] = {job->table.schema, job->table.table, job->as.schema, job->as.table};
-    if (send_whole_shard(r, (struct restore_stream){link, .table.storage = BACKUP_OBJECTS}, err))
+    if (send_whole_shard(r, (struct restore_stream){link, .table.storage = BACKUP_OBJECTS}, err) ||
+        send_prepared(r, link, err))
         return err->code;
     struct buf *request = backup_link_request(link, BACKUP_ASK_PLAN);
     if (job->link.level >= KV_LEVEL_LIVE_DATA) {

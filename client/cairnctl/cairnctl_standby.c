@@ -306,8 +306,9 @@ static enum ctl_exit pass_gate(const struct ctl_arguments *a, struct ctl_role *r
         return status;
 
     if (may_have_own_commits(role))
-        loss_gate_add(&gate, "any commits of this former primary that the promoted standby had not "
-                             "applied; they can still be read here");
+        loss_gate_add(&gate, "any commits of this former primary, and any prepared transactions, "
+                             "that the promoted standby had not applied; the commits can still be "
+                             "read here");
     return ctl_pass_gate(ctl_streams_add_missing(role, NULL, &gate), &gate, role->json);
 }
 

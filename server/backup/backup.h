@@ -27,6 +27,23 @@ void role_call_serve(struct sql_node *node);
 /* A client runs a restore job, so the server only cleans up after it. */
 extern const struct job_ops restore_job_ops;
 
+/* ---- prepared transactions ---- */
+
+/* prepared_save.c and prepared_recover.c: see prepared_save.h and prepared_recover.h. */
+
+/* Runs PREPARE TRANSACTION as prepared_txn_prepare does, and then stores the image from which a
+ * restore or a promotion prepares the transaction again. */
+int prepared_save_prepare(struct task *task, struct session *s, const char *name,
+                          struct err *err) MUST_CHECK;
+/* Runs COMMIT PREPARED or ROLLBACK PREPARED, which also deletes the transaction's image. */
+int prepared_save_finish(struct task *task, struct session *s, const char *name, bool commits,
+                         struct err *err) MUST_CHECK;
+/* Returns whether the cluster is a primary that refuses writes until prepared_recover_run ends. */
+bool prepared_recover_is_due(struct sql_node *node);
+/* If that is due, prepares the transactions of a restore or a promotion again, and lets the cluster
+ * accept writes. The session must have no open transaction. Several callers may run it at once. */
+int prepared_recover_run(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+
 /* ---- scheduled backups ---- */
 
 /* backup_scheduler.c: runs scheduled backups, and shares and stores the events of all backups.

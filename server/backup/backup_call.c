@@ -12,6 +12,7 @@
 #include "server/backup/backup.h"
 #include "server/backup/backup_sources.h"
 #include "server/backup/backup_worker.h"
+#include "server/backup/prepared_save.h"
 #include "server/backup/restore/origin_rows.h"
 #include "server/backup/restore_call.h"
 #include "server/backup/role_call.h"
@@ -217,7 +218,10 @@ static int put_origin(struct call *c, struct err *err)
     struct prepared_txn_info *prepared;
     struct buf names = {0}, staged = {0};
     uint32_t count = 0;
-    int rc = prepared_txn_list(c->task, c->s, &c->sources.arena, &prepared, &count, err);
+    bool loses_prepared = store_level(c->s->node->store) < BACKUP_PREPARED_LEVEL;
+    int rc = loses_prepared
+                 ? prepared_txn_list(c->task, c->s, &c->sources.arena, &prepared, &count, err)
+                 : 0;
     for (uint32_t i = 0; !rc && i < count; i++)
         buf_put_sized(&names, prepared[i].name, strlen(prepared[i].name));
     if (!rc)
@@ -276,6 +280,8 @@ static int serve_open(struct call *c, uint8_t request, struct buf_reader *in, st
     /* The backup then holds the exact value of a sequence that is not in use, not its ceiling. */
     if (!ts)
         kv_counters_write_back(c->task, c->s->node->kv);
+    if (!ts && prepared_save_missing(c->task, c->s->node, !needs_all, err))
+        return err->code;
     if (!ts && has_indexes)
         c->s->node->replication->archive_lsn(c->task, c->s->node);
     /* The offers come before the timestamp, so the catalog has a table whose offer has ended. */

@@ -12,10 +12,13 @@
 #include "planner/catalog/catalog_temp.h"
 #include "server/backup/backup.h"
 #include "server/backup/backup_view.h"
+#include "server/backup/prepared_recover.h"
+#include "server/backup/restore/prepared_image.h"
 #include "server/backup/restore/restore_check.h"
 #include "server/backup/restore/restore_foreign.h"
 #include "server/backup/restore/restore_load.h"
 #include "server/backup/restore/restore_locale.h"
+#include "server/backup/restore/restore_prepared.h"
 #include "server/catalog/icu/icu_need.h"
 #include "server/catalog/node_catalog.h"
 #include "server/job/job.h"
@@ -206,6 +209,11 @@ static int serve_objects(struct restore_call *c, struct buf_reader *in, struct e
     return backup_view_add(c->task, &c->view, in, err);
 }
 
+static int serve_prepared(struct restore_call *c, struct buf_reader *in, struct err *err)
+{
+    return prepared_image_select(*in, &c->request.prepared, err);
+}
+
 /* ---- the job ---- */
 
 static struct job_spec make_spec(const struct restore_call *c, const char *description)
@@ -250,6 +258,8 @@ static int serve_find(struct restore_call *c, struct buf_reader *in, struct err 
         (void)!end_job(c, c->job_id, 0, NULL, &ignored);
     else if (!rc && c->job_id)
         rc = restore_layout_load(c->task, &(struct job){.s = c->s, .id = c->job_id}, &layout, err);
+    if (!rc && state == JOB_SUCCEEDED) /* The command ends once the cluster accepts writes. */
+        rc = prepared_recover_run(c->task, c->s, err);
     buf_put_le64(c->answer, c->job_id);
     buf_put_le64(c->answer, layout.moment);
     buf_put_u8(c->answer, state == JOB_SUCCEEDED);
@@ -410,6 +420,9 @@ static int serve_abandon(struct restore_call *c, struct buf_reader *in, struct e
     int rc = end_job(c, id, epoch, &failure, &refusal);
     if (job_external_get_state(c->task, c->s, id, &state, err))
         return err->code;
+    /* The client would otherwise report success for a cluster that refuses writes. */
+    if (state == JOB_SUCCEEDED && prepared_recover_run(c->task, c->s, err))
+        return err->code;
     buf_put_u8(c->answer, state == JOB_SUCCEEDED);
     if (!rc || (state != JOB_RUNNING && state != JOB_PAUSED))
         return 0;
@@ -520,11 +533,21 @@ static void validate_tables(struct restore_call *c, const struct buf *doubtful)
     catalog_unref(catalog);
 }
 
+static int keep_prepared(struct restore_call *c, struct err *err)
+{
+    if (c->request.scope != RESTORE_CLUSTER || !c->request.has_origins)
+        return 0;
+    int rc = restore_prepared_adapt(c->restore, err);
+    return rc ? rc : prepared_recover_schedule(&c->restore->d, err);
+}
+
 static int serve_commit(struct restore_call *c, struct buf_reader *in, struct err *err)
 {
     struct buf unchecked = {0}, doubtful = {0};
     struct err ignored; /* The cluster finishes the cleanup of a job that has its outcome. */
     int rc = restore_check_whole(c->restore, err);
+    if (!rc)
+        rc = keep_prepared(c, err);
     if (!rc)
         rc = restore_check_rows(&c->restore->plan, err);
     if (!rc)
@@ -541,6 +564,8 @@ static int serve_commit(struct restore_call *c, struct buf_reader *in, struct er
     close_restore(c);
     if (!rc)
         rc = end_transaction(c, true, err);
+    if (!rc)
+        rc = prepared_recover_run(c->task, c->s, err);
     if (!rc) {
         validate_keys(c, &unchecked);
         validate_tables(c, &doubtful);
@@ -566,6 +591,7 @@ static const struct {
     {BACKUP_ASK_INDEX, BEGUN, false, serve_index},
     {BACKUP_ASK_COMMIT, BEGUN, true, serve_commit},
     {RESTORE_ASK_FIND, COLLECTING, false, serve_find},
+    {RESTORE_ASK_PREPARED, COLLECTING, false, serve_prepared},
     {RESTORE_ASK_PLAN, COLLECTING, false, serve_plan},
     {RESTORE_ASK_START, PLANNED, false, serve_start},
     {RESTORE_ASK_STAGE, STARTED, false, serve_stage},
@@ -635,6 +661,7 @@ void restore_call_destroy(struct restore_call *c, const struct err *failure)
     job_close(c->job);
     backup_view_clear(c->task, &c->view);
     intmap_done(&c->request.tables);
+    buf_done(&c->request.prepared);
     buf_done(&name);
     buf_done(&c->key);
     buf_done(&c->block);

@@ -11,6 +11,7 @@
 
 #include "base/config/optimization.h"
 #include "planner/catalog/role.h"
+#include "server/backup/prepared_save.h"
 #include "server/catalog/node_catalog.h"
 #include "server/routine/routine.h"
 #include "server/schema/common/ddl_cluster_role.h"
@@ -123,8 +124,12 @@ static int check_nodes(struct task *task, const struct store *store, struct err 
     return 0;
 }
 
+/* Fails unless the archive will have all prepared transactions. */
 static int check_prepared(struct call *c, struct err *err)
 {
+    if (store_level(c->s->node->store) >= BACKUP_PREPARED_LEVEL)
+        return prepared_save_missing(c->task, c->s->node, false, err);
+
     struct prepared_txn_info *list;
     uint32_t count;
     if (prepared_txn_list(c->task, c->s, &c->s->message_arena, &list, &count, err))
@@ -204,6 +209,8 @@ static int drain_replaced(struct call *c, struct cluster_role *role, struct err 
     bool is_drained = are_alive && !node_fan_out(c->task, "role_drain", store_nodes(store),
                                                  drain_one, c, &unanswered);
     if (!is_drained && task_sleep(c->task, (uint64_t)OPTIMIZATION(write_lease_ms) * 1000000, err))
+        return err->code;
+    if (prepared_save_missing(c->task, c->s->node, true, err))
         return err->code;
 
     role->final_ts = is_drained ? c->last_ts : hlc_now(store_hlc(store));

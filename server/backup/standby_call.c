@@ -9,6 +9,8 @@
 #include "base/encoding/standby_wire.h"
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "server/backup/backup.h"
+#include "server/backup/prepared_recover.h"
 #include "server/backup/standby_step.h"
 #include "server/catalog/node_catalog.h"
 #include "server/schema/common/ddl_cluster_role.h"
@@ -156,6 +158,10 @@ static int check_replaceable(struct standby *sb, const struct cluster_role *role
         return err_hint(err, "Check --url, or start a new cluster. A former primary can follow "
                              "once it has been demoted.");
     }
+
+    /* The archive has those of a demoted cluster, and the first follower discards them here. */
+    if (role->kind == CLUSTER_DEMOTED && store_level(sb->s->node->store) >= BACKUP_PREPARED_LEVEL)
+        return 0;
     if (prepared_txn_list(sb->task, sb->s, sb->d.arena, &prepared, &count, err))
         return err->code;
     if (!count)
@@ -250,7 +256,8 @@ static int serve_claim(struct standby_call *c, struct buf_reader *in, struct err
     struct standby *sb = &c->sb;
     if (kv_level_known(sb->task, sb->s->node->kv, CLUSTER_ROLE_LEVEL, "follow an archive", err) ||
         job_store_prepare(sb->task, sb->s->node, err) || standby_begin(sb, err) ||
-        standby_take_over(sb, err) || standby_load(sb, err) || standby_commit(sb, err) ||
+        standby_take_over(sb, err) || prepared_recover_discard(&sb->d, err) ||
+        standby_load(sb, err) || standby_commit(sb, err) ||
         node_catalog_load(sb->task, sb->s->node, err) || standby_close_stage(sb, err))
         return err->code;
     return serve_state(c, in, err);
@@ -465,10 +472,10 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
     if (ddl_set_cluster_role(&sb->d, &promoted, err) ||
         (adopts_streams &&
          sb->s->node->replication->adopt_streams(sb->s, &sb->d, promoted.generation, err)) ||
-        standby_commit(sb, err))
+        prepared_recover_schedule(&sb->d, err) || standby_commit(sb, err))
         return err->code;
     audit(c, "PROMOTE");
-    return serve_state(c, in, err);
+    return prepared_recover_run(sb->task, sb->s, err) ? (int)err->code : serve_state(c, in, err);
 }
 
 static int serve_marked(struct standby_call *c, struct buf_reader *in, struct err *err)

@@ -92,4 +92,10 @@ void vector_watch_cancel(struct vector_watch *watch);
 /* Waits for the canceled maintenance, and frees `watch`, which may be NULL. */
 void vector_watch_destroy(struct task *task, struct vector_watch *watch);
 
+/* ---- prepared transactions (prepared_watch.c) ---- */
+
+/* Called every second. Once a recovery of prepared transactions is due (backup.h), it starts the
+ * fiber that finishes it. *fiber is NULL at first, and the caller ends it with task_shut_down. */
+void prepared_watch_tick(struct task *task, struct sql_node *node, struct task **fiber);
+
 #endif

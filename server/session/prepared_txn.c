@@ -96,25 +96,25 @@ static int check_may_finish(const struct session *s, const struct prepared_txn_i
 
 /* This node reports the transaction to snapshots once it is no longer listed as prepared (R21). */
 static int finish(struct task *task, struct session *s, const struct kv_prepared_xact *prepared,
-                  uint64_t txid, bool commits, bool *found, struct err *err)
+                  uint64_t txid, const struct kv_finish *how, bool *found, struct err *err)
 {
     struct sql_node *node = s->node;
     struct kv_txn_options options = session_kv_options(s);
     if (txid)
         txid_table_resume(node->txids, txid);
-    int rc = kv_finish_prepared(task, node->kv, &options, prepared, commits, found, err);
+    int rc = kv_finish_prepared(task, node->kv, &options, prepared, how, found, err);
     if (txid)
         txid_table_end(node->txids, txid,
-                       rc || !*found ? TXID_UNKNOWN
-                       : commits     ? TXID_COMMITTED
-                                     : TXID_ABORTED,
+                       rc || !*found  ? TXID_UNKNOWN
+                       : how->commits ? TXID_COMMITTED
+                                      : TXID_ABORTED,
                        rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? session_txid_grace_end(node)
                                                               : hlc_now(store_hlc(node->store)));
     return rc;
 }
 
-int prepared_txn_finish(struct task *task, struct session *s, const char *name, bool commits,
-                        struct err *err)
+int prepared_txn_finish(struct task *task, struct session *s, const char *name,
+                        const struct kv_finish *how, struct err *err)
 {
     struct kv_prepared_xact *all = NULL;
     struct arena arena;
@@ -125,7 +125,7 @@ int prepared_txn_finish(struct task *task, struct session *s, const char *name, 
     for (uint32_t i = 0; i < n && !rc && !found; i++) {
         struct prepared_txn_info p = describe(&all[i], &arena);
         if (strcmp(p.name, name) == 0 && !(rc = check_may_finish(s, &p, err)))
-            rc = finish(task, s, &all[i], p.txid, commits, &found, err);
+            rc = finish(task, s, &all[i], p.txid, how, &found, err);
     }
     arena_done(&arena);
     if (rc || found)

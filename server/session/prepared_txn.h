@@ -12,6 +12,8 @@
 
 #include "server/session/session.h"
 
+struct kv_finish;
+
 struct prepared_txn_info {
     const char *name;
     uint32_t number; /* The value of the `transaction` column of pg_prepared_xacts. */
@@ -28,9 +30,10 @@ int prepared_txn_check(struct task *task, struct session *s, const char *name,
  * fails. */
 int prepared_txn_prepare(struct task *task, struct session *s, const char *name,
                          struct err *err) MUST_CHECK;
-/* Commits the prepared transaction `name` if `commits` is true, and rolls it back otherwise. */
-int prepared_txn_finish(struct task *task, struct session *s, const char *name, bool commits,
-                        struct err *err) MUST_CHECK;
+/* Commits or rolls back the prepared transaction `name`. Fails with undefined_object (42704) if
+ * there is none. */
+int prepared_txn_finish(struct task *task, struct session *s, const char *name,
+                        const struct kv_finish *how, struct err *err) MUST_CHECK;
 /* Lists the prepared transactions of all databases, in the arena. */
 int prepared_txn_list(struct task *task, const struct session *s, struct arena *arena,
                       struct prepared_txn_info **out, uint32_t *n, struct err *err) MUST_CHECK;

@@ -8,6 +8,7 @@
 #include "base/metric.h"
 #include "base/runtime/wait_event.h"
 #include "planner/catalog/catalog_temp.h"
+#include "server/backup/backup.h"
 #include "server/builtin/host.h"
 #include "server/job/job.h"
 #include "server/lock/object_lock.h"
@@ -356,7 +357,7 @@ static int prepare_block(struct task *task, struct session *s,
         rc = end_writes(task, s, true, err);
     if (!rc) {
         portal_drop_since(task, s, 0, true);
-        rc = prepared_txn_prepare(task, s, stmt->name, err);
+        rc = prepared_save_prepare(task, s, stmt->name, err);
         if (!rc || rc == ERR_STATEMENT_COMPLETION_UNKNOWN)
             session_txid_end(s, TXID_UNKNOWN, rc ? session_txid_grace_end(s->node) : 0);
     }
@@ -442,11 +443,10 @@ int txn_statement(struct task *task, struct utility_run *u, const struct ast_tra
         return prepare_block(task, s, stmt, u->tag, err);
     case AST_TRANS_COMMIT_PREPARED:
     case AST_TRANS_ROLLBACK_PREPARED:
-        if (session_forbid_block(s, u->tag, err) || session_view_refresh(task, s, err) ||
-            (stmt->kind == AST_TRANS_COMMIT_PREPARED && session_forbid_recovery(s, u->tag, err)))
+        if (session_forbid_block(s, u->tag, err) || session_view_refresh(task, s, err))
             return err->code;
-        return prepared_txn_finish(task, s, stmt->name, stmt->kind == AST_TRANS_COMMIT_PREPARED,
-                                   err);
+        return prepared_save_finish(task, s, stmt->name, stmt->kind == AST_TRANS_COMMIT_PREPARED,
+                                    err);
     }
     return bug_if(true, err) ? err->code : 0;
 }

@@ -17,9 +17,10 @@ static int end_all(struct task *task, struct kv *kv, const struct kv_schema *nam
     bool found;
     arena_init(&arena, NULL);
     int code = kv_prepared_xact_list(task, kv, names, &arena, &all, &n, err);
-    for (uint32_t i = 0; i < n && !code; i++)
-        code =
-            kv_finish_prepared(task, kv, &options, &all[i], *view_data(&all[i].note), &found, err);
+    for (uint32_t i = 0; i < n && !code; i++) {
+        struct kv_finish how = {.commits = *view_data(&all[i].note)};
+        code = kv_finish_prepared(task, kv, &options, &all[i], &how, &found, err);
+    }
     arena_done(&arena);
     return code;
 }

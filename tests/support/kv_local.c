@@ -352,7 +352,8 @@ int kv_prepared_xact_list(struct task *task, struct kv *kv, const struct kv_sche
 }
 
 int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_options *options,
-              const struct kv_prepared_xact *parked, bool commits, bool *found, struct err *err)
+              const struct kv_prepared_xact *parked, const struct kv_finish *how, bool *found,
+              struct err *err)
 {
     *found = false;
     return 0;

@@ -3,7 +3,8 @@
  * The origins and the state of subscriptions are one range of keys in the table of jobs. A backup
  * has that range as the table BACKUP_ORIGINS, without the control and status rows of subscriptions.
  * A position is thus restored as of the same time as the rows that committed with it.
- * The range also has the LSN for standbys (job_archive.h).
+ * The range also has the LSN for standbys (job_archive.h), and the images of prepared
+ * transactions (prepared_image.h).
  * Every file from BACKUP_ORIGINS_LEVEL on has the table, even if the cluster has none.
  */
 #ifndef CAIRN_SERVER_BACKUP_RESTORE_ORIGIN_ROWS_H

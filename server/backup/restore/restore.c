@@ -9,6 +9,7 @@
 #include "planner/catalog/database.h"
 #include "planner/catalog/deparse/partition.h"
 #include "server/backup/restore/origin_rows.h"
+#include "server/backup/restore/restore_prepared.h"
 #include "server/backup/restore/restore_table.h"
 #include "server/backup/restore/restore_tablespace.h"
 #include "server/backup/restore/restore_values.h"
@@ -128,6 +129,7 @@ static int plan_objects(struct restore *r, struct err *err)
                                            : restore_table_plan(&r->plan, err))
         return err->code;
     restore_plan_add_roles(&r->plan);
+    restore_prepared_plan(&r->plan);
     return 0;
 }
 

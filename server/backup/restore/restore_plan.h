@@ -27,6 +27,8 @@ struct restore_request {
     bool refuses_loss;
     bool has_origins; /* Whether the backup has replication origins for a whole cluster. */
     hlc_time moment;  /* The point in time, or 0 if the client has not named it. */
+    /* The headers from the request PREPARED, as a list of prepared_image.h. */
+    struct buf prepared;
 };
 
 struct restore_plan {

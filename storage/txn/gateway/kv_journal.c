@@ -312,24 +312,12 @@ struct kv_journal_position kv_journal_reached(const struct kv_journal_reader *re
 
 static int load_piece(struct task *task, struct kv_journal_reader *r, struct err *err)
 {
-    struct buf request = {0};
     if (!buf_reader_left(&r->set.chunks)) {
         r->piece = r->set.tail;
         r->set.tail = buf_reader_of("", 0);
         return buf_reader_left(&r->piece) ? 0 : kv_journal_fail_malformed(err);
     }
-    buf_put_u8(&request, JOURNAL_CHUNK);
-    buf_put_le32(&request, buf_take_le32(&r->set.chunks));
-    buf_put(&request, r->set.writer, TXN_KEY_MAX);
-    buf_put_be32(&request, buf_take_le32(&r->set.chunks));
-    uint32_t used = buf_take_le32(&r->set.chunks);
-    if (kv_journal_ask(task, r->core->kv, r->group, &request, 0, &r->chunk, err))
-        return err->code;
-    if (used > buf_reader_left(&r->chunk.rest))
-        return kv_journal_fail_malformed(err);
-    r->piece = buf_reader_of(r->chunk.rest.at, used);
-    task_tick(task, TASK_BYTES(used));
-    return 0;
+    return kv_journal_ask_chunk(task, r->core->kv, r->group, &r->set, &r->chunk, &r->piece, err);
 }
 
 /* Returns the next `len` bytes of the records, or NULL after an error. */

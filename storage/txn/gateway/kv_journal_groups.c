@@ -141,6 +141,26 @@ int kv_journal_ask(struct task *task, struct kv *kv, uint32_t group, struct buf 
     return 0;
 }
 
+int kv_journal_ask_chunk(struct task *task, struct kv *kv, uint32_t group,
+                         struct txn_change_set *set, struct kv_journal_response *out,
+                         struct buf_reader *piece, struct err *err)
+{
+    struct buf request = {0};
+    buf_put_u8(&request, JOURNAL_CHUNK);
+    buf_put_le32(&request, buf_take_le32(&set->chunks));
+    buf_put(&request, set->writer, TXN_KEY_MAX);
+    buf_put_be32(&request, buf_take_le32(&set->chunks));
+    uint32_t used = buf_take_le32(&set->chunks);
+    if (kv_journal_ask(task, kv, group, &request, 0, out, err))
+        return err->code;
+    if (used > buf_reader_left(&out->rest))
+        return kv_journal_fail_malformed(err);
+
+    *piece = buf_reader_of(out->rest.at, used);
+    task_tick(task, TASK_BYTES(used));
+    return 0;
+}
+
 int kv_journal_await(struct task *task, struct kv *kv, uint32_t group, uint8_t request,
                      uint64_t argument, uint32_t scope, struct kv_journal_response *out,
                      struct err *err)

@@ -38,6 +38,11 @@ static inline void journal_group_set_put(struct journal_group_set *set, uint32_t
 int kv_journal_ask(struct task *task, struct kv *kv, uint32_t group, struct buf *take_request,
                    uint64_t deadline_ns, struct kv_journal_response *out,
                    struct err *err) MUST_CHECK;
+/* Takes the next chunk off set->chunks, and fetches it. *piece points into the response. */
+struct txn_change_set;
+int kv_journal_ask_chunk(struct task *task, struct kv *kv, uint32_t group,
+                         struct txn_change_set *set, struct kv_journal_response *out,
+                         struct buf_reader *piece, struct err *err) MUST_CHECK;
 /* Repeats a request with one argument and a scope until the response has more than its head. */
 int kv_journal_await(struct task *task, struct kv *kv, uint32_t group, uint8_t request,
                      uint64_t argument, uint32_t scope, struct kv_journal_response *out,

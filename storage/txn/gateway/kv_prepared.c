@@ -11,8 +11,9 @@
 #include "storage/txn/gateway/kv_change_set.h"
 #include "storage/txn/gateway/kv_journal_watch.h"
 #include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/group/txn_prepared_set.h"
 
-enum { FINISH_ATTEMPTS_MAX = 10, NOTED_TAIL_BYTES_MAX = 1024 };
+enum { FINISH_ATTEMPTS_MAX = 10, NOTED_TAIL_BYTES_MAX = 1024, COPY_LOCK_TIMEOUT_MS = 30000 };
 
 /* ---- PREPARE TRANSACTION ---- */
 
@@ -125,14 +126,15 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
 {
     bool unsure = false;
     int code = kv_fence_admit(task, txn, err);
+    bool has_name = txn->started == TXN_STARTED_AS_COPY;
     txn->commit.is_preparing = true;
-    if (!code)
+    if (!code && !has_name)
         code = check_can_prepare(txn, err);
     if (!code)
         code = kv_journal_watch_check(txn, err);
     if (!code)
         code = kv_change_set_seal(task, txn, NOTED_TAIL_BYTES_MAX, err);
-    if (!code)
+    if (!code && !has_name)
         code = lock_name(task, txn, names, name, err);
 
     if (!code) {
@@ -153,6 +155,28 @@ int kv_prepare_transaction(struct task *task, struct kv_txn *txn, const struct k
     return code ? err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
                           "could not determine whether the transaction was prepared")
                 : 0;
+}
+
+int kv_prepared_begin_copy(struct task *task, struct kv *kv, const struct kv_schema *names,
+                           struct bytes_view name, struct kv_txn **out, struct err *err)
+{
+    struct kv_txn_options options = {.isolation = KV_READ_COMMITTED,
+                                     .lock_timeout_ns = COPY_LOCK_TIMEOUT_MS * TXN_MS,
+                                     .class_ = TASK_TXN};
+    env_random(kv->env, &options.session, sizeof options.session);
+    struct kv_txn *txn = kv_txn_begin(kv, &options);
+    txn->started = TXN_STARTED_AS_COPY;
+    txn->commit.passes_fence = true;
+
+    int code = lock_name(task, txn, names, name, err);
+    if (code)
+        kv_abort(task, txn);
+    if (code && code != ERR_DUPLICATE_OBJECT)
+        return code;
+
+    err_clear(err);
+    *out = code ? NULL : txn;
+    return 0;
 }
 
 /* ---- listing prepared transactions ---- */
@@ -231,29 +255,37 @@ static int fail_missing_part(struct task *task, struct kv_txn *finisher_txn,
     return err_hint(err, "End the transaction with ROLLBACK PREPARED.");
 }
 
+/* Sets *may_write if the anchor group's leader knows BACKUP_PREPARED_LEVEL. The level of this node
+ * would not do, because another node may have learned of the finalization first. */
 static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
-                           const struct kv_prepared_xact *parked, bool commits, bool *found,
-                           struct err *err)
+                           const struct kv_prepared_xact *parked, const struct kv_finish *how,
+                           bool *found, bool *may_write, struct err *err)
 {
     struct buf body = {0};
     struct txn_result result = {0};
     int code = 0;
-    kv_txn_id_put(&body, &parked->txn);
-    buf_put_u8(&body, commits);
 
     *found = true;
     for (uint32_t i = 0; i < parked->n_groups && !code && *found; i++) {
+        /* The system group has no rows of the prepared transaction, only those of how->write. */
+        bool is_anchor = i == 0;
+        buf_reset(&body);
+        kv_txn_id_put(&body, &parked->txn);
+        buf_put_u8(&body, how->commits || (is_anchor && how->write));
+
         struct kv_part *part = kv_txn_part(finisher_txn, parked->groups[i]);
         part->rows = true;
         code = kv_txn_request(task, finisher_txn, part, TXN_OP_ADOPT, 0, &body, NULL, &result, err);
+        if (!code && is_anchor)
+            *may_write = result.body.len > 0;
         if (code || part->incarnation)
             continue;
 
         /* A rollback goes on without the group. If another session has finished the transaction,
          * this attempt has lost its locks in the anchor group and cannot commit. */
-        if (!i)
+        if (is_anchor)
             *found = false;
-        else if (commits)
+        else if (how->commits)
             code = fail_missing_part(task, finisher_txn, parked, parked->groups[i], err);
     }
     buf_done(&body);
@@ -262,8 +294,8 @@ static int take_over_locks(struct task *task, struct kv_txn *finisher_txn,
 }
 
 int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_options *options,
-                       const struct kv_prepared_xact *parked, bool commits, bool *found,
-                       struct err *err)
+                       const struct kv_prepared_xact *parked, const struct kv_finish *how,
+                       bool *found, struct err *err)
 {
     int code = ERR_SERIALIZATION_FAILURE;
     for (uint32_t tries = 0; code == ERR_SERIALIZATION_FAILURE && tries < FINISH_ATTEMPTS_MAX;
@@ -271,11 +303,16 @@ int kv_finish_prepared(struct task *task, struct kv *kv, const struct kv_txn_opt
         struct kv_txn *finisher_txn = kv_txn_begin(kv, options);
         /* Snapshots find the transaction in the list until now, so any lease will do (R21). */
         kv_txn_require_lease(finisher_txn, UINT64_MAX);
-        finisher_txn->commit.passes_fence = !commits;
+        finisher_txn->commit.passes_fence = how->passes_fence;
 
+        bool may_write = false;
         err_clear(err);
-        code = take_over_locks(task, finisher_txn, parked, commits, found, err);
-        if (!code && commits && parked->journal_group)
+        code = take_over_locks(task, finisher_txn, parked, how, found, &may_write, err);
+        if (!code && *found && may_write && how->write) {
+            finisher_txn->seq++;
+            code = how->write(task, finisher_txn, how->ctx, err);
+        }
+        if (!code && how->commits && parked->journal_group)
             code =
                 kv_change_set_adopt(finisher_txn, parked->journal_group, &parked->change_set, err);
 

@@ -312,7 +312,9 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
     txn->has_change_set = c->flags & TXN_CHANGE_SET;
     txn->anchor_group = c->anchor_group;
 
-    for (uint32_t i = 0; !finishes_prepared && i < c->n_items && txn_item_take(&in, &item); i++) {
+    /* The adopted locks cover a finishing transaction's items, except for its own writes (K7). */
+    bool has_new_items = !finishes_prepared || group_id(g->group) == PLACE_SYSTEM_GROUP;
+    for (uint32_t i = 0; has_new_items && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct txn_held held;
         if (item.op == LOCK_OP_GATES || item.op == LOCK_OP_PARKED || item.op == LOCK_OP_CHANGE_SET)
             continue;

@@ -26,7 +26,24 @@ void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn,
     assert(txn->parked && !txn->dropping && txn->phase == LOCK_ACTIVE);
     txn->adopted = txn->id;
     txn->parked = txn->kept = false;
+    txn->seq = 0; /* The finishing transaction has its own sequence numbers. */
     lock_txn_rename(&g->locks, txn, finisher_id);
+}
+
+/* Takes back what a finishing transaction has written (K7). A prepared transaction has no values
+ * of its own in the system group. */
+static void undo_finisher_writes(struct txn_group *g, struct lock_txn *txn)
+{
+    list_each_safe(struct lock_holder, h, &txn->holders, txn_link)
+    {
+        struct lock_row *row = h->row;
+        if (row->writer != txn)
+            continue;
+        while (row->value->older)
+            row->value = row->value->older;
+        h->seq = row->value->seq; /* The lock then goes with the value. */
+        lock_value_undo(&g->locks, txn, row, h->seq);
+    }
 }
 
 void txn_group_end(struct txn_group *g, struct lock_txn *txn, int code)
@@ -38,5 +55,8 @@ void txn_group_end(struct txn_group *g, struct lock_txn *txn, int code)
     }
     txn->adopted = (struct kv_txn_id){0};
     txn->parked = txn->kept = true;
+    lock_waits_fail(&g->locks, txn, code);
     lock_txn_rename(&g->locks, txn, &parked);
+    if (group_id(g->group) == PLACE_SYSTEM_GROUP)
+        undo_finisher_writes(g, txn);
 }

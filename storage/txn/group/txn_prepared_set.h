@@ -18,6 +18,12 @@
 
 #include "storage/txn/group/txn_group.h"
 
+/* The start time of a transaction from kv_prepared_begin_copy, which precedes all others. */
+enum { TXN_STARTED_AS_COPY = 1 };
+
+/* The body of a TXN_OP_PARKED request that reads a transaction (leader/txn_prepared.h). */
+enum txn_parked_ask { TXN_PARKED_STATE = 1, TXN_PARKED_ITEMS };
+
 /* Returns whether the command's first item is LOCK_OP_PARKED, which marks the log entries of
  * PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED. Decodes that item into *item. */
 bool txn_parked_item(const struct txn_command *command, struct txn_item *item);

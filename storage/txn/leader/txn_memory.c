@@ -3,6 +3,7 @@
 
 #include "base/mem_budget.h"
 #include "storage/tablet/place.h"
+#include "storage/txn/group/txn_prepared_set.h"
 
 /* A spill tablet would take as much memory as a transaction of this size. */
 enum { SMALL_BYTES = 64 * 1024 };
@@ -11,6 +12,10 @@ enum { PREPARED_ROWS_MAX = 1700000 };
 
 bool txn_memory_should_spill(const struct txn_group *g, const struct lock_txn *txn)
 {
+    /* A spilled transaction can be neither prepared nor given back. A copy may have the rows of
+     * several groups of its source in this one. */
+    if (txn->started == TXN_STARTED_AS_COPY || txn->adopted.gateway)
+        return false;
     return txn->bytes >= g->kv->spill_bytes ||
            (txn->bytes >= SMALL_BYTES && mem_budget_should_shrink(BUDGET_LOCKS));
 }

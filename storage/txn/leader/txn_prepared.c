@@ -3,6 +3,7 @@
 #include "storage/txn/leader/txn_prepared.h"
 
 #include "storage/kv_prepared.h"
+#include "storage/kv_prepared_read.h"
 #include "storage/txn/group/move_history.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_memory.h"
@@ -151,6 +152,8 @@ int txn_eval_adopt(struct task *task, struct txn_group *g, const struct txn_call
     }
     result->lock_epoch = g->term;
     result->incarnation = txn->incarnation;
+    if (store_level(g->kv->store) >= BACKUP_PREPARED_LEVEL)
+        buf_put_u8(&result->body, true);
     return 0;
 }
 
@@ -178,12 +181,43 @@ static bool has_overdue_entry(struct txn_group *g, hlc_time now)
     return false;
 }
 
+/* Answers TXN_PARKED_STATE and TXN_PARKED_ITEMS. */
+static void read_prepared(const struct txn_group *g, const struct txn_call *call,
+                          struct txn_result *result)
+{
+    /* Until then, txn_eval_adopt would not tell a finishing transaction about the reader's rows. */
+    if (store_level(g->kv->store) < BACKUP_PREPARED_LEVEL) {
+        result->status = TXN_BUSY;
+        return;
+    }
+
+    uint8_t key[TXN_KEY_MAX];
+    const uint8_t *value;
+    size_t len;
+    struct txn_command c;
+    if (!group_state_get(g->group, key, txn_key_make(key, 'K', &call->txn), &value, &len) ||
+        !txn_command_decode(value, len, &c)) {
+        buf_put_u8(&result->body, KV_PREPARED_ABSENT);
+        return;
+    }
+
+    /* A finishing transaction has the locks under its own ID. */
+    bool is_waiting = lock_table_txn(&g->locks, &call->txn);
+    buf_put_u8(&result->body, is_waiting ? KV_PREPARED_WAITING : KV_PREPARED_FINISHING);
+    if (call->body[0] == TXN_PARKED_ITEMS)
+        buf_put(&result->body, c.items.at, buf_reader_left(&c.items));
+}
+
 int txn_eval_parked(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err)
 {
     hlc_time now = hlc_now(g->kv->hlc), outcome_ts;
     struct lock_txn *finisher_txn;
     bool ended = true;
+    if (call->body_len && (*call->body == TXN_PARKED_STATE || *call->body == TXN_PARKED_ITEMS)) {
+        read_prepared(g, call, result);
+        return 0;
+    }
     if (call->body_len) {
         buf_put_u8(&result->body,
                    txn_is_kept(g, &call->txn) || lock_table_txn(&g->locks, &call->txn));

@@ -6,10 +6,13 @@
  * - TXN_OP_ADOPT transfers a prepared transaction's locks to the calling transaction. The body is
  *   the prepared transaction's ID (u32, u32, u64) and whether to commit it (u8). The response has
  *   no incarnation if that transaction is not in this group. The status is TXN_BUSY while another
- *   transaction has adopted it.
+ *   transaction has adopted it. From BACKUP_PREPARED_LEVEL on, the response's body is a u8 1.
  * - TXN_OP_PARKED with an empty body lists the prepared transactions whose anchor is this group, as
- *   pairs of an ID and a note. With a body, it returns a u8 that says whether the calling
+ *   pairs of an ID and a note. With the body "?", it returns a u8 that says whether the calling
  *   transaction is prepared in this group or may still become so.
+ * - TXN_OP_PARKED with an enum txn_parked_ask (u8) needs BACKUP_PREPARED_LEVEL. It returns the
+ *   calling transaction's enum kv_prepared_state (u8), and for TXN_PARKED_ITEMS the items of its
+ *   KEEP entry.
  */
 #ifndef CAIRN_STORAGE_TXN_LEADER_TXN_PREPARED_H
 #define CAIRN_STORAGE_TXN_LEADER_TXN_PREPARED_H

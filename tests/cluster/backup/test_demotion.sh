@@ -27,9 +27,6 @@ check 'libpq finds a primary' '1 0' "$(wants read-write) $(wants standby)"
 check 'a demotion needs a superuser' '42501: must be superuser to change the role of the cluster' \
     "$(sql "$(node_url 1)" -v VERBOSITY=verbose -c 'SET ROLE reader' -c "CALL cairn_set_role('demoted')" 2>&1 | sed -n '1s/^ERROR:  //p')"
 check 'an unknown role' '22023: invalid arguments for cairn_set_role' "$(on 1 "CALL cairn_set_role('standby')")"
-on 2 "BEGIN; INSERT INTO t VALUES (50); PREPARE TRANSACTION 'open'"
-check 'a prepared transaction' '55006: cannot demote the cluster while transaction "open" is prepared' "$(demote)"
-on 2 "ROLLBACK PREPARED 'open'"
 
 told=0
 echo 'done 0' >"$DIR/session"

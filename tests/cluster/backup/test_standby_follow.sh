@@ -96,7 +96,8 @@ check 'a slot' old "$(on 4 "SELECT slot_name FROM pg_create_logical_replication_
 change "BEGIN; INSERT INTO docs (id) VALUES (999); PREPARE TRANSACTION 'undecided'"
 await_applied 2 4
 stop_node 4
-at 2 0 'lost prepared transaction: undecided' standby promote
+at 2 0 'promoted to generation 2' standby promote
+check 'the prepared transaction' '' "$(on 3 "ROLLBACK PREPARED 'undecided'")"
 at 2 0 'primary already' standby promote
 check 'the role' 'primary|2' "$(on 3 'SELECT role, generation FROM cairn_stat_standby')"
 check 'sequences and row IDs continue' 't|t|11' "$(on 1 "INSERT INTO swapped VALUES (11); INSERT INTO accounts (balance) VALUES (0);
@@ -111,8 +112,6 @@ at 1 0 'continuous=on' backup schedule "$DIR/return" --continuous --with-indexes
 at 4 5 'any commits of this former primary' standby follow "$DIR/return"
 check 'the refusal names the slot' 1 "$(grep -c 'replication slot "old"' "$DIR/said")"
 check 'the refusal changes nothing' demoted "$(on 4 'SELECT role FROM cairn_stat_standby')"
-at 4 5 'transaction "undecided" is prepared' standby follow "$DIR/return" --accept-loss
-change "ROLLBACK PREPARED 'undecided'"
 at 4 5 "the archive is this cluster's own" standby follow "$DEST" --wait --accept-loss
 at 4 0 'applied up to' standby follow "$DIR/return" --wait
 await_applied 4 1

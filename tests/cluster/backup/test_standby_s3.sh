@@ -92,7 +92,8 @@ done
 site east
 dump_site | canonical_dump >"$ROOT/wanted"
 site west
-ends 0 'in doubt' standby promote
+ends 0 'promoted to generation' standby promote
+check 'the prepared transaction' 'in doubt' "$(query 'SELECT gid FROM pg_prepared_xacts')"
 check 'the dump' '' "$(dump_site | canonical_dump | dump_difference "$ROOT/wanted" -)"
 check 'the sequence continues' t "$(query "SELECT nextval('debit_id_seq') > 100")"
 ends 0 '' check

@@ -54,12 +54,9 @@ eventually grep -qx read "$DIR/session"
 check 'a snapshot stays while files are applied' '1 2 500500 -500500 read' "$(xargs <"$DIR/session")"
 
 # ---- switchovers that do not take place ----
-on 4 "BEGIN; INSERT INTO acked VALUES (-1); PREPARE TRANSACTION 'open'"
 at 1 0 'following' standby follow "$DIR/east" --delay 1h
 switch 1 4 5 "the standby's delay of 3600 s"
-switch 1 4 5 'transaction "open" is prepared' --accept-loss
 check 'the delay stays' 3600 "$(on 2 'SELECT delay_seconds FROM cairn_stat_standby')"
-on 4 "ROLLBACK PREPARED 'open'"
 at 4 0 'none' backup unschedule
 eventually holds 4 "SELECT count(*) = 0 FROM pg_stat_activity WHERE query = 'CALL cairn_backup()'"
 switch 1 4 6 'the standby does not advance' --timeout 1 --accept-loss
