@@ -6,11 +6,14 @@
 #include "base/runtime/compute.h"
 #include "base/runtime/task.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_dml.h"
+#include "planner/bind/bind_rule.h"
 #include "planner/bind/bind_verify.h"
 #include "planner/bind/bound_body.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
 #include "planner/catalog/privilege/role_compare.h"
+#include "planner/catalog/dependency.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
 
@@ -61,8 +64,27 @@ static int add_table(struct binder *b, struct scope *s, const struct cat_object 
     return 0;
 }
 
-static int bind_tree(struct canonical *c, const struct cat_object *owner,
-                     const struct ast_node *tree)
+/* Returns true for a rule's action, and for a statement that writes. */
+static bool keeps_stored_form(const struct cat_object *owner, const struct ast_node *tree)
+{
+    return ast_is(insert_stmt, tree) || ast_is(update_stmt, tree) || ast_is(delete_stmt, tree) ||
+           ast_is(merge_stmt, tree) || (ast_is(select_stmt, tree) && owner && owner->rule);
+}
+
+static int bind_stored_statement(struct canonical *c, const struct cat_object *owner,
+                                 struct ast_node *tree)
+{
+    c->binder.bind_writer = bind_statement;
+    if (!owner || !owner->rule)
+        return bind_statement(&c->binder, NULL, tree, &c->query, c->err);
+
+    /* The binder reads only the list of casts from the action's text. */
+    const char *casts = stored_casts_join(c->arena, c->casts, NULL);
+    struct cat_text action = {.text = stored_casts_append(c->arena, "", casts), .is_query = true};
+    return bind_rule_part(&c->binder, owner, &action, tree, c->err);
+}
+
+static int bind_tree(struct canonical *c, const struct cat_object *owner, struct ast_node *tree)
 {
     struct binder *b = &c->binder;
     struct scope s = {.query = arena_new(c->arena, struct query), .clause = CLAUSE_SELECT};
@@ -76,6 +98,8 @@ static int bind_tree(struct canonical *c, const struct cat_object *owner,
     b->view_depth = 1;
     b->inline_call = NULL;
     b->records_refs = true; /* A materialized view may be named before it is populated. */
+    if (keeps_stored_form(owner, tree))
+        return bind_stored_statement(c, owner, tree);
     if (ast_is(select_stmt, tree))
         return bind_query(b, NULL, tree, true, &c->query, c->err);
     if (owner && owner->type && owner->type->kind == TYPTYPE_DOMAIN) {
@@ -100,10 +124,30 @@ static int run_typed_pass(struct canonical *c, const struct cat_object *owner,
     return c->needs_binding ? bind_tree(c, owner, *tree) : 0;
 }
 
+/* Fails, because such a statement has no canonical form, unless a dump must refuse it. */
+static int check_stored_statement(const struct catalog_view *view, const struct cat_object *owner,
+                                  const char *casts, struct ast_node **tree, struct arena *arena,
+                                  struct err *err)
+{
+    struct canonical *c = begin(view, arena, err);
+    c->casts = casts;
+    bool is_checked = !view->n_search_path && !bind_tree(c, owner, *tree) &&
+                      !tree_walk(c, tree, CHILDREN_FIRST, implied_operator_find);
+    end(c);
+    if (!is_checked || !c->is_inexpressible)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "this statement has no canonical form");
+
+    *tree = NULL;
+    return 0;
+}
+
 static int canonicalize(const struct catalog_view *view, const struct cat_object *owner,
                         const char *casts, struct ast_node **tree, struct arena *arena,
                         struct err *err)
 {
+    if (keeps_stored_form(owner, *tree))
+        return check_stored_statement(view, owner, casts, tree, arena, err);
+
     struct canonical *c = begin(view, arena, err);
     c->casts = casts;
     bool is_policy =

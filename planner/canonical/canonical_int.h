@@ -50,4 +50,7 @@ int casts_write_out(struct canonical *c, const struct tree_place *place);
 int query_form_mark_own_row(struct canonical *c, const struct tree_place *place);
 int query_form_write_clauses(struct canonical *c, const struct tree_place *place);
 
+/* Only sets is_inexpressible, in a statement that keeps its stored form. */
+int implied_operator_find(struct canonical *c, const struct tree_place *place);
+
 #endif

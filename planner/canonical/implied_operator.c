@@ -25,13 +25,17 @@ static uint32_t find_hidden_type(const struct canonical *c, const struct ast_nod
     return is_hidden ? type : 0;
 }
 
-static bool has_hidden_field(const struct canonical *c, const struct ast_node *row)
+static bool has_hidden_item(const struct canonical *c, const struct ast_list *operands)
 {
-    const struct ast_list *fields = ast_is(row_expr, row) ? ast_to(row_expr, row)->args : NULL;
-    for (uint32_t i = 0; i < ast_count(fields); i++)
-        if (find_hidden_type(c, fields->items[i]))
+    for (uint32_t i = 0; i < ast_count(operands); i++)
+        if (find_hidden_type(c, operands->items[i]))
             return true;
     return false;
+}
+
+static bool has_hidden_field(const struct canonical *c, const struct ast_node *row)
+{
+    return ast_is(row_expr, row) && has_hidden_item(c, ast_to(row_expr, row)->args);
 }
 
 /* Returns false if evaluating `operand` twice could change the result. */
@@ -166,8 +170,31 @@ int implied_operator_write_out(struct canonical *c, const struct tree_place *pla
     else if (ast_is(sub_link, node))
         write_subquery_test(c, ast_to(sub_link, node));
     else if (ast_is(join_expr, node)) /* ON cannot merge columns as USING does. */
-        for (uint32_t i = 0; i < ast_count(ast_to(join_expr, node)->using_columns); i++)
-            c->is_inexpressible |=
-                find_hidden_type(c, ast_to(join_expr, node)->using_columns->items[i]) != 0;
+        c->is_inexpressible |= has_hidden_item(c, ast_to(join_expr, node)->using_columns);
+    return 0;
+}
+
+static bool implies_hidden_operator(const struct canonical *c, const struct ast_node *node)
+{
+    const struct ast_node *operand = NULL;
+    if (ast_is(join_expr, node))
+        return has_hidden_item(c, ast_to(join_expr, node)->using_columns);
+    if (ast_is(case_expr, node))
+        operand = ast_to(case_expr, node)->arg;
+    if (ast_is(sub_link, node))
+        operand = ast_to(sub_link, node)->test;
+
+    /* An operator that was written as such has been stored with its OID. */
+    const struct ast_a_expr *e = ast_is(a_expr, node) ? ast_to(a_expr, node) : NULL;
+    bool is_written =
+        e && (e->kind == AST_EXPR_OP || e->kind == AST_EXPR_OP_ANY || e->kind == AST_EXPR_OP_ALL);
+    if (e && (!is_written || ast_is(row_expr, e->args->items[0])))
+        operand = e->args->items[0];
+    return operand && (find_hidden_type(c, operand) || has_hidden_field(c, operand));
+}
+
+int implied_operator_find(struct canonical *c, const struct tree_place *place)
+{
+    c->is_inexpressible |= implies_hidden_operator(c, *place->slot);
     return 0;
 }

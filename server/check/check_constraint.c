@@ -20,7 +20,8 @@ int check_put_expression(struct check *c, enum check_text form, const char *stor
         return system_def_expr(&view, stored, table_oid, out, err);
     }
     struct session_host host;
-    view.n_search_path = 0;
+    view.search_path = &(uint32_t){OID_PG_CATALOG}; /* An empty path would stand for a dump. */
+    view.n_search_path = 1;
     session_host_init(&host, c->d.s, &view, 0);
     /* Use the default output settings, so that every session parses the printed text the same way.
      */

@@ -738,8 +738,9 @@ static int refuse_implied_operator(const struct unmark_args *a, struct err *err)
     err_set(err, ERR_FEATURE_NOT_SUPPORTED,
             "a dump would lose an extension's operator in a definition of \"%s\"",
             a->table ? a->table->name : "?");
-    err_detail(err, "JOIN USING, a comparison of rows, and CASE, NULLIF or IS DISTINCT FROM with a "
-                    "volatile operand cannot name the schema of their operator.");
+    err_detail(err,
+               "The definition only implies the operator, for example with JOIN USING, IN or a "
+               "comparison of rows, and cannot name its schema.");
     return err_hint(err, "Write the comparison with an operator, as in JOIN ... ON a.x = b.x.");
 }
 

@@ -68,16 +68,21 @@ static int complete_returning(const struct cat_relation *r, const char **action,
     return 0;
 }
 
-static int put_actions(const struct catalog_view *view, const struct cat_relation *relation,
-                       const struct cat_texts *actions, struct buf *out, struct err *err)
+static int put_actions(const struct catalog_view *view, const struct cat_object *rule,
+                       const struct cat_relation *relation, struct buf *out, struct err *err)
 {
+    const struct cat_texts *actions = &rule->rule->actions;
     struct arena arena;
     int rc = 0;
     arena_init(&arena, NULL);
     buf_put_text(out, actions->n > 1 ? "(" : actions->n ? "" : "NOTHING");
     for (uint32_t i = 0; !rc && i < actions->n; i++) {
         const char *sql, *action = actions->items[i];
-        rc = complete_returning(relation, &action, &arena, err);
+        /* An action keeps its stored form, but the analyzer can refuse it to a dump. */
+        if (!view->n_search_path)
+            rc = bound_to_tree(view, action, rule->oid, true, &arena, &(struct shown_tree){0}, err);
+        if (!rc)
+            rc = complete_returning(relation, &action, &arena, err);
         if (!rc)
             rc = bound_to_sql(view, action, 0, true, &arena, &sql, err);
         if (!rc)
@@ -105,5 +110,5 @@ int rule_put_definition(const struct catalog_view *view, const struct cat_object
             return err->code;
     }
     buf_put_text(out, r->instead ? " DO INSTEAD " : " DO ");
-    return put_actions(view, relation->relation, &r->actions, out, err);
+    return put_actions(view, rule, relation->relation, out, err);
 }

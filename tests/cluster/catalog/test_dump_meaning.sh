@@ -57,6 +57,16 @@ for query in 'SELECT a FROM pair JOIN pair other USING (a)' 'SELECT a FROM pair 
     "SELECT NULLIF(random()::text::citext, 'a')"; do
     refuses pg_dump "an extension's operator" "CREATE VIEW lost AS $query" 'DROP VIEW lost'
 done
+for condition in "a IN ('x', 'y')" 'a IS DISTINCT FROM b' 'a IN (SELECT b FROM pair)' "(a, b) = ('x', 'y')"; do
+    refuses pg_dump "an extension's operator" \
+        "CREATE PROCEDURE lost() BEGIN ATOMIC DELETE FROM pair WHERE $condition; END" 'DROP PROCEDURE lost'
+done
+for action in "INSERT INTO pair (a) SELECT NULLIF(NEW.a, 'x')" 'SELECT OLD.a IS DISTINCT FROM NEW.a'; do
+    refuses pg_dump "an extension's operator" "CREATE RULE lost AS ON UPDATE TO pair DO $action" 'DROP RULE lost ON pair'
+done
+sql "$URL" -c "CREATE RULE kept AS ON UPDATE TO pair DO DELETE FROM pair WHERE a = OLD.b AND length(a) IN (1, 2);
+    CREATE PROCEDURE kept() BEGIN ATOMIC DELETE FROM pair WHERE a = ANY (ARRAY[b]) AND length(a) BETWEEN 1 AND 2; END" || exit 1
+check 'written operators in a rule and a body' 2 "$(pg_dump "$URL" | grep -c 'DELETE.*OPERATOR(public.=)')"
 refuses pg_dump 'the rules' "CREATE COLLATION lost (provider = icu, locale = 'und', rules = '&z < a')" 'DROP COLLATION lost'
 refuses pg_dump 'the provider' "CREATE COLLATION lost (provider = builtin, locale = 'PG_UNICODE_FAST')" 'DROP COLLATION lost'
 refuses pg_dump 'the generated' 'CREATE PUBLICATION lost WITH (publish_generated_columns = stored)' 'DROP PUBLICATION lost'
