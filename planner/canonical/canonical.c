@@ -12,8 +12,8 @@
 #include "planner/bind/bound_body.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/canonical/canonical_int.h"
-#include "planner/catalog/privilege/role_compare.h"
 #include "planner/catalog/dependency.h"
+#include "planner/catalog/privilege/role_compare.h"
 #include "types/stored/stored_name.h"
 #include "types/stored/stored_text.h"
 
