@@ -84,7 +84,6 @@ struct sql_core {
     struct list connections;    /* of pgwire */
     struct list strangers;      /* those of them that have not logged in, the oldest first */
     uint32_t n_connections, n_strangers; /* The first includes HTTP connections. */
-    uint64_t let_pass[64];               /* audit.c: what it has told of late */
     struct forward_core *forward;        /* statement/forward.h */
     struct counters *counters;           /* monitor/counters.h */
     struct lock_wait_log *lock_waits;    /* statement/lock_wait_log.h; NULL while it does not run */
