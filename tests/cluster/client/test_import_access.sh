@@ -39,7 +39,8 @@ same_access "an import with seed $SEED" "$DIR/before" "$DIR/after"
 set_hba 'host all all all scram-sha-256'
 SOURCE=$SERVER/postgres
 old 'CREATE DATABASE shop'
-SOURCE=$SERVER/shop DB=shop
+SOURCE=$SERVER/shop
+export DB=shop
 old "CREATE ROLE staff; CREATE ROLE gone LOGIN IN ROLE staff; CREATE ROLE renamed LOGIN; CREATE ROLE boss SUPERUSER;
     CREATE ROLE earlier LOGIN PASSWORD 'new'; ALTER ROLE earlier SET work_mem = '7MB';
     CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); ALTER TABLE t OWNER TO boss; GRANT SELECT ON t TO staff, gone;

@@ -129,7 +129,7 @@ done
 ends 0 'restored' restore "$DIR/backup" --database plain --table checked --as checked_rows
 ends 5 '  - the constraint of index "sole_expr_idx"' restore "$DIR/backup" --database plain --table sole
 check 'an index that is no longer unique' '1 f' "$(status restore "$DIR/backup" --database plain --accept-loss --table sole 2>&1 |
-    grep -c sole_expr_idx) $(DB=plain q "SELECT indisvalid FROM pg_index WHERE indrelid = 'sole'::regclass; DROP TABLE sole")"
+    grep -c 'sole_expr_idx.*restored as invalid') $(DB=plain q "SELECT indisvalid FROM pg_index WHERE indrelid = 'sole'::regclass; DROP TABLE sole")"
 ends 0 'findings: 0, skipped: 0' check
 
 # A restore computes the sort keys anew, and another ICU library is noticed.

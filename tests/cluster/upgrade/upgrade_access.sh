@@ -29,7 +29,7 @@ check_silent 'the rules are set' sql "$(socket 1)" -c 'SET client_min_messages =
     echo 'host all cairn all peer-or-scram' && draw_rules "$SEED" cert trust reject scram-sha-256)'"
 observe 1 >"$DIR/before"
 
-BUILD=$1
+export BUILD="$1"
 upgrade 3
 compare 'the first new node' 3
 upgrade 2
