@@ -56,7 +56,8 @@ int kv_range_refresh(struct task *task, struct kv *kv, const struct kv_schema *s
 
 /* The next functions need KV_RANGE_LEVEL. Their ranges are disjoint and name the same group. They
  * leave out the ranges that this group does not own or cannot change now, and count the others.
- * They may have taken effect even after an error. */
+ * They may have taken effect even after an error. A long list takes effect in several steps
+ * (ranges.md, N17). */
 
 /* Makes each range one tablet, which splits and merges the tablets that it overlaps. */
 int kv_range_define(struct task *task, struct kv *kv, struct kv_ranges ranges, uint32_t *done_count,

@@ -139,7 +139,8 @@ void lsm_hold(struct lsm *lsm, bool held);
 
 /* Lowest log index that only memory holds; 0 = none. A checkpoint at C needs 0 or > C. */
 uint64_t lsm_unflushed_from(const struct lsm *lsm);
-/* Everything up to here is in files, as the manifest says. */
+/* Returns the last log entry that has changed the files. Everything up to it is in files, as the
+ * manifest says, unless an adoption is pending (lsm_pending.h). */
 uint64_t lsm_flushed(const struct lsm *lsm);
 /* Freezes the memtable and waits until all frozen ones are in files and in the manifest.
  * Nothing to do: returns at once. From a fiber of the tablet's core. */

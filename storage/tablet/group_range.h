@@ -25,17 +25,12 @@ struct group_range_move {
     uint32_t tree_count;
 };
 
-/* Creates the trees that are absent, and durably gives them all versions of the keys. It waits, so
- * the command must run in a fiber. It precedes the change of the state that keeps these keys.
- * Returns false if the store stops first, as group_tablet_adopt does. */
+/* Creates the trees that are absent, and gives them all versions of the keys, which the next
+ * checkpoint makes durable. It waits, so the command must run in a fiber. It precedes the change of
+ * the state that keeps these keys. Returns false if the store stops first. */
 bool group_range_adopt(struct group_apply *apply, const struct group_range_move *move) MUST_CHECK;
 /* Tells the tree that its kept spans have changed, so that it is trimmed in the background. */
 void group_range_note_change(struct group_apply *apply, uint64_t storage, uint16_t shard);
-
-/* Does ahead of a move, in the source or the target, what would make group_range_adopt slow on this
- * node. */
-int group_range_prepare(struct task *task, struct group *group, const struct group_range_move *move,
-                        struct err *err) MUST_CHECK;
 
 enum group_range_spread { GROUP_RANGE_ON_FEW, GROUP_RANGE_ON_MAJORITY, GROUP_RANGE_ON_ALL };
 

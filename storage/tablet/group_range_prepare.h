@@ -16,8 +16,6 @@
 #include "base/rpc/rpc.h"
 #include "storage/tablet/group_range.h"
 
-enum { STORE_METHOD_RANGE_PREPARE = 15 };
-
 /* Prepares this node's replica of the source, and sets *index for group_range_prepare_target. */
 int group_range_prepare_source(struct task *task, struct group *group,
                                const struct group_range_move *move, raft_index *index,

@@ -60,6 +60,7 @@ enum {
     STORE_METHOD_FLOOR = 12,       /* group_retention.h; KV_LEVEL_LIVE_DATA */
     STORE_METHOD_RANGE_FILES = 13, /* range_files.h; KV_RANGE_LEVEL */
     STORE_METHOD_CHECKPOINT = 14,  /* group_range_spread.c; KV_RANGE_LEVEL */
+    STORE_METHOD_RANGE_PREPARE = 15, /* group_range_prepare.h; MOVE_RESERVE_LEVEL */
     STORE_METHOD_ABOVE = 16,       /* the first of storage/txn */
 };
 

@@ -43,7 +43,9 @@ enum txn_range_request {
     /* The target, whether gaps may move (u8), and then storage, shard and span of ascending
      * ranges. Returns how many were assigned to the target. */
     TXN_RANGE_ASK_ASSIGN = 1,
-    TXN_RANGE_ASK_READY, /* A move. Returns whether the target can adopt it at once. */
+    /* A move, with the index of group_range_prepare_source in place of its release index. Returns
+     * whether the target can adopt it at once. */
+    TXN_RANGE_ASK_READY,
     /* The timestamp of N7, the conflicts (sized; serial_move.h) and a move. Returns the index of
      * its entry or 0. */
     TXN_RANGE_ASK_ADOPT,

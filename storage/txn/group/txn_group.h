@@ -106,7 +106,6 @@ struct txn_group {
     struct key_load load;
     struct buf unweighed; /* The changed trees that may have foreign keys (kv_size.c). */
     bool is_weighing;
-    uint64_t weighed_move_count;
     struct list admitted;         /* The running requests with keys (leader/txn_key_check.h). */
     mono_ns unpinned_until_ns;    /* Until then, gateways must not buffer index entries (W3). */
     uint64_t sizes_changed_round; /* `sizes_rounds` when the sizes or their audience changed. */
