@@ -117,10 +117,14 @@ static void put_numbers(struct group_apply *apply, const void *key, size_t key_l
 
 static void put_journal(struct group_apply *apply, const struct txn_journal *j)
 {
+    /* Without ledgers, the value keeps the format of earlier cluster versions. */
+    enum { SHORT_COUNT = 5 };
     uint64_t numbers[] = {j->size,         j->count,     j->newest_ts, j->floor,
                           j->last_segment, j->own_count, j->shared_ts};
-    size_t omitted_bytes = j->own_count ? 0 : sizeof j->own_count + sizeof j->shared_ts;
-    put_numbers(apply, "Z", 1, numbers, sizeof numbers - omitted_bytes);
+    if (j->own_count)
+        put_numbers(apply, "Z", 1, numbers, sizeof numbers);
+    else
+        put_numbers(apply, "Z", 1, numbers, SHORT_COUNT * sizeof *numbers);
 }
 
 static const uint8_t *make_segment_key(uint8_t *key, uint32_t number)
