@@ -110,8 +110,8 @@ static int replay_part(struct replay *r, struct err *err)
 {
     if (check_keys(r, err))
         return err->code;
-    for (uint8_t mode = KV_LOCK_KEY_SHARE; mode <= KV_LOCK_UPDATE; mode++)
-        if (lock_keys(r, mode, err))
+    for (int mode = KV_LOCK_KEY_SHARE; mode <= KV_LOCK_UPDATE; mode++)
+        if (lock_keys(r, (uint8_t)mode, err))
             return err->code;
     return delete_rows(r, err) ? (int)err->code : put_rows(r, err);
 }

@@ -1,7 +1,7 @@
 /* prepared_replay.h: repeats the locks, writes and change set of an image in a transaction.
  *
  * Keys and index entries are copied, so no expression is evaluated and no user's code runs. The
- * keys are routed anew, so the image may come from a cluster with other groups and ranges.
+ * keys are routed again, so the image may come from a cluster with other groups and ranges.
  */
 #ifndef CAIRN_SERVER_BACKUP_PREPARED_REPLAY_H
 #define CAIRN_SERVER_BACKUP_PREPARED_REPLAY_H
