@@ -118,19 +118,14 @@ static int check_relation(struct session *s, const struct cat_object *obj, struc
     return check_privileges(s, obj, err);
 }
 
-/* The other locales of the built-in provider have an equivalent in the C library. */
-static bool is_only_builtin(const char *locale)
-{
-    return locale && strcmp(locale, "PG_UNICODE_FAST") == 0;
-}
-
 static int check_locales(const struct session *s, struct err *err)
 {
     const struct cat_object *obj = catalog_view_object(&s->view, s->db_oid);
     struct database_locale locale = obj ? database_locale_get(obj) : (struct database_locale){0};
     if (obj && database_locale_tailoring(&locale))
         return refuse(s, obj, "the ICU rules of database", obj->name, err);
-    if (obj && is_only_builtin(locale.builtin))
+    /* The other locales of the built-in provider have an equivalent in the C library. */
+    if (obj && locale.builtin && strcmp(locale.builtin, "PG_UNICODE_FAST") == 0)
         return refuse(s, obj, "the provider of database", obj->name, err);
 
     for (uint64_t at = 0; (obj = catalog_view_next(&s->view, CLASS_COLLATION, &at));) {
@@ -139,8 +134,6 @@ static int check_locales(const struct session *s, struct err *err)
             continue;
         if (collation_tailoring(&c))
             return refuse(s, obj, "the rules of collation", obj->name, err);
-        if (c.has_builtin_provider && is_only_builtin(c.locale))
-            return refuse(s, obj, "the provider of collation", obj->name, err);
     }
     return 0;
 }

@@ -68,7 +68,8 @@ sql "$URL" -c "CREATE RULE kept AS ON UPDATE TO pair DO DELETE FROM pair WHERE a
     CREATE PROCEDURE kept() BEGIN ATOMIC DELETE FROM pair WHERE a = ANY (ARRAY[b]) AND length(a) BETWEEN 1 AND 2; END" || exit 1
 check 'written operators in a rule and a body' 2 "$(pg_dump "$URL" | grep -c 'DELETE.*OPERATOR(public.=)')"
 refuses pg_dump 'the rules' "CREATE COLLATION lost (provider = icu, locale = 'und', rules = '&z < a')" 'DROP COLLATION lost'
-refuses pg_dump 'the provider' "CREATE COLLATION lost (provider = builtin, locale = 'PG_UNICODE_FAST')" 'DROP COLLATION lost'
+refuses pg_dumpall 'the provider' \
+    "CREATE DATABASE lost TEMPLATE template0 LOCALE_PROVIDER builtin BUILTIN_LOCALE 'PG_UNICODE_FAST'" 'DROP DATABASE lost'
 refuses pg_dump 'the generated' 'CREATE PUBLICATION lost WITH (publish_generated_columns = stored)' 'DROP PUBLICATION lost'
 refuses pg_dumpall 'the ICU rules' \
     "CREATE DATABASE lost TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'und' ICU_RULES '&z < a'" 'DROP DATABASE lost'
