@@ -19,9 +19,9 @@ enum { BACKOFF_US_PER_UNIT = 8 };
 static const struct {
     const char *name, *event;
 } folders[] = {
-    [BACKUP_PROMOTIONS] = {"/promoted", "was promoted to"},
-    [BACKUP_RECEIPTS] = {"/demoted", "was demoted by"},
-    [BACKUP_COMPLETIONS] = {"/applied", "has every commit before"},
+    [BACKUP_PROMOTIONS] = {"promoted", "was promoted to"},
+    [BACKUP_RECEIPTS] = {"demoted", "was demoted by"},
+    [BACKUP_COMPLETIONS] = {"applied", "has every commit before"},
 };
 
 static struct backup_access get_plain_access(const struct backup_schedule *archive)
@@ -42,9 +42,9 @@ int backup_markers_open(struct backup_markers *m, const struct backup_schedule *
     size_t len = strlen(place);
     while (len && place[len - 1] == '/')
         len--;
-    size_t size = len + strlen(name) + 1;
+    size_t size = len + strlen(name) + sizeof "/";
     *m = (struct backup_markers){.place = mem_alloc(size)};
-    snprintf(m->place, size, "%.*s%s", (int)len, place, name);
+    snprintf(m->place, size, "%.*s/%s", (int)len, place, name);
 
     struct backup_access plain = get_plain_access(archive);
     return backup_place_open(m->place, &plain, &m->store, err);
@@ -70,6 +70,25 @@ int backup_markers_read(struct backup_markers *m, uint64_t generation,
     else if (!rc && sscanf(buf_text(&text), "Cluster %32[0-9a-f]", writer) != 1)
         snprintf(writer, BACKUP_MARKER_ID_BYTES, "unknown");
     buf_done(&text);
+    return rc;
+}
+
+int backup_markers_find_folder(const struct backup_schedule *archive, bool *is_listed,
+                               struct err *err)
+{
+    struct backup_access plain = get_plain_access(archive);
+    struct backup_store *root;
+    if (backup_place_open(archive->values[SCHEDULE_TO], &plain, &root, err))
+        return err->code;
+
+    struct buf names = {0};
+    int rc = root->ops->list_folders(root, &names, err);
+    const char *text = buf_text(&names);
+    *is_listed = false;
+    for (size_t at = 0; at < names.len; at += strlen(text + at) + 1)
+        *is_listed |= strcmp(text + at, folders[BACKUP_PROMOTIONS].name) == 0;
+    buf_done(&names);
+    root->ops->close(root);
     return rc;
 }
 

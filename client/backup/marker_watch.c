@@ -42,6 +42,16 @@ static int look(struct watch *w, struct err *err)
     return 0;
 }
 
+/* Returns the word for a look that has failed. If the archive answers and shows that it has seen a
+ * promotion, the failure is no outage that the node may write through. */
+static const char *classify_failure(const struct watch *w)
+{
+    struct err outage;
+    bool is_listed = false;
+    bool is_reachable = !backup_markers_find_folder(&w->schedule, &is_listed, &outage);
+    return is_reachable && is_listed ? "hidden" : "failed";
+}
+
 /* `cluster` is the ID for a third argument, or "". */
 static int set_role(const struct watch *w, const char *name, const char *cluster, struct err *err)
 {
@@ -121,7 +131,7 @@ void marker_watch_run(const char *text, const struct backup_link *link)
         if (has_handed_over && !w.is_complete)
             rc = look_for_completion(&w, &err);
         if (rc)
-            print_line("failed", err.message);
+            print_line(*w.successor ? "failed" : classify_failure(&w), err.message);
         err_clear(&err);
     }
 }

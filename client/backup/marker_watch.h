@@ -5,7 +5,8 @@
  *
  *     absent   CLOCK_BOOTTIME in nanoseconds, before a look that found no marker for this cluster
  *     found    the ID of the promoted cluster
- *     failed   an error message
+ *     hidden   an error message, if the archive has a folder of markers that cannot be read
+ *     failed   any other error message
  *
  * After "found", it demotes the cluster, writes the receipt, and has the cluster drained. It
  * then looks for the completion.

@@ -31,6 +31,7 @@ struct watcher {
     struct child_process child;
     struct buf output;
     bool is_running, has_found_marker;
+    bool suspects_marker; /* The archive has had unreadable markers since the last good look. */
     uint32_t rest_polls;
     uint32_t quiet_polls; /* The polls since the process has started or printed a line. */
     uint32_t doublings;   /* How often the limit on those polls has been doubled. */
@@ -93,8 +94,9 @@ static void follow_duty(struct write_lease *lease, struct duty duty)
 }
 
 /* The silence is counted in polls, so that a pause of the node does not add to it. */
-static void count_silence(struct write_lease *lease, const char *reason)
+static void count_silence(struct write_lease *lease, const struct watcher *w)
 {
+    const char *reason = *w->failure ? w->failure : "the archive does not answer";
     struct backup_status *s = lease->node->backups;
     uint64_t now_ns = env_boot_ns(lease->node->env), margin_ns = get_lease_ns() / 4;
     bool has_expired = now_ns >= lease->until_ns;
@@ -105,7 +107,9 @@ static void count_silence(struct write_lease *lease, const char *reason)
     bool is_overdue = lease->silent_ns >= margin_ns && now_ns + margin_ns >= lease->until_ns;
     bool gives_up =
         has_expired ? lease->silent_ns / 1000 >= s->schedule.marker_timeout_us : is_overdue;
-    if (gives_up && !lease->is_unconfirmed) {
+    if (w->suspects_marker) {
+        lease->is_unconfirmed = false;
+    } else if (gives_up && !lease->is_unconfirmed) {
         log_event(lease->node->log, LOG_WARN, "standby_marker_unreadable",
                   LOG_TEXT("reason", reason));
         lease->is_unconfirmed = true;
@@ -201,6 +205,7 @@ static void take_line(struct write_lease *lease, struct watcher *w, const char *
         uint64_t looked_ns = strtoull(text, NULL, 10);
         extend(lease, looked_ns + get_lease_ns());
         *w->failure = 0;
+        w->suspects_marker = false;
         bool is_recent = env_boot_ns(lease->node->env) < looked_ns + get_lease_ns() / 2;
         if (is_recent) {
             end_silence(lease);
@@ -212,6 +217,7 @@ static void take_line(struct write_lease *lease, struct watcher *w, const char *
         end_silence(lease);
         log_event(lease->node->log, LOG_WARN, "standby_marker_found", LOG_TEXT("cluster", text));
     } else {
+        w->suspects_marker |= strcmp(word, "hidden") == 0;
         snprintf(w->failure, sizeof w->failure, "%s", text);
     }
 
@@ -305,7 +311,7 @@ static void keep_lease(struct task *task, void *arg)
         }
 
         if (duty.generation && !w.has_found_marker)
-            count_silence(lease, *w.failure ? w.failure : "the archive does not answer");
+            count_silence(lease, &w);
     } while (!task_sleep(task, POLL_NS, &err));
     task_shut_down(task, borrower);
     end_watcher(task, &w);

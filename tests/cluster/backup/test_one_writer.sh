@@ -59,7 +59,7 @@ schedule 5 1min
 at 4 0 'applied up to' standby follow "$DIR/5/archive" --wait # It has no commit of its own.
 
 # ---- a standby that cannot write the marker ----
-touch "$DIR/5/archive/promoted"
+mkdir -p "$DIR/5/archive/promoted/lock"
 at 4 5 'the standby was not promoted' standby promote
 check 'the primary goes on' '4 t' "$(on 5 'INSERT INTO t VALUES (4) RETURNING n') $(on 4 'SELECT pg_is_in_recovery()')"
 
@@ -84,4 +84,16 @@ check 'the primary opens after its timeout' 61 "$(on 6 'DELETE FROM t RETURNING 
 at 6 3 'accepts writes although it cannot check' standby status
 mv "$DIR/away" "$DIR/6"
 eventually "$BUILD/cairnctl" standby status --url "$(node_http 6)"
+
+# ---- an archive that answers, but whose markers cannot be read ----
+stop_node 6
+touch "$DIR/6/archive/promoted"
+start_site 6
+eventually has_problem 6 'delays commits, because it cannot check whether a standby was promoted: could not open'
+is_closed() { # The statement waits for three times the marker timeout.
+    sql "$(node_url 6)" -v VERBOSITY=sqlstate -c "SET statement_timeout = '3s'" -c 'INSERT INTO t VALUES (63)' 2>&1 | grep 57014
+}
+eventually is_closed
+rm "$DIR/6/archive/promoted"
+check 'it opens after a good look' 64 "$(on 6 'INSERT INTO t VALUES (64) RETURNING n')"
 end_rounds

@@ -76,18 +76,18 @@ static void forget_siblings(const char *path)
         forget_directory(path, (size_t)(slash - path));
 }
 
-int stat(const char *restrict path, struct stat *restrict out)
+int stat(const char *restrict file, struct stat *restrict buf)
 {
-    return is_hidden(path) ? -1 : NEXT(stat)(path, out);
+    return is_hidden(file) ? -1 : NEXT(stat)(file, buf);
 }
 
-DIR *opendir(const char *path)
+DIR *opendir(const char *name)
 {
-    if (is_hidden(path))
+    if (is_hidden(name))
         return nullptr;
     if (!getenv("NAME_CACHE_STICKY"))
-        forget_directory(path, strlen(path));
-    return NEXT(opendir)(path);
+        forget_directory(name, strlen(name));
+    return NEXT(opendir)(name);
 }
 
 int mkdir(const char *path, mode_t mode)
@@ -96,8 +96,8 @@ int mkdir(const char *path, mode_t mode)
     return NEXT(mkdir)(path, mode);
 }
 
-int rename(const char *from, const char *to)
+int rename(const char *old, const char *new)
 {
-    forget_siblings(to);
-    return NEXT(rename)(from, to);
+    forget_siblings(new);
+    return NEXT(rename)(old, new);
 }
