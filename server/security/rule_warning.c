@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/os/web_request.h"
+#include "server/security/auth/ldap_rule.h"
 #include "server/security/auth/user_map.h"
 #include "server/session/session.h"
 
@@ -30,6 +32,27 @@ static int check_names(const struct rule *rule, const struct rule_word *words, s
     return 0;
 }
 
+/* Passwords may cross the network in clear only if the rule says so. */
+static int check_directory(const struct rule *rule, struct arena *arena, struct err *err)
+{
+    struct ldap_rule ldap;
+    bool is_clear_by_default = rule->method == RULE_LDAP && !rule->options[RULE_OPTION_ldaptls] &&
+                               !ldap_rule_read(rule, arena, &ldap) &&
+                               ldap.request.security == LDAP_CLEARTEXT;
+    for (uint32_t i = 0; is_clear_by_default && i < ldap.n_servers; i++) {
+        const char *host = ldap.servers[i].host;
+        const char *url =
+            arena_printf(arena, strchr(host, ':') ? "http://[%s]" : "http://%s", host);
+        if (web_url_classify(url) == WEB_URL_LOOPBACK_HTTP)
+            continue;
+
+        err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                "login rule on line %u: passwords would reach \"%s\" in clear", rule->line, host);
+        return err_hint(err, "Use ldaptls=1 or the scheme ldaps, or accept this with ldaptls=0.");
+    }
+    return 0;
+}
+
 int rule_warning_refuse(const char *rules_text, struct err *err)
 {
     struct arena arena;
@@ -37,7 +60,8 @@ int rule_warning_refuse(const char *rules_text, struct err *err)
     arena_init(&arena, NULL);
     int rc = hba_parse(rules_text, &arena, &rules, err);
     for (const struct rule *rule = rules; !rc && rule; rule = rule->next)
-        if (check_names(rule, rule->databases, err) || check_names(rule, rule->roles, err))
+        if (check_names(rule, rule->databases, err) || check_names(rule, rule->roles, err) ||
+            check_directory(rule, &arena, err))
             rc = err->code;
     arena_done(&arena);
     return rc;

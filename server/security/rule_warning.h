@@ -11,7 +11,8 @@
 
 struct session;
 
-/* Fails with feature_not_supported (0A000) if a rule has a word that only PostgreSQL interprets. */
+/* Fails with feature_not_supported (0A000) if a rule has a word that only PostgreSQL interprets,
+ * and with invalid_parameter_value (22023) if it would send passwords in clear by default. */
 int rule_warning_refuse(const char *rules_text, struct err *err) MUST_CHECK;
 /* Sends the session a WARNING for each finding in the texts of login_rules and login_maps. */
 void rule_warning_send(struct session *s, const char *rules_text, const char *maps_text);

@@ -94,7 +94,9 @@ host "/^db" all all reject|line 2: regular expressions are not supported
 host all "/^guest" all reject|line 2: regular expressions are not supported
 host samegroup all all reject|samegroup is not supported
 hostssl all all all cert map=absent|"absent" is not a user name map
-host all all all ldap ldapurl=ldap://a/b ldapbinddn=c|has no ldapbindpasswd
+host all all all ldap ldapurl=ldap://a/b ldaptls=0 ldapbinddn=c|has no ldapbindpasswd
+host all all all ldap ldapurl=ldap://a/b|would reach "a" in clear
+host all all all ldap ldapserver="localhost b:389" ldapprefix=c|would reach "b" in clear
 include_dir rules.d|files are not supported
 EOF
 has 'rules that move their maker to a directory' 'would lock out' \
