@@ -56,7 +56,7 @@ gives 5 'backup_schedule' backup unschedule --profile watch
 for view in insights history_hour history_day history_week statement_history lock_waits stat_plans stat_progress stat_tables; do
     check "a monitor reads cairn_$view" t "$(ask 1 "SET ROLE watcher; SELECT count(*) >= 0 FROM cairn_$view" | tail -n 1)"
 done
-gives 5 'must be superuser' user passwd ada --generate --profile=watch
+gives 5 'permission denied to alter role' user passwd ada --generate --profile=watch
 gives 0 'now watch' profile use watch
 check 'profile ls' "watch yes $URL watcher" "$(run profile ls --plain | xargs)"
 gives 0 "$(rpc_of 1)" node ls
