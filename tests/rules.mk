@@ -223,7 +223,7 @@ $(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) \
 
 # Simulates a whole cluster, from SQL clients to disks: build/tests/sim/cluster_sim --seeds 1..50.
 OBJ_cluster_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/cluster/*.c)) tests/sim/store_invariants.c \
-	client/backup/restore_send.c $(addprefix client/backup/backup_,assignment.c chain.c copy.c delegate.c round.c create.c file.c link.c merge.c partial.c restore.c encrypted.c store.c text.c dir.c))
+	client/backup/restore_send.c client/backup/loss_gate.c $(addprefix client/backup/backup_,assignment.c chain.c copy.c delegate.c round.c create.c file.c link.c merge.c partial.c restore.c encrypted.c store.c text.c dir.c))
 $(OBJ_cluster_sim): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
 	@mkdir -p $(@D)
