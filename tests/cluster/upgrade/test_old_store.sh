@@ -292,4 +292,12 @@ unpack_store format11
 NODES=1 start_cluster "$1"
 check 'rows of format 11' '90|4995' "$(sql "$URLS" -c 'SELECT (TABLE note_count), sum(id) FROM note')"
 check 'its origin' 0/10 "$(sql "$URLS" -c "SELECT pg_replication_origin_progress('upstream', false)")"
+stop_cluster
+
+unpack_store format12
+NODES=1 start_cluster "$1"
+check 'rows of format 12, after its prepared transaction' '90|4995' \
+    "$(sql "$URLS" -c "COMMIT PREPARED 'late'" -c 'SELECT count(*), sum(id) FROM note')"
+check 'its slot' 110 "$(sql "$URLS" -c "SELECT count(*) FROM pg_logical_slot_peek_changes('feed', NULL, NULL) WHERE data ~ '^table'")"
+check 'its roles' t "$(sql "$URLS" -c "SELECT pg_has_role('manager', 'clerk', 'MEMBER WITH ADMIN OPTION')")"
 end_rounds

@@ -1,0 +1,10 @@
+CREATE ROLE manager CREATEROLE;
+SET ROLE manager;
+CREATE ROLE clerk;
+RESET ROLE;
+CREATE TABLE note (id int PRIMARY KEY, body text);
+SELECT pg_create_logical_replication_slot('feed', 'test_decoding');
+INSERT INTO note SELECT g, 'note ' || g FROM generate_series(1, 100) g;
+BEGIN;
+DELETE FROM note WHERE id <= 10;
+PREPARE TRANSACTION 'late';
