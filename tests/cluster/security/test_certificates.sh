@@ -106,7 +106,7 @@ for n in 1 2 3; do said $n "the cluster's certificate authority"; done
 cp -r "$DIR/n1/certs" "$DIR/drawer"
 certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/own"
 roll --certs "$DIR/own"
-check 'secure now' 't|report|t' "$(ask 2 "SELECT (SELECT bool_and(ssl) FROM pg_stat_ssl), current_setting('privileges'), count(*) >= 6 FROM u")"
+check 'secure now' 't|enforce|t' "$(ask 2 "SELECT (SELECT bool_and(ssl) FROM pg_stat_ssl), current_setting('privileges'), count(*) >= 6 FROM u")"
 has 'no key to sign with' 'does not have the CA key' "$(at 1 token new)"
 
 # A node reloads new certificate files without a restart, and rejects invalid ones.
