@@ -9,6 +9,7 @@
 #include "planner/catalog/role.h"
 #include "server/schema/common/ddl_access.h"
 #include "server/schema/common/ddl_int.h"
+#include "server/schema/privilege/role_grant.h"
 #include "server/session/session_setting.h"
 #include "server/session/tenant_setting.h"
 #include "storage/kv_cluster_version.h"
@@ -163,7 +164,8 @@ int ddl_set_for_role(struct ddl *d, const struct ast_alter_role_set_stmt *stmt, 
     const struct cat_object *role = catalog_view_object(d->view, oid);
     if (!role)
         return err_set(err, ERR_UNDEFINED_OBJECT, "role with OID %u does not exist", oid);
-    if (ddl_need_role(d, role, true, err))
+    /* A role that chose the options of its memberships could evade the policies of a group. */
+    if (ddl_need_role(d, role, !role_grant_is_dumped_setting(stmt->set->name), err))
         return err->code;
     return change_settings(d, role, database ? database->oid : 0, stmt->set, err);
 }

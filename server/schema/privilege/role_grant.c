@@ -1,7 +1,10 @@
 #include "server/schema/privilege/role_grant.h"
 
+#include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
+#include "base/hash.h"
 #include "server/schema/privilege/role_upgrade.h"
 #include "server/session/pg_setting.h"
 #include "storage/kv_cluster_version.h"
@@ -224,6 +227,47 @@ int role_grant_drop_role(struct ddl *d, uint32_t role, struct err *err)
     return 0;
 }
 
+/* ---- dumps of release 0.15 ---- */
+
+/* Such a dump has no options in GRANT. It gives them to the member beforehand, as in:
+ *
+ *     ALTER ROLE m SET "cairn_dump.grant_<hash of the role's name>" TO 'INHERIT FALSE, SET FALSE'
+ */
+#define DUMPED_PREFIX "cairn_dump.grant_"
+
+bool role_grant_is_dumped_setting(const char *name)
+{
+    return name && strncasecmp(name, DUMPED_PREFIX, strlen(DUMPED_PREFIX)) == 0;
+}
+
+/* Moves the options for the grant `c` from the settings of a copy of its member into `c`. Returns
+ * true if there were any. */
+static bool take_dumped_options(struct ddl *d, struct cat_object *member,
+                                struct membership_change *c)
+{
+    if (!c->grants || c->inherit || c->set)
+        return false;
+
+    const char *role = role_name(d->view, c->role), *options = NULL;
+    const char *name =
+        arena_printf(d->arena, DUMPED_PREFIX "%016" PRIx64, hash_bytes(role, strlen(role), 0));
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < member->n_settings; i++) {
+        if (!member->settings[i].db_oid && strcmp(member->settings[i].name, name) == 0)
+            options = member->settings[i].value;
+        else
+            member->settings[kept++] = member->settings[i];
+    }
+    member->n_settings = kept;
+    if (!options)
+        return false;
+
+    c->set = strstr(options, "SET TRUE") ? OPTION_ON : OPTION_OFF;
+    if (strstr(options, "INHERIT"))
+        c->inherit = strstr(options, "INHERIT TRUE") ? OPTION_ON : OPTION_OFF;
+    return true;
+}
+
 /* ---- changing the grants of one member ---- */
 
 /* Returns true if an option of `m` has changed. */
@@ -345,6 +389,12 @@ static int check_tracked_grant(struct ddl *d, const struct membership_change *c,
     return c->admin == OPTION_ON ? check_not_granted_back(d, c, member, err) : 0;
 }
 
+static int need_option_level(struct ddl *d, struct err *err)
+{
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
+                          "set the INHERIT or SET option of a membership", err);
+}
+
 static int change_member(struct ddl *d, const struct membership_change *c, uint32_t oid,
                          struct err *err)
 {
@@ -358,11 +408,14 @@ static int change_member(struct ddl *d, const struct membership_change *c, uint3
         return err->code;
     bool was_admin = oid != OID_ROLE_CAIRN && role_holds_admin(d->view, oid, c->role);
     struct cat_object *copy = cat_object_copy(member);
-    if (!change_grants(d, copy, c)) {
+    struct membership_change own = *c;
+    bool is_from_dump = take_dumped_options(d, copy, &own);
+    if (!change_grants(d, copy, &own) && !is_from_dump) {
         cat_object_unref(copy);
         return 0;
     }
-    if (ddl_put_unless(ddl_need_level(d, "grant a role", err), d, member, copy, err))
+    int rc = is_from_dump ? need_option_level(d, err) : ddl_need_level(d, "grant a role", err);
+    if (ddl_put_unless(rc, d, member, copy, err))
         return err->code;
     if (!ddl_tracks_grantors(d) || !was_admin || role_holds_admin(d->view, oid, c->role))
         return 0;
@@ -399,10 +452,7 @@ static int read_membership_options(struct ddl *d, const struct ast_list *options
             return err_set(err, ERR_SYNTAX_ERROR, "unrecognized role option \"%s\"", e->name);
         *option = ast_to(a_const, e->arg)->ival ? OPTION_ON : OPTION_OFF;
     }
-    if (!c->inherit && c->set != OPTION_OFF)
-        return 0;
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LIVE_DATA,
-                          "set the INHERIT or SET option of a membership", err);
+    return c->inherit || c->set == OPTION_OFF ? need_option_level(d, err) : 0;
 }
 
 int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct err *err)

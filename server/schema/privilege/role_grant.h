@@ -21,5 +21,8 @@ int role_grant_to_creator(struct ddl *d, uint32_t role, struct err *err) MUST_CH
 int role_grant_drop_role(struct ddl *d, uint32_t role, struct err *err) MUST_CHECK;
 /* Removes the memberships that depend on `grantor`, for DROP OWNED. */
 int role_grant_drop_owned(struct ddl *d, uint32_t grantor, struct err *err) MUST_CHECK;
+/* Returns true for a setting in which a dump of release 0.15 has the options of a membership. The
+ * next GRANT of that role applies and removes it. `name` may be NULL. */
+bool role_grant_is_dumped_setting(const char *name);
 
 #endif

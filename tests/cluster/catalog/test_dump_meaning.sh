@@ -79,4 +79,24 @@ for grant in 'helpdesk WITH INHERIT FALSE' 'helpdesk WITH SET FALSE' 'cautious W
 done
 refuses 'pg_dumpall -r' 'the options' 'SET ROLE helpdesk; CREATE ROLE payroll' 'SET ROLE helpdesk; GRANT payroll TO helpdesk'
 check_silent 'grants that add up to a full membership' pg_dumpall -f "$DIR/all" -d "$URL"
+
+# ---- memberships as release 0.15 dumped them ----
+setting='"cairn_dump.grant_65a1880af875dc0d"'
+sql "$URL" -c 'CREATE ROLE secret; CREATE ROLE boss CREATEROLE; CREATE ROLE m1; CREATE ROLE m2 NOINHERIT; CREATE ROLE m3' || exit 1
+for round in first repeated; do
+    sql "$URL" <<SQL || exit 1
+SET client_min_messages = warning;
+ALTER ROLE boss SET $setting TO 'INHERIT FALSE, SET FALSE';
+ALTER ROLE m1 SET $setting TO 'INHERIT FALSE, SET TRUE';
+ALTER ROLE m2 SET $setting TO 'INHERIT TRUE, SET FALSE';
+GRANT secret TO boss WITH ADMIN OPTION GRANTED BY cairn;
+GRANT secret TO m1, m2, m3 GRANTED BY cairn;
+SQL
+    check "the options after the $round restore" 'boss tff, m1 fft, m2 ftf, m3 ftt' "$(sql "$URL" -c 'SET postgresql_version = 18' -c "
+        SELECT string_agg(concat(member::regrole, ' ', admin_option, inherit_option, set_option), ', ' ORDER BY member)
+        FROM pg_auth_members WHERE roleid = 'secret'::regrole")"
+    check 'the settings are removed' 0 "$(q 'SELECT count(*) FROM pg_db_role_setting')"
+done
+check 'a role cannot choose its own options' 1 \
+    "$(sql "$URL" -c 'SET ROLE m3' -c "ALTER ROLE m3 SET $setting TO 'INHERIT FALSE, SET TRUE'" 2>&1 | grep -c 'permission denied')"
 end_rounds
