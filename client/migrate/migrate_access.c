@@ -188,19 +188,20 @@ static int compare_login_rules(struct migrate *m, struct loss_gate *gate, struct
 
 int migrate_access_check(struct migrate *m, struct err *err)
 {
-    if (m->omits_owners)
-        return 0;
-
     struct loss_gate gate = {.is_accepted = m->options->accepts_loss};
+    const char *lost = buf_text(&m->lost_settings);
+    for (size_t at = 0; at < m->lost_settings.len; at += strlen(lost + at) + 1)
+        loss_gate_add(&gate, "%s, which Cairn does not support", lost + at);
+
     struct arena arena;
     arena_init(&arena, NULL);
-    int rc = compare_roles(m, &gate, &arena, err);
-    if (!rc && !m->is_reverse)
+    int rc = m->omits_owners ? 0 : compare_roles(m, &gate, &arena, err);
+    if (!rc && !m->omits_owners && !m->is_reverse)
         rc = compare_login_rules(m, &gate, &arena, err);
     if (!rc && loss_gate_pass(&gate, err))
         rc = err_detail(
-            err, "To keep these limits, change the roles in %s with ALTER ROLE and REVOKE%s.",
-            m->target.server, m->is_reverse ? "" : ", or its rules with \"cairnctl rules set\"");
+            err, "To keep a limit on a role, change it in %s with ALTER ROLE and REVOKE%s.",
+            m->target.server, m->is_reverse ? "" : ", or the rules with \"cairnctl rules set\"");
     loss_gate_done(&gate);
     arena_done(&arena);
     return rc;

@@ -132,6 +132,7 @@ struct migrate {
     struct arena dump_arena;       /* Holds the objects until the next dump. */
     int64_t relations_hash;        /* The result of migrate_dump_probe before that dump. */
     int64_t access_hash;           /* That of migrate_access_probe. */
+    struct buf lost_settings;      /* Zero-terminated phrases, from the last copy of the roles. */
     struct apply_batch batch;
     bool is_batch_open; /* The target has an open transaction. */
     struct migrate_stream stream;
@@ -172,7 +173,8 @@ int migrate_roles_commit(struct migrate *m, enum migrate_roles_step step,
 /* Computes a number that changes with the owners, privileges, policies, views, routines, triggers
  * and constraints of the source's database. */
 int migrate_access_probe(struct migrate *m, int64_t *hash, struct err *err) MUST_CHECK;
-/* Passes the gate (loss_gate.h) with the access that the target would give beyond the source's. */
+/* Passes the gate (loss_gate.h) with the access that the target would give beyond the source's,
+ * and the settings that it does not support. */
 int migrate_access_check(struct migrate *m, struct err *err) MUST_CHECK;
 
 /* migrate_additions.c */

@@ -249,6 +249,12 @@ static int apply_item(struct copy *c, int query, int row, struct err *err)
     /* Without its rights, the database would be open to all roles. */
     if (*sql && (migrate_sql_is_transient(err->code) || query == QUERY_RIGHTS))
         return err->code;
+
+    /* Cairn ignores the settings that only tune. One that it refuses protects or changes answers. */
+    if (*sql && query == QUERY_SETTINGS && err->code == ERR_FEATURE_NOT_SUPPORTED) {
+        buf_printf(&m->lost_settings, "the%s", PQgetvalue(items, row, WHAT) + strlen("The"));
+        buf_put_u8(&m->lost_settings, 0);
+    }
     if (c->step == MIGRATE_ROLES_REPORT || c->step == MIGRATE_ROLES_CUTOVER)
         migrate_print("note", "%s is not copied. %s", PQgetvalue(items, row, WHAT),
                       *sql ? err->message : "It would affect Cairn's superusers.");
@@ -280,6 +286,7 @@ int migrate_roles_copy(struct migrate *m, enum migrate_roles_step step, struct e
         return 0;
 
     struct copy c = {.m = m, .step = step};
+    m->lost_settings.len = 0;
     intmap_init(&c.pending);
     arena_init(&c.arena, NULL);
     int rc = apply_changes(&c, err);

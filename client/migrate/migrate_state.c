@@ -39,6 +39,7 @@ void migrate_destroy(struct migrate *m)
     migrate_sql_close(&m->target);
     migrate_sql_close(&m->source);
     apply_batch_done(&m->batch);
+    buf_done(&m->lost_settings);
     intmap_done(&m->objects);
     intmap_done(&m->tables);
     intmap_done(&m->skipped);

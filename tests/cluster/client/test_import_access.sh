@@ -53,11 +53,13 @@ imports 0 'hides all rows' --database shop --once --skip-unsupported
 check 'a skipped restriction reveals nothing' 0 "$(q 'SET ROLE staff; SELECT count(*) FROM t')"
 
 old 'DROP OWNED BY gone; DROP ROLE gone; ALTER ROLE renamed RENAME TO anew; ALTER ROLE boss NOSUPERUSER;
+    ALTER ROLE anew SET session_preload_libraries = passwordcheck;
     SET ROLE boss; CREATE TEMP TABLE ignored (); RESET ROLE; CREATE TABLE late (id int PRIMARY KEY); REVOKE ALL ON late FROM staff'
 imports 5 '--accept-loss' --database shop --cutover --max-pause 60 --skip-unsupported
 for ability in 'has CREATEDB' 'has a password of its own' 'has the rights of pg_read_all_data'; do
     said "\"earlier\", which $ability only in Cairn"
 done
+said '- the setting session_preload_libraries of anew, which Cairn does not support'
 check 'the roles that are left' 'anew|t|f boss|f|f' "$(q "SELECT rolname, rolcanlogin, rolsuper FROM pg_roles
     WHERE rolname IN ('renamed', 'anew', 'boss') OR rolname = 'gone' AND rolcanlogin ORDER BY 1" | xargs)"
 check 'default privileges apply only to later tables' 'f|t' "$(q "BEGIN; CREATE TABLE later ();
