@@ -250,7 +250,7 @@ static int apply_item(struct copy *c, int query, int row, struct err *err)
     if (*sql && (migrate_sql_is_transient(err->code) || query == QUERY_RIGHTS))
         return err->code;
 
-    /* Cairn ignores the settings that only tune. One that it refuses protects or changes answers. */
+    /* Cairn ignores the settings that only tune. A refused one protects or changes answers. */
     if (*sql && query == QUERY_SETTINGS && err->code == ERR_FEATURE_NOT_SUPPORTED) {
         buf_printf(&m->lost_settings, "the%s", PQgetvalue(items, row, WHAT) + strlen("The"));
         buf_put_u8(&m->lost_settings, 0);
