@@ -180,6 +180,70 @@ static void list_roles(struct cat_object *obj, struct intmap *named)
     }
 }
 
+/* Adds the backup's roles that inherit from one in the map, directly or through others. */
+static void add_saved_members(const struct restore_plan *p, struct intmap *roles)
+{
+    struct cat_object *obj;
+    for (size_t count = 0; count != roles->count;) {
+        count = roles->count;
+        for (size_t at = 0; (obj = restore_plan_next(p->request->backup, &at));) {
+            task_tick(p->d->task, 1);
+            for (uint32_t i = 0; obj->role && i < obj->role->n_memberships; i++) {
+                const struct cat_membership *m = &obj->role->memberships[i];
+                bool inherits =
+                    m->always_inherits || (!m->never_inherits && !obj->role->no_inherit);
+                if (inherits && intmap_get(roles, m->role))
+                    intmap_put(roles, obj->oid, obj);
+            }
+        }
+    }
+}
+
+/* A restrictive policy names `group`, so a role that lacks its membership here sees more rows. */
+static void check_restricted_members(struct restore_plan *p, uint32_t group,
+                                     const struct cat_object *policy)
+{
+    /* If the cluster still has the group, its members have been changed on purpose. */
+    const struct cat_object *here = restore_plan_find_role(p, group), *member;
+    if (here && here->oid == group && p->request->is_same_cluster)
+        return;
+
+    struct intmap members;
+    intmap_init(&members);
+    intmap_put(&members, group, (void *)policy);
+    add_saved_members(p, &members);
+    for (size_t at = 1; (member = restore_plan_next(&members, &at));) {
+        const struct cat_object *role = restore_plan_find_role(p, member->oid);
+        bool is_free = role ? !here || !role_acts_as(p->d->view, role->oid, here->oid)
+                            : restore_plan_has(p, member->oid);
+        if (is_free)
+            restore_plan_lose(p,
+                              "the effect of restrictive policy \"%s\" on role \"%s\", which is "
+                              "not a member of \"%s\" here",
+                              policy->name, member->name,
+                              (here ? here : restore_plan_saved(p, group))->name);
+    }
+    intmap_done(&members);
+}
+
+static void check_restrictions(struct restore_plan *p)
+{
+    struct cat_object *obj;
+    struct intmap checked;
+    intmap_init(&checked);
+    for (size_t at = 0; (obj = restore_plan_next(&p->objects, &at));) {
+        for (uint32_t i = 0; obj->policy && obj->policy->restrictive && i < obj->policy->n_roles;
+             i++) {
+            uint32_t group = obj->policy->roles[i];
+            if (group == ROLE_PUBLIC || intmap_get(&checked, group))
+                continue;
+            intmap_put(&checked, group, obj);
+            check_restricted_members(p, group, obj);
+        }
+    }
+    intmap_done(&checked);
+}
+
 void restore_plan_add_roles(struct restore_plan *p)
 {
     struct cat_object *obj;
@@ -213,6 +277,7 @@ void restore_plan_add_roles(struct restore_plan *p)
         }
     }
     intmap_done(&named);
+    check_restrictions(p);
 }
 
 /* ---- OIDs ---- */

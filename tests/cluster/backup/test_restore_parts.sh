@@ -61,6 +61,12 @@ check 'a missing restrictive policy reveals nothing' 0 "$(ask shop 'SET ROLE cle
 table '"notes":[]' item --complete --json
 check 'a key between two restored tables' 'ERROR:  23503' "$(ask shop 'INSERT INTO item VALUES (99)')"
 
+ask cairn 'CREATE DATABASE guarded' >/dev/null
+sql "$(url guarded)" -c 'CREATE ROLE limited; CREATE ROLE team IN ROLE limited; CREATE ROLE temp IN ROLE team;
+    CREATE TABLE t AS SELECT generate_series(1, 2) AS id; GRANT SELECT ON t TO temp; ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY open ON t USING (true); CREATE POLICY first ON t AS RESTRICTIVE TO limited USING (id = 1)' || exit 1
+ends 0 'whole as of' backup create "$DIR/guarded" --pace 100
+
 stop_cluster
 mv "$DIR/nodes" "$DIR/source"
 NODES=1 OPTIMIZATIONS=restore_staged_indexes=off start_cluster "$1"
@@ -68,4 +74,10 @@ ask cairn 'CREATE ROLE stranger; CREATE TABLE t (i serial PRIMARY KEY); CREATE R
 ends 0 'created: missing role "keeper"' restore "$BAK" --database shop --as shop
 is_whole 'a database in another cluster' shop
 check 'its default privileges' t "$(ask shop "SET ROLE keeper; CREATE TABLE t (); SELECT has_table_privilege('clerk', 't', 'SELECT')")"
+ends 5 'policy "first" on role "temp", which is not a member of "limited"' restore "$DIR/guarded" --database guarded --as guarded
+ask cairn 'CREATE ROLE limited; CREATE ROLE temp'
+ends 5 'policy "first" on role "temp"' restore "$DIR/guarded" --database guarded --as guarded
+ask cairn 'GRANT limited TO temp'
+ends 0 'restored database' restore "$DIR/guarded" --database guarded --as guarded
+check 'the restrictive policy applies' 1 "$(ask guarded 'SET ROLE temp; SELECT count(*) FROM t')"
 end_rounds
