@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "base/encoding/history.h"
+#include "base/encoding/row.h"
 #include "base/varint.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/lsm_pending.h"
@@ -123,30 +124,57 @@ static void assign_runs(const struct lsm *lsm, struct manifest_file *files, size
     }
 }
 
+static bool is_valid_row(const uint8_t *row, size_t len)
+{
+    struct row_reader reader;
+    if (!row_reader_init(&reader, row, len))
+        return false;
+
+    uint32_t column_id;
+    struct datum value;
+    int found;
+    while ((found = row_next(&reader, &column_id, &value)) == 1)
+        ;
+    return found == 0;
+}
+
+bool lsm_offer_take_row(struct buf_reader *in, struct lsm_spans arriving, struct lsm_write *out)
+{
+    size_t key_len = 0, row_len = 0;
+    uint8_t kind = buf_take_u8(in);
+    hlc_time ts = buf_take_le64(in);
+    const uint8_t *key = varint_take_sized(in, &key_len);
+    const uint8_t *row = varint_take_sized(in, &row_len);
+    if (in->bad || !lsm_spans_contain(arriving, key, key_len))
+        return false;
+
+    *out = (struct lsm_write){.op = kind == HISTORY_PUT ? LSM_PUT : LSM_DELETE,
+                              .key = key,
+                              .key_len = (uint32_t)key_len,
+                              .ts = ts,
+                              .row = row_len ? row : NULL,
+                              .row_len = (uint32_t)row_len};
+    return kind == HISTORY_DELETE || (kind == HISTORY_PUT && is_valid_row(row, row_len));
+}
+
 /* Appends a struct lsm_write for each offered version. */
 static int decode_rows(struct task *task, struct buf_reader in, struct lsm_spans arriving,
                        struct buf *writes, struct err *err)
 {
+    enum { ROW_UNITS = 4 };
     while (buf_reader_left(&in)) {
-        size_t key_len = 0, row_len = 0;
-        uint8_t kind = buf_take_u8(&in);
-        hlc_time ts = buf_take_le64(&in);
-        const uint8_t *key = varint_take_sized(&in, &key_len);
-        const uint8_t *row = varint_take_sized(&in, &row_len);
-        if (in.bad || (kind != HISTORY_PUT && kind != HISTORY_DELETE) ||
-            !lsm_spans_contain(arriving, key, key_len))
+        struct lsm_write write;
+        if (!lsm_offer_take_row(&in, arriving, &write))
             return err_set(err, ERR_PROTOCOL_VIOLATION, "the rows of a key range are malformed");
-
-        struct lsm_write write = {.op = kind == HISTORY_PUT ? LSM_PUT : LSM_DELETE,
-                                  .key = key,
-                                  .key_len = (uint32_t)key_len,
-                                  .ts = ts,
-                                  .row = row_len ? row : NULL,
-                                  .row_len = (uint32_t)row_len};
         buf_put(writes, &write, sizeof write);
-        task_tick(task, 1);
+        task_tick(task, ROW_UNITS);
     }
     return 0;
+}
+
+static bool is_replacing_files(const struct lsm *lsm)
+{
+    return lsm->flushing && !lsm->flushes_memtables;
 }
 
 static void install(struct task *task, struct lsm *lsm, struct lsm_pending *take_chosen,
@@ -154,11 +182,7 @@ static void install(struct task *task, struct lsm *lsm, struct lsm_pending *take
 {
     enum { WRITE_UNITS = 12 };
     uint64_t index = take_chosen->index;
-
-    /* A repair replaces files. None can do so later, because the adoption has outdated it. */
-    while (lsm->flushing && !lsm->flushes_memtables)
-        wait_queue_wait_always(task, &lsm->idle);
-    assert(lsm_flushed(lsm) < index);
+    assert(!is_replacing_files(lsm) && lsm_flushed(lsm) < index);
 
     /* The offer lists the newest version first. No flush may have only a part of the entry. */
     lsm_hold(lsm, true);
@@ -189,6 +213,11 @@ int lsm_adopt(struct task *task, struct lsm *lsm, const struct lsm_adoption *ado
 {
     assert(lsm->adoption_index == adoption->index);
     assert(lsm_spans_are_disjoint(adoption->arriving, adoption->kept));
+
+    /* The files of a repair may have outdated versions of the arriving keys, so the trim must see
+     * them. No repair can install files later, because the adoption has outdated it. */
+    while (is_replacing_files(lsm))
+        wait_queue_wait_always(task, &lsm->idle);
     if (lsm_trim_spans(task, lsm, adoption->arriving, adoption->kept, adoption->previous_index,
                        err))
         return err->code;

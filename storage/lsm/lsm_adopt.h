@@ -37,6 +37,10 @@ void lsm_offer_init_received(struct lsm_offer *offer, struct lsm_node *node,
                              const struct manifest_file *files, size_t file_count, hlc_time now);
 /* Deletes the files that no tree names. */
 void lsm_offer_done(struct lsm_offer *offer);
+/* Decodes the next version of an offer's rows, which borrows the input. Returns false if it is
+ * malformed or outside the spans. */
+bool lsm_offer_take_row(struct buf_reader *in, struct lsm_spans arriving,
+                        struct lsm_write *out) MUST_CHECK;
 
 struct lsm_adoption {
     struct lsm_spans arriving;

@@ -340,6 +340,68 @@ static void check_pending(struct fixture *f)
     rt_check(count_rows(f, &f->guest, 20) == ROWS - SPLIT - 5);
 }
 
+struct repair {
+    struct lsm *lsm;
+    struct lsm_snapshot *copy;
+    uint64_t index;
+};
+
+static void finish_repair(struct task *task, void *arg)
+{
+    const struct repair *repair = arg;
+    struct err err;
+    size_t count;
+    (void)lsm_snapshot_files(repair->copy, &count);
+    rt_ok(lsm_mend_finish(task, repair->lsm, repair->copy->listed, count, repair->index, &err),
+          &err);
+    lsm_mend_end(repair->lsm);
+}
+
+/* A repair is installing the files of an untrimmed replica when the keys return. These files still
+ * have the rows that the other group has deleted and collected. */
+static void check_return_in_repair(struct fixture *f)
+{
+    struct tree peer = {.lsm =
+                            lsm_create(f->node, f->task->core, (struct tablet_id){1}, 1, &schema)};
+    write_rows(f, &peer, LSM_PUT, 0, ROWS, 10);
+    move_keys(f, &f->root, &f->guest, upper);
+    trim(f, &f->root);
+    write_rows(f, &f->guest, LSM_DELETE, SPLIT, SPLIT + 5, 20);
+    compact(f, &f->guest, 30);
+    trim(f, &f->guest);
+
+    struct repair repair = {f->root.lsm, lsm_snapshot_take(peer.lsm)};
+    rt_ok(lsm_mend_begin(f->task, repair.lsm, &repair.index, &f->err), &f->err);
+    struct task *fiber =
+        task_spawn_joinable(f->task->core, f->task->cls, "repair", finish_repair, &repair);
+    while (!repair.lsm->flushing)
+        task_yield(f->task);
+    move_keys(f, &f->guest, &f->root, upper);
+    task_join(f->task, fiber);
+    lsm_snapshot_release(repair.copy);
+    lsm_close(f->task, peer.lsm);
+
+    rt_check(count_rows(f, &f->root, LATEST) == ROWS - 5);
+}
+
+/* The flush of such a row would stop the node. */
+static void check_malformed_row(struct fixture *f)
+{
+    struct buf rows = {0};
+    history_put(&rows, &(struct history_version){HISTORY_PUT, 20, split_key,
+                                                 (const uint8_t *)"\1\2", KEY_BYTES, 2});
+    struct lsm_offer offer;
+    lsm_offer_init_received(&offer, f->node, NULL, 0, LATEST);
+    offer.rows = buf_reader_of(rows.data, rows.len);
+
+    struct lsm_adoption adoption = {.arriving = upper, .index = 1};
+    lsm_adopt_begin(f->guest.lsm, adoption.index);
+    int code = lsm_adopt(f->task, f->guest.lsm, &adoption, &offer, &f->err);
+    lsm_offer_done(&offer);
+    buf_done(&rows);
+    rt_check(code == ERR_PROTOCOL_VIOLATION && !lsm_unflushed_from(f->guest.lsm));
+}
+
 typedef void case_fn(struct fixture *f);
 
 static void run_case(struct task *task, void *arg)
@@ -356,8 +418,10 @@ static void run_case(struct task *task, void *arg)
 
 static void test_moves(void **state)
 {
-    case_fn *cases[] = {check_cost,    check_cut_at_bounds, check_return,  check_readers,
-                        check_restart, check_stamps,        check_no_room, check_pending};
+    case_fn *cases[] = {check_cost,         check_cut_at_bounds, check_return,
+                        check_readers,      check_restart,       check_stamps,
+                        check_no_room,      check_pending,       check_return_in_repair,
+                        check_malformed_row};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         rt_test_run_env(NULL, 1, run_case, (void *)&cases[i]);
 }
