@@ -269,7 +269,7 @@ $(B)/tests/unit/sim/test_list_history: $(B)/obj/tests/unit/sim/test_list_history
 
 # Fuzzers for the storage engine's decoders and for settings files. Build one with, for
 # example, make VARIANT=asan build/asan/tests/fuzz/fuzz_sst.
-FUZZ_ENGINE := seal key row sst sst_index wal manifest roster settings txn_command handover delegate_call range
+FUZZ_ENGINE := seal key row sst sst_index wal manifest roster settings txn_command handover delegate_call range move
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(foreach f,$(FUZZ_ENGINE),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/lib/libstorage.a \

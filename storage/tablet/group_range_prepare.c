@@ -13,36 +13,19 @@
 enum { REQUEST_VERSION = 1, PASSES_MAX = 3, SLOW_PASS_NS = 50000000, LAG_NS_MAX = 1000000000 };
 #define TIMEOUT_NS UINT64_C(10000000000)
 
-struct tree {
-    struct tablet_id id;
-    struct lsm_spans spans;
-};
-
-/* A replica of the group must have applied the entry. */
-struct position {
-    uint32_t group;
-    raft_index index;
-};
-
-struct request {
-    struct position source, target;
-    struct tree *trees;
-    uint32_t tree_count;
-};
-
 /* ---- one replica ---- */
 
 struct preparation {
     struct store *store;
-    const struct request *request;
-    struct position at;
+    const struct range_prepare_request *request;
+    struct range_prepare_position at;
     struct group *group;
     uint32_t next_tree;
     struct err *err;
     int code;
 };
 
-static struct lsm *find_lsm(const struct group *group, const struct tree *tree)
+static struct lsm *find_lsm(const struct group *group, const struct range_prepare_tree *tree)
 {
     return group_tablet_or_retired(group, tree->id.storage, tree->id.shard);
 }
@@ -57,7 +40,7 @@ static int prepare_next_trees(struct task *task, void *arg, uint32_t fiber, stru
 {
     struct preparation *all = arg;
     while (all->next_tree < all->request->tree_count && !is_stopping(all->group)) {
-        const struct tree *tree = &all->request->trees[all->next_tree++];
+        const struct range_prepare_tree *tree = &all->request->trees[all->next_tree++];
         struct lsm *lsm = find_lsm(all->group, tree);
         if (!lsm)
             continue;
@@ -94,8 +77,9 @@ static void prepare_on_core(struct task *task, void *arg)
     group_spawned_end(group);
 }
 
-static int prepare_replica(struct task *task, struct store *store, const struct request *request,
-                           struct position at, struct err *err)
+static int prepare_replica(struct task *task, struct store *store,
+                           const struct range_prepare_request *request,
+                           struct range_prepare_position at, struct err *err)
 {
     struct preparation all = {.store = store, .request = request, .at = at, .err = err};
     const struct store_route_entry *route = store_find(store, at.group);
@@ -107,8 +91,8 @@ static int prepare_replica(struct task *task, struct store *store, const struct 
 
 /* ---- one node of the target ---- */
 
-static int prepare_node(struct task *task, struct store *store, const struct request *request,
-                        struct err *err)
+static int prepare_node(struct task *task, struct store *store,
+                        const struct range_prepare_request *request, struct err *err)
 {
     if (prepare_replica(task, store, request, request->target, err))
         return err->code;
@@ -126,13 +110,14 @@ static int prepare_node(struct task *task, struct store *store, const struct req
     return 0;
 }
 
-static struct position take_position(struct buf_reader *in)
+static struct range_prepare_position take_position(struct buf_reader *in)
 {
     uint32_t group = buf_take_le32(in);
-    return (struct position){group, buf_take_le64(in)};
+    return (struct range_prepare_position){group, buf_take_le64(in)};
 }
 
-static bool decode_request(struct buf_reader in, struct arena *arena, struct request *request)
+bool group_range_prepare_decode(struct buf_reader in, struct arena *arena,
+                                struct range_prepare_request *request)
 {
     uint8_t version = buf_take_u8(&in);
     request->source = take_position(&in);
@@ -141,8 +126,9 @@ static bool decode_request(struct buf_reader in, struct arena *arena, struct req
     if (in.bad || version != REQUEST_VERSION || request->tree_count > buf_reader_left(&in))
         return false;
 
-    request->trees = arena_array(arena, struct tree, request->tree_count + 1);
-    for (struct tree *t = request->trees; t < request->trees + request->tree_count; t++) {
+    request->trees = arena_array(arena, struct range_prepare_tree, request->tree_count + 1);
+    for (struct range_prepare_tree *t = request->trees; t < request->trees + request->tree_count;
+         t++) {
         t->id.storage = buf_take_le64(&in);
         t->id.shard = buf_take_le16(&in);
         t->spans = range_files_take_spans(&in, arena);
@@ -159,9 +145,9 @@ int group_on_range_prepare(struct task *task, void *ctx, const struct rpc_in *in
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
 
     struct arena arena;
-    struct request request;
+    struct range_prepare_request request;
     arena_init(&arena, NULL);
-    int code = decode_request(buf_reader_of(in->msg, in->msg_len), &arena, &request)
+    int code = group_range_prepare_decode(buf_reader_of(in->msg, in->msg_len), &arena, &request)
                    ? prepare_node(task, store, &request, err)
                    : err_set(err, ERR_PROTOCOL_VIOLATION, "malformed request to prepare a move");
     arena_done(&arena);
@@ -171,13 +157,15 @@ int group_on_range_prepare(struct task *task, void *ctx, const struct rpc_in *in
 /* ---- the leaders ---- */
 
 /* Lists the trees that have moving keys, and returns the group's last change of them. */
-static struct position list_trees(const struct group *group, const struct group_range_move *move,
-                                  struct arena *arena, struct request *request)
+static struct range_prepare_position list_trees(const struct group *group,
+                                                const struct group_range_move *move,
+                                                struct arena *arena,
+                                                struct range_prepare_request *request)
 {
-    struct position at = {group->id};
-    request->trees = arena_array(arena, struct tree, move->tree_count + 1);
+    struct range_prepare_position at = {group->id};
+    request->trees = arena_array(arena, struct range_prepare_tree, move->tree_count + 1);
     for (const struct group_range_tree *t = move->trees; t < move->trees + move->tree_count; t++) {
-        struct tree tree = {{t->schema->id, t->shard}, {t->spans, t->span_count}};
+        struct range_prepare_tree tree = {{t->schema->id, t->shard}, {t->spans, t->span_count}};
         if (!t->span_count)
             continue;
 
@@ -194,10 +182,11 @@ int group_range_prepare_source(struct task *task, struct group *group,
                                struct err *err)
 {
     struct arena arena;
-    struct request request = {0};
+    struct range_prepare_request request = {0};
     arena_init(&arena, NULL);
     request.source = list_trees(group, move, &arena, &request);
-    int code = prepare_replica(task, group->store, &request, (struct position){group->id}, err);
+    int code = prepare_replica(task, group->store, &request,
+                               (struct range_prepare_position){group->id}, err);
     arena_done(&arena);
 
     if (!code)
@@ -205,7 +194,7 @@ int group_range_prepare_source(struct task *task, struct group *group,
     return code;
 }
 
-static void encode_request(const struct request *request, struct buf *out)
+void group_range_prepare_encode(const struct range_prepare_request *request, struct buf *out)
 {
     buf_put_u8(out, REQUEST_VERSION);
     buf_put_le32(out, request->source.group);
@@ -213,7 +202,8 @@ static void encode_request(const struct request *request, struct buf *out)
     buf_put_le32(out, request->target.group);
     buf_put_le64(out, request->target.index);
     buf_put_le32(out, request->tree_count);
-    for (const struct tree *t = request->trees; t < request->trees + request->tree_count; t++) {
+    for (const struct range_prepare_tree *t = request->trees;
+         t < request->trees + request->tree_count; t++) {
         buf_put_le64(out, t->id.storage);
         buf_put_le16(out, t->id.shard);
         range_files_put_spans(out, t->spans);
@@ -222,7 +212,7 @@ static void encode_request(const struct request *request, struct buf *out)
 
 struct poll {
     struct store *store;
-    struct request request;
+    struct range_prepare_request request;
     struct buf msg;
     struct node_set done;
 };
@@ -253,7 +243,7 @@ static int ask_node(struct task *task, void *arg, uint32_t node, struct err *err
     struct poll *poll = arg;
     bool is_local = node == poll->store->node;
     if (is_local) {
-        struct request own = poll->request;
+        struct range_prepare_request own = poll->request;
         own.target.index = 0; /* The leader may still be applying that entry. */
         if (prepare_node(task, poll->store, &own, err))
             return err->code;
@@ -273,7 +263,7 @@ int group_range_prepare_target(struct task *task, struct group *group,
     struct arena arena;
     arena_init(&arena, NULL);
     poll.request.target = list_trees(group, move, &arena, &poll.request);
-    encode_request(&poll.request, &poll.msg);
+    group_range_prepare_encode(&poll.request, &poll.msg);
 
     struct node_set members = group_conf_nodes(&conf, UINT8_MAX);
     int code = node_fan_out(task, "prepare nodes", members, ask_node, &poll, err);

@@ -14,7 +14,30 @@
 #define CAIRN_STORAGE_TABLET_GROUP_RANGE_PREPARE_H
 
 #include "base/rpc/rpc.h"
+#include "storage/lsm/lsm_spans.h"
 #include "storage/tablet/group_range.h"
+
+struct range_prepare_tree {
+    struct tablet_id id;
+    struct lsm_spans spans;
+};
+
+/* A replica of the group must have applied the entry. */
+struct range_prepare_position {
+    uint32_t group;
+    raft_index index;
+};
+
+struct range_prepare_request {
+    struct range_prepare_position source, target;
+    struct range_prepare_tree *trees;
+    uint32_t tree_count;
+};
+
+void group_range_prepare_encode(const struct range_prepare_request *request, struct buf *out);
+/* Decodes a request that borrows the input. Returns false if it is malformed. */
+bool group_range_prepare_decode(struct buf_reader in, struct arena *arena,
+                                struct range_prepare_request *request) MUST_CHECK;
 
 /* Prepares this node's replica of the source, and sets *index for group_range_prepare_target. */
 int group_range_prepare_source(struct task *task, struct group *group,

@@ -1,6 +1,7 @@
 /* range_files.c: pins, sends and receives the files of a move. */
 #include "storage/tablet/range_files.h"
 
+#include "base/encoding/key.h"
 #include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_pending.h"
 #include "storage/lsm/lsm_span_rows.h"
@@ -31,6 +32,15 @@ void range_files_put_spans(struct buf *out, struct lsm_spans spans)
     }
 }
 
+/* Returns whether `span` is not empty, and lies behind `previous`, which may be NULL. */
+static bool is_in_order(const struct kv_span *previous, const struct kv_span *span)
+{
+    if (span->end && key_compare(span->start, span->start_len, span->end, span->end_len) >= 0)
+        return false;
+    return !previous || (previous->end && key_compare(previous->end, previous->end_len, span->start,
+                                                      span->start_len) <= 0);
+}
+
 struct lsm_spans range_files_take_spans(struct buf_reader *in, struct arena *arena)
 {
     uint32_t count = buf_take_le32(in);
@@ -45,6 +55,7 @@ struct lsm_spans range_files_take_spans(struct buf_reader *in, struct arena *are
         const uint8_t *end = buf_take_sized(in, &end_len);
         spans[i] =
             (struct kv_span){start, end_len ? end : NULL, (uint32_t)start_len, (uint32_t)end_len};
+        in->bad = in->bad || !is_in_order(i ? &spans[i - 1] : NULL, &spans[i]);
     }
     return (struct lsm_spans){spans, count};
 }
@@ -203,8 +214,8 @@ int range_files_pin(struct task *task, struct store *store,
 
 /* ---- sending ---- */
 
-static bool decode_request(struct buf_reader in, struct arena *arena,
-                           struct range_files_request *request)
+bool range_files_decode_request(struct buf_reader in, struct arena *arena,
+                                struct range_files_request *request)
 {
     uint8_t version = buf_take_u8(&in);
     request->group = buf_take_le32(&in);
@@ -267,7 +278,7 @@ int group_on_range_files(struct task *task, void *ctx, const struct rpc_in *in,
     struct range_files_request request = {0};
     arena_init(&arena, NULL);
     int code;
-    if (!decode_request(buf_reader_of(in->msg, in->msg_len), &arena, &request))
+    if (!range_files_decode_request(buf_reader_of(in->msg, in->msg_len), &arena, &request))
         code = fail_malformed(err);
     else if (request.supply == RANGE_SUPPLY_ROWS)
         code = send_rows(task, store, &request, stream, err);
@@ -279,7 +290,7 @@ int group_on_range_files(struct task *task, void *ctx, const struct rpc_in *in,
 
 /* ---- receiving ---- */
 
-static void encode_request(const struct range_files_request *request, struct buf *out)
+void range_files_encode_request(const struct range_files_request *request, struct buf *out)
 {
     buf_put_u8(out, request->supply == RANGE_SUPPLY_ROWS ? VERSION_ROWS : VERSION_FILES);
     buf_put_le32(out, request->group);
@@ -338,7 +349,7 @@ static int open_stream(struct task *task, struct store *store, uint32_t node,
                        struct err *err)
 {
     struct buf msg = {0};
-    encode_request(request, &msg);
+    range_files_encode_request(request, &msg);
     struct rpc_call call = {.to = node,
                             .method = STORE_METHOD_RANGE_FILES,
                             .cls = RPC_BULK,

@@ -36,8 +36,12 @@ struct range_files_request {
 };
 
 void range_files_put_spans(struct buf *out, struct lsm_spans spans);
-/* Decodes spans that borrow the input. Sets in->bad if they are malformed. */
+/* Decodes spans that borrow the input. Sets in->bad if they are malformed or out of order. */
 struct lsm_spans range_files_take_spans(struct buf_reader *in, struct arena *arena);
+void range_files_encode_request(const struct range_files_request *request, struct buf *out);
+/* Decodes a request that borrows the input. Returns false if it is malformed. */
+bool range_files_decode_request(struct buf_reader in, struct arena *arena,
+                                struct range_files_request *request) MUST_CHECK;
 
 /* Pins the files of this node's replica, from any core. out->files is NULL if the tree has been
  * dropped. It waits for a replica that is behind until `until_ns`, and then while that advances.
