@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/encoding/row_inherit.h"
 #include "base/mem.h"
 #include "server/backup/standby_rows.h"
 #include "server/catalog/node_catalog.h"
@@ -13,6 +14,7 @@ enum { BATCH_KEYS = 256 };
 
 struct replay {
     struct task *task;
+    struct kv *kv;
     struct kv_txn *txn;
     const struct kv_schema *schema;
     struct buf_reader items; /* All items of the physical table. */
@@ -77,24 +79,123 @@ static int delete_rows(struct replay *r, struct err *err)
     return 0;
 }
 
+static struct history_version version_of(const struct bytes_view *key, const uint8_t *row,
+                                         size_t len)
+{
+    return (struct history_version){HISTORY_PUT, KV_STAGE_LOAD_TS, view_data(key),
+                                    row,         key->len,         len};
+}
+
+/* ---- rows that inherit long values ---- */
+
+static int fail_inheritance(const struct replay *r, struct err *err)
+{
+    return err_set(err, ERR_DATA_CORRUPTED,
+                   "a row refers to a long value that physical table %llu does not have",
+                   (unsigned long long)r->schema->id);
+}
+
+/* Appends the value that `stored` refers to. The committed row has it, because the transaction has
+ * held that row's lock ever since it wrote the reference. */
+static int append_inherited(const struct replay *r, const struct bytes_view *key,
+                            uint32_t column_id, const struct datum *stored, struct buf *row,
+                            struct err *err)
+{
+    struct row_reference reference;
+    if (!row_reference_read(stored, &reference) || kv_schema_column(r->schema, column_id) < 0)
+        return fail_inheritance(r, err);
+
+    struct kv_span span = {.start = view_data(key), .start_len = key->len, .point = true};
+    struct kv_scan_spec spec = {.schema = r->schema,
+                                .column_ids = &column_id,
+                                .n_columns = 1,
+                                .spans = &span,
+                                .n_spans = 1};
+    struct kv_read read;
+    struct kv_scan *scan;
+    if (kv_read_latest(r->task, r->txn, &spec.schema, 1, &read, err) ||
+        kv_scan_open(r->task, r->kv, r->txn, &read, &spec, &scan, err))
+        return err->code;
+
+    struct batch *batch = NULL;
+    struct datum value = datum_null(PHYS_BYTES);
+    int rc = kv_scan_next(r->task, scan, 1, &batch, err);
+    if (batch && batch_count(batch)) {
+        vec_flatten(&batch->cols[0], batch->sel, batch->n_sel, batch->arena);
+        value = vec_datum(&batch->cols[0], batch_row(batch, 0));
+    }
+    if (!rc && !row_reference_matches(r->task, &reference, &value))
+        rc = fail_inheritance(r, err);
+    if (!rc)
+        row_append(row, column_id, &value);
+
+    if (batch)
+        batch_destroy(batch);
+    kv_scan_close(r->task, scan);
+    return rc;
+}
+
+static int complete_row(const struct replay *r, const struct kv_prepared_item *item,
+                        struct buf *row, struct err *err)
+{
+    struct row_parts parts = row_split(view_data(&item->data), item->data.len);
+    struct row_reader reader;
+    if (!row_reader_init(&reader, parts.body, parts.body_len))
+        return fail_inheritance(r, err);
+
+    uint32_t column_id;
+    struct datum value;
+    int found;
+    row_begin(row);
+    while ((found = row_next(&reader, &column_id, &value)) == 1) {
+        if (!row_inherits_column(&parts, column_id))
+            row_append(row, column_id, &value);
+        else if (append_inherited(r, &item->key, column_id, &value, row, err))
+            return err->code;
+    }
+    return found ? fail_inheritance(r, err) : 0;
+}
+
+/* Each such row is written on its own, because their values together may not fit into memory. The
+ * leader makes references of them again. */
+static int put_inheriting_row(const struct replay *r, const struct kv_prepared_item *item,
+                              struct err *err)
+{
+    struct buf row = {.task = r->task}, bytes = {.task = r->task};
+    int rc = complete_row(r, item, &row, err);
+    if (!rc) {
+        struct history_version v = version_of(&item->key, row.data, row.len);
+        history_put(&bytes, &v);
+        struct standby_rows rows = {r->schema, kv_schema_shard_of(r->schema, v.key, item->key.len),
+                                    buf_reader_of(bytes.data, bytes.len)};
+        rc = standby_rows_write(r->task, rows, r->txn, err);
+    }
+    buf_done(&row);
+    buf_done(&bytes);
+    return rc;
+}
+
+/* ---- all rows ---- */
+
 static int put_rows(const struct replay *r, struct err *err)
 {
     uint16_t shard_count = r->schema->n_shards;
     struct buf *versions = mem_zalloc(shard_count, sizeof *versions);
     struct buf_reader in = r->items;
-    for (struct kv_prepared_item item; prepared_item_take(&in, &item); task_tick(r->task, 10)) {
+    int rc = 0;
+    for (struct kv_prepared_item item; !rc && prepared_item_take(&in, &item);
+         task_tick(r->task, 10)) {
         if (item.op != KV_PREPARED_PUT)
             continue;
-        struct history_version v = {.kind = HISTORY_PUT,
-                                    .ts = KV_STAGE_LOAD_TS,
-                                    .key = view_data(&item.key),
-                                    .key_len = item.key.len,
-                                    .row = view_data(&item.data),
-                                    .row_len = item.data.len};
+        if (row_inherits(view_data(&item.data), item.data.len)) {
+            rc = put_inheriting_row(r, &item, err);
+            continue;
+        }
+
+        struct history_version v = version_of(&item.key, view_data(&item.data), item.data.len);
         history_put(&versions[kv_schema_shard_of(r->schema, v.key, item.key.len)], &v);
     }
 
-    int rc = 0;
     for (uint16_t shard = 0; shard < shard_count; shard++) {
         struct standby_rows rows = {r->schema, shard,
                                     buf_reader_of(versions[shard].data, versions[shard].len)};
@@ -126,6 +227,7 @@ int prepared_replay(struct task *task, struct sql_node *node, struct buf_reader 
     struct catalog *catalog = node_catalog_get(node->catalog, NULL);
     struct replay *r = mem_zalloc(1, sizeof *r);
     r->task = task;
+    r->kv = node->kv;
     r->txn = txn;
     int rc = 0;
     for (struct prepared_part part; !rc && prepared_part_take(&decoded.parts, &part);) {

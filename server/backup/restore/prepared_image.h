@@ -16,6 +16,7 @@
  *     part   := OID of the table, OID of its index or 0, items (sized)
  *     item   := u8 enum kv_lock_mode, u8 enum kv_prepared_op, key (sized), data (sized)
  *
+ * The data of a PUT is a row, which can inherit long values from the committed one (row_inherit.h).
  * An image names no physical table, shard or group, so it is valid wherever the OIDs are kept.
  * Backups contain this format, so it must remain readable forever. It needs BACKUP_PREPARED_LEVEL.
  */

@@ -51,10 +51,18 @@ change "CREATE TABLE wide (id int PRIMARY KEY, pad text) WITH (tablets = 3); CRE
     INSERT INTO point SELECT i, ARRAY[i, i] FROM generate_series(1, 20) i"
 change "BEGIN; INSERT INTO wide SELECT i, repeat(md5(i::text), 30) FROM generate_series(1, 150) i; PREPARE TRANSACTION 'payment'"
 change "BEGIN; INSERT INTO point VALUES (0, '[0, 0]'); DELETE FROM point WHERE id = 1; PREPARE TRANSACTION 'vector'"
+# These updates refer to the long values of the committed rows, which a restore gives new row IDs.
+change "CREATE TABLE scroll (id int, n int, front text, back text) WITH (tablets = 2);
+    INSERT INTO scroll SELECT i, 0, repeat(md5(i::text), 3000), repeat('b' || i, 40000) FROM generate_series(1, 4) i"
+change "BEGIN; UPDATE scroll SET n = 1 WHERE id < 4; UPDATE scroll SET back = 'short' WHERE id = 2; PREPARE TRANSACTION 'scroll'"
 at 1 0 'changed rows' backup create "$DIR/manual" --key "$KEY" --pace 100
+on 1 "ROLLBACK PREPARED 'scroll'"
 start_site 6
 at 6 0 'invalid: index "nearby"' restore "$DIR/manual" --key "$KEY"
-check 'an incremental backup' 'payment vector' "$(names_at 6)"
+check 'an incremental backup' 'payment scroll vector' "$(names_at 6)"
+on 6 "COMMIT PREPARED 'scroll'"
+check 'its long values' '1|1|t|t 2|1|t|f 3|1|t|t 4|0|t|t' \
+    "$(on 6 "SELECT id, n, front = repeat(md5(id::text), 3000), back = repeat('b' || id, 40000) FROM scroll ORDER BY id" | xargs)"
 on 6 "COMMIT PREPARED 'payment'"
 on 6 "COMMIT PREPARED 'vector'"
 nearest() { on 6 "SET enable_seqscan = off; SELECT id FROM point ORDER BY v <-> '[0, 0]' LIMIT 2" | xargs; }

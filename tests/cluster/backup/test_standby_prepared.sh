@@ -28,6 +28,7 @@ on 4 "COMMIT PREPARED 'committed'"
 on 4 "ROLLBACK PREPARED 'aborted'"
 
 # ---- A switchover. The image of this transaction has several rows, and its change set has chunks. ----
+on 4 "UPDATE tally SET pad = repeat('c', 50000) WHERE name = 'c'" # The traveler refers to this value.
 on 4 "SELECT count(*) > 0 FROM pg_logical_slot_get_changes('feed', NULL, NULL)" >/dev/null
 prepare 4 long "INSERT INTO tally SELECT 'long ' || i, 0, repeat(md5(i::text), 3000) FROM generate_series(1, 12) i"
 prepare 4 traveler "UPDATE tally SET n = n + 100 WHERE name = 'c'"
@@ -55,4 +56,5 @@ at 2 0 'promoted to generation 4' standby promote
 check 'no transaction is reported as lost' 0 "$(grep -c 'lost prepared' "$DIR/said")"
 finish_samples 'the promoted standby' 3
 check 'each was applied once' '15|101' "$(on 1 'SELECT count(*), sum(n) FROM tally')"
+check 'the long value' t "$(on 1 "SELECT pad = repeat('c', 50000) FROM tally WHERE name = 'c'")"
 end_rounds
