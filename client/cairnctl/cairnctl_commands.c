@@ -213,12 +213,14 @@ const struct ctl_subcommand ctl_subcommands[] = {
      ctl_cluster_main},
     {"backup schedule", "DIR", "Make the cluster back itself up regularly.",
      "--url --json --wait --timeout --every --at --keep --full-every --verify-every --pace "
-     "--continuous --with-indexes --marker-timeout --part-size " STORE_OPTIONS,
+     "--continuous --with-indexes --marker-timeout --part-size --reset " STORE_OPTIONS,
      "DIR is s3://BUCKET/PREFIX, or an absolute directory that all nodes share. The nodes\n"
      "take the backups, so $AWS_* must be set for cairnd, and --key must be a file on\n"
-     "every node. The command replaces the whole schedule. The first backup starts at\n"
-     "once, and --wait waits for its result. Intervals are written like 30s, 15min, 6h or\n"
-     "7d. The default of --every is 1d.\n"
+     "every node. The first backup starts at once, and --wait waits for its result.\n"
+     "Intervals are written like 30s, 15min, 6h or 7d. The default of --every is 1d.\n"
+     "Run the command again with the same DIR to change an option. The others keep their\n"
+     "values. An empty value removes an option, and --reset removes all that are left out.\n"
+     "Another DIR replaces the whole schedule.\n"
      "\n"
      "Example\n"
      "  cairnctl backup schedule /mnt/backups/cairn --every 1h --keep 30d --wait\n",
@@ -466,6 +468,7 @@ const struct ctl_option ctl_options[] = {
     {"--marker-timeout", "INTERVAL",
      "How long commits wait after a start if a standby's archive is unreachable. Default: 30s"},
     {"--markers", NULL, "Only watch for the marker of a promotion."},
+    {"--reset", NULL, "Give the options that are left out their defaults."},
     {"--replace", NULL,
      "Discard the standby's data, and load the archive even if it is of an unrelated cluster."},
     {"--detach", NULL,

@@ -131,8 +131,74 @@ int ctl_backup_status_main(int argc, char **argv)
 
 /* ---- declaring ---- */
 
-/* Stores the schedule, or removes it if `text` is NULL. */
-static enum ctl_exit declare(struct view *v, const char *text)
+/* An option that is left out has its value in `earlier`, and an empty one has its default. */
+static enum ctl_exit read_schedule(const struct ctl_arguments *a,
+                                   const struct backup_schedule *earlier, struct buf *text)
+{
+    buf_reset(text);
+    backup_schedule_put(text, SCHEDULE_TO, a->operands[0]);
+    for (int field = SCHEDULE_TO + 1; field < SCHEDULE_FIELD_COUNT; field++) {
+        char option[32];
+        snprintf(option, sizeof option, "--%s", backup_schedule_field_name(field));
+        bool is_switch = field == SCHEDULE_CONTINUOUS || field == SCHEDULE_WITH_INDEXES;
+        const char *value = ctl_argument(a, option);
+        if (!value)
+            value = earlier->values[field];
+        else if (is_switch)
+            value = "on";
+        if (*value)
+            backup_schedule_put(text, field, value);
+    }
+
+    struct backup_schedule schedule;
+    struct err err;
+    if (backup_schedule_parse(buf_text(text), &schedule, &err))
+        return ctl_arguments_refuse(a, "%s", err.message);
+    return CTL_DONE;
+}
+
+/* Repeated and trailing slashes, and "/./", make no difference. */
+static bool is_same_destination(const char *a, const char *b)
+{
+    while (*a || *b) {
+        size_t len = strcspn(a, "/");
+        if (len != strcspn(b, "/") || strncmp(a, b, len) != 0)
+            return false;
+        for (a += len; *a == '/'; a++)
+            a += a[1] == '.' && (!a[2] || a[2] == '/');
+        for (b += len; *b == '/'; b++)
+            b += b[1] == '.' && (!b[2] || b[2] == '/');
+    }
+    return true;
+}
+
+/* Completes the options with those that the destination has. It asks a session, because a node's
+ * status can be some seconds old. */
+static enum ctl_exit keep_options(const struct view *v, PGconn *conn, struct buf *text)
+{
+    struct backup_schedule earlier = {};
+    struct err err;
+    enum ctl_exit status = CTL_DONE;
+    PGresult *result = PQexec(conn, "SHOW backup_schedule");
+    if (PQresultStatus(result) != PGRES_TUPLES_OK || PQntuples(result) != 1) {
+        status = ctl_report_failure(conn, result, v->json);
+    } else if (*PQgetvalue(result, 0, 0) &&
+               backup_schedule_parse(PQgetvalue(result, 0, 0), &earlier, &err)) {
+        ctl_print_error(err.message, "Give all options, and add --reset.", err_sqlstate(err.code),
+                        v->json);
+        status = CTL_REFUSED;
+    }
+    PQclear(result);
+    if (status)
+        return status;
+
+    if (!is_same_destination(earlier.values[SCHEDULE_TO], v->arguments.operands[0]))
+        earlier = (struct backup_schedule){};
+    return read_schedule(&v->arguments, &earlier, text);
+}
+
+/* Completes and stores the schedule, or removes it if `text` is NULL. */
+static enum ctl_exit declare(struct view *v, struct buf *text)
 {
     PGconn *conn = NULL;
     struct buf sql = {0};
@@ -140,7 +206,10 @@ static enum ctl_exit declare(struct view *v, const char *text)
     if (!status)
         status = ctl_connect_node(&v->cluster, v->cluster.first, TOOL_SESSION_ADMINISTRATIVE,
                                   v->json, &conn);
-    char *literal = !status && text ? PQescapeLiteral(conn, text, strlen(text)) : NULL;
+    if (!status && text && !ctl_argument(&v->arguments, "--reset"))
+        status = keep_options(v, conn, text);
+
+    char *literal = !status && text ? PQescapeLiteral(conn, buf_text(text), text->len) : NULL;
     if (!status && text && !literal)
         status = ctl_report_failure(conn, NULL, v->json);
     if (!status) {
@@ -179,23 +248,6 @@ static enum ctl_exit await_result(struct view *v, uint64_t until_ms)
     return strcmp(result, "success") == 0 ? CTL_DONE : CTL_REFUSED;
 }
 
-static enum ctl_exit read_schedule(const struct ctl_arguments *a, struct buf *text)
-{
-    struct backup_schedule schedule;
-    struct err err;
-    backup_schedule_put(text, SCHEDULE_TO, a->operands[0]);
-    for (int field = SCHEDULE_TO + 1; field < SCHEDULE_FIELD_COUNT; field++) {
-        char option[32];
-        snprintf(option, sizeof option, "--%s", backup_schedule_field_name(field));
-        bool is_switch = field == SCHEDULE_CONTINUOUS || field == SCHEDULE_WITH_INDEXES;
-        if (ctl_argument(a, option))
-            backup_schedule_put(text, field, is_switch ? "on" : ctl_argument(a, option));
-    }
-    if (backup_schedule_parse(buf_text(text), &schedule, &err))
-        return ctl_arguments_refuse(a, "%s", err.message);
-    return CTL_DONE;
-}
-
 int ctl_schedule_main(int argc, char **argv)
 {
     struct view v = {0};
@@ -209,9 +261,15 @@ int ctl_schedule_main(int argc, char **argv)
     if (timeout && (!waits || end == timeout || *end || !(seconds >= 0 && seconds <= 1e9)))
         return ctl_arguments_refuse(&v.arguments,
                                     "--timeout requires --wait and must be a number of seconds");
-    enum ctl_exit status = read_schedule(&v.arguments, &text);
+
+    /* Wrong values are refused without a cluster. The switches that an option needs may be on. */
+    struct backup_schedule assumed = {
+        .values = {[SCHEDULE_CONTINUOUS] = "on", [SCHEDULE_WITH_INDEXES] = "on"}};
+    if (ctl_argument(&v.arguments, "--reset"))
+        assumed = (struct backup_schedule){};
+    enum ctl_exit status = read_schedule(&v.arguments, &assumed, &text);
     if (!status)
-        status = declare(&v, buf_text(&text));
+        status = declare(&v, &text);
     if (!status && waits)
         status = await_result(&v, ctl_clock_ms() + (uint64_t)(seconds * 1000));
     else if (!status)

@@ -76,7 +76,7 @@ standby=standby.source=s3://a/east,standby.delay=1h,backup.endpoint=https://s3.e
 check 'a standby' is_valid --set $standby,app.username=shop,app.existingSecret=app \
     --set backup.destination=s3://a/west,backup.withIndexes=true
 check 'a standby follows and archives, and creates no role' prints \
-    "cairn-kubernetes backup schedule s3://a/west --every 1d --keep 14d --endpoint https://s3.example --region us-east-1 --continuous --with-indexes
+    "cairn-kubernetes backup schedule s3://a/west --reset --every 1d --keep 14d --endpoint https://s3.example --region us-east-1 --continuous --with-indexes
 cairn-kubernetes standby follow s3://a/east --delay 1h --endpoint https://s3.example --region us-east-1" \
     query Job 'select(.metadata.name | test("-(schedule|standby|app)-")).spec.template.spec.containers[0].command | join(" ")'
 node_variable() { query StatefulSet ".spec.template.spec.containers[0].env[] | select(.name == \"$1\").value"; }

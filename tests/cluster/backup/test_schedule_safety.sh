@@ -1,5 +1,6 @@
 #!/bin/sh
 # A schedule needs a directory that all nodes share, and a key once any node encrypts its store.
+# A repeated declaration keeps the options that it leaves out.
 . "$(dirname "$0")/../support/common.sh"
 . "$(dirname "$0")/../support/secure.sh"
 BUILD=$(realpath "$BUILD")
@@ -50,4 +51,21 @@ at 1 backup schedule "$DIR/shared/secret" --key "file:$DIR/key" --continuous --p
 check 'a schedule with a key' 0 $?
 check 'only the first schedule has rows in plain text' "$DIR/shared/backups" \
     "$(grep -rla CARD-4111 "$DIR/shared" | sed 's|/[^/]*/[^/]*$||' | sort -u)"
+
+# ---- a repeated declaration ----
+declares() { # NAME OPTIONS NODE ARGUMENT...
+    name=$1 options=$2 node=$3
+    shift 3
+    at "$node" backup schedule "$@" >"$DIR/out"
+    check "$name" "0 $options" "$? $(ask "$node" 'SHOW backup_schedule' | cut -d' ' -f2-)"
+}
+SECRET=$DIR/shared/secret KEY=file:$DIR/key
+declares 'added options' "at=02:00 keep=90d pace=100 key=$KEY continuous=on with-indexes=on" \
+    1 "$SECRET" --keep 90d --at 02:00 --with-indexes
+declares 'another node and spelling' "every=1h at=02:00 keep=90d pace=100 key=$KEY continuous=on with-indexes=on" \
+    2 "$DIR/shared/.//secret/" --every 1h
+declares 'an empty value' "every=1h keep=90d pace=100 key=$KEY continuous=on with-indexes=on" 3 "$SECRET" --at ''
+declares 'a reset' "keep=30d key=$KEY" 1 "$SECRET" --reset --keep 30d --key "$KEY"
+has 'an option that needs another' 'only to a continuous schedule' "$(at 1 backup schedule "$SECRET" --with-indexes)"
+declares 'another destination' "key=$KEY" 2 "${SECRET}2" --key "$KEY"
 end_rounds

@@ -68,7 +68,7 @@ start_node 1
 at 4 0 'continuous=on' backup schedule "$DEST" --continuous --with-indexes --pace 100 --full-every 1s --wait
 has_chains() { [ "$(find "$DEST" -maxdepth 1 -name '2*' | wc -l)" -ge 3 ]; }
 eventually has_chains
-at 4 0 'continuous=on' backup schedule "$DEST" --continuous --with-indexes --pace 100 --wait
+at 4 0 'continuous=on' backup schedule "$DEST" --full-every '' --wait
 wait_healthy
 job_restart_all --region west
 touch "$DIR/stop"

@@ -2,7 +2,7 @@
 {{- $arguments := list }}
 {{- with .Values.backup }}
 {{- if .destination }}
-{{- $arguments = concat (list "schedule" .destination "--every" .every "--keep" .keep) .extraArgs }}
+{{- $arguments = concat (list "schedule" .destination "--reset" "--every" .every "--keep" .keep) .extraArgs }}
 {{- if hasPrefix "s3://" .destination }}
 {{- $arguments = concat $arguments (list "--endpoint" .endpoint "--region" (.region | default "us-east-1")) }}
 {{- end }}
