@@ -182,12 +182,21 @@ static bool is_time_unit(enum setting_unit unit)
     return unit == UNIT_US || unit == UNIT_MS || unit == UNIT_S || unit == UNIT_MIN;
 }
 
+/* As in PostgreSQL, a whole number with a leading zero is octal, such as the file mode 0600. */
+static double read_integer(const char *text, char **end)
+{
+    long long whole = strtoll(text, end, 0);
+    bool is_whole = errno != ERANGE && **end != '.' && **end != 'e' && **end != 'E';
+    errno = 0;
+    return is_whole ? (double)whole : strtod(text, end);
+}
+
 /* "64MB", "1.5 s", "-1": the number in the setting's unit. */
-static bool parse_number(const char *text, enum setting_unit unit, double *out)
+static bool parse_number(const char *text, enum setting_unit unit, bool is_integer, double *out)
 {
     char *end;
     errno = 0;
-    double v = strtod(text, &end);
+    double v = is_integer ? read_integer(text, &end) : strtod(text, &end);
     if (end == text || errno == ERANGE || !isfinite(v))
         return false;
     while (*end == ' ')
@@ -245,7 +254,7 @@ static int report_value(const struct setting_info *info, const char *text, struc
 static int set_int(const struct setting_info *info, const char *text, int64_t *out, struct err *err)
 {
     double v;
-    if (!parse_number(text, info->unit, &v)) {
+    if (!parse_number(text, info->unit, true, &v)) {
         report_value(info, text, err);
         if (info->unit == UNIT_NONE)
             return err->code;
@@ -267,7 +276,7 @@ static int set_int(const struct setting_info *info, const char *text, int64_t *o
 static int set_real(const struct setting_info *info, const char *text, double *out, struct err *err)
 {
     double v;
-    if (!parse_number(text, info->unit, &v))
+    if (!parse_number(text, info->unit, false, &v))
         return report_value(info, text, err);
     if (v < info->real_min || v > info->real_max)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,

@@ -65,6 +65,7 @@ ssl_min_protocol_version = TLSv1.3|TLSv1.3 is not supported
 ssl_ca_file = root.crt|--certs
 ssl_crl_file = root.crl|revoked_certificates
 unix_socket_group = db|is not supported
+unix_socket_permissions = 0700|cairnctl rules set
 archive_mode = on|backup schedule
 archive_command = true|backup schedule
 recovery_min_apply_delay = 1h|standby follow
@@ -93,6 +94,7 @@ store = /srv/data/cairn\ndata_directory = /srv/data/
 ssl_min_protocol_version = TLSv1.1\nssl_max_protocol_version = TLSv1.3\narchive_mode = off\nhba_file = ''
 shared_preload_libraries = 'pg_stat_statements,auto_explain, \$libdir/pg_cron'
 config_file = cairnd.conf
+unix_socket_permissions = 0777\nlog_file_mode = 0600\nlock_timeout = 0.5s\nstatement_timeout = 1e3
 END
 check 'a refused text is not shown' 0 "$(checked "primary_conninfo = 'password=hidden'" | grep -c hidden)"
 printf 'lock_timeout = 1s\nzone = file\n' >"$DIR/postgresql.conf"
