@@ -264,12 +264,23 @@ static int check_lines(const char *path, const char *text, size_t len)
     return 0;
 }
 
+static int ask_insecure(PGconn *conn, bool *is_insecure)
+{
+    struct buf ssl = {0};
+    int rc = security_run_sql(conn, "SHOW ssl", &ssl);
+    if (!rc)
+        *is_insecure = strcmp(buf_text(&ssl), "off") == 0;
+    buf_done(&ssl);
+    return rc;
+}
+
 /* Sets login_rules or login_maps from the file given as the argument. Without an argument, restores
  * the default. */
 static int set_from_file(struct command *c, const char *noun)
 {
     struct buf text = {0}, sql = {0};
     PGconn *conn = NULL;
+    bool is_insecure = false;
     int rc = c->argument ? read_file(c->argument, &text) : 0;
     const char *lines = buf_text(&text);
     if (!rc)
@@ -278,6 +289,8 @@ static int set_from_file(struct command *c, const char *noun)
         lines += strlen(BYTE_ORDER_MARK);
     if (!rc)
         rc = security_connect(c->url, &c->cluster, &conn);
+    if (!rc)
+        rc = ask_insecure(conn, &is_insecure);
     char *literal = rc ? NULL : PQescapeLiteral(conn, lines, strlen(lines));
     if (!rc && !literal)
         rc = security_fail(CTL_REFUSED, "the file is not valid text", PQerrorMessage(conn));
@@ -285,7 +298,9 @@ static int set_from_file(struct command *c, const char *noun)
         buf_printf(&sql, "ALTER SYSTEM SET login_%s = %s", noun, c->argument ? literal : "DEFAULT");
         rc = security_run_sql(conn, buf_text(&sql), NULL);
     }
-    if (!rc)
+    if (!rc && is_insecure)
+        printf("the %s are stored, but have no effect while the nodes run with --insecure\n", noun);
+    else if (!rc)
         printf("the %s apply to new logins on every node\n", noun);
     PQfreemem(literal);
     PQfinish(conn);

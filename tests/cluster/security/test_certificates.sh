@@ -93,6 +93,7 @@ rm -r "$DIR"/n[1234]
 for n in 1 2 3; do node_up $n --join "$JOIN" --insecure; done
 all_ready
 eventually ask 1 'CREATE TABLE u (a int)'
+has 'login rules without effect' 'no effect while the nodes run with --insecure' "$(at 1 rules reset)"
 roll() {
     for each in 1 2 3; do
         node_down $each
