@@ -300,7 +300,9 @@ static int load_config(struct startup *s)
 
 static void warn_of_insecure(const struct options *o)
 {
-    const char *reached = !addresses_is_loopback(o->sql) ? o->sql : !addresses_is_loopback(o->rpc) ? o->rpc : NULL;
+    const char *reached = !addresses_is_loopback(o->sql)   ? o->sql
+                          : !addresses_is_loopback(o->rpc) ? o->rpc
+                                                           : NULL;
     if (reached || !addresses_is_loopback(o->http))
         fprintf(stderr, "cairnd: warning: --insecure on %s: anyone who can reach this address %s\n",
                 reached ? reached : o->http,

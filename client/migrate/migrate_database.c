@@ -2,7 +2,8 @@
 #include "client/migrate/migrate_int.h"
 
 /* Returns the options of CREATE DATABASE, a name for the sort order, and whether that is an order
- * of the C library. The options name UTF-8, to which the import converts all text. The columns of pg_database differ between versions. */
+ * of the C library. The options name UTF-8, to which the import converts all text. The columns
+ * of pg_database differ between versions. */
 static const char locale_sql[] =
     "SELECT CASE provider WHEN 'i' THEN concat('LOCALE_PROVIDER icu ICU_LOCALE ', "
     "quote_literal(name),"

@@ -1,4 +1,4 @@
-/* agreement.h: compares the settings with which PostgreSQL describes a server with a node's options.
+/* agreement.h: compares PostgreSQL's settings that describe a server with a node's options.
  *
  * The options alone decide where a node listens, where its data is, and whether it uses TLS. A
  * configuration from PostgreSQL says the same with settings. It is accepted if the node does what

@@ -18,9 +18,9 @@ struct pg_group {
 
 enum pg_setting_class {
     PG_CLASS_NONE,       /* The setting has an effect, or cannot be changed. */
-    PG_CLASS_TUNING,     /* Any value is ignored, because no data, access or answer depends on it. */
+    PG_CLASS_TUNING,     /* Any value is ignored. No data, access or answer depends on it. */
     PG_CLASS_MEANING,    /* A value other than the default would change answers, and is refused. */
-    PG_CLASS_PROTECTION, /* A value that asks for protection which Cairn does not give is refused. */
+    PG_CLASS_PROTECTION, /* A value is refused unless Cairn gives the protection it asks for. */
     PG_CLASS_LIBRARIES,  /* A library that is not built in is refused, because it may protect. */
     PG_CLASS_NODE,       /* The value must agree with the node's options (config/agreement.h). */
 };

@@ -50,8 +50,9 @@ static int check_others(const struct join_list *list, int self, const struct boo
     return 0;
 }
 
-static int check_encryption(const struct join_list *list, int self, const struct bootstrap_stand *me,
-                            const struct bootstrap_stand *others, struct err *err)
+static int check_encryption(const struct join_list *list, int self,
+                            const struct bootstrap_stand *me, const struct bootstrap_stand *others,
+                            struct err *err)
 {
     if (me->complete || me->is_encrypted || me->may_be_plain)
         return 0;

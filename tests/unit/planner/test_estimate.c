@@ -69,6 +69,7 @@ static void create_table(struct world *w, uint32_t oid, const char *name,
     struct arena *a = obj->arena;
     struct cat_relation *r = obj->relation = arena_new(a, struct cat_relation);
     obj->namespace_oid = OID_PUBLIC;
+    obj->owner = w->view.role_oid; /* Only a role that may read a column gets all its estimates. */
     r->kind = 'r';
     r->storage = oid;
     r->n_columns = n;

@@ -243,6 +243,7 @@ static void test_messages(void **state)
     fill_stand(&w, 1, &stand);
     strcpy(stand.sql, "h:5432");
     stand.level = 6;
+    stand.is_encrypted = true;
     struct buf msg = {0};
     bootstrap_put_stand(&msg, &stand, &w.list);
     assert_int_equal(bootstrap_take_stand(msg.data, msg.len, &w.list, &got, NULL), 0);
@@ -253,9 +254,13 @@ static void test_messages(void **state)
     assert_int_equal(bootstrap_take_stand(msg.data, msg.len, &other, &got, NULL), 0);
     assert_false(got.same_list);
     assert_int_equal(got.level, 6);
-    size_t older = msg.len - 4; /* programs up to level 5 do not say theirs */
-    for (size_t cut = 0; cut < msg.len; cut++)
-        assert_true(!bootstrap_take_stand(msg.data, cut, &w.list, &got, NULL) == (cut == older));
+    assert_true(got.is_encrypted);
+    size_t older = msg.len - 5;      /* programs up to level 5 do not say theirs */
+    size_t previous = msg.len - 1; /* Those up to level 15 do not say whether they encrypt. */
+    for (size_t cut = msg.len; cut-- > 0;)
+        assert_true(!bootstrap_take_stand(msg.data, cut, &w.list, &got, NULL) ==
+                    (cut == older || cut == previous));
+    assert_false(got.is_encrypted);
     assert_int_equal(got.level, 0);
     msg.data[0] = 2;
     assert_int_equal(bootstrap_take_stand(msg.data, msg.len, &w.list, &got, NULL),

@@ -1,4 +1,4 @@
-/* Every setting of PostgreSQL that Cairn does not read has a class, which says if it can be ignored. */
+/* Every setting of PostgreSQL that Cairn does not read has a class. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
