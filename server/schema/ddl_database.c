@@ -11,6 +11,7 @@
 #include "server/schema/ddl_template.h"
 #include "server/sequence/sequence.h"
 #include "server/session/activity.h"
+#include "server/session/prepared_txn.h"
 
 static int create_public(struct ddl *d, uint32_t db_oid, struct err *err)
 {
@@ -155,6 +156,29 @@ static int check_no_subscription(struct ddl *d, const struct cat_object *databas
                       : err_detail(err, "There are %u subscriptions.", count);
 }
 
+/* A prepared transaction can hold its locks for ever, and only its coordinator may end it. */
+static int check_none_prepared(struct ddl *d, const struct cat_object *database, struct err *err)
+{
+    struct prepared_txn_info *all = NULL;
+    uint32_t total = 0;
+    if (prepared_txn_list(d->task, d->s, d->arena, &all, &total, err))
+        return err->code;
+
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < total; i++)
+        count += all[i].db_oid == database->oid;
+    if (!count)
+        return 0;
+
+    err_set(err, ERR_OBJECT_IN_USE, "database \"%s\" is being used by prepared transactions",
+            database->name);
+    if (count == 1)
+        err_detail(err, "There is 1 prepared transaction using the database.");
+    else
+        err_detail(err, "There are %u prepared transactions using the database.", count);
+    return err_hint(err, "Commit or roll back the database's transactions in pg_prepared_xacts.");
+}
+
 int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, struct err *err)
 {
     int rc = session_forbid_block(d->s, "DROP DATABASE", err);
@@ -176,9 +200,15 @@ int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, 
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot drop a template database");
     if (check_no_subscription(d, obj, err))
         return err->code;
-    rc = wait_unused(d, obj, ast_count(stmt->options) > 0, err);
-    if (rc || lock_contents(d, obj->oid, err))
+
+    /* FORCE terminates no session in vain, but a session can still prepare until it has ended. */
+    bool force = ast_count(stmt->options) > 0;
+    if (force && check_none_prepared(d, obj, err))
         return err->code;
+    if (wait_unused(d, obj, force, err) || check_none_prepared(d, obj, err) ||
+        lock_contents(d, obj->oid, err))
+        return err->code;
+
     enum kv_buffering outer = kv_buffer_changes(d->txn, KV_BUFFERS_CHANGES);
     rc = ddl_batch_end_changes(d, outer, drop_contents(d, obj->oid, err), err);
     return rc ? rc : ddl_put(d, obj, NULL, err);
