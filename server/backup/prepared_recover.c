@@ -1,6 +1,7 @@
 /* prepared_recover.c: prepares the images that have no transaction, and then admits writes. */
 #include "server/backup/prepared_recover.h"
 
+#include "base/runtime/fan_out.h"
 #include "planner/catalog/cluster_recovery.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/role.h"
@@ -14,6 +15,8 @@
 #include "storage/tablet/store.h"
 
 #define POLL_NS UINT64_C(50000000)
+
+enum { FIBER_COUNT = 16 };
 
 static int list_prepared(struct task *task, struct sql_node *node, struct arena *arena,
                          struct kv_prepared_xact **out, uint32_t *count, struct err *err)
@@ -138,12 +141,6 @@ static int explain_failure(struct bytes_view name, struct err *err)
 
 /* ---- all images ---- */
 
-static int list_images(struct job_txn *t, void *headers, struct err *err)
-{
-    buf_reset(headers);
-    return prepared_image_list(t, headers, err);
-}
-
 static bool has_name(const struct kv_prepared_xact *all, uint32_t count,
                      const struct bytes_view *name)
 {
@@ -151,6 +148,25 @@ static bool has_name(const struct kv_prepared_xact *all, uint32_t count,
         if (view_compare(&all[i].name, name) == 0)
             return true;
     return false;
+}
+
+/* The names of the images that several fibers prepare. */
+struct backlog {
+    struct session *s;
+    struct buf names; /* It is an array of struct bytes_view. */
+    size_t next;
+};
+
+static int work_off(struct task *task, void *backlog, uint32_t fiber, struct err *err)
+{
+    struct backlog *b = backlog;
+    const struct bytes_view *names = (const struct bytes_view *)b->names.data;
+    while (b->next < b->names.len / sizeof *names) {
+        struct bytes_view name = names[b->next++];
+        if (prepare_again(task, b->s, name, err))
+            return explain_failure(name, err);
+    }
+    return 0;
 }
 
 /* Sets *is_complete if every image had its transaction already. */
@@ -161,20 +177,29 @@ static int prepare_missing(struct task *task, struct session *s, bool *is_comple
     struct kv_prepared_xact *all = NULL;
     uint32_t count = 0;
     arena_init(&arena, NULL);
-    int rc = job_store_run(task, s->node, list_images, &headers, err);
+    int rc = prepared_image_read_list(task, s->node, &headers, err);
     if (!rc)
         rc = list_prepared(task, s->node, &arena, &all, &count, err);
 
-    *is_complete = true;
+    struct backlog small = {s}, large = {s};
     struct buf_reader list = buf_reader_of(headers.data, headers.len);
     for (struct prepared_header header; !rc && prepared_header_take(&list, &header);) {
         task_tick(task, count);
-        if (has_name(all, count, &header.name))
-            continue;
-        *is_complete = false;
-        if (prepare_again(task, s, header.name, err))
-            rc = explain_failure(header.name, err);
+        if (!has_name(all, count, &header.name))
+            buf_put(header.row_count > 1 ? &large.names : &small.names, &header.name,
+                    sizeof header.name);
     }
+    *is_complete = !small.names.len && !large.names.len;
+
+    /* Each takes several round trips, during which the cluster refuses writes. Large images go one
+     * at a time, because their copies in memory could crowd each other out. */
+    if (!rc && small.names.len)
+        rc = fan_out(task, "prepared_recover", FIBER_COUNT, work_off, &small, err);
+    if (!rc)
+        rc = work_off(task, &large, 0, err);
+
+    buf_done(&small.names);
+    buf_done(&large.names);
     arena_done(&arena);
     buf_done(&headers);
     return rc;

@@ -2,6 +2,8 @@
  * transaction's outcome. */
 #include "server/backup/prepared_save.h"
 
+#include <stdlib.h>
+
 #include "server/backup/backup.h"
 #include "server/backup/prepared_recover.h"
 #include "server/backup/restore/prepared_image.h"
@@ -177,6 +179,36 @@ static bool are_groups_available(struct task *task, struct kv *kv,
     return true;
 }
 
+static int compare_names(const void *a, const void *b)
+{
+    return view_compare(a, b);
+}
+
+/* Removes the transactions that have an image from `all`. One request finds them, because every
+ * round of a continuous backup waits for this. */
+static int keep_unsaved(struct task *task, struct sql_node *node, struct kv_prepared_xact *all,
+                        uint32_t *count, struct err *err)
+{
+    struct buf headers = {0}, names = {0};
+    int rc = prepared_image_read_list(task, node, &headers, err);
+    struct buf_reader list = buf_reader_of(headers.data, headers.len);
+    for (struct prepared_header header; !rc && prepared_header_take(&list, &header);)
+        buf_put(&names, &header.name, sizeof header.name);
+
+    size_t name_count = names.len / sizeof(struct bytes_view);
+    if (name_count) {
+        qsort(names.data, name_count, sizeof(struct bytes_view), compare_names);
+        uint32_t kept = 0;
+        for (uint32_t i = 0; i < *count; i++)
+            if (!bsearch(&all[i].name, names.data, name_count, sizeof all->name, compare_names))
+                all[kept++] = all[i];
+        *count = kept;
+    }
+    buf_done(&names);
+    buf_done(&headers);
+    return rc;
+}
+
 int prepared_save_missing(struct task *task, struct sql_node *node, bool skips_unavailable,
                           struct err *err)
 {
@@ -189,15 +221,12 @@ int prepared_save_missing(struct task *task, struct sql_node *node, bool skips_u
     arena_init(&arena, NULL);
     int rc = kv_prepared_xact_list(task, node->kv, catalog_storage_schema(CATALOG_NAME), &arena,
                                    &all, &count, err);
+    if (!rc && count)
+        rc = keep_unsaved(task, node, all, &count, err);
 
-    struct buf header = {0};
-    for (uint32_t i = 0; !rc && i < count; i++) {
-        rc = prepared_image_read_header(task, node, all[i].name, &header, err);
-        bool is_missing = !rc && !header.len;
-        if (is_missing && (!skips_unavailable || are_groups_available(task, node->kv, &all[i])))
+    for (uint32_t i = 0; !rc && i < count; i++)
+        if (!skips_unavailable || are_groups_available(task, node->kv, &all[i]))
             rc = save(task, node, &all[i], err);
-    }
-    buf_done(&header);
     arena_done(&arena);
     return rc;
 }

@@ -197,6 +197,18 @@ int prepared_image_list(struct job_txn *t, struct buf *list, struct err *err)
     return job_store_scan(t, headers_start, headers_end, add_header, list, err);
 }
 
+static int list_images(struct job_txn *t, void *headers, struct err *err)
+{
+    buf_reset(headers);
+    return prepared_image_list(t, headers, err);
+}
+
+int prepared_image_read_list(struct task *task, struct sql_node *node, struct buf *list,
+                             struct err *err)
+{
+    return job_store_run(task, node, list_images, list, err);
+}
+
 int prepared_image_select(struct buf_reader versions, struct buf *list, struct err *err)
 {
     struct buf start = {0}, end = {0};

@@ -73,6 +73,9 @@ const struct kv_schema *prepared_part_schema(const struct prepared_part *part,
 
 /* Appends the headers of all images to `list`, each sized. */
 int prepared_image_list(struct job_txn *t, struct buf *list, struct err *err) MUST_CHECK;
+/* Does the same in a transaction of its own, for an empty list. */
+int prepared_image_read_list(struct task *task, struct sql_node *node, struct buf *list,
+                             struct err *err) MUST_CHECK;
 /* Appends to such a list the headers among a backup's rows of the table of jobs. */
 int prepared_image_select(struct buf_reader versions, struct buf *list, struct err *err) MUST_CHECK;
 /* Reads the committed header in a transaction of its own. `value` is empty if there is none. */
