@@ -450,6 +450,11 @@ static int serve_promote(struct standby_call *c, struct buf_reader *in, struct e
     bool adopts_streams = standby_take_option(in) && !detaches;
     if (in->bad)
         return standby_refuse_request(err);
+
+    /* The client takes the refusal of a repeated request to mean that writes work. */
+    if (session_view_refresh(sb->task, sb->s, err) || prepared_recover_run(sb->task, sb->s, err))
+        return err->code;
+
     if (job_store_prepare(sb->task, sb->s->node, err) || standby_begin(sb, err) ||
         standby_take_over(sb, err) || ddl_take_cluster_role(&sb->d, &role, err) ||
         check_promotable(&role, latest_ts, err) || (!detaches && check_marker(sb, &role, err)))
