@@ -1,6 +1,7 @@
 /* prepared_recover.c: prepares the images that have no transaction, and then admits writes. */
 #include "server/backup/prepared_recover.h"
 
+#include "base/encoding/row_inherit.h"
 #include "base/runtime/fan_out.h"
 #include "planner/catalog/cluster_recovery.h"
 #include "planner/catalog/cluster_setting.h"
@@ -105,9 +106,26 @@ static int read_image(struct task *task, struct sql_node *node, struct bytes_vie
     return rc ? rc : job_store_run(task, node, read_body, im, err);
 }
 
-/* Does nothing if the name is in use, or if the transaction has ended since it was listed. */
+/* Returns whether the replay has to read long values. It reports a malformed body. */
+static bool inherits_values(struct task *task, const struct buf *bytes)
+{
+    struct prepared_body body;
+    struct err ignored;
+    if (prepared_body_decode(buf_reader_of(bytes->data, bytes->len), &body, &ignored))
+        return false;
+
+    for (struct prepared_part part; prepared_part_take(&body.parts, &part);)
+        for (struct kv_prepared_item item; prepared_item_take(&part.items, &item);
+             task_tick(task, 1))
+            if (item.op == KV_PREPARED_PUT && row_inherits(view_data(&item.data), item.data.len))
+                return true;
+    return false;
+}
+
+/* Does nothing if the name is in use, or if the transaction has ended since it was listed. If it
+ * has long values and `postponed` is not NULL, only appends the name to that array. */
 static int prepare_again(struct task *task, struct session *s, struct bytes_view name,
-                         struct err *err)
+                         struct buf *postponed, struct err *err)
 {
     const struct kv_schema *names = catalog_storage_schema(CATALOG_NAME);
     struct kv_txn *txn = NULL;
@@ -118,10 +136,15 @@ static int prepare_again(struct task *task, struct session *s, struct bytes_view
 
     struct image im = {0};
     int rc = read_image(task, s->node, name, &im, err);
-    bool has_image = !rc && im.header_bytes.len;
-    if (has_image)
+    bool is_due = !rc && im.header_bytes.len;
+    if (is_due && postponed && inherits_values(task, &im.body)) {
+        buf_put(postponed, &name, sizeof name);
+        is_due = false;
+    }
+
+    if (is_due)
         rc = prepared_replay(task, s->node, buf_reader_of(im.body.data, im.body.len), txn, err);
-    if (has_image && !rc)
+    if (is_due && !rc)
         rc = kv_prepare_transaction(task, txn, names, name, im.header.note, err);
     else
         kv_abort(task, txn);
@@ -154,6 +177,7 @@ static bool has_name(const struct kv_prepared_xact *all, uint32_t count,
 struct backlog {
     struct session *s;
     struct buf names; /* It is an array of struct bytes_view. */
+    struct buf *postponed;
     size_t next;
 };
 
@@ -163,7 +187,7 @@ static int work_off(struct task *task, void *backlog, uint32_t fiber, struct err
     const struct bytes_view *names = (const struct bytes_view *)b->names.data;
     while (b->next < b->names.len / sizeof *names) {
         struct bytes_view name = names[b->next++];
-        if (prepare_again(task, b->s, name, err))
+        if (prepare_again(task, b->s, name, b->postponed, err))
             return explain_failure(name, err);
     }
     return 0;
@@ -181,7 +205,7 @@ static int prepare_missing(struct task *task, struct session *s, bool *is_comple
     if (!rc)
         rc = list_prepared(task, s->node, &arena, &all, &count, err);
 
-    struct backlog small = {s}, large = {s};
+    struct backlog large = {s}, small = {s, .postponed = &large.names};
     struct buf_reader list = buf_reader_of(headers.data, headers.len);
     for (struct prepared_header header; !rc && prepared_header_take(&list, &header);) {
         task_tick(task, count);
