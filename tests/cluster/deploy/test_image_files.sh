@@ -152,7 +152,7 @@ test_new_stores() {
     container root:/data
     check 'data_directory is refused' is_refused 'takes it from PGDATA' postgres -c data_directory=/data
     check 'a file of login rules is refused' is_refused 'cairnctl rules set' -c hba_file=/etc/hba.conf
-    check 'a narrower address is refused' is_refused 'contradicts' postgres -c listen_addresses=localhost
+    check 'another address is refused' is_refused 'contradicts' postgres -c listen_addresses=db.example
 
     container old:$DATA
     touch "$WORK/volume-old/pg_hba.conf"
