@@ -2,8 +2,12 @@
 # share_suite.sh lists the share of the slow tests that .ci/run has time for, and run.sh reads it.
 # SHARE_SECONDS is that time. The share rotates with the date of the last commit.
 
-# These need programs that Debian lacks, which only `make deps` and `make test-long` install.
-NEEDS_EXTRA='kubernetes/chart */test_console_sign_in.sh */test_standby_s3.sh */test_token_login.sh */test_version_18.sh'
+# Succeeds if a test needs a program that Debian lacks, which only `make deps` and `make test-long`
+# install (test-extra in deploy/packages.txt).
+needs_extra() {
+    matches "$1" 'kubernetes/chart tidy/workflows' ||
+        grep -qsE 'postgresql-18|start_object_store|/oidc\.sh' "tests/${1%%:*}"
+}
 
 # Prints the subsystems that have a changed source file.
 changed_subsystems() {
@@ -15,7 +19,7 @@ changed_subsystems() {
 # This filter selects nothing. It describes the test to share.sh.
 # shellcheck disable=SC2154 # run.sh sets queue.
 describe_test() {
-    matches "$1" "$NEEDS_EXTRA" && return 1
+    needs_extra "$1" && return 1
 
     rank=3
     matches "$1" "$changed_patterns" && rank=2
