@@ -85,8 +85,13 @@ static void take_page(struct bucket *b, struct buf_reader in, uint64_t *highest)
         uint64_t number = backup_store_number_of(key.s + skip);
         if (!number && !data_number)
             continue;
-        struct object *o = arena_new(&b->arena, struct object);
-        o->size_bytes = strtoull(size, NULL, 10);
+
+        /* A watcher repeats its listing without end, so an entry is used again. */
+        struct object *o = intmap_get(&b->objects, number ? number : data_number);
+        o = o ? o : arena_new(&b->arena, struct object);
+        buf_done(&o->front);
+        buf_done(&o->back);
+        *o = (struct object){.size_bytes = strtoull(size, NULL, 10)};
         intmap_put(&b->objects, number ? number : data_number, o);
         *highest = number > *highest ? number : *highest;
     }

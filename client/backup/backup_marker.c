@@ -73,6 +73,17 @@ int backup_markers_read(struct backup_markers *m, uint64_t generation,
     return rc;
 }
 
+int backup_markers_confirm_absence(struct backup_markers *m, uint64_t generation, struct err *err)
+{
+    uint64_t highest;
+    if (m->store->ops->list(m->store, &highest, err))
+        return err->code;
+    if (highest != generation)
+        return 0;
+    return err_set(err, ERR_IO_ERROR, "%s lists the file %s, but a lookup calls it missing",
+                   m->place, backup_store_name_of(generation).s);
+}
+
 int backup_markers_find_folder(const struct backup_schedule *archive, bool *is_listed,
                                struct err *err)
 {

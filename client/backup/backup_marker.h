@@ -45,6 +45,9 @@ void backup_markers_close(struct backup_markers *m);
  * there is no file, it makes one request to a bucket, and sets `writer` to "". */
 int backup_markers_read(struct backup_markers *m, uint64_t generation,
                         char writer[BACKUP_MARKER_ID_BYTES], struct err *err) MUST_CHECK;
+/* Fails with io_error (58030) if a listing has the file that a lookup has called missing. */
+int backup_markers_confirm_absence(struct backup_markers *m, uint64_t generation,
+                                   struct err *err) MUST_CHECK;
 /* Sets *is_listed if the destination has the folder "promoted", which only a promotion creates. */
 int backup_markers_find_folder(const struct backup_schedule *archive, bool *is_listed,
                                struct err *err) MUST_CHECK;

@@ -32,8 +32,13 @@ static int look(struct watch *w, struct err *err)
 
     char writer[BACKUP_MARKER_ID_BYTES] = "";
     bool is_foreign = false;
-    if (backup_markers_read(&w->markers, w->generation + 1, writer, err) ||
-        (*writer && backup_markers_check_owner(&w->schedule, w->link->cluster, &is_foreign, err)))
+    if (backup_markers_read(&w->markers, w->generation + 1, writer, err))
+        return err->code;
+
+    /* A cache may have answered the lookup. The standby cannot notice that while this cluster adds
+     * no files, as during a restart. */
+    if (*writer ? backup_markers_check_owner(&w->schedule, w->link->cluster, &is_foreign, err)
+                : backup_markers_confirm_absence(&w->markers, w->generation + 1, err))
         return err->code;
     if (!is_foreign)
         memcpy(w->successor, writer, sizeof writer);

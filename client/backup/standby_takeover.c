@@ -9,8 +9,6 @@
 enum { FINAL_FILE_LEASES = 6 };
 /* A primary has this many leases to see the marker, which outlasts the default caches of NFS. */
 enum { BLIND_LEASES = 8 };
-/* The news of a primary that another standby relays take two rounds of archiving. */
-enum { RELAY_LEASES = 2 };
 
 static int ask_state(struct standby_takeover *t, struct err *err)
 {
@@ -105,12 +103,12 @@ int standby_takeover_prepare(struct standby_takeover *t, uint64_t hurry, enum st
     if (hurry != t->hurry || t->state.generation != t->generation) {
         t->hurry = hurry;
         t->generation = t->state.generation;
-        t->began_us = t->file_us = t->relayed_us = backup_clock_us();
-        t->marked_us = t->receipt_us = t->file_ts = t->relayed_ts = 0;
+        t->began_us = t->file_us = backup_clock_us();
+        t->marked_us = t->receipt_us = t->file_ts = 0;
         t->is_given_up = false;
     }
 
-    /* A relayed primary never reads this marker, so it is written only after the silence. */
+    /* With a standby as the source, only an immediate promotion can succeed. */
     bool is_due = aim == STANDBY_AIM_MARKER || !t->state.is_source_standby;
     return is_due && !t->marked_us && !t->is_given_up ? claim_marker(t, aim, err) : 0;
 }
@@ -119,33 +117,19 @@ int standby_takeover_prepare(struct standby_takeover *t, uint64_t hurry, enum st
 
 static void note_life(struct standby_takeover *t, struct standby_look look)
 {
-    uint64_t now_us = backup_clock_us();
     if (look.newest_ts > t->file_ts) {
         t->file_ts = look.newest_ts;
-        t->file_us = now_us;
-    }
-    if (t->state.primary_ts > t->relayed_ts) {
-        t->relayed_ts = t->state.primary_ts;
-        t->relayed_us = now_us;
+        t->file_us = backup_clock_us();
     }
 }
 
-/* The source is another standby. Its files show whether it still receives data from its primary,
- * which never reads this marker. */
-static int judge_relayed_primary(const struct standby_takeover *t, uint64_t looked_us,
-                                 bool *has_ended, struct err *err)
+/* The primary never reads the archive of a standby, and neither does that standby when it is
+ * promoted itself. A marker there would therefore stop nobody. */
+static int refuse_indirect_source(struct err *err)
 {
-    uint64_t wait_us = leases_to_us(t, RELAY_LEASES);
-    *has_ended = t->file_us >= t->relayed_us + wait_us;
-    bool is_running = t->relayed_us >= t->began_us + wait_us;
-    bool is_unknown = looked_us >= t->file_us + wait_us;
-    if (*has_ended || (!is_running && !is_unknown))
-        return 0;
-
-    err_set(err, ERR_OBJECT_IN_USE, "the source is another standby, %s",
-            is_running ? "whose primary is running"
-                       : "which has stopped, so its primary may be running");
-    return err_hint(err, "Follow the archive of the primary first.");
+    err_set(err, ERR_OBJECT_IN_USE,
+            "the source is another standby, so the primary would not see the marker");
+    return err_hint(err, "Promote that standby, or follow the archive of the primary first.");
 }
 
 static int judge_primary(struct standby_takeover *t, enum standby_aim aim, uint64_t looked_us,
@@ -191,15 +175,16 @@ int standby_takeover_judge(struct standby_takeover *t, uint64_t hurry, enum stan
     *is_done = false;
     if (ask_state(t, err))
         return err->code;
-    note_life(t, look);
+    if (t->state.is_source_standby)
+        return refuse_indirect_source(err);
+
     /* If the step has brought another generation, the takeover begins again. */
-    bool is_relayed = t->state.is_source_standby;
-    if ((!t->marked_us && !is_relayed) || t->state.generation != t->generation)
+    note_life(t, look);
+    if (!t->marked_us || t->state.generation != t->generation)
         return 0;
 
     bool has_ended = t->state.is_source_final;
-    if (!has_ended && (is_relayed ? judge_relayed_primary(t, look.began_us, &has_ended, err)
-                                  : judge_primary(t, aim, look.began_us, &has_ended, err)))
+    if (!has_ended && judge_primary(t, aim, look.began_us, &has_ended, err))
         return err->code;
 
     /* The marker is read again, because a standby of release 0.15 writes no claim. */

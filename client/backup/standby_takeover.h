@@ -26,9 +26,9 @@ struct standby_takeover {
     bool is_given_up; /* The HURRY ends without the marker. */
     /* When the HURRY began, this cluster got the marker, and the receipt appeared, or 0. */
     uint64_t began_us, marked_us, receipt_us;
-    /* The newest file, the newest data that another standby has relayed, and when each was seen. */
-    hlc_time file_ts, relayed_ts;
-    uint64_t file_us, relayed_us;
+    /* The newest file, and when it was first seen. */
+    hlc_time file_ts;
+    uint64_t file_us;
 };
 
 /* The follower calls these two functions before and after each look at the archive and its step.
@@ -45,7 +45,7 @@ struct standby_look {
 };
 
 /* Sets *is_done if the aim is reached, or if another cluster has the marker. Fails with
- * object_in_use (55006) if the primary may still be running. */
+ * object_in_use (55006) if the primary is still running, or would not see the marker. */
 int standby_takeover_judge(struct standby_takeover *t, uint64_t hurry, enum standby_aim aim,
                            struct standby_look look, bool *is_done, struct err *err) MUST_CHECK;
 /* Writes the marker of a cluster that has been promoted, unless it exists or the cluster is

@@ -418,11 +418,12 @@ static void warn_of_old_primary(const struct standby_state *standby)
               stderr);
 }
 
-/* A repeated request is refused if the first one has committed. */
+/* If an earlier request has committed, this one finishes its recovery of prepared transactions, and
+ * is then refused. */
 static int ask_promote(struct contact *c, hlc_time until, const struct ctl_promotion *how)
 {
     struct buf arguments = {0};
-    uint64_t generation = c->state.generation;
+    uint64_t promoted_generation = c->state.generation + c->state.is_standby;
     buf_put_le64(&arguments, until);
     if (c->link.level >= ONE_WRITER_LEVEL) {
         buf_put_u8(&arguments, how->detaches);
@@ -433,7 +434,7 @@ static int ask_promote(struct contact *c, hlc_time until, const struct ctl_promo
     struct err failure = c->err;
     buf_done(&arguments);
     if (rc == ERR_OBJECT_NOT_IN_PREREQUISITE_STATE && !ask_state(c) && !c->state.is_standby &&
-        c->state.generation > generation)
+        c->state.generation >= promoted_generation)
         return 0;
     c->err = failure;
     return rc;
@@ -510,7 +511,7 @@ static int promote(struct contact *c, const struct ctl_promotion *how, bool acce
     if (is_new && take_over(c, how, until))
         return c->err.code;
     const struct standby_state standby = c->state;
-    if (is_new && ask_promote(c, until, how))
+    if (ask_promote(c, until, how))
         return c->err.code;
     print_promotion(&c->state, how, is_new);
     if (c->state.is_detached)

@@ -99,7 +99,10 @@ weaken() {
         if [ "$store" = stale ]; then inject "$old" stale; else inject "$old" unrouted /promoted/; fi
         draw $((LEASE_S * 3 / 2)) $((LEASE_S * 3)) '' && blind_s=$drawn
         ;;
-    stale.*) draw "$@" && inject "$drawn" stale ;;
+    stale.*)
+        inject "$old" stale
+        draw "$@" && inject "$drawn" stale
+        ;;
     gateway.*)
         inject "$old" unrouted vault
         draw "$@" none none
@@ -153,7 +156,8 @@ promote() {
     await_write "$primary"
 
     resume "$old"
-    [ "$store" != gateway ] || sleep 3 # The client tries the old primary before its bucket is back.
+    # The client tries the old primary before its bucket is repaired.
+    case $store in gateway | stale) sleep 3 ;; esac
     for n in 4 5 6; do mend $n; done
     eventually holds "$old" "SELECT role = 'demoted' FROM cairn_stat_standby"
 

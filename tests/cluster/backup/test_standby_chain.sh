@@ -23,10 +23,7 @@ schedule 1
 follow 4 1
 schedule 4
 follow 5 4
-at 5 5 'whose primary is running' standby promote
-stop_node 4
-at 5 5 'which has stopped' standby promote
-start_site 4
+at 5 5 'the source is another standby' standby promote
 
 writers=
 for node in 1 2 3; do
@@ -43,6 +40,8 @@ eventually holds 5 "SELECT applied > '$stopped'::timestamptz + '2s' FROM cairn_s
 check "the lag is the age of the primary's data" t \
     "$(on 5 "SELECT now() - lag_seconds * interval '1s' < '$stopped' FROM cairn_stat_standby")"
 
+# The silent primary may return, and site 4 may be promoted too.
+at 5 5 'the source is another standby' standby promote
 at 4 0 'promoted to generation 2' standby promote --now
 on 4 'TABLE acked' >"$DIR/present"
 check 'no acknowledged write is lost' 0 "$(grep -h . "$DIR"/acked.? | grep -cvxFf "$DIR/present")"
@@ -51,4 +50,14 @@ eventually holds 5 'SELECT generation = 2 FROM cairn_stat_standby'
 on 4 'INSERT INTO acked VALUES (0)'
 at 5 0 'promoted to generation 3' standby promote
 check 'a handover through the bucket' 't 0' "$(on 4 'SELECT pg_is_in_recovery()') $(on 5 'SELECT min(id) FROM acked')"
+
+# ---- the first primary returns, while a cache calls the marker missing ----
+touch "$DIR/store/stale"
+for node in 1 2 3; do start_node $node; done
+is_blocked() { on 1 "SELECT cairn_status() #>> '{standby,problem}'" | grep 'delays commits.*a lookup calls it missing'; }
+eventually is_blocked
+check 'it acknowledges no write' 'ERROR:  57014' "$(sql "$(node_url 1)" -v VERBOSITY=sqlstate \
+    -c "SET statement_timeout = '3s'" -c 'INSERT INTO acked VALUES (-1)' 2>&1)"
+rm "$DIR/store/stale"
+eventually holds 1 "SELECT role = 'demoted' FROM cairn_stat_standby"
 end_rounds
