@@ -1,7 +1,8 @@
 /* migrate_access.c: finds access that the target would give, and the source does not.
  *
- * An import does not change the roles that Cairn had before it, no role moves back to PostgreSQL,
- * and login rules are not copied. A switch therefore compares these.
+ * An import does not change the roles that Cairn had before it, and no role moves back to
+ * PostgreSQL. Login rules, privileges on information_schema and some defaults of the database are
+ * not copied. A switch therefore compares these.
  */
 #include "client/backup/loss_gate.h"
 #include "client/migrate/migrate_int.h"
@@ -53,9 +54,9 @@ static const char *make_key(const struct migrate_sql *s, int row, struct arena *
     return key;
 }
 
-/* Adds a loss for each row of the result of `s` that the result of `other` lacks. A row has a role,
- * and a phrase about it. */
-static void add_surplus(struct loss_gate *gate, const struct migrate_sql *s,
+/* Adds a loss for each row of the result of `s` that the result of `other` lacks. A row has the
+ * name of an object of that kind, and a phrase about it. */
+static void add_surplus(struct loss_gate *gate, const char *kind, const struct migrate_sql *s,
                         const struct migrate_sql *other, struct arena *arena)
 {
     struct hashmap others;
@@ -68,7 +69,7 @@ static void add_surplus(struct loss_gate *gate, const struct migrate_sql *s,
     for (int row = 0; row < PQntuples(s->result); row++) {
         const char *key = make_key(s, row, arena);
         if (!hashmap_get(&others, key, strlen(key)))
-            loss_gate_add(gate, "a limit on role \"%s\", which %s only in %s",
+            loss_gate_add(gate, "a limit on %s \"%s\", which %s only in %s", kind,
                           migrate_sql_text(s, row, 0), migrate_sql_text(s, row, 1), s->server);
     }
     hashmap_done(&others);
@@ -125,11 +126,14 @@ static int read_abilities(struct migrate *m, struct arena *arena, struct err *er
 
     if (migrate_sql_run(postgresql, err, "SELECT has_table_privilege('pg_authid', 'SELECT')"))
         return err->code;
-    const char *secret = migrate_sql_is_true(postgresql, 0, 0)
-                             ? "(SELECT rolpassword FROM pg_authid WHERE oid = r.oid)"
-                             : "NULL::text";
-    if (migrate_sql_run(postgresql, err, ABILITIES_SQL, names, groups, secret))
+
+    /* A password that cannot be read counts as different from Cairn's. */
+    const char *secret = "(SELECT rolpassword FROM pg_authid WHERE oid = r.oid)";
+    bool may_read_passwords = migrate_sql_is_true(postgresql, 0, 0);
+    if (migrate_sql_run(postgresql, err, ABILITIES_SQL, names, groups,
+                        may_read_passwords ? secret : "NULL::text"))
         return err->code;
+
     /* Only version 18 shows the options of a membership. */
     return migrate_sql_run(cairn, err, "SET LOCAL postgresql_version = 18;" ABILITIES_SQL, names,
                            groups, secret);
@@ -140,14 +144,15 @@ static int compare_roles(struct migrate *m, struct loss_gate *gate, struct arena
 {
     if (read_abilities(m, arena, err))
         return err->code;
-    add_surplus(gate, &m->target, &m->source, arena);
+    add_surplus(gate, "role", &m->target, &m->source, arena);
     return 0;
 }
 
 /* ---- login rules ---- */
 
 /* Lists the logins that the server's rules restrict more than Cairn's default rules, which ask for
- * a password from any address. Rules for the loopback address say nothing about the network. */
+ * a password from any address. Whether only clients on the same machine can reach Cairn goes
+ * between the two parts of this query. Otherwise, rules for the loopback address restrict too. */
 static const char restricted_logins_sql[] =
     "SELECT rolname, 'is restricted by login rules' FROM pg_roles r LEFT JOIN"
     " LATERAL (SELECT auth_method IN ('trust', 'password', 'md5', 'scram-sha-256',"
@@ -164,8 +169,14 @@ static const char restricted_logins_sql[] =
     " WHEN e ~ '^[+]' THEN pg_has_role(r.oid, to_regrole(quote_ident(substr(e, 2))), 'MEMBER')"
     " ELSE e IN ('all', rolname) END)) h ON true"
     " WHERE rolcanlogin AND NOT rolsuper AND has_database_privilege(r.oid, current_database(),"
-    " 'CONNECT') GROUP BY 1 HAVING bool_and(is_plain) IS NOT TRUE OR NOT bool_and(is_loopback)"
-    " AND bool_or(is_anywhere) IS NOT TRUE ORDER BY 1";
+    " 'CONNECT') GROUP BY 1 HAVING bool_and(is_plain) IS NOT TRUE OR NOT (bool_and(is_loopback) "
+    "AND ";
+static const char restricted_logins_tail_sql[] =
+    ") AND bool_or(is_anywhere) IS NOT TRUE ORDER BY 1";
+
+static const char is_local_sql[] =
+    "SELECT bool_and(node->>'sql' ~ '^(127[.][0-9.]+|localhost|[[]::1]):')"
+    " FROM jsonb_array_elements(cairn_status()::jsonb->'nodes') node";
 
 /* Addresses and identities change with a move, so only the operator can write the new rules. */
 static int compare_login_rules(struct migrate *m, struct loss_gate *gate, struct arena *arena,
@@ -179,10 +190,49 @@ static int compare_login_rules(struct migrate *m, struct loss_gate *gate, struct
     if (!migrate_sql_is_true(s, 0, 0))
         return 0;
 
-    if (migrate_sql_run(s, err, "%s", restricted_logins_sql) ||
-        migrate_sql_run(&m->target, err, "%s", restricted_logins_sql))
+    if (migrate_sql_run(&m->target, err, "%s", is_local_sql))
         return err->code;
-    add_surplus(gate, s, &m->target, arena);
+    const char *sql = arena_printf(arena, "%s%s%s", restricted_logins_sql,
+                                   migrate_sql_is_true(&m->target, 0, 0) ? "true" : "false",
+                                   restricted_logins_tail_sql);
+
+    if (migrate_sql_run(s, err, "%s", sql) || migrate_sql_run(&m->target, err, "%s", sql))
+        return err->code;
+    add_surplus(gate, "role", s, &m->target, arena);
+    return 0;
+}
+
+/* ---- restrictions of the database ---- */
+
+/* Lists the restrictions that neither a dump nor migrate_roles.c copies. The arguments are a name
+ * for the database, and whether a read-only default counts. It skips the parts of
+ * information_schema that a new PostgreSQL database already hides. */
+#define RESTRICTIONS_SQL                                                                           \
+    "WITH s AS (SELECT option_name AS name, option_value AS value FROM pg_db_role_setting"         \
+    " JOIN pg_database d ON d.oid = setdatabase, pg_options_to_table(setconfig)"                   \
+    " WHERE datname = current_database() AND setrole = 0) SELECT %s, phrase FROM ("                \
+    " SELECT format('sets %%s to %%s', name, value) FROM s"                                        \
+    " WHERE name IN ('role', 'session_authorization') AND value <> 'none'"                         \
+    " UNION ALL SELECT 'is read-only by default' FROM s WHERE %s"                                  \
+    " AND CASE name WHEN 'default_transaction_read_only' THEN value::boolean END"                  \
+    " UNION ALL SELECT 'hides information_schema'"                                                 \
+    " WHERE NOT has_schema_privilege('public', 'information_schema', 'USAGE')"                     \
+    " UNION ALL SELECT 'hides information_schema.' || relname FROM pg_class"                       \
+    " WHERE relnamespace = 'information_schema'::regnamespace AND relkind IN ('r', 'v')"           \
+    " AND relname !~ '^(_pg|sql_parts$|transforms$)'"                                              \
+    " AND NOT has_table_privilege('public', oid, 'SELECT')) p (phrase)"                            \
+    " ORDER BY 2"
+
+static int compare_restrictions(struct migrate *m, struct loss_gate *gate, struct arena *arena,
+                                struct err *err)
+{
+    /* The pause itself makes the source read-only. */
+    bool is_open = m->source_state == MIGRATE_OPEN;
+    const char *name = migrate_sql_quote(PQdb(m->target.conn), '\'', arena);
+    if (migrate_sql_run(&m->source, err, RESTRICTIONS_SQL, name, is_open ? "true" : "false") ||
+        migrate_sql_run(&m->target, err, RESTRICTIONS_SQL, name, "true"))
+        return err->code;
+    add_surplus(gate, "database", &m->source, &m->target, arena);
     return 0;
 }
 
@@ -198,10 +248,12 @@ int migrate_access_check(struct migrate *m, struct err *err)
     int rc = m->omits_owners ? 0 : compare_roles(m, &gate, &arena, err);
     if (!rc && !m->omits_owners && !m->is_reverse)
         rc = compare_login_rules(m, &gate, &arena, err);
+    if (!rc && !m->omits_owners && !m->is_reverse)
+        rc = compare_restrictions(m, &gate, &arena, err);
     if (!rc && loss_gate_pass(&gate, err))
         rc = err_detail(
-            err, "To keep a limit on a role, change it in %s with ALTER ROLE and REVOKE%s.",
-            m->target.server, m->is_reverse ? "" : ", or the rules with \"cairnctl rules set\"");
+            err, "To keep a limit, set it in %s with ALTER ROLE, ALTER DATABASE or REVOKE%s.",
+            m->target.server, m->is_reverse ? "" : ", or with \"cairnctl rules set\"");
     loss_gate_done(&gate);
     arena_done(&arena);
     return rc;

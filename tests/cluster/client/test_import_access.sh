@@ -54,12 +54,19 @@ check 'a skipped restriction reveals nothing' 0 "$(q 'SET ROLE staff; SELECT cou
 
 old 'DROP OWNED BY gone; DROP ROLE gone; ALTER ROLE renamed RENAME TO anew; ALTER ROLE boss NOSUPERUSER;
     ALTER ROLE anew SET session_preload_libraries = passwordcheck;
+    ALTER DATABASE shop SET role = staff; ALTER DATABASE shop SET default_transaction_read_only = yes;
+    REVOKE SELECT ON information_schema.views FROM PUBLIC; REVOKE USAGE ON SCHEMA information_schema FROM PUBLIC;
     SET ROLE boss; CREATE TEMP TABLE ignored (); RESET ROLE; CREATE TABLE late (id int PRIMARY KEY); REVOKE ALL ON late FROM staff'
 imports 5 '--accept-loss' --database shop --cutover --max-pause 60 --skip-unsupported
 for ability in 'has CREATEDB' 'has a password of its own' 'has the rights of pg_read_all_data'; do
     said "\"earlier\", which $ability only in Cairn"
 done
 said '- the setting session_preload_libraries of anew, which Cairn does not support'
+for limit in 'sets role to staff' 'is read-only by default' 'hides information_schema' 'hides information_schema.views'; do
+    said "database \"shop\", which $limit only in"
+done
+check 'only the closed view is listed' 1 "$(grep -cF 'information_schema.' "$DIR/said")"
+check_silent 'the defaults are reset' sql "$SERVER/postgres" -c 'ALTER DATABASE shop RESET ALL'
 check 'the roles that are left' 'anew|t|f boss|f|f' "$(q "SELECT rolname, rolcanlogin, rolsuper FROM pg_roles
     WHERE rolname IN ('renamed', 'anew', 'boss') OR rolname = 'gone' AND rolcanlogin ORDER BY 1" | xargs)"
 check 'default privileges apply only to later tables' 'f|t' "$(q "BEGIN; CREATE TABLE later ();
@@ -82,4 +89,19 @@ imports 0 'has moved' --database shop --cutover --max-pause 60 --skip-unsupporte
 check 'the last revocations' 'f|f|0|9' "$(q "SELECT has_table_privilege('staff', 't', 'SELECT'), rolcanlogin,
     (SELECT count(*) FROM pg_db_role_setting WHERE setrole = 'earlier'::regrole), datconnlimit
     FROM pg_roles, pg_database WHERE (rolname, datname) = ('anew', 'shop')")"
+
+# ---- logins that only the source's own machine may use, and passwords that cannot be read ----
+SOURCE=$SERVER/postgres
+old "CREATE ROLE keeper LOGIN REPLICATION IN ROLE pg_signal_backend; CREATE ROLE shared LOGIN PASSWORD 'one'"
+for name in near owned; do old "CREATE DATABASE $name OWNER keeper"; done
+set_hba 'host all all 127.0.0.1/32 trust'
+stop_node 1
+start_node 1 --advertise-sql 0x7f.0.0.1 # This spelling of the loopback address passes for a remote one.
+eventually q 'SELECT 1'
+q "ALTER SYSTEM RESET login_rules" >/dev/null
+q "CREATE ROLE shared LOGIN PASSWORD 'two'" >/dev/null
+SOURCE=$SERVER/near
+imports 5 '"keeper", which is restricted by login rules only in' --database near --cutover --max-pause 60
+SOURCE=postgresql://keeper@${SERVER#*@}/owned
+imports 5 '"shared", which has a password of its own only in Cairn' --database owned --cutover --max-pause 60
 end_rounds
